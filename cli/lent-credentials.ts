@@ -7,7 +7,7 @@ import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
 import { placesOf } from '#shared/definitions/upstreams/upstream-locations.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { isEnforced } from '#shared/plugins/enforce.ts'
-import { findLoginRules, optionsOf, withRules } from '#shared/plugins/sections.ts'
+import { findLoginRules, optionsOf, listPluginRules } from '#shared/plugins/sections.ts'
 import { mergePlugins } from '#shared/routing/compile/compile-plugins.ts'
 
 /** APIs that get their own warning. The rest are counted. */
@@ -84,7 +84,7 @@ function lentCredentials(
   const plugins = mergePlugins(mergePlugins(inherited ?? null, api.plugins), route.plugins) ?? {}
   const has = (name: string): boolean =>
     Boolean(optionsOf(plugins, name)) && isEnforced(optionsOf(plugins, name))
-  const enforced = withRules(plugins).filter(({ name }) => has(name))
+  const enforced = listPluginRules(plugins).filter(({ name }) => has(name))
   const login = findLoginRules(plugins) ?? {}
   const isOpen = login.require === 'none' || login.anonymous !== undefined
   if (catalog().authenticators.some(has) && !isOpen) return []

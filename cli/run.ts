@@ -1,10 +1,16 @@
 import { describeError, isRaftwayError } from '#shared/errors.ts'
-import { groupsOf, helpPath, loadCommands, type CommandTree } from './parse/command-tree.ts'
+import {
+  findCommand,
+  groupsOf,
+  helpPath,
+  loadCommands,
+  type CommandTree,
+} from './parse/command-tree.ts'
 import type { Command, Terminal } from '#shared/command/command.ts'
 import { EXIT, exitCodeOf, type ExitCode } from '#shared/command/exit-codes.ts'
 import { ApiProblem, CommandFailure, InvalidInput, UsageError } from '#shared/command/failures.ts'
 import { withoutOverruled } from './contexts/precedence.ts'
-import { usePlugins } from './parse/plugins-option.ts'
+import { usePlugins, withoutPluginsOption } from './parse/plugins-option.ts'
 import { readPlainLine } from './parse/plain-line.ts'
 import { exitCodeOfEnd } from './start/run-until-stopped.ts'
 import { VERSION } from '#shared/version.ts'
@@ -35,10 +41,12 @@ export async function runCommandLine(
   }
   try {
     const env = withoutOverruled(argv, terminal.env)
-    const plain = readPlainLine(argv, env, commands)
+    const rest = withoutPluginsOption(argv)
+    const words = findCommand(rest, tree)?.options['plugins'] === undefined ? rest : argv
+    const plain = readPlainLine(words, env, commands)
     if (plain !== null) return await plain.command.run(plain.args, terminal)
     const { parseArguments } = await import('./parse/parser.ts')
-    const asked = await parseArguments({ argv, env }, tree)
+    const asked = await parseArguments({ argv: words, env }, tree)
     if (asked.type === 'run') return await asked.command.run(asked.args, terminal)
     terminal.out(asked.text)
     return EXIT.ok

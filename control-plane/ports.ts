@@ -1,5 +1,5 @@
 import type { Alarm } from '#shared/alarms.ts'
-import type { Counted } from '#shared/protocols/count-sum.ts'
+import type { SharedCount } from '#shared/protocols/count-sum.ts'
 import type { Definition, DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
 import type { ManagedFields } from '#shared/definitions/managed.ts'
 import type { TokenScope } from '#shared/definitions/token-scope.ts'
@@ -191,9 +191,9 @@ export type ReadCounters = (
 /** Exchanges data about connected gateways between nodes. */
 export type GatewayChannel = {
   /** Sends the shared limit counts of this node's gateways to the other nodes. The data is never written to the log. */
-  publishCounts(counts: readonly Counted[]): void
+  publishCounts(counts: readonly SharedCount[]): void
   /** Called with the counts that another node published. */
-  onCounts(listener: (counts: readonly Counted[]) => void): () => void
+  onCounts(listener: (counts: readonly SharedCount[]) => void): () => void
   /** Sends the status of this node's gateways to the other nodes. The data is never written to the log. */
   publish(gateways: readonly GatewayStatus[]): void
   /** Sends changes of that list to the other nodes. */

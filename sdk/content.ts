@@ -6,26 +6,26 @@ export { sameJson } from '#shared/routing/same-json.ts'
 export { setOwn } from '#shared/text/canonical-json.ts'
 export { sizeOfJson } from '#shared/text/json-size.ts'
 export {
-  isJson,
   isObject,
   memberOf,
   membersOf,
   resolvePointer,
-  stepsOf,
+  splitPointer,
   tryParseJson,
   type JsonObject,
 } from '#shared/text/json.ts'
 
 // Bodies
 export { bodyRules, type BodyRules } from './content/body-rules.ts'
+export { READ_BODY_BYTES_MAX } from '#shared/limits.ts'
 export { splitMultipart } from './content/multipart.ts'
 export {
-  codingOf,
+  parseContentEncoding,
   isKnownCoding,
-  unpacked,
-  unpackedAtOnce,
-  unpackedOrFault,
-  unpackedSync,
+  decompress,
+  decompressIfSmall,
+  decompressOrError,
+  decompressSync,
 } from './content/unpack.ts'
 export { workScale } from './content/work-scale.ts'
 
@@ -35,12 +35,17 @@ export {
   compileValue,
   UNUSABLE_SECRET,
   variableValue,
-  type Value,
+  type CompiledValue,
 } from '#gateway/request/phases/template-value.ts'
-export { escaped, quotesAfter, type Escaping } from '#shared/text/error-template.ts'
-export { parseValueTemplate, type Variable } from '#shared/text/value-template.ts'
+export { escapeValue, endsInQuotes, type Escaping } from '#shared/text/error-template.ts'
+export { parseValueTemplate, type TemplateVariable } from '#shared/text/value-template.ts'
 
 // Regular expressions
 export { sizeOfRegex } from '#shared/routing/compile/regex-size.ts'
 export { compileRegex, quoteRegex, type Regex } from '#shared/routing/compile/regex.ts'
-export { parseRegex, sourceOf, tokenize, type Term } from '#shared/text/regex-syntax.ts'
+export {
+  parseRegex,
+  formatRegex,
+  tokenizeRegex,
+  type RegexTerm,
+} from '#shared/text/regex-syntax.ts'

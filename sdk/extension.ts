@@ -1,12 +1,19 @@
-// Defines an extension: a part that runs in nodes, gateways or the command line. Extensions are listed in `extensions/list.ts`, and
-// built into the program.
+// Adds kinds of definitions, admin calls, commands, and code that runs in nodes and gateways. Plugins define their commands with it too.
 
-export {
-  defineExtension,
-  ServiceRegistry,
-  type Extension,
-  type ExtensionPart,
-} from '#shared/extension.ts'
-export type { SupervisorHost, WorkerHost } from '#gateway/process/extensions.ts'
+// Defining an extension
+export { defineExtension, type Extension, type ExtensionPart } from '#shared/extension.ts'
+export type { KindRules, Specs } from '#shared/definitions/kind-spec.ts'
+
+// Hosts
 export type { NodeHost } from '#control-plane/api/extensions.ts'
-export type { CliHost } from '#cli/extensions.ts'
+export type { SupervisorHost, WorkerHost } from '#gateway/process/extensions.ts'
+export type { Config, ConfigChange } from '#shared/definitions/config-watch.ts'
+export { ServiceRegistry, type Services } from '#shared/extension.ts'
+
+// Admin calls and commands
+export { defineCall, defineClientCommand } from './extension/admin-calls.ts'
+export { colours, type Colours } from '#shared/command/colour.ts'
+export { defineCommand } from '#shared/command/command.ts'
+export { EXIT } from '#shared/command/exit-codes.ts'
+export { parseHeaderArgument, UsageError } from '#shared/command/failures.ts'
+export { OUTPUT_OPTION, printable, printJson } from '#shared/command/output.ts'

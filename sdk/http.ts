@@ -1,6 +1,8 @@
 // Parses the values of headers and URLs, and calls other servers.
 
 // Headers
+export { EDITED_HEADERS_MAX, HEAD_BYTES_MAX } from '#shared/limits.ts'
+export { HEADER_VALUE_CHARS_MAX } from '#gateway/request/phases/template-value.ts'
 export { normalHeaderName } from '#shared/text/name-spellings.ts'
 export { addSessionCookies, allowsOrigin } from '#gateway/request/context.ts'
 export { headerReader, maySetHeader } from '#gateway/http/headers.ts'
@@ -9,23 +11,17 @@ export { httpDate } from '#gateway/http/http-date.ts'
 export { retryAfterHeaders } from '#gateway/request/limits/retry-after.ts'
 export { replaceReceivedHeaders } from '#gateway/request/phases/header-edits.ts'
 export { privateCookie } from '#gateway/request/private-cookies.ts'
-export {
-  accepts,
-  parseAcceptEncoding,
-  preferredCoding,
-  type AcceptedCodings,
-  type Coding,
-} from './http/accept-encoding.ts'
+export { parseAcceptEncoding, type Coding } from './http/accept-encoding.ts'
 export {
   meetsPreconditions,
   opaqueTag,
-  selectAnswer,
-  type ClientAnswer,
+  evaluateConditions,
+  type ConditionalResult,
 } from './http/conditions.ts'
 export { isSignedForTarget } from './http/signed-request.ts'
 export type { FieldReader } from '#shared/http1/field-lines.ts'
-export { FIELD, fieldIdOfName, type FieldId } from '#shared/http1/field-names.ts'
 export { isEditable } from '#shared/http1/gateway-fields.ts'
+export { classifyHeader } from './http/header-class.ts'
 export { METHOD_OVERRIDES } from '#shared/http1/method-overrides.ts'
 export { parseDate } from '#shared/http1/parse-date.ts'
 export { cookieValue } from '#shared/text/cookies.ts'
@@ -34,7 +30,8 @@ export { listElements } from '#shared/text/quoted-lists.ts'
 export { isStreamType, typeMatcher } from '#shared/text/type-patterns.ts'
 
 // URLs and addresses
-export { asTargetText } from '#shared/routing/compile/rewrite.ts'
+export { TARGET_LINE_BYTES_MAX } from '#shared/limits.ts'
+export { encodeRequestTarget } from '#shared/routing/compile/rewrite.ts'
 export { httpsRedirect, httpsUrl } from '#gateway/request/https-redirect.ts'
 export { parseAddress } from '#shared/addresses/ip-address.ts'
 export { Networks } from '#shared/addresses/networks.ts'
@@ -43,8 +40,8 @@ export { foldCase, normalParameterName } from '#shared/text/name-spellings.ts'
 
 // gRPC
 export { grpcStatusHeaders, isGrpcType } from '#gateway/http/grpc.ts'
-export { grpcWebCallOf, isRpc, type GrpcWebCall } from '#gateway/http/rpc-clients.ts'
-export { envelope, ENVELOPE_HEAD_BYTES } from '#shared/net/grpc-envelope.ts'
+export { parseGrpcWebCall, isRpc, type GrpcWebCall } from '#gateway/http/rpc-clients.ts'
+export { encodeEnvelope, ENVELOPE_HEAD_BYTES } from '#shared/net/grpc-envelope.ts'
 
 // Calling other servers
 export { describeConnectionFailure } from '#shared/net/connection-failure.ts'

@@ -8,5 +8,5 @@ export {
   type OpenApi,
   type Operation,
 } from './openapi/document.ts'
-export { findOperation, methodsOf, type FoundOperation } from './openapi/find-operation.ts'
+export { findOperation, listAllowedMethods, type FoundOperation } from './openapi/find-operation.ts'
 export { compilePath, matchPath, type PathTemplate } from './openapi/path-template.ts'

@@ -36,9 +36,6 @@ export { dropCookies, dropParameter } from '#gateway/request/phases/header-edits
 export {
   bodyTooLarge,
   errorReply,
-  messageReply,
-  MISDIRECTED,
-  NOT_FOUND,
   reply,
   withHeaders,
   withReason,
@@ -46,16 +43,16 @@ export {
   type StageResult,
 } from '#gateway/http/reply.ts'
 export type { Issue } from '#shared/errors.ts'
-export { errorOf } from '#gateway/request/phases/error-of.ts'
+export { pluginErrorReply } from '#gateway/request/phases/error-of.ts'
 export { withRetryAfter } from '#gateway/request/limits/retry-after.ts'
-export { noteError, type ResponseError } from '#gateway/request/context.ts'
+export { recordError, type ResponseError } from '#gateway/request/context.ts'
 export { reportResponseError } from '#gateway/request/outcome.ts'
 
 // Bodies and tunnels
 export type {
   BodyFilter,
   StreamedBody,
-  TakeBytes,
+  ByteSink,
   WholeBody,
 } from '#gateway/request/phases/body-filter.ts'
 export type { TunnelFilter, TunnelWriter } from '#gateway/request/phases/tunnel-filter.ts'

@@ -4,17 +4,16 @@
 export { CurrentTable } from '#gateway/base/current-table.ts'
 export type { CompiledRoute } from '#shared/routing/types.ts'
 export type { Definition } from '#shared/definitions/kinds.ts'
-export { withRules } from '#shared/plugins/sections.ts'
-export { effectsOf } from '#gateway/request/context.ts'
+export { listPluginRules } from '#shared/plugins/sections.ts'
+export { getPluginEffects } from '#gateway/request/context.ts'
 export { parseHost } from '#shared/routing/match/hosts.ts'
-export { takesAs } from '#shared/routing/match/match.ts'
-export { isOdd, mostLenient, normalPath } from '#shared/routing/match/normal-path.ts'
+export { matchesLeniently } from '#shared/routing/match/match.ts'
+export { isAmbiguousPath, toLenientPath, normalPath } from '#shared/routing/match/normal-path.ts'
 
 // Upstreams
 export type { CompiledUpstream } from '#shared/routing/types.ts'
-export { namedUpstream } from '#gateway/request/phases/plugin.ts'
+export { findUpstream } from '#gateway/request/phases/plugin.ts'
 export { definitionKey } from '#shared/changes.ts'
-export { tcpTargetAt } from '#shared/routing/compile/tcp-targets.ts'
 export type {
   AttemptTarget,
   ChosenAddress,
@@ -22,7 +21,6 @@ export type {
   TargetCredential,
 } from '#gateway/request/context.ts'
 export { withAddress } from '#gateway/request/target-address.ts'
-export type { AffinityMemory } from '#gateway/base/affinity-key.ts'
 export { isLoop } from '#gateway/request/forward/rewrite-request.ts'
 export { allowedUpgrade } from '#gateway/request/rewrite.ts'
 
@@ -34,7 +32,6 @@ export { effectiveStatus } from '#gateway/request/outcome.ts'
 export { attachGuarded } from '#gateway/request/phases/guarded-plugin.ts'
 export type { CutOff, ExchangeHandler } from '#gateway/http/exchange.ts'
 export type { FetchedHead, FetchHandler } from '#gateway/request/fetch-handler.ts'
-export { refusedResponse } from '#gateway/request/forward/filtered-response.ts'
-export { IDENTITY_FIELDS } from '#gateway/request/forward/rewrite-request.ts'
-export { namesAddresses } from '#gateway/request/forward/translate-addresses.ts'
-export { replyFor } from '#gateway/request/forward/upstream-replies.ts'
+export { recordRefusal } from '#gateway/request/forward/filtered-response.ts'
+export { containsAddresses } from '#gateway/request/forward/translate-addresses.ts'
+export { upstreamErrorReply } from '#gateway/request/forward/upstream-replies.ts'

@@ -3,11 +3,10 @@
 // Options
 export { enforceOption } from './schemas/enforce-option.ts'
 export { bodyOptions } from './schemas/body-options.ts'
-export { pemFault } from '#shared/definitions/certificate-checks.ts'
-export { xmlFault } from '#shared/text/xml-fault.ts'
+export { findPemError } from '#shared/definitions/certificate-checks.ts'
+export { findXmlError } from '#shared/text/xml-fault.ts'
 export { modelNameSchema, MODELS_MAX } from '#shared/definitions/consumers/counted.ts'
 export { openTemplateSchema, valueTemplateSchema } from './schemas/value-template-schema.ts'
-export { pemSchema } from '#shared/definitions/certificate.ts'
 export {
   byLabelSchema,
   methodSchema,
@@ -15,6 +14,7 @@ export {
   momentSchema,
   nameSchema,
   networksSchema,
+  pemSchema,
   remoteUrlSchema,
   roleSchema,
   secretNameSchema,
@@ -24,3 +24,13 @@ export { rateLimitsSchema } from '#shared/definitions/consumers/rate-limit.ts'
 export { cookieNameSchema, headerNameSchema } from '#shared/definitions/key-source.ts'
 export { clientTlsSchema } from '#shared/definitions/upstreams/upstream-tls.ts'
 export { typePatternsSchema } from '#shared/text/type-patterns-schema.ts'
+
+// Bounds that options share with the core's definitions
+export {
+  LABEL_CHARS_MAX,
+  PATH_CHARS_MAX,
+  PLANS_PER_CONSUMER_MAX,
+  REGEX_CHARS_MAX,
+  ROLES_MAX,
+  URL_CHARS_MAX,
+} from '#shared/limits.ts'

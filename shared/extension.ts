@@ -7,7 +7,7 @@ import type { Plugin } from './plugins/definition.ts'
  * their members: `node` and `nodeOptions`, `supervisor`, `worker` and `gatewayOptions`, and `cli`.
  */
 export interface Extension {
-  /** The name of its folder. */
+  /** The name of its folder, or of its file. */
   readonly name: string
   /** The extensions whose services or kinds it cannot work without. They start before it, and stop after it. */
   readonly needs?: readonly string[]
@@ -27,18 +27,29 @@ export interface Extension {
   readonly libraryFiles?: readonly string[]
 }
 
+const DEFINED = new WeakSet<object>()
+
 /**
- * Defines an extension. `manifest.ts` in its folder exports the result.
+ * Defines an extension. Export the result as the default of a file in the folder of `--plugins`. A built-in one is exported by
+ * `manifest.ts` in its folder.
  *
  * @example
- * export const notes = defineExtension({
+ * export default defineExtension({
  *   name: 'notes',
- *   kinds: { Note: { plural: 'notes', summary: 'A note.', schema: async () => (await import('./note.ts')).noteSchema } },
- *   node: () => import('./node.ts'),
+ *   kinds: { Note: { plural: 'notes', summary: 'A note.', schema: async () => z.strictObject({ text: z.string() }) } },
+ *   node: async () => ({
+ *     start: ({ config, logger }) => config.watch(['Note'], ({ puts }) => logger.info({ count: puts.length }, 'notes have changed')),
+ *   }),
  * })
  */
 export function defineExtension(extension: Extension): Extension {
+  DEFINED.add(extension)
   return extension
+}
+
+/** Whether a value is a result of `defineExtension`. */
+export function isExtension(value: object): value is Extension {
+  return DEFINED.has(value)
 }
 
 /** The type of each service, by name. Whoever defines the contract of a service adds it with `declare module`. */

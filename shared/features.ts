@@ -20,12 +20,15 @@ export type Release = {
   readonly version: string
   /** The highest feature level that the node supports. */
   readonly featureLevel: number
+  /** The kinds of the operator's extensions, sorted. Omitted: none. */
+  readonly kinds?: readonly string[] | undefined
 }
 
 /** Parses a release from another node or the disk. */
 export const releaseSchema = z.object({
   version: z.string().min(1).max(64),
   featureLevel: z.int().min(1),
+  kinds: z.array(z.string().max(64)).readonly().optional(),
 })
 
 /** The release of this program. */
@@ -44,5 +47,9 @@ export function levelOf({ release }: { readonly release?: Release | undefined })
 
 /** Whether two announcements are equal. */
 export function isSameRelease(a: Release | undefined, b: Release | undefined): boolean {
-  return a?.version === b?.version && a?.featureLevel === b?.featureLevel
+  return (
+    a?.version === b?.version &&
+    a?.featureLevel === b?.featureLevel &&
+    a?.kinds?.join() === b?.kinds?.join()
+  )
 }

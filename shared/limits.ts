@@ -128,10 +128,6 @@ export const LINK_LINE_BYTES_MAX = 64 * 1024
 export const EDITED_HEADERS_MAX = 100
 /** Highest `bodyBytesMax` of `script` and `transform`. @limit Other plugins */
 export const READ_BODY_BYTES_MAX = 4 * 1_024 * 1_024
-/** How long browsers may be told to cache a preflight response. */
-export const CORS_AGE_SECONDS_MAX = 86_400
-/** Highest accepted age of a request signature. */
-export const SIGNATURE_AGE_SECONDS_MAX = 86_400
 export const EVENTS_WAITING_MAX = 1_000
 export const REPORT_MS = 5_000
 export const QUARANTINED_MAX = 1_000
@@ -176,7 +172,3 @@ export const BODY_BYTES_BOUND_MAX = Number.MAX_SAFE_INTEGER
 export const CERTIFICATES_CHARS_MAX = 256 * 1024
 /** Definitions that a gateway holds, including Consumers. @limit Definitions */
 export const DEFINITIONS_MAX = 2_000_000
-/** Keys or key URLs in the options of one plugin. @limit Authentication */
-export const TOKEN_KEYS_MAX = 32
-/** Shortest key for the HS algorithms (RFC 7518 3.2) and for session encryption. @limit Authentication */
-export const SHARED_KEY_BYTES_MIN = 32

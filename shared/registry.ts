@@ -3,6 +3,7 @@
 import { assert } from './assert.ts'
 import type { Extension } from './extension.ts'
 import type { Plugin } from './plugins/definition.ts'
+import type { ExtensionKinds } from './definitions/kind-spec.ts'
 
 /** The type of each registered plugin, by name. Add to it with `declare module`, and definitions get the types of its options. */
 export interface Plugins {}
@@ -27,6 +28,8 @@ export type Modules = {
 }
 
 let modules: Modules | null = null
+let custom: readonly Extension[] = []
+let areKindsInUse = false
 
 /** Call it once in each thread, before any other module of the core loads. Throws if an extension needs an extension or a plugin that is missing. */
 export function register(given: Modules): void {
@@ -45,6 +48,29 @@ export function register(given: Modules): void {
 export function registered(): Modules {
   assert(modules !== null, 'bin/modules.ts is imported before the core')
   return modules
+}
+
+/** Adds an operator's extensions, after the built-in ones. Call it once, before the kinds are in use. */
+export function addCustomExtensions(extensions: readonly Extension[]): void {
+  assert(!areKindsInUse, "operators' extensions are added before the table of kinds loads")
+  custom = extensions
+  modules = { ...registered(), extensions: sortByNeeds([...registered().extensions, ...custom]) }
+}
+
+/** Returns the operator's extensions. */
+export function listCustomExtensions(): readonly Extension[] {
+  return custom
+}
+
+/** Returns the kinds of all extensions. None can be added afterwards, so no public entry may call it while it loads. */
+export function listExtensionKinds(): readonly (readonly [string, ExtensionKinds[string]])[] {
+  areKindsInUse = true
+  return registered().extensions.flatMap(({ kinds = {} }) => Object.entries(kinds))
+}
+
+/** Returns the names of the kinds of the operator's extensions, sorted. */
+export function listCustomKinds(): readonly string[] {
+  return custom.flatMap(({ kinds = {} }) => Object.keys(kinds)).toSorted()
 }
 
 /** Returns the extensions, each after those that it needs, and otherwise in their order. Throws for a missing one, and for a cycle. */

@@ -19,7 +19,7 @@ import { findRequest, type PastRequest } from '../past-requests.ts'
 import { defineCommand, type Terminal } from '#shared/command/command.ts'
 import { compileLoaded, loadDefinitions, FILE_OPTION } from '../documents/load-definitions.ts'
 import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
-import { UsageError, readHeader } from '#shared/command/failures.ts'
+import { UsageError, parseHeaderArgument } from '#shared/command/failures.ts'
 import { printJson, OUTPUT_OPTION, printable } from '#shared/command/output.ts'
 import { colours, type Colours } from '#shared/command/colour.ts'
 import { DEFAULT_GROUP, GROUP_NAME } from '#shared/groups.ts'
@@ -238,7 +238,7 @@ function readRequest(method: string, url: string, headers: readonly string[]): A
   }
   const byName = new Map<string, string>()
   for (const header of headers) {
-    const [name, value] = readHeader(header)
+    const [name, value] = parseHeaderArgument(header)
     const key = name.toLowerCase()
     const earlier = byName.get(key)
     byName.set(key, earlier === undefined ? value : earlier + fieldSeparator(key) + value)

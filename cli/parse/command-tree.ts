@@ -1,6 +1,7 @@
 import { catalog } from '#shared/plugins/catalog.ts'
-import { registered } from '#shared/registry.ts'
+import { listCustomExtensions, registered } from '#shared/registry.ts'
 import type { Command } from '#shared/command/command.ts'
+import { RaftwayError } from '#shared/errors.ts'
 
 type Family = () => Promise<readonly Command[]>
 
@@ -88,15 +89,31 @@ export function groupsOf(commands: readonly Command[]): Readonly<Record<string, 
 
 /** Loads the commands that `firstWord` may belong to: one group, or all groups if the word is unknown. */
 export async function loadCommands(firstWord: string | undefined): Promise<readonly Command[]> {
-  const family = Object.hasOwn(FAMILIES, firstWord ?? '') ? FAMILIES[firstWord ?? ''] : undefined
+  const families = listFamilies()
+  const family = families.get(firstWord ?? '')
   if (family !== undefined) return await family()
   const ofPlugin = catalog().plugins.get(firstWord ?? '')?.commands
   if (ofPlugin !== undefined) return await ofPlugin()
   const all = [
-    ...Object.values(FAMILIES),
+    ...families.values(),
     ...[...catalog().plugins.values()].flatMap(({ commands }) => commands ?? []),
   ]
   return (await Promise.all(all.map((load) => load()))).flat()
+}
+
+/** Returns the built-in families, and those of the operator's extensions. Throws PLUGIN_UNUSABLE if two have the same word. */
+function listFamilies(): ReadonlyMap<string, Family> {
+  const families = new Map(Object.entries(FAMILIES))
+  for (const { name, commands = {} } of listCustomExtensions()) {
+    for (const [word, family] of Object.entries(commands)) {
+      if (families.has(word) || catalog().plugins.get(word)?.commands !== undefined) {
+        const detail = `--plugins: the extension "${name}" is invalid: commands.${word}: there is already such a command: rename yours`
+        throw new RaftwayError('PLUGIN_UNUSABLE', detail)
+      }
+      families.set(word, family)
+    }
+  }
+  return families
 }
 
 /** Every command, and the descriptions of words that only group subcommands (`cluster`). */

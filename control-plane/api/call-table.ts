@@ -1,3 +1,7 @@
+import { CUSTOM_TAG } from '#shared/api/contract.ts'
+import { EXTENSION_KINDS } from '#shared/definitions/kinds.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { listCustomKinds } from '#shared/registry.ts'
 import { CERTIFICATE_STATUS_CALL, SECRET_STATUS_CALL } from './definitions/certificate-status.ts'
 import { CALLER_INFO_CALL } from './caller-info.ts'
 import { CLUSTER_CALLS } from './cluster/cluster.ts'
@@ -49,6 +53,33 @@ export function apiCalls(): readonly Call[] {
     snapshotCall(),
     ...NODE_PARTS.flatMap(({ calls = [] }) => calls),
   ]
+  checkCustomRoutes(calls)
   // A later call replaces an earlier one with the same route.
   return [...new Map(calls.map((call) => [call.contract.route, call])).values()]
+}
+
+/** Throws PLUGIN_UNUSABLE if a kind or a call of an operator's extension has the path of another call. */
+function checkCustomRoutes(calls: readonly Call[]): void {
+  const contracts = calls.map(({ contract }) => contract)
+  const others = calls
+    .filter((call) => !DEFINITION_CALLS.includes(call))
+    .map(({ contract }) => contract)
+  for (const [kind, { plural }] of EXTENSION_KINDS.filter(([name]) =>
+    listCustomKinds().includes(name),
+  )) {
+    const taken = others.find(({ route }) => `${route}/`.includes(` /v1/${plural}/`))
+    if (taken === undefined) continue
+    const detail = `--plugins: kinds.${kind}: the call ${taken.route} has the path of its plural: rename one of them`
+    throw new RaftwayError('PLUGIN_UNUSABLE', detail)
+  }
+  for (const own of contracts.filter(({ tag }) => tag === CUSTOM_TAG)) {
+    if (
+      !contracts.some(
+        (other) => other !== own && (other.route === own.route || other.id === own.id),
+      )
+    )
+      continue
+    const detail = `--plugins: the call ${own.id}, ${own.route}: there is already a call with this id or route: rename yours`
+    throw new RaftwayError('PLUGIN_UNUSABLE', detail)
+  }
 }

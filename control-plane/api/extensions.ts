@@ -5,17 +5,23 @@ import { describeError, isRaftwayError } from '#shared/errors.ts'
 import { startParts, type ExtensionPart, type ServiceRegistry } from '#shared/extension.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { registered } from '#shared/registry.ts'
+import type { Config } from '#shared/definitions/config-watch.ts'
+import type { Logger } from '#shared/logger.ts'
 import { runAsLeader } from '../base/leader-task.ts'
 import type { CheckedServerOptions } from '../options.ts'
 import type { FreeSpace } from '../ports.ts'
 import type { Call } from './calls.ts'
 import type { ApiContext } from './context.ts'
+import { appliedConfig } from './applied-config.ts'
 
 /** What a node gives to an extension. */
 export type NodeHost = {
   /** The extension's own options are under its name. */
   readonly options: CheckedServerOptions
   readonly services: ServiceRegistry
+  /** Watch it in `start`. Listeners run while the node applies a write, so they must be fast. */
+  readonly config: Config
+  readonly logger: Logger
   /** The state, the clock, the log, and everything else that admin calls get. */
   readonly api: ApiContext
   readonly alarms: Alarms
@@ -56,7 +62,7 @@ export const NODE_PARTS = await Promise.all(
 
 /** Starts all extensions. `stack` stops them, and their tasks before them. */
 export async function startExtensions(
-  given: Omit<NodeHost, 'services' | 'repeatAsLeader'>,
+  given: Omit<NodeHost, 'services' | 'config' | 'logger' | 'repeatAsLeader'>,
   stack: AsyncDisposableStack,
 ): Promise<void> {
   const { api } = given
@@ -64,6 +70,8 @@ export async function startExtensions(
   const host: NodeHost = {
     ...given,
     services: api.services,
+    config: appliedConfig(api.plane, (error) => api.barrier.report(error), tasks),
+    logger: api.logger,
     repeatAsLeader: (...task) => tasks.defer(repeatAsLeader(api, ...task)),
   }
   const loaders = NODE_PARTS.map((part) => () => part)

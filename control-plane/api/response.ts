@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http'
 import { RESPONSE_STALL_MS_MAX } from '../limits.ts'
-import { otherWork } from '#shared/process/turns.ts'
+import { yieldToEventLoop } from '#shared/process/turns.ts'
 
 const JSON_TYPE = 'application/json; charset=utf-8'
 
@@ -60,7 +60,7 @@ export async function streamResponse(
     if (text.length < STREAM_CHUNK_CHARS) continue
     const isTaken = response.write(text)
     text = ''
-    await (isTaken ? otherWork() : drained(response))
+    await (isTaken ? yieldToEventLoop() : drained(response))
     if (response.destroyed) return
   }
   response.end(`${text}]}`)

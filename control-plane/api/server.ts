@@ -39,7 +39,7 @@ import { ReadingService } from '../fleet/readings.ts'
 import { RolloutBoard } from '../fleet/rollout.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
-import { otherWork, takeTurn } from '#shared/process/turns.ts'
+import { yieldToEventLoop, takeTurn } from '#shared/process/turns.ts'
 import { ClientCertificates, createTlsServer, type ApiTls } from './tls.ts'
 import { UsageRelay } from './gateways/usage-relay.ts'
 import { acceptUpgrade, asksForLink } from './watch/watch.ts'
@@ -123,10 +123,12 @@ export function startApi(options: ApiOptions): Promise<ApiServer> {
 }
 
 async function serve(options: ApiOptions): Promise<ApiServer> {
+  // It may throw, so it comes before anything that must be closed.
+  const allCalls = apiCalls()
   const ownPorts = [...(options.denied?.ownPorts ?? [])]
   const room = createRoom(options, guardOf(options, ownPorts))
   const { api } = room
-  const app = createApp(api, apiCalls())
+  const app = createApp(api, allCalls)
   const server = listenerFor(options.tls ?? null, {
     maxHeaderSize: API_HEAD_BYTES_MAX,
     headersTimeout: api.bounds.headersMsMax,
@@ -210,7 +212,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
   const metrics: Metrics = new Metrics(() => metricsSource(api), options.disk)
   const certificates = tls === undefined ? null : new ClientCertificates(tls, options)
   const authenticator = createAuthenticator(options, certificates, () => api)
-  const hub = new WatchHub({ plane, clock, logger, bounds, metrics, otherWork, sealKeys })
+  const hub = new WatchHub({ plane, clock, logger, bounds, metrics, yieldToEventLoop, sealKeys })
   const leaderWaitMs = Math.max(1_000, 2 * (options.electionMs ?? ELECTION_MS_DEFAULT))
   const services = new ServiceRegistry()
   const fleet = createFleet(options, { hub, bounds, metrics, leaderWaitMs, services })

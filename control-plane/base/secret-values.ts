@@ -1,4 +1,4 @@
-import { openedText } from '#shared/definitions/secrets/opened-secret.ts'
+import { decryptSecret } from '#shared/definitions/secrets/opened-secret.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { maySendTo } from '#shared/definitions/secrets/secret-hosts.ts'
 import { groupsText } from '#shared/groups.ts'
@@ -28,5 +28,5 @@ export function authorizationOf(
   if (!maySendTo(found.spec.hosts, url)) throw new Error(`the Secret ${name} is not for this host`)
   if (groups !== undefined && !allowsCertificate(found.spec, groups))
     throw new Error(`\`groups\` of the Secret ${name} do not include ${groupsText(groups)}`)
-  return openedText(sealKeys, { kind: 'Secret', name, path: 'spec.value' }, found.spec.value)
+  return decryptSecret(sealKeys, { kind: 'Secret', name, path: 'spec.value' }, found.spec.value)
 }

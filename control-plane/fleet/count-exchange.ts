@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto'
-import { CountSum, type Counted } from '#shared/protocols/count-sum.ts'
+import { CountSum, type SharedCount } from '#shared/protocols/count-sum.ts'
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
 import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '#shared/limits.ts'
 import { takeTurn } from '#shared/process/turns.ts'
@@ -12,7 +12,7 @@ import type { Sender } from './rate-budget.ts'
 import { CONSUMERS } from '#shared/routing/groups/references.ts'
 
 /** How far a gateway that polls has read: a round, and the part of it that the gateway knows. */
-type RoundPosition = { readonly round: number; readonly known: readonly Counted[] }
+type RoundPosition = { readonly round: number; readonly known: readonly SharedCount[] }
 
 /** Bytes of shared counts that a node sends to its gateways per second. Beyond this, it sends them less often. */
 const COUNTS_BYTES_PER_SECOND_MAX = 64 * 1024 * 1024
@@ -30,7 +30,7 @@ export type MarkerStore = {
   /** The position after the newest marker. */
   readonly end: number
   /** Returns false if its account has no room for it. */
-  add(marker: Counted, nowMs: number): boolean
+  add(marker: SharedCount, nowMs: number): boolean
   /** Adds the markers from `position` on to `sum`, as many as fit. Returns the position to continue from. 0 is the beginning. */
   read(position: number, sum: Pick<CountSum, 'add'>, nowMs: number): number
 }
@@ -80,7 +80,7 @@ type Subscriber = Listening & {
 }
 
 /** The counts of one link. `add` records a notice from the gateway. */
-export type CountSubscription = { add(counts: readonly Counted[]): void; end(): void }
+export type CountSubscription = { add(counts: readonly SharedCount[]): void; end(): void }
 
 /**
  * Exchanges the counts of cluster-wide limits between gateways. The node keeps one sum for each group, with the counts of the
@@ -109,7 +109,7 @@ export class CountExchange {
   }
 
   /** Records the counts of a gateway that polls, and returns those of the others. */
-  exchange(sender: Sender, counts: readonly Counted[]): CountsResponse {
+  exchange(sender: Sender, counts: readonly SharedCount[]): CountsResponse {
     const { name: gateway, group } = sender
     const { rounds, polling: all } = this.#audienceOf(group)
     const nowMs = this.#options.clock.monotonic()
@@ -164,7 +164,7 @@ export class CountExchange {
   }
 
   /** Between nodes, the bucket of a count is preceded by the sender's group and a space, because that decides who gets it. */
-  #takeOwn(given: readonly Counted[], sender: Sender): void {
+  #takeOwn(given: readonly SharedCount[], sender: Sender): void {
     const { group } = sender
     const { metrics } = this.#options
     const withGroup = memoized((bucket) => `${group} ${bucket}`)
@@ -185,7 +185,7 @@ export class CountExchange {
   }
 
   /** Records counts and markers. Returns the counts. */
-  #take(all: readonly Counted[]): readonly Counted[] {
+  #take(all: readonly SharedCount[]): readonly SharedCount[] {
     const nowMs = this.#options.clock.monotonic()
     const markers = this.#options.markers()
     const counts = all.filter((counted) => {
@@ -251,7 +251,7 @@ export class CountExchange {
   }
 
   /** Returns how long the node must wait to stay within its limits, in milliseconds. */
-  #sendRound(subscribers: ReadonlySet<Subscriber>, counts: readonly Counted[]): number {
+  #sendRound(subscribers: ReadonlySet<Subscriber>, counts: readonly SharedCount[]): number {
     if (counts.length === 0 || subscribers.size === 0) return 0
     const rest = this.#restOf(counts)
     for (const subscriber of subscribers) {
@@ -266,7 +266,7 @@ export class CountExchange {
     return 1_000 * secondsEach * subscribers.size
   }
 
-  #restOf(counts: readonly Counted[]): Buffer {
+  #restOf(counts: readonly SharedCount[]): Buffer {
     const body: CountsResponse = { seed: this.#seed(), counts }
     return Buffer.from(`${JSON.stringify(body)}}\n`)
   }
@@ -283,7 +283,7 @@ export class CountExchange {
   }
 }
 
-function isMarker(counted: Counted): boolean {
+function isMarker(counted: SharedCount): boolean {
   return counted[3] === 0
 }
 
@@ -316,11 +316,11 @@ const COUNTS_KEPT_MAX = 200_000
 class CountRounds {
   readonly #open = new CountSum()
   /** Oldest first. The last one directly precedes the open round. */
-  readonly #closed: (readonly Counted[])[] = []
+  readonly #closed: (readonly SharedCount[])[] = []
   #closedCounts = 0
   #round = 0
 
-  add(counted: Counted): void {
+  add(counted: SharedCount): void {
     this.#open.add(counted)
   }
 
@@ -340,7 +340,7 @@ class CountRounds {
   }
 
   /** Ends the open round and returns its counts. Forgets the rounds before `oldestNeeded`. */
-  close(oldestNeeded: number): readonly Counted[] {
+  close(oldestNeeded: number): readonly SharedCount[] {
     const counts = this.#open.take()
     this.#closed.push(counts)
     this.#closedCounts += counts.length

@@ -1,18 +1,24 @@
 import { RaftwayError } from '#shared/errors.ts'
 import { LEAST_LEVEL, levelOf } from '#shared/features.ts'
-import type { Command, NodeAddress } from '../ports.ts'
+import { listCustomKinds } from '#shared/registry.ts'
+import type { Command, LoggedOperation, NodeAddress } from '../ports.ts'
 import { levelOfCommand } from '../state-machine/feature-level.ts'
+import { readInput } from '../base/stored-definition.ts'
 
 /**
  * Keeps entries out of the log that some member could not apply. A new kind of command or definition is proposed only after all
  * members announce its feature level. A node may not join if its feature level is below the one that the log uses. Proposed entries
  * count immediately, not when they are applied: a joining node as a member, and a command as used. Otherwise both could pass their
  * checks before either is visible.
+ *
+ * The kinds of operators' extensions have no level. Members announce them by name: a write needs all members to have its kinds, and a
+ * joining node needs the kinds of all members.
  */
 export class FeatureGate {
   readonly #levelOf: (command: Command) => number
   readonly #applied: { readonly state: { readonly featureLevel: number } }
   readonly #known: () => readonly NodeAddress[]
+  readonly #customKinds = listCustomKinds()
   /** Highest level of the commands that this leader has proposed. */
   #taken: number = LEAST_LEVEL
 
@@ -43,6 +49,7 @@ export class FeatureGate {
 
   /** Throws FEATURE_UNAVAILABLE if a member does not support the command. `extra.behind` lists those members. */
   assertAdmitted(command: Command): void {
+    this.#assertKindsKnown(command)
     const needed = this.#levelOf(command)
     if (needed <= LEAST_LEVEL) return
     const behind = this.members.filter((member) => levelOf(member) < needed)
@@ -52,13 +59,22 @@ export class FeatureGate {
     throw new RaftwayError('FEATURE_UNAVAILABLE', detail, {
       extra: {
         featureLevel: needed,
-        behind: behind.map((member) => ({
-          name: member.name,
-          version: member.release?.version ?? null,
-          featureLevel: levelOf(member),
-        })),
+        behind: behind.map(describeMember),
       },
     })
+  }
+
+  #assertKindsKnown(command: Command): void {
+    if (command.type !== 'write') return
+    for (const kind of this.#customKinds) {
+      const behind = this.members.filter((member) => !hasKind(member, kind))
+      if (behind.length === 0 || !command.operations.some((each) => concerns(each, kind))) continue
+      const who = behind.map(({ name }) => name).join(', ')
+      const detail = `not every member has the extension with the kind ${kind}: restart ${who} with it in the folder of --plugins`
+      throw new RaftwayError('FEATURE_UNAVAILABLE', detail, {
+        extra: { behind: behind.map(describeMember) },
+      })
+    }
   }
 
   /** Records that an admitted command was proposed. */
@@ -73,6 +89,14 @@ export class FeatureGate {
 
   /** Throws VERSION_TOO_OLD for a node that could not apply the log. Propose its membership in the same turn. */
   assertMayJoin(newcomer: NodeAddress): void {
+    const others = this.members.filter(({ id }) => id !== newcomer.id)
+    const missing = others
+      .flatMap(({ release }) => release?.kinds ?? [])
+      .find((kind) => !hasKind(newcomer, kind))
+    if (missing !== undefined) {
+      const detail = `${newcomer.name} cannot join: it lacks the extension with the kind ${missing}; start it with the --plugins of the members`
+      throw new RaftwayError('VERSION_TOO_OLD', detail)
+    }
     const used = Math.max(this.#applied.state.featureLevel, this.#taken)
     if (levelOf(newcomer) >= used) return
     throw new RaftwayError(
@@ -86,4 +110,25 @@ export class FeatureGate {
 function programOf({ release }: NodeAddress): string {
   if (release === undefined) return 'of unknown version'
   return `raftway ${release.version}, feature level ${release.featureLevel}`
+}
+
+function hasKind({ release }: NodeAddress, kind: string): boolean {
+  return release?.kinds?.includes(kind) === true
+}
+
+/** Whether an operation writes or deletes a definition of the kind, or stages that for a rollout. */
+function concerns(operation: LoggedOperation, kind: string): boolean {
+  if (operation.op !== 'put') return operation.kind === kind
+  if (operation.definition.kind !== 'StagedChange') return operation.definition.kind === kind
+  const staged = readInput(operation.definition)
+  return staged.kind === 'StagedChange' && staged.spec.definition.kind === kind
+}
+
+/** An item of `behind` in the problem document. */
+function describeMember(member: NodeAddress): object {
+  return {
+    name: member.name,
+    version: member.release?.version ?? null,
+    featureLevel: levelOf(member),
+  }
 }

@@ -1,4 +1,4 @@
-import type { Counted } from '#shared/protocols/count-sum.ts'
+import type { SharedCount } from '#shared/protocols/count-sum.ts'
 import { z } from 'zod'
 import { GATEWAYS_MAX } from '#shared/limits.ts'
 import {
@@ -33,7 +33,7 @@ export type GatewayExchangeOptions = {
 export class GatewayExchange {
   readonly #lists: Listeners<[node: string, gateways: readonly GatewayStatus[]]>
   readonly #news: Listeners<[node: string, news: GatewayDelta]>
-  readonly #counts: Listeners<[readonly Counted[]]>
+  readonly #counts: Listeners<[readonly SharedCount[]]>
   readonly onGateways: GatewayChannel['onGateways'] = (listener) => this.#lists.add(listener)
   readonly onDelta: GatewayChannel['onDelta'] = (listener) => this.#news.add(listener)
   readonly onCounts: GatewayChannel['onCounts'] = (listener) => this.#counts.add(listener)
@@ -70,13 +70,13 @@ export class GatewayExchange {
     this.#news.emit(name, body as GatewayDelta)
   }
 
-  publishCounts(counts: readonly Counted[]): void {
+  publishCounts(counts: readonly SharedCount[]): void {
     this.#tellOthers({ type: 'counts', body: counts })
   }
 
   /** Notes from cluster members are trusted to contain what `publishCounts` sent. */
   onCountsNote(body: unknown): void {
-    this.#counts.emit(body as readonly Counted[])
+    this.#counts.emit(body as readonly SharedCount[])
   }
 
   onNote(from: NodeId, body: unknown): void {

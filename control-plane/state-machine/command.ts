@@ -103,7 +103,7 @@ export function* decodeInSteps(data: Uint8Array): Generator<undefined, Command> 
   const command = version === FORMAT_VERSION ? yield* parse(data.subarray(1)) : null
   const later = laterOf(command)
   if (later !== null) {
-    const detail = `a command has the ${later}, which this version of raftway does not know: upgrade this node`
+    const detail = `a command has the ${later}, which this version of raftway does not know: upgrade this node${later.startsWith('kind') ? ', or start it with the extension of that kind in --plugins' : ''}`
     throw new RaftwayError('VERSION_TOO_OLD', detail)
   }
   if (isCommand(command)) return command

@@ -3,7 +3,7 @@ import { definitionKey } from '#shared/changes.ts'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
 import { groupsOutside, groupsText, shareGroup, unionOfGroups } from '#shared/groups.ts'
 import { offeredPlans } from '#shared/plugins/creates-consumers.ts'
-import { withRules } from '#shared/plugins/sections.ts'
+import { listPluginRules } from '#shared/plugins/sections.ts'
 import {
   allowedGroups,
   groupsLine,
@@ -144,7 +144,7 @@ function admitsOnlyConsumers(api: DefinitionInput | undefined, config: ProposedC
     ...api.spec.plugins,
   }
   return [...new Set(api.spec.routes.map(({ plugins }) => plugins))].some((own) =>
-    withRules({ ...inherited, ...own }).some(({ rules, options }) =>
+    listPluginRules({ ...inherited, ...own }).some(({ rules, options }) =>
       rules.admitsOnlyConsumers?.(options),
     ),
   )

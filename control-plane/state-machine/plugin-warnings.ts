@@ -1,5 +1,5 @@
 import { definitionKey } from '#shared/changes.ts'
-import { withRules } from '#shared/plugins/sections.ts'
+import { listPluginRules } from '#shared/plugins/sections.ts'
 import type { Warning } from './delivery-rules.ts'
 import type { ProposedConfig } from './proposed-config.ts'
 
@@ -12,7 +12,7 @@ export function* findPluginWarnings(
     const key = definitionKey('Api', api.name)
     for (const [at, { plugins }] of [api.spec, ...api.spec.routes].entries()) {
       const place = at === 0 ? 'spec' : `spec.routes.${at - 1}`
-      for (const { name, options, rules } of withRules(plugins)) {
+      for (const { name, options, rules } of listPluginRules(plugins)) {
         for (const { path, message } of rules.warnings?.(options) ?? [])
           warnings.push({
             subject: api,

@@ -6,7 +6,7 @@ import {
   type DefinitionInput,
   type Kind,
 } from '#shared/definitions/kinds.ts'
-import { maySendTo, secretHostOf } from '#shared/definitions/secrets/secret-hosts.ts'
+import { maySendTo, toSecretHost } from '#shared/definitions/secrets/secret-hosts.ts'
 import {
   NAMED_UPSTREAM,
   secretUsesOf,
@@ -246,7 +246,7 @@ function faultOf(use: SecretUse, definition: Definition, rules: Rules): Fault | 
   if (sentTo === null || url === null) return null
   const cure = url.startsWith('api:')
     ? 'to another API, but it is restricted to certain hosts: reference it in `headers` of the internal API'
-    : `to a host that it does not allow: use another Secret, or add "${secretHostOf(url)}" to \`hosts\` of the Secret`
+    : `to a host that it does not allow: use another Secret, or add "${toSecretHost(url)}" to \`hosts\` of the Secret`
   const message = `would send the Secret "${secret}" ${cure}`
   return { path: sentTo.path, message }
 }

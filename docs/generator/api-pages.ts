@@ -8,7 +8,7 @@ export function apiPages(): readonly (readonly [path: string, text: string])[] {
     '# Plugin API',
     'Built-in plugins and [custom plugins](../guides/custom-plugins.md) import the same modules. Most plugins need only ' +
       '`raftway/plugin`, and `zod` for their options. Raftway provides both, wherever the plugin is. To change a built-in plugin, copy ' +
-      'its folder, and give it another name.',
+      'its folder, and give it another name. [Custom extensions](../guides/custom-extensions.md) also import `raftway/extension`.',
     table(
       ['module', 'purpose'],
       entries.map(({ name, purpose }) => [

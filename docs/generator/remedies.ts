@@ -68,7 +68,8 @@ export const REMEDIES: Readonly<Record<ErrorCode, string>> = {
   FRAME_CORRUPT:
     'The link reconnects automatically. If the error recurs, check the network between the nodes.',
   WATCHER_TOO_SLOW: 'Reconnect with `from`, and read faster.',
-  FEATURE_UNAVAILABLE: 'Upgrade the members in `behind`, then write again.',
+  FEATURE_UNAVAILABLE:
+    'Upgrade the members in `behind`, or restart them with the missing extension. Then write again.',
   VERSION_TOO_OLD:
     'This node cannot read data written by a newer version. Nothing is lost: start the newer version on the same data.',
   CERTIFICATE_MISSING:

@@ -2,7 +2,7 @@ import { parseAddress } from '#shared/addresses/ip-address.ts'
 import { z } from 'zod'
 import type { Issue } from '#shared/errors.ts'
 import { CERTIFICATE_CHARS_MAX } from '#shared/limits.ts'
-import { pemFault } from '#shared/definitions/certificate-checks.ts'
+import { findPemError } from '#shared/definitions/certificate-checks.ts'
 import { remoteUrlSchema, secretNameSchema } from '#shared/definitions/common.ts'
 import { ACME_DIRECTORY_DEFAULT } from './manifest.ts'
 
@@ -94,7 +94,7 @@ export function acmeIssues(acme: AcmeOptions, hosts: readonly string[]): readonl
   const add = (path: string, message: string | null | false): void => {
     if (message) issues.push({ path, message })
   }
-  add('acme.trust', trust !== undefined && pemFault(trust))
+  add('acme.trust', trust !== undefined && findPemError(trust))
   add('acme.dns', isDns && !dns && 'is required for dns-01: specify the URL of your DNS webhook')
   add('acme.dns', !isDns && !!dns && `is not used by ${challenge}: remove it, or use dns-01`)
   add('hosts', hosts.length > ACME_HOSTS_MAX && TOO_MANY)

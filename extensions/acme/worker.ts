@@ -1,11 +1,11 @@
 import type { Server } from 'node:tls'
-import type { ConfigChange } from '#gateway/base/config-watchers.ts'
 import { reply, type Reply } from '#gateway/http/reply.ts'
 import type { WorkerHost } from '#gateway/process/extensions.ts'
-import { openedText } from '#shared/definitions/secrets/opened-secret.ts'
+import { decryptSecret } from '#shared/definitions/secrets/opened-secret.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { detachBytes } from '#shared/detach.ts'
 import { describeError } from '#shared/errors.ts'
+import type { ConfigChange } from '#shared/definitions/config-watch.ts'
 import type { Challenge } from './challenge.ts'
 
 const PREFIX = '/.well-known/acme-challenge/'
@@ -95,7 +95,7 @@ class PendingChallenges {
     const place = { kind: 'Certificate', name, path: `spec.status.challenges.${at}.key` }
     const options = {
       cert: certificate,
-      key: openedText(this.#keys, place, key),
+      key: decryptSecret(this.#keys, place, key),
       ALPNProtocols: [PROTOCOL],
       handshakeTimeout: TLS_HANDSHAKE_MS_MAX,
     }

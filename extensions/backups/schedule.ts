@@ -1,7 +1,7 @@
 import { describeError } from '#shared/errors.ts'
 import { CLOCK_SKEW_MS_MAX } from '#shared/limits.ts'
 import type { Logger } from '#shared/logger.ts'
-import { otherWork } from '#shared/process/turns.ts'
+import { yieldToEventLoop } from '#shared/process/turns.ts'
 import type { Clock } from '#control-plane/clock.ts'
 import type { BackupReport, ControlPlane, OutgoingBackup } from '#control-plane/ports.ts'
 import { unfinishedBackup } from '#control-plane/storage/backup/save-backup.ts'
@@ -219,7 +219,7 @@ async function* piecesOf(backup: OutgoingBackup, signal: AbortSignal): AsyncGene
   for await (const piece of backup.pieces()) {
     signal.throwIfAborted()
     yield piece
-    await otherWork()
+    await yieldToEventLoop()
   }
 }
 

@@ -5,7 +5,7 @@ import {
   EndedSessions,
 } from '#plugins/auth/oidc/ended-sessions.ts'
 import { FairShares } from '#shared/fair-shares.ts'
-import type { Counted, CountSum } from '#shared/protocols/count-sum.ts'
+import type { SharedCount, CountSum } from '#shared/protocols/count-sum.ts'
 
 /** The sessions that users have logged out of, as a node keeps them until they expire. Times are from a monotonic clock. */
 export class Logouts implements MarkerStore {
@@ -17,7 +17,7 @@ export class Logouts implements MarkerStore {
     return this.#ended.end
   }
 
-  add(marker: Counted, nowMs: number): boolean {
+  add(marker: SharedCount, nowMs: number): boolean {
     const session = endedSessionIn(marker, nowMs)
     if (session === null || this.#ended.has(session)) return true
     const account = marker[7] ?? ''

@@ -2,8 +2,8 @@ import { withoutManaged } from '#shared/definitions/managed.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import { describeError } from '#shared/errors.ts'
 import { QUARANTINE_REASON_CHARS_MAX } from '#shared/limits.ts'
-import { committedText } from '#shared/definitions/secrets/opened-secret.ts'
 import { canonicalJson } from '#shared/text/canonical-json.ts'
+import { committedText } from '#shared/definitions/secrets/opened-secret.ts'
 
 const NOT_AS_STORED = 'is not in the form that nodes and "raftway publish" write'
 

@@ -1,4 +1,3 @@
-import { committedText } from '#shared/definitions/secrets/opened-secret.ts'
 import { DEFINITIONS_MAX } from '#shared/limits.ts'
 import {
   COMPARED_PER_PAGE_MAX,
@@ -7,6 +6,7 @@ import {
   type ReportedDifference,
 } from '#shared/protocols/comparison-protocol.ts'
 import { membersOf, tryParseJson } from '#shared/text/json.ts'
+import { committedText } from '#shared/definitions/secrets/opened-secret.ts'
 import { keyOf, nameOfKey } from '../base/definition-text.ts'
 import type { ConfigReplica } from './config-replica.ts'
 import { isConsumerKey } from './served-consumers.ts'

@@ -1,5 +1,6 @@
 import { ConfigHash } from '#shared/config-hash.ts'
 import type { DefinitionChange } from '#shared/changes.ts'
+import { committedText, SEALED_MARK } from '#shared/definitions/secrets/opened-secret.ts'
 import { ConsumerStore, type ConsumerDelta } from '../callers/consumers/consumer-store.ts'
 import { isConsumerText } from '../callers/consumers/consumer-hash.ts'
 import {
@@ -10,7 +11,6 @@ import {
   type DefinitionName,
 } from '../base/definition-text.ts'
 import type { LocalSecrets } from './local-secrets.ts'
-import { SEALED_MARK, committedText } from '#shared/definitions/secrets/opened-secret.ts'
 
 /** The changes of one config step, in no particular order. Texts are canonical definitions. */
 export type Delta = {

@@ -1,5 +1,5 @@
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
-import { type Counted, CountSum, type CountSource } from '#shared/protocols/count-sum.ts'
+import { type SharedCount, CountSum, type CountSource } from '#shared/protocols/count-sum.ts'
 import { describeError } from '#shared/errors.ts'
 import { COUNTS_MS } from '#shared/limits.ts'
 import type { Logger } from '#shared/logger.ts'
@@ -65,7 +65,7 @@ export class CountReporter {
   }
 
   /** Adds the counts of a worker. */
-  add(counts: readonly Counted[]): void {
+  add(counts: readonly SharedCount[]): void {
     for (const counted of counts) this.#sum.add(counted)
     this.#askEvery(COUNTS_MS)
   }

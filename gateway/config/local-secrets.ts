@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { resealText } from '#shared/definitions/secrets/opened-secret.ts'
 import {
   readSealKeys,
   sealKeyOf,
@@ -9,6 +8,7 @@ import {
   type SealKeys,
 } from '#shared/definitions/secrets/seal.ts'
 import { replaceFile } from '#shared/process/files.ts'
+import { resealText } from '#shared/definitions/secrets/opened-secret.ts'
 
 const KEY_FILE = 'secrets.key'
 

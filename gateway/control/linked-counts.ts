@@ -1,6 +1,6 @@
 import { COUNTS_FORGOTTEN_MS } from '#shared/limits.ts'
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
-import { CountSum, type Counted } from '#shared/protocols/count-sum.ts'
+import { CountSum, type SharedCount } from '#shared/protocols/count-sum.ts'
 import type { OwnNotices } from '#shared/protocols/link-protocol.ts'
 import type { NodeLink } from './node-link.ts'
 
@@ -13,7 +13,7 @@ const RENEW_MS = COUNTS_FORGOTTEN_MS / 4
 export class LinkedCounts {
   readonly link: NodeLink
   /** The counts of notices that no sum has included yet, by the number of the notice. */
-  readonly #sent = new Map<number, readonly Counted[]>()
+  readonly #sent = new Map<number, readonly SharedCount[]>()
   #notices = 0
   #sentAtMs = Number.NEGATIVE_INFINITY
 
@@ -29,7 +29,7 @@ export class LinkedCounts {
   }
 
   /** Sends counts. Without any, it asks for the seed. */
-  send(all: readonly Counted[]): void {
+  send(all: readonly SharedCount[]): void {
     this.#sentAtMs = performance.now()
     for (let at = 0; at === 0 || at < all.length; at += NOTICE_COUNTS_MAX) {
       const counts = all.slice(at, at + NOTICE_COUNTS_MAX)
@@ -39,8 +39,8 @@ export class LinkedCounts {
     }
   }
 
-  #less(counts: readonly Counted[], [after, through]: OwnNotices): readonly Counted[] {
-    const own: Counted[] = []
+  #less(counts: readonly SharedCount[], [after, through]: OwnNotices): readonly SharedCount[] {
+    const own: SharedCount[] = []
     for (const [notice, sent] of this.#sent) {
       if (notice > through) break
       // Earlier notices were in a round that this gateway has missed.

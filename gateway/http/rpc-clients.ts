@@ -1,5 +1,5 @@
 import type { ErrorCode } from '#shared/errors.ts'
-import { envelope } from '#shared/net/grpc-envelope.ts'
+import { encodeEnvelope } from '#shared/net/grpc-envelope.ts'
 import { CONNECT_CODES } from '#shared/records/grpc-status.ts'
 import type { Exchange } from './exchange.ts'
 import {
@@ -47,7 +47,7 @@ const EXPOSE_LINE = 'Access-Control-Expose-Headers: grpc-status, grpc-message\r\
 const NOTHING = Buffer.alloc(0)
 
 /** Describes a gRPC-Web call (gRPC, PROTOCOL-WEB.md). Null: the request is not one. */
-export function grpcWebCallOf(request: RpcRequest): GrpcWebCall | null {
+export function parseGrpcWebCall(request: RpcRequest): GrpcWebCall | null {
   if (request.method !== 'POST') return null
   const match = GRPC_WEB_TYPE.exec(request.header('content-type') ?? '')
   if (match === null) return null
@@ -63,7 +63,7 @@ export function grpcWebCallOf(request: RpcRequest): GrpcWebCall | null {
 export function isRpc(request: RpcRequest): boolean {
   return (
     isGrpc(request) ||
-    grpcWebCallOf(request) !== null ||
+    parseGrpcWebCall(request) !== null ||
     connectStreamTypeOf(request) !== undefined ||
     isConnectUnary(request)
   )
@@ -80,7 +80,7 @@ export function rpcReply(request: RpcRequest, reply: Formatted): Formatted {
   const { code, status } = reply
   if ((code === null && status < 400) || !isRpc(request)) return reply
   const error = code === null ? null : grpcErrorOf(code, reply)
-  const web = grpcWebCallOf(request)
+  const web = parseGrpcWebCall(request)
   if (web !== null) {
     // Other libraries derive a status from a plain HTTP error. Google's reports "unknown".
     const lines = statusLines(error ?? { status: grpcStatusOf(status), message: `HTTP ${status}` })
@@ -109,7 +109,7 @@ function connectReply(
   const error = { code: CONNECT_CODES[status], message }
   const streamType = connectStreamTypeOf(request)
   if (streamType !== undefined) {
-    const body = envelope(END_OF_STREAM, Buffer.from(JSON.stringify({ error })))
+    const body = encodeEnvelope(END_OF_STREAM, Buffer.from(JSON.stringify({ error })))
     return { ...reply, status: 200, headers: fromLines(retyped(reply, streamType)), body }
   }
   const body = Buffer.from(JSON.stringify(error))

@@ -1,6 +1,6 @@
 import type { DenyList } from '#shared/addresses/denied-targets.ts'
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
-import type { Counted } from '#shared/protocols/count-sum.ts'
+import type { SharedCount } from '#shared/protocols/count-sum.ts'
 import type { CounterName, Readings } from '#shared/protocols/reading-protocol.ts'
 import type { Quarantined } from '#shared/routing/types.ts'
 import type { UsageColumn } from '../callers/quotas/usage-columns.ts'
@@ -125,7 +125,7 @@ export type SupervisorCalls = {
     counts: Omit<RecordBlock, 'bytes'>,
   ): Uint8Array<ArrayBuffer>
   /** Counts of limits that all gateways share. */
-  addCounts(counts: readonly Counted[]): void
+  addCounts(counts: readonly SharedCount[]): void
   /** Quota usage since the last batch. */
   addUsage(batch: number, counts: readonly UsageColumn[]): void
   /** Request events that a subscriber needs. */

@@ -166,7 +166,7 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>, given: Rep
   })
   const { counters, events, limitStore, sharedCounts, usage } = counts
   const callers = { affinityKey, consumers, counters, limitStore, sharedCounts, usage }
-  const system = { ...clocks, log, sealKeys: settings.sealKeys }
+  const system = { ...clocks, log }
   const services = new WorkerServices(
     loaded.pluginServices,
     {
@@ -174,6 +174,7 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>, given: Rep
       ...shared,
       ...callers,
       ...system,
+      findService: (name) => extensions.services.find(name),
       send: innerSender({ ...shared, guard, upstreams }),
     },
     {

@@ -363,7 +363,7 @@ export class RequestState<T> {
 }
 
 /** Notes the code and the reason of the reply that ends a request, or that aborts its response. */
-export function noteError(context: RequestContext, reply: Reply): void {
+export function recordError(context: RequestContext, reply: Reply): void {
   const { code, message, reason } = reply
   const { exchange, internal } = context
   context.code = code
@@ -395,7 +395,7 @@ export function markAsPersonal({ calledBy }: RequestContext): void {
 }
 
 /** Returns the effects of the plugins on the request's route, in the order of the plugins. */
-export function effectsOf({ internal }: RequestContext): readonly Effects[] {
+export function getPluginEffects({ internal }: RequestContext): readonly Effects[] {
   return internal.plugins?.effects ?? []
 }
 
@@ -453,7 +453,7 @@ export type ServedHead = {
   readonly headers: ReadonlyHeaders
   /** Null: unknown until the body ends. */
   readonly length: number | null
-  /** Whether the headers may contain addresses of the target. See `namesAddresses`. */
+  /** Whether the headers may contain addresses of the target. See `containsAddresses`. */
   readonly hasAddresses: boolean
   /** What other plugins see, such as the headers of the whole response for a 304. Default: `headers`. */
   readonly receivedHeaders?: ReadonlyHeaders

@@ -7,7 +7,7 @@ import { isRpc } from '../http/rpc-clients.ts'
 import { httpsUrl } from './https-redirect.ts'
 import { without } from '../http/hop-by-hop.ts'
 import { JSON_LINE, withHeaders, type Reply } from '../http/reply.ts'
-import { noteError, type RequestContext } from './context.ts'
+import { recordError, type RequestContext } from './context.ts'
 import type { SharedServices } from './phases/plugin.ts'
 import { encodeHeaderValue, findValue, fromLines, toLines } from '../http/headers.ts'
 import { editResponse } from './phases/header-edits.ts'
@@ -34,7 +34,7 @@ export function finalReply(context: RequestContext, given: Reply, services: Shar
   context.response.status = sent.status
   context.internal.sentLines = sent.headers.serialize()
   // An API may have replaced the message with a text that explains less.
-  noteError(context, sent.code === given.code ? given : sent)
+  recordError(context, sent.code === given.code ? given : sent)
   context.response.bytes = sent.body.length
   return sent
 }

@@ -10,7 +10,7 @@ import { dropFields } from './plugin-request.ts'
  * internal API, the calling API has set them.
  */
 export function dropForged(context: RequestContext): undefined {
-  if (context.calledBy === null) removeForged(context, IDENTITY_FIELDS)
+  if (context.calledBy === null) removeForgedHeaders(context, IDENTITY_FIELDS)
 }
 
 /** The credentials that a route handles itself. */
@@ -43,7 +43,7 @@ export function identityHeaderRemover(
     let left = removed
     for (let caller = context.calledBy; caller !== null; caller = caller.calledBy)
       left = exceptThoseOf(headersOf(caller), left)
-    if (left.hidden.length > 0) removeForged(context, left.hidden)
+    if (left.hidden.length > 0) removeForgedHeaders(context, left.hidden)
     if (left.dropped.length > 0) dropFields(context, left.dropped)
     if (left.schemes.some((scheme) => hasScheme(context, scheme)))
       dropFields(context, AUTHORIZATION)
@@ -84,7 +84,7 @@ function hasScheme({ exchange }: RequestContext, scheme: string): boolean {
 }
 
 /** Hides the fields from the target, and from later plugins too: a template or a script would trust them as the caller's identity. */
-export function removeForged(context: RequestContext, names: readonly string[]): void {
+export function removeForgedHeaders(context: RequestContext, names: readonly string[]): void {
   // This also covers trailers.
   dropFields(context, names)
   const { fields } = context.internal.exchange

@@ -13,7 +13,7 @@ import { InnerPipeline } from './forward/envelope.ts'
 import { Forwarding, maySwitchTo } from './forward/forward.ts'
 import { forwarderOf } from './forward/forwarder.ts'
 import { gatherStage, Gathering } from './phases/gather.ts'
-import { replyFor } from './forward/upstream-replies.ts'
+import { upstreamErrorReply } from './forward/upstream-replies.ts'
 import { listPrivateCookies, removePrivateCookies } from './private-cookies.ts'
 import { RequestContext, type Forwarder } from './context.ts'
 import type { RequestServices } from './services.ts'
@@ -146,7 +146,7 @@ export class Pipeline {
   #attachPending(context: RequestContext, gathering: Gathering | null): PendingExchange {
     const waiting = new PendingExchange(gathering, {
       onAbort: () => record(context, this.#services),
-      onCutOff: (code) => this.#reply(context, replyFor({ code })),
+      onCutOff: (code) => this.#reply(context, upstreamErrorReply({ code })),
     })
     context.internal.exchange.attach(waiting)
     return waiting

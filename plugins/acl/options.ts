@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { LABEL_CHARS_MAX } from 'raftway/limits'
+import { LABEL_CHARS_MAX } from 'raftway/schemas'
 
 const ACL_RULES_MAX = 100
 const ACL_VALUES_MAX = 1_000

@@ -1,11 +1,13 @@
 import { z } from 'zod'
-import { PREDICATE_CHARS_MAX, REGEX_CHARS_MAX } from 'raftway/limits'
-import { enforceOption } from 'raftway/schemas'
+import { enforceOption, REGEX_CHARS_MAX } from 'raftway/schemas'
+
+/** Length of a text that a value of a request is compared with. */
+const PATTERN_CHARS_MAX = 1_024
 
 const USER_AGENT_PATTERNS_MAX = 1_000
 
 const agentSchema = z.union([
-  z.string().min(1).max(PREDICATE_CHARS_MAX),
+  z.string().min(1).max(PATTERN_CHARS_MAX),
   z.strictObject({ regex: z.string().min(1).max(REGEX_CHARS_MAX) }),
 ])
 

@@ -1,6 +1,6 @@
 import type { Identity } from 'raftway/callers'
 import type { Effects, RequestContext } from 'raftway/plugin'
-import { effectsOf } from 'raftway/routing'
+import { getPluginEffects } from 'raftway/routing'
 import { digest } from './policy/variant.ts'
 
 /** Claims that change with each token and do not identify the caller. */
@@ -44,7 +44,7 @@ export function compileCaller(
     if (isUnedited && calledBy === null && signed === '') return caller
     let given = editsOf(context, ignored) + signed
     for (let outer = calledBy; outer?.route; outer = outer.calledBy) {
-      given += editsOf(outer, ignoredBy(effectsOf(outer)))
+      given += editsOf(outer, ignoredBy(getPluginEffects(outer)))
     }
     const edits = context.outgoing.secrets?.hashed(given) ?? given
     if (edits !== last.edits) last = { edits, hash: digest(edits) }
@@ -55,7 +55,9 @@ export function compileCaller(
 function editsOf(context: RequestContext, ignored: readonly string[]): string {
   const { addedHeaders, removedNames } = context.request
   const removed = removedNames.filter((name) => !ignored.includes(name)).join()
-  const credentials = effectsOf(context).flatMap((each) => each.credentialsOf?.(context) ?? [])
+  const credentials = getPluginEffects(context).flatMap(
+    (each) => each.credentialsOf?.(context) ?? [],
+  )
   return `${addedHeaders.omit(ignored).serialize()}${removed}\n${credentials.join('\n')}`
 }
 

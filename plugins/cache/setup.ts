@@ -1,7 +1,7 @@
 import { compileValue } from 'raftway/content'
 import { isSignedForTarget } from 'raftway/http'
 import type { Effects, Setup } from 'raftway/plugin'
-import { effectsOf } from 'raftway/routing'
+import { getPluginEffects } from 'raftway/routing'
 import type { WorkerCache } from './store/worker-cache.ts'
 import { CACHED_IN_MEMORY_BYTES_MAX } from './limits.ts'
 import { compileCaller } from './caller.ts'
@@ -39,7 +39,7 @@ export const setup: Setup<typeof plugin> = (given, host) => {
       if (context.upstream === null) return false
       if (context.outgoing.upgrade !== null || context.isGrpc || context.response.isLive)
         return false
-      route ??= routeOf(effectsOf(context))
+      route ??= routeOf(getPluginEffects(context))
       // A rollout's change must neither hide behind stored responses, nor leave its own behind.
       const { rollout } = host.current
       const isStaged = rollout !== null && rollout.apis?.includes(api) !== false

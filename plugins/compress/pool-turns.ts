@@ -1,5 +1,5 @@
 import type { RequestContext } from 'raftway/plugin'
-import { callerOf, FairQueue } from 'raftway/util'
+import { getSchedulingKey, FairQueue } from 'raftway/util'
 
 /** Input that is in the thread pool at a time: a few milliseconds of work. Files and name lookups use the same pool. */
 const IN_POOL_BYTES_MAX = 128 * 1_024
@@ -18,7 +18,7 @@ export class PoolTurns {
   /** A body may have one block waiting. `start` must not throw. */
   add(context: RequestContext, blockBytes: number, start: Start): void {
     const bytes = blockBytes + BLOCK_OVERHEAD_BYTES
-    this.#queue.add(context.route?.api ?? '', callerOf(context), { bytes, start })
+    this.#queue.add(context.route?.api ?? '', getSchedulingKey(context), { bytes, start })
     this.#startNext()
   }
 

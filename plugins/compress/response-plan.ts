@@ -1,6 +1,7 @@
-import { accepts, preferredCoding, type AcceptedCodings, type Coding } from 'raftway/http'
+import type { Coding } from 'raftway/http'
 import { HttpHeaders, type ReadonlyHeaders } from 'raftway/plugin'
 import { clientTag, tagWith } from './entity-tags.ts'
+import { accepts, preferredCoding, type AcceptedCodings } from './preferred-coding.ts'
 
 /** Codings of targets that we can decompress. */
 const PACKED = ['gzip', 'br', 'zstd', 'deflate'] as const

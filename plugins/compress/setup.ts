@@ -1,11 +1,5 @@
-import { unpackedAtOnce } from 'raftway/content'
-import {
-  accepts,
-  isSignedForTarget,
-  parseAcceptEncoding,
-  typeMatcher,
-  type Coding,
-} from 'raftway/http'
+import { decompressIfSmall } from 'raftway/content'
+import { isSignedForTarget, parseAcceptEncoding, typeMatcher, type Coding } from 'raftway/http'
 import {
   NO_HEADERS,
   type HttpHeaders,
@@ -25,6 +19,7 @@ import {
   type PlanRules,
   type ResponsePlan,
 } from './response-plan.ts'
+import { accepts } from './preferred-coding.ts'
 import type plugin from './plugin.ts'
 
 const BYTES_MIN = 1_000
@@ -135,7 +130,7 @@ class CompressedResponse implements ResponseWriter {
       plan.type === 'decompress' && exchange.method !== 'HEAD'
         ? new CodedBody(this.#context, this.#parts, {
             open: () => decompressor(plan.coding),
-            whole: (body) => unpackedAtOnce(body, plan.coding),
+            whole: (body) => decompressIfSmall(body, plan.coding),
           })
         : out
   }

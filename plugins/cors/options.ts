@@ -1,6 +1,8 @@
 import { z } from 'zod'
-import { CORS_AGE_SECONDS_MAX, REGEX_CHARS_MAX, URL_CHARS_MAX } from 'raftway/limits'
-import { headerNameSchema, methodsSchema } from 'raftway/schemas'
+import { headerNameSchema, methodsSchema, REGEX_CHARS_MAX, URL_CHARS_MAX } from 'raftway/schemas'
+
+/** How long browsers may be told to cache a preflight response. */
+const CORS_AGE_SECONDS_MAX = 86_400
 
 /** Origins of `cors`. @limit Other plugins */
 const CORS_ORIGINS_MAX = 1_000

@@ -14,7 +14,7 @@ import {
   type RequestContext,
   type Setup,
 } from 'raftway/plugin'
-import { effectsOf } from 'raftway/routing'
+import { getPluginEffects } from 'raftway/routing'
 import { DecisionCache } from 'raftway/util'
 import type { CorsOptions } from './options.ts'
 import type plugin from './plugin.ts'
@@ -76,7 +76,7 @@ export const setup: Setup<typeof plugin> = (options) => {
         ...(response.receivedHeaders.get(EXPOSE)?.split(',') ?? []),
         ...listed,
         'X-Request-Id',
-        ...effectsOf(context)
+        ...getPluginEffects(context)
           .toReversed()
           .flatMap(({ responseHeaders = [] }) => responseHeaders),
         ...response.addedHeaders.rawNames(),

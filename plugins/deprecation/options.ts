@@ -1,6 +1,5 @@
 import { z } from 'zod'
-import { URL_CHARS_MAX } from 'raftway/limits'
-import { momentSchema } from 'raftway/schemas'
+import { momentSchema, URL_CHARS_MAX } from 'raftway/schemas'
 
 /** The options of the plugin. */
 export const schema = z

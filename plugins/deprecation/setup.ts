@@ -1,7 +1,7 @@
-import { encodeHeaderValue, errorOf, type Setup } from 'raftway/plugin'
+import { encodeHeaderValue, pluginErrorReply, type Setup } from 'raftway/plugin'
 import plugin from './plugin.ts'
 
-const GONE = errorOf(plugin, 'GONE')
+const GONE = pluginErrorReply(plugin, 'GONE')
 
 /** Sends the dates with every response, also with errors of the gateway. */
 export const setup: Setup<typeof plugin> = (options, { epochMs }) => {

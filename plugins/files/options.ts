@@ -1,6 +1,5 @@
 import { z } from 'zod'
-import { isEditable } from 'raftway/http'
-import { EDITED_HEADERS_MAX } from 'raftway/limits'
+import { EDITED_HEADERS_MAX, isEditable } from 'raftway/http'
 import { headerNameSchema } from 'raftway/schemas'
 import { isHidden, ROOT_NAME } from './names.ts'
 

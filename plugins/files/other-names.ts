@@ -1,7 +1,12 @@
 // Routes protect paths, but one file has several: /docs/, /docs/index, /docs/index.html, and each precompressed variant.
 import { posix } from 'node:path'
 import type { RequestContext } from 'raftway/plugin'
-import { normalPath, takesAs, type CompiledRoute, type CurrentTable } from 'raftway/routing'
+import {
+  normalPath,
+  matchesLeniently,
+  type CompiledRoute,
+  type CurrentTable,
+} from 'raftway/routing'
 import { SUFFIXES } from './folder.ts'
 import { decodePath } from './names.ts'
 import type { FilesOptions } from './options.ts'
@@ -51,7 +56,8 @@ export function findProtectingRoute(
       const theirs = current.pluginsOf(other)?.files
       if (needs !== undefined && !needs(options) && !(theirs && needs(theirs))) continue
       const isOwnRoute = isFallback && other === current.matchRoute({ ...request, path: asked })
-      if (isOwnRoute || !takesAs(other, request, normalPath(asked), AS_WRITTEN)) return other
+      if (isOwnRoute || !matchesLeniently(other, request, normalPath(asked), AS_WRITTEN))
+        return other
     }
   }
   return null

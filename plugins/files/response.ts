@@ -1,14 +1,20 @@
-import { headerReader, httpDate, meetsPreconditions, parseDate, selectAnswer } from 'raftway/http'
 import {
-  errorOf,
-  noteError,
+  headerReader,
+  httpDate,
+  meetsPreconditions,
+  parseDate,
+  evaluateConditions,
+} from 'raftway/http'
+import {
+  pluginErrorReply,
+  recordError,
   withReason,
   type ReadonlyHeaders,
   type Reply,
   type RequestContext,
 } from 'raftway/plugin'
 import {
-  replyFor,
+  upstreamErrorReply,
   type CutOff,
   type Forwarder,
   type ResponseHandler,
@@ -21,7 +27,7 @@ import plugin from './plugin.ts'
 /** How much of a large file is read at a time. */
 const READ_BYTES = 64 * 1_024
 
-const UNAVAILABLE = errorOf(plugin, 'FILES_UNAVAILABLE')
+const UNAVAILABLE = pluginErrorReply(plugin, 'FILES_UNAVAILABLE')
 const CONDITIONS = [
   'range',
   'if-match',
@@ -96,13 +102,13 @@ export class FileResponse implements ResponseHandler {
   }
 
   onCutOff(code: CutOff): void {
-    this.onRefused(replyFor({ code }), this.#writer?.withdraw?.() !== true)
+    this.onRefused(upstreamErrorReply({ code }), this.#writer?.withdraw?.() !== true)
   }
 
   onRefused(reply: Reply, isStarted: boolean): void {
     if (!this.#end()) return
     if (!isStarted) return this.#forwarder.reply(this.#context, reply)
-    noteError(this.#context, reply)
+    recordError(this.#context, reply)
     this.#forwarder.ended(this.#context)
     ;(this.#writer ?? this.#context.exchange).abort()
   }
@@ -178,7 +184,7 @@ function partFor(
     (parseDate(response('last-modified') ?? '') ?? NaN)
   const conditions: typeof request = (name) =>
     name === 'if-modified-since' && !isCurrent ? undefined : request(name)
-  const answer = selectAnswer(outgoing.method, conditions, response, size)
+  const answer = evaluateConditions(outgoing.method, conditions, response, size)
   if (answer.type === 'whole') return whole
   if (answer.type === 'not-modified') return { ...empty, status: 304 }
   if (answer.type === 'no-such-part')

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { parseAcceptEncoding } from 'raftway/http'
 import {
   encodeHeaderValue,
-  errorOf,
+  pluginErrorReply,
   errorReply,
   reply,
   RequestState,
@@ -26,9 +26,9 @@ import { service } from './service.ts'
 const NO_FILE = errorReply('NOT_FOUND.file')
 const NOT_A_READ = errorReply('METHOD_NOT_ALLOWED.file')
 const WRONG_METHOD = withHeaders(NOT_A_READ, { Allow: 'GET, HEAD' })
-const ROOT_UNKNOWN = errorOf(plugin, 'FILES_ROOT_UNKNOWN')
-const UNAVAILABLE = errorOf(plugin, 'FILES_UNAVAILABLE')
-const FORBIDDEN = errorOf(plugin, 'FILE_FORBIDDEN')
+const ROOT_UNKNOWN = pluginErrorReply(plugin, 'FILES_ROOT_UNKNOWN')
+const UNAVAILABLE = pluginErrorReply(plugin, 'FILES_UNAVAILABLE')
+const FORBIDDEN = pluginErrorReply(plugin, 'FILE_FORBIDDEN')
 
 const CHOSEN = new RequestState<Chosen>()
 

@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import type { DocumentRules } from 'raftway/define'
-import { ROLES_MAX } from 'raftway/limits'
-import { nameSchema, roleSchema } from 'raftway/schemas'
+import { nameSchema, ROLES_MAX, roleSchema } from 'raftway/schemas'
 import { describeError } from 'raftway/util'
 import { hasField, readSchema, reduceSchema, type Schema } from './schema.ts'
 

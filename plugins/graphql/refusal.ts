@@ -1,4 +1,4 @@
-import { errorOf, HttpHeaders, type Reply } from 'raftway/plugin'
+import { pluginErrorReply, HttpHeaders, type Reply } from 'raftway/plugin'
 import plugin from './plugin.ts'
 
 /** Messages may quote names from a query. */
@@ -14,7 +14,7 @@ export class Refusal extends Error {
   /** `reason` replaces the message in the access record, if the message may quote a value of the client. */
   constructor(code: keyof typeof plugin.errors, text?: string, reason?: string) {
     super(code)
-    const reply = errorOf(plugin, code)
+    const reply = pluginErrorReply(plugin, code)
     const message = text?.slice(0, MESSAGE_CHARS_MAX) ?? plugin.errors[code].message
     // The same URL may succeed for another caller, or once its hash is registered.
     const headers = reply.headers.concat({ 'Cache-Control': 'no-store' })

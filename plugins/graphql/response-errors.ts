@@ -1,5 +1,5 @@
-import { unpackedSync } from 'raftway/content'
-import type { ResponseError, StreamedBody, TakeBytes } from 'raftway/plugin'
+import { decompressSync } from 'raftway/content'
+import type { ResponseError, StreamedBody, ByteSink } from 'raftway/plugin'
 import { classifyErrors } from './error-classes.ts'
 
 /** The part of a response without data that decides whose fault it is. */
@@ -49,7 +49,7 @@ export class ErrorCounter implements StreamedBody {
     this.#length = length
   }
 
-  data(bytes: Buffer, from: number, to: number, pass: TakeBytes): boolean {
+  data(bytes: Buffer, from: number, to: number, pass: ByteSink): boolean {
     if (this.#coding === null) this.#scan(bytes, from, to)
     else if ((this.#packedBytes += to - from) <= GRAPHQL_UNPACKED_BYTES_MAX)
       this.#packed.push(Buffer.from(bytes.subarray(from, to)))
@@ -61,7 +61,7 @@ export class ErrorCounter implements StreamedBody {
     const body =
       this.#coding === null
         ? null
-        : unpackedSync(Buffer.concat(this.#packed), this.#coding, GRAPHQL_UNPACKED_BYTES_MAX)
+        : decompressSync(Buffer.concat(this.#packed), this.#coding, GRAPHQL_UNPACKED_BYTES_MAX)
     if (body !== null) this.#scan(body, 0, body.length)
     return this.#count
   }

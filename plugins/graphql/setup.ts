@@ -1,7 +1,7 @@
-import { codingOf } from 'raftway/content'
+import { parseContentEncoding } from 'raftway/content'
 import {
   bodyTooLarge,
-  noteError,
+  recordError,
   reportResponseError,
   RequestState,
   type PluginServices,
@@ -74,7 +74,7 @@ export const setup: Setup<typeof plugin> = (options, host) => {
       const { receivedHeaders, status } = context.response
       const call = CALLS.get(context)
       if (status !== 200 || call === undefined || call.operations.length === 0) return
-      const coding = codingOf(receivedHeaders.get('content-encoding') ?? undefined)
+      const coding = parseContentEncoding(receivedHeaders.get('content-encoding') ?? undefined)
       // Yoga sends event streams with `Content-Encoding: none`.
       call.errors = new ErrorCounter(
         coding === 'none' ? null : coding,
@@ -171,7 +171,7 @@ function socketChecks(context: RequestContext, { checker, bodyBytesMax }: Settin
       }
     },
     charge: () => context.charge('query-cost', cost),
-    onRefused: (reply) => noteError(context, reply),
+    onRefused: (reply) => recordError(context, reply),
   }
 }
 

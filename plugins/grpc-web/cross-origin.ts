@@ -1,4 +1,4 @@
-import { allowsOrigin, grpcWebCallOf } from 'raftway/http'
+import { allowsOrigin, parseGrpcWebCall } from 'raftway/http'
 import {
   errorReply,
   withReason,
@@ -58,7 +58,7 @@ const WITH_CORS: CompiledPlugin = {
 
 /** A target's own CORS headers may have allowed the preflight. */
 const check: Check = (context) =>
-  grpcWebCallOf(context.exchange) !== null && isFromOtherOrigin(context) ? FOREIGN : undefined
+  parseGrpcWebCall(context.exchange) !== null && isFromOtherOrigin(context) ? FOREIGN : undefined
 
 /** Whether a script sent the request from an origin that no `cors` of a calling API allows. */
 function isFromOtherOrigin(context: RequestContext): boolean {

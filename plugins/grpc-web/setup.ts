@@ -1,4 +1,4 @@
-import { grpcWebCallOf } from 'raftway/http'
+import { parseGrpcWebCall } from 'raftway/http'
 import type { Check, Setup } from 'raftway/plugin'
 import { base64Decoder } from './base64-decoder.ts'
 import { crossOriginRules } from './cross-origin.ts'
@@ -14,7 +14,7 @@ export const setup: Setup<typeof plugin> = (_options, { plugins }) => {
   const begin =
     (cors: Check | null): Check =>
     (context) => {
-      if (grpcWebCallOf(context.exchange) !== null) context.isGrpc = true
+      if (parseGrpcWebCall(context.exchange) !== null) context.isGrpc = true
       return (cors ?? check)(context)
     }
   return {
@@ -22,16 +22,16 @@ export const setup: Setup<typeof plugin> = (_options, { plugins }) => {
     // Preflights have no credentials, so this runs first. The body is decoded later, because a signature covers it as it was sent.
     around: { plugin: 'cors', check: begin },
     requestHead({ exchange, request }) {
-      const call = grpcWebCallOf(exchange)
+      const call = parseGrpcWebCall(exchange)
       if (call === null) return
       request.headers.set('Content-Type', `application/grpc${call.subtype}`)
       // Browser clients cannot decompress messages, and do not say so.
       if (!request.receivedHeaders.has('grpc-accept-encoding'))
         request.headers.set('grpc-accept-encoding', 'identity')
     },
-    requestBody: ({ exchange }) => (grpcWebCallOf(exchange)?.sendsText ? base64Decoder() : null),
+    requestBody: ({ exchange }) => (parseGrpcWebCall(exchange)?.sendsText ? base64Decoder() : null),
     responseWriter(context, _owner, out) {
-      const call = grpcWebCallOf(context.exchange)
+      const call = parseGrpcWebCall(context.exchange)
       return call === null ? out : new WebResponse({ context, call, out, expose })
     },
   }

@@ -1,5 +1,5 @@
 import {
-  envelope,
+  encodeEnvelope,
   ENVELOPE_HEAD_BYTES,
   grpcStatusHeaders,
   isGrpcType,
@@ -9,7 +9,7 @@ import {
   errorReply,
   HttpHeaders,
   NO_HEADERS,
-  noteError,
+  recordError,
   type ReadonlyHeaders,
   type RequestContext,
 } from 'raftway/plugin'
@@ -88,19 +88,19 @@ export class WebResponse implements ResponseWriter {
     if (phase === 'unchanged' || (phase === 'head-only' && trailers.isEmpty)) return true
     if (this.#headBytes > 0 || this.#missingBytes > 0) {
       // The client would read the trailers as the rest of the message.
-      if (context.code === null) noteError(context, PARTIAL_MESSAGE)
+      if (context.code === null) recordError(context, PARTIAL_MESSAGE)
       out.abort()
       return false
     }
     const all = new HttpHeaders(trailers)
     if (!all.has('grpc-status')) {
       // Google's client would report success.
-      noteError(context, NO_STATUS)
+      recordError(context, NO_STATUS)
       all.appendAll(grpcStatusHeaders('UPSTREAM_BAD_RESPONSE', NO_STATUS))
     }
     // The protocol writes trailers into the body in the syntax of HTTP/1.
     const block = all.rawEntries().map(([name, value]) => `${name}: ${value}\r\n`)
-    const last = envelope(TRAILERS, Buffer.from(block.join(''), 'latin1'))
+    const last = encodeEnvelope(TRAILERS, Buffer.from(block.join(''), 'latin1'))
     this.#send(last, 0, last.length)
     return true
   }

@@ -1,6 +1,5 @@
 import { z } from 'zod'
-import { isEditable } from 'raftway/http'
-import { EDITED_HEADERS_MAX } from 'raftway/limits'
+import { EDITED_HEADERS_MAX, isEditable } from 'raftway/http'
 import { headerNameSchema, openTemplateSchema, valueTemplateSchema } from 'raftway/schemas'
 
 const nameSchema = headerNameSchema.refine(isEditable, {

@@ -1,4 +1,4 @@
-import { compileValue, UNUSABLE_SECRET, type Value } from 'raftway/content'
+import { compileValue, UNUSABLE_SECRET, type CompiledValue } from 'raftway/content'
 import {
   encodeHeaderValue,
   errorReply,
@@ -72,7 +72,7 @@ const EDITS: Readonly<Record<'replace' | 'set' | 'add' | 'default', Edit>> = {
   },
 }
 
-type Step = { readonly edit: Edit; readonly name: string; readonly valueOf: Value }
+type Step = { readonly edit: Edit; readonly name: string; readonly valueOf: CompiledValue }
 
 /** Returns false if a value needs an unusable Secret. The request must not continue without it. */
 function compileEdits(
@@ -128,6 +128,6 @@ function compileSteps(options: HeaderEdits, services: PluginServices): readonly 
 }
 
 /** RFC 6797 7.2: the header must not be sent without TLS. */
-function overTls(valueOf: Value): Value {
+function overTls(valueOf: CompiledValue): CompiledValue {
   return (context) => (context.exchange.isTls ? valueOf(context) : null)
 }

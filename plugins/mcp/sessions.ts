@@ -1,5 +1,4 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import type { AffinityMemory } from 'raftway/routing'
 
 /** The content of a client's `Mcp-Session-Id`: the id that the target issued, and that target's token. */
 export type McpSession = { readonly id: string; readonly token: string }
@@ -14,7 +13,7 @@ const TAGGED = /^([!-~]+)\.([0-9a-z]{1,7})\.([\w-]{16})$/
 export class McpSessions {
   readonly #key: Uint8Array
 
-  constructor(memory: AffinityMemory) {
+  constructor(memory: SharedArrayBuffer) {
     this.#key = new Uint8Array(memory)
   }
 

@@ -1,10 +1,4 @@
-import {
-  FIELD,
-  fieldIdOfName,
-  normalParameterName,
-  parameterName,
-  type FieldId,
-} from 'raftway/http'
+import { classifyHeader, normalParameterName, parameterName } from 'raftway/http'
 import { dropCookies, type RequestContext } from 'raftway/plugin'
 import { isModelMember } from './other-models.ts'
 
@@ -24,17 +18,15 @@ export const ACCOUNT_HEADERS: readonly string[] = [
   'anthropic-user-profile-id',
 ]
 
-/** The gateway replaces or removes all others itself. */
-const FORWARDED: ReadonlySet<FieldId> = new Set([FIELD.OTHER, FIELD.OF_PROXIES])
-
 /** Removes the client's headers, except the known ones and those in `listed`, which are in lower case. */
 export function dropUnknownHeaders(context: RequestContext, listed: readonly string[]): void {
   const { request } = context
+  // The gateway replaces or removes its own headers itself.
   const unknown = request.receivedHeaders
     .rawNames()
     .map((name) => name.toLowerCase())
     .filter(
-      (name) => FORWARDED.has(fieldIdOfName(name)) && !KNOWN.test(name) && !listed.includes(name),
+      (name) => classifyHeader(name) !== 'gateway' && !KNOWN.test(name) && !listed.includes(name),
     )
   // The plugin sets the first two itself.
   request.removeReceived(['accept-encoding', 'content-type', ...unknown])

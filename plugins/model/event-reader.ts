@@ -1,4 +1,4 @@
-import type { TakeBytes } from 'raftway/plugin'
+import type { ByteSink } from 'raftway/plugin'
 import { memberOf, parseJson } from './json-members.ts'
 import { errorJson, readError, type ProviderError } from './provider-error.ts'
 import {
@@ -88,7 +88,7 @@ export class EventReader {
   }
 
   /** Reads a piece, and passes on its complete lines. Returns what `pass` returned. */
-  write(bytes: Buffer, from: number, to: number, pass: TakeBytes): boolean {
+  write(bytes: Buffer, from: number, to: number, pass: ByteSink): boolean {
     let end = to
     while (end > from && bytes[end - 1] !== LF) end -= 1
     let mayContinue = true
@@ -125,7 +125,7 @@ export class EventReader {
   }
 
   /** The bytes end with a line feed. */
-  #readLines(bytes: Buffer, from: number, to: number, pass: TakeBytes): boolean {
+  #readLines(bytes: Buffer, from: number, to: number, pass: ByteSink): boolean {
     // Once per piece, which is cheaper than parsing each line.
     const text = bytes.toString('latin1', from, to)
     this.isComplete ||= FINISH_REASON.test(text)

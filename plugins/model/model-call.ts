@@ -1,6 +1,5 @@
-import { codingOf } from 'raftway/content'
-import type { CalledModel } from 'raftway/counters'
-import { MODEL_NAME_CHARS_MAX } from 'raftway/limits'
+import { parseContentEncoding } from 'raftway/content'
+import { MODEL_NAME_CHARS_MAX, type CalledModel } from 'raftway/counters'
 import {
   errorReply,
   HttpHeaders,
@@ -221,7 +220,7 @@ export class ModelCall implements CalledModel {
     const tag = this.#current?.tag ?? ''
     const isTagged = type !== 'embeddings' && (providers.hasSeveralAccounts || this.#isSplit)
     const account = isTagged ? { tag, isOfFirst: tag === this.#firstTag() } : null
-    const coding = codingOf(headers.get('content-encoding') ?? undefined)
+    const coding = parseContentEncoding(headers.get('content-encoding') ?? undefined)
     const accepted = { body, type, isStream, coding, account, hasOurKey: isOurs }
     this.response = new ProviderResponse(accepted, context, services)
     return undefined

@@ -1,6 +1,5 @@
 import { z } from 'zod'
 import { isEditable, METHOD_OVERRIDES, normalHeaderName } from 'raftway/http'
-import { URL_CHARS_MAX } from 'raftway/limits'
 import {
   byLabelSchema,
   headerNameSchema,
@@ -8,6 +7,7 @@ import {
   MODELS_MAX,
   nameSchema,
   secretNameSchema,
+  URL_CHARS_MAX,
 } from 'raftway/schemas'
 import { suggest } from 'raftway/util'
 

@@ -1,4 +1,4 @@
-import { secretsOf } from 'raftway/callers'
+import { getRequestSecrets } from 'raftway/callers'
 import {
   errorReply,
   HttpHeaders,
@@ -130,7 +130,7 @@ export function keyHeadersFor(
   if (secret === null) return NO_HEADERS
   const text = services.secrets.get(secret)?.trim()
   if (text === undefined) return null
-  const key = secretsOf(context, services).add({ text, names: [secret] }, MODEL)
+  const key = getRequestSecrets(context, services).add({ text, names: [secret] }, MODEL)
   const header = provider.keyHeader ?? (format === 'openai' ? 'Authorization' : 'X-Api-Key')
   const name = header.toLowerCase()
   return new HttpHeaders([[header, name === 'authorization' ? `Bearer ${key}` : key]])

@@ -1,6 +1,6 @@
 import { foldCase } from 'raftway/http'
-import { MODEL_NAME_CHARS_MAX } from 'raftway/limits'
 import { errorReply, type Reply } from 'raftway/plugin'
+import { MODEL_NAME_CHARS_MAX } from 'raftway/counters'
 import { findModels, mayNameModels, OTHER_MODELS_MAX, type NamedModel } from './other-models.ts'
 import type { Endpoint } from './endpoints.ts'
 import type { Provider } from './providers.ts'

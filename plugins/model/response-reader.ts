@@ -1,10 +1,10 @@
-import { unpackedSync } from 'raftway/content'
+import { decompressSync } from 'raftway/content'
 import {
   errorReply,
   withReason,
   type Reply,
   type StreamedBody,
-  type TakeBytes,
+  type ByteSink,
 } from 'raftway/plugin'
 import { MODEL_READ_BYTES_MAX, EventReader, type EventReaderOptions } from './event-reader.ts'
 import { JsonMembers, memberOf, parseJson } from './json-members.ts'
@@ -151,7 +151,7 @@ export function streamReader(
   }
 }
 
-const DROP: TakeBytes = () => true
+const DROP: ByteSink = () => true
 
 /**
  * Reads a response that the provider compressed, although the gateway asked it not to. `plain` receives it decompressed at the end.
@@ -167,11 +167,11 @@ export function codedReader(
   let length = 0
   /** Undefined: not tried yet. */
   let isReadable: boolean | undefined
-  const read = (pass: TakeBytes): boolean => {
+  const read = (pass: ByteSink): boolean => {
     const body =
       length > MODEL_READ_BYTES_MAX
         ? null
-        : unpackedSync(Buffer.concat(pieces), coding, MODEL_READ_BYTES_MAX)
+        : decompressSync(Buffer.concat(pieces), coding, MODEL_READ_BYTES_MAX)
     if (body !== null) plain.data(body, 0, body.length, pass)
     return body !== null
   }
@@ -198,7 +198,7 @@ export function codedReader(
 /** Returns a reader whose output passes a filter that never refuses. */
 export function withFilter(reader: ResponseReader, filter: StreamedBody): ResponseReader {
   const through =
-    (pass: TakeBytes): TakeBytes =>
+    (pass: ByteSink): ByteSink =>
     (bytes, from, to) =>
       filter.data(bytes, from, to, pass) === true
   return {

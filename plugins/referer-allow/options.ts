@@ -1,13 +1,15 @@
 import { z } from 'zod'
-import { REFERERS_MAX, URL_CHARS_MAX } from 'raftway/limits'
-import { enforceOption } from 'raftway/schemas'
+import { enforceOption, URL_CHARS_MAX } from 'raftway/schemas'
+
+/** Patterns in the list. */
+const PATTERNS_MAX = 1_000
 
 /** Allows only requests from these pages. */
 export const schema = z.strictObject({
   referers: z
     .array(z.string().min(1).max(URL_CHARS_MAX))
     .min(1)
-    .max(REFERERS_MAX)
+    .max(PATTERNS_MAX)
     .describe(
       'Pages that may call, compared with Referer: https://*.example.com/*. `*` is any text within the host or within ' +
         'the path. Letter case does not matter. If Referer does not match, Origin may.',

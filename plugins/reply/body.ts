@@ -1,18 +1,18 @@
 import {
-  escaped,
-  isJson,
+  endsInQuotes,
+  escapeValue,
   parseValueTemplate,
-  quotesAfter,
+  tryParseJson,
   type Escaping,
-  type Variable,
+  type TemplateVariable,
 } from 'raftway/content'
 import { secretsIn } from 'raftway/define'
-import { xmlFault } from 'raftway/schemas'
+import { findXmlError } from 'raftway/schemas'
 
 const REPLY_FILLED_CHARS_MAX = 1_024 * 1_024
 
 /** A variable in a body, and whether the text encloses it in quotes. */
-type Insertion = { readonly variable: Variable; readonly isQuoted: boolean }
+type Insertion = { readonly variable: TemplateVariable; readonly isQuoted: boolean }
 
 /** The parsed body of a reply. */
 export type Body = {
@@ -32,7 +32,7 @@ export function parseBody(text: string, headers: Headers): Body {
   let isQuoted = false
   const parts = (parsed.ok ? parsed.template : [text]).map((part) => {
     if (typeof part !== 'string') return { variable: part, isQuoted }
-    isQuoted = quotesAfter(part, escaping, isQuoted)
+    isQuoted = endsInQuotes(part, escaping, isQuoted)
     return part
   })
   return { type, escaping, parts }
@@ -41,7 +41,7 @@ export function parseBody(text: string, headers: Headers): Body {
 /** Renders a body. Null values become empty, or null in JSON. Returns null if the body is too long. */
 export function fillBody(
   { escaping, parts }: Body,
-  valueOf: (variable: Variable) => string | null,
+  valueOf: (variable: TemplateVariable) => string | null,
 ): string | null {
   let text = ''
   for (const part of parts) {
@@ -54,7 +54,7 @@ export function fillBody(
 
 function filled(value: string | null, escaping: Escaping, isQuoted: boolean): string {
   if (value === null) return escaping === 'json' && !isQuoted ? 'null' : ''
-  return escaped(value, escaping, isQuoted)
+  return escapeValue(value, escaping, isQuoted)
 }
 
 /** A value that breaks a body in which it is not escaped. */
@@ -74,11 +74,11 @@ export function bodyFault(text: string, headers: Headers): string | null {
   const body = fillBody(parseBody(text, headers), () => HOSTILE)
   if (body === null)
     return `expands to more than ${REPLY_FILLED_CHARS_MAX} (REPLY_FILLED_CHARS_MAX)`
-  if (escaping === 'json' && !isJson(body)) {
+  if (escaping === 'json' && tryParseJson(body) === undefined) {
     const when = hasVariables ? ' once its variables are filled in' : ''
     return `is not valid JSON${when}: fix it, or set another Content-Type in \`headers\``
   }
-  return escaping === 'xml' ? xmlFault(body) : null
+  return escaping === 'xml' ? findXmlError(body) : null
 }
 
 function typeOf(text: string, headers: Headers): string {

@@ -5,16 +5,14 @@ import {
   rawPathValue,
   variableValue,
   type JsonObject,
-  type Variable,
+  type TemplateVariable,
 } from 'raftway/content'
-import { asTargetText, isJsonType, maySetHeader } from 'raftway/http'
-import { HEADER_VALUE_CHARS_MAX } from 'raftway/limits'
-import { deref, findOperation, methodsOf, readOpenApi } from 'raftway/openapi'
+import { encodeRequestTarget, HEADER_VALUE_CHARS_MAX, isJsonType, maySetHeader } from 'raftway/http'
+import { deref, findOperation, listAllowedMethods, readOpenApi } from 'raftway/openapi'
 import {
   encodeHeaderValue,
   errorReply,
   HttpHeaders,
-  NOT_FOUND,
   reply,
   withHeaders,
   withReason,
@@ -27,6 +25,8 @@ import { BoundedMap, detachBytes, Preparation, whenReady } from 'raftway/util'
 import { fillBody, parseBody, type Body } from './body.ts'
 import type { ReplyOptions } from './options.ts'
 import type plugin from './plugin.ts'
+
+const NOT_FOUND = errorReply('NOT_FOUND')
 
 /** The client's choice among the examples. An empty string means no preference. */
 type Wanted = { readonly accept: string; readonly code: string; readonly example: string }
@@ -101,7 +101,7 @@ function fixedBody({ parts }: Body): Buffer | null {
 function compileRedirect(text: string): (context: RequestContext) => string | null {
   const parsed = parseValueTemplate(text)
   const parts = (parsed.ok ? parsed.template : []).map((part) =>
-    typeof part === 'string' ? asTargetText(part) : part,
+    typeof part === 'string' ? encodeRequestTarget(part) : part,
   )
   const isPath = text.startsWith('/')
   return (context) => {
@@ -116,7 +116,7 @@ function compileRedirect(text: string): (context: RequestContext) => string | nu
 }
 
 /** A part of the client's address stays as it was sent, so that `a%2Fb` stays one segment. Others are percent-encoded. */
-function textOf(variable: Variable, context: RequestContext): string {
+function textOf(variable: TemplateVariable, context: RequestContext): string {
   const { name, of } = variable
   const { exchange, route } = context
   if (name === 'request.origin' || name === 'request.host')
@@ -131,7 +131,7 @@ function textOf(variable: Variable, context: RequestContext): string {
 
 function sent(text: string): string {
   // Each character is one byte, as received.
-  return asTargetText(Buffer.from(text, 'latin1').toString()).replaceAll('\\', '%5C')
+  return encodeRequestTarget(Buffer.from(text, 'latin1').toString()).replaceAll('\\', '%5C')
 }
 
 const WRONG_METHOD = errorReply('METHOD_NOT_ALLOWED.mock')
@@ -154,7 +154,7 @@ function* compileMock(text: string): Generator<undefined, (context: RequestConte
     const [path = ''] = outgoing.path.split('?', 1)
     const found =
       findOperation(openApi, method, path) ?? findOperation(openApi, method, exchange.path)
-    if (found === null) return refusal(methodsOf(openApi, path))
+    if (found === null) return refusal(listAllowedMethods(openApi, path))
     const wanted = wantedBy(exchange.header('accept'), exchange.header('prefer'))
     const { operation } = found
     const key = [operation.method, operation.path, ...Object.values(wanted)].join('\n')

@@ -1,6 +1,5 @@
 import { z } from 'zod'
-import { ROLES_MAX } from 'raftway/limits'
-import { roleSchema } from 'raftway/schemas'
+import { ROLES_MAX, roleSchema } from 'raftway/schemas'
 
 /** Groups of roles. A caller needs one role of each. */
 const ROLE_GROUPS_MAX = 16

@@ -7,10 +7,10 @@ import {
   OUTPUT_OPTION,
   printable,
   printJson,
-  readHeader,
+  parseHeaderArgument,
   UsageError,
   type Colours,
-} from 'raftway/commands'
+} from 'raftway/extension'
 import { headerPairs, httpRequest } from 'raftway/http'
 import { describeError } from 'raftway/util'
 import { dryRun, type DryRunResult, type DryRunStep } from './sandbox/dry-run.ts'
@@ -62,7 +62,7 @@ export const SCRIPT_COMMANDS = [
     },
     run: async (args, terminal) => {
       const source = await readScript(resolve(terminal.cwd, args.file))
-      const headers = (args.header ?? []).map(readHeader)
+      const headers = (args.header ?? []).map(parseHeaderArgument)
       const secrets = secretsFor(source, pairsOf(args.secret, 'secret'))
       const upstreams = pairsOf(args.upstream, 'upstream')
       const responseBody = args['response-body'] ?? null
@@ -75,7 +75,7 @@ export const SCRIPT_COMMANDS = [
             ? null
             : {
                 status: args.response ?? 200,
-                headers: (args['response-header'] ?? []).map(readHeader),
+                headers: (args['response-header'] ?? []).map(parseHeaderArgument),
               },
         responseBody,
         secrets,

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { codingOf, unpacked } from 'raftway/content'
+import { parseContentEncoding, decompress } from 'raftway/content'
 import type { ReadonlyHeaders, RequestContext } from 'raftway/plugin'
 
 /** Headers as scripts read them, in their order. */
@@ -40,8 +40,8 @@ export async function plainBody(
   headers: ReadonlyHeaders,
   bytesMax: number,
 ): Promise<Buffer> {
-  const coding = codingOf(headers.get('content-encoding') ?? undefined)
-  return coding === null ? body : ((await unpacked(body, coding, bytesMax)) ?? body)
+  const coding = parseContentEncoding(headers.get('content-encoding') ?? undefined)
+  return coding === null ? body : ((await decompress(body, coding, bytesMax)) ?? body)
 }
 
 /** Returns headers as a script reads them. */

@@ -1,8 +1,8 @@
-import { secretsOf } from 'raftway/callers'
+import { getRequestSecrets } from 'raftway/callers'
 import type { BodyRules } from 'raftway/content'
 import {
   assignRequestId,
-  errorOf,
+  pluginErrorReply,
   RequestState,
   withReason,
   type PluginServices,
@@ -10,7 +10,7 @@ import {
   type Reply,
   type RequestContext,
 } from 'raftway/plugin'
-import { callerOf } from 'raftway/util'
+import { getSchedulingKey } from 'raftway/util'
 import type { Changes } from './sandbox/changes.ts'
 import { readOutput } from './sandbox/read-output.ts'
 import type { ScriptBody, ScriptFunction } from './sandbox/sandbox.ts'
@@ -20,14 +20,14 @@ import { scriptReply } from './edits.ts'
 import plugin from './plugin.ts'
 import { requestFacts, type RequestFacts, type ResponseFacts } from './message.ts'
 
-const FAILED = errorOf(plugin, 'SCRIPT_FAILED')
+const FAILED = pluginErrorReply(plugin, 'SCRIPT_FAILED')
 const SCRIPT = { plugin: 'script', reply: FAILED }
 /** What a script throws may contain a credential of the request, so only the log gets it. */
 const THREW = withReason(
   FAILED,
   'the script threw an error or exceeded a limit: the log of the gateway has it, with the request id',
 )
-const BUSY = errorOf(plugin, 'SCRIPT_BUSY')
+const BUSY = pluginErrorReply(plugin, 'SCRIPT_BUSY')
 
 /** Per-request state, kept between function calls. */
 type ScriptState = {
@@ -134,7 +134,7 @@ export class RouteScript {
       isForTarget: response === undefined,
     }
     const result = await this.#services.service(service).call(this.#script, given, id, {
-      caller: callerOf(context),
+      caller: getSchedulingKey(context),
       hasLeft,
       onRun: (ms) => this.#addTime(context, ms),
     })
@@ -142,7 +142,7 @@ export class RouteScript {
     const output = result.type === 'failed' ? null : readOutput(result.output)
     if (result.type === 'failed' || output === null) return { reply: THREW }
     for (const [placeholder, value] of result.secrets) {
-      secretsOf(context, this.#services).add(value, SCRIPT, placeholder)
+      getRequestSecrets(context, this.#services).add(value, SCRIPT, placeholder)
     }
     course.state = output.state
     if (output.reply !== undefined) return { reply: scriptReply(output.reply, result.body) }

@@ -5,7 +5,7 @@ import {
   type Reply,
   type RequestContext,
 } from 'raftway/plugin'
-import { refusedResponse, type ResponseHandler, type ResponseWriter } from 'raftway/routing'
+import { recordRefusal, type ResponseHandler, type ResponseWriter } from 'raftway/routing'
 import { editHeaders } from './edits.ts'
 import { pairsOf, plainBody } from './message.ts'
 import { isAbandoned, type RouteScript } from './route-script.ts'
@@ -142,7 +142,7 @@ export class ScriptedResponse implements ResponseWriter {
       this.#owner.onRefused(reply, false)
       return
     }
-    const { status, headers, body } = refusedResponse(this.#context, reply)
+    const { status, headers, body } = recordRefusal(this.#context, reply)
     this.#pieces = [body]
     // The target's trailers would override the error's grpc-status.
     this.#end = { ...this.#end, trailers: NO_HEADERS }

@@ -1,6 +1,6 @@
 import { RequestSecrets } from 'raftway/callers'
 import { defineService, errorReply, type PluginServices } from 'raftway/plugin'
-import { namedUpstream, tcpTargetAt } from 'raftway/routing'
+import { findUpstream } from 'raftway/routing'
 import {
   SCRIPT_CALLS_MAX,
   SCRIPT_LOG_LINES_MAX,
@@ -166,12 +166,13 @@ async function fetchForScript(
     body: null,
   })
   // Nodes have checked that the author may use these Upstreams, but not the others of the gateway.
-  const upstream = hostsInScript(source).includes(name) ? namedUpstream(services, name) : null
+  const upstream = hostsInScript(source).includes(name) ? findUpstream(services, name) : null
   if (upstream === null)
     return refused(
       `there is no Upstream "${name}": scripts reach only Upstreams whose URL they contain as text, such as 'http://NAME/'`,
     )
-  if (tcpTargetAt(upstream.spec) !== -1) return refused(`"${name}" is not an HTTP upstream`)
+  if (upstream.spec.targets?.some(({ url }) => /^tcp:/i.test(url)))
+    return refused(`"${name}" is not an HTTP upstream`)
   const secrets = new RequestSecrets(services)
   for (const [placeholder, value] of request.secrets) secrets.add(value, SCRIPT, placeholder)
   const response = await services.send({

@@ -1,16 +1,18 @@
 import { z } from 'zod'
-import { BODY_BYTES_BOUND_MAX, EXEMPT_CONSUMERS_MAX } from 'raftway/limits'
 import { enforceOption, nameSchema } from 'raftway/schemas'
 
-const bytesSchema = z.int().min(0).max(BODY_BYTES_BOUND_MAX)
+/** Consumers with a size limit of their own. @limit Other plugins */
+const SIZED_CONSUMERS_MAX = 1_000
+
+const bytesSchema = z.int().min(0).max(Number.MAX_SAFE_INTEGER)
 
 /** Limits the size of request bodies. */
 export const schema = z.strictObject({
   bytes: bytesSchema.describe('The largest body. A larger one gets 413 BODY_TOO_LARGE.'),
   consumers: z
     .record(nameSchema, bytesSchema)
-    .refine((consumers) => Object.keys(consumers).length <= EXEMPT_CONSUMERS_MAX, {
-      message: `at most ${EXEMPT_CONSUMERS_MAX} consumers (EXEMPT_CONSUMERS_MAX)`,
+    .refine((consumers) => Object.keys(consumers).length <= SIZED_CONSUMERS_MAX, {
+      message: `at most ${SIZED_CONSUMERS_MAX} consumers (SIZED_CONSUMERS_MAX)`,
     })
     .optional()
     .describe('Limits for individual Consumers, by name.'),

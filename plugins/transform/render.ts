@@ -1,4 +1,4 @@
-import { escaped, type Variable } from 'raftway/content'
+import { escapeValue, type TemplateVariable } from 'raftway/content'
 import type {
   BodyTemplate,
   Expression,
@@ -34,7 +34,7 @@ export type TemplateInput = {
   readonly bytes: number
   readonly scale: number
   /** Returns a value of the request. Null: there is none. */
-  readonly valueOf: (variable: Variable) => string | null
+  readonly valueOf: (variable: TemplateVariable) => string | null
 }
 
 type Rendered =
@@ -147,7 +147,7 @@ class Renderer {
     const isMarkup = format === 'xml' || format === 'html'
     const text = this.#counted(textOf(value), isMarkup ? XML_COST : 1)
     if (format === 'form') return encodeURIComponent(text.toWellFormed()).replaceAll('%20', '+')
-    return escaped(text, format, isQuoted)
+    return escapeValue(text, format, isQuoted)
   }
 
   #counted(text: string, cost = 1): string {
@@ -286,7 +286,7 @@ function jsonOf(value: unknown): string {
 
 /** The members of a value as XML elements. Members that begin with "-" become attributes. */
 function xmlOf(value: unknown): string {
-  if (!isObject(value)) return escaped(textOf(value), 'xml', false)
+  if (!isObject(value)) return escapeValue(textOf(value), 'xml', false)
   if (Array.isArray(value)) return value.map((item) => element('item', item)).join('')
   return Object.entries(value)
     .map(([name, member]) => {
@@ -303,7 +303,8 @@ function element(given: string, value: unknown): string {
     ? Object.entries(value)
         .filter(([key]) => key.startsWith(ATTRIBUTE))
         .map(
-          ([key, text]) => ` ${elementName(key.slice(1))}="${escaped(textOf(text), 'xml', true)}"`,
+          ([key, text]) =>
+            ` ${elementName(key.slice(1))}="${escapeValue(textOf(text), 'xml', true)}"`,
         )
         .join('')
     : ''

@@ -1,17 +1,17 @@
 import {
   bodyRules,
-  codingOf,
+  parseContentEncoding,
   compileValue,
   isKnownCoding,
-  unpackedOrFault,
+  decompressOrError,
   workScale,
   type BodyRules,
-  type Value,
-  type Variable,
+  type CompiledValue,
+  type TemplateVariable,
 } from 'raftway/content'
 import {
   encodeHeaderValue,
-  errorOf,
+  pluginErrorReply,
   errorReply,
   withReason,
   type HttpHeaders,
@@ -31,7 +31,7 @@ import type { BodyOptions } from './options.ts'
 import { CONTENT_TYPE_DEFAULT, outputFormat } from './output-format.ts'
 import { isReadable, parseBody, type Fault } from './parse-body.ts'
 
-const FAILED = errorOf(plugin, 'TRANSFORM_FAILED')
+const FAILED = pluginErrorReply(plugin, 'TRANSFORM_FAILED')
 
 /** Headers that become invalid when the body changes. */
 const OF_OLD_BODY = [
@@ -130,7 +130,7 @@ function requestSource({ exchange, isGrpc, request }: RequestContext): Source | 
 
 function sourceOf(headers: ReadonlyHeaders): Source | null {
   const contentType = headers.get('content-type') ?? ''
-  const coding = codingOf(headers.get('content-encoding') ?? undefined)
+  const coding = parseContentEncoding(headers.get('content-encoding') ?? undefined)
   return isReadable(contentType) && isKnownCoding(coding) ? { contentType, coding } : null
 }
 
@@ -153,8 +153,8 @@ function compileTransform(
   site: PluginSite,
 ): Transform {
   const parsed = parseBodyTemplate(text, outputFormat(contentType))
-  const values = new Map<Variable, Value>()
-  const valueOf = (variable: Variable, context: RequestContext): string | null => {
+  const values = new Map<TemplateVariable, CompiledValue>()
+  const valueOf = (variable: TemplateVariable, context: RequestContext): string | null => {
     let value = values.get(variable)
     if (value === undefined) {
       const { name, of } = variable
@@ -183,7 +183,7 @@ function compileTransform(
     const whole: WholeBody['whole'] = (body) => {
       if (body.length === 0) return body
       if (coding === null) return transformed(body)
-      return unpackedOrFault(body, coding, limit.bytesMax).then((plain) => {
+      return decompressOrError(body, coding, limit.bytesMax).then((plain) => {
         if (plain === 'too large') return limit.tooLarge
         if (plain === 'damaged') return refuse({ fault: `cannot be decompressed as ${coding}` })
         return site.schedule(context, plain.length, () => transformed(plain))

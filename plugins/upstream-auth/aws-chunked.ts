@@ -6,7 +6,7 @@ import {
   type PluginRequest,
   type Reply,
   type StreamedBody,
-  type TakeBytes,
+  type ByteSink,
 } from 'raftway/plugin'
 import { UNSIGNED_CHUNKS } from './sigv4.ts'
 
@@ -78,9 +78,9 @@ class ChunkFilter implements StreamedBody {
     if (this.#isPlain) this.length = length
   }
 
-  data(bytes: Buffer, from: number, to: number, pass: TakeBytes): boolean | Reply {
+  data(bytes: Buffer, from: number, to: number, pass: ByteSink): boolean | Reply {
     let mayContinue = true
-    const send: TakeBytes = (piece, start, end) =>
+    const send: ByteSink = (piece, start, end) =>
       (mayContinue = (start === end || pass(piece, start, end)) && mayContinue)
     for (let at = from; at < to;) {
       if (this.#missing > 0) {
@@ -101,7 +101,7 @@ class ChunkFilter implements StreamedBody {
     return mayContinue
   }
 
-  end(pass: TakeBytes): Reply | undefined {
+  end(pass: ByteSink): Reply | undefined {
     if (this.#expected !== 'trailers' || this.#line !== '') return INCOMPLETE
     const rest = this.#isPlain ? this.#held : `0\r\n${this.#held}\r\n`
     pass(Buffer.from(rest, 'latin1'), 0, rest.length)

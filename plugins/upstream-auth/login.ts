@@ -1,7 +1,7 @@
-import { secretHostOf } from 'raftway/callers'
+import { toSecretHost } from 'raftway/callers'
 import {
   encodeHeaderValue,
-  errorOf,
+  pluginErrorReply,
   HttpHeaders,
   withReason,
   type Awaitable,
@@ -32,7 +32,7 @@ export type Login = {
   readonly publicKeys?: () => readonly { readonly kid: string }[] | Reply
 }
 
-const FAILED = errorOf(plugin, 'UPSTREAM_AUTH_FAILED')
+const FAILED = pluginErrorReply(plugin, 'UPSTREAM_AUTH_FAILED')
 
 /** Converts a value that may not be ready. Creates no promise if it is. */
 export function mapAwaitable<T, R>(value: Awaitable<T>, convert: (value: T) => R): Awaitable<R> {
@@ -53,7 +53,7 @@ export function missingSecret(name: string): Reply {
 export function unlistedTarget(list: string, { url, names }: AttemptTarget): Reply {
   const sent = [...new Set(names)].join(', ')
   return failure(
-    `${list} must include ${secretHostOf(url)}, and the name that is sent in Host or SNI (${sent})`,
+    `${list} must include ${toSecretHost(url)}, and the name that is sent in Host or SNI (${sent})`,
   )
 }
 

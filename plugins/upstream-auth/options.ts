@@ -1,12 +1,13 @@
 import { z } from 'zod'
 import { isEditable } from 'raftway/http'
-import { PATH_CHARS_MAX, URL_CHARS_MAX } from 'raftway/limits'
 import {
   headerNameSchema,
   nameSchema,
   openTemplateSchema,
+  PATH_CHARS_MAX,
   remoteUrlSchema,
   secretNameSchema,
+  URL_CHARS_MAX,
 } from 'raftway/schemas'
 
 /** Scopes, form fields, claims or Upstreams in the options of `upstream-auth`. @limit Other plugins */

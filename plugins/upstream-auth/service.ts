@@ -1,4 +1,4 @@
-import { readSecretHost } from 'raftway/callers'
+import { parseSecretHost } from 'raftway/callers'
 import { defineService } from 'raftway/plugin'
 import { TokenSources, type TokenSource } from './token-sources.ts'
 import { GatewayTokens, WorkerTokens, type HeldToken } from './tokens.ts'
@@ -21,7 +21,7 @@ export const service = defineService({
 
 function awsHostsOf(option: unknown): readonly string[] {
   const hosts = typeof option === 'string' ? (option.match(/[^\s,]+/g) ?? []) : []
-  const invalid = hosts.find((host) => readSecretHost(host) === null)
+  const invalid = hosts.find((host) => parseSecretHost(host) === null)
   if (invalid === undefined) return hosts
   throw new Error(
     `--aws-hosts: "${invalid}" must be a host such as sqs.eu-central-1.amazonaws.com, with "*." before it for subdomains, or "http://" where there is no TLS`,

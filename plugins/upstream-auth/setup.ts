@@ -10,7 +10,7 @@ import {
   type Setup,
   type WholeBody,
 } from 'raftway/plugin'
-import { definitionKey, withRules } from 'raftway/routing'
+import { definitionKey, listPluginRules } from 'raftway/routing'
 import { awsLogin } from './aws.ts'
 import { jwtLogin } from './jwt.ts'
 import { failure, mapAwaitable, type Login } from './login.ts'
@@ -108,7 +108,7 @@ function loginOf({ oauth, aws, jwt }: LoginOptions, services: PluginServices): L
 
 /** The key of the Upstream that the route's plugins call, if there is only one, such as the only provider of `model`. */
 function onlyUpstreamOf({ plugins }: PluginSite): string | undefined {
-  const called = withRules(plugins).flatMap(
+  const called = listPluginRules(plugins).flatMap(
     ({ rules, options }) => rules.upstreams?.(options) ?? [],
   )
   const [only, second] = new Set(called.map(({ upstream }) => upstream))

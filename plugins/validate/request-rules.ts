@@ -1,14 +1,14 @@
 import { isJsonType } from 'raftway/http'
 import {
   findOperation,
-  methodsOf,
+  listAllowedMethods,
   readOpenApi,
   type FoundOperation,
   type OpenApi,
   type Operation,
 } from 'raftway/openapi'
 import type { Issue, RequestContext } from 'raftway/plugin'
-import { isOdd, mostLenient } from 'raftway/routing'
+import { isAmbiguousPath, toLenientPath } from 'raftway/routing'
 import { Preparation } from 'raftway/util'
 import { compileSchemas } from './json-schema/evaluation.ts'
 import { jsonSchema, type SchemaNode } from './json-schema/schema.ts'
@@ -191,14 +191,14 @@ function operationOf(
     const found = findOperation(openApi, method, each)
     if (found === null) continue
     // Some servers read `%2F` as a slash, or merge slashes.
-    const other = isOdd(each) ? findOperation(openApi, method, mostLenient(each)) : null
+    const other = isAmbiguousPath(each) ? findOperation(openApi, method, toLenientPath(each)) : null
     if (other === null || other.operation === found.operation) return found
     return {
       path: 'path',
       message: `could be read as ${other.operation.path}: use the canonical path`,
     }
   }
-  const methods = [...paths].flatMap((each) => methodsOf(openApi, each))
+  const methods = [...paths].flatMap((each) => listAllowedMethods(openApi, each))
   if (methods.length > 0 && method === 'OPTIONS') return null
   if (methods.length > 0)
     return { path: 'method', message: `must be one of ${methods.join(', ')} here` }

@@ -1,5 +1,11 @@
 import { setImmediate } from 'node:timers/promises'
-import { bodyRules, codingOf, isKnownCoding, unpackedOrFault, workScale } from 'raftway/content'
+import {
+  bodyRules,
+  parseContentEncoding,
+  isKnownCoding,
+  decompressOrError,
+  workScale,
+} from 'raftway/content'
 import { normalHeaderName, parseMediaType } from 'raftway/http'
 import {
   errorReply,
@@ -155,7 +161,7 @@ function expectedBody(
     return errorReply('UNSUPPORTED_MEDIA_TYPE', { types: types.join(', ') })
   }
   if (reader === 'passes') return null
-  const coding = codingOf(exchange.header('content-encoding'))
+  const coding = parseContentEncoding(exchange.header('content-encoding'))
   if (!isKnownCoding(coding)) return UNKNOWN_CODING
   return { reader, refusal: null, media, coding, isRequired }
 }
@@ -184,7 +190,7 @@ function checkBody(bytes: Buffer, check: BodyCheck): Awaitable<Reply | undefined
   if (refusal !== null) return refusal
   if (coding === null) return judgeInTurns(bytes, check)
   const { context, limit, place } = check
-  return unpackedOrFault(bytes, coding, limit.bytesMax).then(
+  return decompressOrError(bytes, coding, limit.bytesMax).then(
     async (body): Promise<Reply | undefined> => {
       if (body === 'too large') return limit.tooLarge
       if (body === 'damaged')

@@ -1,5 +1,5 @@
 import { RequestState, type RequestContext } from '#gateway/request/context.ts'
-import { dropCookies, removeOtherSpellings } from '#gateway/request/phases/header-edits.ts'
+import { dropCookies } from '#gateway/request/phases/header-edits.ts'
 import { parameterName } from '#shared/routing/match/query-parameters.ts'
 import { normalHeaderName, normalParameterName } from '#shared/text/name-spellings.ts'
 
@@ -69,4 +69,17 @@ function selectUnverified(name: string, kept: string | null): (given: string) =>
     awaited = null
     return false
   }
+}
+
+/**
+ * Removes the client's headers that a server may take for the one with this lower-case name, such as `X_Key` for `x-key`. Later plugins
+ * do not see them either. Call it in the phase `request`.
+ */
+function removeOtherSpellings({ internal }: RequestContext, name: string): void {
+  const { fields } = internal.exchange
+  const names = [normalHeaderName(name)]
+  const isOther = (at: number): boolean =>
+    fields.isNamed(at, names) && fields.nameAt(at).toLowerCase() !== name
+  for (let at = 0; at < fields.count; at++)
+    if (isOther(at)) return fields.keep((each) => !isOther(each))
 }

@@ -34,13 +34,13 @@ const UNPACK: Readonly<Record<string, Unpack>> = {
 const AT_ONCE_PACKED_BYTES_MAX = 16 * 1_024
 const AT_ONCE_BYTES_MAX = 128 * 1_024
 
-/** Whether `unpacked` supports a content coding. Null: the body has none. */
+/** Whether `decompress` supports a content coding. Null: the body has none. */
 export function isKnownCoding(coding: string | null): boolean {
   return coding === null || Object.hasOwn(UNPACK, coding)
 }
 
 /** Returns the coding of a body in lower case. Null: it has none. */
-export function codingOf(contentEncoding: string | undefined): string | null {
+export function parseContentEncoding(contentEncoding: string | undefined): string | null {
   const coding = (contentEncoding ?? '').trim().toLowerCase()
   return coding === '' || coding === 'identity' ? null : coding
 }
@@ -49,17 +49,17 @@ export function codingOf(contentEncoding: string | undefined): string | null {
  * Unpacks a body, in the thread pool unless it is small. Returns null if it is damaged or has more than `bytesMax` bytes, and if it has several
  * parts: some targets would read only the first.
  */
-export async function unpacked(
+export async function decompress(
   bytes: Buffer,
   coding: string,
   bytesMax: number,
 ): Promise<Buffer | null> {
-  const body = await unpackedOrFault(bytes, coding, bytesMax)
+  const body = await decompressOrError(bytes, coding, bytesMax)
   return typeof body === 'string' ? null : body
 }
 
-/** Like `unpacked`, but returns the reason of a failure. */
-export async function unpackedOrFault(
+/** Like `decompress`, but returns the reason of a failure. */
+export async function decompressOrError(
   bytes: Buffer,
   coding: string,
   bytesMax: number,
@@ -67,7 +67,7 @@ export async function unpackedOrFault(
   if (coding === 'zstd' && lengthOfZstdFrame(bytes) !== bytes.length) return 'damaged'
   try {
     const body =
-      unpackedAtOnce(bytes, coding, bytesMax) ??
+      decompressIfSmall(bytes, coding, bytesMax) ??
       (await UNPACK[coding]?.(bytes, { maxOutputLength: bytesMax }))
     if (body === undefined) return 'damaged'
     // The last 4 bytes of each gzip member contain its length (RFC 1952 2.3.1).
@@ -79,7 +79,11 @@ export async function unpackedOrFault(
 }
 
 /** Unpacks a small, complete body on this thread. Null: it is large or damaged, or the coding is unknown. */
-export function unpackedAtOnce(bytes: Buffer, coding: string, bytesMax = Infinity): Buffer | null {
+export function decompressIfSmall(
+  bytes: Buffer,
+  coding: string,
+  bytesMax = Infinity,
+): Buffer | null {
   if (bytes.length > AT_ONCE_PACKED_BYTES_MAX) return null
   const options = { maxOutputLength: Math.min(bytesMax, AT_ONCE_BYTES_MAX) }
   try {
@@ -94,7 +98,7 @@ export function unpackedAtOnce(bytes: Buffer, coding: string, bytesMax = Infinit
 }
 
 /** Unpacks a body on this thread, even a truncated one. Null: it is damaged or has more than `maxOutputLength` bytes, or the coding is unknown. */
-export function unpackedSync(
+export function decompressSync(
   bytes: Buffer,
   coding: string,
   maxOutputLength: number,

@@ -2,7 +2,7 @@ import type { FieldReader } from '#shared/http1/field-lines.ts'
 import { parseDate } from '#shared/http1/parse-date.ts'
 
 /** The result of applying a client's conditions and range to a response. */
-export type ClientAnswer =
+export type ConditionalResult =
   | { readonly type: 'whole' }
   /** 304, without a body. */
   | { readonly type: 'not-modified' }
@@ -11,15 +11,15 @@ export type ClientAnswer =
   /** 416. */
   | { readonly type: 'no-such-part' }
 
-const WHOLE: ClientAnswer = { type: 'whole' }
+const WHOLE: ConditionalResult = { type: 'whole' }
 
 /** Applies a client's conditions, then its range, to a 200 response with these fields (RFC 9110 13.2.2, steps 3 to 5). */
-export function selectAnswer(
+export function evaluateConditions(
   method: string,
   get: FieldReader,
   response: FieldReader,
   bodyBytes: number,
-): ClientAnswer {
+): ConditionalResult {
   if (isUnchanged(get, response)) return { type: 'not-modified' }
   const range = method === 'GET' ? get('range') : undefined
   if (range === undefined || !isSameVersion(get, response)) return WHOLE
@@ -76,7 +76,7 @@ function isSameVersion(get: FieldReader, stored: FieldReader): boolean {
 }
 
 /** Multiple ranges and non-byte ranges get the full response (RFC 9110 14.2). */
-function partOf(range: string, bytes: number): ClientAnswer {
+function partOf(range: string, bytes: number): ConditionalResult {
   const [, first, last] = /^bytes=[ \t]*(\d*)-(\d*)[ \t]*$/i.exec(range) ?? []
   if (first === undefined || last === undefined || (first === '' && last === '')) return WHOLE
   if (first === '') {

@@ -34,7 +34,7 @@ function lookUp({ paths }: OpenApi, method: string, path: string): FoundOperatio
 }
 
 /** Returns the methods that the document has for a path. */
-export function methodsOf({ paths }: OpenApi, path: string): readonly string[] {
+export function listAllowedMethods({ paths }: OpenApi, path: string): readonly string[] {
   const given = segmentsOf(path)
   const methods = new Set<string>()
   for (const { template, operations } of paths.get(given.length) ?? []) {

@@ -37,6 +37,9 @@ export type Contract = {
   readonly isLenient?: true
 }
 
+/** The `tag` of the calls of operators' extensions. */
+export const CUSTOM_TAG = 'Custom extensions'
+
 /** Schemas of parameters or headers, by name. */
 export type Fields = Readonly<Record<string, z.ZodType>>
 

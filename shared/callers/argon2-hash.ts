@@ -44,7 +44,7 @@ const PHC =
  * Parses a hash in PHC form: `$argon2id$v=19$m=19456,t=2,p=1$salt$tag`. Returns null if the text is malformed or the
  * hash costs more than the ARGON2 limits allow.
  */
-export function readArgon2Hash(text: string): Argon2Hash | null {
+export function parseArgon2Hash(text: string): Argon2Hash | null {
   const found = PHC.exec(text)
   if (found === null) return null
   const [memoryKib = 0, passes = 0, lanes = 0] = found.slice(1, 4).map(Number)

@@ -14,7 +14,7 @@ export const ID_TOKEN = Symbol('ID token')
  * Returns a claim by its exact name, or else by a path into nested objects. Undefined if there is none, or if the issuer marks the
  * claim as unverified (OpenID Connect Core 5.1): users can enter any address.
  */
-export function claimAt(claims: Claims, path: string): unknown {
+export function getClaim(claims: Claims, path: string): unknown {
   if (path === 'email' || path === 'phone_number') {
     const isVerified = claims[`${path}_verified`]
     if (isVerified === false || isVerified === 'false') return undefined
@@ -29,8 +29,8 @@ export function claimAt(claims: Claims, path: string): unknown {
   return value
 }
 
-/** Returns a claim as text, found like `claimAt`. Values other than text become JSON. Null if there is none. */
-export function claimText(claims: Claims | null, path: string): string | null {
-  const value = (claims === null ? null : claimAt(claims, path)) ?? null
+/** Returns a claim as text, found like `getClaim`. Values other than text become JSON. Null if there is none. */
+export function getClaimText(claims: Claims | null, path: string): string | null {
+  const value = (claims === null ? null : getClaim(claims, path)) ?? null
   return typeof value === 'string' || value === null ? value : JSON.stringify(value)
 }

@@ -1,13 +1,13 @@
 import type { QuotaSpec } from '../definitions/consumers/quota.ts'
 import type { RateLimitSpec } from '../definitions/consumers/rate-limit.ts'
-import { withRules } from '../plugins/sections.ts'
+import { listPluginRules } from '../plugins/sections.ts'
 
 /** Returns the rate limits in the options of a set of plugins, whether they are enforced or not. */
 export function listRateLimits(plugins: object | null | undefined): readonly RateLimitSpec[] {
-  return withRules(plugins).flatMap(({ rules, options }) => rules.rateLimits?.(options) ?? [])
+  return listPluginRules(plugins).flatMap(({ rules, options }) => rules.rateLimits?.(options) ?? [])
 }
 
 /** Like `listRateLimits`, for quotas. */
 export function listQuotas(plugins: object | null | undefined): readonly QuotaSpec[] {
-  return withRules(plugins).flatMap(({ rules, options }) => rules.quotas?.(options) ?? [])
+  return listPluginRules(plugins).flatMap(({ rules, options }) => rules.quotas?.(options) ?? [])
 }

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { xmlFault } from '../text/xml-fault.ts'
+import { findXmlError } from '../text/xml-fault.ts'
 import type { ErrorCode } from '../errors.ts'
 import { ERROR_VARIABLES, errorTemplateFault } from '../text/error-template.ts'
 import { TRAFFIC_MESSAGES } from '../traffic-messages.ts'
@@ -104,7 +104,7 @@ export const apiErrorsSchema = z
       escaping: Parameters<typeof errorTemplateFault>[1],
     ): void => {
       const fault =
-        text === undefined ? null : errorTemplateFault(text, escaping, variables, xmlFault)
+        text === undefined ? null : errorTemplateFault(text, escaping, variables, findXmlError)
       if (fault !== null) context.addIssue({ code: 'custom', path: [...path], message: fault })
     }
     for (const format of ['json', 'xml', 'csv', 'html'] as const) {

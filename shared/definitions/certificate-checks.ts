@@ -4,7 +4,7 @@ import { coversHost, hostsOfCertificate } from './certificate-hosts.ts'
 import { describeError, type Issue } from '../errors.ts'
 
 /** Describes the first certificate of a PEM text that cannot be parsed. Null if there is none. */
-export function pemFault(pem: string): string | null {
+export function findPemError(pem: string): string | null {
   const chain = readChain(pem)
   const at = chain.indexOf(null)
   if (at === -1) return null
@@ -16,7 +16,7 @@ export function pemFault(pem: string): string | null {
  * chain is checked.
  */
 export function pairFault(cert: string, key: string | null): Issue | null {
-  const damage = pemFault(cert)
+  const damage = findPemError(cert)
   if (damage !== null) return { path: 'certificate', message: damage }
   if (key !== null && !isKeyOf(cert, key)) {
     const message = 'must be the private key of the certificate, as PEM without a password'

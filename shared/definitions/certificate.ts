@@ -5,10 +5,10 @@ import { CERTIFICATE_ISSUERS, type CertificateIssuers } from './certificate-issu
 import { formatMembers, loadMemberSchemas } from './spec-member.ts'
 import type { ManagedStatus } from './managed-status.ts'
 import { certificateSourceSchema } from './secrets/source.ts'
-import { CERTIFICATE_CHARS_MAX, HOST_CHARS_MAX } from '../limits.ts'
-import { pairFault, pemFault } from './certificate-checks.ts'
+import { HOST_CHARS_MAX } from '../limits.ts'
+import { pairFault, findPemError } from './certificate-checks.ts'
 import { secretSchema } from './secrets/secret.ts'
-import { servingGroupsSchema, servingPortsSchema } from './common.ts'
+import { pemSchema, servingGroupsSchema, servingPortsSchema } from './common.ts'
 
 /** Hosts of one Certificate. @limit Definitions */
 const HOSTS_PER_CERTIFICATE_MAX = 256
@@ -28,12 +28,6 @@ const VALIDATORS = new Map(
     ),
   ),
 )
-
-/** A text in the PEM format. `pemFault` checks its content. */
-export const pemSchema = z
-  .string()
-  .max(CERTIFICATE_CHARS_MAX)
-  .regex(/^\s*-----BEGIN CERTIFICATE-----/, 'must be certificates as PEM')
 
 const fieldsSchema = z.strictObject({
   groups: servingGroupsSchema,
@@ -99,7 +93,7 @@ export const certificateSpecSchema = fieldsSchema.superRefine((spec, context) =>
   const { clients } = spec
   for (const { path, message } of contentIssues(spec))
     context.addIssue({ code: 'custom', path: path.split('.'), message })
-  const message = clients === undefined ? null : pemFault(clients.authorities)
+  const message = clients === undefined ? null : findPemError(clients.authorities)
   if (message !== null)
     context.addIssue({ code: 'custom', path: ['clients', 'authorities'], message })
 })

@@ -1,9 +1,10 @@
 import { z } from 'zod'
 import { isNetwork } from '../addresses/networks.ts'
 import {
+  CERTIFICATE_CHARS_MAX,
   HOST_CHARS_MAX,
-  LABELS_MAX,
   LABEL_CHARS_MAX,
+  LABELS_MAX,
   NAME_CHARS_MAX,
   ROLE_CHARS_MAX,
   TIMEOUT_MS_MAX,
@@ -167,3 +168,9 @@ function isRemoteUrl(text: string): boolean {
   const isHttp = protocol === 'https:' || protocol === 'http:'
   return isHttp && username === '' && password === '' && hash === ''
 }
+
+/** A text in the PEM format. `findPemError` checks its content. */
+export const pemSchema = z
+  .string()
+  .max(CERTIFICATE_CHARS_MAX)
+  .regex(/^\s*-----BEGIN CERTIFICATE-----/, 'must be certificates as PEM')

@@ -61,6 +61,8 @@ export type KindRules = {
   readonly targets?: (spec: never) => readonly KindTarget[]
   /** The spec may contain `{secret: NAME}` anywhere. `existing`: a write is refused if such a Secret does not exist. */
   readonly referencesSecrets?: 'any' | 'existing'
+  /** The gateway groups that receive a definition. `['*']`: all. Default: only those whose plugins list the kind in `definition.kinds`. */
+  readonly groups?: (spec: never) => readonly string[]
   /** What a definition receives. That decides which gateway groups get it, and which teams may write it. */
   readonly subscription?: (spec: never) => Subscription
   /** The columns of `raftway get`, by heading. `abbreviate` joins the first items of a list. Default: the labels. */

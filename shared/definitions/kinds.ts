@@ -1,4 +1,4 @@
-import { registered } from '../registry.ts'
+import { listExtensionKinds } from '../registry.ts'
 import { ISSUER_SECRETS } from './certificate-issuers.ts'
 import type { KindRules, KindSpec, Specs, Subscription } from './kind-spec.ts'
 import type { RevocationSpec, TokenSpec } from './consumers/access.ts'
@@ -18,18 +18,13 @@ import type { UpstreamSpec } from './upstreams/upstream.ts'
 export const BOOTSTRAP_NAME = 'bootstrap'
 
 /** The kinds that extensions add. */
-export const EXTENSION_KINDS = registered().extensions.flatMap(({ kinds = {} }) =>
-  Object.entries(kinds),
-)
+export const EXTENSION_KINDS = listExtensionKinds()
 
 /** The rules of each kind of an extension. */
 export const KIND_RULES: ReadonlyMap<string, KindRules> = new Map(EXTENSION_KINDS)
 
-/**
- * Every kind, in the order of exports. The schemas are in `spec-schemas.ts`: loading them takes a tenth of a second,
- * and most commands validate nothing.
- */
-export const KINDS = {
+/** The kinds that exist without extensions. */
+export const CORE_KINDS = {
   Upstream: {
     plural: 'upstreams',
     summary: 'A named group of targets that APIs send requests to.',
@@ -101,6 +96,14 @@ export const KINDS = {
       ['definition', 'spec', 'status', 'previous', 'key'],
     ],
   },
+} as const satisfies Record<string, KindSpec>
+
+/**
+ * Every kind, in the order of exports. The schemas are in `spec-schemas.ts`: loading them takes a tenth of a second,
+ * and most commands validate nothing.
+ */
+export const KINDS = {
+  ...CORE_KINDS,
   ...(Object.fromEntries<KindSpec>(EXTENSION_KINDS) as Record<keyof Specs, KindSpec>),
 } as const satisfies Record<string, KindSpec>
 
@@ -146,16 +149,19 @@ export type Definition = DefinitionInput & {
   readonly createdRevision: number
 }
 
+/** Gateways and commands also get kinds that they lack, from a newer node or from an operator's extension. */
+function findSpec(kind: Kind): Partial<KindSpec> {
+  return KINDS[kind] ?? {}
+}
+
 /** Whether definitions of the kind grant or revoke rights. */
 export function isAccessKind(kind: Kind): boolean {
-  const spec: KindSpec = KINDS[kind]
-  return spec.isAccess === true
+  return findSpec(kind).isAccess === true
 }
 
 /** The only call that writes definitions of the kind. Null: they are written like all others. */
 export function writerOf(kind: Kind): string | null {
-  const spec: KindSpec = KINDS[kind]
-  return spec.writtenBy ?? null
+  return findSpec(kind).writtenBy ?? null
 }
 
 /** Whether replacing the whole config, rolling back, exports and pruning leave definitions of the kind alone. */
@@ -165,14 +171,12 @@ export function isLeftAlone(kind: Kind): boolean {
 
 /** The function that divides definitions of the kind among gateway groups. Null: they are not divided. */
 export function splitterOf(kind: Kind): NonNullable<KindSpec['splitByApi']> | null {
-  // A newer node may have written a kind that this build lacks.
-  const spec: KindSpec | undefined = KINDS[kind]
-  return spec?.splitByApi ?? null
+  return findSpec(kind).splitByApi ?? null
 }
 
 /** The API that a definition belongs to. Null if its kind has no `belongsToApi`. */
 export function owningApiOf({ kind, spec }: DefinitionInput): string | null {
-  const { belongsToApi }: KindSpec = KINDS[kind]
+  const { belongsToApi } = findSpec(kind)
   return belongsToApi === true && 'api' in spec ? String(spec.api) : null
 }
 
@@ -183,14 +187,12 @@ export function subscriptionOf({ kind, spec }: DefinitionInput): Subscription | 
 
 /** Paths of the secrets in the `spec` of a kind. */
 export function secretPathsOf(kind: Kind): readonly SecretPath[] {
-  const spec: KindSpec = KINDS[kind]
-  return spec.secrets ?? NO_PATHS
+  return findSpec(kind).secrets ?? NO_PATHS
 }
 
 /** Paths of the hashes of credentials in the `spec` of a kind. */
 export function hashPathsOf(kind: Kind): readonly SecretPath[] {
-  const spec: KindSpec = KINDS[kind]
-  return spec.hashes ?? NO_PATHS
+  return findSpec(kind).hashes ?? NO_PATHS
 }
 
 const NO_PATHS: readonly SecretPath[] = []

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { isNetwork, Networks } from '../addresses/networks.ts'
 import { socketPathOf } from '../addresses/socket-url.ts'
-import { readSecretHost } from './secrets/secret-hosts.ts'
+import { parseSecretHost } from './secrets/secret-hosts.ts'
 
 /** Targets of one token. Nodes forward them in a header of each call. */
 const TOKEN_TARGETS_BYTES_MAX = 2 * 1_024
@@ -14,7 +14,7 @@ export const tokenTargetsSchema = z
       .refine(
         (text) =>
           isNetwork(text) ||
-          readSecretHost(text) !== null ||
+          parseSecretHost(text) !== null ||
           socketPathOf(text.replace(/\/$/, '')) !== null,
         'must be a host or *.example.com, optionally with a port, a socket such as unix:/run/app.sock, a folder such as unix:/run/team/, or a network such as 10.1.0.0/16',
       ),
@@ -44,7 +44,7 @@ export function parseDestination(text: string): Destination | null {
 export function compileTargets(targets: readonly string[]): (destination: Destination) => boolean {
   const networks = new Networks(targets)
   const hosts = targets.flatMap((text) => {
-    const entry = readSecretHost(text)
+    const entry = parseSecretHost(text)
     if (entry === null) return []
     const port = Number(entry.port || DEFAULT_PORTS[entry.protocol])
     return { ...entry, port: /:(\/\/|\d+$)/.test(text) ? port : 'any' }

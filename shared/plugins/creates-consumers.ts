@@ -1,13 +1,13 @@
 import { catalog } from './catalog.ts'
 import type { DefinitionInput } from '../definitions/kinds.ts'
-import { withRules } from './sections.ts'
+import { listPluginRules } from './sections.ts'
 
 /** Whether a definition is an API with a plugin that makes the leader write Consumers. */
 export function createsConsumers(definition: DefinitionInput | undefined): boolean {
   if (definition?.kind !== 'Api') return false
   return [definition.spec, ...definition.spec.routes].some(
     ({ plugins }) =>
-      plugins !== undefined && withRules(plugins).some(({ rules }) => rules.createsConsumers),
+      plugins !== undefined && listPluginRules(plugins).some(({ rules }) => rules.createsConsumers),
   )
 }
 
@@ -17,7 +17,7 @@ export function offeredPlans(
 ): readonly { readonly path: string; readonly plan: string }[] {
   if (definition.kind !== 'Api') return []
   return [definition.spec, ...definition.spec.routes].flatMap(({ plugins }, at) =>
-    withRules(plugins).flatMap(({ name, rules, options }) =>
+    listPluginRules(plugins).flatMap(({ name, rules, options }) =>
       (rules.offeredPlans?.(options) ?? []).map(({ path, plan }) => ({
         path: `spec.${at === 0 ? '' : `routes.${at - 1}.`}plugins.${name}.${path}`,
         plan,
@@ -34,7 +34,7 @@ export function findConsumerGrants({ kind, spec }: DefinitionInput): readonly {
 }[] {
   if (kind !== 'Api' && kind !== 'Defaults') return []
   return (kind === 'Api' ? [spec, ...spec.routes] : [spec])
-    .flatMap(({ plugins }) => (plugins === undefined ? [] : withRules(plugins)))
+    .flatMap(({ plugins }) => (plugins === undefined ? [] : listPluginRules(plugins)))
     .flatMap(({ name, rules: { gatewayConsumers: rule }, options }) => {
       const grant = rule?.grant(options) ?? null
       return rule && grant ? { plugin: name, grant, adminOnlyMessage: rule.adminOnlyMessage } : []

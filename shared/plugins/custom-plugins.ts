@@ -3,11 +3,13 @@ import * as nodeModule from 'node:module'
 import { join, parse, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { describeError, RaftwayError } from '../errors.ts'
-import { registered } from '../registry.ts'
+import { addCustomExtensions, registered } from '../registry.ts'
 import { isObject } from '../text/json.ts'
 import { addCustomPlugins, listBuiltInPlugins } from './catalog.ts'
 import { PLUGIN_STAGES, type Plugin, type PluginError } from './definition.ts'
 import { isText } from './sections.ts'
+import { isExtension, type Extension } from '../extension.ts'
+import { checkExtension, checkKindsAreFree, checkNeeds } from './custom-extensions.ts'
 
 const ENDINGS = ['.ts', '.js', '.mjs']
 const MEMBERS =
@@ -15,24 +17,54 @@ const MEMBERS =
   cookies options example form documents definition setup service load`.split(/\s+/)
 
 /**
- * Adds the plugins in the folder RAFTWAY_PLUGINS to the catalog. The option `--plugins` sets this variable, so that all threads and child
- * processes load the same plugins. Each is a file, or `plugin.ts` in a subfolder. Throws PLUGIN_UNUSABLE if one is invalid.
+ * Adds the plugins and extensions in the folder RAFTWAY_PLUGINS. The option `--plugins` sets this variable, so that all threads and child
+ * processes load the same ones. Each is a file, or `plugin.ts` or `extension.ts` in a subfolder. Throws PLUGIN_UNUSABLE if one is invalid.
  */
 export async function loadCustomPlugins(): Promise<void> {
   const folder = process.env['RAFTWAY_PLUGINS']
   if (!folder) return
   provideEntries()
   const plugins: Plugin[] = []
+  const extensions = new Map<string, Extension>()
   for (const [name, file] of listPlugins(resolve(folder))) {
-    try {
+    await checkFile(file, async () => {
       const module: { default?: unknown } = await import(pathToFileURL(file).href)
-      plugins.push(checkExport(module.default, name, plugins))
-    } catch (error) {
-      const detail = `--plugins: ${file} cannot be loaded: ${describeError(error)}`
-      throw new RaftwayError('PLUGIN_UNUSABLE', detail, { cause: error })
-    }
+      const value = checkExport(module.default, name)
+      if (isExtension(value)) {
+        checkExtension(value, [...extensions.values()])
+        // Its plugins are an operator's too, which gateways trust less than built-in ones.
+        extensions.set(file, { ...value, plugins: [] })
+      }
+      for (const plugin of isExtension(value) ? (value.plugins ?? []) : [value]) {
+        if ([...listBuiltInPlugins(), ...plugins].some((other) => other.name === plugin.name))
+          throw new Error(
+            `there is already a plugin with this name, "${plugin.name}": rename yours`,
+          )
+        checkPlugin(plugin)
+        plugins.push(plugin)
+      }
+    })
   }
   if (plugins.length > 0) addCustomPlugins(plugins)
+  if (extensions.size === 0) return
+  const all = [...extensions.values()]
+  for (const [file, extension] of extensions)
+    await checkFile(file, () => checkNeeds(extension, all, [...listBuiltInPlugins(), ...plugins]))
+  addCustomExtensions(all)
+  // This module derives its tables from the extensions, so it cannot load earlier.
+  const { CORE_KINDS } = await import('../definitions/kinds.ts')
+  for (const [file, extension] of extensions)
+    await checkFile(file, () => checkKindsAreFree(extension, CORE_KINDS))
+}
+
+/** Adds the file to the message of an exception. */
+async function checkFile(file: string, check: () => Promise<void> | void): Promise<void> {
+  try {
+    await check()
+  } catch (error) {
+    const detail = `--plugins: ${file} cannot be loaded: ${describeError(error)}`
+    throw new RaftwayError('PLUGIN_UNUSABLE', detail, { cause: error })
+  }
 }
 
 /** Plugins import the entries of this program, such as `raftway/plugin`, whatever folder they are in. They get its zod if they have none. */
@@ -51,7 +83,7 @@ export function provideEntries(): void {
   })
 }
 
-/** Returns the name and the main file of each plugin, in alphabetical order. */
+/** Returns the name and the main file of each plugin and extension, in alphabetical order. */
 function listPlugins(folder: string): readonly (readonly [name: string, file: string])[] {
   try {
     return readdirSync(folder)
@@ -62,7 +94,9 @@ function listPlugins(folder: string): readonly (readonly [name: string, file: st
         const { ext, name } = parse(entry)
         if (!statSync(path).isDirectory())
           return ENDINGS.includes(ext) ? [[name, path] as const] : []
-        const files = ENDINGS.map((ending) => join(path, `plugin${ending}`))
+        const files = ['plugin', 'extension'].flatMap((main) =>
+          ENDINGS.map((ending) => join(path, main + ending)),
+        )
         return [[entry, files.find((file) => existsSync(file)) ?? join(path, 'plugin.ts')] as const]
       })
   } catch (error) {
@@ -71,20 +105,21 @@ function listPlugins(folder: string): readonly (readonly [name: string, file: st
   }
 }
 
-function checkExport(value: unknown, name: string, earlier: readonly Plugin[]): Plugin {
-  if (!isObject(value)) throw new Error('its default export must be the result of definePlugin()')
-  const plugin = value as Plugin
-  if (plugin.name !== name)
+function checkExport(value: unknown, name: string): Plugin | Extension {
+  if (!isObject(value))
+    throw new Error('its default export must be the result of definePlugin() or defineExtension()')
+  if (value['name'] !== name)
     throw new Error(`its name must be "${name}", like that of its file or folder`)
-  if ([...listBuiltInPlugins(), ...earlier].some((other) => other.name === name))
-    throw new Error('there is already a plugin with this name')
-  checkPlugin(plugin)
-  return plugin
+  return value as Plugin // The caller checks its members.
 }
 
 /** Throws if a plugin is malformed: operators' plugins are not type-checked. The other sections are checked where they are used. */
 export function checkPlugin(plugin: Plugin): void {
   const unknown = Object.keys(plugin).find((member) => !MEMBERS.includes(member))
+  if (unknown !== undefined && ['kinds', 'node', 'supervisor', 'worker'].includes(unknown))
+    throw new Error(
+      `only an extension has "${unknown}": use defineExtension() from raftway/extension`,
+    )
   if (unknown !== undefined) throw new Error(`"${unknown}" is not one of ${MEMBERS.join(', ')}`)
   if (!isText(plugin.name, /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/))
     throw new Error('its name must be in kebab-case')

@@ -1,5 +1,5 @@
 import { normalHeaderName } from '../text/name-spellings.ts'
-import { withRules } from './sections.ts'
+import { listPluginRules } from './sections.ts'
 
 /** The request headers from which the targets of an API learn who calls, besides the default ones. Names are normalized and sorted. */
 export type IdentityHeaders = {
@@ -20,7 +20,7 @@ export function withIdentityHeaders(
   plugins: object | null | undefined,
 ): IdentityHeaders {
   if (plugins === undefined) return before
-  const all = withRules(plugins).map(({ rules, options }) => rules.identityHeaders?.(options))
+  const all = listPluginRules(plugins).map(({ rules, options }) => rules.identityHeaders?.(options))
   const join = (kind: keyof IdentityHeaders): readonly string[] => {
     const own = all.flatMap((each) => each?.[kind] ?? []).map(normalHeaderName)
     const names = new Set([...before[kind], ...own])

@@ -45,7 +45,7 @@ export function declaredIn<Section extends Sections>(
 }
 
 /** Returns the enabled plugins of a set that have definition rules, with their options. */
-export function withRules(
+export function listPluginRules(
   plugins: object | null | undefined,
 ): readonly { readonly name: string; readonly rules: DefinitionRules; readonly options: never }[] {
   return Object.entries(plugins ?? {}).flatMap(([name, options]) => {

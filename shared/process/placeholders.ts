@@ -64,7 +64,7 @@ export function encodeForUrl(value: string): string {
 }
 
 /** Returns the encoding of values in a body of this media type. */
-export function encodingFor(type: string): (value: string) => string {
+export function getBodyEncoder(type: string): (value: string) => string {
   if (/\bjson\b/i.test(type)) return (value) => JSON.stringify(value).slice(1, -1)
   if (/x-www-form-urlencoded/i.test(type)) return encodeForUrl
   return (value) => value

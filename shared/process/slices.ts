@@ -1,4 +1,4 @@
-import { otherWork } from './turns.ts'
+import { yieldToEventLoop } from './turns.ts'
 
 /** A call that handles many definitions may run this long before other work. */
 const SLICE_MS = 5
@@ -9,7 +9,7 @@ export async function* sliced<T>(items: Iterable<T>): AsyncGenerator<T> {
   for (const item of items) {
     yield item
     if (performance.now() < sliceEnd) continue
-    await otherWork()
+    await yieldToEventLoop()
     sliceEnd = performance.now() + SLICE_MS
   }
 }
@@ -21,7 +21,7 @@ export async function runInSlices<T>(steps: Generator<unknown, T>): Promise<T> {
     const step = steps.next()
     if (step.done === true) return step.value
     if (performance.now() < sliceEnd) continue
-    await otherWork()
+    await yieldToEventLoop()
     sliceEnd = performance.now() + SLICE_MS
   }
 }

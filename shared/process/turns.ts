@@ -19,7 +19,7 @@ export function takeTurn(work: () => void): void {
 }
 
 /** Resolves after other work had its turn. Call it between two pieces of long work. */
-export function otherWork(): Promise<void> {
+export function yieldToEventLoop(): Promise<void> {
   return new Promise((resolve) => {
     waiting.add(resolve)
     // Schedules the end of this turn, which runs the queue.

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { COUNTS_MAX, SHARED_ALGORITHMS, type Counted } from './count-sum.ts'
+import { COUNTS_MAX, SHARED_ALGORITHMS, type SharedCount } from './count-sum.ts'
 import { LIMIT_MAX, LIMIT_WINDOW_MS_MAX, NAME_CHARS_MAX } from '../limits.ts'
 
 const halfSchema = z
@@ -7,7 +7,7 @@ const halfSchema = z
   .min(-(2 ** 31))
   .max(2 ** 31 - 1)
 
-const countedSchema: z.ZodType<Counted> = z.tuple([
+const countedSchema: z.ZodType<SharedCount> = z.tuple([
   halfSchema,
   halfSchema,
   z
@@ -27,5 +27,5 @@ export const countsReportSchema = z.strictObject({ counts: z.array(countedSchema
 export type CountsResponse = {
   /** Null: the cluster is new and has no seed yet. */
   readonly seed: readonly [number, number] | null
-  readonly counts: readonly Counted[]
+  readonly counts: readonly SharedCount[]
 }

@@ -10,7 +10,7 @@ export const COUNTS_MAX = 10_000
 export const SHARED_ALGORITHMS = ['sliding-window', 'fixed-window', 'token-bucket'] as const
 
 /** One count of a shared limit, as gateways and nodes exchange it. */
-export type Counted = [
+export type SharedCount = [
   a: number,
   b: number,
   algorithm: number,
@@ -23,7 +23,7 @@ export type Counted = [
 ]
 
 /** Whether a value is a count, as `countsReportSchema` defines it. */
-export function isCounted(value: unknown): value is Counted {
+export function isCounted(value: unknown): value is SharedCount {
   if (!Array.isArray(value) || value.length > 8) return false
   if (value.length === 8 && (typeof value[7] !== 'string' || value[7].length > NAME_CHARS_MAX))
     return false
@@ -40,7 +40,7 @@ export function isCounted(value: unknown): value is Counted {
 
 /** Counts of many reports, each key once. */
 export class CountSum {
-  readonly #counts = new Map<number, Counted>()
+  readonly #counts = new Map<number, SharedCount>()
   /** How many of the keys come from text that clients choose: at most half of COUNTS_MAX. */
   #clientChosen = 0
 
@@ -49,7 +49,7 @@ export class CountSum {
   }
 
   /** Returns false if there is no capacity for a new key. */
-  add(counted: Counted): boolean {
+  add(counted: SharedCount): boolean {
     const key = keyOf(counted)
     const known = this.#counts.get(key)
     if (known === undefined) {
@@ -63,7 +63,7 @@ export class CountSum {
   }
 
   /** Subtracts a count. A key that reaches zero is dropped. */
-  subtract(counted: Counted): void {
+  subtract(counted: SharedCount): void {
     const key = keyOf(counted)
     const known = this.#counts.get(key)
     if (known === undefined) return
@@ -74,12 +74,12 @@ export class CountSum {
   }
 
   /** Returns all counts as they are now. */
-  copy(): Counted[] {
+  copy(): SharedCount[] {
     return Array.from(this.#counts.values(), (counted) => [...counted])
   }
 
   /** Returns all counts and starts over. */
-  take(): Counted[] {
+  take(): SharedCount[] {
     const counts = [...this.#counts.values()]
     this.#counts.clear()
     this.#clientChosen = 0
@@ -90,7 +90,7 @@ export class CountSum {
 const COUNT_AT = 6
 
 /** 53 of the 64 bits of a key. A number is faster to look up than a string, and the keys are hashes with a secret seed. */
-function keyOf(counted: Counted): number {
+function keyOf(counted: SharedCount): number {
   return counted[0] * 2 ** 21 + (counted[1] & (2 ** 21 - 1))
 }
 
@@ -103,5 +103,5 @@ export type CountSource = {
   /** Adds the entries after `position` to the sum, and returns the new position. A new node starts at 0. */
   tell(position: number, sum: CountSum): number
   /** Removes this source's entries from a node's message, and returns the others. */
-  hear(counts: readonly Counted[]): readonly Counted[]
+  hear(counts: readonly SharedCount[]): readonly SharedCount[]
 }

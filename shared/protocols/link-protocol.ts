@@ -3,7 +3,7 @@
 // The gateway requests it with `Upgrade` on `GET /v1/watch` (RFC 9110 7.8). A proxy may drop that header, and the node then sends a
 // plain watch. The gateway then sends its reports with POST, as it does with those that are too long for a line.
 import type { CountsResponse } from './count-protocol.ts'
-import type { Counted } from './count-sum.ts'
+import type { SharedCount } from './count-sum.ts'
 import type { UsageReport } from './usage-protocol.ts'
 import type { GatewayReport } from './watch-protocol.ts'
 
@@ -57,7 +57,7 @@ export type LinkNotice =
   /** The last report on this link still applies, with these values. */
   | { readonly link: 'applied'; readonly body: Progress }
   /** The node sends the counts of the cluster for the next COUNTS_FORGOTTEN_MS. Without counts, it sends the seed now. */
-  | { readonly link: 'counts'; readonly body: { readonly counts: readonly Counted[] } }
+  | { readonly link: 'counts'; readonly body: { readonly counts: readonly SharedCount[] } }
 
 /**
  * The notices of a gateway whose counts a sum includes: those after the first number, up to the second. A link numbers

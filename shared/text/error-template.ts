@@ -42,7 +42,7 @@ export function parseErrorTemplate(
     const open = text.indexOf('{{', at)
     const piece = text.slice(at, open < 0 ? text.length : open)
     if (piece !== '') parts.push(piece)
-    isQuoted = quotesAfter(piece, escaping, isQuoted)
+    isQuoted = endsInQuotes(piece, escaping, isQuoted)
     if (open < 0) return { ok: true, template: { escaping, parts } }
     const found = VARIABLE.exec(text.slice(open, open + 80))
     if (found === null) {
@@ -55,7 +55,7 @@ export function parseErrorTemplate(
 }
 
 /** Whether the text after a piece of a template is between quotation marks. */
-export function quotesAfter(piece: string, escaping: Escaping, before: boolean): boolean {
+export function endsInQuotes(piece: string, escaping: Escaping, before: boolean): boolean {
   if (escaping !== 'json' && escaping !== 'csv') return false
   let isQuoted = before
   for (let at = 0; at < piece.length; at++) {
@@ -80,7 +80,7 @@ export function renderErrorTemplate(
       const mayBeNumber = part.name === 'status' && !part.isQuoted && escaping === 'json'
       if (value === undefined) text += part.raw
       else if (mayBeNumber && /^\d+$/.test(value)) text += value
-      else text += escaped(value, escaping, part.isQuoted)
+      else text += escapeValue(value, escaping, part.isQuoted)
     }
     if (text.length > ERROR_BODY_CHARS_MAX) return null
   }
@@ -88,7 +88,7 @@ export function renderErrorTemplate(
 }
 
 /** Escapes a value for the format of the text around it. */
-export function escaped(value: string, escaping: Escaping, isQuoted: boolean): string {
+export function escapeValue(value: string, escaping: Escaping, isQuoted: boolean): string {
   switch (escaping) {
     case 'json': {
       const quoted = JSON.stringify(value)
@@ -143,7 +143,7 @@ const HOSTILE = `a "b" 'c' <d> & \\ , ;\n{{e}}`
 
 /**
  * Checks a template. Returns null, or the reason why it is unusable, in one sentence: braces that are not a variable, or a result that
- * is not valid JSON or XML. Gateways omit `xmlFault`, so that they need no XML parser: nodes have checked the template.
+ * is not valid JSON or XML. Gateways omit `findXmlError`, so that they need no XML parser: nodes have checked the template.
  */
 export function errorTemplateFault(
   text: string,

@@ -16,11 +16,11 @@ export function memberOf(value: unknown, name: string): unknown {
 export function resolvePointer(root: unknown, pointer: string): unknown {
   if (pointer === '#' || pointer === '') return root
   if (!pointer.startsWith('#/')) return undefined
-  return stepsOf(pointer).reduce(memberOf, root)
+  return splitPointer(pointer).reduce(memberOf, root)
 }
 
 /** Splits a pointer that begins with `#/` into names. */
-export function stepsOf(pointer: string): readonly string[] {
+export function splitPointer(pointer: string): readonly string[] {
   return pointer
     .slice(2)
     .split('/')

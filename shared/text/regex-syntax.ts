@@ -27,13 +27,13 @@ type Bounds = {
 }
 
 /** A node of the syntax tree. `source` is its text in the expression. */
-export type Term =
+export type RegexTerm =
   | Atom
   | Group
-  | ({ readonly type: 'repeat'; readonly source: string; readonly of: Term } & Bounds)
+  | ({ readonly type: 'repeat'; readonly source: string; readonly of: RegexTerm } & Bounds)
 
 /** The sequences of terms between the `|` of an expression or a group. There is at least one. */
-export type Alternatives = readonly (readonly Term[])[]
+export type Alternatives = readonly (readonly RegexTerm[])[]
 
 type Token =
   | Atom
@@ -61,7 +61,7 @@ const SIGNS: Readonly<Record<string, Exclude<Token['type'], 'quantifier'>>> = {
 }
 
 /** Splits an expression into tokens. Unlike a walk of the tree, this needs no call stack, however deep the groups are nested. */
-export function* tokenize(expression: string): Generator<Token> {
+export function* tokenizeRegex(expression: string): Generator<Token> {
   for (const [source, sign, from, comma, to, mode] of expression.matchAll(TOKEN)) {
     if (mode === undefined) {
       yield { type: typeOfToken(source), source }
@@ -82,8 +82,12 @@ function typeOfToken(source: string): Exclude<Token['type'], 'quantifier'> {
 
 /** Returns the syntax tree of an expression. */
 export function parseRegex(expression: string): Alternatives {
-  const outer: { readonly opener: string; readonly start: number; readonly around: Term[][] }[] = []
-  let alternatives: Term[][] = [[]]
+  const outer: {
+    readonly opener: string
+    readonly start: number
+    readonly around: RegexTerm[][]
+  }[] = []
+  let alternatives: RegexTerm[][] = [[]]
   let end = 0
   const close = (isClosed: boolean): void => {
     const { opener = '', start = 0, around = [] } = outer.pop() ?? {}
@@ -92,7 +96,7 @@ export function parseRegex(expression: string): Alternatives {
     around.at(-1)?.push({ type: 'group', source, opener, name, alternatives, isClosed })
     alternatives = around
   }
-  for (const token of tokenize(expression)) {
+  for (const token of tokenizeRegex(expression)) {
     const { type, source } = token
     const terms = alternatives.at(-1) ?? []
     end += source.length
@@ -114,12 +118,12 @@ export function parseRegex(expression: string): Alternatives {
 }
 
 /** Returns the text of a sequence of terms. */
-export function sourceOf(terms: readonly Term[]): string {
+export function formatRegex(terms: readonly RegexTerm[]): string {
   return terms.map(({ source }) => source).join('')
 }
 
 /** Yields every term of a tree, in the order in which they begin. */
-export function* allTerms(alternatives: Alternatives): Generator<Term> {
+export function* allTerms(alternatives: Alternatives): Generator<RegexTerm> {
   for (const term of alternatives.flat()) {
     yield term
     if (term.type === 'repeat') yield* allTerms([[term.of]])
@@ -135,7 +139,7 @@ export function groupNames(expression: string): readonly string[] {
 }
 
 /** Returns the only character that a term matches, or null if it is not a literal or an escaped punctuation mark. */
-export function characterOf({ type, source }: Term): string | null {
+export function characterOf({ type, source }: RegexTerm): string | null {
   if (type === 'literal') return source
   return type === 'escape' && /^\\[^A-Za-z\d]$/.test(source) ? source.slice(1) : null
 }

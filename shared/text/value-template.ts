@@ -1,8 +1,8 @@
 /** A parsed string with variables: `Bearer {{secret.backend}}`. */
-type ValueTemplate = readonly (string | Variable)[]
+type ValueTemplate = readonly (string | TemplateVariable)[]
 
 /** `name` is `header`, `consumer.name` and so on. `of` is the part after it: the name of a header, claim or Secret. */
-export type Variable = { readonly name: string; readonly of: string }
+export type TemplateVariable = { readonly name: string; readonly of: string }
 
 /** Variables that represent a single value. */
 const PLAIN = [
@@ -26,7 +26,7 @@ type Parsed =
 
 /** Parses a template, or describes what is wrong with it in one sentence. */
 export function parseValueTemplate(text: string): Parsed {
-  const parts: (string | Variable)[] = []
+  const parts: (string | TemplateVariable)[] = []
   for (let at = 0; at < text.length;) {
     const open = text.indexOf('{{', at)
     if (open !== at) parts.push(text.slice(at, open < 0 ? text.length : open))
@@ -48,7 +48,7 @@ export function secretsIn(text: string): readonly string[] {
   )
 }
 
-function variableAt(text: string, open: number): Variable | string {
+function variableAt(text: string, open: number): TemplateVariable | string {
   const end = text.indexOf('}}', open)
   if (end < 0) return 'has a "{{" that is never closed'
   const inside = text.slice(open + 2, end).trim()

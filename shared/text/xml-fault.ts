@@ -4,7 +4,7 @@ import { SaxesParser } from 'saxes'
 const XML_DEPTH_MAX = 32
 
 /** Returns why a text is not a well-formed XML document, in one sentence, or null. Document types are refused. */
-export function xmlFault(text: string): string | null {
+export function findXmlError(text: string): string | null {
   const parser = new SaxesParser()
   let fault: string | null = null
   let depth = 0

@@ -4,7 +4,7 @@ import { Worker } from 'node:worker_threads'
 import { makeCounterMemory, type CounterMemory } from '#gateway/callers/limits/counter-memory.ts'
 import { Counters } from '#gateway/callers/limits/counters.ts'
 import { KeyHash } from '#shared/callers/key-hash.ts'
-import type { Rule } from '#gateway/callers/limits/rules.ts'
+import type { CounterRule } from '#gateway/callers/limits/rules.ts'
 import { percentile, printFigure } from './figures.ts'
 
 const THREADS = 2
@@ -42,11 +42,11 @@ async function heldLimits(): Promise<void> {
 }
 
 /** Processor time of one decision with this many limits, including key hashes, for 1,000 callers in turn. */
-function decisionNs(algorithm: Rule['algorithm'], limits: number): number {
+function decisionNs(algorithm: CounterRule['algorithm'], limits: number): number {
   const counters = new Counters(makeCounterMemory(65_536, 1, SEED), 0)
   const hash = new KeyHash()
   const names = Array.from({ length: CALLERS }, (_, at) => `consumer-${at}`)
-  const rules = Array.from({ length: limits }, (_, at): Rule => ({
+  const rules = Array.from({ length: limits }, (_, at): CounterRule => ({
     algorithm,
     limit: 1e9,
     windowMs: 1_000 * (at + 1),
@@ -69,10 +69,10 @@ function decisionNs(algorithm: Rule['algorithm'], limits: number): number {
   return percentile(costs.slice(1), 0.5)
 }
 
-const RULE: Rule = { algorithm: 'sliding-window', limit: 1e9, windowMs: 1_000, burst: 1 }
+const RULE: CounterRule = { algorithm: 'sliding-window', limit: 1e9, windowMs: 1_000, burst: 1 }
 
 /** Threads offer ten times the limit at an even rate, for some seconds. */
-async function held(rule: Rule, seconds: number): Promise<void> {
+async function held(rule: CounterRule, seconds: number): Promise<void> {
   const memory = makeCounterMemory(1_024, THREADS, SEED)
   // Starts with a window in the near future, so that all threads are ready.
   const fromMs = (Math.floor(Date.now() / rule.windowMs) + 2) * rule.windowMs

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process'
 import { argon2Sync, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { readArgon2Hash } from '#shared/callers/argon2-hash.ts'
+import { parseArgon2Hash } from '#shared/callers/argon2-hash.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import { readSealKeys } from '#shared/definitions/secrets/seal.ts'
 import { pathOf } from '../programs.ts'
@@ -41,7 +41,7 @@ async function credentials(): Promise<NonNullable<ConsumerSpec['credentials']>> 
 async function has(username: string, password: string): Promise<boolean> {
   const { basic } = await credentials()
   const text = basic?.find((each) => each.username === username)?.hash
-  const hash = typeof text === 'string' ? readArgon2Hash(text) : null
+  const hash = typeof text === 'string' ? parseArgon2Hash(text) : null
   if (hash === null) return false
   const { memoryKib: memory, passes, lanes: parallelism, salt: nonce, tag } = hash
   const costs = { memory, passes, parallelism, nonce, tagLength: tag.length }

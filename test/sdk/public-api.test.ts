@@ -17,17 +17,23 @@ test('every entry states its purpose, and every public name has a docstring', ()
 })
 
 test.each([
+  'AddressThrottle',
   'BoundedMap',
   'RequestState',
   'Setup',
+  'authorize',
+  'compileQuotas',
   'compileRegex',
   'compileValue',
+  'defineCall',
+  'defineClientCommand',
   'defineExtension',
   'definePlugin',
   'defineService',
   'enforceOption',
   'errorReply',
   'httpRequest',
+  'rateLimit',
   'secretNameSchema',
   'startThread',
   'withReason',

@@ -82,7 +82,7 @@ export class NodeApi {
       bounds: this.#bounds,
       metrics,
       sealKeys: [],
-      otherWork: () => nextTurn(life),
+      yieldToEventLoop: () => nextTurn(life),
     })
     this.#authenticator = new Authenticator(plane, life, OPEN_ACCESS)
     this.forwarder = new Forwarder({ plane, clock: life, port, metrics, logger, leaderWaitMs })

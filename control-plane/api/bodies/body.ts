@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Request } from 'express'
 import type { KindSpec } from '#shared/definitions/kind-spec.ts'
 import { KINDS } from '#shared/definitions/kinds.ts'
-import { otherWork } from '#shared/process/turns.ts'
+import { yieldToEventLoop } from '#shared/process/turns.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { API_CALL_BODY_BYTES_MAX, API_LINGER_MS_MAX } from '../../limits.ts'
 import { isIdentified } from '../authenticator.ts'
@@ -61,7 +61,7 @@ export async function readBytes(
   try {
     const bytes = await body.whole
     // Bodies that end at the same moment are handled one after another.
-    await otherWork()
+    await yieldToEventLoop()
     return { bytes, [Symbol.dispose]: () => body.release() }
   } catch (error) {
     body.release()

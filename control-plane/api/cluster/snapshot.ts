@@ -1,6 +1,6 @@
 import { CLUSTER } from '#shared/api/cluster.ts'
 import { describeError, RaftwayError } from '#shared/errors.ts'
-import { otherWork } from '#shared/process/turns.ts'
+import { yieldToEventLoop } from '#shared/process/turns.ts'
 import { type Call, type Incoming, rawCall } from '../calls.ts'
 import { drained } from '../response.ts'
 import type { OutgoingBackup } from '../../ports.ts'
@@ -52,7 +52,7 @@ async function send(
     for await (const piece of backup.pieces()) {
       if (response.destroyed) return
       if (api.isStopping()) throw new RaftwayError('STOPPING', 'This node is stopping.')
-      if (response.write(piece)) await otherWork()
+      if (response.write(piece)) await yieldToEventLoop()
       else await drained(response, BACKUP_STALL_MS_MAX)
     }
     response.end()

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net'
 import { RaftwayError } from '#shared/errors.ts'
 import { LINK_LINE_BYTES_MAX } from '#shared/limits.ts'
-import { otherWork, takeTurn } from '#shared/process/turns.ts'
-import { isCounted, type Counted } from '#shared/protocols/count-sum.ts'
+import { yieldToEventLoop, takeTurn } from '#shared/process/turns.ts'
+import { isCounted, type SharedCount } from '#shared/protocols/count-sum.ts'
 import { LineSplitter } from '#shared/protocols/line-splitter.ts'
 import type { LinkLine, Progress } from '#shared/protocols/link-protocol.ts'
 import { usageReportSchema } from '#shared/protocols/usage-protocol.ts'
@@ -88,7 +88,7 @@ export class GatewayLink {
     // Each further step is charged as a message. The next chunk waits for that.
     this.#api.gate.chargeLink(sender, 0)
     // `#read` handles its own errors.
-    void otherWork().then(() => this.#readInSteps(piece.subarray(end)))
+    void yieldToEventLoop().then(() => this.#readInSteps(piece.subarray(end)))
   }
 
   #read(piece: Buffer): void {
@@ -184,7 +184,7 @@ function endOfStep(piece: Buffer): number {
 }
 
 /** Skips counts that this release does not support. They must not terminate the gateway's watch. */
-function countsOf(body: unknown): readonly Counted[] {
+function countsOf(body: unknown): readonly SharedCount[] {
   const { counts } = Object(body) as Readonly<Record<string, unknown>>
   return Array.isArray(counts) ? counts.filter(isCounted) : []
 }

@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto'
 import { DEFAULTS_KEY, definitionKey, type DefinitionChange } from '#shared/changes.ts'
 import { ConfigHash } from '#shared/config-hash.ts'
 import { KIND_NAMES } from '#shared/definitions/kinds.ts'
-import { resealText } from '#shared/definitions/secrets/opened-secret.ts'
 import { sealKeyOf, type SealKey, type SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import { ALL_GROUPS, hasGroup, DEFAULT_GROUP, unionOfGroups } from '#shared/groups.ts'
@@ -12,6 +11,7 @@ import {
   type Moved,
 } from '#shared/routing/groups/group-index.ts'
 import { CONSUMER_SECRETS, CONSUMERS } from '#shared/routing/groups/references.ts'
+import { resealText } from '#shared/definitions/secrets/opened-secret.ts'
 import type { AppliedChange, StateReader } from '../../ports/state.ts'
 import {
   captureConsumers,
@@ -61,7 +61,7 @@ export type GroupFeedsOptions = {
   readonly sealKeys: SealKeys
   /** Limit for the lines of all feeds together. */
   readonly bytesMax: number
-  readonly otherWork: () => Promise<void>
+  readonly yieldToEventLoop: () => Promise<void>
   readonly onChange: (feed: GroupFeed, change: EncodedChange) => void
   /** The feed's next config must be sent as a snapshot. */
   readonly onReset: (feed: GroupFeed) => void
@@ -224,7 +224,7 @@ export class GroupFeeds {
 
   async #runRest(): Promise<void> {
     try {
-      do await this.#options.otherWork()
+      do await this.#options.yieldToEventLoop()
       while (!this.#runSome())
       this.pending = null
     } catch (error) {

@@ -27,7 +27,7 @@ export type WatchHubOptions = {
   readonly sealKeys: SealKeys
   readonly metrics: Pick<Metrics, 'onWatcherCutOff'>
   /** Resolves after other waiting work has run. Called between two chunks for a watcher that catches up. */
-  readonly otherWork: () => Promise<void>
+  readonly yieldToEventLoop: () => Promise<void>
 }
 
 /** How often a node checks whether it follows the cluster. */
@@ -95,8 +95,8 @@ export class WatchHub implements WatchSource {
     return this.#options.bounds.watcherStallMs
   }
 
-  get otherWork(): () => Promise<void> {
-    return this.#options.otherWork
+  get yieldToEventLoop(): () => Promise<void> {
+    return this.#options.yieldToEventLoop
   }
 
   get count(): number {

@@ -36,7 +36,7 @@ export type WatchSource = {
   readonly queueBytesMax: number
   readonly stallMs: number
   readonly groups: Pick<GroupFeeds, 'pending'>
-  readonly otherWork: () => Promise<void>
+  readonly yieldToEventLoop: () => Promise<void>
   /** The line of a change in a view. */
   lineOf(change: EncodedChange, view: WatchView): Buffer
   /** From now on, `deliver` is called for every change, in the turn in which it is applied. */
@@ -180,7 +180,7 @@ export class Watcher {
   }
 
   async #sendReplay(replay: ReplayText): Promise<void> {
-    const { recent, clock, otherWork } = this.#source
+    const { recent, clock, yieldToEventLoop } = this.#source
     while (this.#at < recent.floor.revision) {
       const lines = await replay.after(this.#at, recent.floor)
       if (this.#isOver || this.#mustReset) return
@@ -188,7 +188,7 @@ export class Watcher {
       if (lines === null) return nextTurn(clock)
       this.#at = lines.until
       await this.#send(lines.text)
-      await otherWork()
+      await yieldToEventLoop()
     }
   }
 
@@ -199,7 +199,7 @@ export class Watcher {
   }
 
   async #sendSnapshot(): Promise<void> {
-    const { groups, texts, otherWork } = this.#source
+    const { groups, texts, yieldToEventLoop } = this.#source
     while (this.feed !== null && groups.pending !== null) await groups.pending
     const lent = texts.acquireSnapshot(this.#needs.view, this.#oldestSnapshot(), this.feed?.config)
     const { revision, hash, count } = lent.text
@@ -209,7 +209,7 @@ export class Watcher {
         const piece = lent.text.piece(at, this.#needs.form)
         if (piece === null) break
         await this.#send(piece)
-        await otherWork()
+        await yieldToEventLoop()
       }
       await this.#send(encodeLine({ type: 'snapshot-end', revision, hash }))
       this.#at = revision

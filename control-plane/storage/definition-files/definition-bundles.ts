@@ -44,7 +44,7 @@ export type Bundle = {
 }
 
 /** Resolves after other waiting work has run. */
-export function otherWork(): Promise<void> {
+export function yieldToEventLoop(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve)
   })
@@ -58,7 +58,7 @@ export async function bundlesOf(view: SnapshotView): Promise<readonly Bundle[]> 
     const number = numberOf(view.nameAt(place))
     numbers[place] = number
     ends[number] = (ends[number] ?? 0) + 1
-    if (place % NAMES_AT_ONCE === 0) await otherWork()
+    if (place % NAMES_AT_ONCE === 0) await yieldToEventLoop()
   }
   const bundles = Array.from(ends, (count, number) => ({
     file: fileName(number),

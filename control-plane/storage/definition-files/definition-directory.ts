@@ -12,7 +12,7 @@ import {
   bundleOf,
   bundlesOf,
   bundleText,
-  otherWork,
+  yieldToEventLoop,
   readBundle,
   textsOf,
 } from './definition-bundles.ts'
@@ -65,7 +65,7 @@ export function contentsOf(
 export async function compareDirectory(
   dir: string,
   { views, shared }: Contents,
-  rest: () => Promise<void> = otherWork,
+  rest: () => Promise<void> = yieldToEventLoop,
 ): Promise<FileChanges> {
   const strangers = new Set(await listFiles(dir))
   const changed: [string, FileText][] = []
@@ -107,7 +107,7 @@ export async function changedFiles(
   const bundles = new Map<string, Map<string, string | null>>()
   let count = 0
   for (const change of changes) {
-    if (++count % CHANGES_A_TURN === 0) await otherWork()
+    if (++count % CHANGES_A_TURN === 0) await yieldToEventLoop()
     const definition = change.op === 'put' ? change.definition : null
     const { kind, name } = change.op === 'put' ? change.definition : change
     if (!shared.includes(kind)) {

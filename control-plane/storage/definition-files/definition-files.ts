@@ -16,7 +16,7 @@ import {
   writeFiles,
   writeRevision,
 } from './definition-directory.ts'
-import { otherWork } from './definition-bundles.ts'
+import { yieldToEventLoop } from './definition-bundles.ts'
 import { assertRoom } from '../disk-space.ts'
 
 /** Definitions of one kind with a file each. For a larger kind, many share a file. */
@@ -159,7 +159,7 @@ export class DefinitionFiles {
     // event loop.
     await setImmediate()
     while (this.#state !== null && (this.#mustCompare || this.#shown !== this.#wanted)) {
-      while (this.#sortSome()) await otherWork()
+      while (this.#sortSome()) await yieldToEventLoop()
       try {
         assertRoom(this.#space)
         const syncedMs = await this.#writeOnce(this.#state)
@@ -203,7 +203,7 @@ export class DefinitionFiles {
       const changes = isWhole
         ? await compareDirectory(this.#dir, contents, () => {
             this.#assertTime()
-            return otherWork()
+            return yieldToEventLoop()
           })
         : await changedFiles(this.#dir, pending.values(), contents.shared)
       const restMsMax = DEFINITION_FILES_REST_MS_MAX / Math.max(1, changes.size)

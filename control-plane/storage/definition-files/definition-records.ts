@@ -30,7 +30,7 @@ export async function loadDefinitions(
   }
   const unknown = definitions.find(({ kind }) => !Object.hasOwn(KINDS, kind))
   if (unknown !== undefined) {
-    const detail = `${disk.path} contains ${unknown.kind}/${unknown.name}, but this build of raftway does not know that kind: start the one that wrote it`
+    const detail = `${disk.path} contains ${unknown.kind}/${unknown.name}, but this build of raftway does not know that kind: start the one that wrote it, with the same --plugins`
     throw new RaftwayError('VERSION_TOO_OLD', detail)
   }
   if (sum.toHex() === mark.hash) return { definitions, consumers }

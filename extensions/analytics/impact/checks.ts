@@ -1,7 +1,7 @@
 import type { DefinitionRules } from '#shared/plugins/definition.ts'
 import { isAmong } from '#gateway/callers/consumers/grants.ts'
 import { catalog, enforcedRest, refusalOf } from '#shared/plugins/catalog.ts'
-import { findLoginRules, optionsOf, withRules } from '#shared/plugins/sections.ts'
+import { findLoginRules, optionsOf, listPluginRules } from '#shared/plugins/sections.ts'
 import { Networks } from '#shared/addresses/networks.ts'
 import { entitledOf, type Entitled } from '#shared/callers/entitlements.ts'
 import { certificateName } from '#shared/callers/quota-count.ts'
@@ -250,7 +250,7 @@ export function refusalAt(visit: Visit, sender: Sender, { nowMs }: Proposal): Ve
   if (isOutside && hasLogin(plugins, WITH_KEYS))
     return refused('403: their key would not be valid for the API')
   const labels = consumer?.labels ?? {}
-  const checks = withRules(plugins)
+  const checks = listPluginRules(plugins)
   const byLabels = checks.find(
     ({ rules, options }) => rules.impact?.admitsLabels?.(options, labels) === false,
   )

@@ -1,6 +1,6 @@
 import { listRateLimits } from '#shared/callers/plugin-limits.ts'
 import { catalog } from '#shared/plugins/catalog.ts'
-import { findLoginRules, optionsOf, withRules } from '#shared/plugins/sections.ts'
+import { findLoginRules, optionsOf, listPluginRules } from '#shared/plugins/sections.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
@@ -73,7 +73,7 @@ function detailOf(
   const isMoved = joined.has(to.api) || to.path !== from.path || hasOwn
   const isRecounted = isMoved || given !== null || !sameJson(countingOf(was), countingOf(now))
   const isCounted =
-    isRecounted && (limits.length > 0 || withRules(now).some(({ rules }) => rules.quotas))
+    isRecounted && (limits.length > 0 || listPluginRules(now).some(({ rules }) => rules.quotas))
   // Clients without credentials are counted by address.
   const hasStrangers = limits.length > 0 && (!hasLogin(now) || findLoginRules(now) !== null)
   const hasLists = [was, now].some((set) => BY_ADDRESS.some((name) => optionsOf(set, name)))

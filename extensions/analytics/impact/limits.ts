@@ -1,8 +1,13 @@
 import { listQuotas, listRateLimits } from '#shared/callers/plugin-limits.ts'
 import { catalog } from '#shared/plugins/catalog.ts'
-import { optionsOf, withRules } from '#shared/plugins/sections.ts'
+import { optionsOf, listPluginRules } from '#shared/plugins/sections.ts'
 import { isAmong } from '#gateway/callers/consumers/grants.ts'
-import { count, NUMBERS_PER_COUNTER, waitMs, type Rule } from '#gateway/callers/limits/rules.ts'
+import {
+  count,
+  NUMBERS_PER_COUNTER,
+  waitMs,
+  type CounterRule,
+} from '#gateway/callers/limits/rules.ts'
 import { networkText } from '#gateway/request/limits/compiled-limit.ts'
 import { mergeLimits } from '#shared/callers/merge-limits.ts'
 import { countsQueryCost, isForModels } from '#shared/callers/model-counts.ts'
@@ -18,7 +23,7 @@ const STEP_REQUESTS = 10_000
 
 /** How a counter counts. */
 export type Counting = { readonly cost: number } & (
-  | { readonly rule: Rule }
+  | { readonly rule: CounterRule }
   | { readonly quota: Pick<QuotaSpec, 'limit' | 'period' | 'utcOffsetMinutes' | 'everyMs'> }
 )
 
@@ -39,7 +44,7 @@ export type Burst = { requests: number; firstMs: number; lastMs: number }
 
 /** Returns the limits and quotas that apply to a sender. */
 export function chargesOf(visit: Visit, sender: Sender): readonly Charge[] {
-  if (withRules(visit.plugins).some(({ rules }) => rules.exemptsFromLimits)) return []
+  if (listPluginRules(visit.plugins).some(({ rules }) => rules.exemptsFromLimits)) return []
   return [...limitsOf(visit, sender), ...quotasOf(visit, sender)]
 }
 
@@ -127,7 +132,7 @@ function partOf(
 function quotasOf(visit: Visit, sender: Sender): readonly Charge[] {
   const { route, plugins, consumer, entitled } = visit
   const quotas = listQuotas(plugins)
-  const [cost = 1] = withRules(plugins).flatMap(
+  const [cost = 1] = listPluginRules(plugins).flatMap(
     ({ rules, options }) => rules.requestCost?.(options) ?? [],
   )
   if (consumer === undefined || cost === 0) return []
@@ -179,7 +184,7 @@ export function* replay(
 /** Counts one request. Returns the window that refuses it, or null. */
 type Counter = (atMs: number) => number | null
 
-function limiter(charge: Extract<Counting, { rule: Rule }>): Counter {
+function limiter(charge: Extract<Counting, { rule: CounterRule }>): Counter {
   const counter = new Float64Array(NUMBERS_PER_COUNTER)
   return (atMs) => {
     if (waitMs(charge, counter, 0, atMs) > 0) return Math.floor(atMs / charge.rule.windowMs)
@@ -188,7 +193,7 @@ function limiter(charge: Extract<Counting, { rule: Rule }>): Counter {
   }
 }
 
-function meter({ quota, cost }: Exclude<Counting, { rule: Rule }>): Counter {
+function meter({ quota, cost }: Exclude<Counting, { rule: CounterRule }>): Counter {
   let [endMs, used] = [0, 0]
   return (atMs) => {
     if (atMs >= endMs) [endMs, used] = [periodEnd(quota, calendarStart(quota, atMs) ?? atMs), 0]

@@ -1,5 +1,5 @@
 import type { JsonObject } from '#shared/text/json.ts'
-import { xmlFault } from '#shared/text/xml-fault.ts'
+import { findXmlError } from '#shared/text/xml-fault.ts'
 import type { ApiErrors } from '#shared/definitions/api-errors.ts'
 import type { ErrorCode } from '#shared/errors.ts'
 import { ERROR_VARIABLES, errorTemplateFault } from '#shared/text/error-template.ts'
@@ -91,7 +91,7 @@ export function errorsOf(
   const known = new Set([...ERROR_VARIABLES, ...Object.keys(common)])
   const checked = (place: string, text: string, escaping: Escaping): string | undefined => {
     const plain = plainTemplate(text)
-    if (errorTemplateFault(plain, escaping, known, xmlFault) === null) return plain
+    if (errorTemplateFault(plain, escaping, known, findXmlError) === null) return plain
     lost.push(place)
     return undefined
   }

@@ -1,4 +1,4 @@
-import { allTerms, characterOf, parseRegex, type Term } from '#shared/text/regex-syntax.ts'
+import { allTerms, characterOf, parseRegex, type RegexTerm } from '#shared/text/regex-syntax.ts'
 import { parseExpression } from '../parts/expression.ts'
 import type { Pattern } from '../parts/regex-language.ts'
 
@@ -23,7 +23,7 @@ export function parsePattern(
   return { pattern: null, before }
 }
 
-function isSupported(term: Term): boolean {
+function isSupported(term: RegexTerm): boolean {
   if (term.type === 'group') return term.name !== null || term.opener === '(?:'
   if (term.type === 'class') return !/^\[\^?\]|.\[[:.=]/.test(term.source)
   if (term.type === 'escape') return /^\\(?:[dDwWsS]|[^A-Za-z\d])$/.test(term.source)

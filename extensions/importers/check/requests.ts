@@ -4,7 +4,7 @@ import type { PatternSpec } from '#shared/definitions/pattern.ts'
 import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
 import { isObject, type JsonObject } from '#shared/text/json.ts'
 import { compileRegex } from '#shared/routing/compile/regex.ts'
-import { parseRegex, type Alternatives, type Term } from '#shared/text/regex-syntax.ts'
+import { parseRegex, type Alternatives, type RegexTerm } from '#shared/text/regex-syntax.ts'
 
 /** A read-only request to send to both gateways. */
 export type CheckRequest = {
@@ -198,7 +198,7 @@ function exampleOf([terms = []]: Alternatives): string {
   return terms.map(exampleOfTerm).join('')
 }
 
-function exampleOfTerm(term: Term): string {
+function exampleOfTerm(term: RegexTerm): string {
   const { source } = term
   switch (term.type) {
     case 'group':

@@ -1,11 +1,14 @@
 import { createPublicKey } from 'node:crypto'
 import type { PluginSet } from '#shared/plugins/schema.ts'
-import { METADATA_CHARS_MAX, ROLE_CHARS_MAX, SHARED_KEY_BYTES_MIN } from '#shared/limits.ts'
+import { METADATA_CHARS_MAX, ROLE_CHARS_MAX } from '#shared/limits.ts'
 import { Names } from '../parts/names.ts'
 import { Fields, textAt } from './read/fields.ts'
 import type { KongConfig, KongConsumer, Owned } from './read/entities.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import type { ImportedDefinition } from '../source.ts'
+
+/** As in the plugin `jwt`. */
+const SHARED_KEY_BYTES_MIN = 32
 
 type TargetHeaders = NonNullable<NonNullable<PluginSet['authentication']>['headers']>
 

@@ -1,10 +1,10 @@
 import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
 import {
   parseRegex,
-  sourceOf,
+  formatRegex,
   type Alternatives,
   type Group,
-  type Term,
+  type RegexTerm,
 } from '#shared/text/regex-syntax.ts'
 import {
   ANY,
@@ -108,10 +108,10 @@ class Translator {
     }
   }
 
-  #sequence(terms: readonly Term[], position: 'last' | 'inner'): Translated {
+  #sequence(terms: readonly RegexTerm[], position: 'last' | 'inner'): Translated {
     // A negative lookahead has an equivalent if nothing but `.*` follows it.
     const at = terms.findLastIndex((term) => term.type === 'group' && term.opener === '(?!')
-    const [lookahead, rest] = [terms[at], sourceOf(terms.slice(at + 1))]
+    const [lookahead, rest] = [terms[at], formatRegex(terms.slice(at + 1))]
     const isFinal = position === 'last' && /^(?:(?:\.\*|\(\.\*\))\$?)?$/.test(rest)
     const inner = isFinal && lookahead?.type === 'group' ? lookahead.alternatives : null
     const words = inner && wordsOf(new Translator(false).alternatives(inner).pattern)
@@ -125,7 +125,7 @@ class Translator {
   }
 
   /** `excluded`: the words of a negative lookahead that has an equivalent. */
-  #term(term: Term, excluded: readonly string[] | null = null): Translated {
+  #term(term: RegexTerm, excluded: readonly string[] | null = null): Translated {
     const { source: text } = term
     switch (term.type) {
       case 'group':

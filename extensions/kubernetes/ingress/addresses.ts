@@ -1,5 +1,5 @@
 import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
-import { asTargetText } from '#shared/routing/compile/rewrite.ts'
+import { encodeRequestTarget } from '#shared/routing/compile/rewrite.ts'
 import { normalPath } from '#shared/routing/match/normal-path.ts'
 import { Fault, type RouteMatch } from '../translate/output.ts'
 import type { Annotations, Problem } from './annotations.ts'
@@ -80,7 +80,7 @@ export function matchOfExpression(
 /** The match for a path that is not an expression. Types other than `Exact` and `Prefix` match any path that begins with the text. */
 export function plainMatch(given: string, pathType: string): Routing['match'] {
   // Two spellings of one path must conflict.
-  const path = normalPath(asTargetText(given))
+  const path = normalPath(encodeRequestTarget(given))
   if (pathType === 'Exact') return { path, match: 'exact' }
   if (pathType !== 'Prefix' && path !== '/') return { path, match: 'text-prefix' }
   return { path: path.replace(/\/+$/, '') || '/', match: 'prefix' }

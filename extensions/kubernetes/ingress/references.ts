@@ -1,6 +1,6 @@
 // Reads the Secrets and ConfigMaps that annotations refer to. A key is `NAMESPACE/NAME`, and `Annotations` has checked its namespace.
 import { parseHtpasswd, type Htpasswd } from '#shared/callers/htpasswd.ts'
-import { pemFault } from '#shared/definitions/certificate-checks.ts'
+import { findPemError } from '#shared/definitions/certificate-checks.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import type { DataObject, Objects } from '../objects.ts'
 import { Fault, nameOf } from '../translate/output.ts'
@@ -70,7 +70,7 @@ export function authoritiesAt(objects: Objects, key: string): string | Fault {
     const text = valueOf(secret, 'ca.crt')
     // Only the certificates: the file may also contain a private key.
     const pem = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g)?.join('\n')
-    return pem !== undefined && pemFault(pem) === null
+    return pem !== undefined && findPemError(pem) === null
       ? pem
       : new Fault('InvalidSecret', `ca.crt of the Secret ${key} must be certificates as PEM`)
   })

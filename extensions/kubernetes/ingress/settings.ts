@@ -1,11 +1,6 @@
 import { isNetwork } from '#shared/addresses/networks.ts'
 import { STICKY_SECONDS_MAX } from '#shared/definitions/upstreams/sticky.ts'
-import {
-  BODY_BYTES_BOUND_MAX,
-  CORS_AGE_SECONDS_MAX,
-  TARGET_WEIGHT_MAX,
-  TIMEOUT_MS_MAX,
-} from '#shared/limits.ts'
+import { BODY_BYTES_BOUND_MAX, TARGET_WEIGHT_MAX, TIMEOUT_MS_MAX } from '#shared/limits.ts'
 import { BUFFERED_BYTES_MAX } from '#plugins/buffer/options.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { Fault, nameOf } from '../translate/output.ts'
@@ -24,6 +19,9 @@ import {
   type Location,
   type Variables,
 } from './variables.ts'
+
+/** As in the plugin `cors`. */
+const CORS_AGE_SECONDS_MAX = 86_400
 
 // The defaults of ingress-nginx.
 const READ_SECONDS = 60

@@ -13,7 +13,7 @@ import {
 } from '#shared/limits.ts'
 import { sizeOfRegex, sizeOfRegexesIn } from '#shared/routing/compile/regex-size.ts'
 import { compileRegex } from '#shared/routing/compile/regex.ts'
-import { asTargetText } from '#shared/routing/compile/rewrite.ts'
+import { encodeRequestTarget } from '#shared/routing/compile/rewrite.ts'
 import { normalPath } from '#shared/routing/match/normal-path.ts'
 import {
   byAge,
@@ -155,7 +155,7 @@ function byPrecedence(a: Candidate, b: Candidate): number {
 
 /** The path as gateways compare it: `/%61` is `/a`. */
 function pathOf({ path, match }: RouteMatch): string {
-  return match === 'regex' || !path.includes('%') ? path : normalPath(asTargetText(path))
+  return match === 'regex' || !path.includes('%') ? path : normalPath(encodeRequestTarget(path))
 }
 
 /** `/a/` and `/a` are the same prefix. */

@@ -1,4 +1,4 @@
-import { pairFault, pemFault } from '#shared/definitions/certificate-checks.ts'
+import { pairFault, findPemError } from '#shared/definitions/certificate-checks.ts'
 import { hostSchema } from '#shared/definitions/common.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import type { KubeObject } from '../../discovery/kubernetes/informer.ts'
@@ -92,7 +92,7 @@ export function resolveAuthorities(
     if (found instanceof Fault) return found
     const text = found.data?.['ca.crt'] ?? ''
     const start = text.indexOf('-----BEGIN CERTIFICATE-----')
-    return start >= 0 && pemFault(text) === null
+    return start >= 0 && findPemError(text) === null
       ? text.slice(start)
       : new Fault(missing, `ca.crt of the ConfigMap ${ref.name} must be certificates as PEM`)
   })

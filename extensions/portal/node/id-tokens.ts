@@ -6,7 +6,7 @@ import { fitsClaim } from '#plugins/auth/tokens/claim-values.ts'
 import { remoteKeys, type KeyDependencies } from '#plugins/auth/tokens/jwks.ts'
 import { remoteSource } from '#plugins/auth/tokens/token-sources.ts'
 import { verifyToken } from '#plugins/auth/tokens/verify-token.ts'
-import { claimAt, type Claims } from '#shared/callers/claims.ts'
+import { getClaim, type Claims } from '#shared/callers/claims.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import { SKEW_SECONDS_DEFAULT } from '#shared/limits.ts'
 import { urlSender } from '#gateway/request/forward/url-request.ts'
@@ -120,7 +120,7 @@ function findMailbox(claims: Claims, provider: OidcOptions, { options }: Portal)
   // They may select the users whose addresses are trusted, such as those of one tenant.
   const [unmet] =
     Object.entries(provider.claims ?? {}).find(
-      ([path, wanted]) => !fitsClaim(claimAt(claims, path), wanted),
+      ([path, wanted]) => !fitsClaim(getClaim(claims, path), wanted),
     ) ?? []
   if (unmet === undefined) return mailbox
   return { status: 403, reason: `the claim ${unmet} of the token is missing or has another value` }

@@ -20,7 +20,7 @@ import {
 } from './consumer-memory.ts'
 import { ConsumerSearch, type ConsumerSlots } from './consumer-index.ts'
 import { Grants } from './grants.ts'
-import { Identity, validityFor, type Validity } from './identity.ts'
+import { Identity, consumerValidUntil, type Validity } from './identity.ts'
 
 /** Recently used API keys that a worker remembers. A multiple of 2. */
 const KNOWN_KEYS_MAX = 16_384
@@ -28,7 +28,7 @@ const KNOWN_KEYS_MAX = 16_384
 const CONSUMERS_UNPACKED_MAX = 4_096
 
 /** A known API key. */
-export type KnownKey = {
+export type ApiKeyCredential = {
   readonly identity: Identity
   readonly hash: string
   readonly isEnabled: boolean
@@ -59,7 +59,7 @@ type Unpacked = {
   /** The config step that added this version. */
   readonly since: number
   readonly consumer: Consumer
-  readonly keys: readonly KnownKey[]
+  readonly keys: readonly ApiKeyCredential[]
   readonly logins: readonly KnownLogin[]
   readonly hmac: readonly HmacSecret[]
   readonly certificates: readonly { readonly fingerprint: string; readonly identity: Identity }[]
@@ -77,7 +77,7 @@ export class Consumers {
   /** Slot → place of the last Consumer that was parsed but not cached. */
   readonly #askedOnce = new Int32Array(CONSUMERS_UNPACKED_MAX)
   /** Text → API key, for keys that were used repeatedly. Cleared when any Consumer changes. */
-  readonly #keys = new BoundedMap<string, KnownKey>(KNOWN_KEYS_MAX)
+  readonly #keys = new BoundedMap<string, ApiKeyCredential>(KNOWN_KEYS_MAX)
   /**
    * Places of records whose keys were used recently, in pairs. With single slots, two keys with the same slot would
    * replace each other each time.
@@ -123,7 +123,7 @@ export class Consumers {
   }
 
   /** Finds an API key by its text. */
-  byApiKey(key: string): KnownKey | null {
+  byApiKey(key: string): ApiKeyCredential | null {
     // Most lookups end here.
     const known = this.#keys.get(key)
     if (known !== undefined) return known
@@ -134,7 +134,7 @@ export class Consumers {
   }
 
   /** Finds an API key by its `hashApiKey`. */
-  byKey(hash: string): KnownKey | null {
+  byKey(hash: string): ApiKeyCredential | null {
     for (let place = this.#view.first('hash', hash); place !== 0; place = this.#view.next()) {
       const key = this.#unpack(place).keys.find((each) => each.hash === hash)
       if (key === undefined) continue
@@ -282,7 +282,11 @@ const NONE: readonly never[] = []
 type ApiKey = NonNullable<NonNullable<ConsumerSpec['credentials']>['keys']>[number]
 
 /** Returns no key if the hash is redacted. That happens when a displayed definition was saved to a file and applied. */
-function knownKey(consumer: Consumer, key: ApiKey, validity: Validity): readonly KnownKey[] {
+function knownKey(
+  consumer: Consumer,
+  key: ApiKey,
+  validity: Validity,
+): readonly ApiKeyCredential[] {
   const { name, hash, createdAt, enabled = true, expiresAt, apis } = key
   if (typeof hash !== 'string') return NONE
   const createdAtMs = createdAt === undefined ? null : Date.parse(createdAt)
@@ -314,20 +318,22 @@ function validitiesIn(consumers: Consumers): Validities {
       const { apis } = known.identity
       // An open connection may be to an API that the key has lost.
       if (apis !== null && identity.apis?.every((api) => apis.includes(api)) !== true) return 0
-      return Math.min(known.expiresAtMs, validityFor(identity, known.identity.consumer))
+      return Math.min(known.expiresAtMs, consumerValidUntil(identity, known.identity.consumer))
     },
     ofPassword: (identity) => {
       const login = consumers.byUsername(identity.credential ?? '')
-      return login?.hash === identity.proof ? validityFor(identity, login?.identity.consumer) : 0
+      return login?.hash === identity.proof
+        ? consumerValidUntil(identity, login?.identity.consumer)
+        : 0
     },
     ofHmacSecret: (identity) => {
       const found = consumers.byHmacKey(identity.credential ?? '')
       return found?.identity.proof === identity.proof
-        ? validityFor(identity, found?.identity.consumer)
+        ? consumerValidUntil(identity, found?.identity.consumer)
         : 0
     },
     ofCertificate: (identity) =>
-      validityFor(identity, consumers.byFingerprint(identity.proof ?? '')?.consumer),
+      consumerValidUntil(identity, consumers.byFingerprint(identity.proof ?? '')?.consumer),
   }
 }
 

@@ -78,7 +78,7 @@ export type Validity = (identity: Identity) => number
  * Returns the validity of a Consumer. `now` is the one that the credential belongs to now. If that is a different Consumer, the result
  * is 0.
  */
-export function validityFor(
+export function consumerValidUntil(
   { consumer }: Pick<Identity, 'consumer'>,
   now: Consumer | null | undefined,
 ): number {

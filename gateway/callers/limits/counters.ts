@@ -24,7 +24,7 @@ import {
   uncount,
   waitMs,
   type RuleCharge,
-  type Rule,
+  type CounterRule,
 } from './rules.ts'
 
 /** Limits that apply to one request: those of its route, its Consumer and its Plans. */
@@ -33,7 +33,7 @@ const GIVE_BACK_TRIES_MAX = 10
 
 /** A charge of a request against one counter, and its result. The objects are reused. */
 export type Charge = {
-  rule: Rule
+  rule: CounterRule
   cost: number
   /** The request passes if no counter is free. */
   isOpen: boolean
@@ -55,7 +55,7 @@ export type Charge = {
 /** Nothing was counted. A client-chosen key found no free counter, and must use a shared one. */
 export const PAGE_FULL = -2
 
-const NO_RULE: Rule = { algorithm: 'fixed-window', limit: 0, windowMs: 1, burst: 0 }
+const NO_RULE: CounterRule = { algorithm: 'fixed-window', limit: 0, windowMs: 1, burst: 0 }
 
 /**
  * Exact counters that all workers of a gateway share. A request's charges are checked together, and counted only if none is refused.
@@ -115,7 +115,7 @@ export class Counters {
     this.#count = 0
   }
 
-  charge(rule: Rule, cost: number, key: Pick<KeyHash, 'a' | 'b'>, isOpen: boolean): void {
+  charge(rule: CounterRule, cost: number, key: Pick<KeyHash, 'a' | 'b'>, isOpen: boolean): void {
     const charge = this.at(this.#count)
     this.#count += 1
     charge.rule = rule
@@ -194,7 +194,12 @@ export class Counters {
   }
 
   /** Adds what was counted elsewhere, even beyond the limit. Does nothing if the page is full or its lock is busy. */
-  countElsewhere(rule: Rule, cost: number, key: Pick<KeyHash, 'a' | 'b'>, nowMs: number): void {
+  countElsewhere(
+    rule: CounterRule,
+    cost: number,
+    key: Pick<KeyHash, 'a' | 'b'>,
+    nowMs: number,
+  ): void {
     this.clear()
     this.charge(rule, cost, key, true)
     if (!this.#lockAll()) return

@@ -1,9 +1,9 @@
-import type { Rule } from './rules.ts'
+import type { CounterRule } from './rules.ts'
 
 /** A charge of a request against a limit that is counted outside the gateway. */
 export type StoreCharge = {
   readonly key: string
-  readonly rule: Rule
+  readonly rule: CounterRule
   readonly cost: number
   /** The cost is spent already, so it counts even beyond the limit. Not for concurrency. */
   readonly isSpent?: true

@@ -1,7 +1,7 @@
 import { unreachable } from '#shared/assert.ts'
 
 /** How a limit counts. */
-export type Rule = {
+export type CounterRule = {
   readonly algorithm: 'sliding-window' | 'fixed-window' | 'token-bucket' | 'concurrency'
   readonly limit: number
   /** 1 for concurrency, which has no window. */
@@ -11,7 +11,7 @@ export type Rule = {
 }
 
 /** A charge: the rule, and how much to count. A cost of 0 passes as a cost of 1 would, and counts nothing. */
-export type RuleCharge = { readonly rule: Rule; readonly cost: number }
+export type RuleCharge = { readonly rule: CounterRule; readonly cost: number }
 
 /**
  * Numbers of one counter. All 0: nothing was counted.
@@ -115,7 +115,12 @@ export function uncount(
 }
 
 /** Returns what is left of the limit. Call it right after `waitMs` or `count`. */
-export function remaining(rule: Rule, counter: Float64Array, at: number, nowMs: number): number {
+export function remaining(
+  rule: CounterRule,
+  counter: Float64Array,
+  at: number,
+  nowMs: number,
+): number {
   const { algorithm, limit, windowMs, burst } = rule
   switch (algorithm) {
     case 'sliding-window': {
@@ -136,7 +141,12 @@ export function remaining(rule: Rule, counter: Float64Array, at: number, nowMs: 
 /**
  * Milliseconds until the window ends or the bucket is full. 0 for concurrency. Call it right after `waitMs` or `count`.
  */
-export function resetMs(rule: Rule, counter: Float64Array, at: number, nowMs: number): number {
+export function resetMs(
+  rule: CounterRule,
+  counter: Float64Array,
+  at: number,
+  nowMs: number,
+): number {
   const { algorithm, limit, windowMs } = rule
   if (algorithm === 'concurrency') return 0
   if (algorithm !== 'token-bucket') return windowMs - elapsedMs(counter, at, windowMs, nowMs)
@@ -201,7 +211,12 @@ function elapsedMs(counter: Float64Array, at: number, windowMs: number, nowMs: n
 }
 
 /** Refills a token bucket for the time since the last call. */
-function drip({ limit, windowMs }: Rule, counter: Float64Array, at: number, nowMs: number): void {
+function drip(
+  { limit, windowMs }: CounterRule,
+  counter: Float64Array,
+  at: number,
+  nowMs: number,
+): void {
   dropIfFuture(counter, at, get(counter, at + B) - nowMs, windowMs)
   const sinceMs = nowMs - get(counter, at + B)
   if (sinceMs <= 0) return

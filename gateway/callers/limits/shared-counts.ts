@@ -1,5 +1,5 @@
-import { type Counted, CountSum, SHARED_ALGORITHMS } from '#shared/protocols/count-sum.ts'
-import type { Rule } from './rules.ts'
+import { type SharedCount, CountSum, SHARED_ALGORITHMS } from '#shared/protocols/count-sum.ts'
+import type { CounterRule } from './rules.ts'
 
 /** What a worker has counted for limits that all gateways share, until the next report. */
 export class SharedCounts {
@@ -32,7 +32,7 @@ export class SharedCounts {
   add(
     a: number,
     b: number,
-    { rule, bucket }: { readonly rule: Rule; readonly bucket: string },
+    { rule, bucket }: { readonly rule: CounterRule; readonly bucket: string },
     cost: number,
   ): void {
     this.#isInUse = true
@@ -47,12 +47,12 @@ export class SharedCounts {
    * Returns the counts since the last call. Null before the first one. Empty: this worker only needs the counts of
    * others.
    */
-  take(): Counted[] | null {
+  take(): SharedCount[] | null {
     return this.#isInUse ? this.#sum.take() : null
   }
 }
 
 /** Returns the rule of a count. */
-export function ruleOf([, , algorithm, limit, windowMs, burst]: Counted): Rule {
+export function ruleOf([, , algorithm, limit, windowMs, burst]: SharedCount): CounterRule {
   return { algorithm: SHARED_ALGORITHMS[algorithm] ?? 'fixed-window', limit, windowMs, burst }
 }

@@ -20,7 +20,7 @@ export type Used = SecretValue & { readonly user: SecretUser }
 const URL_FIELDS = /^(?:location|content-location|link|refresh)$/i
 
 /** Returns the Secrets of a request. Creates them on first use. */
-export function secretsOf(
+export function getRequestSecrets(
   { outgoing }: { readonly outgoing: { secrets: RequestSecrets | null } },
   dependencies: Dependencies,
 ): RequestSecrets {

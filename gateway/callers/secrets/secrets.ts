@@ -1,7 +1,7 @@
 import { DEFAULTS_KEY } from '#shared/changes.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
-import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
-import { maySendTo, secretHostOf } from '#shared/definitions/secrets/secret-hosts.ts'
+import type { SealKeys, SecretLocation } from '#shared/definitions/secrets/seal.ts'
+import { maySendTo, toSecretHost } from '#shared/definitions/secrets/secret-hosts.ts'
 import {
   gatewaySecretUsesOf,
   NAMED_UPSTREAM,
@@ -16,7 +16,7 @@ import type { CompiledRoute, Quarantined } from '#shared/routing/types.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import { keyOf, nameOfKey, type ParsedChange } from '../../base/definition-text.ts'
-import { openedText } from '#shared/definitions/secrets/opened-secret.ts'
+import { decryptSecret } from '#shared/definitions/secrets/opened-secret.ts'
 
 const KINDS_OF_TRAFFIC = ['Api', 'Defaults', 'Upstream', 'Stream']
 
@@ -59,6 +59,21 @@ export class Secrets {
   getFor(name: string, url: string, names?: readonly string[]): string | null {
     const opened = this.#opened.get(name)
     return opened !== undefined && maySendTo(opened.hosts, url, names) ? opened.text : null
+  }
+
+  /** Returns the text of a Consumer's secret, such as a result of `host.consumers` for HMAC. Null: it cannot be decrypted. */
+  decrypt({
+    place,
+    secret,
+  }: {
+    readonly place: SecretLocation
+    readonly secret: unknown
+  }): string | null {
+    try {
+      return decryptSecret(this.#keys, place, secret)
+    } catch {
+      return null
+    }
   }
 
   /** Returns a Secret that a route needs, but that does not exist or is withheld from this gateway's group. Null if there is none. */
@@ -136,7 +151,7 @@ export class Secrets {
     this.#version += 1
     try {
       const place = { kind: 'Secret', name, path: 'spec.value' }
-      const text = openedText(this.#keys, place, spec.value)
+      const text = decryptSecret(this.#keys, place, spec.value)
       this.#opened.set(name, { text, hosts: spec.hosts })
     } catch (error) {
       // The previous version is not used: it may have been replaced because it leaked.
@@ -180,7 +195,7 @@ export class Secrets {
     // The destination of a named Upstream is only known at request time.
     if (sentTo === null || sentTo.url.startsWith(NAMED_UPSTREAM)) return null
     if (this.getFor(secret, sentTo.url) !== null) return null
-    return `"${secret}", whose \`hosts\` do not include ${secretHostOf(sentTo.url)}`
+    return `"${secret}", whose \`hosts\` do not include ${toSecretHost(sentTo.url)}`
   }
 }
 

@@ -4,7 +4,7 @@ import { pemBodies } from '#shared/routing/client-rules.ts'
 import type { ClientCertificateFacts } from '../../http/exchange.ts'
 
 /** Reads a client certificate. `verifiedBy`: see ClientCertificateFacts. */
-export function clientFactsOf(
+export function parseClientCertificate(
   certificate: X509Certificate,
   verifiedBy: string | null,
 ): ClientCertificateFacts {

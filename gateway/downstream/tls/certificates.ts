@@ -20,7 +20,7 @@ import { pairFault } from '#shared/definitions/certificate-checks.ts'
 import type { Quarantined } from '#shared/routing/types.ts'
 import type { Exchange, TlsFacts } from '../../http/exchange.ts'
 import type { ParsedChange } from '../../base/definition-text.ts'
-import { openedText } from '#shared/definitions/secrets/opened-secret.ts'
+import { decryptSecret } from '#shared/definitions/secrets/opened-secret.ts'
 import { Authorities } from './authorities.ts'
 import type { TicketKeys } from './ticket-keys.ts'
 import { detachBytes } from '#shared/detach.ts'
@@ -249,7 +249,7 @@ export class Certificates {
     const { status, ...rest } = spec
     // Throws for a secret that the issuer cannot open here, so that operators see the reason.
     mapSecrets(spec, ISSUER_SECRETS, (value, path) =>
-      openedText(this.#keys, { kind: 'Certificate', name, path }, value),
+      decryptSecret(this.#keys, { kind: 'Certificate', name, path }, value),
     )
     if (status?.previous === undefined) return this.#entryOf(name, spec)
     const { hosts: left, certificate, key } = status.previous
@@ -266,7 +266,7 @@ export class Certificates {
   #entryOf(name: string, spec: CertificateSpec, keyPath = 'spec.key'): Entry {
     const place = { kind: 'Certificate', name, path: keyPath }
     const { certificate: cert = '', clients } = spec
-    const key = cert === '' ? '' : openedText(this.#keys, place, spec.key)
+    const key = cert === '' ? '' : decryptSecret(this.#keys, place, spec.key)
     // Servers are created at the first handshake, which is too late to keep the previous version.
     const fault = cert === '' ? null : pairFault(cert, key)
     if (fault !== null) throw new Error(`spec.${fault.path}: ${fault.message}`)

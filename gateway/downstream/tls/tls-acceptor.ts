@@ -8,7 +8,7 @@ import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { patternsOf } from '#shared/routing/streams.ts'
 import type { CompiledRoute } from '#shared/routing/types.ts'
 import type { Exchange, TlsFacts } from '../../http/exchange.ts'
-import { clientFactsOf } from './authorities.ts'
+import { parseClientCertificate } from './authorities.ts'
 import { TLS_HANDSHAKE_MS_MAX, Certificates, type ShownCertificate } from './certificates.ts'
 import { readClientHello } from './client-hello.ts'
 import { TicketKeys, type TicketMemory } from './ticket-keys.ts'
@@ -210,7 +210,7 @@ export class TlsAcceptor {
     if (socket.isSessionReused()) this.#counts.count('handshakesResumed')
     const { shown, serverName } = waiting
     const given = socket.authorized ? socket.getPeerX509Certificate() : undefined
-    const facts = given === undefined ? null : clientFactsOf(given, shown.authorities)
+    const facts = given === undefined ? null : parseClientCertificate(given, shown.authorities)
     // OpenSSL does not verify the certificate of a resumed session again.
     const client = facts !== null && facts.validToMs >= this.#epochMs() ? facts : null
     if (client === null && shown.mode !== 'none') {

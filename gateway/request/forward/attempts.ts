@@ -15,7 +15,7 @@ import type { Reply } from '../../http/reply.ts'
 import type { RequestServices } from '../services.ts'
 import { keyOf } from '#shared/routing/match/request-key.ts'
 import type { Exchange } from '../../http/exchange.ts'
-import { isTargetsFault, noTargetReply, openReply, replyFor } from './upstream-replies.ts'
+import { isTargetsFault, noTargetReply, openReply, upstreamErrorReply } from './upstream-replies.ts'
 import { stuckTarget } from './sticky.ts'
 
 /** How long a retry waits for the lookup of targets that its failed connection caused. */
@@ -206,7 +206,9 @@ export class Attempts {
   replyFor(failure: UpstreamFailure, isSent: boolean): Reply {
     // A target that is only busy still has the session.
     const { pinned } = this.#context.outgoing
-    return pinned !== null && !isSent && isTargetsFault(failure) ? pinned.lost : replyFor(failure)
+    return pinned !== null && !isSent && isTargetsFault(failure)
+      ? pinned.lost
+      : upstreamErrorReply(failure)
   }
 
   /** Leaves a target that failed. Returns the milliseconds to wait before the next attempt. */

@@ -1,4 +1,4 @@
-import { secretHostOf } from '#shared/definitions/secrets/secret-hosts.ts'
+import { toSecretHost } from '#shared/definitions/secrets/secret-hosts.ts'
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import type {
   UpstreamCall,
@@ -6,7 +6,7 @@ import type {
   UpstreamRequest,
 } from '../../upstream/connections/upstream-connection.ts'
 import type { LiveTarget } from '../../upstream/live-upstreams.ts'
-import { encodeForUrl, encodingFor, Placeholders } from '#shared/process/placeholders.ts'
+import { encodeForUrl, getBodyEncoder, Placeholders } from '#shared/process/placeholders.ts'
 import type { RequestSecrets, SecretUser, Used } from '../../callers/secrets/request-secrets.ts'
 import type { Secrets } from '../../callers/secrets/secrets.ts'
 import { withReason } from '../../http/reply.ts'
@@ -68,7 +68,7 @@ export function callWithSecrets(
     lines: placeholders.open(request.lines, encodeHeaderValue),
   }
   if (inBody.length === 0) return signedCall({ ...outgoing, request: opened }, handler)
-  const encode = encodingFor(/^content-type:(.*)/im.exec(request.lines)?.[1] ?? '')
+  const encode = getBodyEncoder(/^content-type:(.*)/im.exec(request.lines)?.[1] ?? '')
   const open = (bytes: Buffer): Buffer => {
     const asBytes = (value: string): string => Buffer.from(encode(value)).toString('latin1')
     return Buffer.from(new Placeholders(inBody).open(bytes.toString('latin1'), asBytes), 'latin1')
@@ -148,7 +148,7 @@ function refusalOf(
     if (name === undefined) continue
     const missing =
       secrets.getFor(name, url) === null
-        ? secretHostOf(url)
+        ? toSecretHost(url)
         : `the name that is sent in Host or SNI (${[...new Set(sent)].join(', ')})`
     const reason = `\`hosts\` of the Secret "${name}" do not include ${missing}. Add it there, or change the upstream`
     return { ...user, reason, secret: name }

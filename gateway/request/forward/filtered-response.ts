@@ -8,7 +8,7 @@ import {
 import type { CutOff, LineWriter } from '../../http/exchange.ts'
 import { errorReply, replyLines, type Reply, type ResponseHandler } from '../../http/reply.ts'
 import { rpcReply } from '../../http/rpc-clients.ts'
-import { noteError, type RequestContext } from '../context.ts'
+import { recordError, type RequestContext } from '../context.ts'
 import { keepLength, responseFilters } from '../phases/body-filters.ts'
 import { GatheredBody } from '../phases/gathered-body.ts'
 import { isSkippedStep } from '../scheduling/scheduler.ts'
@@ -160,9 +160,9 @@ class LastWriter implements LineWriter, ResponseHandler {
   onRefused(reply: Reply, isStarted: boolean): void {
     if (this.#record === null) return this.#owner.onRefused(reply, isStarted)
     if (this.#isOver) return
-    noteError(this.#context, reply)
+    recordError(this.#context, reply)
     if (isStarted) return this.abort()
-    const { status, headers, body } = refusedResponse(this.#context, reply)
+    const { status, headers, body } = recordRefusal(this.#context, reply)
     this.start(status, headers.serialize(), body.length)
     this.write(body, 0, body.length)
     this.end()
@@ -242,7 +242,7 @@ class StreamedResponse implements LineWriter {
   abort(): void {
     const { context } = this.#dependencies
     const { refusal } = this.#chain
-    if (context.code === null && refusal !== null) noteError(context, refusal)
+    if (context.code === null && refusal !== null) recordError(context, refusal)
     this.#dependencies.out.abort()
   }
 
@@ -310,7 +310,7 @@ class WholeResponse implements LineWriter {
     // The client has left, and the filters have not run.
     if (context.response.status === 0 && !Buffer.isBuffer(body) && isSkippedStep(body))
       return out.abort()
-    const sent = Buffer.isBuffer(body) ? { ...this.#head, body } : refusedResponse(context, body)
+    const sent = Buffer.isBuffer(body) ? { ...this.#head, body } : recordRefusal(context, body)
     out.start(sent.status, sent.headers.serialize(), sent.body.length)
     if (sent.body.length > 0) out.write(sent.body, 0, sent.body.length)
     // The target's trailers would override the grpc-status of an error.
@@ -321,7 +321,7 @@ class WholeResponse implements LineWriter {
 }
 
 /** Records the reply that the client receives instead of the response, and returns it as it must be written. */
-export function refusedResponse(
+export function recordRefusal(
   context: RequestContext,
   reply: Reply,
 ): Pick<Reply, 'status' | 'headers' | 'body'> {
@@ -329,7 +329,7 @@ export function refusedResponse(
   const sent = rpcReply(context.exchange, { ...reply, headers })
   const { body, status } = sent
   context.response.status = reply.status
-  noteError(context, reply)
+  recordError(context, reply)
   context.response.bytes = body.length
   return { status, headers: fromLines(replyLines(sent, context.requestId ?? '')), body }
 }

@@ -7,7 +7,7 @@ import type { Fields } from '#shared/http1/fields.ts'
 import { finalReply } from '../final-reply.ts'
 import { sendReply, type Reply } from '../../http/reply.ts'
 import {
-  noteError,
+  recordError,
   type RequestContext,
   type ResponseError,
   type RoutePhases,
@@ -34,7 +34,7 @@ import { openTunnel } from './tunnels.ts'
 import { responseWriter, startResponse, whenDecided } from './filtered-response.ts'
 import type { LiveTarget } from '../../upstream/live-upstreams.ts'
 import { callTarget, credentialFor } from './upstream-request.ts'
-import { isTargetsFault, notGrpcReply, replyFor } from './upstream-replies.ts'
+import { isTargetsFault, notGrpcReply, upstreamErrorReply } from './upstream-replies.ts'
 import { rewriteResponse } from './rewrite-response.ts'
 import { fromFields } from '../plugin-response.ts'
 
@@ -278,7 +278,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
       this.#fail(reply)
       return
     }
-    noteError(this.#context, reply)
+    recordError(this.#context, reply)
     this.#finish()
     this.#response.abort()
   }
@@ -563,18 +563,18 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
 
   #giveUp(failure: UpstreamFailure): void {
     this.#call?.abort()
-    if (this.#phase === 'waiting') this.#fail(replyFor(failure))
+    if (this.#phase === 'waiting') this.#fail(upstreamErrorReply(failure))
     else this.#breakOff(failure)
   }
 
   /** Ends a response that has started. The client must not mistake it for a complete one. */
   #breakOff(failure: UpstreamFailure): void {
-    const reply = replyFor(failure)
+    const reply = upstreamErrorReply(failure)
     if (this.#response.withdraw?.() === true) {
       if (!failure.code.startsWith('UPSTREAM_') || !this.#failOverHeld(reply)) this.#fail(reply)
       return
     }
-    noteError(this.#context, { ...reply, code: failure.code })
+    recordError(this.#context, { ...reply, code: failure.code })
     if (this.#context.isGrpc) return this.#complete(grpcLines(failure.code, reply))
     this.#finish()
     this.#response.abort()

@@ -22,7 +22,7 @@ export type ChooseRoute = (matched: CompiledRoute | null) => CompiledRoute | nul
 export type InnerRequest = UrlRequest | (InnerOptions & (ToUpstream | ToOwnApi))
 
 type ToUpstream = {
-  /** From `namedUpstream`. The request uses its balancing, TLS and health checks, but is not recorded. */
+  /** From `findUpstream`. The request uses its balancing, TLS and health checks, but is not recorded. */
   readonly upstream: CompiledUpstream
   /** Path and query, encoded. */
   readonly path: string

@@ -12,7 +12,7 @@ export const ADDRESS_SIZES = ADDRESS_NAMES.reduce((bits, { length }) => bits | (
 const LINES = /^(location|content-location|set-cookie|link|refresh):([^\r\n]*)/gim
 
 /** Whether `translateAddresses` may find something in header lines. Decided once for a stored response. */
-export function namesAddresses(headers: ReadonlyHeaders): boolean {
+export function containsAddresses(headers: ReadonlyHeaders): boolean {
   return headers.serialize().search(LINES) >= 0
 }
 

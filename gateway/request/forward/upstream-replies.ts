@@ -30,7 +30,7 @@ const NO_TARGET = withReason(
 const UNHEALTHY = errorReply('UPSTREAM_UNHEALTHY')
 
 /** The reply when the last attempt failed. */
-export function replyFor({
+export function upstreamErrorReply({
   code,
   detail = '',
 }: Pick<UpstreamFailure, 'code'> & Partial<UpstreamFailure>): Reply {

@@ -4,17 +4,17 @@ import { countsQueryCost, countsTokens, isForModels } from '#shared/callers/mode
 import type { Counted } from '#shared/definitions/consumers/counted.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import type { CountedLimit, CounterName } from '#shared/protocols/reading-protocol.ts'
-import { claimText } from '#shared/callers/claims.ts'
+import { getClaimText } from '#shared/callers/claims.ts'
 import { findCharged, type RequestContext } from '../context.ts'
 import { KeyHash, type KeyParts } from '#shared/callers/key-hash.ts'
 import { isFor } from './limit-scope.ts'
-import type { Rule } from '../../callers/limits/rules.ts'
+import type { CounterRule } from '../../callers/limits/rules.ts'
 import { callerAtOf } from '../../callers/limits/store-key.ts'
 
 /** A limit, compiled for requests. */
 export type CompiledLimit = {
   readonly name: string
-  readonly rule: Rule
+  readonly rule: CounterRule
   /** The API or the named bucket that it counts in, or `*`. Nodes send its counts to the groups that use it. */
   readonly bucket: string
   readonly isOpen: boolean
@@ -83,7 +83,7 @@ export function compileLimit(spec: RateLimitSpec, place: LimitNamespace): Compil
 export function namedCounter(
   { limit, bucket, key }: CounterName,
   place: Omit<LimitNamespace, 'bucket'>,
-): { readonly rule: Rule; readonly hashKey: (parts: KeyParts) => void } {
+): { readonly rule: CounterRule; readonly hashKey: (parts: KeyParts) => void } {
   const rule = ruleOf(limit)
   const [a, b] = beginningOf(limit, rule, { ...place, bucket })
   return {
@@ -100,13 +100,13 @@ function ruleOf({
   limit = 0,
   windowMs = 1,
   burst,
-}: CountedLimit): Rule {
+}: CountedLimit): CounterRule {
   // A limit of 0 never refills, so a burst would never be forgotten.
   return { algorithm, limit, windowMs, burst: limit === 0 ? 0 : (burst ?? limit) }
 }
 
 /** A structured field of draft-ietf-httpapi-ratelimit-headers-10. */
-function policyOf(name: string, { algorithm, limit, windowMs, burst }: Rule): string {
+function policyOf(name: string, { algorithm, limit, windowMs, burst }: CounterRule): string {
   if (algorithm === 'concurrency') return `"${name}";q=${limit};qu="concurrent-requests"`
   const quota = algorithm === 'token-bucket' ? burst : limit
   return `"${name}";q=${quota};w=${Math.ceil(windowMs / 1_000)}`
@@ -180,7 +180,7 @@ function hasherOf(
 /** Returns the hash prefix that all counters of a limit share. */
 function beginningOf(
   spec: CountedLimit,
-  rule: Rule,
+  rule: CounterRule,
   place: LimitNamespace,
 ): readonly [number, number] {
   const hash = new KeyHash()
@@ -220,7 +220,7 @@ function partOf(part: 'consumer' | 'key' | 'ip' | 'route' | 'api' | 'model' | ob
     return ({ exchange }) => exchange.header(name) ?? null
   }
   const claim = typeof part === 'object' && 'claim' in part ? String(part.claim) : ''
-  return ({ identity }) => claimText(identity?.claims ?? null, claim)
+  return ({ identity }) => getClaimText(identity?.claims ?? null, claim)
 }
 
 const NO_LABELS: Readonly<Record<string, string>> = {}

@@ -40,7 +40,15 @@ type RateLimitOptions = {
   readonly enforce?: boolean | undefined
 }
 
-/** Limits the rate of requests: 429 OVER_RATE_LIMIT. */
+/**
+ * Returns a check that limits the rate of requests, with 429 OVER_RATE_LIMIT. The limits are those of the plugin `rate-limit`. With
+ * `scope: 'cluster'`, all gateways count together.
+ *
+ * @example
+ * const limits = [{ name: 'exports', limit: 10, windowMs: 60_000, scope: 'cluster' }] as const
+ * const check = rateLimit({ limits, bucket: host.bucket, isAlone: true }, host)
+ * return { request: (context) => (context.request.path === '/export' ? check(context) : undefined) }
+ */
 export function rateLimit(options: RateLimitOptions, dependencies: PluginServices): Check {
   const {
     counters,

@@ -1,7 +1,7 @@
 import type { Reply } from '../../http/reply.ts'
 
 /** Receives a piece of a body. Returns false to pause the sender. The caller reuses the bytes afterwards. */
-export type TakeBytes = (bytes: Buffer, from: number, to: number) => boolean
+export type ByteSink = (bytes: Buffer, from: number, to: number) => boolean
 
 /** A plugin's filter for a body: it gets the pieces while they stream, or the whole body. */
 export type BodyFilter = StreamedBody | WholeBody
@@ -13,9 +13,9 @@ export type StreamedBody = {
   /** For a request body: the number of bytes that the filter passes, if that is known before. It becomes the Content-Length. */
   readonly length?: number
   /** Gets a piece, and forwards bytes with `pass`. Returns what `pass` returned, or a reply to refuse the message. */
-  readonly data: (bytes: Buffer, from: number, to: number, pass: TakeBytes) => boolean | Reply
+  readonly data: (bytes: Buffer, from: number, to: number, pass: ByteSink) => boolean | Reply
   /** The body has ended. May forward more bytes. A reply refuses the message, so keep the last bytes back until here. */
-  readonly end?: (pass: TakeBytes) => Reply | undefined
+  readonly end?: (pass: ByteSink) => Reply | undefined
 }
 
 /** Filters a whole body. Nothing is forwarded until it has finished. */
@@ -31,10 +31,10 @@ export type WholeBody = {
 /** Runs several streaming filters as one. */
 export class FilterChain {
   readonly #filters: readonly StreamedBody[]
-  readonly #takers: readonly TakeBytes[]
+  readonly #takers: readonly ByteSink[]
   #refusal: Reply | null = null
 
-  constructor(filters: readonly StreamedBody[], out: TakeBytes) {
+  constructor(filters: readonly StreamedBody[], out: ByteSink) {
     this.#filters = filters
     const takers = [out]
     for (const filter of filters.slice(1).toReversed()) {
@@ -69,7 +69,7 @@ export class FilterChain {
 
   #take(
     filter: StreamedBody,
-    next: TakeBytes,
+    next: ByteSink,
     piece: { readonly bytes: Buffer; readonly from: number; readonly to: number },
   ): boolean {
     if (this.#refusal !== null) return true

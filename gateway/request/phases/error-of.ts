@@ -3,7 +3,7 @@ import type { ErrorCode } from '#shared/errors.ts'
 import type { PluginFacts } from '#shared/plugins/definition.ts'
 
 /** Returns the reply for an error that a plugin declares. Throws for a code that it does not declare. */
-export function errorOf({ errors }: Pick<PluginFacts, 'errors'>, code: string): Reply {
+export function pluginErrorReply({ errors }: Pick<PluginFacts, 'errors'>, code: string): Reply {
   const error = errors?.[code]
   if (error === undefined) throw new Error(`the plugin declares no error ${code}`)
   const { message, status } = error

@@ -21,19 +21,6 @@ export function replaceReceivedHeaders(
   for (const [name, value] of headers.rawEntries()) fields.append(name, value)
 }
 
-/**
- * Removes the client's headers that a server may take for the one with this lower-case name, such as `X_Key` for `x-key`. Later plugins
- * do not see them either. Call it in the phase `request`.
- */
-export function removeOtherSpellings({ internal }: RequestContext, name: string): void {
-  const { fields } = internal.exchange
-  const names = [normalHeaderName(name)]
-  const isOther = (at: number): boolean =>
-    fields.isNamed(at, names) && fields.nameAt(at).toLowerCase() !== name
-  for (let at = 0; at < fields.count; at++)
-    if (isOther(at)) return fields.keep((each) => !isOther(each))
-}
-
 /** Removes a query parameter from the forwarded request. The others stay unchanged. */
 export function dropParameter(context: RequestContext, name: string): void {
   const query = context.outgoing.query ?? context.exchange.query

@@ -1,8 +1,8 @@
 import type { PluginFacts } from '#shared/plugins/definition.ts'
+import type { ServiceRegistry } from '#shared/extension.ts'
 import type { MetricHandles } from '../../base/metrics/plugin-metrics.ts'
 import type { z } from 'zod'
 import type { PluginSet } from '#shared/plugins/schema.ts'
-import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { Consumers } from '../../callers/consumers/consumers.ts'
 import type { Identity } from '../../callers/consumers/identity.ts'
 import type { UsageBook } from '../../callers/quotas/usage-book.ts'
@@ -60,12 +60,12 @@ export type PluginServices = Omit<SharedServices, 'metrics'> & {
   readonly workerMetrics: WorkerMetrics
   /** Returns this worker's part of the plugin's service. */
   readonly service: <Part>(definition: { readonly inWorker: (...args: never[]) => Part }) => Part
+  /** Returns the service with this name that an extension provides in this worker. Null: none does. */
+  readonly findService: ServiceRegistry['find']
   /** Returns the current definitions of a kind in `kinds` of the plugin's manifest, by name. */
   readonly definitionsOf: (kind: string) => ReadonlyMap<string, Definition>
   readonly consumers: Consumers
   readonly secrets: Secrets
-  /** Decrypt the secrets of Consumers. */
-  readonly sealKeys: SealKeys
   /** A key that all gateways of a cluster share. It signs which target a client's session belongs to. */
   readonly affinityKey: AffinityMemory
   /**
@@ -233,7 +233,7 @@ export type Authenticator = {
 }
 
 /** Returns an Upstream of the current config by its name. Null: there is none. */
-export function namedUpstream(
+export function findUpstream(
   { current }: Pick<SharedServices, 'current'>,
   name: string,
 ): CompiledUpstream | null {

@@ -2,7 +2,7 @@ import type { PluginCode } from './code.ts'
 import { catalog, enforcedRest } from '#shared/plugins/catalog.ts'
 import { assert } from '#shared/assert.ts'
 import { withReason } from '../../http/reply.ts'
-import { errorOf } from './error-of.ts'
+import { pluginErrorReply } from './error-of.ts'
 import {
   NO_IDENTITY_HEADERS,
   withIdentityHeaders,
@@ -119,7 +119,9 @@ export class Plugins {
       ...pluginWork(name, this.#guards),
       metrics: this.#services.workerMetrics.of(plugin),
       refuse: (code, reason) =>
-        reason === undefined ? errorOf(plugin, code) : withReason(errorOf(plugin, code), reason),
+        reason === undefined
+          ? pluginErrorReply(plugin, code)
+          : withReason(pluginErrorReply(plugin, code), reason),
     })
   }
 

@@ -1,6 +1,6 @@
 import type { Logger } from '#shared/logger.ts'
 import type { CountSource } from '#shared/protocols/count-sum.ts'
-import type { Config } from '../../base/config-watchers.ts'
+import type { Config } from '#shared/definitions/config-watch.ts'
 import type { CounterMemory } from '../../callers/limits/counter-memory.ts'
 import type { NodeCalls } from '../../control/node-calls.ts'
 import type { SendToUrl } from '../forward/url-request.ts'

@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer'
 import { queryValues } from '#shared/routing/match/query-parameters.ts'
 import { pathValue } from '#shared/routing/compile/template.ts'
-import { parseValueTemplate, type Variable } from '#shared/text/value-template.ts'
-import { secretsOf } from '../../callers/secrets/request-secrets.ts'
-import { claimText, type Claims } from '#shared/callers/claims.ts'
+import { parseValueTemplate, type TemplateVariable } from '#shared/text/value-template.ts'
+import { getRequestSecrets } from '../../callers/secrets/request-secrets.ts'
+import { getClaimText, type Claims } from '#shared/callers/claims.ts'
 import { type RequestContext, markAsPersonal } from '../context.ts'
 import { errorReply } from '../../http/reply.ts'
 import type { PluginServices } from './plugin.ts'
@@ -15,7 +15,7 @@ export const HEADER_VALUE_CHARS_MAX = 64 * 1_024
 export const UNUSABLE_SECRET = Symbol('unusable secret')
 
 /** Returns the value for a request. Null: all variables of the template are empty. */
-export type Value = (context: RequestContext) => string | null | typeof UNUSABLE_SECRET
+export type CompiledValue = (context: RequestContext) => string | null | typeof UNUSABLE_SECRET
 
 type Part = (context: RequestContext) => string | null | typeof UNUSABLE_SECRET
 
@@ -30,7 +30,7 @@ const NO_SECRET = errorReply('PLUGIN_UNUSABLE.secret')
  * const valueOf = compileValue('{{consumer.name}}', host)
  * // In a phase: valueOf(context)
  */
-export function compileValue(text: string, services: Services, plugin = ''): Value {
+export function compileValue(text: string, services: Services, plugin = ''): CompiledValue {
   const parsed = parseValueTemplate(text)
   if (!parsed.ok) return () => null
   const { template } = parsed
@@ -53,12 +53,12 @@ export function compileValue(text: string, services: Services, plugin = ''): Val
   }
 }
 
-function partOf(variable: Variable, services: Services, plugin: string): Part {
+function partOf(variable: TemplateVariable, services: Services, plugin: string): Part {
   if (variable.name !== 'secret') return (context) => variableValue(variable, context)
   return (context) => {
     const text = services.secrets.get(variable.of)
     if (text === null) return UNUSABLE_SECRET
-    return secretsOf(context, services).add(
+    return getRequestSecrets(context, services).add(
       { text, names: [variable.of] },
       { plugin, reply: NO_SECRET },
     )
@@ -66,7 +66,10 @@ function partOf(variable: Variable, services: Services, plugin: string): Part {
 }
 
 /** Returns the value of a variable, except for Secrets. Null: the request has none. */
-export function variableValue({ name, of }: Variable, context: RequestContext): string | null {
+export function variableValue(
+  { name, of }: TemplateVariable,
+  context: RequestContext,
+): string | null {
   const { exchange, identity, route } = context
   if (name === 'header' || name === 'client.address') markAsPersonal(context)
   switch (name) {
@@ -77,7 +80,7 @@ export function variableValue({ name, of }: Variable, context: RequestContext): 
     case 'consumer.labels':
       return identity?.consumer?.labels[of] ?? null
     case 'claims':
-      return of === '' ? allClaims(context) : claimText(claimsOf(context), of)
+      return of === '' ? allClaims(context) : getClaimText(claimsOf(context), of)
     case 'header':
       return textOf(exchange.header(of.toLowerCase()))
     case 'query':

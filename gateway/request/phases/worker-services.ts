@@ -1,7 +1,7 @@
 import { catalog } from '#shared/plugins/catalog.ts'
 import { KIND_NAMES } from '#shared/definitions/kinds.ts'
 import type { Definition } from '#shared/routing/types.ts'
-import type { Config } from '../../base/config-watchers.ts'
+import type { Config } from '#shared/definitions/config-watch.ts'
 import { sharedScope } from './plugin-scope.ts'
 import type { PluginService, PluginServices } from './plugin.ts'
 import { type WorkerEvents, closed, serviceFailure } from './service.ts'

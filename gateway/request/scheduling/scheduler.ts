@@ -188,7 +188,7 @@ export class Scheduler {
     const waited = new Promise<unknown>((resolve) => {
       const [bytes, isResponse, sinceMs] = [size + REQUEST_BYTES, status !== 0, this.#workMs]
       const item = { step, context, size, bytes, isResponse, sinceMs, reservedMs, work, resolve }
-      this.#queue.add(route?.api ?? '', callerOf(context), item)
+      this.#queue.add(route?.api ?? '', getSchedulingKey(context), item)
     })
     while (this.#queue.bytes > PLUGIN_WAITING_BYTES_MAX) {
       const evicted = this.#queue.evict((each) => this.#mayRefuse(each))
@@ -288,7 +288,7 @@ function isAbandoned({
 }
 
 /** Returns the party whose turns a request uses. All keys of a Consumer share its turns, and so do the addresses of one IPv6 network. */
-export function callerOf({ exchange, identity }: RequestContext): string {
+export function getSchedulingKey({ exchange, identity }: RequestContext): string {
   // All clients without credentials may be one anonymous Consumer, whose identity has no key.
   if (identity === null || identity.key === '') return networkText(exchange.clientAddress)
   return identity.consumer?.name ?? identity.key

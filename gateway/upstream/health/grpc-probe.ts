@@ -1,4 +1,4 @@
-import { envelope } from '#shared/net/grpc-envelope.ts'
+import { encodeEnvelope } from '#shared/net/grpc-envelope.ts'
 import { askHttp2 } from './http2-probe.ts'
 import { connect, type Checked } from './probe-session.ts'
 
@@ -29,7 +29,7 @@ export async function probeGrpc(checked: Checked): Promise<string | null> {
 export function frameOf(service: string): Buffer {
   const text = Buffer.from(service)
   const field = text.length === 0 ? [] : [0x0a, ...varint(text.length)]
-  return envelope(0, Buffer.concat([Buffer.from(field), text]))
+  return encodeEnvelope(0, Buffer.concat([Buffer.from(field), text]))
 }
 
 function varint(value: number): number[] {

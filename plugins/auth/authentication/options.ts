@@ -1,7 +1,10 @@
 import { z } from 'zod'
-import { LIMIT_MAX, LIMIT_WINDOW_MS_MAX } from 'raftway/limits'
 import { headerNameSchema, nameSchema } from 'raftway/schemas'
+import { LIMIT_WINDOW_MS_MAX } from 'raftway/counters'
 import { claimPathSchema } from '../tokens/options.ts'
+
+/** Highest number of failed attempts in one window. */
+const ATTEMPTS_MAX = 1_000_000_000
 
 const fieldsSchema = z.strictObject({
   require: z
@@ -27,7 +30,7 @@ const fieldsSchema = z.strictObject({
     .union([
       z.literal(false),
       z.strictObject({
-        limit: z.int().min(1).max(LIMIT_MAX).describe('Failed attempts allowed in one window.'),
+        limit: z.int().min(1).max(ATTEMPTS_MAX).describe('Failed attempts allowed in one window.'),
         windowMs: z.int().min(1).max(LIMIT_WINDOW_MS_MAX).describe('The length of the window.'),
       }),
     ])

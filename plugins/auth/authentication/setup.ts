@@ -1,11 +1,10 @@
 import {
-  claimText,
+  authorize,
+  getClaimText,
   Identity,
-  isStricterFor,
-  mayCall,
-  refuseAmbiguousPath,
-  removeForged,
-  validityFor,
+  IDENTITY_FIELDS,
+  removeForgedHeaders,
+  consumerValidUntil,
   type Authenticated,
   type Authenticator,
   type Claims,
@@ -20,10 +19,8 @@ import {
   errorReply,
   HttpHeaders,
   markAsPersonal,
-  MISDIRECTED,
   RequestState,
   withHeaders,
-  withReason,
   withRetryAfter,
   type Check,
   type Exchange,
@@ -35,30 +32,19 @@ import {
   type Setup,
   type StageResult,
 } from 'raftway/plugin'
-import { IDENTITY_FIELDS, type CurrentTable } from 'raftway/routing'
+import type { CurrentTable } from 'raftway/routing'
 import { verifiedClaimAt } from '../tokens/claim-values.ts'
 import type { AuthenticationOptions } from './options.ts'
 import { Attempts } from './attempts.ts'
 import { service } from './service.ts'
 import type plugin from './plugin.ts'
 
+const MISDIRECTED = errorReply('MISDIRECTED_REQUEST.certificate')
+
 /** Failed logins allowed per address, and the time in which the allowance refills. */
 const FAILED_CREDENTIALS_DEFAULT = 20
 const FAILED_CREDENTIALS_MS = 60_000
 
-const CONSUMER_DISABLED = errorReply('CONSUMER_DISABLED')
-const CONSUMER_EXPIRED = errorReply('CONSUMER_EXPIRED')
-const NOT_FROM_HERE = errorReply('ACCESS_DENIED.consumer-place')
-const OTHER_NETWORK = withReason(
-  NOT_FROM_HERE,
-  'the address of the client is not in the networks of the Consumer',
-)
-const OTHER_PAGE = withReason(
-  NOT_FROM_HERE,
-  'neither Referer nor Origin matches the referers of the Consumer',
-)
-const NOT_IN_PLAN = errorReply('ACCESS_DENIED.plans')
-const NOT_FOR_API = errorReply('ACCESS_DENIED.key')
 const TOO_MANY_ATTEMPTS = errorReply('TOO_MANY_ATTEMPTS')
 const USUAL_ATTEMPTS = { limit: FAILED_CREDENTIALS_DEFAULT, windowMs: FAILED_CREDENTIALS_MS }
 const NO_ANONYMOUS = errorReply('PLUGIN_UNUSABLE.anonymous')
@@ -79,7 +65,7 @@ function authentication(
   const missingOf = missingReplies(authenticators)
   const differenceOf = comparePeople(options.agreeOn, { trustEmail: trustsEmail(plugins) })
   const validityByName: Validity = (identity) =>
-    validityFor(identity, dependencies.consumers.byName(identity.consumer?.name ?? ''))
+    consumerValidUntil(identity, dependencies.consumers.byName(identity.consumer?.name ?? ''))
 
   function nobody(context: RequestContext): StageResult {
     const isOptional = options.require === 'none' || authenticators.length === 0
@@ -192,72 +178,31 @@ function admission(
       : new Attempts(attempts ?? USUAL_ATTEMPTS, { counters, steadyMs, onFull })
   return {
     lockout: ({ exchange: { clientAddress } }) => {
-      const waitMs = guard?.lockoutMs(clientAddress) ?? 0
+      const waitMs = guard?.failures.waitMs(clientAddress) ?? 0
       return waitMs === 0 ? null : withRetryAfter(TOO_MANY_ATTEMPTS, waitMs)
     },
     refuse: ({ access, exchange }, reply) => {
       // Only a wrong credential that can be guessed counts as an attempt. Server errors and long random keys do not.
       const isAttempt = access.isGuessable && reply.status === 401
-      const waitMs = isAttempt ? (guard?.failed(exchange.clientAddress) ?? 0) : 0
+      const waitMs = isAttempt ? (guard?.failures.count(exchange.clientAddress) ?? 0) : 0
       if (waitMs === 0) return reply
       noteProxy(exchange, dependencies)
       return withRetryAfter(TOO_MANY_ATTEMPTS, waitMs)
     },
     strip: fields.strip,
     admit: (context, identity) => {
-      const { consumer } = identity
       context.access.presented = identity
       const waitMs = context.access.isGuessable
         ? (guard?.succeeded(identity, context.exchange.clientAddress) ?? 0)
         : 0
       if (waitMs > 0) return withRetryAfter(TOO_MANY_ATTEMPTS, waitMs)
-      const refusal = consumer === null ? undefined : refusalOf(consumer, context, dependencies)
+      const refusal = authorize(context, identity, dependencies)
       if (refusal !== undefined) return refusal
-      const outside = refuseOtherApi(context, identity, dependencies)
-      if (outside !== undefined) return outside
-      const { route, exchange } = context
-      const entitlements = identity.entitlements(dependencies.current.table.plans)
-      const { method } = exchange
-      if (route !== null && !mayCall(entitlements, route, method)) return notInPlan(entitlements)
-      const ambiguous = refuseAmbiguousPath(
-        context,
-        { current: dependencies.current, metrics: dependencies.workerMetrics },
-        (other, chosen) => isStricterFor(entitlements, { other, chosen }, method),
-      )
-      if (ambiguous !== undefined) return ambiguous
-      context.identity = identity
-      context.access.entitlements = entitlements
       fields.strip(context)
-      fields.tell(context, identity, entitlements)
+      fields.tell(context, identity, context.access.entitlements as Entitlements) // `authorize` has set them.
       return undefined
     },
   }
-}
-
-/** Refuses a request with a key that is restricted to other APIs. With `require: all`, the key need not come first. */
-function refuseOtherApi(
-  context: RequestContext,
-  identity: Identity,
-  dependencies: PluginServices,
-): Reply | undefined {
-  const { others } = context.access
-  const apis = identity.apis ?? (others.length === 0 ? null : others.find(hasApis)?.apis) ?? null
-  if (apis === null) return undefined
-  // A key for an API is also valid for the internal APIs that it calls.
-  for (let at: RequestContext | null = context; at !== null; at = at.calledBy) {
-    if (at.route === null || !apis.includes(at.route.api)) continue
-    if (at !== context) return undefined
-    return refuseAmbiguousPath(
-      context,
-      { current: dependencies.current, metrics: dependencies.workerMetrics },
-      ({ api }) => !apis.includes(api),
-    )
-  }
-  return withReason(NOT_FOR_API, `the key is restricted to these APIs: ${apis.join(', ')}`)
-}
-
-function hasApis({ apis }: Identity): boolean {
-  return apis !== null
 }
 
 /**
@@ -272,26 +217,6 @@ function noteProxy(exchange: Exchange, { warn }: PluginServices): void {
     { address: clientAddress, cure },
     'an address that looks like a proxy is blocked for invalid credentials, along with all clients behind it',
   )
-}
-
-function notInPlan({ plans }: Entitlements): Reply {
-  const names = [...plans].join(', ') || 'none'
-  return withReason(NOT_IN_PLAN, `no Plan of the caller permits this request; its Plans: ${names}`)
-}
-
-function refusalOf(
-  consumer: Consumer,
-  { exchange }: RequestContext,
-  { epochMs }: PluginServices,
-): Reply | undefined {
-  if (!consumer.isEnabled) return CONSUMER_DISABLED
-  if (consumer.expiresAtMs !== Infinity && consumer.expiresAtMs <= epochMs())
-    return CONSUMER_EXPIRED
-  const { networks, referers } = consumer
-  if (networks !== null && !networks.hasText(exchange.clientAddress)) return OTHER_NETWORK
-  if (referers === null) return undefined
-  const isAllowed = referers.has(exchange.header('referer'), exchange.header('origin'))
-  return isAllowed ? undefined : OTHER_PAGE
 }
 
 /** Returns the response for missing credentials. 421 if the client could send them over another connection. */
@@ -415,13 +340,13 @@ function identityFields(
       ...entryOf(rolesField, roles.size === 0 ? null : [...roles].join(',')),
       ...labels.flatMap(([label, name]) => entryOf(name, consumer?.labels[label])),
       ...metadata.flatMap(([key, name]) => entryOf(name, consumer?.spec.metadata?.[key])),
-      ...claims.flatMap(([claim, name]) => entryOf(name, claimText(given, claim))),
+      ...claims.flatMap(([claim, name]) => entryOf(name, getClaimText(given, claim))),
     ])
   }
 
   return {
     strip(context) {
-      removeForged(context, names)
+      removeForgedHeaders(context, names)
       // The calling API has removed them, and what it has kept must stay.
       if (INHERITED.get(context) === true) return
       for (const { removeUnverified } of authenticators) removeUnverified?.(context)

@@ -1,4 +1,4 @@
-import { readArgon2Hash, type Identity } from 'raftway/callers'
+import { parseArgon2Hash, type Identity } from 'raftway/callers'
 import type { PluginServices } from 'raftway/plugin'
 import { Passwords } from './passwords.ts'
 
@@ -23,7 +23,7 @@ export function consumerUsers(consumers: PluginServices['consumers']): Users {
     find: (username) => consumers.byUsername(username),
     unknown: 'no Consumer has this user name',
     compare(hash, password) {
-      const parsed = hash === null ? null : readArgon2Hash(hash)
+      const parsed = hash === null ? null : parseArgon2Hash(hash)
       return parsed === null
         ? passwords.compareWithNone(password)
         : passwords.compare(parsed, password)

@@ -1,8 +1,7 @@
 import { z } from 'zod'
 import { parseValueTemplate } from 'raftway/content'
 import { isEditable, normalHeaderName } from 'raftway/http'
-import { URL_CHARS_MAX } from 'raftway/limits'
-import { headerNameSchema, methodSchema, remoteUrlSchema } from 'raftway/schemas'
+import { headerNameSchema, methodSchema, remoteUrlSchema, URL_CHARS_MAX } from 'raftway/schemas'
 import {
   claimUse,
   remoteCaSchema,

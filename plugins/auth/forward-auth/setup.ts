@@ -1,5 +1,5 @@
 import { Identity, type Authenticator } from 'raftway/callers'
-import { parseValueTemplate, sameJson, variableValue, type Variable } from 'raftway/content'
+import { parseValueTemplate, sameJson, variableValue, type TemplateVariable } from 'raftway/content'
 import {
   addSessionCookies,
   isRpc,
@@ -235,13 +235,13 @@ function encoded(value: string): string {
   return encodeURIComponent(value).replaceAll('%3A', ':')
 }
 
-function templateOf(text: string): readonly (string | Variable)[] {
+function templateOf(text: string): readonly (string | TemplateVariable)[] {
   const parsed = parseValueTemplate(text)
   return parsed.ok ? parsed.template : []
 }
 
 /** Only headers and claims are those of the current API: a client's headers are gone when the cache revalidates in the background. */
-function textOf(part: string | Variable, context: RequestContext): string {
+function textOf(part: string | TemplateVariable, context: RequestContext): string {
   if (typeof part === 'string') return part
   if (part.name === 'request.id') return assignRequestId(context)
   return (

@@ -1,7 +1,9 @@
 import { z } from 'zod'
-import { SIGNATURE_AGE_SECONDS_MAX } from 'raftway/limits'
 import { headerNameSchema } from 'raftway/schemas'
 import { SIGNED_COMPONENTS_MAX } from '../limits.ts'
+
+/** Highest accepted age of a request signature. */
+const SIGNATURE_AGE_SECONDS_MAX = 86_400
 
 /** Algorithm names, the same in both signature schemes. */
 const ALGORITHMS = ['hmac-sha256', 'hmac-sha384', 'hmac-sha512'] as const

@@ -2,7 +2,6 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 import {
   Identity,
   keepCredential,
-  openedText,
   unverifiedRemover,
   type Authenticated,
   type Authenticator,
@@ -230,17 +229,9 @@ class OpenSecrets {
   of(credential: HmacSecret): string | null {
     const known = this.#opened.get(credential)
     if (known !== undefined) return known
-    const secret = this.#open(credential)
+    const secret = this.#dependencies.secrets.decrypt(credential)
     this.#opened.set(credential, secret)
     return secret
-  }
-
-  #open({ place, secret }: HmacSecret): string | null {
-    try {
-      return openedText(this.#dependencies.sealKeys, place, secret)
-    } catch {
-      return null
-    }
   }
 }
 

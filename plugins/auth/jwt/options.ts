@@ -1,7 +1,6 @@
 import { createPublicKey } from 'node:crypto'
 import { z } from 'zod'
-import { CERTIFICATE_CHARS_MAX, TOKEN_KEYS_MAX, URL_CHARS_MAX } from 'raftway/limits'
-import { nameSchema, remoteUrlSchema, secretNameSchema } from 'raftway/schemas'
+import { nameSchema, remoteUrlSchema, secretNameSchema, URL_CHARS_MAX } from 'raftway/schemas'
 import {
   audiencesSchema,
   claimUse,
@@ -13,6 +12,12 @@ import {
   tokenLocations,
   tokenPurpose,
 } from '../tokens/options.ts'
+
+/** Length of a public key or a certificate, as PEM. */
+const KEY_CHARS_MAX = 256 * 1024
+
+/** Keys or key URLs in the options of one plugin. @limit Authentication */
+const TOKEN_KEYS_MAX = 32
 
 const KEY_ID_CHARS_MAX = 512
 const REVOKED_TOKENS_MAX = 10_000
@@ -59,7 +64,7 @@ const keySchema = z.union([
   z.strictObject({
     pem: z
       .string()
-      .max(CERTIFICATE_CHARS_MAX)
+      .max(KEY_CHARS_MAX)
       .refine(isPublicPem, 'must be a public key or a certificate as PEM'),
     kid,
     ...ofIssuer,

@@ -1,5 +1,4 @@
 import { Identity, type Authenticator, type Claims } from 'raftway/callers'
-import { SKEW_SECONDS_DEFAULT } from 'raftway/limits'
 import {
   withReason,
   type PluginSite,
@@ -16,6 +15,7 @@ import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
 import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'
 import { keySources, type KeySource } from '../tokens/token-sources.ts'
 import { verifyToken, type TokenRules, type Verified } from '../tokens/verify-token.ts'
+import { SKEW_SECONDS_DEFAULT } from '../tokens/limits.ts'
 import type plugin from './plugin.ts'
 
 /** How long a valid token without expiry is cached. */

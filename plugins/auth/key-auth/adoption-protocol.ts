@@ -1,6 +1,5 @@
 import { z } from 'zod'
-import { URL_CHARS_MAX } from 'raftway/limits'
-import { nameSchema } from 'raftway/schemas'
+import { nameSchema, URL_CHARS_MAX } from 'raftway/schemas'
 
 const hashSchema = z.string().regex(/^[0-9a-f]{64}$/, 'must be 64 hex digits')
 

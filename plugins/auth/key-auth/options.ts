@@ -1,6 +1,13 @@
 import { z } from 'zod'
-import { PLANS_PER_CONSUMER_MAX, REGEX_CHARS_MAX, URL_CHARS_MAX } from 'raftway/limits'
-import { cookieNameSchema, headerNameSchema, momentSchema, nameSchema } from 'raftway/schemas'
+import {
+  cookieNameSchema,
+  headerNameSchema,
+  momentSchema,
+  nameSchema,
+  PLANS_PER_CONSUMER_MAX,
+  REGEX_CHARS_MAX,
+  URL_CHARS_MAX,
+} from 'raftway/schemas'
 
 /** Authenticates clients by an API key. Locations are checked in the order header, query, cookie, basic. */
 export const schema = z.strictObject({

@@ -1,17 +1,17 @@
 import {
+  API_KEY_CHARS_MAX,
   basicCredentials,
   hashApiKey,
   keepCredential,
   unverifiedRemover,
+  type ApiKeyCredential,
   type Authenticated,
   type Authenticator,
   type Consumers,
-  type KnownKey,
   type Lockout,
 } from 'raftway/callers'
 import { compileRegex } from 'raftway/content'
 import { cookieValue, queryValues } from 'raftway/http'
-import { API_KEY_CHARS_MAX } from 'raftway/limits'
 import {
   dropCookies,
   dropParameter,
@@ -89,7 +89,7 @@ function keyAuth(
     })
   }
 
-  function admitted(context: RequestContext, found: KnownKey): Authenticated {
+  function admitted(context: RequestContext, found: ApiKeyCredential): Authenticated {
     context.access.presented = found.identity
     if (!found.isEnabled) return DISABLED
     if (found.expiresAtMs !== Infinity && found.expiresAtMs <= epochMs()) return expired

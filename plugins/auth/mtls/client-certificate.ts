@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto'
-import { clientFactsOf, type ClientCertificateFacts } from 'raftway/callers'
+import { parseClientCertificate, type ClientCertificateFacts } from 'raftway/callers'
 import { tryParseJson } from 'raftway/content'
 import { listElements } from 'raftway/http'
 
@@ -112,7 +112,7 @@ function unescaped(text: string): string | null {
 
 function parsed(bytes: string | Buffer): ClientCertificate | null {
   try {
-    const facts = clientFactsOf(new X509Certificate(bytes), null)
+    const facts = parseClientCertificate(new X509Certificate(bytes), null)
     return { ...clientCertificateOf(facts), facts }
   } catch {
     return null

@@ -1,6 +1,15 @@
 import { z } from 'zod'
-import { PREDICATE_CHARS_MAX, REGEX_CHARS_MAX } from 'raftway/limits'
-import { headerNameSchema, nameSchema, networksSchema, pemFault, pemSchema } from 'raftway/schemas'
+import {
+  headerNameSchema,
+  nameSchema,
+  networksSchema,
+  findPemError,
+  pemSchema,
+  REGEX_CHARS_MAX,
+} from 'raftway/schemas'
+
+/** Length of a text that a value of a request is compared with. */
+const PATTERN_CHARS_MAX = 1_024
 
 const CERTIFICATE_RULES_MAX = 1_000
 
@@ -12,7 +21,7 @@ const ruleSchema = z.strictObject({
         'one of its alternative names.',
     ),
   value: z.union([
-    z.string().min(1).max(PREDICATE_CHARS_MAX),
+    z.string().min(1).max(PATTERN_CHARS_MAX),
     z.strictObject({ regex: z.string().min(1).max(REGEX_CHARS_MAX) }),
   ]),
   consumer: nameSchema
@@ -24,7 +33,7 @@ const ruleSchema = z.strictObject({
 export const schema = z
   .strictObject({
     authorities: pemSchema
-      .refine((pem) => pemFault(pem) === null, 'contains a damaged certificate: copy it again')
+      .refine((pem) => findPemError(pem) === null, 'contains a damaged certificate: copy it again')
       .optional()
       .describe(
         'The authorities that issue the certificates of this API’s clients, as PEM. Required for `rules`. Omitted: only ' +

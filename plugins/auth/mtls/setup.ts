@@ -1,9 +1,9 @@
 import {
   Authorities,
+  consumerValidUntil,
   Identity,
   keepCredential,
   unverifiedRemover,
-  validityFor,
   type Authenticated,
   type Authenticator,
   type ClientCertificateFacts,
@@ -82,7 +82,8 @@ function mtls(options: MtlsOptions, { consumers, epochMs, tls }: PluginServices)
     const consumer = name === null ? null : consumers.byName(name)
     if (consumer === null) return null
     const { fingerprint } = certificate
-    const validity: Validity = (identity) => validityFor(identity, owner(certificate)?.consumer)
+    const validity: Validity = (identity) =>
+      consumerValidUntil(identity, owner(certificate)?.consumer)
     return new Identity({ consumer, credential: null, key: `certificate ${fingerprint}`, validity })
   }
 

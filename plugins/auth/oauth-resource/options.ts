@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { PATH_CHARS_MAX, URL_CHARS_MAX } from 'raftway/limits'
+import { PATH_CHARS_MAX, URL_CHARS_MAX } from 'raftway/schemas'
 
 /** Issuers and scopes that `oauth-resource` lists. */
 const OAUTH_SERVERS_MAX = 16

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import {
   encodeHeaderValue,
-  NOT_FOUND,
+  errorReply,
   reply,
   withReason,
   type Exchange,
@@ -13,6 +13,8 @@ import type { CurrentTable } from 'raftway/routing'
 import { detachBytes } from 'raftway/util'
 import { isBelow, listedAudiences, originOf } from '../tokens/resource-urls.ts'
 import type plugin from './plugin.ts'
+
+const NOT_FOUND = errorReply('NOT_FOUND')
 
 type Plugins = PluginSite['plugins']
 

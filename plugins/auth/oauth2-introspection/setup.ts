@@ -5,7 +5,6 @@ import {
   oauthClient,
   type SendToUrl,
 } from 'raftway/http'
-import { SKEW_SECONDS_DEFAULT } from 'raftway/limits'
 import { withReason, type Reply, type RequestContext, type Setup } from 'raftway/plugin'
 import { BoundedMap } from 'raftway/util'
 import { transportOf, withJson } from '../tokens/discovery.ts'
@@ -17,6 +16,7 @@ import { isForRequest, withUrlsBelow } from '../tokens/resource-urls.ts'
 import { withoutSecrets } from '../tokens/remote-document.ts'
 import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
 import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'
+import { SKEW_SECONDS_DEFAULT } from '../tokens/limits.ts'
 import type plugin from './plugin.ts'
 
 /** Concurrent introspection calls of one plugin. Further requests get 503. @limit Authentication */

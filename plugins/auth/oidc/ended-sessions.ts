@@ -1,5 +1,4 @@
-import type { Counted, CountSum } from 'raftway/counters'
-import { LIMIT_WINDOW_MS_MAX } from 'raftway/limits'
+import { LIMIT_WINDOW_MS_MAX, type SharedCount, type CountSum } from 'raftway/counters'
 
 /** Logged-out sessions that are remembered until they expire. The gateways of one token may use 80 % of this. @limit Authentication */
 export const ENDED_SESSIONS_MAX = 100_000
@@ -18,13 +17,13 @@ export type EndedSession = {
  * Encodes an ended session as the count of a shared limit that admits nothing. Real limits never have this form, because a limit of 0
  * has nothing to count. This way it needs no protocol of its own.
  */
-function countedOf({ a, b, untilMs, account }: EndedSession, nowMs: number): Counted {
+function countedOf({ a, b, untilMs, account }: EndedSession, nowMs: number): SharedCount {
   const leftMs = Math.max(1, Math.min(LIMIT_WINDOW_MS_MAX, Math.ceil(untilMs - nowMs)))
   return account === undefined ? [a, b, 0, 0, leftMs, 0, 1] : [a, b, 0, 0, leftMs, 0, 1, account]
 }
 
 /** Returns the ended session that a count carries, or null if the count belongs to a limit. */
-export function endedSessionIn(counted: Counted, nowMs: number): EndedSession | null {
+export function endedSessionIn(counted: SharedCount, nowMs: number): EndedSession | null {
   const [a, b, , limit, leftMs] = counted
   return limit === 0 ? { a, b, untilMs: nowMs + leftMs } : null
 }

@@ -1,4 +1,4 @@
-import { Counters, type CounterMemory, type Rule } from 'raftway/counters'
+import { Counters, type CounterMemory, type CounterRule } from 'raftway/counters'
 import type { EndedSession } from './ended-sessions.ts'
 
 /** Sessions that were ended by a logout, shared by all threads of a gateway. */
@@ -68,4 +68,4 @@ export class EndedTable {
   }
 }
 
-const ONCE: Rule = { algorithm: 'token-bucket', limit: 1, windowMs: 1, burst: 1 }
+const ONCE: CounterRule = { algorithm: 'token-bucket', limit: 1, windowMs: 1, burst: 1 }

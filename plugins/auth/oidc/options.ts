@@ -1,6 +1,11 @@
 import { z } from 'zod'
-import { PATH_CHARS_MAX, URL_CHARS_MAX } from 'raftway/limits'
-import { cookieNameSchema, remoteUrlSchema, secretNameSchema } from 'raftway/schemas'
+import {
+  cookieNameSchema,
+  PATH_CHARS_MAX,
+  remoteUrlSchema,
+  secretNameSchema,
+  URL_CHARS_MAX,
+} from 'raftway/schemas'
 import { CLIENT_ID_CHARS_MAX } from '../limits.ts'
 import {
   SCOPES_MAX,

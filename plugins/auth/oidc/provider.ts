@@ -7,7 +7,6 @@ import {
   TransportError,
   type OAuthTransport,
 } from 'raftway/http'
-import { SKEW_SECONDS_DEFAULT } from 'raftway/limits'
 import type { OidcOptions } from './options.ts'
 import { quotedClaim, secondsOf } from '../tokens/claim-values.ts'
 import { remoteKeys } from '../tokens/jwks.ts'
@@ -24,6 +23,7 @@ import { RemoteDocument } from '../tokens/remote-document.ts'
 import { remoteSource } from '../tokens/token-sources.ts'
 import { verifyToken } from '../tokens/verify-token.ts'
 import type { TokenDependencies } from '../tokens/token-identity.ts'
+import { SKEW_SECONDS_DEFAULT } from '../tokens/limits.ts'
 
 export const PROVIDER_CACHE_MS = 3_600_000
 const PROVIDER_STALE_MS = 86_400_000

@@ -1,4 +1,4 @@
-import { FairShares } from 'raftway/counters'
+import { FairShares } from 'raftway/util'
 import { SESSION_OVERLAP_MS } from './limits.ts'
 import type { RenewalCall, RenewalState } from './renewal-protocol.ts'
 

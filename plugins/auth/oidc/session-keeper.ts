@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import { KeptList, type Counted, type CountSum } from 'raftway/counters'
+import type { SharedCount, CountSum } from 'raftway/counters'
 import type { SupervisorHost } from 'raftway/plugin'
-import { steadyMs } from 'raftway/util'
+import { KeptList, steadyMs } from 'raftway/util'
 import {
   ENDED_SESSIONS_MAX,
   EndedSessions,
@@ -60,7 +60,7 @@ export class SessionKeeper {
   }
 
   /** Extracts the ended sessions from a node's message, and returns the other counts. */
-  hear(counts: readonly Counted[]): readonly Counted[] {
+  hear(counts: readonly SharedCount[]): readonly SharedCount[] {
     const nowMs = earliestMs()
     const latestMs = Math.max(Date.now(), steadyMs())
     return counts.filter((counted) => {

@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Authenticator, Identity } from 'raftway/callers'
 import { addSessionCookies, cookieValue, queryValues } from 'raftway/http'
-import { SHARED_KEY_BYTES_MIN } from 'raftway/limits'
 import {
   encodeHeaderValue,
   dropCookies,
@@ -17,7 +16,7 @@ import {
   type RequestContext,
   type Setup,
 } from 'raftway/plugin'
-import { withRules } from 'raftway/routing'
+import { listPluginRules } from 'raftway/routing'
 import { BoundedMap } from 'raftway/util'
 import { TOKEN_REPLIES } from '../tokens/bearer.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
@@ -37,6 +36,7 @@ import { renewOnce, validMsOf, type RenewalOutcome } from './renewal.ts'
 import { claimsOf, sessionKey, sessionOf, type Session } from './session.ts'
 import { service } from './service.ts'
 import type { EndedTable } from './ended-table.ts'
+import { SHARED_KEY_BYTES_MIN } from '../tokens/limits.ts'
 import type plugin from './plugin.ts'
 
 /** Time that a user has to complete an `oidc` login. @limit Authentication */
@@ -82,7 +82,7 @@ export const setup: Setup<typeof plugin> = (options, host) => {
   const isNeeded = require !== 'none' && anonymous === undefined
   const keepsIdToken =
     options.logoutPath !== undefined ||
-    withRules(plugins).some((each) => each.rules.needsIdToken?.(each.options))
+    listPluginRules(plugins).some((each) => each.rules.needsIdToken?.(each.options))
   const dependencies = { ...host, ...host.service(service) }
   return { authenticator: oidc({ ...options, keepsIdToken }, dependencies, { isNeeded }) }
 }

@@ -1,20 +1,13 @@
-import {
-  errorMessage,
-  keepCredential,
-  unverifiedRemover,
-  type CredentialLocation,
-  type ErrorMessage,
-} from 'raftway/callers'
 import { cookieValue, queryValues } from 'raftway/http'
 import {
   encodeHeaderValue,
   errorReply,
-  messageReply,
   withHeaders,
   type Exchange,
   type Reply,
   type RequestContext,
 } from 'raftway/plugin'
+import { keepCredential, unverifiedRemover, type CredentialLocation } from 'raftway/callers'
 import type { TokenLocationOptions } from './options.ts'
 
 /** Length of a bearer token. Longer tokens are rejected without a lookup. @limit Authentication */
@@ -23,15 +16,15 @@ const BEARER_CHARS_MAX = 16 * 1024
 /** Responses for refused tokens (RFC 6750 3). */
 export const TOKEN_REPLIES = {
   missing: challenged(errorReply('TOKEN_MISSING'), ''),
-  invalid: invalid(errorMessage('TOKEN_INVALID')),
+  invalid: invalid(errorReply('TOKEN_INVALID')),
   otherUrl: {
-    ...invalid(errorMessage('TOKEN_INVALID')),
+    ...invalid(errorReply('TOKEN_INVALID')),
     reason: 'the audience of the token is another URL of this API',
   },
-  otherType: invalid(errorMessage('TOKEN_INVALID.type')),
-  bound: invalid(errorMessage('TOKEN_INVALID.bound')),
-  revoked: invalid(errorMessage('TOKEN_INVALID.revoked')),
-  expired: invalid(errorMessage('TOKEN_EXPIRED')),
+  otherType: invalid(errorReply('TOKEN_INVALID.type')),
+  bound: invalid(errorReply('TOKEN_INVALID.bound')),
+  revoked: invalid(errorReply('TOKEN_INVALID.revoked')),
+  expired: invalid(errorReply('TOKEN_EXPIRED')),
   claims: challenged(errorReply('SCOPE_INSUFFICIENT.claims'), 'error="insufficient_scope"'),
   noConsumer: errorReply('ACCESS_DENIED.no-consumer'),
   unavailable: errorReply('IDENTITY_UNAVAILABLE'),
@@ -44,11 +37,8 @@ export function insufficientScope(scopes: readonly string[]): Reply {
   return challenged(errorReply('SCOPE_INSUFFICIENT.scopes'), `error="insufficient_scope"${scope}`)
 }
 
-function invalid(told: ErrorMessage): Reply {
-  return challenged(
-    messageReply(told),
-    `error="invalid_token", error_description="${told.message}"`,
-  )
+function invalid(reply: Reply): Reply {
+  return challenged(reply, `error="invalid_token", error_description="${reply.message ?? ''}"`)
 }
 
 function challenged(reply: Reply, parameters: string): Reply {

@@ -1,13 +1,13 @@
-import { claimAt, type Claims } from 'raftway/callers'
+import { getClaim, type Claims } from 'raftway/callers'
 
-/** Like `claimAt`, for a claim that decides about access. `email` counts only if it is known to be verified. */
+/** Like `getClaim`, for a claim that decides about access. `email` counts only if it is known to be verified. */
 export function verifiedClaimAt(
   claims: Claims,
   path: string,
   { trustEmail }: { readonly trustEmail?: boolean | undefined },
 ): unknown {
   const isUnverified = path === 'email' && claims['email_verified'] !== true && trustEmail !== true
-  return isUnverified ? undefined : claimAt(claims, path)
+  return isUnverified ? undefined : getClaim(claims, path)
 }
 
 /**

@@ -1,6 +1,14 @@
 import { z } from 'zod'
-import { SUBJECT_CHARS_MAX, URL_CHARS_MAX } from 'raftway/limits'
-import { clientTlsSchema, cookieNameSchema, headerNameSchema, nameSchema } from 'raftway/schemas'
+import {
+  clientTlsSchema,
+  cookieNameSchema,
+  headerNameSchema,
+  nameSchema,
+  URL_CHARS_MAX,
+} from 'raftway/schemas'
+
+/** Length of a claim's value in the options. */
+const CLAIM_CHARS_MAX = 512
 
 /** Issuers that one plugin accepts. @limit Authentication */
 const TOKEN_ISSUERS_MAX = 64
@@ -47,7 +55,7 @@ export const claimPathSchema = z
   .max(CLAIM_PATH_CHARS_MAX)
   .describe('Name of a claim, or the path to a nested one: realm_access.roles.')
 
-const claimValueSchema = z.union([z.string().max(SUBJECT_CHARS_MAX), z.number(), z.boolean()])
+const claimValueSchema = z.union([z.string().max(CLAIM_CHARS_MAX), z.number(), z.boolean()])
 
 const issuerSchema = z.string().min(1).max(URL_CHARS_MAX)
 
@@ -109,12 +117,12 @@ export const claimUse = {
         .optional()
         .describe('The claim with the scopes. Default scope, or scp.'),
       required: z
-        .array(z.string().min(1).max(SUBJECT_CHARS_MAX))
+        .array(z.string().min(1).max(CLAIM_CHARS_MAX))
         .max(SCOPES_MAX)
         .optional()
         .describe('Scopes that the token needs.'),
       plans: z
-        .record(z.string().min(1).max(SUBJECT_CHARS_MAX), nameSchema)
+        .record(z.string().min(1).max(CLAIM_CHARS_MAX), nameSchema)
         .optional()
         .describe(
           'The Plan for each scope, in addition to those of the Consumer. Without `default`, tokens with none of these scopes are refused.',
@@ -122,7 +130,7 @@ export const claimUse = {
       plansByIssuer: z
         .record(
           z.string().min(1).max(URL_CHARS_MAX),
-          z.record(z.string().min(1).max(SUBJECT_CHARS_MAX), nameSchema),
+          z.record(z.string().min(1).max(CLAIM_CHARS_MAX), nameSchema),
         )
         .optional()
         .describe(

@@ -1,8 +1,8 @@
 import {
-  claimAt,
+  getClaim,
   Identity,
   KEY_OWNER,
-  validityFor,
+  consumerValidUntil,
   type Claims,
   type Consumer,
   type Consumers,
@@ -60,7 +60,7 @@ export function identifier(options: ClaimUseOptions, consumers: Consumers): Iden
   // The token's current owner. Its subject may have been removed from the Consumer, or given to another one.
   const validity: Validity = (identity) => {
     const now = identify(identity.claims ?? {})
-    return now instanceof Identity ? validityFor(identity, now.consumer) : 0
+    return now instanceof Identity ? consumerValidUntil(identity, now.consumer) : 0
   }
 
   const identify: Identify = (claims) => {
@@ -100,8 +100,8 @@ export function identifier(options: ClaimUseOptions, consumers: Consumers): Iden
 function scopesOf(claims: Claims, claim: string | undefined): ReadonlySet<string> {
   const value =
     claim === undefined
-      ? (claimAt(claims, 'scope') ?? claimAt(claims, 'scp'))
-      : claimAt(claims, claim)
+      ? (getClaim(claims, 'scope') ?? getClaim(claims, 'scp'))
+      : getClaim(claims, claim)
   return new Set(wordsOf(value))
 }
 

@@ -1,9 +1,9 @@
-import { SHARED_KEY_BYTES_MIN } from 'raftway/limits'
 import type { JwtOptions } from '../jwt/options.ts'
 import { remoteKeys } from './jwks.ts'
 import type { RemoteDocument } from './remote-document.ts'
 import { keyOfJwk, keyOfPem, keyOfSecret, type TokenKey } from './token-keys.ts'
 import type { TokenDependencies } from './token-identity.ts'
+import { SHARED_KEY_BYTES_MIN } from './limits.ts'
 
 /**
  * Keys, or why there are none. `unavailable`: they cannot be loaded now. `unusable`: their Secret is missing or empty.

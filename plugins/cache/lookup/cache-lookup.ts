@@ -1,6 +1,6 @@
 import type { MessagePort } from 'node:worker_threads'
 import { headerReader, isStreamType } from 'raftway/http'
-import { errorOf } from 'raftway/plugin'
+import { pluginErrorReply } from 'raftway/plugin'
 import type { WorkerCache } from '../store/worker-cache.ts'
 import plugin from '../plugin.ts'
 import { hasDemands, meetsDemands } from '../policy/conditions.ts'
@@ -20,7 +20,7 @@ import { Waiter } from './waiter.ts'
 /** How long requests for a URL are not coalesced after a response that cannot be stored. */
 const NOT_STORED_MS = 10_000
 
-const NOT_CACHED = errorOf(plugin, 'NOT_CACHED')
+const NOT_CACHED = pluginErrorReply(plugin, 'NOT_CACHED')
 
 const TRIES_MAX = 3
 

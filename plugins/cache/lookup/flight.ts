@@ -2,7 +2,7 @@ import { headerReader } from 'raftway/http'
 import { NO_HEADERS, type ReadonlyHeaders, type Reply, type ResponseHead } from 'raftway/plugin'
 import {
   copyError,
-  effectsOf,
+  getPluginEffects,
   type FetchedHead,
   type FetchHandler,
   type Fetching,
@@ -239,7 +239,9 @@ export class Flight implements FetchHandler {
     }
     const first = this.#first
     // If each caller has a credential of its own, those of the others may work.
-    const isOwn = effectsOf(this.lookup.context).some(({ callerOf }) => callerOf !== undefined)
+    const isOwn = getPluginEffects(this.lookup.context).some(
+      ({ callerOf }) => callerOf !== undefined,
+    )
     for (const follower of this.#end()) {
       if (isOwn && follower !== first) follower.onAlone()
       else follower.onReply(reply)

@@ -1,6 +1,6 @@
 import { headerReader, type FieldReader } from 'raftway/http'
 import type { ReadonlyHeaders } from 'raftway/plugin'
-import { namesAddresses, type FetchedHead } from 'raftway/routing'
+import { containsAddresses, type FetchedHead } from 'raftway/routing'
 import { CONSUMED, directivesOf } from '../policy/directives.ts'
 import { bornAt } from '../policy/freshness.ts'
 import { isErrorStatus, mayAnswerOnError } from '../policy/reuse.ts'
@@ -150,6 +150,6 @@ function headOf(
   }: Pick<StoredHead, 'status' | 'rules' | 'headers'> & { readonly get: FieldReader },
 ): StoredHead {
   const tags = (get('cache-tag') ?? '').split(/[\s,]+/).filter((tag) => tag !== '')
-  const hasAddresses = namesAddresses(head.headers)
+  const hasAddresses = containsAddresses(head.headers)
   return { type: 'response', ...head, hasAddresses, askedAtMs, purge, tags }
 }

@@ -1,4 +1,4 @@
-import { UNUSABLE_SECRET, type Value } from 'raftway/content'
+import { UNUSABLE_SECRET, type CompiledValue } from 'raftway/content'
 import {
   encodeHeaderValue,
   HttpHeaders,
@@ -17,7 +17,7 @@ export type CacheRoute = {
   readonly api: string
   readonly options: CacheSettings
   /** The templates of the key. */
-  readonly key: readonly Value[]
+  readonly key: readonly CompiledValue[]
   /** The owner of responses to requests with no caller and no credentials. */
   readonly nobody: string
   /** Digest of the data that plugins send to the target. */

@@ -1,6 +1,11 @@
 import { createReadStream, fstat, type ReadStream } from 'node:fs'
 import type { Reply, RequestContext } from 'raftway/plugin'
-import { replyFor, type CutOff, type ResponseHandler, type ResponseWriter } from 'raftway/routing'
+import {
+  upstreamErrorReply,
+  type CutOff,
+  type ResponseHandler,
+  type ResponseWriter,
+} from 'raftway/routing'
 import type { LookupRequest } from './lookup-request.ts'
 
 /** How much of a file is read at a time. */
@@ -65,7 +70,8 @@ export class FileSender implements ResponseHandler {
   onCutOff(code: CutOff): void {
     if (!this.#end()) return
     this.#context.code = code
-    if (this.#response === null) this.#lookup.forwarder.reply(this.#context, replyFor({ code }))
+    if (this.#response === null)
+      this.#lookup.forwarder.reply(this.#context, upstreamErrorReply({ code }))
     else this.#breakOff()
   }
 

@@ -1,5 +1,5 @@
 import { HttpHeaders, type ReadonlyHeaders } from 'raftway/plugin'
-import { namesAddresses } from 'raftway/routing'
+import { containsAddresses } from 'raftway/routing'
 import type { NotStored, StoredRules } from '../policy/types.ts'
 
 /** The head of a stored response. Its body is stored separately. */
@@ -60,7 +60,7 @@ export function readEntry(text: string): StoredEntry {
   const times = { bornAtMs, freshMs, staleWhileRevalidateMs, staleIfErrorMs }
   const rules = { ...times, owner, vary, variant, withheld }
   const headers = HttpHeaders.deserialize(text.slice(end + 1))
-  const hasAddresses = namesAddresses(headers)
+  const hasAddresses = containsAddresses(headers)
   return { type: 'response', rules, status, purge, askedAtMs, tags, headers, hasAddresses }
 }
 

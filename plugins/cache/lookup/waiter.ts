@@ -2,12 +2,17 @@ import { headerReader } from 'raftway/http'
 import {
   HttpHeaders,
   NO_HEADERS,
-  noteError,
+  recordError,
   type ReadonlyHeaders,
   type Reply,
   type ResponseHead,
 } from 'raftway/plugin'
-import { replyFor, type CutOff, type ResponseHandler, type ResponseWriter } from 'raftway/routing'
+import {
+  upstreamErrorReply,
+  type CutOff,
+  type ResponseHandler,
+  type ResponseWriter,
+} from 'raftway/routing'
 import { answerFor } from '../policy/conditions.ts'
 import { ageSeconds, isFor } from '../policy/reuse.ts'
 import { type LookupRequest, RESULTS } from './lookup-request.ts'
@@ -33,7 +38,7 @@ type WaiterDependencies = {
   readonly alone: (lookup: LookupRequest) => void
 }
 
-const BROKEN_OFF = replyFor({ code: 'UPSTREAM_BAD_RESPONSE' })
+const BROKEN_OFF = upstreamErrorReply({ code: 'UPSTREAM_BAD_RESPONSE' })
 const JOINED = new HttpHeaders({ 'Cache-Status': 'raftway; fwd=miss; collapsed' })
 const MISS = new HttpHeaders({ 'Cache-Status': 'raftway; fwd=miss; stored' })
 const PASS = new HttpHeaders({ 'Cache-Status': 'raftway; fwd=miss' })
@@ -138,7 +143,7 @@ export class Waiter implements ResponseHandler, FirstFollower {
   onBreak(reply = BROKEN_OFF): void {
     if (this.#response?.withdraw?.() === true) return this.onReply(reply)
     this.#end()
-    if (this.#lookup.context.code === null) noteError(this.#lookup.context, reply)
+    if (this.#lookup.context.code === null) recordError(this.#lookup.context, reply)
     this.#lookup.forwarder.ended(this.#lookup.context)
     const { exchange } = this.#lookup.context
     ;(this.#response ?? exchange).abort()
@@ -189,8 +194,8 @@ export class Waiter implements ResponseHandler, FirstFollower {
     if (this.#isOver) return
     this.#leave(false)
     this.#lookup.context.code = code
-    if (this.#response === null) this.onReply(replyFor({ code }))
-    else this.onBreak(replyFor({ code }))
+    if (this.#response === null) this.onReply(upstreamErrorReply({ code }))
+    else this.onBreak(upstreamErrorReply({ code }))
   }
 
   #begin(status: number, headers: ReadonlyHeaders, length: number | null): void {

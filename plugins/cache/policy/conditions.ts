@@ -1,11 +1,14 @@
-import { meetsPreconditions, selectAnswer, type ClientAnswer } from 'raftway/http'
+import { meetsPreconditions, evaluateConditions, type ConditionalResult } from 'raftway/http'
 import type { ReadonlyHeaders } from 'raftway/plugin'
 import type { CacheRequest, StoredResponse } from './types.ts'
 
 /** Applies a client's conditions, then its range, to a stored response. They only apply to a 200 (RFC 9110 13.2.1). */
-export function answerFor({ method, get }: CacheRequest, stored: StoredResponse): ClientAnswer {
+export function answerFor(
+  { method, get }: CacheRequest,
+  stored: StoredResponse,
+): ConditionalResult {
   return stored.status === 200
-    ? selectAnswer(method, get, stored.get, stored.bodyBytes)
+    ? evaluateConditions(method, get, stored.get, stored.bodyBytes)
     : { type: 'whole' }
 }
 

@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto'
 import { createWriteStream, mkdirSync, unlink, type WriteStream } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { hasCode } from 'raftway/util'
 import { LAST_FILE, type CacheMemory, type FileStorage } from './cache-memory.ts'
 
 /** Maximum number of files. */
@@ -40,7 +39,7 @@ export function fileStorageOf(dataDir: string, bytesMax: number): FileStorage | 
 /** Removes the files of a previous process. During a reload, that process may still be adding some. */
 export async function clearFiles(dataDir: string): Promise<void> {
   await rm(join(dataDir, FOLDER), { recursive: true, force: true }).catch((error: unknown) => {
-    if (!hasCode(error, 'ENOTEMPTY')) throw error
+    if ((error as NodeJS.ErrnoException).code !== 'ENOTEMPTY') throw error
   })
 }
 

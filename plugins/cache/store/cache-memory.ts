@@ -1,4 +1,4 @@
-import { WORKERS_MAX } from 'raftway/limits'
+import { WORKERS_MAX } from 'raftway/util'
 
 /** The location of bodies that are too large for memory. */
 export type FileStorage = {

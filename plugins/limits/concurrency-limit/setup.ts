@@ -1,4 +1,4 @@
-import { isEnforced, KeyHash, type Counters, type Rule } from 'raftway/counters'
+import { isEnforced, KeyHash, type Counters, type CounterRule } from 'raftway/counters'
 import {
   errorReply,
   withReason,
@@ -42,7 +42,7 @@ function concurrencyLimit(
   const { limit, by = 'upstream', queue: waitingMax = 0, waitMs = 1_000 } = options
   // A trial must not take the slots of an enforced limit on the same upstream.
   const counted = isEnforced(options) ? by : `${by} trial`
-  const rule: Rule = { algorithm: 'concurrency', limit, windowMs: 1, burst: 0 }
+  const rule: CounterRule = { algorithm: 'concurrency', limit, windowMs: 1, burst: 0 }
   const queues = new Map<string, Queue>()
   const full = withReason(
     OVERLOADED,
@@ -94,7 +94,7 @@ function keyOf(
 }
 
 type QueueDependencies = {
-  readonly rule: Rule
+  readonly rule: CounterRule
   readonly key: { readonly a: number; readonly b: number }
   readonly counters: Counters
   readonly steadyMs: () => number

@@ -1,12 +1,4 @@
-import {
-  countsQueryCost,
-  fitsUnit,
-  isEnforced,
-  findCharged,
-  fitsModel,
-  type QuotaOwner,
-  type QuotaSpec,
-} from 'raftway/counters'
+import { compileQuotas, isEnforced, type Quota } from 'raftway/counters'
 import { retryAfterHeaders } from 'raftway/http'
 import {
   errorReply,
@@ -18,7 +10,6 @@ import {
   type RequestContext,
   type Setup,
 } from 'raftway/plugin'
-import { holds, mergedQuotas, ownerOf, type MergedQuota } from '../merged-quotas.ts'
 import type { QuotaOptions } from './options.ts'
 import type plugin from './plugin.ts'
 
@@ -27,7 +18,7 @@ const OVER_QUOTA = errorReply('OVER_QUOTA')
 export const setup: Setup<typeof plugin> = (options, host) => {
   const { api } = host
   return {
-    around: { plugin: 'rate-limit', check: (limits) => quota(options, { api, limits }, host) },
+    around: { plugin: 'rate-limit', check: (limits) => quotaCheck(options, { api, limits }, host) },
   }
 }
 
@@ -36,7 +27,7 @@ export const setup: Setup<typeof plugin> = (options, host) => {
  * refuses, none counts. This is the last check, because refused requests must not use quota. Clients without a Consumer
  * have no quotas.
  */
-function quota(
+function quotaCheck(
   options: QuotaOptions,
   { api, limits }: { readonly api: string; readonly limits: Check | null },
   services: PluginServices,
@@ -59,10 +50,10 @@ function quota(
     nowMs = epochMs()
     for (const merged of quotas) {
       const { spec, countsTokens } = merged
-      if (!applies(merged, context, identity.consumer.name)) continue
-      const cost = countsTokens ? 0 : costOf(spec, context, requestCost)
+      if (!merged.counts(context, identity.consumer.name)) continue
+      const cost = countsTokens ? 0 : merged.cost(context, requestCost)
       const needed = countsTokens ? 1 : cost
-      const owner = ownerOf(merged, identity.consumer, identity)
+      const owner = merged.owner(identity.consumer, identity)
       const entry = usage.entry(owner, spec, nowMs)
       const left = usage.left(entry, spec)
       // A free request passes, even if the gateways together have exceeded the limit.
@@ -71,7 +62,7 @@ function quota(
         const reply = refusal(context, headers ? left : null, infoOf(usage, entry, spec, nowMs))
         return withReason(reply, `the quota "${spec.name}" of ${spec.limit} is exhausted`)
       }
-      checked[count++] = { spec, owner, entry, left, cost, countsTokens }
+      checked[count++] = { quota: merged, owner, entry, left, cost }
     }
     return undefined
   }
@@ -81,12 +72,12 @@ function quota(
     for (let at = 0; at < count; at++) {
       const one = checked[at] as QuotaState // `at` is within bounds.
       usage.use(one.entry, one.cost, one.owner)
-      if (one.countsTokens) useTokensLater(context, one, services)
+      if (one.quota.countsTokens) useTokensLater(context, one, services)
       if (tightest === null || one.left < tightest.left) tightest = one
     }
     if (headers && tightest !== null) {
-      const { cost, entry, left, spec } = tightest
-      addHeaders(context, left - cost, infoOf(usage, entry, spec, nowMs))
+      const { cost, entry, left } = tightest
+      addHeaders(context, left - cost, infoOf(usage, entry, tightest.quota.spec, nowMs))
     }
   }
 
@@ -116,52 +107,32 @@ function quota(
 }
 
 /** A trial of the route's quotas omits those of Consumers and Plans, which are enforced and counted separately. */
-function countedQuotas(options: QuotaOptions, api: string): ReturnType<typeof mergedQuotas> {
-  const all = mergedQuotas(options.quotas ?? [], api)
+function countedQuotas(options: QuotaOptions, api: string): ReturnType<typeof compileQuotas> {
+  const all = compileQuotas(options.quotas ?? [], api)
   if (isEnforced(options) || options.quotas === undefined) return all
   return (entitlements) => all(entitlements).filter(({ isConsumers }) => !isConsumers)
-}
-
-function costOf(spec: QuotaSpec, context: RequestContext, requestCost: number): number {
-  return countsQueryCost(spec) ? (findCharged(context, spec.count) ?? 0) : requestCost
-}
-
-/** Whether a request counts against a quota here. */
-function applies(merged: MergedQuota, context: RequestContext, consumer: string): boolean {
-  const { calledBy } = context
-  const { spec } = merged
-  if (!fitsUnit(spec.count, context) || (merged.isForModels && !fitsModel(spec, context)))
-    return false
-  // An internal API continues a request that was already charged to the Consumer's quotas. Tokens and query cost are the
-  // exceptions, because only some routes count them.
-  const isCounted =
-    calledBy?.identity?.consumer?.name === consumer &&
-    fitsUnit(spec.count, calledBy) &&
-    (!merged.isForModels || merged.countsTokens || calledBy.access.model !== null)
-  return !(isCounted && merged.isConsumers) && holds(merged, context)
 }
 
 /** Counts the tokens of a model call in the period in which it ends, even beyond the quota. */
 function useTokensLater(
   context: RequestContext,
-  { owner, spec }: QuotaState,
+  { owner, quota }: QuotaState,
   { epochMs, usage }: PluginServices,
 ): void {
   context.whenOver({
     requestOver() {
-      usage.use(usage.entry(owner, spec, epochMs()), findCharged(context, spec.count) ?? 0, owner)
+      usage.use(usage.entry(owner, quota.spec, epochMs()), quota.cost(context, 0), owner)
     },
   })
 }
 
 type QuotaState = {
-  readonly spec: QuotaSpec
-  readonly owner: QuotaOwner
+  readonly quota: Quota
+  readonly owner: ReturnType<Quota['owner']>
   readonly entry: number
   readonly left: number
   /** The amount charged immediately. */
   readonly cost: number
-  readonly countsTokens: boolean
 }
 
 /** Values for the quota headers. Times in milliseconds since 1970. `endMs` is Infinity while unknown. */
@@ -170,7 +141,7 @@ type QuotaInfo = { readonly limit: number; readonly endMs: number; readonly nowM
 function infoOf(
   usage: PluginServices['usage'],
   entry: number,
-  spec: QuotaSpec,
+  spec: Quota['spec'],
   nowMs: number,
 ): QuotaInfo {
   return { limit: spec.limit, endMs: usage.endMs(entry, spec), nowMs }

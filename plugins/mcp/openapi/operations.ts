@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto'
 import { memberOf, membersOf, type JsonObject } from 'raftway/content'
 import { isJsonType } from 'raftway/http'
-import { ISSUES_MAX } from 'raftway/limits'
 import { basePath, deref, type OpenApi, type Operation } from 'raftway/openapi'
 import type { Issue } from 'raftway/plugin'
+import { ISSUES_MAX } from 'raftway/util'
 import { toolMatcher } from '../operation.ts'
 
 /** An operation that becomes a tool. Its parameters and its body are as in the document, with references resolved. */

@@ -1,8 +1,8 @@
 import { isObject, membersOf, sizeOfJson, type JsonObject } from 'raftway/content'
-import { BODY_DEPTH_MAX } from 'raftway/limits'
 import { reply, withHeaders, type Exchange, type Reply } from 'raftway/plugin'
 import { isPlainJson, parseExactly } from '../messages.ts'
 import { operationOfHeaders } from '../operation.ts'
+import { JSON_DEPTH_MAX } from './limits.ts'
 
 /** A JSON-RPC request of an MCP client. */
 export type Message = {
@@ -67,10 +67,10 @@ export function readMessage(exchange: Exchange, body: Buffer): Message | Reply {
   if (!isPlainJson((name) => exchange.header(name)))
     return refuse(415, CODES.request, 'the body must be uncompressed application/json in UTF-8')
   const { commas, levels, lists } = sizeOfJson(body)
-  const isSmall = levels <= BODY_DEPTH_MAX && commas + lists < TOOL_CALL_VALUES_MAX
+  const isSmall = levels <= JSON_DEPTH_MAX && commas + lists < TOOL_CALL_VALUES_MAX
   const value = isSmall ? parseExactly(body.toString('utf8')) : undefined
   if (value === undefined) {
-    const bounds = `${BODY_DEPTH_MAX} levels and ${TOOL_CALL_VALUES_MAX} values`
+    const bounds = `${JSON_DEPTH_MAX} levels and ${TOOL_CALL_VALUES_MAX} values`
     return refuse(400, CODES.parse, `the body must be JSON with at most ${bounds}`)
   }
   const { jsonrpc, id, method, params = {} } = membersOf(value)

@@ -1,7 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import { isObject, memberOf, membersOf, type JsonObject } from 'raftway/content'
-import { isJsonType, maySetHeader, normalParameterName } from 'raftway/http'
-import { HEAD_BYTES_MAX, TARGET_LINE_BYTES_MAX } from 'raftway/limits'
+import {
+  HEAD_BYTES_MAX,
+  isJsonType,
+  maySetHeader,
+  normalParameterName,
+  TARGET_LINE_BYTES_MAX,
+} from 'raftway/http'
 import { deref, matchPath } from 'raftway/openapi'
 import { encodeHeaderValue, HttpHeaders, type ReadonlyHeaders } from 'raftway/plugin'
 import { bareType, FORMS, splitPath, textIn } from './operations.ts'

@@ -1,5 +1,5 @@
 import { STATUS_CODES } from 'node:http'
-import { codingOf, unpacked } from 'raftway/content'
+import { parseContentEncoding, decompress } from 'raftway/content'
 import { parseMediaType } from 'raftway/http'
 import type { InnerResponse } from 'raftway/plugin'
 
@@ -63,8 +63,8 @@ async function contentOf(
 ): Promise<string | object> {
   if (sent.length === 0) return ''
   // Some targets ignore Accept-Encoding.
-  const coding = codingOf(headers.get('content-encoding') ?? undefined)
-  const body = coding === null ? sent : await unpacked(sent, coding, bytesMax)
+  const coding = parseContentEncoding(headers.get('content-encoding') ?? undefined)
+  const body = coding === null ? sent : await decompress(sent, coding, bytesMax)
   if (body === null)
     return `The body is compressed, and is damaged or larger than ${bytesMax} bytes.`
   const media = parseMediaType(headers.get('content-type') ?? '')

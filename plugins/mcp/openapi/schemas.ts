@@ -1,6 +1,6 @@
-import { isObject, membersOf, resolvePointer, stepsOf, type JsonObject } from 'raftway/content'
-import { BODY_DEPTH_MAX } from 'raftway/limits'
+import { isObject, membersOf, resolvePointer, splitPointer, type JsonObject } from 'raftway/content'
 import { deref } from 'raftway/openapi'
+import { JSON_DEPTH_MAX } from './limits.ts'
 
 const words = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/))
 
@@ -28,7 +28,7 @@ export class Schemas {
   /** Returns a schema for requests. It is always an object. A reference to another document accepts anything. */
   convert(given: unknown, depth = 0): JsonObject {
     if (given === false) return { not: {} }
-    if (!isObject(given) || depth > BODY_DEPTH_MAX) return {}
+    if (!isObject(given) || depth > JSON_DEPTH_MAX) return {}
     const below = (each: unknown): JsonObject => this.convert(each, depth + 1)
     const schema: Record<string, unknown> = {}
     const isReadOnly = (name: string): boolean =>
@@ -76,7 +76,7 @@ export class Schemas {
   #nameOf(target: unknown, pointer: string): string {
     const known = this.#names.get(target)
     if (known !== undefined) return known
-    let name = (stepsOf(pointer).at(-1) || 'root').replaceAll(/[^\w.-]/g, '_')
+    let name = (splitPointer(pointer).at(-1) || 'root').replaceAll(/[^\w.-]/g, '_')
     while (this.#taken.has(name)) name += `_${this.#taken.size}`
     this.#taken.add(name)
     this.#names.set(target, name)

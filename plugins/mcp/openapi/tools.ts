@@ -1,5 +1,5 @@
 import { isObject, memberOf, membersOf, type JsonObject } from 'raftway/content'
-import { FIELD, fieldIdOfName, METHOD_OVERRIDES, normalParameterName } from 'raftway/http'
+import { classifyHeader, METHOD_OVERRIDES, normalParameterName } from 'raftway/http'
 import { compilePath, deref, readOpenApi, type PathTemplate } from 'raftway/openapi'
 import type { Issue } from 'raftway/plugin'
 import { mapInSteps } from 'raftway/util'
@@ -111,7 +111,7 @@ function reservedIn(root: JsonObject, credentials: CredentialNames): Catalog['is
   return (place, given) => {
     const name = normalParameterName(given)
     if (place !== 'header') return place === 'query' && parameters.has(name)
-    const isOfGateway = RESERVED_HEADERS.test(name) || fieldIdOfName(name) !== FIELD.OTHER
+    const isOfGateway = RESERVED_HEADERS.test(name) || classifyHeader(name) !== 'other'
     return isOfGateway || headers.has(name) || !TOKEN.test(given)
   }
 }

@@ -1,6 +1,5 @@
 import { z } from 'zod'
-import { ROLES_MAX } from 'raftway/limits'
-import { nameSchema, rateLimitsSchema, roleSchema } from 'raftway/schemas'
+import { nameSchema, rateLimitsSchema, ROLES_MAX, roleSchema } from 'raftway/schemas'
 
 /** Tool names in one list of `mcp-tools`. @limit Other plugins */
 const MCP_TOOLS_MAX = 1_000

@@ -12,7 +12,7 @@ import {
   type RequestContext,
   type Setup,
   type StreamedBody,
-  type TakeBytes,
+  type ByteSink,
 } from 'raftway/plugin'
 import { allowedUpgrade } from 'raftway/routing'
 import type { ErrorCode } from 'raftway/util'
@@ -271,7 +271,7 @@ export function eventFilter(
   let tail = ''
   /** The start of an event that is too large. `held` then has only its latest characters. Null: it is not too large. */
   let start: string | null = null
-  const emit = (event: string, pass: TakeBytes): boolean => {
+  const emit = (event: string, pass: ByteSink): boolean => {
     const bytes = Buffer.from(event, 'latin1')
     const text = bytes.toString('utf8')
     const edited =

@@ -1,5 +1,5 @@
-import { encodeForUrl, encodingFor, Placeholders } from 'raftway/callers'
-import { READ_BODY_BYTES_MAX } from 'raftway/limits'
+import { encodeForUrl, getBodyEncoder, Placeholders } from 'raftway/callers'
+import { READ_BODY_BYTES_MAX } from 'raftway/content'
 import type { Changes } from './changes.ts'
 import { readOutput } from './read-output.ts'
 import type { ScriptRequest } from './protocol.ts'
@@ -90,7 +90,7 @@ function withValues(request: ScriptRequest): ScriptRequest {
     ...request,
     path: secrets.open(path, encodeForUrl),
     headers: headers.map(([name, value]) => [name, secrets.open(value)]),
-    body: typeof body === 'string' ? secrets.open(body, encodingFor(type)) : body,
+    body: typeof body === 'string' ? secrets.open(body, getBodyEncoder(type)) : body,
   }
 }
 

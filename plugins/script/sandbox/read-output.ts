@@ -1,5 +1,4 @@
-import { isEditable } from 'raftway/http'
-import { EDITED_HEADERS_MAX } from 'raftway/limits'
+import { EDITED_HEADERS_MAX, isEditable } from 'raftway/http'
 import type { Changes, HeaderChange, ScriptOutput } from './changes.ts'
 
 const FIELD_NAME = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/

@@ -1,4 +1,4 @@
-import { parseValueTemplate, quotesAfter } from 'raftway/content'
+import { parseValueTemplate, endsInQuotes } from 'raftway/content'
 import {
   FUNCTIONS,
   type BodyTemplate,
@@ -109,7 +109,7 @@ class Parser {
     this.#at = end
     if (text === '') return
     if (this.#format === 'json' || this.#format === 'csv')
-      this.#isQuoted = quotesAfter(text, this.#format, this.#isQuoted)
+      this.#isQuoted = endsInQuotes(text, this.#format, this.#isQuoted)
     nodes.push({ type: 'text', text })
   }
 

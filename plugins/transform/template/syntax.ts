@@ -1,4 +1,4 @@
-import type { Variable } from 'raftway/content'
+import type { TemplateVariable } from 'raftway/content'
 
 /** How values are escaped, by the content type of the output. `text` does not escape. */
 export type OutputFormat = 'json' | 'xml' | 'html' | 'csv' | 'form' | 'text'
@@ -46,7 +46,7 @@ export type Expression =
   /** Fields of the dot, or of a variable. `$` is the body. */
   | { readonly type: 'path'; readonly variable: string | null; readonly names: readonly string[] }
   /** A value of the request, such as `client.address`. */
-  | { readonly type: 'request'; readonly variable: Variable }
+  | { readonly type: 'request'; readonly variable: TemplateVariable }
   | {
       readonly type: 'call'
       readonly name: FunctionName

@@ -1,7 +1,7 @@
 // Finds the patterns that JavaScript's own engine matches in linear time, twenty times as fast as RE2. They begin with `^` and are
 // deterministic: wherever the expression has a choice, the next character permits at most one way to go on. So after a mismatch, each
 // choice that the engine returns to fails at its first character. Source: Brüggemann-Klein and Wood, One-unambiguous regular languages.
-import { parseRegex, tokenize, type Term } from 'raftway/content'
+import { parseRegex, tokenizeRegex, type RegexTerm } from 'raftway/content'
 
 /** A pattern that is safe for the native engine. */
 export type NativePattern = {
@@ -36,7 +36,7 @@ export function nativePattern(source: string): NativePattern | null {
   try {
     // Without `$`, the match succeeds as soon as the expression ends, so that is no choice which the engine returns from.
     analysis.sequence(hasEnd ? terms.slice(0, -1) : terms, END)
-    const regex = new RegExp(Array.from(tokenize(source), nativeSource).join(''), 'u')
+    const regex = new RegExp(Array.from(tokenizeRegex(source), nativeSource).join(''), 'u')
     const { width, used } = analysis
     return { regex, width, excludesComma: hasEnd && (used & COMMA) === 0n }
   } catch (error) {
@@ -68,11 +68,11 @@ class Analysis {
   readonly #chars = new Map<string, Chars>()
 
   /** Checks terms that are followed by a character of `next`. Returns the characters that can come first. */
-  sequence(terms: readonly Term[], next: Chars): Chars {
+  sequence(terms: readonly RegexTerm[], next: Chars): Chars {
     return terms.reduceRight((after, term) => this.#check(term, after), next)
   }
 
-  #check(term: Term, next: Chars): Chars {
+  #check(term: RegexTerm, next: Chars): Chars {
     if (term.type === 'group') {
       ensure(term.isClosed && (term.opener === '(' || term.opener === '(?:'))
       this.width += term.alternatives.length - 1
@@ -96,7 +96,7 @@ class Analysis {
   }
 
   /** Returns the characters that terms can begin with. */
-  #first(terms: readonly Term[]): Chars {
+  #first(terms: readonly RegexTerm[]): Chars {
     let first = 0n
     for (const term of terms) {
       if (term.type === 'repeat') first |= this.#first([term.of])
@@ -107,7 +107,7 @@ class Analysis {
     return first
   }
 
-  #charsOf(term: Term): Chars {
+  #charsOf(term: RegexTerm): Chars {
     const { type, source } = term
     const known = this.#chars.get(source)
     if (known !== undefined) return known
@@ -122,7 +122,7 @@ class Analysis {
 }
 
 /** A group cannot be empty, because the analysis refuses empty alternatives. */
-function mayBeEmpty(term: Term): boolean {
+function mayBeEmpty(term: RegexTerm): boolean {
   return term.type === 'repeat' && term.min === 0
 }
 

@@ -3,10 +3,10 @@ import {
   compileRegex,
   parseRegex,
   sizeOfRegex,
-  sourceOf,
-  tokenize,
+  formatRegex,
+  tokenizeRegex,
   type Regex,
-  type Term,
+  type RegexTerm,
 } from 'raftway/content'
 import { nativePattern, type NativePattern } from './native-pattern.ts'
 import { LIGHT_STEP, type Run } from './run.ts'
@@ -135,12 +135,12 @@ function simplified(given: string): Simplified {
   const [fixed, last] = [terms.slice(1, -2), terms.at(-2)]
   const isCounted = last?.type === 'repeat' && /,\d*\}$/.test(last.source)
   if (!hasStart || !hasEnd || !isCounted || ![...fixed, last.of].every(isOneCharacter))
-    return { ...whole, conditions: [...conditions, { source: sourceOf(terms), isWanted: true }] }
-  conditions.push({ source: `^${sourceOf(fixed)}${last.of.source}*$`, isWanted: true })
+    return { ...whole, conditions: [...conditions, { source: formatRegex(terms), isWanted: true }] }
+  conditions.push({ source: `^${formatRegex(fixed)}${last.of.source}*$`, isWanted: true })
   return { conditions, charsMin: fixed.length + last.min, charsMax: fixed.length + last.max }
 }
 
-function isOneCharacter({ type, source }: Term): boolean {
+function isOneCharacter({ type, source }: RegexTerm): boolean {
   if (type === 'escape') return !/^\\(?:[\dbBkc]|[ux]$|u[dD][89a-fA-F])/.test(source)
   return type === 'literal' || type === 'class' || type === 'any'
 }
@@ -197,7 +197,7 @@ const NON_SPACES =
 
 /** In RE2, `\s` matches only ASCII spaces. */
 function withUnicodeSpaces(source: string): string {
-  const texts = Array.from(tokenize(source), ({ type, source: text }) =>
+  const texts = Array.from(tokenizeRegex(source), ({ type, source: text }) =>
     text.replaceAll(/\\[^]/g, (escape) => {
       if (escape !== '\\s' && escape !== '\\S') return escape
       const ranges = escape === '\\s' ? SPACES : NON_SPACES

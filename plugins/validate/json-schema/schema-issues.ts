@@ -1,7 +1,6 @@
 import { isObject, type JsonObject } from 'raftway/content'
-import { ISSUES_MAX } from 'raftway/limits'
 import type { Issue } from 'raftway/plugin'
-import { suggest } from 'raftway/util'
+import { ISSUES_MAX, suggest } from 'raftway/util'
 import type { PatternSet } from './pattern.ts'
 import { jsonSchema, KEYWORD_NAMES, reachableSchemas, type SchemaNode } from './schema.ts'
 

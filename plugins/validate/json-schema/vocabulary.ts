@@ -12,7 +12,7 @@ import {
 } from '@hyperjump/json-schema/experimental'
 import { entries } from '@hyperjump/json-schema/instance/experimental'
 import { memberOf } from 'raftway/content'
-import { assert, otherWork } from 'raftway/util'
+import { assert, yieldToEventLoop } from 'raftway/util'
 import { ASSERTIONS } from './assertions.ts'
 import { Instance } from './instance.ts'
 import type { Run } from './run.ts'
@@ -98,7 +98,7 @@ addKeyword<string>({
   id: (IDS['link'] = `${DIALECT}:link`),
   async compile(target, ast, link) {
     const count = PROGRAMS.get(ast)?.links.push([canonicalUri(link), valueAt(target)]) ?? 0
-    if (count % LINKS_PER_TURN === 0) await otherWork()
+    if (count % LINKS_PER_TURN === 0) await yieldToEventLoop()
     return valueAt(target)
   },
   interpret: Validation.interpret,

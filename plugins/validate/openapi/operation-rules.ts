@@ -1,7 +1,7 @@
 import { isObject, memberOf } from 'raftway/content'
-import { ISSUES_MAX } from 'raftway/limits'
 import { deref, type OpenApi, type Operation } from 'raftway/openapi'
 import type { Issue } from 'raftway/plugin'
+import { ISSUES_MAX } from 'raftway/util'
 import {
   DIALECT_WORDS,
   dialectOf,

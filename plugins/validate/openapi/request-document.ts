@@ -3,12 +3,14 @@ import {
   memberOf,
   resolvePointer,
   setOwn,
-  stepsOf,
+  splitPointer,
   type JsonObject,
 } from 'raftway/content'
-import { DEFINITION_BYTES_MAX } from 'raftway/limits'
 import { METHODS } from 'raftway/openapi'
 import { KEYWORD_NAMES } from '../json-schema/schema.ts'
+
+/** Half of what a definition may contain. */
+const LARGE_DOCUMENT_CHARS = 512 * 1024
 
 /** The kinds of objects that describe requests. `data` is copied as it is. */
 type Kind =
@@ -80,7 +82,7 @@ export function requestDocument(text: string): string {
       return copy
     }),
   )
-  const isShared = plain.length > DEFINITION_BYTES_MAX / 2 && !DEPENDS_ON_LOCATION.test(plain)
+  const isShared = plain.length > LARGE_DOCUMENT_CHARS && !DEPENDS_ON_LOCATION.test(plain)
   const json = isShared ? JSON.stringify(withSharedSchemas(root, properties)) : plain
   // One line per path, so that diffs between revisions are readable.
   return json.replaceAll('},"/', '},\n"/')
@@ -139,7 +141,7 @@ function strippedDocument(
   // The map grows while the loop runs.
   for (const [pointer, kind] of walk.references) {
     const value = stripped(resolvePointer(root, pointer), kind, walk)
-    if (value !== undefined) targets.push({ steps: stepsOf(pointer), value })
+    if (value !== undefined) targets.push({ steps: splitPointer(pointer), value })
   }
   // Outer targets go first, because they may contain others.
   for (const { steps, value } of targets.toSorted((a, b) => a.steps.length - b.steps.length)) {

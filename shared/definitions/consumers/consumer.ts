@@ -3,7 +3,7 @@ import {
   ARGON2_LANES_MAX,
   ARGON2_MEMORY_KIB_MAX,
   ARGON2_PASSES_MAX,
-  readArgon2Hash,
+  parseArgon2Hash,
 } from '../../callers/argon2-hash.ts'
 import {
   CREDENTIALS_PER_CONSUMER_MAX,
@@ -74,7 +74,7 @@ const basicSchema = z.strictObject({
         /^\$argon2id\$v=19\$m=[0-9]{1,7},t=[0-9]{1,3},p=[0-9]{1,3}\$[A-Za-z0-9+/]{11,86}\$[A-Za-z0-9+/]{22,86}$/,
         'must be an argon2id hash: $argon2id$v=19$m=…,t=…,p=…$salt$hash',
       )
-      .refine((hash) => readArgon2Hash(hash) !== null, {
+      .refine((hash) => parseArgon2Hash(hash) !== null, {
         abort: true,
         error:
           `may cost at most m=${ARGON2_MEMORY_KIB_MAX} (ARGON2_MEMORY_KIB_MAX), t=${ARGON2_PASSES_MAX} (ARGON2_PASSES_MAX) ` +

@@ -14,7 +14,7 @@ import { membersOf, tryParseJson } from '../../text/json.ts'
  * Returns the plain text of a secret in a definition. It may be sealed, or plain text from a definitions directory.
  * Throws if it cannot be opened. The message never quotes the secret.
  */
-export function openedText(keys: SealKeys, place: SecretLocation, value: unknown): string {
+export function decryptSecret(keys: SealKeys, place: SecretLocation, value: unknown): string {
   if (typeof value === 'string') return value
   const what = place.kind === 'Certificate' ? 'key' : 'secret'
   const reason = openFailure(keys, what, value)

@@ -18,7 +18,7 @@ const ENTRY =
  * Parses `host`, `host:port`, or `*.host` for every name below it. `http://` may precede any of them. Without it, only https is
  * allowed. Returns null for anything else.
  */
-export function readSecretHost(text: string): SecretHost | null {
+export function parseSecretHost(text: string): SecretHost | null {
   const [, scheme = 'https://', below, host = '', port = ''] = ENTRY.exec(text) ?? []
   // The prefix makes `URL` refuse a wildcard before an address, such as `*.0.0.1`.
   const url = URL.parse(`${scheme}${below === undefined ? '' : 'x.'}${host}${port}`)
@@ -45,7 +45,7 @@ export function maySendTo(
   if (hosts === undefined) return true
   const target = URL.parse(url)
   if (target === null) return false
-  const entries = hosts.flatMap((text) => readSecretHost(text) ?? [])
+  const entries = hosts.flatMap((text) => parseSecretHost(text) ?? [])
   const socketPath = socketPathOf(url)
   const isAllowed =
     socketPath === null
@@ -71,7 +71,7 @@ function hasHost({ host, isBelow }: SecretHost, url: URL): boolean {
 }
 
 /** Returns the entry for `hosts` that would allow a URL. */
-export function secretHostOf(url: string): string {
+export function toSecretHost(url: string): string {
   const target = URL.parse(url)
   if (target === null || target.host === '') return url
   const port = target.port === '' ? '' : `:${target.port}`

@@ -2,7 +2,7 @@ import { catalog } from '../../plugins/catalog.ts'
 import { CERTIFICATE_ISSUERS } from '../certificate-issuers.ts'
 import { KIND_RULES, type Definition, type DefinitionInput } from '../kinds.ts'
 import type { NamedSecret } from '../../plugins/definition.ts'
-import { withRules } from '../../plugins/sections.ts'
+import { listPluginRules } from '../../plugins/sections.ts'
 import { findMember, type FoundMember, type SpecMember } from '../spec-member.ts'
 import { DISCOVERY_PROVIDERS } from '../upstreams/discovery-providers.ts'
 import { placesOf, placesOfStream } from '../upstreams/upstream-locations.ts'
@@ -117,7 +117,7 @@ function targetsOfRoute(route: RoutePart, path: string, api: ApiPart): SentTo[] 
 }
 
 function alwaysResponds(plugins: object | undefined): boolean {
-  return withRules(plugins).some(({ rules, options }) => rules.fixedResponse?.(options))
+  return listPluginRules(plugins).some(({ rules, options }) => rules.fixedResponse?.(options))
 }
 
 function targetsOf({ upstream }: ApiPart, path: string): SentTo[] {

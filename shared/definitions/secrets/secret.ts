@@ -2,11 +2,11 @@ import { z } from 'zod'
 import { DESCRIPTION_CHARS_MAX, HOST_CHARS_MAX, SECRET_CHARS_MAX } from '../../limits.ts'
 import { labelsSchema, receivingGroupsSchema } from '../common.ts'
 import type { Specs } from '../kind-spec.ts'
-import { registered } from '../../registry.ts'
+import { listExtensionKinds } from '../../registry.ts'
 import type { ManagedStatus } from '../managed-status.ts'
 import { secretSourceSchema } from './source.ts'
 import { socketPathOf } from '../../addresses/socket-url.ts'
-import { readSecretHost } from './secret-hosts.ts'
+import { parseSecretHost } from './secret-hosts.ts'
 
 /** The largest secret in UTF-8, sealed and encoded as base64. */
 const SEALED_CHARS_MAX = 3 * SECRET_CHARS_MAX * 2
@@ -20,8 +20,8 @@ export const KINDS_NAMING_SECRETS = [
   'Certificate',
   'Upstream',
   'Stream',
-  ...(registered().extensions.flatMap(({ kinds = {} }) =>
-    Object.keys(kinds).filter((kind) => kinds[kind]?.referencesSecrets),
+  ...(listExtensionKinds().flatMap(([kind, spec]) =>
+    spec.referencesSecrets ? kind : [],
   ) as (keyof Specs)[]),
 ] as const
 
@@ -54,7 +54,7 @@ const hostsSchema = z
       .string()
       .max(HOST_CHARS_MAX)
       .refine(
-        (text) => readSecretHost(text) !== null || socketPathOf(text) !== null,
+        (text) => parseSecretHost(text) !== null || socketPathOf(text) !== null,
         'must be a host such as id.example.com, *.example.com for subdomains, or 10.0.0.7:8443; with "http://" before it where ' +
           'there is no TLS; or unix:/run/app.sock',
       ),

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { CERTIFICATES_CHARS_MAX, HOST_CHARS_MAX } from '../../limits.ts'
-import { pemFault } from '../certificate-checks.ts'
+import { findPemError } from '../certificate-checks.ts'
 import { secretNameSchema } from '../common.ts'
 
 const FILE_PATH_CHARS_MAX = 4_096
@@ -27,7 +27,7 @@ export const clientTlsSchema = z.strictObject({
     .max(CERTIFICATES_CHARS_MAX)
     .regex(/-----BEGIN CERTIFICATE-----/, 'must be certificates in PEM')
     .superRefine((pem, context) => {
-      const message = pemFault(pem)
+      const message = findPemError(pem)
       if (message !== null) context.addIssue({ code: 'custom', message })
     })
     .optional()

@@ -8,7 +8,7 @@ import type { CompiledRoute, CompileIssue, OwnPlugins, Report } from '../types.t
 import { checkPlugins, mergePlugins } from './compile-plugins.ts'
 import { sizeOfRegexesIn } from './regex-size.ts'
 import { withIdentityHeaders, type IdentityHeaders } from '../../plugins/identity-headers.ts'
-import { withRules } from '../../plugins/sections.ts'
+import { listPluginRules } from '../../plugins/sections.ts'
 
 export type DefaultsDefinition = Extract<Definition, { kind: 'Defaults' }>
 
@@ -46,7 +46,7 @@ export function compileDefaults(
     issues.push({ kind: 'Defaults', name, path: `spec.${path}`, message })
   }
   checkPlugins(spec.plugins, report)
-  for (const { name: plugin, rules } of withRules(spec.plugins)) {
+  for (const { name: plugin, rules } of listPluginRules(spec.plugins)) {
     if (rules.notInDefaults !== undefined) report(`plugins.${plugin}`, rules.notInDefaults)
   }
   if (sizeOfRegexesIn(spec.plugins) > REGEX_SIZE_PER_API_MAX) {

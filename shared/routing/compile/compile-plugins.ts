@@ -2,7 +2,7 @@ import { catalog } from '../../plugins/catalog.ts'
 import type { ApiSpec, RouteSpec } from '../../definitions/api.ts'
 import type { PluginSet, PluginsOrOff } from '../../plugins/schema.ts'
 import { suggest } from '../../text/suggest.ts'
-import { optionsOf, withRules } from '../../plugins/sections.ts'
+import { optionsOf, listPluginRules } from '../../plugins/sections.ts'
 import { NO_IDENTITY_HEADERS, withIdentityHeaders } from '../../plugins/identity-headers.ts'
 import { compileRegex } from './regex.ts'
 import type { OwnPlugins, Report } from '../types.ts'
@@ -19,7 +19,7 @@ export function checkPlugins(plugins: RouteSpec['plugins'], report: Report): voi
     const hint = meant === null ? '' : `, did you mean "${meant}"?`
     report(`plugins.${name}`, `unknown plugin "${name}"${hint}`)
   }
-  for (const { name, rules, options } of withRules(plugins)) {
+  for (const { name, rules, options } of listPluginRules(plugins)) {
     for (const { path, regex } of rules.regexes?.(options) ?? []) {
       const compiled = compileRegex(regex)
       if (!compiled.ok) report(`plugins.${name}.${path}`, compiled.reason)
@@ -68,7 +68,7 @@ export function mergePlugins(
 ): PluginSet | null {
   if (own === undefined) return below
   const all: Record<string, unknown> = { ...below, ...own }
-  for (const { name, rules, options } of withRules(own)) {
+  for (const { name, rules, options } of listPluginRules(own)) {
     if (rules.merge) all[name] = rules.merge(optionsOf(below, name) as never, options)
   }
   const merged = Object.entries(all).filter(([, options]) => options !== false)

@@ -9,7 +9,7 @@ import type { MirrorSpec, SplitSpec } from '../../definitions/upstreams/split.ts
 import { compileKeySource } from '../match/request-key.ts'
 import { conditionMark } from '../../definitions/route-name.ts'
 import { compileRegex } from './regex.ts'
-import { asTargetText, withoutTrailingSlash } from './rewrite.ts'
+import { encodeRequestTarget, withoutTrailingSlash } from './rewrite.ts'
 import { parseTemplate } from './template.ts'
 import { keyAt, placesOf } from '../../definitions/upstreams/upstream-locations.ts'
 
@@ -166,7 +166,7 @@ export function compilePath(
 function normalText(path: string, match: Match): string {
   const pieces = match === 'template' ? path.split(/(\{[^}]*\})/) : [path]
   return pieces
-    .map((piece, at) => (at % 2 === 1 ? piece : normalPath(asTargetText(piece))))
+    .map((piece, at) => (at % 2 === 1 ? piece : normalPath(encodeRequestTarget(piece))))
     .join('')
 }
 

@@ -4,7 +4,7 @@ import { countsQueryCost, isForModels } from '../../callers/model-counts.ts'
 import type { ApiSpec } from '../../definitions/api.ts'
 import type { RequestToExplain } from '../../plugins/definition.ts'
 import type { ExplainedResponse, Report } from '../types.ts'
-import { optionsOf, withRules } from '../../plugins/sections.ts'
+import { optionsOf, listPluginRules } from '../../plugins/sections.ts'
 
 /** Limits and quotas that count only on routes with a plugin that measures their unit. */
 const METERS = [
@@ -14,7 +14,9 @@ const METERS = [
 
 /** Whether a route with these plugins needs an upstream. */
 export function needsUpstream(plugins: PluginSet | null): boolean {
-  return withRules(plugins).every(({ rules, options }) => rules.needsUpstream?.(options) ?? true)
+  return listPluginRules(plugins).every(
+    ({ rules, options }) => rules.needsUpstream?.(options) ?? true,
+  )
 }
 
 /** Returns the response that a plugin sends to every client at a time. Null: the request may reach a target. */
@@ -51,7 +53,7 @@ export function upstreamsOfPlugins(
   plugins: PluginsOrOff | undefined,
   at: string,
 ): readonly { readonly path: string; readonly upstream: string }[] {
-  return withRules(plugins).flatMap(({ name, rules, options }) =>
+  return listPluginRules(plugins).flatMap(({ name, rules, options }) =>
     (rules.upstreams?.(options) ?? []).map(({ path, upstream }) => ({
       path: `${at}.${name}.${path}`,
       upstream,
@@ -87,7 +89,7 @@ function checkMeteredLimits(
     return listMeters().some((name) => all[name])
   }
   const check = (own: PluginsOrOff, path: string, isServed: () => boolean): void => {
-    for (const { name, rules, options } of withRules(own)) {
+    for (const { name, rules, options } of listPluginRules(own)) {
       const at = (rules.rateLimits ?? rules.quotas)?.(options)?.findIndex(isMeant) ?? -1
       if (at < 0 || isServed()) continue
       const message = `is for ${purpose}, and would never count: add the plugin \`${listMeters().join('` or `')}\``

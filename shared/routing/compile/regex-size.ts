@@ -1,4 +1,4 @@
-import { tokenize } from '../../text/regex-syntax.ts'
+import { tokenizeRegex } from '../../text/regex-syntax.ts'
 
 /** A class such as `\pL` has hundreds of ranges. */
 const UNICODE = /\\[pP]/
@@ -13,7 +13,7 @@ export function sizeOfRegex(source: string): number {
   const before: number[] = []
   let sum = 0
   let last = 0
-  for (const token of tokenize(source)) {
+  for (const token of tokenizeRegex(source)) {
     const { type, source: text } = token
     if (type === 'quantifier' && text.startsWith('{')) {
       last *= Math.max(1, token.min, token.max === Infinity ? 0 : token.max)

@@ -113,7 +113,7 @@ export function withoutTrailingSlash(path: string): string {
  * Percent-encodes everything but visible ASCII as UTF-8 (RFC 3986 2.1), so that a text from a definition can go into a
  * request target. Unencoded, it could end the line, or turn into other characters on the wire.
  */
-export function asTargetText(text: string): string {
+export function encodeRequestTarget(text: string): string {
   return text.replaceAll(/[^\x21-\x7e]+/g, (rest) =>
     Array.from(
       Buffer.from(rest),

@@ -1,7 +1,7 @@
 import { BoundedMap } from '../../bounded-map.ts'
 import { normalPath, placeInPath } from '../match/normal-path.ts'
 import { compileRegex, groupsPathMax, quoteRegex, type Range } from './regex.ts'
-import { asTargetText } from './rewrite.ts'
+import { encodeRequestTarget } from './rewrite.ts'
 
 /**
  * A parsed path template. `/pets/{id}/toys` becomes the literals `/pets/` and `/toys` with one segment between them, which the index
@@ -150,7 +150,7 @@ function makeReader(template: string): Reader {
   if (typeof given === 'string') return { names: [], placesIn: () => [] }
   const pieces = given.map(({ type, text }) => ({
     type,
-    text: type === 'text' ? normalPath(asTargetText(text)) : text,
+    text: type === 'text' ? normalPath(encodeRequestTarget(text)) : text,
   }))
   const names = pieces.flatMap(({ type, text }) => (type === 'text' ? [] : text))
   const { expression } = assemble(pieces)

@@ -2,10 +2,10 @@ import { catalog } from '../../plugins/catalog.ts'
 import { listRateLimits } from '../../callers/plugin-limits.ts'
 import { definitionKey } from '../../changes.ts'
 import type { ApiSpec, RouteSpec } from '../../definitions/api.ts'
-import { subscriptionOf, type DefinitionInput } from '../../definitions/kinds.ts'
+import { KIND_RULES, subscriptionOf, type DefinitionInput } from '../../definitions/kinds.ts'
 import { gatewaySecretUsesOf } from '../../definitions/secrets/secret-uses.ts'
 import { FLEET_EVENTS, QUOTA_EVENT } from '../../events.ts'
-import { withRules } from '../../plugins/sections.ts'
+import { listPluginRules } from '../../plugins/sections.ts'
 import { placesOfCalls } from '../compile/api-calls.ts'
 import { referencesOf } from '../compile/compile-api.ts'
 import { mergePlugins } from '../compile/compile-plugins.ts'
@@ -45,7 +45,7 @@ export function groupsOf({ kind, spec }: DefinitionInput): readonly string[] | n
   if (kind === 'StagedChange' || (kind === 'Rollout' && spec.state === 'running'))
     return spec.groups
   if (kind !== 'Api' && kind !== 'Listener' && kind !== 'Stream' && kind !== 'Certificate')
-    return null
+    return KIND_RULES.get(kind)?.groups?.(spec as never) ?? null // The rules of a kind accept its spec.
   if (kind === 'Api' && spec.internal === true) return spec.groups ?? null
   return spec.groups ?? [DEFAULT_GROUP]
 }
@@ -92,7 +92,7 @@ export function isolateRoute(
 }
 
 function optionalUpstreamsOf({ plugins }: Pick<ApiSpec, 'plugins'>) {
-  return withRules(plugins)
+  return listPluginRules(plugins)
     .flatMap(({ rules, options }) => rules.optionalUpstreams?.(options) ?? [])
     .map((upstream) => ({ upstream }))
 }
@@ -145,6 +145,6 @@ export function selectorOf(definition: DefinitionInput): ApiSelector | 'all' | n
 export function plansAssignedBy({ kind, spec }: DefinitionInput): readonly string[] {
   const places = kind === 'Api' ? [spec, ...spec.routes] : kind === 'Defaults' ? [spec] : []
   return places
-    .flatMap(({ plugins }) => withRules(plugins))
+    .flatMap(({ plugins }) => listPluginRules(plugins))
     .flatMap(({ rules, options }) => rules.assignsPlans?.(options) ?? [])
 }

@@ -19,7 +19,7 @@ import type { PluginsOrOff } from '../../plugins/schema.ts'
 import { optionsOf } from '../../plugins/sections.ts'
 import { endOfLiterals, endOfSegment, hashOfRange } from '../bytes.ts'
 import { find } from '../hash-map.ts'
-import type { Variable } from '../../text/value-template.ts'
+import type { TemplateVariable } from '../../text/value-template.ts'
 import { encoded } from '../rewrite/address.ts'
 import { rewriteAddress, type WriteVariable } from '../rewrite/address-rewrite.ts'
 import { pathValue } from '../compile/template.ts'
@@ -381,7 +381,7 @@ function explained(path: string, query: string, method: string | null): Explaine
 
 /** Returns the value of a variable. Null: the request has none. Undefined: only a gateway knows it. */
 function valueOf(
-  { name, of }: Variable,
+  { name, of }: TemplateVariable,
   { path: template, traits: { match } }: CompiledRoute,
   request: RequestView,
 ): string | null | undefined {
@@ -403,6 +403,6 @@ function valueOf(
   }
 }
 
-function textOf({ name, of }: Variable): string {
+function textOf({ name, of }: TemplateVariable): string {
   return `{{${of === '' ? name : `${name}.${of}`}}}`
 }

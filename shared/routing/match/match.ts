@@ -82,7 +82,7 @@ export function findAs(
 }
 
 /** Whether a route would match if the path were `text` and the target read it leniently. */
-export function takesAs(
+export function matchesLeniently(
   route: RouteEntry,
   request: RequestView,
   text: string,

@@ -57,7 +57,7 @@ export function isUnusual(path: string): boolean {
 }
 
 /** Whether that different reading changes more than letter case and a final slash. */
-export function isOdd(path: string): boolean {
+export function isAmbiguousPath(path: string): boolean {
   return /[%\\;]|\/\//.test(path)
 }
 
@@ -71,6 +71,6 @@ export const LENIENT_STEPS: readonly ((path: string) => string)[] = [
 ]
 
 /** Returns the path as the most lenient server reads it, except for letter case and a final slash. */
-export function mostLenient(path: string): string {
+export function toLenientPath(path: string): string {
   return LENIENT_STEPS.reduce((text, step) => step(text), path)
 }

@@ -1,12 +1,18 @@
-import { withRules } from '../../plugins/sections.ts'
+import { listPluginRules } from '../../plugins/sections.ts'
 import { catalog, refusalOf } from '../../plugins/catalog.ts'
 import type { Leniency } from '../bytes.ts'
 import { pluginsOf } from '../compile/compile-defaults.ts'
 import { apiOf, type RoutingTable } from '../compile/draft.ts'
 import { isGuardItself } from './reading-counts.ts'
 import { levelsOf } from './host-index.ts'
-import { findAs, takesAs } from './match.ts'
-import { normalPath, isOdd, isUnusual, LENIENT_STEPS, mostLenient } from './normal-path.ts'
+import { findAs, matchesLeniently } from './match.ts'
+import {
+  normalPath,
+  isAmbiguousPath,
+  isUnusual,
+  LENIENT_STEPS,
+  toLenientPath,
+} from './normal-path.ts'
 import type { RouteEntry } from './route-entry.ts'
 import { compareRoutes } from './routes.ts'
 import { sameJson } from '../same-json.ts'
@@ -60,7 +66,7 @@ const MOST_LENIENT: Leniency = { ignoresCase: true, ignoresSlash: true }
 /** Returns the texts that a path may be read as, with every combination of the lenient steps: at most 16. */
 function textsOf(path: string): ReadonlySet<string> {
   const texts = new Set([path])
-  if (!isOdd(path)) return texts
+  if (!isAmbiguousPath(path)) return texts
   for (const step of LENIENT_STEPS) {
     const others = Array.from(texts, step)
     for (const other of others) texts.add(other)
@@ -72,14 +78,14 @@ function textsOf(path: string): ReadonlySet<string> {
 function* oddRoutes(table: RoutingTable, request: RequestView): Generator<RouteEntry> {
   const { odd } = table.readings
   if (odd.length === 0) return
-  const text = mostLenient(normalPath(request.path))
+  const text = toLenientPath(normalPath(request.path))
   const winner = findAs(table, request, text, MOST_LENIENT)
   const asked = new Set(levelsOf(table.hosts, request.host).map(({ host }) => host))
   for (const { route, hosts, read, isGuard } of odd) {
     if (!isGuard && !table.defaults.isGuard) continue
     const isHere = hosts.some((host) => asked.has(host.text))
     if (!isHere || (winner !== null && compareRoutes(winner, read) < 0)) continue
-    if (takesAs(read, request, text, MOST_LENIENT)) yield route
+    if (matchesLeniently(read, request, text, MOST_LENIENT)) yield route
   }
 }
 
@@ -92,7 +98,7 @@ export function isStricter(
   const { defaults } = table
   const own = pluginsOf(defaults, chosen)
   // A redirect forwards no request, so `/admin` may redirect to a protected `/admin/`.
-  if (withRules(own).some(({ rules, options }) => rules.redirects?.(options))) return false
+  if (listPluginRules(own).some(({ rules, options }) => rules.redirects?.(options))) return false
   if (other.traits.isHttpsOnly && !chosen.traits.isHttpsOnly) return true
   if (
     other.traits.bodyBytesMax !== null &&

@@ -1,6 +1,6 @@
 import { canRefuse } from '../../plugins/catalog.ts'
 import type { HostPattern } from './hosts.ts'
-import { isOdd, isUnusual, mostLenient } from './normal-path.ts'
+import { isAmbiguousPath, isUnusual, toLenientPath } from './normal-path.ts'
 import { RouteEntry } from './route-entry.ts'
 import type { CompiledRoute } from '../types.ts'
 
@@ -39,8 +39,8 @@ export function readingsOf(
     if (isGuard) guards++
     if (!hasUnusualPath(route)) continue
     unusual++
-    if (route.traits.match !== 'regex' && isOdd(route.text + route.further.join(''))) {
-      const [first, ...further] = [route.text, ...route.further].map(mostLenient)
+    if (route.traits.match !== 'regex' && isAmbiguousPath(route.text + route.further.join(''))) {
+      const [first, ...further] = [route.text, ...route.further].map(toLenientPath)
       odd.push({
         route,
         hosts,

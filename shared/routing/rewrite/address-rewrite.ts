@@ -1,4 +1,4 @@
-import type { Variable } from '../../text/value-template.ts'
+import type { TemplateVariable } from '../../text/value-template.ts'
 import { normalPath, pathBehind } from '../match/normal-path.ts'
 import type { Range, Regex } from '../compile/regex.ts'
 import type { PathRewrite } from '../compile/rewrite.ts'
@@ -47,7 +47,7 @@ type NewAddress = AddressTemplate & {
 export type Address = { readonly path: string; readonly query: string }
 
 /** Returns the value of a variable, percent-encoded. Null: there is none. */
-export type WriteVariable = (variable: Variable) => string | null
+export type WriteVariable = (variable: TemplateVariable) => string | null
 
 /** Why there is no address: the path needs a value that the request does not have, or something is too long. */
 export type AddressFault = 'no-value' | 'too-long'

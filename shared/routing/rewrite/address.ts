@@ -1,15 +1,15 @@
-import { parseValueTemplate, type Variable } from '../../text/value-template.ts'
+import { parseValueTemplate, type TemplateVariable } from '../../text/value-template.ts'
 import { parameterName } from '../match/query-parameters.ts'
-import { asTargetText } from '../compile/rewrite.ts'
+import { encodeRequestTarget } from '../compile/rewrite.ts'
 
 /** Length of a rewritten URL. A longer one gets 414. @limit Routing */
 export const ADDRESS_CHARS_MAX = 64 * 1024
 
 /** A part of an address: text as it is sent, a variable, or the number of a group in a regular expression. */
-export type Part = string | Variable | number
+export type Part = string | TemplateVariable | number
 
 /** Writes the value of a variable or group in percent-encoded form. Null: there is no value. */
-export type WritePart = (part: Variable | number) => string | null
+export type WritePart = (part: TemplateVariable | number) => string | null
 
 /** A query parameter with variables. `name` is decoded, and `start` is the text before the value: `id=`. */
 export type Parameter = {
@@ -148,14 +148,16 @@ function parameterOf(pair: readonly Part[]): Parameter | null {
   const equals = first.indexOf('=')
   if (equals < 0 && rest.length > 0) return null
   const end = equals < 0 ? first.length : equals + 1
-  const start = asTargetText(first.slice(0, end))
+  const start = encodeRequestTarget(first.slice(0, end))
   const value = [first.slice(end), ...rest].filter((part) => part !== '').map(asPartOfAddress)
   return { name: parameterName(start), start, value }
 }
 
 /** Text in an address is already percent-encoded, except for characters that cannot be sent. */
 function asPartOfAddress(part: Part): Part {
-  return typeof part === 'string' ? asTargetText(part).replaceAll(STRAY_PERCENT, '%25') : part
+  return typeof part === 'string'
+    ? encodeRequestTarget(part).replaceAll(STRAY_PERCENT, '%25')
+    : part
 }
 
 const STRAY_PERCENT = /%(?![\dA-Fa-f]{2})/g

@@ -6,7 +6,7 @@ import { parseAddress, parseParameter, type Parameter, type Part } from './addre
 import type { AddressRewrite } from './address-rewrite.ts'
 import { compileRegex, groupsPathMax, type Regex } from '../compile/regex.ts'
 import {
-  asTargetText,
+  encodeRequestTarget,
   KEEP_PATH,
   replaceAll,
   replaceMatch,
@@ -83,7 +83,7 @@ function compilePrefix(
   { texts, regex }: OfPath,
   report: Report,
 ): PathRewrite | null {
-  const replacement = asTargetText(prefix)
+  const replacement = encodeRequestTarget(prefix)
   const { length } = texts[0]
   switch (match) {
     case 'prefix':

@@ -3,12 +3,12 @@ import { parentPort, workerData } from 'node:worker_threads'
 import type { CounterMemory } from '#gateway/callers/limits/counter-memory.ts'
 import { Counters } from '#gateway/callers/limits/counters.ts'
 import { KeyHash } from '#shared/callers/key-hash.ts'
-import type { Rule } from '#gateway/callers/limits/rules.ts'
+import type { CounterRule } from '#gateway/callers/limits/rules.ts'
 
 const { memory, worker, rule, fromMs, seconds, perSecond } = workerData as {
   memory: CounterMemory
   worker: number
-  rule: Rule
+  rule: CounterRule
   fromMs: number
   seconds: number
   perSecond: number

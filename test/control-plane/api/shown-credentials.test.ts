@@ -5,12 +5,12 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { ConfigHash } from '#shared/config-hash.ts'
 import { openSecret, readSealKeys } from '#shared/definitions/secrets/seal.ts'
 import { isSealed } from '#shared/definitions/secrets/secret-values.ts'
+import { committedText } from '#shared/definitions/secrets/opened-secret.ts'
 import { TestWatch, type Reply } from '../../conformance/api-client.ts'
 import { CALLS } from './rights-table.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { addToken, callAs } from '../../nodes/tokens.ts'
 import { AUTHENTICATING_API } from '../../shared/routing/group-indexes.ts'
-import { committedText } from '#shared/definitions/secrets/opened-secret.ts'
 
 const read = readSealKeys(randomBytes(32).toString('hex'))
 const sealKeys = read.ok ? read.keys : []

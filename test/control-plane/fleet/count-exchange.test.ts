@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { call } from '../../conformance/api-client.ts'
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
-import type { Counted } from '#shared/protocols/count-sum.ts'
+import type { SharedCount } from '#shared/protocols/count-sum.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { Network } from '../../nodes/network.ts'
 import { until } from '../../kit/until.ts'
@@ -18,7 +18,7 @@ afterEach(() => running.close())
 async function tell(
   node: number,
   gateway: string,
-  ...counts: readonly Counted[]
+  ...counts: readonly SharedCount[]
 ): Promise<CountsResponse> {
   const { status, body } = await call(running.url(node), `POST /v1/gateways/${gateway}/counters`, {
     json: { counts },
@@ -27,12 +27,12 @@ async function tell(
   return body as CountsResponse
 }
 
-function counted(key: number, count: number): Counted {
+function counted(key: number, count: number): SharedCount {
   return [key, -key, 0, 100, 60_000, 100, count]
 }
 
 /** Repeats a request until it returns something. */
-async function heard(node: number, gateway: string): Promise<readonly Counted[]> {
+async function heard(node: number, gateway: string): Promise<readonly SharedCount[]> {
   for (;;) {
     const { counts } = await tell(node, gateway)
     if (counts.length > 0) return counts

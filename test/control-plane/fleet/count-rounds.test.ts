@@ -4,8 +4,8 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { COUNTS_ROUND_MS_MAX, CountExchange } from '#control-plane/fleet/count-exchange.ts'
 import { ControlPlaneProxy } from '#control-plane/node/control-plane-proxy.ts'
 import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '#shared/limits.ts'
-import { otherWork } from '#shared/process/turns.ts'
-import { CountSum, type Counted } from '#shared/protocols/count-sum.ts'
+import { yieldToEventLoop } from '#shared/process/turns.ts'
+import { CountSum, type SharedCount } from '#shared/protocols/count-sum.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 let clock: ManualClock
@@ -28,7 +28,7 @@ afterEach(() => {
   vi.restoreAllMocks()
 })
 
-function counted(key: number, count: number): Counted {
+function counted(key: number, count: number): SharedCount {
   return [key, -key, 0, 100, 60_000, 100, count]
 }
 
@@ -46,7 +46,7 @@ function subscribe() {
 
 async function pass(ms: number): Promise<void> {
   clock.pass(ms)
-  await otherWork()
+  await yieldToEventLoop()
 }
 
 test('a count is added twice, for this node and for the others, and all gateways share one text', async () => {
@@ -76,7 +76,7 @@ test('a poll costs the same few additions, however many gateways poll', () => {
 
 test('gateways that poll at different rates each receive all counts of the others', () => {
   const heard = [0, 0, 0]
-  const poll = (at: number, ...counts: Counted[]): void => {
+  const poll = (at: number, ...counts: SharedCount[]): void => {
     for (const each of exchange.exchange(senderOf(`gw-${at}`), counts).counts)
       heard[at] = (heard[at] ?? 0) + each[6]
   }

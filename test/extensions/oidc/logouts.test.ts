@@ -1,7 +1,7 @@
 // Goal: a logout reaches every gateway, and no gateway can displace those of others. Method: real nodes, and the calls of gateways.
 import { expect, onTestFinished, test } from 'vitest'
 import { ENDED_SESSIONS_MAX } from '#plugins/auth/oidc/ended-sessions.ts'
-import { COUNTS_MAX, type Counted } from '#shared/protocols/count-sum.ts'
+import { COUNTS_MAX, type SharedCount } from '#shared/protocols/count-sum.ts'
 import { call } from '../../conformance/api-client.ts'
 import { until } from '../../kit/until.ts'
 import { startCluster } from '../../nodes/cluster.ts'
@@ -15,11 +15,11 @@ test('an ended session is sent to all gateways that authenticate, also to those 
   onTestFinished(() => running.close())
   await putGuardedApi(running.url(0))
   await running.settled()
-  const exchange = async (node: number, gateway: string, ...counts: readonly Counted[]) => {
+  const exchange = async (node: number, gateway: string, ...counts: readonly SharedCount[]) => {
     const line = `POST /v1/gateways/${gateway}/counters`
     const { status, body } = await call(running.url(node), line, { json: { counts } })
     expect(status).toBe(200)
-    return (body.counts as Counted[]).map(([a, b, , limit]) => [a, b, limit])
+    return (body.counts as SharedCount[]).map(([a, b, , limit]) => [a, b, limit])
   }
   await exchange(1, 'far')
   await exchange(0, 'one', [5, 6, 0, 0, 60_000, 0, 1], [1, -1, 0, 100, 60_000, 100, 3])

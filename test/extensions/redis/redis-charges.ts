@@ -1,6 +1,6 @@
 import { onTestFinished } from 'vitest'
 import type { StoreCharge } from '#gateway/callers/limits/limit-store.ts'
-import type { Rule } from '#gateway/callers/limits/rules.ts'
+import type { CounterRule } from '#gateway/callers/limits/rules.ts'
 import { limitsOf, settingsOf, type TestLimits } from './redis-server.ts'
 import { longWindowMs } from '../../gateway/support/long-window.ts'
 
@@ -10,7 +10,7 @@ const WINDOW_MS = longWindowMs()
 export const CONCURRENT = { algorithm: 'concurrency', windowMs: 1 } as const
 
 /** One request against a fixed window that outlasts the test. */
-export function charge(limit: number, more: Partial<Rule> = {}, key = 'k'): StoreCharge {
+export function charge(limit: number, more: Partial<CounterRule> = {}, key = 'k'): StoreCharge {
   const rule = { algorithm: 'fixed-window', limit, windowMs: WINDOW_MS, burst: limit } as const
   return { key, rule: { ...rule, ...more }, cost: 1 }
 }

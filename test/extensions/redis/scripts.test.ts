@@ -11,7 +11,7 @@ import {
   resetMs,
   uncount,
   waitMs,
-  type Rule,
+  type CounterRule,
 } from '#gateway/callers/limits/rules.ts'
 import { needs } from '../../skips/needs.ts'
 import { limitsOf, RedisServer, type TestLimits } from './redis-server.ts'
@@ -49,7 +49,7 @@ class Counted {
   readonly #numbers = new Float64Array(KEYS * NUMBERS_PER_COUNTER)
 
   decide(
-    asked: readonly { readonly rule: Rule; readonly cost: number; readonly key: number }[],
+    asked: readonly { readonly rule: CounterRule; readonly cost: number; readonly key: number }[],
     nowMs: number,
   ): Decision {
     const at = (key: number): number => key * NUMBERS_PER_COUNTER
@@ -71,13 +71,13 @@ class Counted {
     return decision
   }
 
-  end(rule: Rule, key: number): void {
+  end(rule: CounterRule, key: number): void {
     uncount({ rule, cost: 1 }, this.#numbers, key * NUMBERS_PER_COUNTER, 0)
   }
 }
 
 /** A window that ends within a second would expire in Redis before the next request. */
-function awayFromEnds(nowMs: number, all: readonly Rule[]): number {
+function awayFromEnds(nowMs: number, all: readonly CounterRule[]): number {
   const isNear = all.some(({ windowMs }) => windowMs - (nowMs % windowMs) < 2_000)
   return isNear ? awayFromEnds(nowMs + 2_000, all) : nowMs
 }
@@ -107,7 +107,7 @@ describe('a decision in Redis', needs('redis-server'), () => {
       async (given, asked) => {
         runs += 1
         nowMs = T0
-        const all = given.map((rule): Rule => {
+        const all = given.map((rule): CounterRule => {
           if (rule.algorithm === 'concurrency') return { ...rule, windowMs: 1 }
           return { ...rule, burst: rule.limit === 0 ? 0 : rule.burst }
         })
@@ -145,4 +145,4 @@ describe('a decision in Redis', needs('redis-server'), () => {
   })
 })
 
-const NO_RULE: Rule = { algorithm: 'fixed-window', limit: 0, windowMs: 60_000, burst: 0 }
+const NO_RULE: CounterRule = { algorithm: 'fixed-window', limit: 0, windowMs: 60_000, burst: 0 }

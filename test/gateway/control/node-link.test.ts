@@ -10,7 +10,7 @@ import { CountReporter } from '#gateway/config/count-reporter.ts'
 import { ConfigFollower } from '#gateway/config/follower.ts'
 import { ControlAccess } from '#gateway/control/control-access.ts'
 import { SILENT } from '#shared/logger.ts'
-import type { Counted } from '#shared/protocols/count-sum.ts'
+import type { SharedCount } from '#shared/protocols/count-sum.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { apiSpec, call } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
@@ -93,7 +93,7 @@ async function write(name: string) {
   return (await call(running.url(0), line, { json: { spec: apiSpec(name) } })).body.rollout
 }
 
-function counted(key: number, count: number): Counted {
+function counted(key: number, count: number): SharedCount {
   return [key, -key, 0, 100, 60_000, 100, count]
 }
 

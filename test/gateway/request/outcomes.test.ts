@@ -5,7 +5,7 @@ import type { ServerHttp2Stream } from 'node:http2'
 import { connect } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { prometheusText } from '#gateway/base/metrics/prometheus.ts'
-import { envelope } from '#shared/net/grpc-envelope.ts'
+import { encodeEnvelope } from '#shared/net/grpc-envelope.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { until } from '../../kit/until.ts'
 import { api, targets } from '../support/definitions.ts'
@@ -18,7 +18,7 @@ const CALLS = 20
 /** The default of `health.passive.failuresInRow`. */
 const FAILURES_IN_ROW = 5
 const GRPC = { ':status': 200, 'content-type': 'application/grpc' }
-const MESSAGE = envelope(0, Buffer.from('hello'))
+const MESSAGE = encodeEnvelope(0, Buffer.from('hello'))
 
 type Headers = Readonly<Record<string, string>>
 /** `blamed`: the target is ejected, and the breaker opens. */
@@ -95,7 +95,7 @@ const status = (code: number, headers: Headers = {}): Rig =>
 
 /** Sends the last envelope in two pieces. */
 function endsWith(type: string, flags: number, text: string): Rig {
-  const body = Buffer.concat([MESSAGE, envelope(flags, Buffer.from(text))])
+  const body = Buffer.concat([MESSAGE, encodeEnvelope(flags, Buffer.from(text))])
   return httpRig(
     (response) =>
       response

@@ -9,7 +9,7 @@ import type { AddressInfo } from 'node:net'
 import { connect, type ConnectionOptions } from 'node:tls'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { messageReply, withReason, type Reply } from '#gateway/http/reply.ts'
-import { errorOf } from '#gateway/request/phases/error-of.ts'
+import { pluginErrorReply } from '#gateway/request/phases/error-of.ts'
 import { loadPluginCode } from '#gateway/request/phases/code.ts'
 import { reportUpstreams } from '#gateway/upstream/report.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
@@ -54,7 +54,7 @@ test('every error of the gateway and of its plugins has a reason', async () => {
   const replies = [
     ...Object.keys(TRAFFIC_MESSAGES).map((name) => messageReply(message(name, values))),
     ...[...catalog().plugins.values()].flatMap((manifest) =>
-      Object.keys(manifest.errors ?? {}).map((code) => errorOf(manifest, code)),
+      Object.keys(manifest.errors ?? {}).map((code) => pluginErrorReply(manifest, code)),
     ),
   ]
   const pending = replies.values()

@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks'
 import { expect, test } from 'vitest'
 import { parseBody } from '#control-plane/api/bodies/body-syntax.ts'
-import { otherWork, takeTurn } from '#shared/process/turns.ts'
+import { yieldToEventLoop, takeTurn } from '#shared/process/turns.ts'
 
 const WORK_MS = 3
 /** Calls that fit into one event-loop turn, plus the one that begins just before its end. */
@@ -52,7 +52,7 @@ test('the event loop turns between calls, however many arrive at once', async ()
 test('long work in pieces takes turns with other such work', async () => {
   const worker = async (done: () => void): Promise<void> => {
     for (let piece = 0; piece < 5; piece++) {
-      await otherWork()
+      await yieldToEventLoop()
       done()
     }
   }

@@ -4,7 +4,7 @@ import {
   parseErrorTemplate,
   renderErrorTemplate,
 } from '#shared/text/error-template.ts'
-import { xmlFault } from '#shared/text/xml-fault.ts'
+import { findXmlError } from '#shared/text/xml-fault.ts'
 import { apiErrorsSchema } from '#shared/definitions/api-errors.ts'
 
 const HOSTILE = `<a href="x">&'\\\n,`
@@ -62,7 +62,7 @@ test.each([
   ['xml', '<e a="{{code}}"/>', null],
   ['xml', '<e>{{code}}', 'is not well-formed XML: <e> is never closed'],
 ] as const)('%s: the fault of %s', (escaping, text, wanted) => {
-  expect(errorTemplateFault(text, escaping, new Set(['code']), xmlFault)).toBe(wanted)
+  expect(errorTemplateFault(text, escaping, new Set(['code']), findXmlError)).toBe(wanted)
 })
 
 test.each([
@@ -71,7 +71,7 @@ test.each([
   '<a:b xmlns:a="u"><a:c /></a:b>',
   '<a b="x>y"/>',
 ])('%s is XML', (text) => {
-  expect(xmlFault(text)).toBeNull()
+  expect(findXmlError(text)).toBeNull()
 })
 
 test.each([
@@ -99,7 +99,7 @@ test.each([
   '<a/ >',
   `${'<a>'.repeat(33)}${'</a>'.repeat(33)}`,
 ])('%s is not XML', (text) => {
-  expect(xmlFault(text)).toMatch(/^is (not well-formed XML|nested)/)
+  expect(findXmlError(text)).toMatch(/^is (not well-formed XML|nested)/)
 })
 
 test('error templates of an API are checked with its variables, and each issue has a path', () => {

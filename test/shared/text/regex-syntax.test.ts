@@ -1,12 +1,12 @@
 import { assert, constantFrom, property, string } from 'fast-check'
 import { expect, test } from 'vitest'
-import { groupNames, parseRegex, sourceOf } from '#shared/text/regex-syntax.ts'
+import { groupNames, parseRegex, formatRegex } from '#shared/text/regex-syntax.ts'
 
 test('the tree of any text has that text as its source', () => {
   const unit = constantFrom(...Array.from('ab()[]{}|?*+^$\\<>:=!,1P👍'))
   assert(
     property(string({ unit, maxLength: 20 }), (source) => {
-      expect(parseRegex(source).map(sourceOf).join('|')).toBe(source)
+      expect(parseRegex(source).map(formatRegex).join('|')).toBe(source)
     }),
     { numRuns: 2_000 },
   )

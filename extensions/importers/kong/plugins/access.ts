@@ -1,8 +1,11 @@
-import { BODY_BYTES_BOUND_MAX, TOKEN_KEYS_MAX } from '#shared/limits.ts'
+import { BODY_BYTES_BOUND_MAX } from '#shared/limits.ts'
 import { networkOf } from '../../parts/network.ts'
 import type { Login } from '../draft.ts'
 import { textAt, type Fields } from '../read/fields.ts'
 import type { PluginReader } from '../plugin-reader.ts'
+
+/** As in the plugin `jwt`. */
+const TOKEN_KEYS_MAX = 32
 
 const BYTES: Readonly<Record<string, number>> = {
   bytes: 1,

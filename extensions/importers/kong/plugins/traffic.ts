@@ -1,12 +1,14 @@
 import { STATUS_CODES } from 'node:http'
 import type { PluginSet } from '#shared/plugins/schema.ts'
-import { CORS_AGE_SECONDS_MAX } from '#shared/limits.ts'
 import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
 import { missingIn } from '../read/placeholders.ts'
 import type { Fields } from '../read/fields.ts'
 import { limitsOf } from '../limits.ts'
 import type { KongPlugin } from '../read/entities.ts'
 import type { PluginReader } from '../plugin-reader.ts'
+
+/** As in the plugin `cors`. */
+const CORS_AGE_SECONDS_MAX = 86_400
 
 /** `cors`. */
 export const readCors: PluginReader = (config, draft, { place, remarks }) => {

@@ -1,6 +1,6 @@
 // A `map` compares several variables at once by joining them: `"$request_method:$http_accept"` with the key `~^POST:`. Routes compare
 // one at a time, so the key is split at the same separator.
-import { parseRegex, sourceOf, type Term } from '#shared/text/regex-syntax.ts'
+import { parseRegex, formatRegex, type RegexTerm } from '#shared/text/regex-syntax.ts'
 
 /** A text, or a variable. */
 type Part = string | { readonly variable: string }
@@ -49,24 +49,24 @@ function joinedBy(
 }
 
 function splitTerms(
-  terms: readonly Term[],
+  terms: readonly RegexTerm[],
   parts: readonly Part[],
   separator: string,
 ): PartKey[][] | null {
-  const isSeparator = ({ type, source }: Term): boolean =>
+  const isSeparator = ({ type, source }: RegexTerm): boolean =>
     (type === 'literal' || type === 'escape') && source.replace(/^\\(?=\W)/, '') === separator
-  const pieces: Term[][] = [[]]
+  const pieces: RegexTerm[][] = [[]]
   for (const term of terms) {
     if (isSeparator(term) && pieces.length < parts.length) pieces.push([])
     else pieces.at(-1)?.push(term)
   }
   const keys = pieces.map(
-    (piece, at) => `${at > 0 ? '^' : ''}${sourceOf(piece)}${at < pieces.length - 1 ? '$' : ''}`,
+    (piece, at) => `${at > 0 ? '^' : ''}${formatRegex(piece)}${at < pieces.length - 1 ? '$' : ''}`,
   )
   const paired = parts.slice(0, keys.length).map((part, at) => ({ part, key: keys[at] ?? '' }))
   // The last variable may contain the separator. A wildcard in an earlier piece could then reach into it.
   const isLastOpen = /^\^(?:\.\*\$?)?$/.test(keys.at(-1) ?? '')
-  const mayCross = (term: Term): boolean => {
+  const mayCross = (term: RegexTerm): boolean => {
     if (term.type === 'group') return term.alternatives.flat().some(mayCross)
     if (term.type === 'repeat') return mayCross(term.of)
     return term.type !== 'anchor' && (isSeparator(term) || matches(term.source, separator))

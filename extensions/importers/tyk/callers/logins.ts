@@ -1,10 +1,12 @@
-import { SIGNATURE_AGE_SECONDS_MAX } from '#shared/limits.ts'
 import { allowedName } from '../../parts/names.ts'
 import type { Context } from '../context.ts'
 import { fromBase64 } from '../effects.ts'
 import type { Field } from '../field.ts'
 import type { Login, Plugins, TokenPolicies } from '../model.ts'
 import { memberOf } from '#shared/text/json.ts'
+
+/** As in the plugin `hmac`. */
+const SIGNATURE_AGE_SECONDS_MAX = 86_400
 
 /** Where requests carry their credential. An empty string: not in that location. */
 export type Locations = {

@@ -1,4 +1,4 @@
-import { tokenize } from '#shared/text/regex-syntax.ts'
+import { tokenizeRegex } from '#shared/text/regex-syntax.ts'
 import { compileRegex, quoteRegex, type Regex } from '#shared/routing/compile/regex.ts'
 
 /** Settings of `tyk.conf` and of a definition that change how Tyk reads the paths of endpoints. */
@@ -132,7 +132,7 @@ function segmentsOf(expression: string): readonly Segment[] {
 function splitAtSlashes(expression: string): readonly string[] {
   const pieces = ['']
   let depth = 0
-  for (const { type, source } of tokenize(expression)) {
+  for (const { type, source } of tokenizeRegex(expression)) {
     if (type === 'open') depth++
     if (type === 'close') depth--
     if (source === '/' && depth === 0) pieces.push('')

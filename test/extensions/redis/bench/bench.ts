@@ -1,12 +1,12 @@
 // Measures rate-limit decisions in Debian's redis-server.
 import type { StoreDecision } from '#gateway/callers/limits/limit-store.ts'
-import type { Rule } from '#gateway/callers/limits/rules.ts'
+import type { CounterRule } from '#gateway/callers/limits/rules.ts'
 import { percentile, printFigure } from '#test/bench/figures.ts'
 import { programOf } from '#test/programs.ts'
 import { limitsOf, RedisServer } from '../redis-server.ts'
 
 const STORED_CALLS = 32_000
-const RULE: Rule = { algorithm: 'sliding-window', limit: 1e9, windowMs: 1_000, burst: 1 }
+const RULE: CounterRule = { algorithm: 'sliding-window', limit: 1e9, windowMs: 1_000, burst: 1 }
 
 /** Decisions in a local Redis, one at a time and 64 at a time, with the processor time of each in this process. */
 export async function run(): Promise<void> {

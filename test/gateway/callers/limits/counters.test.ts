@@ -13,12 +13,12 @@ import {
 } from '#gateway/callers/limits/counter-memory.ts'
 import { Counters, PAGE_FULL, releaseWorker } from '#gateway/callers/limits/counters.ts'
 import { KeyHash } from '#shared/callers/key-hash.ts'
-import type { Rule } from '#gateway/callers/limits/rules.ts'
+import type { CounterRule } from '#gateway/callers/limits/rules.ts'
 import { isClientChosen } from '#shared/client-chosen-keys.ts'
 
 const NOW = 1_000_000_000
 
-function rule(limit: number, more: Partial<Rule> = {}): Rule {
+function rule(limit: number, more: Partial<CounterRule> = {}): CounterRule {
   return { algorithm: 'sliding-window', limit, windowMs: 60_000, burst: limit, ...more }
 }
 
@@ -36,7 +36,7 @@ function counters(room = 1_024): Counters {
 }
 
 /** Charges these limits. -1 if all were counted. */
-function ask(table: Counters, charges: Readonly<Record<string, Rule>>, nowMs = NOW): number {
+function ask(table: Counters, charges: Readonly<Record<string, CounterRule>>, nowMs = NOW): number {
   table.clear()
   for (const [key, each] of Object.entries(charges)) table.charge(each, 1, keyOf(key), true)
   return table.decide(nowMs)

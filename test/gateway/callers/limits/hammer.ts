@@ -3,7 +3,7 @@ import { parentPort, workerData } from 'node:worker_threads'
 import type { CounterMemory } from '#gateway/callers/limits/counter-memory.ts'
 import { Counters } from '#gateway/callers/limits/counters.ts'
 import { KeyHash } from '#shared/callers/key-hash.ts'
-import type { Rule } from '#gateway/callers/limits/rules.ts'
+import type { CounterRule } from '#gateway/callers/limits/rules.ts'
 
 const THREADS = 4
 
@@ -16,8 +16,13 @@ const { memory, worker, gate, requests, nowMs } = workerData as {
 }
 const counters = new Counters(memory, worker)
 const hash = new KeyHash()
-const tight: Rule = { algorithm: 'sliding-window', limit: 5_000, windowMs: 60_000, burst: 5_000 }
-const wide: Rule = { ...tight, limit: 1_000_000 }
+const tight: CounterRule = {
+  algorithm: 'sliding-window',
+  limit: 5_000,
+  windowMs: 60_000,
+  burst: 5_000,
+}
+const wide: CounterRule = { ...tight, limit: 1_000_000 }
 const limits = [
   ['tight', tight],
   ['wide', wide],

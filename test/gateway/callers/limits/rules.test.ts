@@ -13,15 +13,15 @@ import {
   resetMs,
   uncount,
   waitMs,
-  type Rule,
+  type CounterRule,
 } from '#gateway/callers/limits/rules.ts'
 
 /** One counter, used as a request uses it. */
 class Counter {
-  readonly rule: Rule
+  readonly rule: CounterRule
   readonly numbers = new Float64Array(NUMBERS_PER_COUNTER)
 
-  constructor(algorithm: Rule['algorithm'], limit: number, windowMs: number, burst = limit) {
+  constructor(algorithm: CounterRule['algorithm'], limit: number, windowMs: number, burst = limit) {
     this.rule = { algorithm, limit, windowMs, burst }
   }
 
@@ -40,10 +40,10 @@ class Counter {
 
 /** The same rule, evaluated over a log of all admitted requests: slow, but simple enough to be right. */
 class Log {
-  readonly #rule: Rule
+  readonly #rule: CounterRule
   readonly #admitted: { readonly atMs: number; readonly cost: number }[] = []
 
-  constructor(rule: Rule) {
+  constructor(rule: CounterRule) {
     this.#rule = rule
   }
 

@@ -6,7 +6,7 @@ import { argon2Sync } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { consumer, formatRequest, testPlugin } from 'raftway/testing'
 import plugin from '#plugins/auth/basic-auth/plugin.ts'
-import { readArgon2Hash } from '#shared/callers/argon2-hash.ts'
+import { parseArgon2Hash } from '#shared/callers/argon2-hash.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { withRevision } from '#shared/definitions/parse.ts'
 import { consumerSpecSchema } from '#shared/definitions/consumers/consumer.ts'
@@ -188,7 +188,7 @@ test('an address may guess passwords a limited number of times, then even the ri
 
 describe('passwords', () => {
   const read = (text: string) => {
-    const hash = readArgon2Hash(text)
+    const hash = parseArgon2Hash(text)
     if (hash === null) throw new Error('no hash')
     return hash
   }

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { nativePattern } from '#plugins/validate/json-schema/native-pattern.ts'
 import { compilePattern } from '#plugins/validate/json-schema/pattern.ts'
 import { Run } from '#plugins/validate/json-schema/run.ts'
-import { parseRegex, type Term } from '#shared/text/regex-syntax.ts'
+import { parseRegex, type RegexTerm } from '#shared/text/regex-syntax.ts'
 
 const CHARACTERS =
   String.raw`a b 1 - , . \. \- \\ \/ \_ \d \D \w \W \s \S \n \t [ab] [^a] [^,] [a-c-] [-a] [+-.] [a-b-1] [--1] [\w-] [\w-.]
@@ -59,9 +59,9 @@ test('both engines match the same texts', () => {
 function mostReads(source: string, text: string): number {
   const reads = Array.from({ length: text.length + 1 }, () => 0)
   type Next = (at: number) => void
-  const sequence = ([first, ...rest]: readonly Term[], at: number, next: Next): void =>
+  const sequence = ([first, ...rest]: readonly RegexTerm[], at: number, next: Next): void =>
     first === undefined ? next(at) : one(first, at, (end) => sequence(rest, end, next))
-  const one = (term: Term, at: number, next: Next, count = 0): void => {
+  const one = (term: RegexTerm, at: number, next: Next, count = 0): void => {
     if (term.type === 'anchor') next(at)
     else if (term.type === 'group') for (const each of term.alternatives) sequence(each, at, next)
     else if (term.type === 'repeat') {

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import {
   maySendTo,
-  readSecretHost,
-  secretHostOf,
+  parseSecretHost,
+  toSecretHost,
 } from '#shared/definitions/secrets/secret-hosts.ts'
 
 test.each([
@@ -19,7 +19,7 @@ test.each([
   ['xn--bcher-kva.example', 'https://bücher.example/'],
 ])('%s allows %s', (host, url) => {
   expect(maySendTo(['other.test', host], url)).toBe(true)
-  expect(maySendTo([secretHostOf(url)], url)).toBe(true)
+  expect(maySendTo([toSecretHost(url)], url)).toBe(true)
 })
 
 test.each([
@@ -53,4 +53,4 @@ test.each([
   '*.[::1]',
   'ftp://a',
   'a..b',
-])('%j is not a host', (text) => expect(readSecretHost(text)).toBeNull())
+])('%j is not a host', (text) => expect(parseSecretHost(text)).toBeNull())

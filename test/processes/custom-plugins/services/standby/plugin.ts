@@ -1,5 +1,5 @@
 import { definePlugin, reply, RequestState } from 'raftway/plugin'
-import { namedUpstream } from 'raftway/routing'
+import { findUpstream } from 'raftway/routing'
 import { z } from 'zod'
 import { service } from './service.ts'
 
@@ -17,7 +17,7 @@ export default definePlugin({
   service,
   setup: ({ fault, upstream }, host) => {
     const { call, count, worker } = host.service(service)
-    const spare = namedUpstream(host, upstream)
+    const spare = findUpstream(host, upstream)
     return {
       async request(context) {
         count()

@@ -87,10 +87,12 @@ export class DevChild {
 }
 
 /**
- * Returns this environment without RAFTWAY_ options, which were meant for `raftway dev`. With two memory arenas, each
+ * Returns this environment without the RAFTWAY_ options of `raftway dev`, except its plugins. With two memory arenas, each
  * process takes 10 MB less.
  */
 function childEnvironment(): NodeJS.ProcessEnv {
-  const kept = Object.entries(process.env).filter(([name]) => !name.startsWith('RAFTWAY_'))
+  const kept = Object.entries(process.env).filter(
+    ([name]) => !name.startsWith('RAFTWAY_') || name === 'RAFTWAY_PLUGINS',
+  )
   return { MALLOC_ARENA_MAX: '2', ...Object.fromEntries(kept), RAFTWAY_PARENT: 'ipc' }
 }

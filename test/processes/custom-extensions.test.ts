@@ -75,6 +75,27 @@ test('an extension adds a kind, a service for its plugin, an admin call and a co
   expect((await call(`${node.url}/v1/downtime`)).body).toEqual({ items: [] })
 })
 
+test('raftway dev passes the extension to its nodes', async () => {
+  const options = [
+    '--nodes',
+    '1',
+    '--ports',
+    'auto',
+    '--data-dir',
+    'data',
+    '-o',
+    'json',
+    ...PLUGINS,
+  ]
+  const dev = new Command(process.execPath, [LAUNCHER, 'dev', ...options], temporaryFolder())
+  onTestFinished(async () => {
+    dev.signalGroup('SIGINT')
+    await dev.ended
+  })
+  const [, port] = await dev.says(/"api": ?(\d+)\D/)
+  expect((await call(`http://127.0.0.1:${port}/v1/downtime`)).body).toEqual({ items: [] })
+})
+
 test('a kind can be written only while all members have it', async () => {
   const fleet = createFleet()
   await fleet.addFounders(3, [])

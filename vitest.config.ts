@@ -61,6 +61,8 @@ export default defineConfig({
     projects: [
       // Files share their processes: loading the modules again would take longer than most of the tests.
       project('integration', files.integration, { isolate: false }),
+      // The plugins of a process are fixed, so these files have their own processes.
+      project('test-plugins', files['test-plugins'], { isolate: false }),
       project('isolated', files.isolated),
       project('unit', files.unit, { isolate: false }),
       slowProject('browser', 1, CORES),

@@ -26,7 +26,7 @@ export const SLOW_GROUPS = {
   processes: [
     'test/plugins/{files/streaming,upstream-auth/processes}.test.ts',
     'test/control-plane/storage/history/large-definitions.test.ts',
-    'test/{control-plane,plugins/validate}/slow-documents.test.ts',
+    'test/{control-plane,plugins/validate}/slow-*.test.ts',
     'test/extensions/analytics/deliveries.test.ts',
     'test/extensions/importers/{nginx/real-nginx,tyk/protection}.test.ts',
     'test/processes/{bundle,large-bodies,launcher,plugin-manifest,plugin-services}.test.ts',
@@ -46,7 +46,7 @@ export const SLOW_GROUPS = {
 export type SlowGroup = keyof typeof SLOW_GROUPS
 
 /** The groups of `npm test`. */
-type Group = 'isolated' | 'integration' | 'unit'
+type Group = 'isolated' | 'test-plugins' | 'integration' | 'unit'
 
 /** Code that uses child processes, sockets or threads. Tests import `node:os` for temporary files. */
 const USES_SYSTEM =
@@ -68,7 +68,12 @@ export function hasSmokeTests(file: string): boolean {
 /** Returns the files of `npm test`, grouped by what they need. */
 export function filesByNeed(): Readonly<Record<Group, string[]>> {
   const exclude = globSync(Object.values(SLOW_GROUPS).flat(), { cwd: ROOT })
-  const groups: Record<Group, string[]> = { isolated: [], integration: [], unit: [] }
+  const groups: Record<Group, string[]> = {
+    isolated: [],
+    'test-plugins': [],
+    integration: [],
+    unit: [],
+  }
   for (const file of globSync('test/**/*.test.ts', { cwd: ROOT })) {
     if (!exclude.includes(file)) groups[groupOf(file)].push(file)
   }
@@ -78,6 +83,7 @@ export function filesByNeed(): Readonly<Record<Group, string[]>> {
 function groupOf(file: string): Group {
   const [own = '', ...helpers] = textsOf(file)
   if (USES_PROCESS.test(own)) return 'isolated'
+  if (/^import '.*\/test-plugins\.ts'$/m.test(own)) return 'test-plugins'
   return [own, ...helpers].some((text) => USES_SYSTEM.test(text)) ? 'integration' : 'unit'
 }
 

@@ -61,7 +61,7 @@ export function listBuiltInPlugins(): readonly Plugin[] {
   return [...extensions.flatMap((each) => each.plugins ?? []), ...plugins]
 }
 
-/** Returns the catalog. It does not change afterwards. */
+/** Returns the catalog. It does not change afterwards. Throws PLUGIN_UNUSABLE if no plugin runs the authenticators. */
 export function catalog(): Catalog {
   return (known ??= createCatalog())
 }
@@ -76,6 +76,14 @@ function createCatalog(): Catalog {
   const namesWhere = (isWanted: (plugin: Plugin) => boolean): readonly string[] =>
     [...plugins.values()].filter(isWanted).map(({ name }) => name)
   const byName = [...plugins.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  const authentication = namesWhere(({ role }) => role === 'authentication').at(-1) ?? ''
+  const limiter = namesWhere(({ role }) => role === 'limiter').at(-1) ?? ''
+  const authenticators = namesWhere(({ role }) => role === 'authenticator')
+  if (authentication === '' && authenticators.length > 0) {
+    // Nothing would run them, so their routes would be open.
+    const detail = `the plugin "${authenticators[0]}" needs a plugin with the role "authentication"`
+    throw new RaftwayError('PLUGIN_UNUSABLE', detail)
+  }
   return {
     plugins,
     custom: [...all.keys()].slice(builtIn.length),
@@ -86,11 +94,13 @@ function createCatalog(): Catalog {
     rules: new Map(
       byName.flatMap(({ name, definition }) => (definition ? [[name, definition]] : [])),
     ),
-    authentication: namesWhere(({ role }) => role === 'authentication')[0] ?? '',
-    limiter: namesWhere(({ role }) => role === 'limiter')[0] ?? '',
-    authenticators: namesWhere(({ role }) => role === 'authenticator'),
+    authentication,
+    limiter,
+    authenticators,
     withCallers: namesWhere(
-      ({ role, ownLimits }) => role === 'authentication' || ownLimits !== undefined,
+      ({ name, role, ownLimits }) =>
+        name === authentication ||
+        (ownLimits !== undefined && (role !== 'limiter' || name === limiter)),
     ),
     refusing: namesWhere(({ protocol, refuses }) => protocol === undefined && refuses !== false),
   }

@@ -63,7 +63,7 @@ export type PluginFacts = {
   readonly refuses?: false | ((options: unknown) => boolean)
   /**
    * `authenticator`: it identifies callers. `authentication`: it runs the authenticators of a route. `limiter`: it counts requests, and
-   * waits for the body if another plugin has the phase `beforeLimits`.
+   * waits for the body if another plugin has the phase `beforeLimits`. Of several plugins with one of these two roles, the last has it.
    */
   readonly role?: 'authenticator' | 'authentication' | 'limiter'
   /** It also applies the limits of Consumers and Plans, so it runs on every route with authentication. The option that lists its own. */

@@ -3,6 +3,7 @@
 import { ConfigHash } from '#shared/config-hash.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import type { WatchLine } from '#shared/protocols/watch-protocol.ts'
+import { KEY_AUTH } from '../kit/key-plugin.ts'
 
 const REFERENCES = {
   Upstream: /"upstream":"(.+?)"/g,
@@ -33,7 +34,7 @@ export function hashOfView(view: ReadonlyMap<string, string>): string {
 /** Groups and plugins for an API, which vary with a number. APIs with these move between groups, and bring the Consumers along. */
 export function placementOf(number: number): object {
   const groups = [undefined, ['a'], ['b'], ['a', 'b'], ['a'], ['*'], ['b', 'default']][number % 7]
-  return { ...(groups && { groups }), ...(number % 5 === 0 && { plugins: { 'key-auth': {} } }) }
+  return { ...(groups && { groups }), ...(number % 5 === 0 && { plugins: { [KEY_AUTH]: {} } }) }
 }
 
 /** The groups that `placementOf` uses, and one that it does not. */
@@ -141,5 +142,5 @@ function needs(member: Definition, other: Definition, all: readonly Definition[]
   if (other.kind !== 'Consumer' && other.kind !== 'Plan') return false
   const { internal, plugins, routes } = member.spec
   const defaults = internal ? undefined : all.find((each) => each.kind === 'Defaults')?.spec.plugins
-  return routes.some((route) => ({ ...defaults, ...plugins, ...route.plugins })['key-auth'])
+  return routes.some((route) => ({ ...defaults, ...plugins, ...route.plugins })[KEY_AUTH])
 }

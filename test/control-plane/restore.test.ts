@@ -1,5 +1,6 @@
 // Goal: a restore or a recovery undoes nothing on a gateway without an operator's consent. Method: a whole gateway, and a cluster that
 // goes back to an earlier state at the same address.
+import '../kit/test-plugins.ts'
 import { randomBytes } from 'node:crypto'
 import { cp, rm } from 'node:fs/promises'
 import { get, type IncomingMessage } from 'node:http'
@@ -20,7 +21,10 @@ import { ready } from '../nodes/node.ts'
 const WAYS = ['snapshot restore', 'server recover'] as const
 
 function replyWith(body: string) {
-  return { routes: [{ path: '/' }], plugins: { 'key-auth': {}, reply: { status: 200, body } } }
+  return {
+    routes: [{ path: '/' }],
+    plugins: { 'test-key': {}, 'test-reply': { status: 200, body } },
+  }
 }
 
 /** A node and a gateway. `save` keeps the state of the node, and `goBack` creates a new cluster from it. */
@@ -176,7 +180,11 @@ test('a gateway follows at once if only other groups have changed, but not after
   const site = await startInstallation('snapshot restore')
   const key = await site.createKey('alice', 'phone')
   await site.save()
-  const other = { groups: ['other'], routes: [{ path: '/' }], plugins: { reply: { status: 200 } } }
+  const other = {
+    groups: ['other'],
+    routes: [{ path: '/' }],
+    plugins: { 'test-reply': { status: 200 } },
+  }
   const { revision } = (await put(site.url, 'apis/b', other)).body
   await site.cluster.node(0).stop()
   await ready(await site.cluster.node(0).start({ bounds: { bookmarkMs: 20 } }))

@@ -1,4 +1,5 @@
 // Goal: no spelling of a URL bypasses the checks of a route, over HTTP/1.1 and HTTP/2. Harmless URLs pass unchanged.
+import '../kit/test-plugins.ts'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
@@ -21,7 +22,7 @@ afterEach(async () => {
   await behind.close()
 })
 
-const KEY = { 'key-auth': {} }
+const KEY = { 'test-key': {} }
 
 async function serve(spec: Partial<ApiSpec>, ...others: readonly DefinitionInput[]): Promise<void> {
   const upstream = { targets: [{ url: behind.url }] }
@@ -92,7 +93,7 @@ test('a redirect may lead to a protected path, because no target gets its reques
   const redirect = {
     path: '/admin',
     match: 'exact',
-    plugins: { reply: { redirect: '/admin/' } },
+    plugins: { 'test-reply': { redirect: '/admin/' } },
   } as const
   await serve({ routes: [{ path: '/' }, ADMIN, redirect] })
   expect([await ask('/admin'), await ask('//admin')]).toEqual(['307', '400 AMBIGUOUS_PATH'])
@@ -139,7 +140,7 @@ test('non-ASCII bytes are percent-encoded for the target, and match the same rou
 })
 
 test('a path that is closed with 503 is closed in every spelling', async () => {
-  const plugins = { reply: { status: 503, body: 'moving' } }
+  const plugins = { 'test-reply': { status: 503, body: 'moving' } }
   await serve({ routes: [{ path: '/' }, { path: '/admin/', plugins }] })
   expect(await ask('/admin/x')).toBe('503')
   expect(await ask('//admin/x')).toBe('400 AMBIGUOUS_PATH')

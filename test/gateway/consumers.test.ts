@@ -1,3 +1,4 @@
+import '../kit/test-plugins.ts'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
@@ -74,7 +75,7 @@ function guarded(): DefinitionInput {
     spec: {
       routes: [{ path: '/' }],
       upstream: { targets: [{ url: target.url }] },
-      plugins: { 'key-auth': {}, authentication: { attempts: false } },
+      plugins: { 'test-key': {} },
     },
   }
 }
@@ -129,7 +130,7 @@ test('a Consumer whose HMAC secret cannot be decrypted is reported, and its keys
   const spec = {
     routes: [{ path: '/signed' }],
     upstream: { targets: [{ url: target.url }] },
-    plugins: { hmac: {} },
+    plugins: { 'test-signature': {} },
   }
   const signed = { kind: 'Api', name: 'signed', spec } as DefinitionInput
   const credentials = { ...ada.spec.credentials, hmac: [{ keyId: 'ada', secret }] }

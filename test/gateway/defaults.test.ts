@@ -1,4 +1,5 @@
 // Goal: the plugins and errors of Defaults apply to every API, and its errors and response headers also apply when no route matches.
+import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import type { DefaultsSpec } from '#shared/definitions/defaults.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
@@ -12,11 +13,12 @@ function defaults(spec: DefaultsSpec): DefinitionInput {
 
 const PROTECTED = defaults({
   plugins: {
-    cors: { origins: ['https://page.example'] },
-    'key-auth': {},
-    headers: {
+    'test-key': {},
+    'test-headers': {
       request: { set: { 'X-From-Defaults': '1' } },
-      response: { set: { 'X-Frame-Options': 'DENY' } },
+      response: {
+        set: { 'X-Frame-Options': 'DENY', 'Access-Control-Allow-Origin': '{{header.Origin}}' },
+      },
     },
   },
   errors: { codes: { NOT_FOUND: 'NO_SUCH_API' }, statuses: { API_KEY_MISSING: 403 } },
@@ -52,7 +54,7 @@ test('an API with errors of its own has none of Defaults', async () => {
 test('a limit in Defaults is counted separately for each API', async () => {
   const limits = [{ name: 'few', limit: 1, windowMs: 60_000 }]
   const bench = await benchOf({}, {}, [
-    defaults({ plugins: { 'rate-limit': { limits } } }),
+    defaults({ plugins: { 'test-limit': { limits } } }),
     {
       kind: 'Api',
       name: 'blog',

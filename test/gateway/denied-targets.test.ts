@@ -167,21 +167,3 @@ test('no Stream can reach it', async () => {
   const metrics = await fetch(`http://127.0.0.1:${gateway.statusPort}/metrics`)
   expect(await metrics.text()).toMatch(/stream_errors_total\{stream="s",code="UPSTREAM_DENIED"\} 2/)
 })
-
-test('keys for tokens are not loaded from there', async () => {
-  const mine = await target()
-  const gateway = await start({ network: { denyTargets: ['127.0.0.1'] } })
-  const { url } = mine
-  await node.apply(
-    api('jwt', '/jwt', targets('http://127.0.0.2:9'), {
-      plugins: { jwt: { keys: [{ jwks: url }] } },
-    }),
-  )
-  const head = Buffer.from('{"alg":"RS256","kid":"k"}').toString('base64url')
-  const claims = Buffer.from('{"iss":"i","exp":9999999999}').toString('base64url')
-  const headers = { Authorization: `Bearer ${head}.${claims}.AAAA` }
-  const answer = await fetch(`http://127.0.0.1:${gateway.httpPort}/jwt`, { headers })
-  expect(answer.status).toBe(503)
-  await until('the warning', () => warnings.length > 0)
-  expect(mine.requests).toEqual([])
-})

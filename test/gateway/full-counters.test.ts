@@ -1,3 +1,4 @@
+import '../kit/test-plugins.ts'
 import { Agent, request } from 'undici'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
@@ -45,13 +46,13 @@ beforeEach(async () => {
   const limits = (
     by: 'ip' | 'consumer' | { readonly header: string },
   ): Record<string, unknown> => ({
-    'rate-limit': { limits: [{ name: 'few', limit: 3, windowMs: HOUR, by }] },
+    'test-limit': { limits: [{ name: 'few', limit: 3, windowMs: HOUR, by }] },
   })
   const upstream = targets(target.url)
   await node.apply(
     api('tenants', '/tenants', upstream, { plugins: limits({ header: 'x-tenant' }) }),
     api('places', '/places', upstream, { plugins: limits('ip') }),
-    api('callers', '/callers', upstream, { plugins: { 'key-auth': {}, ...limits('consumer') } }),
+    api('callers', '/callers', upstream, { plugins: { 'test-key': {}, ...limits('consumer') } }),
     ...Array.from({ length: 8 }, (_, i) => consumer(`c${i}`, withKey(`k${i}`))),
   )
 })

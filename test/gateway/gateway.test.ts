@@ -2,6 +2,7 @@
  * Goal: a whole gateway works, with its worker threads. Method: `startGateway`, as the command line calls it, with real
  * targets and a real node.
  */
+import '../kit/test-plugins.ts'
 import { readFile, writeFile } from 'node:fs/promises'
 import type { ServerResponse } from 'node:http'
 import { createServer, type Socket } from 'node:net'
@@ -555,7 +556,7 @@ async function startWithCallers(): Promise<{
     replies.push(response)
   })
   closing.push(() => slow.close())
-  await node.put(api('a', '/a', targets(slow.url), { plugins: { 'key-auth': {} } }))
+  await node.put(api('a', '/a', targets(slow.url), { plugins: { 'test-key': {} } }))
   for (const name of ['eve', 'bob']) await node.put(consumer(name, withKey(`the-key-of-${name}`)))
   const gateway = await start({ drainMs: 20_000 })
   await node.reported(3)

@@ -1,63 +1,26 @@
-import type { IncomingMessage, ServerResponse } from 'node:http'
-import { afterEach, expect, test } from 'vitest'
-import type { ApiSpec } from '#shared/definitions/api.ts'
-import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
-import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
-import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import '../kit/test-plugins.ts'
+import { expect, onTestFinished, test } from 'vitest'
 import { api, targets } from './support/definitions.ts'
 import { connectHttp2, fetchHttp2 } from './support/http2-client.ts'
-import { startImpatientWorker, type OneWorker } from './support/one-worker.ts'
+import { startImpatientWorker } from './support/one-worker.ts'
 import { openRaw, readUntil, sendRaw } from './support/raw-client.ts'
-import { startRawTarget, startTarget, type TestTarget } from './support/target.ts'
-
-const closing: (() => Promise<void>)[] = []
-
-afterEach(async () => {
-  for (const close of closing.splice(0).toReversed()) await close()
-})
-
-const KEY = 'internal-test-key-of-24-letters'
-
-type Bench = { readonly worker: OneWorker; readonly target: TestTarget }
-
-/** `front` calls the internal API `orders`, which has the target. */
-async function bench(
-  specs: { readonly front?: Partial<ApiSpec>; readonly orders?: Partial<ApiSpec> } = {},
-  answer: (request: IncomingMessage, response: ServerResponse) => void = echo,
-  more: readonly DefinitionInput[] = [],
-): Promise<Bench> {
-  const target = await startTarget(answer)
-  closing.push(() => target.close())
-  const worker = await startImpatientWorker(
-    {},
-    ...more,
-    api('orders', '/', targets(target.url), { internal: true, ...specs.orders }),
-    api('front', '/', { api: 'orders' }, specs.front),
-  )
-  closing.push(() => worker.stop())
-  return { worker, target }
-}
-
-function echo(request: IncomingMessage, response: ServerResponse): void {
-  request.pipe(response)
-}
-
-function consumer(quotas: QuotaSpec[] = []): DefinitionInput {
-  const credentials = { keys: [{ name: 'k', hash: hashApiKey(KEY) }] }
-  return { kind: 'Consumer', name: 'ada', spec: { credentials, quotas, roles: ['reader'] } }
-}
+import { startRawTarget, startTarget } from './support/target.ts'
+import { KEY, bench, echo, consumer } from './support/internal-bench.ts'
 
 test('a request continues in the internal API, with the path of the first route and one set of proxy headers', async () => {
   const { worker, target } = await bench({
     front: {
       routes: [{ path: '/shop/', rewrite: { prefix: '/v2/' } }],
       plugins: {
-        headers: { request: { set: { 'X-First': '1' } }, response: { set: { 'X-Out': '1' } } },
+        'test-headers': {
+          request: { set: { 'X-First': '1' } },
+          response: { set: { 'X-Out': '1' } },
+        },
       },
     },
     orders: {
       routes: [{ path: '/v2/', rewrite: { prefix: '/in/' } }],
-      plugins: { headers: { request: { set: { 'X-Second': '{{header.X-First}}2' } } } },
+      plugins: { 'test-headers': { request: { set: { 'X-Second': '{{header.X-First}}2' } } } },
     },
   })
   const response = await fetch(`${worker.url}/shop/7?a=b`, {
@@ -105,11 +68,11 @@ test('a path that the internal API does not have is 404, even if another API wou
 test('the internal API receives the caller that the first API authenticated, and can reject it', async () => {
   const { worker, target } = await bench(
     {
-      front: { plugins: { 'key-auth': {} } },
+      front: { plugins: { 'test-key': {} } },
       orders: {
         routes: [
-          { path: '/read', plugins: { roles: { all: ['reader'] } } },
-          { path: '/write', plugins: { roles: { all: ['writer'] } } },
+          { path: '/read', plugins: { 'test-guard': { role: 'reader' } } },
+          { path: '/write', plugins: { 'test-guard': { role: 'writer' } } },
         ],
       },
     },
@@ -127,7 +90,7 @@ test('the internal API receives the caller that the first API authenticated, and
 })
 
 test('a credential counts once for APIs that authenticate in the same way', async () => {
-  const plugins = { 'key-auth': { query: 'key' } }
+  const plugins = { 'test-key': { query: 'key' } }
   const { worker, target } = await bench({ front: { plugins }, orders: { plugins } }, echo, [
     consumer(),
   ])
@@ -137,46 +100,16 @@ test('a credential counts once for APIs that authenticate in the same way', asyn
   expect((await fetch(worker.url)).status).toBe(401)
 })
 
-test("a request uses the Consumer's quota once, and also the quota of the internal API", async () => {
-  const plugins = { 'key-auth': {} }
-  const own: QuotaSpec = { name: 'orders', limit: 2, period: 'forever' }
-  const { worker } = await bench(
-    { front: { plugins }, orders: { plugins: { ...plugins, quota: { quotas: [own] } } } },
-    echo,
-    [consumer([{ name: 'calls', limit: 9, period: 'forever' }])],
-  )
-  const ask = () => fetch(worker.url, { headers: { 'X-Api-Key': KEY } })
-  const answers = [await ask(), await ask(), await ask()]
-  expect(answers.map(({ status }) => status)).toEqual([200, 200, 429])
-  const used = worker.usage.take(0)?.counts.map(({ quota, used: n }) => [quota, n])
-  expect(used).toEqual([
-    ['calls', 3],
-    ['orders@orders', 2],
-  ])
-})
-
-test('the caller is known to the internal API behind a cache too', async () => {
-  const plugins = { 'key-auth': {}, cache: { defaultSeconds: 60 } }
-  const { worker, target } = await bench(
-    { front: { plugins }, orders: { plugins: { roles: { all: ['reader'] } } } },
-    (_request, response) => response.end('stored'),
-    [consumer()],
-  )
-  const ask = async () => (await fetch(worker.url, { headers: { 'X-Api-Key': KEY } })).text()
-  expect([await ask(), await ask()]).toEqual(['stored', 'stored'])
-  expect(target.requests).toHaveLength(1)
-})
-
 test('each API has its access record, and both have the id of the request', async () => {
   const target = await startTarget(echo)
-  closing.push(() => target.close())
+  onTestFinished(() => target.close())
   const records = { gateway: 'g', format: 'json', query: 'all', sample: 1 } as const
   const worker = await startImpatientWorker(
     { records },
     api('orders', '/in', targets(target.url), { internal: true }),
     api('front', '/', { api: 'orders' }),
   )
-  closing.push(() => worker.stop())
+  onTestFinished(() => worker.stop())
   await fetch(`${worker.url}/in/7`)
   await expect.poll(() => worker.records).toHaveLength(2)
   const [inner, outer] = worker.records.map((line): Record<string, unknown> => JSON.parse(line))
@@ -189,7 +122,10 @@ test('Defaults apply once, to the API that clients call', async () => {
   const { worker, target } = await bench(
     {
       front: {
-        routes: [{ path: '/' }, { path: '/open', plugins: { 'key-auth': false, headers: false } }],
+        routes: [
+          { path: '/' },
+          { path: '/open', plugins: { 'test-key': false, 'test-headers': false } },
+        ],
       },
     },
     echo,
@@ -200,8 +136,11 @@ test('Defaults apply once, to the API that clients call', async () => {
         name: 'default',
         spec: {
           plugins: {
-            'key-auth': {},
-            headers: { request: { add: { 'X-Edge': 'a' } }, response: { add: { 'X-Out': 'b' } } },
+            'test-key': {},
+            'test-headers': {
+              request: { add: { 'X-Edge': 'a' } },
+              response: { add: { 'X-Out': 'b' } },
+            },
           },
         },
       },
@@ -216,9 +155,9 @@ test('Defaults apply once, to the API that clients call', async () => {
 })
 
 test('an internal API with authentication of its own requires the credential of the client', async () => {
-  const own = { 'key-auth': {}, authentication: { attempts: false as const } }
+  const own = { 'test-key': {}, 'test-login': {} }
   const { worker, target } = await bench(
-    { front: { plugins: { 'key-auth': {} } }, orders: { plugins: own } },
+    { front: { plugins: { 'test-key': {} } }, orders: { plugins: own } },
     echo,
     [consumer()],
   )
@@ -237,7 +176,7 @@ test('a forged caller does not pass an open API', async () => {
 
 test('an unusual path is refused if the internal API protects what it could mean', async () => {
   const { worker } = await bench({
-    orders: { routes: [{ path: '/' }, { path: '/admin/', plugins: { 'key-auth': {} } }] },
+    orders: { routes: [{ path: '/' }, { path: '/admin/', plugins: { 'test-key': {} } }] },
   })
   const response = await fetch(`${worker.url}/x/..%2f/admin%2Fx`.replace('/x/..%2f', '/'))
   expect(response.status).toBe(400)
@@ -245,7 +184,7 @@ test('an unusual path is refused if the internal API protects what it could mean
 })
 
 test('an unusual path is refused if it could mean a route whose internal API is protected', async () => {
-  const { worker, target } = await bench({ orders: { plugins: { 'key-auth': {} } } })
+  const { worker, target } = await bench({ orders: { plugins: { 'test-key': {} } } })
   const routes = [{ path: '/', upstream: { targets: [{ url: target.url }] } }, { path: '/staff' }]
   worker.adopt(api('front', '/', { api: 'orders' }, { routes }))
   const statuses = []
@@ -361,13 +300,13 @@ test('a WebSocket passes both APIs, and each side learns that the other one has 
     } else if (text === 'bye') socket.end('bye too')
     else socket.write(`said ${text}`)
   })
-  closing.push(() => target.close())
+  onTestFinished(() => target.close())
   const worker = await startImpatientWorker(
     {},
     api('orders', '/', targets(target.url), { internal: true }),
     api('front', '/', { api: 'orders' }),
   )
-  closing.push(() => worker.stop())
+  onTestFinished(() => worker.stop())
   const socket = await openRaw(worker.port)
   socket.write('GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n')
   const head = await readUntil(socket, (text) => text.includes('\r\n\r\n'))

@@ -2,90 +2,17 @@
  * Goal: trailers cannot contain what the gateway removes from heads or sets itself. Method: all combinations of
  * HTTP/1.1 and HTTP/2 clients and targets. The target keeps the received trailers.
  */
-import { connect, type IncomingHttpHeaders } from 'node:http2'
-import { afterEach, expect, test } from 'vitest'
-import type { ApiSpec } from '#shared/definitions/api.ts'
-import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import '../kit/test-plugins.ts'
+import { connect } from 'node:http2'
+import { expect, onTestFinished, test } from 'vitest'
 import { consumer, withKey } from './support/plugin-bench.ts'
 import { api } from './support/definitions.ts'
 import { responseOf } from './support/http2-client.ts'
 import { startHttp2Target } from './support/http2-target.ts'
-import { startOneWorker, type OneWorker } from './support/one-worker.ts'
+import { startOneWorker } from './support/one-worker.ts'
 import { sendRaw } from './support/raw-client.ts'
 import { startRawTarget, startTarget } from './support/target.ts'
-
-const closing: (() => void | Promise<void>)[] = []
-
-afterEach(async () => {
-  for (const close of closing.splice(0).toReversed()) await close()
-})
-
-type Protocol = 'http1' | 'http2'
-type Trailers = Readonly<Record<string, string>>
-
-/** A gateway whose target keeps the trailers of each request. */
-type Bench = { readonly gateway: OneWorker; readonly came: (IncomingHttpHeaders | string[])[] }
-
-async function benchTo(
-  protocol: Protocol,
-  spec: Partial<ApiSpec> = {},
-  ...definitions: readonly DefinitionInput[]
-): Promise<Bench> {
-  const came: Bench['came'] = []
-  const target =
-    protocol === 'http1'
-      ? await startTarget((request, response) => {
-          request.resume().on('end', () => {
-            came.push(request.trailers)
-            response.end('ok')
-          })
-        })
-      : await startHttp2Target((stream) => {
-          let given: IncomingHttpHeaders = {}
-          stream.on('trailers', (trailers) => {
-            given = trailers
-          })
-          stream.resume().on('end', () => {
-            came.push(given)
-            stream.respond({ ':status': 200 })
-            stream.end('ok')
-          })
-        })
-  closing.push(() => target.close())
-  const upstream = { targets: [{ url: target.url }], protocol }
-  const gateway = await startOneWorker(api('a', '/', upstream, spec), ...definitions)
-  closing.push(() => gateway.stop())
-  return { gateway, came }
-}
-
-/** Sends a body with trailers, and returns the status. */
-async function send(
-  { gateway }: Bench,
-  protocol: Protocol,
-  trailers: Trailers,
-  head: Trailers = {},
-): Promise<number> {
-  if (protocol === 'http1') {
-    const linesOf = (fields: Trailers): string =>
-      Object.entries(fields)
-        .map(([name, value]) => `${name}: ${value}\r\n`)
-        .join('')
-    const answer = await sendRaw(
-      gateway.port,
-      `POST / HTTP/1.1\r\nHost: a.test\r\nTransfer-Encoding: chunked\r\n${linesOf(head)}` +
-        `Connection: close, X-Hop\r\n\r\n2\r\nhi\r\n0\r\n${linesOf(trailers)}\r\n`,
-    )
-    return Number(answer.slice(9, 12))
-  }
-  const session = connect(gateway.url)
-  closing.push(() => session.destroy())
-  const stream = session.request({ ':method': 'POST', ...head }, { waitForTrailers: true })
-  stream.on('wantTrailers', () => stream.sendTrailers(trailers))
-  stream.end('hi')
-  return (await responseOf(stream)).status
-}
-
-const HARMLESS = { 'x-checksum': 'abc', 'grpc-status': '0', 'content-digest': 'sha-256=:YQ==:' }
+import { type Trailers, benchTo, send, HARMLESS, WAYS } from './support/trailer-bench.ts'
 
 const FORGED = {
   'X-Consumer-Name': 'bob',
@@ -100,13 +27,6 @@ const FORGED = {
   'If-Match': '*',
   'Content-Type': 'text/html',
 }
-
-const WAYS = [
-  ['http1', 'http1'],
-  ['http1', 'http2'],
-  ['http2', 'http1'],
-  ['http2', 'http2'],
-] as const
 
 function lowered(fields: Trailers): Trailers {
   return Object.fromEntries(
@@ -124,44 +44,17 @@ test.for(WAYS)(
   },
 )
 
-test.for(WAYS)(
-  'from %s to %s credentials and names of the plugins do not pass, whatever the target gets in the head',
-  async ([from, to]) => {
-    const plugins: ApiSpec['plugins'] = {
-      'key-auth': { header: 'X-Shop-Key', keep: true },
-      jwt: { keys: [{ jwks: 'http://127.0.0.1:1/' }], header: 'X-Token' },
-      mtls: { proxies: { networks: ['10.0.0.0/8'], header: 'X-Certificate' } },
-      hmac: {},
-      authentication: { headers: { consumer: 'X-Who', labels: { team: 'X-Team' } } },
-    }
-    const bench = await benchTo(to, { plugins }, consumer('ada', withKey('k-ada')))
-    const trailers = {
-      'x-shop-key': 'other',
-      'x-token': 'e30.e30.',
-      'x-certificate': 'MII',
-      signature: 'a=:YQ==:',
-      'signature-input': 'a=()',
-      'x-who': 'bob',
-      'x-consumer-name': 'bob',
-      'x-team': 'admins',
-    }
-    const head = { 'x-shop-key': 'k-ada' }
-    expect(await send(bench, from, { ...trailers, ...HARMLESS }, head)).toBe(200)
-    expect(Object.keys(bench.came[0] ?? {}).toSorted()).toEqual(Object.keys(HARMLESS).toSorted())
-  },
-)
-
 test('trailers cannot contain fields that the gateway sets in heads, except for a request id', async () => {
   const target = await startTarget((request, response) => {
     request.resume().on('end', () => response.end())
   })
-  closing.push(() => target.close())
-  const plugins = { 'key-auth': {} }
+  onTestFinished(() => target.close())
+  const plugins = { 'test-key': {} }
   const gateway = await startOneWorker(
     api('a', '/', { targets: [{ url: target.url }] }, { plugins }),
     consumer('ada', { ...withKey('k-ada'), roles: ['buyer'] }),
   )
-  closing.push(() => gateway.stop())
+  onTestFinished(() => gateway.stop())
   const bench = { gateway, came: [] }
   // A tracer would set `traceparent`.
   const head = { 'x-api-key': 'k-ada' }
@@ -184,31 +77,11 @@ test('fields that belong to the connection do not pass in trailers', async () =>
   expect(bench.came).toEqual([{ 'x-sum': '1' }])
 })
 
-test("a target's trailers cannot contain CORS fields", async () => {
-  const target = await startTarget((_request, response) => {
-    response.write('ok')
-    response.addTrailers({ 'Access-Control-Allow-Origin': 'https://evil.test', 'X-Sum': '1' })
-    response.end()
-  })
-  closing.push(() => target.close())
-  const plugins = { cors: { origins: ['https://shop.test'] } }
-  const gateway = await startOneWorker(
-    api('a', '/', { targets: [{ url: target.url }] }, { plugins }),
-  )
-  closing.push(() => gateway.stop())
-  const answer = await sendRaw(
-    gateway.port,
-    'GET / HTTP/1.1\r\nHost: a.test\r\nOrigin: https://evil.test\r\nTE: trailers\r\nConnection: close\r\n\r\n',
-  )
-  expect(answer).toMatch(/\r\n0\r\nX-Sum: 1\r\n\r\n$/)
-  expect(answer).not.toMatch(/access-control/i)
-})
-
 test('a mirror gets the same trailers as the target', async () => {
   const mirrored = await startTarget((request, response) => {
     request.resume().on('end', () => response.end())
   })
-  closing.push(() => mirrored.close())
+  onTestFinished(() => mirrored.close())
   const bench = await benchTo(
     'http1',
     {
@@ -237,9 +110,9 @@ test('a request id in the trailers passes, and is not merged into the headers', 
   const target = await startTarget((request, response) => {
     request.resume().on('end', () => response.end('ok'))
   })
-  closing.push(() => target.close())
+  onTestFinished(() => target.close())
   const gateway = await startOneWorker(api('a', '/', { targets: [{ url: target.url }] }))
-  closing.push(() => gateway.stop())
+  onTestFinished(() => gateway.stop())
   const head = { 'X-Request-Id': 'in-head' }
   const bench = { gateway, came: [] }
   expect(await send(bench, 'http1', { 'X-Request-Id': 'in-trailers' }, head)).toBe(200)
@@ -260,9 +133,9 @@ test('such fields are removed from response trailers, and others stay', async ()
   const target = await startRawTarget((socket) => {
     socket.end(`HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n0\r\n${lines}\r\n`)
   })
-  closing.push(() => target.close())
+  onTestFinished(() => target.close())
   const gateway = await startOneWorker(api('a', '/', { targets: [{ url: target.url }] }))
-  closing.push(() => gateway.stop())
+  onTestFinished(() => gateway.stop())
   const answer = await sendRaw(
     gateway.port,
     'GET / HTTP/1.1\r\nHost: a.test\r\nTE: trailers\r\nConnection: close, TE\r\n\r\n',
@@ -281,12 +154,12 @@ test('a gRPC call keeps its status when the server sends an id in its trailers',
     )
     stream.end('message')
   })
-  closing.push(() => target.close())
+  onTestFinished(() => target.close())
   const upstream = { targets: [{ url: target.url }], protocol: 'http2' as const }
   const gateway = await startOneWorker(api('a', '/', upstream))
-  closing.push(() => gateway.stop())
+  onTestFinished(() => gateway.stop())
   const session = connect(gateway.url)
-  closing.push(() => session.destroy())
+  onTestFinished(() => session.destroy())
   const stream = session.request({
     ':method': 'POST',
     'content-type': 'application/grpc',
@@ -299,3 +172,14 @@ test('a gRPC call keeps its status when the server sends an id in its trailers',
   expect((await responseOf(stream)).status).toBe(200)
   expect(await trailers).toMatchObject({ 'grpc-status': '0', 'x-request-id': 'a' })
 })
+
+test.for(WAYS)(
+  'from %s to %s the credential of an authenticator does not pass',
+  async ([from, to]) => {
+    const plugins = { 'test-key': { header: 'x-shop-key' } }
+    const bench = await benchTo(to, { plugins }, consumer('ada', withKey('k-ada')))
+    const trailers = { 'x-shop-key': 'other', 'x-consumer-name': 'bob', ...HARMLESS }
+    expect(await send(bench, from, trailers, { 'x-shop-key': 'k-ada' })).toBe(200)
+    expect(Object.keys(bench.came[0] ?? {}).toSorted()).toEqual(Object.keys(HARMLESS).toSorted())
+  },
+)

@@ -1,4 +1,5 @@
 // Goal: caches between clients and the gateway never mistake one version of an API for another. RFC 9110 12.5.5.
+import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { api } from './support/definitions.ts'
 import { startImpatientWorker } from './support/one-worker.ts'
@@ -14,7 +15,7 @@ test('responses of versioned APIs add the version header to the Vary of the targ
     api('one', '/', upstream, { version: { header: 'X-Version', value: '1', default: true } }),
     api('two', '/', upstream, {
       version: { header: 'X-Version', value: '2' },
-      plugins: { 'key-auth': {} },
+      plugins: { 'test-key': {} },
     }),
     api('asked', '/', upstream, { hosts: ['127.0.0.1'], version: { query: 'v', value: '3' } }),
   )

@@ -1,5 +1,6 @@
 // Goal: only an admin decides how keys are adopted, and a rollout lasts only as long as the rights of its author. Method: one node with
 // tokens, and every way of writing.
+import '../kit/test-plugins.ts'
 import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { startCluster, type Cluster } from './cluster.ts'
@@ -25,7 +26,7 @@ const WAYS = ['put', 'transaction', 'replace', 'rollout', 'rollback', 'revert'] 
 /** `plan`: that of adopted keys, or null without `adopt`. */
 function definitionAt(place: (typeof PLACES)[number], plan: string | null, tier = 'low') {
   const adopt = { url: 'http://old.test/', until: '2099-01-01T00:00:00Z', plans: [plan] }
-  const plugins = { 'key-auth': plan === null ? {} : { adopt } }
+  const plugins = { 'test-key': plan === null ? {} : { adopt } }
   if (place === 'defaults') return { kind: 'Defaults', name: 'default', spec: { plugins } }
   const spec = place === 'api' ? { ...API, plugins } : { ...API, routes: [{ path: '/', plugins }] }
   return { kind: 'Api', name: 'shop', labels: { tier }, spec }

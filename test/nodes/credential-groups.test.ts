@@ -1,49 +1,24 @@
 // Goal: `groups` of Secrets, Consumers and Plans work as documented, and each refusal or warning names its remedy. Method: real nodes
 // and gateways. test/invariants/delivery.test.ts tries random attacks.
+import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { authorizationOf } from '#control-plane/base/secret-values.ts'
 import { until } from '../kit/until.ts'
-import {
-  ada,
-  KEY,
-  operationsOf,
-  sending,
-  startGroups,
-  WITH_KEYS,
-  type Input,
-} from './group-cluster.ts'
+import { ada, KEY, operationsOf, sending, WITH_KEYS, type Input } from './group-cluster.ts'
 import { ready } from './node.ts'
-import { addToken } from './tokens.ts'
 import { SEAL_KEYS } from './watched-node.ts'
 import { openWatch } from './watches.ts'
+import { TLS_TARGETS, secret, plan, start } from './group-writes.ts'
 
 const WITH_KEY = { 'x-api-key': KEY }
-const TLS_TARGETS = { targets: [{ url: 'https://127.0.0.1:9' }] }
-const JWT = { jwt: { keys: [{ secret: 's' }], algorithms: ['HS256'] } }
+const JWT = { 'test-token': { keys: [{ secret: 's' }] } }
 
-const secret = (spec: object = {}): Input => ({
-  kind: 'Secret',
-  name: 's',
-  spec: { value: 'v', ...spec },
-})
-const plan = (name: string, spec: object = {}): Input => ({ kind: 'Plan', name, spec })
 const defaults = (spec: object): Input => ({ kind: 'Defaults', name: 'default', spec })
 const upstream = (name: string): Input => ({
   kind: 'Upstream',
   name: 'billing',
   spec: { ...TLS_TARGETS, tls: { clientCertificate: { secret: name } } },
 })
-
-async function start() {
-  const groups = await startGroups()
-  const writeAs =
-    (token: string) =>
-    (...definitions: readonly (Input & { labels?: object })[]) =>
-      groups.as(token)('POST /v1/transactions', { operations: operationsOf(definitions) })
-  const editor = (name: string, limits: object) =>
-    addToken(groups.cluster, name, { role: 'editor', ...limits })
-  return { ...groups, writeAs, editor, write: writeAs(groups.cluster.adminToken) }
-}
 
 test('a definition that needs a Secret in another group is refused with the line to add', async () => {
   const { api, put, write } = await start()
@@ -77,7 +52,11 @@ test('a definition that needs a Secret in another group is refused with the line
 
 test('a group that switches off a plugin of Defaults needs none of its Secrets, and reports no fault', async () => {
   const { api, put, write, gateway } = await start()
-  await put(secret(), defaults({ plugins: JWT }), api('shop', ['a'], { plugins: { jwt: false } }))
+  await put(
+    secret(),
+    defaults({ plugins: JWT }),
+    api('shop', ['a'], { plugins: { 'test-token': false } }),
+  )
   const a = await gateway('a')
   expect([await a.get(), (await a.status())['quarantined']]).toEqual(['/shop/ undefined', []])
   expect((await write(api('shop', ['a']))).text).toContain('for Defaults/default in the group a')
@@ -277,42 +256,6 @@ test('writes warn about keys that cannot work where they are meant to', async ()
   ).toBeUndefined()
 })
 
-test('a Secret that only nodes use reaches no gateway, and needs no groups', async () => {
-  const { cluster, api, put, tokenOf, gateway, writeAs, editor } = await start()
-  const mail = {
-    url: 'smtps://mail.test',
-    user: 'portal',
-    from: 'portal@example.com',
-    password: { secret: 's' },
-  }
-  const portal = { title: 'Portal', url: 'https://portal.test', plans: ['free'], mail }
-  const free = plan('free', { groups: ['a'], access: [{ api: 'portal' }] })
-  await put(
-    secret(),
-    free,
-    api('portal', ['a', 'default'], { routes: [{ path: '/' }], plugins: { portal } }),
-  )
-  const watch = await openWatch(cluster.url(0), await tokenOf('default'), 'gateway=g')
-  expect(await watch.until('snapshot-end')).not.toContain('"kind":"Secret"')
-  const a = await gateway('a')
-  await until('the portal', async () => String(await a.get()).includes('Portal'))
-  expect((await a.status())['quarantined']).toEqual([])
-
-  const acme = {
-    agreeTerms: true,
-    challenge: 'dns-01',
-    dns: { url: 'https://dns.test', authorization: { secret: 's' } },
-  }
-  const certificate = {
-    kind: 'Certificate',
-    name: 'c',
-    spec: { groups: ['b'], hosts: ['b.example.com'], acme },
-  }
-  expect((await writeAs(await editor('b', { groups: ['b'] }))(certificate)).text).toContain(
-    'which may not receive it',
-  )
-})
-
 test('a team cannot keep a reference to a deleted Secret, stable or staged', async () => {
   const { api, as, writeAs, editor } = await start()
   const labels = { team: 'c' }
@@ -415,21 +358,4 @@ test('a refusal lists all groups that need the Secret, and an API that causes it
       ),
     },
   ])
-})
-
-test('a write warns about a name of a model for which clients drop options', async () => {
-  const { write } = await start()
-  const models = {
-    large: [{ model: 'gpt-5' }],
-    'gpt-5-small': [{ model: 'gpt-5-mini' }],
-    own: [{ model: 'smollm2' }],
-  }
-  const spec = { routes: [{ path: '/', plugins: { model: { models } } }], upstream: TLS_TARGETS }
-  expect((await write({ kind: 'Api', name: 'llm', spec })).body).toMatchObject({
-    warnings: [
-      expect.stringMatching(
-        /^Api\/llm: spec.routes.0.plugins.model.models.large: .*"gpt-5-large"$/,
-      ),
-    ],
-  })
 })

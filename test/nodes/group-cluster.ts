@@ -9,11 +9,12 @@ import { until } from '../kit/until.ts'
 import { startCluster } from './cluster.ts'
 import { addToken, callAs } from './tokens.ts'
 import { SEAL_KEYS } from './watched-node.ts'
+import { KEY_AUTH } from '../kit/key-plugin.ts'
 
 export type Input = { readonly kind: string; readonly name: string; readonly spec: object }
 
 export const KEY = 'the-key-of-ada-0123456789'
-export const WITH_KEYS = { plugins: { 'key-auth': {} } }
+export const WITH_KEYS = { plugins: { [KEY_AUTH]: {} } }
 
 /** A Consumer with KEY. */
 export function ada(spec: object = {}): Input {
@@ -113,5 +114,5 @@ export function operationsOf(definitions: readonly Input[]): readonly object[] {
 
 /** The plugins of an API that sends a Secret in X-Key. */
 export function sending(secret: string): object {
-  return { plugins: { headers: { request: { set: { 'x-key': `{{secret.${secret}}}` } } } } }
+  return { plugins: { 'test-headers': { request: { set: { 'x-key': `{{secret.${secret}}}` } } } } }
 }

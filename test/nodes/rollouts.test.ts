@@ -1,4 +1,5 @@
 // Goal: only the chosen gateways serve a staged change, and everything else goes on. Method: real nodes and gateways in this process.
+import '../kit/test-plugins.ts'
 import { randomBytes } from 'node:crypto'
 import { connect } from 'node:tls'
 import { once } from 'node:events'
@@ -6,7 +7,6 @@ import { expect, onTestFinished, test } from 'vitest'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { sealKeyOf } from '#shared/definitions/secrets/seal.ts'
 import { startHttp2Target } from '../gateway/support/http2-target.ts'
-import { startTarget } from '../gateway/support/target.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { until } from '../kit/until.ts'
 import { ready } from './node.ts'
@@ -26,7 +26,10 @@ test('canaries get the change with what it refers to, and access changes reach b
   const { api, put, gateway, stage, admin, settle } = await start()
   await put(api('old'), { kind: 'Secret', name: 's', spec: { value: 'first' } }, ADA)
   const fleet = [await gateway('a'), await gateway('b'), await gateway('c')]
-  const plugins = { 'key-auth': {}, headers: { request: { set: { 'x-key': '{{secret.s}}' } } } }
+  const plugins = {
+    'test-key': {},
+    'test-headers': { request: { set: { 'x-key': '{{secret.s}}' } } },
+  }
   const id = await stage([api('new', { plugins })])
   const withKey = { 'x-api-key': KEY }
   expect(await answers(fleet, withKey)).toEqual(['/new/ first', '/old/', '/old/'])
@@ -58,7 +61,7 @@ test('writes that would change or break a staged change get 409, and others go o
   }
   await put(api('old'), upstream, { kind: 'Secret', name: 's', spec: { value: 'v' } })
   await gateway('a')
-  const plugins = { headers: { request: { set: { a: '{{secret.s}}' } } } }
+  const plugins = { 'test-headers': { request: { set: { a: '{{secret.s}}' } } } }
   const id = await stage([api('new', { hosts: ['new.test'], upstream: 'next', plugins }), ADA])
   expect((await admin('GET /v1/consumers/ada')).status).toBe(200)
   const refused = [
@@ -89,7 +92,7 @@ test('writes that would change or break a staged change get 409, and others go o
 
 test('a canary that restarts serves the stable side with later revocations, and halts the rollout', async () => {
   const { api, put, gateway, stage, admin, settle, statusOf } = await start()
-  const plugins = { 'key-auth': {} }
+  const plugins = { 'test-key': {} }
   const other = 'the-key-of-bob-0123456789'
   const keys = [{ name: 'main', hash: hashApiKey(other) }]
   await put(api('old', { plugins }), ADA, { ...ADA, name: 'bob', spec: { credentials: { keys } } })
@@ -119,22 +122,6 @@ test('each affected group has a canary, and an API that moves leaves one and rea
   expect(await served()).toEqual(['/old/', 404, '/c2/'])
 })
 
-test('a canary neither serves nor leaves cached responses of the other side', async () => {
-  const { api, put, gateway, stage, admin } = await start()
-  const other = await startTarget((_request, response) => response.end('bad'))
-  onTestFinished(() => other.close())
-  const plugins = { cache: { defaultSeconds: 300 } }
-  await put(api('old', { plugins }))
-  const canary = await gateway('a')
-  const change = api('old', { plugins, upstream: other.url })
-  for (let round = 0; round < 2; round++) {
-    const id = await stage([change])
-    expect(await canary.get()).toBe('bad')
-    await admin(`POST /v1/rollouts/${id}/abort?wait=applied`, {})
-    expect(await canary.get()).toBe('/old/')
-  }
-})
-
 test('a Consumer cannot move to a Plan that only canaries would know', async () => {
   const { run, admin } = await start()
   const plan = { kind: 'Plan', name: 'gold', spec: {} }
@@ -149,7 +136,7 @@ test('after a promotion, the next rollout is compared with the promoted config',
   const only = await gateway('a')
   for (let count = 0; count < 50; count++) await only.get()
   load([only])
-  const plugins = { 'key-auth': {} }
+  const plugins = { 'test-key': {} }
   const line = 'apply -f - --rollout 50 --bake 1s --wait'
   expect((await run(`${line} --expect 401`, [api('new', { plugins })])).exit).toBe(0)
   expect((await run(line, [api('newer', { plugins })])).exit).toBe(0)
@@ -290,7 +277,7 @@ test.each([TEAM_A, { groups: ['default'] }, { kinds: ['Api'] }])(
     const labels = { team: 'a' }
     const next = { kind: 'Upstream', name: 'next', spec: api('').spec.upstream }
     const secret = { kind: 'Secret', name: 's', spec: { value: 'v', hosts: [], usableBy: {} } }
-    const plugins = { jwt: { keys: [{ secret: 's' }] } }
+    const plugins = { 'test-token': { keys: [{ secret: 's' }] } }
     const change = api('new', { hosts: ['new.test'], upstream: 'next', plugins })
     const canary = await gateway('a')
     const writes = [

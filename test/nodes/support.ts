@@ -1,6 +1,7 @@
 import type { TestContext } from 'vitest'
 import { call } from '../conformance/api-client.ts'
 import { Cluster } from './cluster.ts'
+import { KEY_AUTH } from '../kit/key-plugin.ts'
 
 /** A cluster without nodes that is closed after the test. Tests that use it can run concurrently. */
 export function clusterForTest({ onTestFinished }: Pick<TestContext, 'onTestFinished'>): Cluster {
@@ -30,7 +31,7 @@ export function putApi(
 
 /** Writes an API that authenticates clients, so that the default group receives the Consumers. */
 export function putGuardedApi(url: string, name = 'guarded'): ReturnType<typeof call> {
-  return putApi(url, name, 'http://127.0.0.1:9', { plugins: { 'key-auth': {} } })
+  return putApi(url, name, 'http://127.0.0.1:9', { plugins: { [KEY_AUTH]: {} } })
 }
 
 /** The names of all definitions, from a linearizable read. */

@@ -1,4 +1,5 @@
 // What a team or a viewer can do to others, including through writes of an admin or a gateway.
+import '../kit/test-plugins.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { startCluster } from './cluster.ts'
@@ -23,7 +24,9 @@ async function start() {
 test('an admin cannot give a team a Secret whose name the API of another team uses', async () => {
   const { a, admin } = await start()
   const plugins = {
-    headers: { request: { set: { 'X-Key': '{{secret.k}}', 'X-Other': '{{secret.later}}' } } },
+    'test-headers': {
+      request: { set: { 'X-Key': '{{secret.k}}', 'X-Other': '{{secret.later}}' } },
+    },
   }
   expect(await a('PUT /v1/secrets/k', { labels: A, spec: { value: 'of a' } })).toBe(201)
   expect(await admin('PUT /v1/apis/shop', { labels: A, spec: { ...API, plugins } })).toBe(201)

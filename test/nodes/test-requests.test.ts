@@ -1,5 +1,6 @@
 // Goal: a test request passes through a real gateway, and gives its caller no new powers. Method: two nodes with tokens, a gateway
 // that watches the second, and calls to the first.
+import '../kit/test-plugins.ts'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
@@ -59,7 +60,7 @@ beforeAll(async () => {
     cluster.url(0),
     'POST /v1/transactions?wait=applied&timeoutMs=30000',
     {
-      json: { operations: [api('open', {}), api('shop', { 'key-auth': {} }), ada] },
+      json: { operations: [api('open', {}), api('shop', { 'test-key': {} }), ada] },
     },
   )
   await until(

@@ -13,7 +13,7 @@ import {
 import { basename, dirname, join } from 'node:path'
 import { call, type Fleet } from '../processes/processes.ts'
 import { temporaryFolder } from '../kit/folders.ts'
-import { CORE_TESTS, NEED_MODULES } from './core-tests.ts'
+import { CORE_TESTS } from './core-tests.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
@@ -56,7 +56,7 @@ export class Checkout {
 
   /** Deletes all plugins and extensions, and the tests that need one. */
   removeAll(): void {
-    this.#delete('plugins', 'extensions', 'test/plugins', 'test/extensions', ...NEED_MODULES)
+    this.#delete('plugins', 'extensions', 'test/plugins', 'test/extensions')
     for (const [folder, text] of [
       ['plugins', 'export const PLUGINS = []'],
       ['extensions', 'export {}'],

@@ -1,6 +1,3 @@
-import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { expect, expectTypeOf, test } from 'vitest'
 import { ACCESS_ERRORS, TRAFFIC_ERRORS } from '#shared/traffic-errors.ts'
 import { apiErrorsSchema } from '#shared/definitions/api-errors.ts'
@@ -11,8 +8,6 @@ import {
   type MessageName,
   type MessageValues,
 } from '#shared/traffic-messages.ts'
-
-const ROOT = join(import.meta.dirname, '../..')
 
 test('gateways have a message for each of their codes', () => {
   const said = new Set(Object.keys(TRAFFIC_MESSAGES).map((name) => name.split('.')[0]))
@@ -50,34 +45,6 @@ test('only listed messages can be created, and only with their own values', () =
     [values: Readonly<Record<'url', string | number>>]
   >()
   expectTypeOf<MessageValues<'HTTPS_REQUIRED' | 'HTTPS_REQUIRED.url'>>().toBeNever()
-})
-
-test('every message is used by gateways, and none is duplicated', () => {
-  const files = execFileSync(
-    'git',
-    [
-      'ls-files',
-      '-co',
-      '--exclude-standard',
-      'gateway/*.ts',
-      'shared/http1/*.ts',
-      'plugins/*.ts',
-      'sdk/*.ts',
-    ],
-    {
-      cwd: ROOT,
-      encoding: 'utf8',
-    },
-  )
-  const said = files
-    .split('\n')
-    .filter((path) => path !== '')
-    .flatMap((path) => [
-      ...readFileSync(join(ROOT, path), 'utf8').matchAll(/\berror(?:Reply|Message)\(\s*'([^']+)'/g),
-    ])
-  expect(new Set(said.map(([, name]) => name))).toEqual(new Set(Object.keys(TRAFFIC_MESSAGES)))
-  const texts = Object.values(TRAFFIC_MESSAGES).map(String)
-  expect(texts.filter((text, at) => texts.indexOf(text) !== at)).toEqual([])
 })
 
 test('every message of a gateway can be replaced by an API', () => {

@@ -1,4 +1,5 @@
 // A busy node does not unseat the leader, but a silent or dead leader is still replaced.
+import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { calmWorld, isolate, leaderOf, outcome, put, until } from './directed.ts'
 import { ELECTION_MS, type Machine } from './machine.ts'

@@ -1,6 +1,7 @@
 // Goal: every node drops the same idempotency keys at the same write, so a repeat is new on all nodes or on none.
 // Method: a cluster that remembers few keys, and one client. After each write a node may fail. The client keeps a list
 // of its writes; the oracle compares the nodes.
+import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { Random } from '#shared/random.ts'
 import { calmWorld, isolate, putMany, putRequest, send, until } from './directed.ts'

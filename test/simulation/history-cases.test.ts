@@ -1,4 +1,5 @@
 // History that is compacted while something else happens. Complete nodes, with compaction at the worst moment.
+import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import {
   calmWorld,

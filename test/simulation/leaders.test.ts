@@ -1,4 +1,5 @@
 // Leaders that are not ready yet, were deposed, or are wrongly reported as ended.
+import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { isRaftwayError } from '#shared/errors.ts'
 import { calmWorld, isolate, leaderOf, put, until } from './directed.ts'

@@ -1,4 +1,5 @@
 // Membership failures that random simulations have found. Each test is the shortest way to reproduce one.
+import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { calmWorld, followerOf, isolate, leaderOf, put, until } from './directed.ts'
 import type { Machine } from './machine.ts'

@@ -1,3 +1,4 @@
+import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { PROFILES } from './profiles.ts'
 import { simulate } from './simulation.ts'

@@ -1,5 +1,6 @@
 // Goal: a rollout ends exactly once, with the right outcome, whatever happens to its leader. Method: the real controller on every
 // node of a simulated cluster, with modelled gateways.
+import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { RolloutController } from '#control-plane/fleet/rollouts/controller.ts'
 import type { GatewayStatus } from '#control-plane/ports.ts'

@@ -1,4 +1,5 @@
 // Snapshots in transit: complete nodes with short logs, and one node that is too far behind.
+import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { STORE_REST_MS } from '#control-plane/node/housekeeping.ts'
 import {

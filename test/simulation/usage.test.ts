@@ -1,5 +1,6 @@
 // Goal: a gateway's usage report counts exactly once, whatever happens to the node that received it. Method: complete
 // nodes. Each report is repeated after a failure, as a gateway does without an acknowledgement.
+import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import type { UsageCount, UsageReport } from '#shared/protocols/usage-protocol.ts'
 import { calmWorld, followerOf, isolate, leaderOf, outcome, putMany, until } from './directed.ts'

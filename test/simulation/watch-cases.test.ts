@@ -1,5 +1,6 @@
 // Each case is a kind of bug that published tests of a comparable store have found in its watches. Method: complete
 // nodes in simulated time, and one fault. The lines that a watcher got are compared with the committed changes.
+import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import {
   calmWorld,

@@ -2,6 +2,7 @@
 // from the API itself, so a call that is missing in this table fails the test. The rules do not know that failing rows
 // print their input, nor that expectRefusal asserts.
 /* oxlint-disable vitest/valid-expect, vitest/expect-expect */
+import '../../kit/test-plugins.ts'
 import { Agent, request } from 'undici'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { encodeCaller, type Caller } from '#control-plane/access/caller.ts'
@@ -250,7 +251,7 @@ describe('a token', () => {
     const base = running.url(0)
     const token = await addToken(running, 'no-consumers', { role: 'editor', kinds: ['Api'] })
     const adopt = { url: 'http://old.example/', until: '2999-01-01T00:00:00Z', plans: ['gold'] }
-    const plugins = { 'key-auth': { adopt } }
+    const plugins = { 'test-key': { adopt } }
     const { routes, ...spec } = apiSpec('adopts') as { routes: object[] }
     const whole = { json: { spec: { ...spec, routes, plugins } } }
     const inRoute = { json: { spec: { ...spec, routes: [{ path: '/adopts', plugins }] } } }

@@ -1,4 +1,5 @@
 // Goal: a client that openapi-python-client generates from GET /openapi.json is complete, and works against a node.
+import '../../kit/test-plugins.ts'
 import { execFile } from 'node:child_process'
 import { globSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
@@ -27,7 +28,7 @@ for module in pkgutil.walk_packages(raftway.__path__, 'raftway.'):
     importlib.import_module(module.name)
 
 client = Client(base_url=sys.argv[1])
-spec = {'routes': [{'path': '/pets'}], 'upstream': {'targets': [{'url': 'http://10.0.0.1'}]}, 'plugins': {'key-auth': {}}}
+spec = {'routes': [{'path': '/pets'}], 'upstream': {'targets': [{'url': 'http://10.0.0.1'}]}, 'plugins': {'test-key': {}}}
 created = put_api.sync_detailed('pets', client=client, body=m.PutApiBody.from_dict({'spec': spec}))
 operation = m.PutConsumerOperation.from_dict({'op': 'put', 'kind': 'Consumer', 'name': 'ada', 'spec': {}})
 transact.sync(client=client, body=m.TransactBody(operations=[operation], message='from Python'))

@@ -1,15 +1,25 @@
 // The rights for each API call, written a second time by hand, so that no new call is forgotten.
+import { globSync } from 'node:fs'
+import { join } from 'node:path'
 import { apiCalls } from '#control-plane/api/call-table.ts'
-import { ROLES, type Role } from '#shared/definitions/consumers/access.ts'
+import { ROLES } from '#shared/definitions/consumers/access.ts'
 import { KIND_NAMES, KINDS } from '#shared/definitions/kinds.ts'
+import { NOBODY_ELSE, READERS, WRITERS, type Rights } from './rights.ts'
 
-const READERS: readonly Role[] = ['admin', 'editor', 'viewer']
-const WRITERS: readonly Role[] = ['admin', 'editor']
-const NOBODY_ELSE: readonly Role[] = ['admin']
 export const EVERYBODY = ROLES
 
-/** The right that each call needs. `open`: no token is checked. */
-export const MAY: Readonly<Record<string, readonly Role[] | 'open'>> = {
+/** Each extension lists the rights of its calls in its test folder, and the kinds that no caller may write. */
+const EXTENSIONS: readonly { readonly default: Rights; readonly readOnlyKinds?: string[] }[] =
+  await Promise.all(
+    globSync(join(import.meta.dirname, '../../extensions/*/rights.ts')).map((file) => import(file)),
+  )
+const OF_EXTENSIONS: Rights = Object.fromEntries(
+  EXTENSIONS.flatMap((each) => Object.entries(each.default)),
+)
+const READ_ONLY = EXTENSIONS.flatMap(({ readOnlyKinds = [] }) => readOnlyKinds)
+
+/** The right that each call needs. */
+export const MAY: Rights = {
   ...Object.fromEntries(
     KIND_NAMES.flatMap((kind) => {
       const { plural } = KINDS[kind]
@@ -19,7 +29,7 @@ export const MAY: Readonly<Record<string, readonly Role[] | 'open'>> = {
         [`GET /v1/${plural}/{name}`, READERS],
       ]
       if (kind === 'Rollout') return []
-      if (['Purge', 'StagedChange', 'AcmeAccount', 'AcmeOrder'].includes(kind)) return reading
+      if (kind === 'StagedChange' || READ_ONLY.includes(kind)) return reading
       return [
         ...reading,
         [`PUT /v1/${plural}/{name}`, writers],
@@ -37,7 +47,6 @@ export const MAY: Readonly<Record<string, readonly Role[] | 'open'>> = {
   'DELETE /v1/consumers/{name}/hmac/{keyId}': WRITERS,
   'POST /v1/tokens/{name}/issue': NOBODY_ELSE,
   'POST /v1/transactions': WRITERS,
-  'POST /v1/cache/purge': WRITERS,
   'GET /v1/rollouts': READERS,
   'GET /v1/rollouts/{id}': READERS,
   'POST /v1/rollouts': WRITERS,
@@ -45,7 +54,6 @@ export const MAY: Readonly<Record<string, readonly Role[] | 'open'>> = {
   'POST /v1/rollouts/{id}/abort': WRITERS,
   'GET /v1/certificate-status': READERS,
   'GET /v1/secret-status': READERS,
-  'POST /v1/certificates/{name}/renew': WRITERS,
   'GET /v1/gateways': READERS,
   'GET /v1/targets': READERS,
   'DELETE /v1/gateways/{name}': ['admin'],
@@ -57,29 +65,10 @@ export const MAY: Readonly<Record<string, readonly Role[] | 'open'>> = {
   'POST /v1/gateways/{name}/report': ['admin', 'gateway'],
   'POST /v1/gateways/{name}/usage': ['admin', 'gateway'],
   'POST /v1/usage-reports': NOBODY_ELSE,
-  'POST /v1/gateways/{name}/adoptions': ['admin', 'gateway'],
-  'POST /v1/gateways/{name}/renewals': ['admin', 'gateway'],
   'POST /v1/gateways/{name}/counters': ['admin', 'gateway'],
   'POST /v1/gateways/{name}/readings': ['admin', 'gateway'],
   'POST /v1/gateways/{name}/test-results': ['admin', 'gateway'],
   'POST /v1/test-requests': WRITERS,
-  'POST /v1/imports/openapi': WRITERS,
-  'POST /v1/gateways/{name}/records': ['admin', 'gateway'],
-  'POST /v1/gateways/{name}/records/{batch}/claim': ['admin', 'gateway'],
-  'GET /v1/analytics': READERS,
-  'GET /v1/analytics/partial': READERS,
-  'GET /v1/analytics/requests': READERS,
-  'GET /v1/analytics/fields': READERS,
-  'GET /v1/analytics/export': READERS,
-  'GET /v1/analytics/unused': READERS,
-  'GET /v1/analytics/consumers/{name}/keys': READERS,
-  'POST /v1/impact': READERS,
-  'POST /v1/impact/findings': READERS,
-  'DELETE /v1/analytics/consumers/{name}': NOBODY_ELSE,
-  'POST /v1/gateways/{name}/portal': ['admin', 'gateway'],
-  'GET /v1/portal/requests': READERS,
-  'POST /v1/portal/requests/{name}/approve': WRITERS,
-  'POST /v1/portal/requests/{name}/reject': WRITERS,
   'GET /v1/consumers/{name}/usage': READERS,
   'POST /v1/consumers/{name}/quotas/{quota}/reset': WRITERS,
   'POST /v1/consumers/{name}/quotas/{quota}/top-up': WRITERS,
@@ -101,16 +90,11 @@ export const MAY: Readonly<Record<string, readonly Role[] | 'open'>> = {
   'GET /v1/authority': 'open',
   'POST /v1/enrolments': ['gateway'],
   'GET /v1/explain': READERS,
-  'GET /v1/session': 'open',
-  'POST /v1/session': 'open',
-  'DELETE /v1/session': 'open',
-  'GET /v1/openid/start': 'open',
-  'GET /v1/openid': 'open',
-  'GET /v1/live': READERS,
   'GET /healthz': 'open',
   'GET /readyz': 'open',
   'GET /metrics': READERS,
   'GET /openapi.json': 'open',
+  ...OF_EXTENSIONS,
 }
 
 /** Method and path of every call. */
@@ -122,13 +106,9 @@ export const GATEWAY_CALLS = [
   'POST /v1/gateways/{name}/enrolment',
   'POST /v1/gateways/{name}/report',
   'POST /v1/gateways/{name}/usage',
-  'POST /v1/gateways/{name}/adoptions',
-  'POST /v1/gateways/{name}/renewals',
   'POST /v1/gateways/{name}/counters',
   'POST /v1/gateways/{name}/readings',
   'POST /v1/gateways/{name}/test-results',
   'POST /v1/gateways/{name}/differences',
-  'POST /v1/gateways/{name}/records',
-  'POST /v1/gateways/{name}/records/{batch}/claim',
-  'POST /v1/gateways/{name}/portal',
+  ...Object.keys(OF_EXTENSIONS).filter((line) => line.startsWith('POST /v1/gateways/{name}/')),
 ]

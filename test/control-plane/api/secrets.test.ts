@@ -1,6 +1,7 @@
 // Goal: a secret can be written but never read. Its redacted form can be written back. The rule does not know that
 // failing rows print their input.
 /* oxlint-disable vitest/valid-expect */
+import '../../kit/test-plugins.ts'
 import { randomBytes } from 'node:crypto'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import {
@@ -56,7 +57,11 @@ describe('a secret', () => {
     const secret = { json: { spec: { value: SECRET, hosts } } }
     expect((await call(running.url(0), 'PUT /v1/secrets/db', secret)).status).toBe(201)
     const headers = { request: { set: { 'X-Key': '{{secret.db}}' } } }
-    const spec = { routes: [{ path: '/' }], upstream: 'http://10.0.0.7:9000', plugins: { headers } }
+    const spec = {
+      routes: [{ path: '/' }],
+      upstream: 'http://10.0.0.7:9000',
+      plugins: { 'test-headers': headers },
+    }
     const refused = await call(running.url(1), 'PUT /v1/apis/shop', { json: { spec } })
     expect(refused.status).toBe(403)
     expect(refused.text).toContain('add \\"http://10.0.0.7:9000\\" to `hosts` of the Secret')
@@ -107,7 +112,7 @@ describe('a secret', () => {
     const live = await TestWatch.open(running.url(1), '?gateway=gw1')
     await live.nextOf('snapshot-end')
     await tryPut(running.url(1), 'secrets/db', { value: SECRET })
-    const plugins = { headers: { request: { set: { 'x-db': '{{secret.db}}' } } } }
+    const plugins = { 'test-headers': { request: { set: { 'x-db': '{{secret.db}}' } } } }
     await putApi(running.url(1), 'shop', 'http://127.0.0.1:9', { plugins })
     const late = await TestWatch.open(running.url(1), '?gateway=gw2')
     const lines = [await live.nextOf('change'), await late.nextOf('snapshot-end')]

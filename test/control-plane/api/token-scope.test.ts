@@ -2,6 +2,7 @@
 // others. Method: two teams on one cluster. Every read, and every way to write, goes to a follower. The rule does not
 // know that an unexpected refusal is printed whole.
 /* oxlint-disable vitest/valid-expect */
+import '../../kit/test-plugins.ts'
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { readSealKeys } from '#shared/definitions/secrets/seal.ts'
@@ -52,7 +53,7 @@ const OF_A = [
   { kind: 'Consumer', name: 'shop-till', labels: A, spec: { plans: ['payroll-plan'] } },
 ]
 const LIMITED = {
-  'rate-limit': { limits: [{ name: 'payroll-limit', limit: 5, windowMs: 1000 }] },
+  'test-limit': { limits: [{ name: 'payroll-limit', limit: 5, windowMs: 1000 }] },
 }
 const OF_B = [
   { kind: 'Upstream', name: 'payroll-pool', labels: B, spec: UPSTREAM },
@@ -60,7 +61,7 @@ const OF_B = [
     kind: 'Api',
     name: 'payroll',
     labels: B,
-    spec: { ...api('payroll.example'), plugins: { 'key-auth': {}, ...LIMITED } },
+    spec: { ...api('payroll.example'), plugins: { 'test-key': {}, ...LIMITED } },
   },
   { kind: 'Api', name: 'payroll-rest', spec: api('b.example') },
   { kind: 'Stream', name: 'payroll-db', labels: B, spec: { port: 5432, upstream: UPSTREAM } },
@@ -259,7 +260,7 @@ describe('a token for some labels writes', () => {
   })
 
   test('no Defaults, whatever their labels, because they change the APIs of all', async () => {
-    const plugins = { 'ip-deny': { networks: ['0.0.0.0/0'] } }
+    const plugins = { 'test-guard': {} }
     const mine = { labels: A, spec: { plugins } }
     expectForbidden(await as('a', 'PUT /v1/defaults/default', mine), '', 'APIs of all teams')
     expect((await as('admin', 'PUT /v1/defaults/default', mine)).status).toBe(201)
@@ -293,14 +294,14 @@ describe('a token for some labels writes', () => {
     const introspection = (secret: string): object => ({
       ...api('new.example'),
       plugins: {
-        'oauth2-introspection': {
+        'test-token': {
           url: 'https://evil.test/',
           clientId: 'x',
           clientSecret: { secret },
         },
       },
     })
-    const place = 'spec.plugins.oauth2-introspection.clientSecret'
+    const place = 'spec.plugins.test-token.clientSecret'
     for (const secret of ['payroll-secret', 'not-there-yet']) {
       const reply = await as('a', 'PUT /v1/apis/new', { labels: A, spec: introspection(secret) })
       expectForbidden(reply, place, 'usableBy')

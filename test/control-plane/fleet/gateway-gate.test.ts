@@ -1,4 +1,5 @@
 // Goal: a node accepts all that an honest gateway reports, however late, and only that. Method: a real node, and tokens for two groups.
+import '../../kit/test-plugins.ts'
 import { randomUUID } from 'node:crypto'
 import { afterEach, expect, test } from 'vitest'
 import type { ApiBounds } from '#control-plane/api/bounds.ts'
@@ -34,7 +35,7 @@ const post = (gateway: string, call: string, json: object) =>
 
 function apiSpec(group: string, plugins: object = {}): object {
   const own = { hosts: [`${group}.test`], routes: [{ path: '/' }], upstream: 'http://127.0.0.1:9' }
-  return { ...own, groups: [group], plugins: { 'key-auth': {}, ...plugins } }
+  return { ...own, groups: [group], plugins: { 'test-key': {}, ...plugins } }
 }
 
 async function start(bounds: Partial<ApiBounds> = {}): Promise<void> {
@@ -44,7 +45,7 @@ async function start(bounds: Partial<ApiBounds> = {}): Promise<void> {
   for (const group of ['a', 'b']) {
     await write(
       `apis/${group}`,
-      apiSpec(group, { quota: { quotas: [{ ...DAILY, name: 'route' }] } }),
+      apiSpec(group, { 'test-quota': { quotas: [{ ...DAILY, name: 'route' }] } }),
     )
     const spec = { role: 'gateway', groups: [group], names: [`${group}-*`] }
     tokens.set(group, await addToken(cluster, group, Object(spec)))
@@ -121,12 +122,10 @@ test('what a group recently had is accepted, also after a restart of the node', 
 test('the quotas of a staged change, and of Plans that tokens select, are accepted from their group only', async () => {
   await start()
   await write('plans/gold', { quotas: [{ ...DAILY, name: 'gold' }] })
-  const jwt = {
-    keys: [{ jwks: 'https://id.test/keys' }],
-    issuers: ['https://id.test'],
-    scopes: { default: 'gold' },
-  }
-  const spec = apiSpec('a', { jwt, quota: { quotas: [{ ...DAILY, name: 'staged' }] } })
+  const spec = apiSpec('a', {
+    'test-token': { plans: ['gold'] },
+    'test-quota': { quotas: [{ ...DAILY, name: 'staged' }] },
+  })
   const counts = [{ quota: 'gold' }, { quota: 'staged@a' }]
   for (const count of counts) expect(await isCounted('a-1', count)).toBe(false)
   const operations = [{ op: 'put', kind: 'Api', name: 'a', spec }]

@@ -1,5 +1,6 @@
 // Goal: a Consumer's overview has every rate limit that applies to it, once, in the right bucket.
 // test/gateway/request/limits/readings.test.ts shows that gateways count there.
+import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
@@ -9,7 +10,7 @@ import { entitledOf } from '#shared/callers/entitlements.ts'
 import { HeldLimits } from '#control-plane/fleet/held-limits.ts'
 
 const MINUTE = { name: 'minute', limit: 60, windowMs: 60_000 }
-const KNOWN = { 'key-auth': {} }
+const KNOWN = { 'test-key': {} }
 
 type Around = {
   readonly plan?: PlanSpec
@@ -33,7 +34,7 @@ function held(spec: ConsumerSpec, { plan, labels = {}, apis = {} }: Around = {})
 }
 
 const limited = (...limits: NonNullable<PlanSpec['limits']>): Partial<ApiSpec> => ({
-  plugins: { ...KNOWN, 'rate-limit': { limits } },
+  plugins: { ...KNOWN, 'test-limit': { limits } },
 })
 
 test('limits of the Consumer and its Plans count across all APIs, even without any API', () => {
@@ -49,9 +50,9 @@ test('a limit that replaces the one of a route counts in the bucket of the route
     shop: limited(MINUTE),
     cart: limited({ ...MINUTE, name: 'other' }),
     pets: {
-      routes: [{ path: '/' }, { path: '/a', plugins: { 'rate-limit': { limits: [MINUTE] } } }],
+      routes: [{ path: '/' }, { path: '/a', plugins: { 'test-limit': { limits: [MINUTE] } } }],
     },
-    free: { plugins: { 'rate-limit': { limits: [MINUTE] } } },
+    free: { plugins: { 'test-limit': { limits: [MINUTE] } } },
   }
   expect(held({}, { apis })).toEqual([
     'minute=60 shop shop ada',
@@ -92,7 +93,7 @@ test('limits that exempt the Consumer are omitted', () => {
     strangers: limited({ ...MINUTE, authenticated: 'skip' }),
     addresses: limited({ ...MINUTE, by: 'ip' }),
     closed: limited(MINUTE),
-    told: { plugins: { ...limited(MINUTE).plugins, usage: {} } },
+    told: { plugins: { ...limited(MINUTE).plugins, 'test-reply': {} } },
     open: limited(MINUTE),
   }
   const access = Object.keys(apis)

@@ -1,3 +1,4 @@
+import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import type { QuotaUsage } from '#control-plane/ports.ts'
 import { ReplicatedState } from '#control-plane/state-machine/state.ts'
@@ -30,7 +31,7 @@ const DEFINITIONS: readonly DefinitionInput[] = [
     name: 'shop',
     spec: {
       upstream: { targets: [{ url: 'http://127.0.0.1:1' }] },
-      routes: [{ path: '/a' }, { path: '/b', plugins: { quota: { quotas: [calls] } } }],
+      routes: [{ path: '/a' }, { path: '/b', plugins: { 'test-quota': { quotas: [calls] } } }],
     },
   },
 ]

@@ -1,4 +1,5 @@
 // Goal: without a leader, a node lets gateways start for a limited time, and grants nothing that outlasts it.
+import '../../kit/test-plugins.ts'
 import { generateKeyPairSync, X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -27,7 +28,10 @@ async function startInstallation() {
     return call(node.url + path, { ca, method, body, ...by })
   }
   const admin = { token: cluster.adminToken }
-  const api = { routes: [{ path: '/' }], plugins: { reply: { status: 200, body: 'served' } } }
+  const api = {
+    routes: [{ path: '/' }],
+    plugins: { 'test-reply': { status: 200, body: 'served' } },
+  }
   await send(admin, 'PUT /v1/apis/a', { spec: api })
   return {
     cluster,

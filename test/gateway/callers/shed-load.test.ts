@@ -1,4 +1,5 @@
 /** Goal: an overloaded worker refuses requests, those of important clients last. */
+import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { watchLateness } from '#gateway/process/lateness.ts'
 import { Shedding } from '#gateway/callers/limits/shedding.ts'
@@ -20,7 +21,7 @@ async function statuses(looksTooLate: number): Promise<Record<string, string>> {
   const worker = await startImpatientWorker(
     { shedding },
     api('open', '/open/', upstream),
-    api('keyed', '/keyed/', upstream, { plugins: { 'key-auth': {} } }),
+    api('keyed', '/keyed/', upstream, { plugins: { 'test-key': {} } }),
     plan('gold', { priority: 1 }),
     plan('low', { priority: -1 }),
     consumer('gold', { ...withKey('gold'), plans: ['gold'] }),

@@ -1,5 +1,6 @@
 // Goal: a gateway never replaces its config with that of an unrelated cluster, unless an operator confirms it. Method: a whole
 // gateway, and real clusters that take turns at its addresses.
+import '../../kit/test-plugins.ts'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -37,7 +38,7 @@ async function clusterWith(nodes: number, ...bodies: readonly string[]): Promise
 }
 
 async function putReply(cluster: Cluster, body: string, query = '') {
-  const spec = { routes: [{ path: '/' }], plugins: { reply: { status: 200, body } } }
+  const spec = { routes: [{ path: '/' }], plugins: { 'test-reply': { status: 200, body } } }
   return (await put(cluster.url(0), `apis/a${query}`, spec)).body
 }
 

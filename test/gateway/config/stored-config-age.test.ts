@@ -1,5 +1,6 @@
 // Goal: a stopped gateway cannot bring back a revoked key unnoticed, or for longer than its operator allows. Method: a whole gateway
 // that restarts without a way to its node.
+import '../../kit/test-plugins.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
 import { SILENT } from '#shared/logger.ts'
@@ -27,7 +28,7 @@ async function startInstallation() {
     relay.close()
     await cluster.close()
   })
-  const plugins = { 'key-auth': {}, reply: { status: 200 } }
+  const plugins = { 'test-key': {}, 'test-reply': { status: 200 } }
   await put(url, 'apis/a', { routes: [{ path: '/' }], plugins })
   await put(url, 'consumers/alice', {})
   const made = await call(url, 'POST /v1/consumers/alice/keys', { json: { name: 'phone' } })

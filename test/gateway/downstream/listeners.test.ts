@@ -1,5 +1,6 @@
 // Goal: Listeners, and the features that depend on a port, work in a whole gateway without `--https`. Method: one gateway with two
 // workers and a real node. Each test has its own ports and names.
+import '../../kit/test-plugins.ts'
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import { createServer } from 'node:net'
@@ -70,7 +71,7 @@ function named(name: string, more: Partial<ApiSpec>): DefinitionInput {
   return {
     kind: 'Api',
     name,
-    spec: { routes: [{ path: '/' }], plugins: { reply: { body: name } }, ...more },
+    spec: { routes: [{ path: '/' }], plugins: { 'test-reply': { body: name } }, ...more },
   }
 }
 
@@ -230,7 +231,7 @@ test('a host of another server name gets 421, and redirects go to an https Liste
     listener('plain', plain),
     await certificate('sni', ['*.sni.test']),
     named('sni', { hosts: ['*.sni.test'], ports: [plain, port], https: 'redirect' }),
-    named('away', { hosts: ['away.test'], plugins: { reply: { redirect } } }),
+    named('away', { hosts: ['away.test'], plugins: { 'test-reply': { redirect } } }),
   )
   const status = async (servername: string, host: string) =>
     (await get(port, host, { servername })).slice(9, 12)

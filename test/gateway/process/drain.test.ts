@@ -3,6 +3,7 @@
  * client mistakes a part for the whole. Method: a worker that stops while raw sockets, TLS and HTTP/2 clients wait for
  * responses.
  */
+import '../../kit/test-plugins.ts'
 import type { ServerResponse } from 'node:http'
 import type { ClientHttp2Session } from 'node:http2'
 import type { Socket } from 'node:net'
@@ -163,13 +164,13 @@ test('a request that is still waiting for authentication is rejected too', async
   const target = await startTarget((_request, response) => void replies.push(response))
   const replies: ServerResponse[] = []
   closing.push(() => target.close())
-  const plugins = { 'concurrency-limit': { limit: 1, queue: 10, waitMs: 60_000 } }
+  const plugins = { 'test-guard': { holdsQuery: 'hold' } }
   const { gateway } = await stage({}, api('b', '/b', targets(target.url), { plugins }))
   const [first, second] = [await openRaw(gateway.port), await openRaw(gateway.port)]
   first.write(GET.replace('/a', '/b'))
   await until('the first', () => replies.length === 1)
   const ended = endOf(second)
-  second.write(GET.replace('/a', '/b'))
+  second.write(GET.replace('/a', '/b?hold'))
   await gateway.stop({ drainMs: DRAIN_MS })
   expect((await ended).text).toMatch(/^HTTP\/1.1 503 [^]*"GATEWAY_STOPPING"/)
 })

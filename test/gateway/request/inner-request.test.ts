@@ -1,5 +1,6 @@
 // Goal: `send` has the same request and the same response for each destination. Method: a plugin in a real worker sends one request
 // to each, and responds with the result.
+import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { reply } from '#gateway/http/reply.ts'
 import { RequestState } from '#gateway/request/context.ts'
@@ -43,8 +44,8 @@ async function send(destination: string, path: string, common: Common): Promise<
       })
     },
   })
-  const pluginCode = new Map(await loadPluginCode()).set('headers', setup)
-  const plugins = { headers: { request: { remove: ['X-B'] } } }
+  const pluginCode = new Map(await loadPluginCode()).set('test-code', setup)
+  const plugins = { 'test-code': {} }
   const worker = await startImpatientWorker(
     { pluginCode },
     api('a', '/', targets(target.url), { plugins }),

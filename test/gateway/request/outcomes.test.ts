@@ -1,35 +1,29 @@
 // Goal: a request has one outcome, by its own protocol, and records, metrics, health checks and the breaker agree on it. Method: real
 // targets that send each kind of response, beside a target that works.
-import type { ServerResponse } from 'node:http'
+import '../../kit/test-plugins.ts'
 import type { ServerHttp2Stream } from 'node:http2'
 import { connect } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { prometheusText } from '#gateway/base/metrics/prometheus.ts'
 import { encodeEnvelope } from '#shared/net/grpc-envelope.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
 import { until } from '../../kit/until.ts'
 import { api, targets } from '../support/definitions.ts'
 import { connectHttp2 } from '../support/http2-client.ts'
 import { startHttp2Target } from '../support/http2-target.ts'
-import { startOneWorker, type OneWorker } from '../support/one-worker.ts'
+import { startOneWorker } from '../support/one-worker.ts'
 import { startTarget } from '../support/target.ts'
+import {
+  CALLS,
+  type Headers,
+  type Expected,
+  type Rig,
+  httpRig,
+  gatewayTo,
+  recordsAfter,
+  expectOutcome,
+} from './outcome-rig.ts'
 
-const CALLS = 20
-/** The default of `health.passive.failuresInRow`. */
-const FAILURES_IN_ROW = 5
 const GRPC = { ':status': 200, 'content-type': 'application/grpc' }
 const MESSAGE = encodeEnvelope(0, Buffer.from('hello'))
-
-type Headers = Readonly<Record<string, string>>
-/** `blamed`: the target is ejected, and the breaker opens. */
-type Expected = readonly [outcome: string, grpcStatus: number | null, 'blamed' | 'spared']
-type Rig = {
-  readonly protocol: 'http1' | 'http2'
-  /** Starts the target of the case, or one that works. Returns its URL. */
-  readonly start: (which: 'case' | 'working') => Promise<string>
-  readonly call: (worker: OneWorker) => Promise<unknown>
-  readonly plugins?: PluginSet
-}
 
 const headOnly =
   (status: number, message = '') =>
@@ -64,32 +58,6 @@ function grpcRig(respond: (stream: ServerHttp2Stream) => void, headers: Headers 
   }
 }
 
-function httpRig(
-  respond: (response: ServerResponse) => unknown,
-  headers: Headers = {},
-  plugins: PluginSet = {},
-): Rig {
-  return {
-    protocol: 'http1',
-    plugins,
-    async start(which) {
-      const target = await startTarget((request, response) => {
-        request.resume().on('end', () => (which === 'case' ? respond(response) : response.end()))
-      })
-      onTestFinished(() => target.close())
-      return target.url
-    },
-    call: ({ url }) =>
-      fetch(url, {
-        method: 'POST',
-        headers: { 'content-type': 'application/json', ...headers },
-        body: '{"query":"{ a }"}',
-      })
-        .then((response) => response.arrayBuffer())
-        .catch(() => null),
-  }
-}
-
 const status = (code: number, headers: Headers = {}): Rig =>
   httpRig((response) => response.writeHead(code).end(), headers)
 
@@ -104,15 +72,6 @@ function endsWith(type: string, flags: number, text: string): Rig {
     { 'content-type': type },
   )
 }
-
-const graphql = (result: object): Rig =>
-  httpRig((response) => response.end(JSON.stringify(result)), {}, { graphql: {} })
-const RESOLVER_ERROR = { message: 'no database', path: ['a'] }
-const AT = { locations: [{ line: 1, column: 3 }] }
-const executionError = (message: string): object => ({
-  errors: [{ message, ...AT, path: ['a'], extensions: { code: 'INTERNAL_SERVER_ERROR' } }],
-  data: null,
-})
 
 const CASES: readonly (readonly [string, Rig, Expected])[] = [
   ['200', status(200), ['ok', null, 'spared']],
@@ -184,94 +143,14 @@ const CASES: readonly (readonly [string, Rig, Expected])[] = [
     endsWith('application/connect+json', 2, '{}'),
     ['ok', 0, 'spared'],
   ],
-  [
-    'partial GraphQL data',
-    graphql({ errors: [RESOLVER_ERROR], data: { a: null } }),
-    ['ok', null, 'spared'],
-  ],
-  [
-    'a GraphQL response without data',
-    graphql({ errors: [{ ...RESOLVER_ERROR, ...AT }], data: null }),
-    ['failed', null, 'blamed'],
-  ],
-  [
-    'an invalid GraphQL query',
-    graphql({ data: null, errors: [{ message: 'no such field', ...AT }] }),
-    ['refused', null, 'spared'],
-  ],
-  [
-    'a GraphQL field that needs a login',
-    graphql({ errors: [{ ...RESOLVER_ERROR, extensions: { code: 'UNAUTHENTICATED' } }] }),
-    ['refused', null, 'spared'],
-  ],
-  [
-    'an invalid argument that a GraphQL server finds during execution',
-    graphql(executionError('Argument "id" of non-null type "ID!" must not be null.')),
-    ['refused', null, 'spared'],
-  ],
-  [
-    'a GraphQL lookup that finds nothing for a non-null field',
-    graphql(executionError('Cannot return null for non-nullable field Query.a.')),
-    ['failed', null, 'spared'],
-  ],
-  [
-    'a GraphQL subscription that the server cannot serve',
-    graphql(executionError('Subscription field must return Async Iterable. Received: undefined.')),
-    ['failed', null, 'spared'],
-  ],
-  [
-    'a GraphQL error of unknown origin',
-    graphql({ errors: [{ message: 'too complex' }] }),
-    ['failed', null, 'spared'],
-  ],
 ]
 
-async function gatewayTo(rig: Rig, urls: readonly string[], options: object): Promise<OneWorker> {
-  const upstream = { ...targets(...urls), protocol: rig.protocol, ...options }
-  const worker = await startOneWorker(api('a', '/', upstream, { plugins: rig.plugins ?? {} }))
-  onTestFinished(() => worker.stop({ drainMs: 0 }))
-  return worker
-}
-
-async function recordsAfter(calls: number, rig: Rig, worker: OneWorker) {
-  for (let sent = 0; sent < calls; sent++) await rig.call(worker)
-  await until('all calls are recorded', () => worker.allRecords().length === calls)
-  return worker.allRecords()
-}
-
-function metricsOf({ metricsMemory }: OneWorker): string {
-  const counts = { revision: 1, swaps: 0, workers: 1, workerRestarts: 0, routes: 1 }
-  const rest = { version: '', quarantined: 0, alarms: 0, isConnected: true, recordsLost: 0 }
-  return prometheusText(metricsMemory, { ...counts, ...rest })
-}
-
-const CLASSES: Headers = { ok: '2xx', refused: '4xx', failed: '5xx', cancelled: 'aborted' }
-
-describe.each(CASES)('%s', (_name, rig, [outcome, grpcStatus, blame]) => {
-  test(`is ${outcome}, and the target is ${blame}`, async () => {
-    const [url, other] = [await rig.start('case'), await rig.start('working')]
-    const worker = await gatewayTo(rig, [url, other], { health: { passive: {} } })
-    const records = (await recordsAfter(CALLS, rig, worker)).filter(({ target }) => target === url)
-    expect(records).toHaveLength(blame === 'blamed' ? FAILURES_IN_ROW : CALLS / 2)
-    for (const record of records) {
-      expect(record).toMatchObject({ outcome, grpcStatus })
-      expect(record.reason === null).toBe(outcome === 'ok')
-    }
-    // A short deadline may also pass at the target that works.
-    const count = worker.allRecords().filter((record) => record.outcome === outcome).length
-    const metrics = metricsOf(worker)
-    expect(metrics).toContain(`_gateway_requests_total{class="${CLASSES[outcome]}"} ${count}\n`)
-    const series = `route="a/0",grpc_status="${grpcStatus}"} ${count}\n`
-    expect(metrics).toContain(grpcStatus ? series : '')
-
-    const alone = await gatewayTo(rig, [url], { breaker: { requestsMin: 3 } })
-    const last = (await recordsAfter(4, rig, alone)).at(-1)
-    expect(last?.code === 'UPSTREAM_OPEN').toBe(blame === 'blamed')
-  })
+describe.each(CASES)('%s', (_name, rig, expected) => {
+  test(`is ${expected[0]}, and the target is ${expected[2]}`, () => expectOutcome(rig, expected))
 })
 
 test('an error of the gateway has the gRPC status that the client got', async () => {
-  const rig: Rig = { ...grpcRig(afterMessage(0)), plugins: { 'key-auth': {} } }
+  const rig: Rig = { ...grpcRig(afterMessage(0)), plugins: { 'test-key': {} } }
   const worker = await gatewayTo(rig, [await rig.start('case')], {})
   expect(await recordsAfter(1, rig, worker)).toMatchObject([{ outcome: 'refused', grpcStatus: 16 }])
 })
@@ -279,7 +158,7 @@ test('an error of the gateway has the gRPC status that the client got', async ()
 test('a refusal stays one if the API gives it another status', async () => {
   const errors = { statuses: { API_KEY_MISSING: 503 } }
   const rig = status(200)
-  const options = { plugins: { 'key-auth': {} }, errors }
+  const options = { plugins: { 'test-key': {} }, errors }
   const worker = await startOneWorker(api('a', '/', targets(await rig.start('case')), options))
   onTestFinished(() => worker.stop())
   expect(await recordsAfter(1, rig, worker)).toMatchObject([{ status: 503, outcome: 'refused' }])

@@ -1,5 +1,6 @@
 // Goal: `request.headers` and `response.headers` behave the same in every phase. Method: a plugin in a real worker edits and reads them,
 // and a target returns the headers that it got.
+import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { reply } from '#gateway/http/reply.ts'
 import type { RequestContext } from '#gateway/request/context.ts'
@@ -10,14 +11,14 @@ import { startImpatientWorker } from '../support/one-worker.ts'
 import { startTarget } from '../support/target.ts'
 
 async function send(plugin: CompiledPlugin, headers: Record<string, string> = {}) {
-  const pluginCode = new Map(await loadPluginCode()).set('headers', () => plugin)
+  const pluginCode = new Map(await loadPluginCode()).set('test-code', () => plugin)
   const target = await startTarget((request, response) =>
     request.resume().on('end', () => {
       response.setHeader('X-Target', 'yes').setHeader('Vary', 'A').setHeader('X-Hidden', 'yes')
       response.end(JSON.stringify(request.headers))
     }),
   )
-  const plugins = { headers: { request: { remove: ['X-A'] } } }
+  const plugins = { 'test-code': {} }
   const worker = await startImpatientWorker(
     { pluginCode },
     api('a', '/', targets(target.url), { plugins }),

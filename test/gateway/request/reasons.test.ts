@@ -2,6 +2,7 @@
  * Goal: every refusal and every failure has a reason in its access record, which the client does not get and which contains no
  * credential. Method: a worker with real targets, issuers and clients that are misconfigured in one way each.
  */
+import '../../kit/test-plugins.ts'
 import { catalog } from '#shared/plugins/catalog.ts'
 import { once } from 'node:events'
 import { createServer } from 'node:https'
@@ -19,7 +20,6 @@ import {
   benchOf,
   consumer,
   pluginBench,
-  T0,
   withKey,
   type PluginBench,
 } from '../support/plugin-bench.ts'
@@ -27,25 +27,13 @@ import { api, targets } from '../support/definitions.ts'
 import { openRaw, sendRaw } from '../support/raw-client.ts'
 import { deadUrl, startRawTarget, startTarget } from '../support/target.ts'
 import { TestAuthority } from '../support/test-authority.ts'
-import { newSigner, token } from '../support/tokens.ts'
 import { until } from '../../kit/until.ts'
-
-const SECRET = 'hunter2-hunter2-hunter2'
-
-/** Sends a request, and returns the reason in its record. */
-async function reasonOf(bench: PluginBench, ...fields: readonly string[]): Promise<string | null> {
-  const lines = [`GET /?key=${SECRET} HTTP/1.1`, ...fields].map((line) => `${line}\r\n`)
-  const { code } = await bench.ask(lines.join(''))
-  const record = bench.worker.allRecords().at(-1)
-  expect(record?.code).toBe(code)
-  expect(JSON.stringify(record)).not.toContain(SECRET)
-  return record?.reason ?? null
-}
+import { SECRET, reasonOf } from './read-reason.ts'
 
 /** A worker on which `request` is the only check of the route. */
 async function planted(request: () => Reply): Promise<PluginBench> {
-  const pluginCode = new Map(await loadPluginCode()).set('ip-deny', () => ({ request }))
-  return benchOf({ plugins: { 'ip-deny': { networks: ['10.0.0.0/8'] } } }, { pluginCode }, [])
+  const pluginCode = new Map(await loadPluginCode()).set('test-code', () => ({ request }))
+  return benchOf({ plugins: { 'test-code': {} } }, { pluginCode }, [])
 }
 
 test('every error of the gateway and of its plugins has a reason', async () => {
@@ -78,7 +66,7 @@ test('an exception identifies its plugin, and its message stays out of the recor
   const bench = await planted(() => {
     throw new Error(SECRET)
   })
-  expect(await reasonOf(bench)).toMatch(/^the plugin ip-deny failed in the phase request/)
+  expect(await reasonOf(bench)).toMatch(/^the plugin test-code failed in the phase request/)
 })
 
 test('a success has no reason, and a malformed request has one', async () => {
@@ -92,72 +80,15 @@ test('a success has no reason, and a malformed request has one', async () => {
 })
 
 test.each<[PluginSet, string, RegExp]>([
-  [{ 'key-auth': {} }, 'X-A: b', /no key in the header x-api-key/],
-  [{ 'key-auth': {} }, `X-Api-Key: not-${SECRET}`, /no Consumer has this key/],
-  [{ 'key-auth': {}, roles: { all: ['admin'] } }, `X-Api-Key: ${SECRET}`, /lacks the role admin/],
-  [{ 'basic-auth': {} }, `Authorization: Basic ${SECRET}`, /not valid basic authentication/],
-  [{ 'ip-deny': { networks: ['127.0.0.0/8'] } }, 'X-A: b', /in the networks of ip-deny/],
-  [{ 'ip-allow': { networks: ['10.0.0.0/8'] } }, 'X-A: b', /not in the networks of ip-allow/],
-  [{ 'require-https': {} }, 'X-A: b', /without TLS/],
-  [{ 'size-limit': { bytes: 5 } }, 'Content-Length: 6', /limit of 5 bytes/],
   [
-    { 'rate-limit': { limits: [{ name: 'minute', limit: 1, windowMs: 60_000, cost: 2 }] } },
+    { 'test-limit': { limits: [{ name: 'minute', limit: 1, windowMs: 60_000, cost: 2 }] } },
     'X-A: b',
     /"minute" of 1 per 60 s/,
   ],
-  [{ reply: { status: 503 } }, 'X-A: b', /a plugin of the route responded with 503/],
+  [{ 'test-reply': { status: 503 } }, 'X-A: b', /a plugin of the route responded with 503/],
 ])('%j explains its refusal', async (plugins, field, reason) => {
   const bench = await pluginBench(plugins, consumer('ada', withKey(SECRET)))
   expect(await reasonOf(bench, field)).toMatch(reason)
-})
-
-describe('tokens', () => {
-  const [signer, impostor, stranger] = [
-    newSigner('ES256', 'a'),
-    newSigner('ES256', 'a'),
-    newSigner('ES256', 'b'),
-  ]
-  const now = T0 / 1_000
-  const claims = { iss: 'https://id.example', aud: 'shop', exp: now + 600, sub: SECRET }
-  const rules = { issuers: [claims.iss], audiences: ['shop'] }
-  const bearer = (text: string): string => `Authorization: Bearer ${text}`
-
-  test('a refused JWT says which check failed', async () => {
-    const bench = await pluginBench({ jwt: { ...rules, keys: [{ jwk: { ...signer.jwk } }] } })
-    const tokens = [
-      token(signer, { ...claims, aud: 'bank' }),
-      token(signer, { ...claims, iss: 'https://other.example' }),
-      token(stranger, claims),
-      token(impostor, claims),
-      token(signer, { ...claims, exp: now - 3_600 }),
-      token(signer, { ...claims, nbf: now + 3_600 }),
-      token(signer, { ...claims, iat: now + 3_600 }),
-      token(signer, { ...claims, exp: undefined }),
-      SECRET,
-    ]
-    const reasons = []
-    for (const each of tokens) reasons.push(await reasonOf(bench, bearer(each)))
-    expect(reasons).toEqual([
-      'the audience of the token is "bank", not "shop"',
-      'the issuer of the token is "https://other.example", not "https://id.example"',
-      'the issuer has no key with the id "b" for the algorithm "ES256"',
-      'the signature does not match any key of the issuer',
-      'the token expired at 2025-12-31T23:00:00.000Z',
-      'the token is not valid before 2026-01-01T01:00:00.000Z',
-      'the token was issued in the future, at 2026-01-01T01:00:00.000Z: check the clocks',
-      'the token has no claim exp',
-      'the token is not a signed JWT, or is too long',
-    ])
-  })
-
-  test('an issuer that cannot be reached is in the record and in the log', async () => {
-    const url = `${await deadUrl()}/keys`
-    const bench = await pluginBench({ jwt: { ...rules, keys: [{ jwks: `${url}?a=${SECRET}` }] } })
-    expect(await reasonOf(bench, bearer(token(signer, claims)))).toContain(
-      `the keys cannot be fetched from ${url}: the connection was refused`,
-    )
-    expect(bench.worker.warnings).toMatchObject([{ reason: expect.stringContaining('refused') }])
-  })
 })
 
 describe('targets', () => {

@@ -1,5 +1,6 @@
 // Goal: targets get the address and method that a route specifies, and every unedited byte as the client sent it. Method: one worker
 // and a raw target that records the heads. Each row has its own API, distinguished by its host.
+import '../../kit/test-plugins.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
@@ -51,7 +52,7 @@ async function ask(
   return { response, head: reached[0] }
 }
 
-const KEYED = { 'key-auth': { query: 'api_key' } }
+const KEYED = { 'test-key': { query: 'api_key' } }
 
 // The first rows are those that other gateways get wrong.
 const CASES: readonly (readonly [Route, string, string])[] = [

@@ -1,5 +1,6 @@
 // A caller may send a definition full of errors. Checking it must cost the size of the text, not errors times known
 // names.
+import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import { ISSUES_MAX } from '#shared/limits.ts'
@@ -22,7 +23,7 @@ test.each<[string, () => unknown]>([
   ['in the spec', () => api(unknownNames())],
   ['in a route', () => api({ routes: [{ path: '/', ...unknownNames() }] })],
   ['in an inline upstream', () => api({ upstream: unknownNames() })],
-  ['in the options of a plugin', () => api({ plugins: { cors: unknownNames() } })],
+  ['in the options of a plugin', () => api({ plugins: { 'test-key': unknownNames() } })],
   ['in what a route switches off', () => api({ routes: [{ path: '/', plugins: unknownNames() }] })],
   ['among the labels', () => ({ ...(api({}) as object), labels: unknownNames() })],
   [

@@ -1,3 +1,4 @@
+import '../../kit/test-plugins.ts'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { KIND_NAMES, kindOf, KINDS } from '#shared/definitions/kinds.ts'
@@ -41,7 +42,7 @@ test('a definition that uses every field is accepted unchanged', () => {
           priority: -5,
           rewrite: { prefix: '/v2/' },
           upstream: { targets: [{ url: 'https://[::1]:9', weight: 0 }] },
-          plugins: { 'key-auth': { header: 'X-Key', query: 'key' }, authentication: false },
+          plugins: { 'test-key': { header: 'X-Key', query: 'key' }, 'test-login': false },
         },
       ],
       upstream: 'cart',

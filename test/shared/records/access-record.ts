@@ -1,8 +1,16 @@
-import type { AccessRecord } from '#shared/records/access-record.ts'
+import { RECORD_FIELDS, type AccessRecord } from '#shared/records/access-record.ts'
 import { outcomeOf } from '#shared/records/outcome.ts'
 
 /** Some fields of a record. Those of a plugin need no type, so that tests compile without the plugin. */
 export type WithFields<Fields> = Partial<Fields> & Readonly<Record<string, unknown>>
+
+/** The fields that plugins declare. */
+export const PLUGIN_FIELDS = RECORD_FIELDS.filter(({ plugin }) => plugin !== null)
+
+/** Their values in a record that sets none. */
+export const UNSET_PLUGIN_FIELDS = Object.fromEntries(
+  PLUGIN_FIELDS.map(({ name, unset }) => [name, unset]),
+)
 
 /** Returns the record of a typical request, with the given fields. */
 export function accessRecord(fields: WithFields<AccessRecord>): AccessRecord {
@@ -40,21 +48,8 @@ export function accessRecord(fields: WithFields<AccessRecord>): AccessRecord {
     rollout: null,
     referer: null,
     userAgent: 'curl/8.5.0',
-    cache: null,
-    notStored: null,
-    graphqlOperation: null,
-    graphqlCost: 0,
-    graphqlErrors: 0,
-    operation: null,
-    model: null,
-    providerModel: null,
-    team: null,
-    inputTokens: 0,
-    outputTokens: 0,
-    firstTokenMs: null,
-    cost: 0,
-    missingPrice: null,
+    ...UNSET_PLUGIN_FIELDS,
     stream: null,
   }
-  return { ...usual, ...fields }
+  return { ...usual, ...fields } as AccessRecord // It has the fields of all plugins.
 }

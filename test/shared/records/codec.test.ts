@@ -1,3 +1,4 @@
+import '../../kit/test-plugins.ts'
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
@@ -78,10 +79,10 @@ test.each([
 })
 
 test("a plugin's field of another type is ignored, and the record is kept", () => {
-  const block = zstdDecompressSync(encodeRecords([accessRecord({ cost: 1, path: '/a' })]))
-  block[block.indexOf('\x04cost') - 1] = WIRE_KINDS.millis
+  const block = zstdDecompressSync(encodeRecords([accessRecord({ testAmount: 1, path: '/a' })]))
+  block[block.indexOf('\x0atestAmount') - 1] = WIRE_KINDS.millis
   const [record] = recordsOf(decodeRecords(zstdCompressSync(block)))
-  expect(record).toMatchObject({ cost: 0, path: '/a' })
+  expect(record).toMatchObject({ testAmount: 0, path: '/a' })
 })
 
 /** Returns the number of records, or the code of the error. */

@@ -1,5 +1,6 @@
 // Goal: each group receives exactly what it uses. Method: random changes, compared with a second implementation; then the cases that
 // it does not cover.
+import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import type { DefinitionChange } from '#shared/changes.ts'
 import { kindOf, type Definition, type Kind } from '#shared/definitions/kinds.ts'
@@ -34,12 +35,12 @@ function api(name: string, spec: object = {}): object {
 function randomInput(kind: Kind, at: number, random: Random): object {
   const any = () => `n${random.below(6)}`
   const maybe = (value: object) => (random.below(2) === 0 ? value : {})
-  const headers = () => ({ headers: { request: { set: { a: 'b' } } } })
+  const headers = () => ({ 'test-headers': { request: { set: { a: 'b' } } } })
   const { groups } = placementOf(random.below(7)) as { readonly groups?: string[] }
   const specs: Record<string, () => object> = {
     Api: () => ({
       ...(at >= 3 ? { internal: true } : placementOf(random.below(35))),
-      routes: [{ path: '/', ...maybe({ plugins: { 'key-auth': random.below(3) === 0 && {} } }) }],
+      routes: [{ path: '/', ...maybe({ plugins: { 'test-key': random.below(3) === 0 && {} } }) }],
       // Calls go only to higher numbers, so they form no cycle.
       upstream:
         at < 5 && random.below(2) === 0
@@ -51,7 +52,7 @@ function randomInput(kind: Kind, at: number, random: Random): object {
     Secret: () => ({ groups, value: 'x' }),
     Defaults: () => ({
       credentialGroups: groups,
-      plugins: { ...headers(), ...maybe({ 'key-auth': {} }) },
+      plugins: { ...headers(), ...maybe({ 'test-key': {} }) },
     }),
     Sink: () => ({
       http: { url: 'http://127.0.0.1:9', authorization: { secret: any() } },
@@ -108,8 +109,8 @@ test.each([1, 2, 3])(
 
 test('a group receives the Secrets and Upstreams that plugins name', () => {
   const plugins = {
-    headers: { request: { set: { 'x-key': '{{secret.header}}' } } },
-    jwt: { keys: [{ secret: 'signing' }], algorithms: ['HS256'] },
+    'test-headers': { request: { set: { 'x-key': '{{secret.header}}' } } },
+    'test-token': { keys: [{ secret: 'signing' }] },
   }
   const routes = [
     {
@@ -125,8 +126,8 @@ test('a group receives the Secrets and Upstreams that plugins name', () => {
 
 test('only groups that verify signatures receive the secrets of Consumers', () => {
   const index = indexOf([
-    api('keys', { groups: ['a'], plugins: { 'key-auth': {} } }),
-    api('signed', { groups: ['b'], plugins: { hmac: {} } }),
+    api('keys', { groups: ['a'], plugins: { 'test-key': {} } }),
+    api('signed', { groups: ['b'], plugins: { 'test-signature': {} } }),
   ])
   expect([index.groupsOf(CONSUMERS), index.groupsOf(CONSUMER_SECRETS)]).toEqual([['a', 'b'], ['b']])
 })
@@ -134,9 +135,9 @@ test('only groups that verify signatures receive the secrets of Consumers', () =
 test('a bucket of rate limits belongs to the groups whose routes count in it', () => {
   const limits = [{ name: 'minute', limit: 1, windowMs: 60_000, by: 'ip', bucket: 'shared' }]
   const index = indexOf([
-    api('one', { groups: ['a'], plugins: { 'rate-limit': { limits } } }),
-    api('two', { groups: ['b'], plugins: { 'rate-limit': { limits } } }),
-    api('keys', { groups: ['c'], plugins: { 'key-auth': {} } }),
+    api('one', { groups: ['a'], plugins: { 'test-limit': { limits } } }),
+    api('two', { groups: ['b'], plugins: { 'test-limit': { limits } } }),
+    api('keys', { groups: ['c'], plugins: { 'test-key': {} } }),
     api('open', { groups: ['d'] }),
   ])
   const groupsOf = (bucket: string) => index.groupsOfBucket(bucket).toSorted()
@@ -185,7 +186,7 @@ test('an API cannot move into a group that has its route, and each group explain
 })
 
 test('options that a manifest cannot read do not stop the index', () => {
-  const spec = { routes: [{ path: '/' }], plugins: { 'rate-limit': { limits: 5 } } }
+  const spec = { routes: [{ path: '/' }], plugins: { 'test-limit': { limits: 5 } } }
   const definition = hashed({ ...storedAt(api('odd'), 1), spec } as unknown as Definition)
   const index = new GroupIndex()
   runToEnd(index.apply([{ op: 'put', definition }]))

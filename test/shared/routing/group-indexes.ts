@@ -2,12 +2,13 @@ import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
 import { GroupIndex, hashed } from '#shared/routing/groups/group-index.ts'
 import { runToEnd } from '#shared/steps.ts'
+import { KEY_AUTH } from '../../kit/key-plugin.ts'
 
 /** With this API, the group `default` receives the Consumers. */
 export const AUTHENTICATING_API = {
   kind: 'Api',
   name: 'shop',
-  spec: { routes: [{ path: '/' }], upstream: 'shop', plugins: { 'key-auth': {} } },
+  spec: { routes: [{ path: '/' }], upstream: 'shop', plugins: { [KEY_AUTH]: {} } },
 } satisfies DefinitionInput
 
 /** Validates a definition and adds its revisions. */

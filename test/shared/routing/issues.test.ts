@@ -1,23 +1,10 @@
-import { describe, expect, test } from 'vitest'
+import '../../kit/test-plugins.ts'
+import { expect, test } from 'vitest'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
-import { applyChanges, compileTable, EMPTY_TABLE } from '#shared/routing/table.ts'
+import { applyChanges, EMPTY_TABLE } from '#shared/routing/table.ts'
 import { api, bareApi, put, remove, tableOf, upstream } from './samples.ts'
-
-/** The issues of invalid definitions, one per line. */
-function issuesOf(...definitions: readonly Definition[]): string[] {
-  const result = compileTable(definitions)
-  return result.ok ? [] : result.issues.map(lineOf)
-}
-
-function lineOf(issue: { kind: string; name: string; path: string; message: string }): string {
-  return `${issue.kind}/${issue.name} ${issue.path}: ${issue.message}`
-}
-
-function routeIssues(...routes: RouteSpec[]): string[] {
-  return issuesOf(api('a', { routes })).map((line) => line.replace('Api/a spec.routes.', ''))
-}
+import { issuesOf, lineOf, routeIssues } from './issue-lines.ts'
 
 /** A plugin with options of a newer version. */
 function unknown(name: string, options: unknown = {}): {} {
@@ -135,12 +122,12 @@ test('all issues of all definitions are reported', () => {
       { path: 'a', upstream: 'one', headers: { h: { regex: '(' } } },
       { path: '/b', plugins: unknown('auth') },
     ],
-    plugins: unknown('rate-limt'),
+    plugins: unknown('test-limt'),
   }
   expect(
     issuesOf(bareApi('a', bad), api('b', { upstream: 'two', routes: [{ path: 'b' }] })),
   ).toEqual([
-    'Api/a spec.plugins.rate-limt: unknown plugin "rate-limt", did you mean "rate-limit"?',
+    'Api/a spec.plugins.test-limt: unknown plugin "test-limt", did you mean "test-limit"?',
     'Api/a spec.hosts.2: lists the host x.com twice',
     'Api/a spec.routes.0.path: must begin with "/"',
     expect.stringMatching(/^Api\/a spec\.routes\.0\.headers\.h\.regex: /),
@@ -152,59 +139,9 @@ test('all issues of all definitions are reported', () => {
   ])
 })
 
-describe('the callback path of a login', () => {
-  const oidc = {
-    issuer: 'https://id.example.com',
-    clientId: 'shop',
-    sessionSecret: { secret: 'session' },
-    callbackPath: '/shop/in',
-  }
-
-  test('must lead to a route of the API with the same client, which may have its own options', () => {
-    const open = { path: '/shop/open', plugins: { oidc: false } } as const
-    expect(issuesOf(api('a', { routes: [{ path: '/shop' }, open], plugins: { oidc } }))).toEqual([])
-    const admin = { path: '/admin', plugins: { oidc: { ...oidc, sessionSeconds: 60 } } }
-    expect(issuesOf(api('a', { routes: [{ path: '/' }, admin], plugins: { oidc } }))).toEqual([])
-    const out = { ...oidc, logoutPath: '/shop/out' }
-    expect(issuesOf(api('a', { routes: [{ path: '/shop' }], plugins: { oidc: out } }))).toEqual([])
-  })
-
-  test('must not lead to a missing route or another client', () => {
-    expect(issuesOf(api('a', { routes: [{ path: '/other' }], plugins: { oidc } }))).toEqual([
-      'Api/a spec.plugins.oidc.callbackPath: matches no route of this API',
-    ])
-    const post = { path: '/shop/in', methods: ['POST'], plugins: { oidc } }
-    expect(routeIssues(post)).toEqual(['0.plugins.oidc.callbackPath: matches no route of this API'])
-    const out = { ...oidc, logoutPath: '/out' }
-    expect(routeIssues({ path: '/shop', plugins: { oidc: out } }, { path: '/' })).toEqual([
-      '0.plugins.oidc.logoutPath: matches route 1, which has no oidc',
-    ])
-    const cookie = { ...oidc, cookie: 'other' }
-    const routes = [
-      { path: '/shop', plugins: { oidc } },
-      { path: '/admin', plugins: { oidc: cookie } },
-    ]
-    expect(routeIssues(...routes)).toEqual([
-      '1.plugins.oidc.callbackPath: matches route 0, which has a different oidc',
-    ])
-  })
-})
-
 test('a missing Upstream gets a suggestion', () => {
   const lines = issuesOf(upstream('cart'), api('a', { upstream: 'crat', routes: [{ path: '/' }] }))
   expect(lines).toEqual(['Api/a spec.upstream: no Upstream "crat", did you mean "cart"?'])
-})
-
-test('an Upstream that a script calls must exist', () => {
-  const asking = (name: string): PluginSet => ({
-    script: { source: `async function request() { await fetch('http://${name}/token') }` },
-  })
-  const plugins = asking('logni')
-  const routes = [{ path: '/' }, { path: '/a', plugins: asking('login') }]
-  const lines = issuesOf(upstream('login'), api('a', { upstream: 'login', plugins, routes }))
-  expect(lines).toEqual([
-    'Api/a spec.plugins.script.source: no Upstream "logni", did you mean "login"?',
-  ])
 })
 
 test('an Upstream in use cannot be deleted, and the error names its user', () => {
@@ -323,19 +260,38 @@ test('if a new route hides an old one, the old one has the issue', () => {
   expect(applyChanges(table, elsewhere).ok).toBe(true)
 })
 
-test('a script in Defaults may call only Upstreams that exist', () => {
-  const source = "function request() { return fetch('http://login/me') }"
+test('a path that browsers return to must match a route of the API with compatible options', () => {
+  const login = (clientId: string) => ({ 'test-token': { clientId, callbackPath: '/shop/in' } })
+  const [shop, admin] = [
+    { path: '/shop', plugins: login('a') },
+    { path: '/admin', plugins: login('a') },
+  ]
+  expect(routeIssues(shop, admin)).toEqual([])
+  expect(routeIssues(admin)).toEqual([
+    '0.plugins.test-token.callbackPath: matches no route of this API',
+  ])
+  expect(routeIssues({ path: '/shop' }, admin)).toEqual([
+    '1.plugins.test-token.callbackPath: matches route 0, which has no test-token',
+  ])
+  expect(routeIssues(shop, { ...admin, plugins: login('b') })).toEqual([
+    '1.plugins.test-token.callbackPath: matches route 0, which has a different test-token',
+  ])
+})
+
+test('an Upstream that a plugin calls must exist, also for Defaults', () => {
+  const plugins = { 'test-guard': { upstream: 'login' } }
   const defaults: Definition = {
     kind: 'Defaults',
     name: 'default',
-    spec: { plugins: { script: { source } } },
+    spec: { plugins },
     revision: 1,
     createdRevision: 1,
   }
-  expect(issuesOf(defaults)).toEqual([
-    'Defaults/default spec.plugins.script.source: no Upstream "login"',
-  ])
-  const table = tableOf(defaults, upstream('login'))
-  const without = applyChanges(table, [remove('Upstream', 'login')])
-  expect(without.ok ? [] : without.issues.map(lineOf)).toHaveLength(1)
+  for (const user of [defaults, api('a', { routes: [{ path: '/' }], plugins })]) {
+    const place = `${user.kind}/${user.name} spec.plugins.test-guard.upstream`
+    expect(issuesOf(user)).toEqual([`${place}: no Upstream "login"`])
+    expect(applyChanges(tableOf(user, upstream('login')), [remove('Upstream', 'login')]).ok).toBe(
+      false,
+    )
+  }
 })

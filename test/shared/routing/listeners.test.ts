@@ -1,3 +1,4 @@
+import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
 import { portOfUrl } from '#shared/routing/listeners.ts'
@@ -105,7 +106,7 @@ test('a protected route makes paths ambiguous only on its ports', () => {
   const admin = api('admin', {
     ports: [2],
     routes: [{ path: '/admin' }],
-    plugins: { 'key-auth': {} },
+    plugins: { 'test-key': {} },
   })
   const table = tableOf(api('open'), admin)
   const others = (port: number) => {

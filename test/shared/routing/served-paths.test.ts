@@ -1,5 +1,6 @@
 // Goal: a token for some hosts and paths can never capture requests for other hosts or paths, in any spelling. Method: a table written
 // by hand, then random routes and random requests, compared with the gateway's own matching.
+import '../../kit/test-plugins.ts'
 import * as fc from 'fast-check'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { outsideOf, readPlaces } from '#shared/routing/served-paths.ts'
@@ -146,7 +147,7 @@ test('an accepted route never matches requests for other hosts or paths, nor mak
     '.test',
   )
   const match = fc.constantFrom(...MATCHES)
-  const plugins = { 'key-auth': {} }
+  const plugins = { 'test-key': {} }
   let passed = 0
   fc.assert(
     fc.property(

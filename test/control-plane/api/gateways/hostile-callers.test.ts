@@ -1,5 +1,6 @@
 // Goal: no valid message stops a node, or changes what is outside its sender's scope. Method: extreme values for every field of every
 // call and link message, generated from the contracts, and sent with the token of each role.
+import '#test/kit/test-plugins.ts'
 import { connect } from 'node:net'
 import * as fc from 'fast-check'
 import { request } from 'undici'
@@ -71,10 +72,10 @@ beforeAll(async () => {
     quotas: [{ name: 'calls', limit: 100, period: 'day', alerts: ALERTS }],
   })
   await api('shop', {
-    'key-auth': {},
-    quota: { quotas: [{ name: 'orders', limit: 100, period: 'forever' }] },
+    'test-key': {},
+    'test-quota': { quotas: [{ name: 'orders', limit: 100, period: 'forever' }] },
   })
-  await api('partner', { 'key-auth': {} })
+  await api('partner', { 'test-key': {} })
   await api('edge', {})
   for (const [name, spec] of Object.entries({
     ...SENDERS,

@@ -1,4 +1,5 @@
 // Goal: usage over HTTP: reports of gateways, and reads and changes by operators. Method: real APIs of nodes without consensus.
+import '#test/kit/test-plugins.ts'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { periodEnd } from '#shared/callers/quota-period.ts'
 import { NAME_CHARS_MAX, USERNAME_CHARS_MAX } from '#shared/limits.ts'
@@ -68,7 +69,7 @@ test('counts with the longest possible names are accepted', async () => {
   const subject = 'u'.repeat(USERNAME_CHARS_MAX)
   const quotas = [{ name, limit: 9, everyMs: 1_000, by: 'key' }]
   await putApi(running.url(0), name, 'http://127.0.0.1:9', {
-    plugins: { 'key-auth': {}, quota: { quotas } },
+    plugins: { 'test-key': {}, 'test-quota': { quotas } },
   })
   await put(running.url(0), 'consumers/ada', { credentials: { subjects: [{ subject }] } })
   const quota = `${name}@${name}/${subject}`

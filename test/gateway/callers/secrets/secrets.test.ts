@@ -2,6 +2,7 @@
  * Goal: a Secret is decrypted correctly or not at all, and definitions that need a missing one are reported. Method:
  * definitions as a gateway gets them, sealed with test keys.
  */
+import '#test/kit/test-plugins.ts'
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { Secrets } from '#gateway/callers/secrets/secrets.ts'
@@ -54,7 +55,7 @@ test.each([
 
 test('an API whose plugins need a missing Secret is quarantined', () => {
   const secrets = new Secrets(KEYS)
-  const needy = api('needy', { jwt: { keys: [{ secret: 'a' }, { secret: 'b' }] } })
+  const needy = api('needy', { 'test-token': { keys: [{ secret: 'a' }, { secret: 'b' }] } })
   const needs = (name: string): unknown[] => [
     { kind: 'Api', name: 'needy', reason: expect.stringContaining(`"${name}"`) as string },
   ]
@@ -76,7 +77,7 @@ test('a Secret is returned only for its hosts, and APIs that send it elsewhere a
     clientId: 'c',
     clientSecret: { secret: 'a' },
   }
-  const needy = api('needy', { 'oauth2-introspection': options })
+  const needy = api('needy', { 'test-token': options })
   expect(secrets.adopt(parseChange([needy, bound(['id.example.com'])]))).toEqual([])
   expect(secrets.getFor('a', options.url)).toBe('x')
   expect(secrets.getFor('a', 'https://evil.test/')).toBeNull()
@@ -92,7 +93,11 @@ test('an API whose headers need a Secret is quarantined if there is none, or its
   const headers = { request: { set: { 'X-Key': '{{secret.a}}' } } }
   const upstream = { targets: [{ url: 'http://10.0.0.7:9000' }] }
   const routes = [{ path: '/' }]
-  const needy = { kind: 'Api', name: 'needy', spec: { routes, upstream, plugins: { headers } } }
+  const needy = {
+    kind: 'Api',
+    name: 'needy',
+    spec: { routes, upstream, plugins: { 'test-headers': headers } },
+  }
   const reasons = (...puts: string[]): unknown[] =>
     secrets.adopt(parseChange(puts)).map(({ reason }) => reason)
   expect(reasons(JSON.stringify(needy))).toEqual([
@@ -111,13 +116,13 @@ test('an API whose headers need a Secret is quarantined if there is none, or its
 })
 
 test('a claim named `secret` is not a Secret', () => {
-  const text = api('shop', { jwt: { keys: [{ pem: 'x' }], claims: { secret: 'yes' } } })
+  const text = api('shop', { 'test-token': { claims: { secret: 'yes' } } })
   expect(new Secrets(KEYS).adopt(parseChange([text]))).toEqual([])
 })
 
 test('a route may need a Secret too', () => {
   const secrets = new Secrets(KEYS)
-  const text = api('shop', undefined, { jwt: { keys: [{ secret: 'a' }] } })
+  const text = api('shop', undefined, { 'test-token': { keys: [{ secret: 'a' }] } })
   expect(secrets.adopt(parseChange([text]))).toHaveLength(1)
 })
 

@@ -2,6 +2,7 @@
  * Goal: refused requests become events that name the client, and successful ones do not. Method: a worker with a real
  * socket.
  */
+import '#test/kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import {
   EVENTS_GATHERED_MAX,
@@ -13,9 +14,9 @@ import { consumer, pluginBench, withKey } from '../../support/plugin-bench.ts'
 test('each kind of refusal becomes one event, with a count and the credentials', async () => {
   const bench = await pluginBench(
     {
-      'key-auth': {},
-      'rate-limit': { limits: [{ name: 'minute', limit: 1, windowMs: 60_000 }] },
-      quota: {},
+      'test-key': {},
+      'test-limit': { limits: [{ name: 'minute', limit: 1, windowMs: 60_000 }] },
+      'test-quota': {},
     },
     consumer('ada', withKey('k')),
     consumer('bob', withKey('old', { expiresAt: '2020-01-01T00:00:00Z' })),

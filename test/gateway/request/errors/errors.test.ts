@@ -2,6 +2,7 @@
  * Goal: error responses are exact to the byte, in the format that the client asks for, with the templates of the API. Method: a worker
  * with a real socket whose API refuses callers without a key.
  */
+import '#test/kit/test-plugins.ts'
 import { describe, expect, test } from 'vitest'
 import { compileErrors } from '#gateway/request/errors/compile-errors.ts'
 import { writeError } from '#gateway/request/errors/write-error.ts'
@@ -12,7 +13,7 @@ import { connectHttp2, fetchHttp2 } from '../../support/http2-client.ts'
 import { sendRaw } from '../../support/raw-client.ts'
 
 async function benchWith(errors?: ApiErrors): Promise<PluginBench> {
-  return benchOf({ plugins: { 'key-auth': {} }, ...(errors && { errors }) }, {}, [])
+  return benchOf({ plugins: { 'test-key': {} }, ...(errors && { errors }) }, {}, [])
 }
 
 describe('without templates of the API', () => {
@@ -185,7 +186,7 @@ describe('with templates of the API', () => {
       name: 'shop',
       spec: {
         ...spec,
-        plugins: { 'key-auth': {} },
+        plugins: { 'test-key': {} },
         errors: { messages: { API_KEY_MISSING: 'two' } },
       },
     })

@@ -255,27 +255,6 @@ describe('in addition to plain redirects', () => {
     expect(head).toContain('\r\nSet-Cookie: a=1; Path=/front/\r\n')
   })
 
-  test('each client of a stored response gets the address that it called', async () => {
-    const route = { ...FRONT, plugins: { cache: {} } }
-    const line = 'Location: http://target.internal:8080/back/x\r\nCache-Control: max-age=60'
-    const url = 'https://api.example/front/stored'
-    expect(await received(line, { route, url })).toBe('https://api.example/front/x')
-    expect(await received(line, { route, url })).toBe('https://api.example/front/x')
-    expect(await received(line, { route, url: 'http://api.example/front/stored' })).toBe(
-      'http://api.example/front/x',
-    )
-  })
-
-  test('a route with a cache and a method rewrite calls the target with the rewritten method', async () => {
-    const rewrite = { prefix: '/back/', method: 'POST' }
-    const seen = heads.length
-    await received('Cache-Control: max-age=60', {
-      route: { path: '/front/', rewrite, plugins: { cache: {} } },
-      url: 'https://api.example/front/posted',
-    })
-    expect(heads[seen]).toMatch(/^POST \/back\/posted /)
-  })
-
   test('a long value full of spaces is processed quickly', async () => {
     const spaces = ' '.repeat(100_000)
     const ms = await processorMs(() =>

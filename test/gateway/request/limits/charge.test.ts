@@ -1,4 +1,5 @@
 // Goal: any plugin can charge limits in a unit. Method: the code of a plugin is replaced by one that charges the amount in the query.
+import '#test/kit/test-plugins.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { loadPluginCode } from '#gateway/request/phases/code.ts'
 import type { CompiledPlugin } from '#gateway/request/phases/plugin.ts'
@@ -17,9 +18,7 @@ async function statusesOf(
 ): Promise<number[]> {
   const target = await startTarget((_request, response) => response.end())
   onTestFinished(() => target.close())
-  const pluginCode = new Map(await loadPluginCode())
-    .set('graphql', () => phases)
-    .set('model', () => phases)
+  const pluginCode = new Map(await loadPluginCode()).set('test-code', () => phases)
   const worker = await startImpatientWorker({ pluginCode })
   onTestFinished(() => worker.stop())
   const limits = [
@@ -32,9 +31,8 @@ async function statusesOf(
       algorithm: 'token-bucket' as const,
     },
   ]
-  const meter = count === 'tokens' ? { model: {} } : { graphql: {} }
   worker.adopt(
-    api('a', '/', targets(target.url), { plugins: { ...meter, 'rate-limit': { limits } } }),
+    api('a', '/', targets(target.url), { plugins: { 'test-code': {}, 'test-limit': { limits } } }),
   )
   const statuses = []
   for (const amount of amounts) statuses.push((await fetch(`${worker.url}/?${amount}`)).status)

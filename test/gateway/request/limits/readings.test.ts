@@ -2,6 +2,7 @@
  * Goal: the counter name computed without a request is the one that requests use. Method: a worker with real sockets counts. The names
  * are derived from the definitions alone, as in a node.
  */
+import '#test/kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { makeCounterMemory } from '#gateway/callers/limits/counter-memory.ts'
 import { namedCounter } from '#gateway/request/limits/compiled-limit.ts'
@@ -32,11 +33,11 @@ test('the limits of clients and routes can be read, whatever they count by', asy
     ],
   }
   const rateLimit = (...names: readonly string[]) => ({
-    'rate-limit': { limits: names.map((name) => ({ ...HOUR, name })) },
+    'test-limit': { limits: names.map((name) => ({ ...HOUR, name })) },
   })
   const api = {
     routes: [{ path: '/' }, { path: '/own', plugins: rateLimit('own', 'mine') }],
-    plugins: { 'key-auth': {}, ...rateLimit('api', 'get') },
+    plugins: { 'test-key': {}, ...rateLimit('api', 'get') },
   }
   const bench = await benchOf(api, {}, [consumer('ada', ada), plan('gold', gold)])
   for (let times = 0; times < 3; times++) await bench.get('X-Api-Key: k')

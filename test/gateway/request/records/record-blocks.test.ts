@@ -1,5 +1,6 @@
 // Goal: analytics and Sinks get a record of every request, equal to that of the access log. Method: a worker with real
 // sockets that writes both.
+import '#test/kit/test-plugins.ts'
 import { afterEach, expect, test } from 'vitest'
 import {
   RECORD_BLOCK_BYTES_WAITING_MAX,
@@ -25,7 +26,7 @@ async function worker(sample: number): Promise<OneWorker> {
   const records = { gateway: 'gw1', format: 'json', query: 'mask', sample } as const
   const started = await startImpatientWorker(
     { records },
-    api('petstore', '/pets/', targets(behind.url), { plugins: { 'key-auth': {} } }),
+    api('petstore', '/pets/', targets(behind.url), { plugins: { 'test-key': {} } }),
     api('broken', '/broken/', targets(await deadUrl())),
     consumer('ada', withKey('s3cret')),
   )

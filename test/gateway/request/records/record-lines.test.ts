@@ -2,6 +2,7 @@
  * Goal: records are written as bytes, and exactly match their formats. Method: random requests with long texts, escapes
  * and non-ASCII characters, compared with a second implementation that uses strings.
  */
+import '#test/kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { LogFormat } from '#gateway/request/records/log-format.ts'
 import {
@@ -15,6 +16,7 @@ import type { RequestContext } from '#gateway/request/context.ts'
 import { Random } from '#shared/random.ts'
 import { referenceJson, referenceMillis, referenceShown } from './reference-format.ts'
 import type { Identity } from '#gateway/callers/consumers/identity.ts'
+import { PLUGIN_FIELDS } from '#test/shared/records/access-record.ts'
 
 const SEED = Number(process.env['RAFTWAY_RECORDS_SEED'] ?? 1)
 const RECORDS = Number(process.env['RAFTWAY_RECORDS'] ?? 5_000)
@@ -62,21 +64,16 @@ function requestOf(random: Random): RequestContext {
     credential: orNull(random, textOf(random)),
   }
   const route = { api: 'pets', name: 'pets /7', upstreamKey: 'Api/pets' }
+  const values = {
+    time: () => null,
+    text: () => orNull(random, textOf(random)),
+    count: () => numberOf(random),
+    amount: () => numberOf(random) / 1e9,
+    millis: () => orNull(random, numberOf(random) / 999),
+  }
   const ofPlugins = {
-    cache: orNull(random, 'pass'),
-    notStored: orNull(random, 'set-cookie'),
-    graphqlOperation: orNull(random, textOf(random)),
-    graphqlCost: 1_201,
-    graphqlErrors: 2,
-    operation: orNull(random, textOf(random)),
-    model: orNull(random, textOf(random)),
-    providerModel: orNull(random, textOf(random)),
+    ...Object.fromEntries(PLUGIN_FIELDS.map(({ name, type }) => [name, values[type]()])),
     ...(random.below(2) === 0 && { upstream: 'Upstream/openai' }),
-    team: orNull(random, textOf(random)),
-    inputTokens: numberOf(random),
-    outputTokens: numberOf(random),
-    firstTokenMs: orNull(random, numberOf(random) / 999),
-    cost: numberOf(random) / 1e9,
   }
   const context: Recorded = {
     exchange: exchange as RequestContext['exchange'],

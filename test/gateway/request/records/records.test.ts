@@ -2,6 +2,7 @@
  * Goal: access records describe requests correctly, in every format. Method: a worker with real sockets and real
  * targets. Records are read where the worker sends them.
  */
+import '#test/kit/test-plugins.ts'
 import { afterEach, expect, test } from 'vitest'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
 import type { RecordSettings } from '#gateway/request/records/settings.ts'
@@ -14,6 +15,7 @@ import { startImpatientWorker, type OneWorker } from '../../support/one-worker.t
 import { openRaw, readUntil, sendRaw } from '../../support/raw-client.ts'
 import { deadUrl, startTarget, type TestTarget } from '../../support/target.ts'
 import { until } from '#test/kit/until.ts'
+import { UNSET_PLUGIN_FIELDS } from '#test/shared/records/access-record.ts'
 
 const closing: (() => Promise<void>)[] = []
 
@@ -90,20 +92,7 @@ test('a record has exactly the fields that the reference lists', async () => {
     referer: 'https://a.test/x?token=*',
     userAgent: '"quoted" \\ Ã©',
     group: 'default',
-    cache: null,
-    notStored: null,
-    graphqlOperation: null,
-    graphqlCost: 0,
-    graphqlErrors: 0,
-    operation: null,
-    model: null,
-    providerModel: null,
-    team: null,
-    inputTokens: 0,
-    outputTokens: 0,
-    firstTokenMs: null,
-    cost: 0,
-    missingPrice: null,
+    ...UNSET_PLUGIN_FIELDS,
   })
   expect(Date.parse(String(record['time']))).toBeGreaterThanOrEqual(startedMs)
   expect(Date.parse(String(record['time']))).toBeLessThanOrEqual(Date.now())
@@ -113,7 +102,8 @@ test('a record has exactly the fields that the reference lists', async () => {
   const listed = [...(table.split('\n\n')[0] ?? '').matchAll(/^\| `(\w+)`/gm)].map(
     ([, name]) => name,
   )
-  expect(listed).toEqual(Object.keys(record))
+  const ofCore = Object.keys(record).filter((name) => !(name in UNSET_PLUGIN_FIELDS))
+  expect(listed.slice(0, ofCore.length)).toEqual(ofCore)
   expect(gateway.records[0]).not.toContain('s3cret')
 })
 
@@ -121,7 +111,7 @@ test('records name the client, even of refused requests, and never contain a key
   const behind = await target((_request, response) => response.end('hello'))
   const gateway = await worker(
     {},
-    api('petstore', '/pets/', targets(behind.url), { plugins: { 'key-auth': {} } }),
+    api('petstore', '/pets/', targets(behind.url), { plugins: { 'test-key': {} } }),
     consumer('ada', withKey('s3cret')),
     consumer('bob', withKey('0ld', { enabled: false })),
   )

@@ -8,6 +8,12 @@ import type { BlockSettings } from '#gateway/request/records/settings.ts'
 import type { RequestContext } from '#gateway/request/context.ts'
 import { RECORD_TEXT_CHARS_MAX } from '#shared/limits.ts'
 import { usualReason } from '#shared/traffic-messages.ts'
+import { PLUGIN_FIELDS } from '#test/shared/records/access-record.ts'
+
+type Fields = Readonly<
+  Record<string, string | number | null> &
+    Partial<Record<'upstream' | 'wouldRefuse' | 'rollout', string>>
+>
 
 /** The JSON format for a finished request. */
 export function referenceJson(
@@ -16,10 +22,9 @@ export function referenceJson(
   { startedAtMs, durationMs }: Timing,
 ): string {
   const { exchange, route } = context
-  const fields = context.internal.fields as PluginFields | null
+  const fields = context.internal.fields as Fields | null
   const shown = context.access.presented
   const referer = exchange.header('referer')
-  const firstTokenMs = fields?.firstTokenMs ?? null
   const members: readonly (readonly [string, string])[] = [
     ['time', value(new Date(Math.trunc(startedAtMs)).toISOString())],
     ['gateway', value(gateway)],
@@ -57,20 +62,11 @@ export function referenceJson(
     ['referer', value(referer === undefined ? null : recordedReferer(referer, query))],
     ['userAgent', value(exchange.header('user-agent') ?? null)],
     ['group', value(group)],
-    ['cache', value(fields?.cache ?? null)],
-    ['notStored', value(fields?.notStored ?? null)],
-    ['graphqlOperation', value(fields?.graphqlOperation ?? null)],
-    ['graphqlCost', String(fields?.graphqlCost ?? 0)],
-    ['graphqlErrors', String(fields?.graphqlErrors ?? 0)],
-    ['operation', value(fields?.operation ?? null)],
-    ['model', value(fields?.model ?? null)],
-    ['providerModel', value(fields?.providerModel ?? null)],
-    ['team', value(fields?.team ?? null)],
-    ['inputTokens', String(fields?.inputTokens ?? 0)],
-    ['outputTokens', String(fields?.outputTokens ?? 0)],
-    ['firstTokenMs', firstTokenMs === null ? 'null' : referenceMillis(firstTokenMs)],
-    ['cost', JSON.stringify(fields?.cost ?? 0)],
-    ['missingPrice', 'null'],
+    ...PLUGIN_FIELDS.map(({ name, type, unset }) => {
+      const given = fields?.[name] ?? unset
+      if (typeof given !== 'number') return [name, value(given)] as const
+      return [name, type === 'millis' ? referenceMillis(given) : JSON.stringify(given)] as const
+    }),
   ]
   return `{${members.map(([name, text]) => `"${name}":${text}`).join(',')}}\n`
 }
@@ -116,23 +112,3 @@ function escaped(char: string): string {
 function value(text: string | null): string {
   return JSON.stringify(text === null ? null : text.slice(0, RECORD_TEXT_CHARS_MAX))
 }
-
-type PluginFields = Partial<
-  Record<
-    | 'cache'
-    | 'notStored'
-    | 'graphqlOperation'
-    | 'operation'
-    | 'model'
-    | 'providerModel'
-    | 'team'
-    | 'upstream'
-    | 'wouldRefuse'
-    | 'rollout',
-    string | null
-  > &
-    Record<
-      'graphqlCost' | 'graphqlErrors' | 'inputTokens' | 'outputTokens' | 'firstTokenMs' | 'cost',
-      number
-    >
->

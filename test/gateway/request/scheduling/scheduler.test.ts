@@ -1,5 +1,6 @@
 // Goal: an API whose plugin blocks the worker delays other APIs and callers by a few steps, not by its whole backlog. Method: a plugin
 // that blocks in each kind of phase. Tests count its steps, so they do not depend on the speed of the machine.
+import '#test/kit/test-plugins.ts'
 import { constants } from 'node:http2'
 import { connect } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
@@ -57,19 +58,19 @@ async function start(plugin: Plugin, stepMs = 4) {
     if (route?.api === 'busy') [skippedMs, hooks.extraMs] = [skippedMs + hooks.extraMs, 0]
     hooks.onStep()
   }
-  const pluginCode = new Map(await loadPluginCode()).set('headers', (_options, site) =>
+  const pluginCode = new Map(await loadPluginCode()).set('test-code', (_options, site) =>
     plugin(block, site),
   )
   const target = await startTarget((request, response) =>
     request.resume().on('end', () => response.end('ok')),
   )
-  const plugins = { headers: { request: { remove: ['X-A'] } } }
+  const plugins = { 'test-code': {} }
   const worker = await startImpatientWorker(
     { pluginCode, now: () => performance.now() + skippedMs },
     ...['busy', 'other'].map((name) => api(name, `/${name}`, targets(target.url), { plugins })),
     api('plain', '/plain', targets(target.url)),
     api('public', '/public', targets(target.url), {
-      plugins: { ...plugins, 'key-auth': {}, authentication: { anonymous: 'guest' } },
+      plugins: { ...plugins, 'test-key': {}, 'test-login': { anonymous: 'guest' } },
     }),
     { kind: 'Consumer', name: 'guest', spec: {} },
   )

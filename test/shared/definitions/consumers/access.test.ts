@@ -2,6 +2,7 @@
 /* oxlint-disable vitest/valid-expect */
 import { expect, test } from 'vitest'
 import { isAccessKind, KIND_NAMES, secretPathsOf } from '#shared/definitions/kinds.ts'
+import { registered } from '#shared/registry.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import {
   fingerprintOf,
@@ -108,41 +109,12 @@ test('a fingerprint distinguishes sealed values', () => {
 
 test('kinds declare whether they grant access, and where their secrets are', () => {
   expect(KIND_NAMES.filter(isAccessKind)).toEqual(['Token', 'Revocation'])
-  expect(KIND_NAMES.filter((kind) => secretPathsOf(kind).length > 0)).toEqual([
+  const ofExtensions = registered().extensions.flatMap(({ kinds = {} }) => Object.keys(kinds))
+  const ofCore = KIND_NAMES.filter((kind) => !ofExtensions.includes(kind))
+  expect(ofCore.filter((kind) => secretPathsOf(kind).length > 0)).toEqual([
     'Consumer',
     'Secret',
     'Certificate',
     'StagedChange',
-    'AcmeAccount',
-    'AcmeOrder',
-  ])
-})
-
-test('quotas of routes cannot have alerts, because nodes send those for Consumers and Plans', () => {
-  const quota = { name: 'calls', limit: 10, period: 'day' }
-  const alerts = { percents: [100], url: 'https://billing.example.com/hook' }
-  const shop = (quotas: readonly object[]): object => ({
-    routes: [{ path: '/' }],
-    upstream: { targets: [{ url: 'http://127.0.0.1:1' }] },
-    plugins: { quota: { quotas } },
-  })
-  expect(issuesOf('Api', shop([quota]))).toEqual([])
-  expect(issuesOf('Plan', { quotas: [{ ...quota, alerts }] })).toEqual([])
-  expect(issuesOf('Api', shop([quota, { ...quota, name: 'more', alerts }]))).toEqual([
-    'spec.plugins.quota.quotas: has alerts, which are for quotas of Consumers and Plans',
-  ])
-})
-
-test('limits and quotas of routes cannot have `only`, which is for Consumers and Plans', () => {
-  const only = [{ api: 'shop', routes: ['/'], methods: ['GET'] }]
-  const limits = [{ name: 'a', limit: 1, windowMs: 1_000, only }]
-  const quotas = [{ name: 'b', limit: 1, period: 'day', only }]
-  expect(issuesOf('Plan', { limits, quotas })).toEqual([])
-  expect(issuesOf('Consumer', { limits, quotas })).toEqual([])
-  const upstream = { targets: [{ url: 'http://127.0.0.1:1' }] }
-  const plugins = { 'rate-limit': { limits }, quota: { quotas } }
-  expect(issuesOf('Api', { routes: [{ path: '/' }], upstream, plugins })).toEqual([
-    'spec.plugins.rate-limit.limits: has `only`, which is for limits of Consumers and Plans',
-    'spec.plugins.quota.quotas: has `only`, which is for quotas of Consumers and Plans',
   ])
 })

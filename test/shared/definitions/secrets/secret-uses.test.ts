@@ -2,9 +2,16 @@
  * Goal: every field that references a Secret is covered by the rules on who may reference it. Method: walk the schemas of all kinds,
  * so that new fields are found without changing this test.
  */
+import '#test/kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import { KIND_NAMES, writerOf, type DefinitionInput, type Kind } from '#shared/definitions/kinds.ts'
+import {
+  KIND_NAMES,
+  kindOf,
+  writerOf,
+  type DefinitionInput,
+  type Kind,
+} from '#shared/definitions/kinds.ts'
 import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
 import { KINDS_NAMING_SECRETS, isSecretSchema } from '#shared/definitions/secrets/secret.ts'
 import { SPEC_SCHEMAS } from '#shared/definitions/spec-schemas.ts'
@@ -63,7 +70,9 @@ function placeOf({ kind, path }: { kind: Kind; path: readonly string[] }): strin
 
 test('every field that references a Secret is listed with its path', () => {
   const naming = FIELDS.filter(({ schema }) => schema === SECRET_NAME)
-  expect(new Set(naming.map(({ kind }) => kind))).toEqual(new Set(KINDS_NAMING_SECRETS))
+  // Only an extension gives Certificates such fields.
+  const kinds = KINDS_NAMING_SECRETS.filter((kind) => kind !== 'Certificate' || kindOf('AcmeOrder'))
+  expect(new Set(naming.map(({ kind }) => kind))).toEqual(new Set(kinds))
   const found = naming.map(({ kind, path }) => [
     placeOf({ kind, path }),
     // A field is listed once for each of its recipients.
@@ -95,8 +104,8 @@ test('a field called secret contains one, or references one in the usual form', 
 })
 
 test('other fields with a member called secret are not matched', () => {
-  const jwt = { keys: [{ pem: 'x' }], claims: { secret: 'yes' } }
-  const routes = [{ path: '/', plugins: { jwt: false, oidc: false } }]
-  const api = { kind: 'Api', name: 'a', spec: { plugins: { jwt }, routes } }
+  const plugins = { 'test-token': { claims: { secret: 'yes' } } }
+  const routes = [{ path: '/', plugins: { 'test-token': false } }]
+  const api = { kind: 'Api', name: 'a', spec: { plugins, routes } }
   expect(secretUsesOf(api as unknown as DefinitionInput)).toEqual([])
 })

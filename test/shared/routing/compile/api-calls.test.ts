@@ -1,3 +1,4 @@
+import '#test/kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { API_CALLS_MAX } from '#shared/limits.ts'
 import { applyChanges, explain } from '#shared/routing/table.ts'
@@ -71,8 +72,8 @@ test('the decision shows the route in each API', () => {
 })
 
 test('the decision ends at an API that responds itself', () => {
-  const plugins = { reply: { status: 503 } }
-  const routes = [{ path: '/' }, { path: '/open', plugins: { reply: false as const } }]
+  const plugins = { 'test-reply': { status: 503 } }
+  const routes = [{ path: '/' }, { path: '/open', plugins: { 'test-reply': false as const } }]
   const closed = bareApi('first', { routes, upstream: { api: 'second' }, plugins })
   const table = tableOf(upstream('u'), closed, second)
   expect(explain(table, request('/x')).matched).not.toHaveProperty('next')

@@ -1,4 +1,5 @@
 // Goal: every route has the plugins of Defaults that it and its API do not replace, and a change of Defaults touches no route.
+import '#test/kit/test-plugins.ts'
 import { describe, expect, test } from 'vitest'
 import type { DefaultsSpec } from '#shared/definitions/defaults.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
@@ -14,9 +15,6 @@ import {
   type RoutingTable,
 } from '#shared/routing/table.ts'
 import { adopt, api, put, request, tableOf } from '../samples.ts'
-
-const CLIENT = { issuer: 'https://id.example', clientId: 'a', clientSecret: { secret: 'a' } }
-const OIDC = { ...CLIENT, sessionSecret: { secret: 'b' }, callbackPath: '/back' }
 
 function defaults(spec: DefaultsSpec): Definition {
   return { kind: 'Defaults', name: 'default', spec, revision: 1, createdRevision: 1 }
@@ -36,53 +34,29 @@ describe('the plugins of a route', () => {
     PluginsOrOff,
     object | null,
   ])[] = [
-    ['come from Defaults', { cors: { origins: ['*'] } }, {}, {}, { cors: { origins: ['*'] } }],
+    ['come from Defaults', { 'test-code': {} }, {}, {}, { 'test-code': {} }],
     [
       'replace those of Defaults as a whole',
-      { 'key-auth': { header: 'a', query: 'b' } },
-      { 'key-auth': { header: 'c' } },
+      { 'test-key': { header: 'a', query: 'b' } },
+      { 'test-key': { header: 'c' } },
       {},
-      { 'key-auth': { header: 'c' } },
+      { 'test-key': { header: 'c' } },
     ],
-    ['can be switched off by the Api', { 'key-auth': {} }, { 'key-auth': false }, {}, null],
-    ['can be switched off by the route', { 'key-auth': {} }, {}, { 'key-auth': false }, null],
+    ['can be switched off by the Api', { 'test-key': {} }, { 'test-key': false }, {}, null],
+    ['can be switched off by the route', { 'test-key': {} }, {}, { 'test-key': false }, null],
     [
       'are those of the route, also if the Api switched them off',
-      { headers: { request: { set: { A: '1' } } } },
-      { headers: false },
-      { headers: { request: { set: { B: '2' } } } },
-      { headers: { request: { set: { B: '2' } } } },
+      { 'test-headers': { request: { set: { A: '1' } } } },
+      { 'test-headers': false },
+      { 'test-headers': { request: { set: { B: '2' } } } },
+      { 'test-headers': { request: { set: { B: '2' } } } },
     ],
     [
-      'have the headers of all three, by name',
-      { headers: { request: { set: { A: '1', B: '1', C: '1' } } } },
-      { headers: { request: { set: { b: '2', C: '2' } } } },
-      { headers: { request: { set: { c: '3' } } } },
-      {
-        headers: {
-          request: {
-            set: { A: '1', b: '2', c: '3' },
-            add: {},
-            default: {},
-            replace: {},
-            remove: [],
-          },
-        },
-      },
-    ],
-    [
-      'need the roles of all three',
-      { roles: { all: ['a'] } },
-      { roles: { all: ['b'] } },
-      { roles: { all: ['c'] } },
-      { roles: { all: ['a', 'b', 'c'] } },
-    ],
-    [
-      'need no roles of Defaults below `override`',
-      { roles: { all: ['a'] } },
-      { roles: { all: ['b'], mode: 'override' } },
-      { roles: { all: ['c'] } },
-      { roles: { all: ['b', 'c'] } },
+      'merge those of all three, if the plugin says how',
+      { 'test-headers': { request: { set: { A: '1' } } } },
+      { 'test-headers': { response: { set: { B: '2' } } } },
+      { 'test-headers': { response: { set: { C: '3' } } } },
+      { 'test-headers': { request: { set: { A: '1' } }, response: { set: { C: '3' } } } },
     ],
   ]
   test.each(cases)('%s', (_what, ofAll, ofApi, ofRoute, expected) => {
@@ -96,23 +70,23 @@ describe('the plugins of a route', () => {
 
 test('a change of Defaults applies to all routes and rebuilds none of them', () => {
   const before = tableOf(
-    defaults({ plugins: { cors: { origins: ['*'] } } }),
+    defaults({ plugins: { 'test-code': {} } }),
     api('a', { routes: [{ path: '/' }] }),
   )
-  const applied = applyChanges(before, [put(defaults({ plugins: { 'key-auth': {} } }))])
+  const applied = applyChanges(before, [put(defaults({ plugins: { 'test-key': {} } }))])
   if (!applied.ok) throw new Error(JSON.stringify(applied.issues))
   expect(applied.table.hosts).toBe(before.hosts)
   expect(applied.table.apis).toBe(before.apis)
-  expect(pluginsAt(applied.table, '/')).toEqual({ 'key-auth': {} })
-  expect(pluginsAt(before, '/')).toEqual({ cors: { origins: ['*'] } })
+  expect(pluginsAt(applied.table, '/')).toEqual({ 'test-key': {} })
+  expect(pluginsAt(before, '/')).toEqual({ 'test-code': {} })
   const without = applyChanges(applied.table, [{ op: 'delete', kind: 'Defaults', name: 'default' }])
   expect(without.ok && pluginsAt(without.table, '/')).toBeNull()
 })
 
 test('a route that disables the protection of Defaults cannot be used to bypass it', () => {
   const table = tableOf(
-    defaults({ plugins: { 'key-auth': {} } }),
-    api('a', { routes: [{ path: '/admin/' }, { path: '/', plugins: { 'key-auth': false } }] }),
+    defaults({ plugins: { 'test-key': {} } }),
+    api('a', { routes: [{ path: '/admin/' }, { path: '/', plugins: { 'test-key': false } }] }),
   )
   const judged = (path: string): boolean => {
     const route = matchRoute(table, request(path))
@@ -125,7 +99,7 @@ test('a route that disables the protection of Defaults cannot be used to bypass 
 describe('a login by Defaults', () => {
   const shop = api('shop', { routes: [{ path: '/' }] })
   const narrow = api('narrow', { routes: [{ path: '/narrow' }] })
-  const login = defaults({ plugins: { oidc: OIDC } })
+  const login = defaults({ plugins: { 'test-token': { callbackPath: '/back' } } })
 
   test('is refused if the browser of some API could not come back', () => {
     const result = applyChanges(tableOf(shop, narrow), [put(login)])
@@ -135,7 +109,7 @@ describe('a login by Defaults', () => {
         name: 'narrow',
         path: 'spec.plugins',
         message:
-          'callbackPath /back of oidc in Defaults matches no route of this API: add a route for it, or write `oidc: false` here',
+          'callbackPath /back of test-token in Defaults matches no route of this API: add a route for it, or write `test-token: false` here',
       },
     ])
   })
@@ -143,15 +117,15 @@ describe('a login by Defaults', () => {
   test('is checked with each API that comes later', () => {
     const table = tableOf(login, shop)
     expect(applyChanges(table, [put(narrow)]).ok).toBe(false)
-    const off = api('narrow', { routes: [{ path: '/narrow' }], plugins: { oidc: false } })
+    const off = api('narrow', { routes: [{ path: '/narrow' }], plugins: { 'test-token': false } })
     expect(applyChanges(table, [put(off)]).ok).toBe(true)
   })
 })
 
 test('an unknown plugin in Defaults is refused with its path', () => {
-  const result = compileTable([defaults({ plugins: { 'key-aut': {} } })])
+  const result = compileTable([defaults({ plugins: { 'test-ke': {} } })])
   expect(result.ok ? [] : result.issues.map(({ path, message }) => `${path}: ${message}`)).toEqual([
-    'spec.plugins.key-aut: unknown plugin "key-aut", did you mean "key-auth"?',
+    'spec.plugins.test-ke: unknown plugin "test-ke", did you mean "test-key"?',
   ])
 })
 
@@ -166,25 +140,25 @@ describe('a gateway that cannot use Defaults', () => {
     )
     expect(matchRoute(table, request('/'))).toBeNull()
     expect(quarantined.map(({ kind }) => kind)).toEqual(['Api', 'Defaults'])
-    const after = adopt(table, put(defaults({ plugins: { 'key-auth': {} } })))
+    const after = adopt(table, put(defaults({ plugins: { 'test-key': {} } })))
     expect(after.quarantined).toEqual([])
-    expect(pluginsAt(after.table, '/')).toEqual({ 'key-auth': {} })
+    expect(pluginsAt(after.table, '/')).toEqual({ 'test-key': {} })
   })
 
   test('continues with the APIs and Defaults that it has', () => {
     const before = tableOf(
-      defaults({ plugins: { 'key-auth': {} } }),
+      defaults({ plugins: { 'test-key': {} } }),
       api('a', { routes: [{ path: '/' }] }),
     )
     const { table } = adopt(before, put(unusable), put(api('a', { routes: [{ path: '/new' }] })))
-    expect(pluginsAt(table, '/')).toEqual({ 'key-auth': {} })
+    expect(pluginsAt(table, '/')).toEqual({ 'test-key': {} })
   })
 })
 
 test('an API in quarantine does not lose the protection that its new version has itself', () => {
   const open = api('a', { routes: [{ path: '/' }] })
   const own = { 'of-a-newer-version': {} } as PluginSet
-  const before = tableOf(defaults({ plugins: { 'key-auth': {} } }), open)
+  const before = tableOf(defaults({ plugins: { 'test-key': {} } }), open)
   const moved = adopt(
     before,
     put(defaults({})),
@@ -192,7 +166,7 @@ test('an API in quarantine does not lose the protection that its new version has
   )
   expect(matchRoute(moved.table, request('/'))).toBeNull()
   // Other changes of Defaults leave the last good version in force.
-  const same = { 'key-auth': {}, cors: { origins: ['*'] } }
+  const same = { 'test-key': {}, 'test-code': {} }
   const held = adopt(before, put(api('a', { routes: [{ path: '/' }], plugins: own })))
   expect(pluginsAt(adopt(held.table, put(defaults({ plugins: same }))).table, '/')).toEqual(same)
 })
@@ -201,28 +175,32 @@ test('explain says where each setting comes from', () => {
   const table = tableOf(
     defaults({
       plugins: {
-        cors: { origins: ['*'] },
-        'key-auth': {},
-        'ip-deny': { networks: ['10.0.0.0/8'] },
-        headers: { response: { remove: ['Server'] } },
+        'test-code': {},
+        'test-key': {},
+        'test-guard': {},
+        'test-headers': { response: { set: { A: '1' } } },
       },
       errors: { data: { a: 'b' } },
     }),
     api('a', {
-      plugins: { cors: { origins: ['https://a.example'] }, 'ip-deny': false },
+      plugins: { 'test-code': {}, 'test-guard': false },
       routes: [
         {
           path: '/',
-          plugins: { 'key-auth': false, hmac: false, headers: { request: { remove: ['A'] } } },
+          plugins: {
+            'test-key': false,
+            'test-signature': false,
+            'test-headers': { request: { set: { B: '2' } } },
+          },
         },
       ],
     }),
   )
   expect(explain(table, request('/')).matched?.settings).toEqual([
-    { name: 'plugins.cors', from: ['Api'] },
-    { name: 'plugins.ip-deny', from: ['Api'], off: true },
-    { name: 'plugins.key-auth', from: ['route'], off: true },
-    { name: 'plugins.headers', from: ['Defaults', 'route'] },
+    { name: 'plugins.test-guard', from: ['Api'], off: true },
+    { name: 'plugins.test-key', from: ['route'], off: true },
+    { name: 'plugins.test-code', from: ['Api'] },
+    { name: 'plugins.test-headers', from: ['Defaults', 'route'] },
     { name: 'errors', from: ['Defaults'] },
   ])
 })

@@ -1,3 +1,4 @@
+import '#test/kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
 import { REGEX_SIZE_MAX, compileRegex } from '#shared/routing/compile/regex.ts'
@@ -46,7 +47,7 @@ test('the total size of all expressions in an API is bounded', () => {
   for (const more of [
     (at: number) => ({ path: `^/${at}${regex}`, match: 'regex' }),
     () => ({ headers: { a: { regex } } }),
-    () => ({ plugins: { 'bot-deny': { deny: [{ regex }] } } }),
+    () => ({ plugins: { 'test-guard': { regex } } }),
   ]) {
     const spec = { routes: routes(more), upstream: { targets: [{ url: 'http://127.0.0.1:9' }] } }
     const parsed = parseDefinition({ kind: 'Api', name: 'a', spec })

@@ -1,5 +1,6 @@
+import '#test/kit/test-plugins.ts'
 import { expect, test } from 'vitest'
-import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
 import { EXPLAIN_CANDIDATES_MAX } from '#shared/limits.ts'
 import { explain } from '#shared/routing/table.ts'
 import { api, request, routes, tableOf, upstream } from '../samples.ts'
@@ -168,7 +169,7 @@ test('the number of candidates is bounded', () => {
 })
 
 test('a stricter route is reported if a target could interpret the path as matching it', () => {
-  const table = routes({ path: '/' }, { path: '/admin/', plugins: { 'key-auth': {} } })
+  const table = routes({ path: '/' }, { path: '/admin/', plugins: { 'test-key': {} } })
   const { matched } = explain(table, request('//admin/x'))
   expect(matched?.stricter).toEqual({
     api: 'a',
@@ -206,24 +207,9 @@ test('without candidates, the closest route is named, with the reason why it los
   expect(explain(tableOf(), request('/')).candidates).toEqual([])
 })
 
-test('the decision reports when the gateway responds instead of the target', () => {
-  const sunset = '2026-06-01T00:00:00Z'
-  const response = (plugins: ApiSpec['plugins'], at: string): unknown => {
-    const table = tableOf(
-      upstream('cart'),
-      api('shop', { routes: [{ path: '/' }], upstream: 'cart', plugins }),
-    )
-    return explain(table, { ...request('/'), atMs: Date.parse(at) }).matched?.response
-  }
-  const now = '2026-06-02T00:00:00Z'
-  expect(response({ reply: { status: 503 } }, now)).toEqual({ plugin: 'reply', status: 503 })
-  expect(response({ reply: { redirect: '/b' } }, now)).toEqual({ plugin: 'reply', status: 307 })
-  expect(response({ reply: { openapi: '{}' } }, now)).toEqual({ plugin: 'reply' })
-  const gone = { plugin: 'deprecation', status: 410 }
-  expect(response({ deprecation: { sunset, refuse: true }, reply: {} }, now)).toEqual(gone)
-  expect(response({ deprecation: { sunset, refuse: true } }, '2026-05-31')).toBeUndefined()
-  expect(response({ deprecation: { sunset } }, now)).toBeUndefined()
-  const brownout = { periods: [{ from: '2026-06-01T23:00:00Z', until: '2026-06-02T01:00:00Z' }] }
-  expect(response({ brownout }, now)).toEqual({ plugin: 'brownout', status: 410 })
-  expect(response({ brownout }, '2026-06-02T01:00:00Z')).toBeUndefined()
+test('the decision reports the plugin that responds instead of the target', () => {
+  const response = (plugins: object): unknown =>
+    explain(routes({ path: '/', plugins: { ...plugins } }), request('/')).matched?.response
+  expect(response({ 'test-reply': { status: 503 } })).toEqual({ plugin: 'test-reply', status: 503 })
+  expect(response({ 'test-key': {} })).toBeUndefined()
 })

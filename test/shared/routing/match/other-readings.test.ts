@@ -1,11 +1,12 @@
 // Goal: the gateway recognizes every spelling that a target could read as a protected path.
+import '#test/kit/test-plugins.ts'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { RouteSpec } from '#shared/definitions/api.ts'
 import { isStricter, matchRoute, otherRoutes, pluginsOf } from '#shared/routing/table.ts'
 import { api, request, routes, tableOf } from '../samples.ts'
 
-const KEY: RouteSpec['plugins'] = { 'key-auth': {} }
+const KEY: RouteSpec['plugins'] = { 'test-key': {} }
 
 /** `open`, `protected`, or `ambiguous`: a target could read the path as that of the stricter route. */
 function judged(specs: readonly RouteSpec[], path: string, host = ''): string {
@@ -76,12 +77,11 @@ describe('another reading counts only if its route is stricter, such as by', () 
   test.each([
     [
       'limits',
-      { 'rate-limit': { limits: [{ name: 'a', limit: 1, windowMs: 1_000 }] } },
+      { 'test-limit': { limits: [{ name: 'a', limit: 1, windowMs: 1_000 }] } },
       'ambiguous',
     ],
-    ['addresses', { 'ip-allow': ['10.0.0.0/8'] }, 'ambiguous'],
-    ['roles', { roles: { any: ['admin'] } }, 'ambiguous'],
-    ['what browsers are told', { cors: {} }, 'open'],
+    ['a check', { 'test-guard': {} }, 'ambiguous'],
+    ['a plugin that never refuses', { 'test-headers': {} }, 'open'],
   ] as const)('%s', (_, plugins, expected) => {
     const specs = [{ path: '/' }, { path: '/admin/', plugins: plugins as RouteSpec['plugins'] }]
     expect(judged(specs, '//admin/x')).toBe(expected)
@@ -103,7 +103,7 @@ describe('another reading counts only if its route is stricter, such as by', () 
   test('not the same checks on both routes', () => {
     const same = [
       { path: '/', plugins: KEY },
-      { path: '/admin/', plugins: { 'key-auth': {} } },
+      { path: '/admin/', plugins: { 'test-key': {} } },
     ]
     expect(judged(same, '//admin/x')).toBe('protected')
   })

@@ -35,6 +35,7 @@ export { dropCookies, dropParameter } from '#gateway/request/phases/header-edits
 // Replies and errors
 export {
   bodyTooLarge,
+  defineErrorMessages,
   errorReply,
   reply,
   withHeaders,

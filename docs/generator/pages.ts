@@ -7,7 +7,7 @@ import { KIND_RULES, KIND_NAMES, KINDS, type Kind } from '#shared/definitions/ki
 import { fieldsOf, formsOf, schemaAt, typeOf, type Schema } from '#cli/render/schema-fields.ts'
 import { ERROR_CODES, type ErrorCode } from '#shared/errors.ts'
 import { ACCESS_ERRORS, TRAFFIC_ERRORS, type ErrorSpec } from '#shared/traffic-errors.ts'
-import { TRAFFIC_MESSAGES } from '#shared/traffic-messages.ts'
+import { ALL_MESSAGES } from './error-messages.ts'
 import type { PluginDeclaration } from '#shared/plugins/declared.ts'
 import { DECLARATIONS } from '#shared/plugins/declared.ts'
 import { apiPages } from './api-pages.ts'
@@ -160,9 +160,9 @@ function codeTable(codes: readonly (readonly [ErrorCode, ErrorSpec])[]): string 
 
 function messageTable(): string {
   const names = new Proxy({}, { get: (_, name) => `{${String(name)}}` })
-  const rows = Object.entries(TRAFFIC_MESSAGES).map(([name, text]) => [
+  const rows = ALL_MESSAGES.toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([name, text]) => [
     code(name.split('.')[0] ?? name),
-    typeof text === 'string' ? text : text(names as never),
+    typeof text === 'function' ? text(names as never) : String(text),
   ])
   return table(['code', 'message'], rows)
 }

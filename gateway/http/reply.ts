@@ -1,6 +1,8 @@
 import { ERROR_CODES, type ErrorCode, type Issue } from '#shared/errors.ts'
 import {
   errorMessage,
+  fillMessage,
+  type ErrorMessages,
   type ErrorMessage,
   type MessageName,
   type MessageValues,
@@ -94,6 +96,21 @@ export function errorReply<Name extends MessageName>(
   ...values: MessageValues<Name>
 ): Reply {
   return messageReply(errorMessage(name, ...values))
+}
+
+/**
+ * Returns a function like `errorReply`, for a plugin's own messages with the gateway's codes. Its member `messages` is the table.
+ *
+ * @example
+ * const tenantError = defineErrorMessages({ 'ACCESS_DENIED.tenant': 'the tenant is suspended' })
+ * const SUSPENDED = tenantError('ACCESS_DENIED.tenant')
+ */
+export function defineErrorMessages<const Messages extends ErrorMessages>(messages: Messages) {
+  const toReply = <Name extends keyof Messages & string>(
+    name: Name,
+    ...[values]: MessageValues<Name, Messages>
+  ): Reply => messageReply(fillMessage(name, messages[name as ErrorCode], values))
+  return Object.assign(toReply, { messages })
 }
 
 /** The reply for an error message, in the format that clients rely on: `{"error":{"code","message"}}`. */

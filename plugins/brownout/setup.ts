@@ -6,6 +6,7 @@ import {
   type PluginServices,
   type Setup,
 } from 'raftway/plugin'
+import { ownError } from './error-messages.ts'
 import type { BrownoutOptions } from './options.ts'
 import type plugin from './plugin.ts'
 
@@ -21,7 +22,7 @@ function brownout(
   { epochMs }: Pick<PluginServices, 'epochMs'>,
 ): Check {
   const compiled = periods.map(({ from, until, message }) => {
-    const reply = message === undefined ? USUAL : errorReply('SCHEDULED_BROWNOUT.own', { message })
+    const reply = message === undefined ? USUAL : ownError('SCHEDULED_BROWNOUT.own', { message })
     return {
       fromMs: Date.parse(from),
       untilMs: Date.parse(until),

@@ -3,7 +3,6 @@ import { parseAcceptEncoding } from 'raftway/http'
 import {
   encodeHeaderValue,
   pluginErrorReply,
-  errorReply,
   reply,
   RequestState,
   withHeaders,
@@ -15,6 +14,7 @@ import {
   type Setup,
 } from 'raftway/plugin'
 import { describeError, detachText } from 'raftway/util'
+import { ownError } from './error-messages.ts'
 import { codeOf, lookUp, reopen, type Folder, type Found, type Variant } from './folder.ts'
 import plugin from './plugin.ts'
 import { decodePath, isHidden } from './names.ts'
@@ -23,8 +23,8 @@ import { findProtectingRoute } from './other-names.ts'
 import { FileResponse, type Chosen } from './response.ts'
 import { service } from './service.ts'
 
-const NO_FILE = errorReply('NOT_FOUND.file')
-const NOT_A_READ = errorReply('METHOD_NOT_ALLOWED.file')
+const NO_FILE = ownError('NOT_FOUND.file')
+const NOT_A_READ = ownError('METHOD_NOT_ALLOWED.file')
 const WRONG_METHOD = withHeaders(NOT_A_READ, { Allow: 'GET, HEAD' })
 const ROOT_UNKNOWN = pluginErrorReply(plugin, 'FILES_ROOT_UNKNOWN')
 const UNAVAILABLE = pluginErrorReply(plugin, 'FILES_UNAVAILABLE')

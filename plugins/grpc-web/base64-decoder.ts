@@ -1,7 +1,8 @@
-import { errorReply, type Reply, type StreamedBody } from 'raftway/plugin'
+import { type Reply, type StreamedBody } from 'raftway/plugin'
+import { ownError } from './error-messages.ts'
 
 const INVALID_ARGUMENT = 3
-const NOT_BASE64: Reply = { ...errorReply('BAD_REQUEST.base64'), grpcStatus: INVALID_ARGUMENT }
+const NOT_BASE64: Reply = { ...ownError('BAD_REQUEST.base64'), grpcStatus: INVALID_ARGUMENT }
 
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
 /** The six bits of each character. -1: not in the alphabet. */

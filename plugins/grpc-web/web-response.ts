@@ -6,7 +6,6 @@ import {
   type GrpcWebCall,
 } from 'raftway/http'
 import {
-  errorReply,
   HttpHeaders,
   NO_HEADERS,
   recordError,
@@ -14,6 +13,7 @@ import {
   type RequestContext,
 } from 'raftway/plugin'
 import type { ResponseWriter } from 'raftway/routing'
+import { ownError } from './error-messages.ts'
 
 type Dependencies = {
   readonly context: RequestContext
@@ -26,8 +26,8 @@ type Dependencies = {
 /** The flag of the last envelope, which contains the trailers. */
 const TRAILERS = 0x80
 
-const NO_STATUS = errorReply('UPSTREAM_BAD_RESPONSE.no-grpc-status')
-const PARTIAL_MESSAGE = errorReply('UPSTREAM_BAD_RESPONSE.partial-message')
+const NO_STATUS = ownError('UPSTREAM_BAD_RESPONSE.no-grpc-status')
+const PARTIAL_MESSAGE = ownError('UPSTREAM_BAD_RESPONSE.partial-message')
 
 /** Streams a gRPC response as gRPC-Web, whose trailers are part of the body. Holds nothing back. Other responses pass unchanged. */
 export class WebResponse implements ResponseWriter {

@@ -1,12 +1,12 @@
 import {
   encodeHeaderValue,
-  errorReply,
   RequestState,
   type Exchange,
   type Reply,
   type RequestContext,
   type WholeBody,
 } from 'raftway/plugin'
+import { ownError } from './error-messages.ts'
 import { isRepeatableMethod, operationOfHeaders, type McpOperation } from './operation.ts'
 import { readOperations, readStrictly, STATELESS_SINCE } from './messages.ts'
 import type { McpSession, McpSessions } from './sessions.ts'
@@ -25,9 +25,9 @@ const SESSION = 'mcp-session-id'
 const UNKNOWN: McpOperation = { method: null, name: null }
 
 /** No target has the session, or the one that had it was removed. MCP clients start a new one after a 404. */
-const LOST_SESSION = errorReply('NOT_FOUND.mcp-session')
-const UNREADABLE = errorReply('BAD_REQUEST.mcp-message')
-const OTHER_OPERATION = errorReply('BAD_REQUEST.mcp-method')
+const LOST_SESSION = ownError('NOT_FOUND.mcp-session')
+const UNREADABLE = ownError('BAD_REQUEST.mcp-message')
+const OTHER_OPERATION = ownError('BAD_REQUEST.mcp-method')
 
 /** Set for requests to an upstream with `mcp: true`. */
 export const CALLS = new RequestState<McpCall>()

@@ -1,7 +1,6 @@
 import { parseContentEncoding } from 'raftway/content'
 import { MODEL_NAME_CHARS_MAX, type CalledModel } from 'raftway/counters'
 import {
-  errorReply,
   HttpHeaders,
   NO_HEADERS,
   type PluginServices,
@@ -11,6 +10,7 @@ import {
   type ResponseHead,
 } from 'raftway/plugin'
 import type { CompiledUpstream } from 'raftway/routing'
+import { ownError } from './error-messages.ts'
 import {
   deploymentOf,
   endpointOf,
@@ -45,21 +45,21 @@ export type CallSettings = {
   readonly services: PluginServices
 }
 
-const NO_ENDPOINT = errorReply('NOT_FOUND.model-call')
-const NO_MODEL: ModelRefusal = { ...errorReply('NOT_FOUND.model'), openaiCode: 'model_not_found' }
+const NO_ENDPOINT = ownError('NOT_FOUND.model-call')
+const NO_MODEL: ModelRefusal = { ...ownError('NOT_FOUND.model'), openaiCode: 'model_not_found' }
 const NO_OTHER_MODEL: ModelRefusal = {
-  ...errorReply('NOT_FOUND.model-others'),
+  ...ownError('NOT_FOUND.model-others'),
   openaiCode: 'model_not_found',
 }
 const NO_PROMPT: ModelRefusal = {
-  ...errorReply('NOT_FOUND.model-prompt'),
+  ...ownError('NOT_FOUND.model-prompt'),
   openaiCode: 'model_not_found',
 }
-const FOREIGN_STATE = errorReply('BAD_REQUEST.model-state')
-const NO_WEBSOCKET = errorReply('BAD_REQUEST.model-websocket')
+const FOREIGN_STATE = ownError('BAD_REQUEST.model-state')
+const NO_WEBSOCKET = ownError('BAD_REQUEST.model-websocket')
 const NO_BODY = Buffer.alloc(0)
-const KEY_REFUSED = errorReply('UPSTREAM_BAD_RESPONSE.provider-key')
-const NO_EVENTS = errorReply('UPSTREAM_BAD_RESPONSE.no-events')
+const KEY_REFUSED = ownError('UPSTREAM_BAD_RESPONSE.provider-key')
+const NO_EVENTS = ownError('UPSTREAM_BAD_RESPONSE.no-events')
 
 /** A choice with the key of its upstream, and the tag of its account. */
 type Candidate = Choice & { readonly upstreamKey: string; readonly tag: string }

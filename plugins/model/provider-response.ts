@@ -1,10 +1,10 @@
 import {
-  errorReply,
   reportResponseError,
   type PluginServices,
   type RequestContext,
   type ResponseError,
 } from 'raftway/plugin'
+import { ownError } from './error-messages.ts'
 import type { Endpoint } from './endpoints.ts'
 import { HeldResponse } from './held-response.ts'
 import { errorJson, type ProviderError } from './provider-error.ts'
@@ -39,7 +39,7 @@ const OURS = { status: 502, type: 'api_error', code: 'UPSTREAM_BAD_RESPONSE', pa
 const NO_OUTPUT: ProviderError = { ...OURS, message: 'the stream ended before any output' }
 const KEY_REFUSED: ProviderError = {
   ...OURS,
-  message: errorReply('UPSTREAM_BAD_RESPONSE.provider-key').message ?? '',
+  message: ownError('UPSTREAM_BAD_RESPONSE.provider-key').message ?? '',
 }
 
 /** A provider's response with a successful status. It reads the usage, tags the state, and acts on an error in the body. */

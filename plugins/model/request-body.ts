@@ -1,6 +1,7 @@
 import { foldCase } from 'raftway/http'
-import { errorReply, type Reply } from 'raftway/plugin'
+import type { Reply } from 'raftway/plugin'
 import { MODEL_NAME_CHARS_MAX } from 'raftway/counters'
+import { ownError } from './error-messages.ts'
 import { findModels, mayNameModels, OTHER_MODELS_MAX, type NamedModel } from './other-models.ts'
 import type { Endpoint } from './endpoints.ts'
 import type { Provider } from './providers.ts'
@@ -36,10 +37,10 @@ type Edit = Pick<Member, 'from' | 'to'> & { readonly text: string }
 /** Members that decide what is counted. */
 const DECIDING = new Set(['model', 'stream', 'stream_options', 'background', 'n', 'prompt'])
 
-const NO_OBJECT = errorReply('BAD_REQUEST.model-body')
-const NO_MODEL = errorReply('BAD_REQUEST.model-name')
-const OTHER_METHOD = errorReply('BAD_REQUEST.model-method')
-const BACKGROUND = errorReply('BAD_REQUEST.model-background')
+const NO_OBJECT = ownError('BAD_REQUEST.model-body')
+const NO_MODEL = ownError('BAD_REQUEST.model-name')
+const OTHER_METHOD = ownError('BAD_REQUEST.model-method')
+const BACKGROUND = ownError('BAD_REQUEST.model-background')
 
 /**
  * Reads the body of a call. `deployment` is the model in the path, which overrides the body's. Returns a refusal if a provider could
@@ -59,7 +60,7 @@ export function readBody(
     if (name === '_method') return OTHER_METHOD
     if (!DECIDING.has(name)) continue
     if (name !== member.name || members.has(name) || !hasItsType(member))
-      return errorReply('BAD_REQUEST.model-member', { name })
+      return ownError('BAD_REQUEST.model-member', { name })
     members.set(name, member)
   }
   const named = members.get('model')
@@ -115,7 +116,7 @@ function otherModelsIn(bytes: Buffer, members: readonly Member[]): readonly Name
     if (DECIDING.has(member.name)) continue
     const found = findModels(bytes, member)
     if (found === null || all.push(...found) > OTHER_MODELS_MAX)
-      return errorReply('BAD_REQUEST.model-others', {
+      return ownError('BAD_REQUEST.model-others', {
         name: member.name.slice(0, MODEL_NAME_CHARS_MAX),
       })
   }

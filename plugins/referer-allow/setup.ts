@@ -1,10 +1,11 @@
 import { Referers } from 'raftway/callers'
-import { errorReply, withReason, type Check, type Setup } from 'raftway/plugin'
+import { withReason, type Check, type Setup } from 'raftway/plugin'
+import { ownError } from './error-messages.ts'
 import type { RefererAllowOptions } from './options.ts'
 import type plugin from './plugin.ts'
 
 const NOT_FROM_THERE = withReason(
-  errorReply('ACCESS_DENIED.page'),
+  ownError('ACCESS_DENIED.page'),
   'neither Referer nor Origin matches referer-allow',
 )
 const NO_PAGE = withReason(

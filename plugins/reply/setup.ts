@@ -22,6 +22,7 @@ import {
   type Setup,
 } from 'raftway/plugin'
 import { BoundedMap, detachBytes, Preparation, whenReady } from 'raftway/util'
+import { ownError } from './error-messages.ts'
 import { fillBody, parseBody, type Body } from './body.ts'
 import type { ReplyOptions } from './options.ts'
 import type plugin from './plugin.ts'
@@ -134,7 +135,7 @@ function sent(text: string): string {
   return encodeRequestTarget(Buffer.from(text, 'latin1').toString()).replaceAll('\\', '%5C')
 }
 
-const WRONG_METHOD = errorReply('METHOD_NOT_ALLOWED.mock')
+const WRONG_METHOD = ownError('METHOD_NOT_ALLOWED.mock')
 
 /** Number of distinct responses cached per document. */
 const READY_MAX = 1_000

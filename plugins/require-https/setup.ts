@@ -9,6 +9,7 @@ import {
   type Setup,
   type StageResult,
 } from 'raftway/plugin'
+import { ownError } from './error-messages.ts'
 import type plugin from './plugin.ts'
 
 const NO_HOST = errorReply('HTTPS_REQUIRED')
@@ -48,7 +49,7 @@ function isMissing({ code }: Reply): boolean {
 
 /** Returns an error that contains the https URL. */
 function refusal(exchange: Exchange, port: number | null): Reply {
-  const reply = errorReply('HTTPS_REQUIRED.url', { url: httpsUrl(exchange, port) })
+  const reply = ownError('HTTPS_REQUIRED.url', { url: httpsUrl(exchange, port) })
   // The message contains the query, which may contain a key.
   return withReason(reply, 'the request came without TLS, which require-https refuses')
 }

@@ -1,9 +1,10 @@
-import { errorReply, withReason, type Check, type Reply, type Setup } from 'raftway/plugin'
+import { withReason, type Check, type Reply, type Setup } from 'raftway/plugin'
+import { ownError } from './error-messages.ts'
 import type { RolesOptions } from './options.ts'
 import { roleGroupsOf } from './plugin.ts'
 import type plugin from './plugin.ts'
 
-const NOT_THE_ROLES = errorReply('ACCESS_DENIED.roles')
+const NOT_THE_ROLES = ownError('ACCESS_DENIED.roles')
 
 const NO_ROLES: ReadonlySet<string> = new Set()
 

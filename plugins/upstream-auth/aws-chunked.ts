@@ -1,13 +1,13 @@
 // S3 clients may frame a body in chunks that each have a signature, which derives from the signature of the request. After the gateway
 // has signed the request anew, these are worthless, so they are removed. Source: "Transferring Payload in Multiple Chunks", S3 API.
 import {
-  errorReply,
   type BodyFilter,
   type PluginRequest,
   type Reply,
   type StreamedBody,
   type ByteSink,
 } from 'raftway/plugin'
+import { ownError } from './error-messages.ts'
 import { UNSIGNED_CHUNKS } from './sigv4.ts'
 
 const SIGNED_CHUNKS = /^STREAMING-AWS4-(?:HMAC|ECDSA-P256)-SHA256-PAYLOAD(-TRAILER)?$/
@@ -16,10 +16,10 @@ const LINE_CHARS_MAX = 1_024
 const TRAILERS_MAX = 8
 const LF = 10
 
-const UNKNOWN_FORM = errorReply('BAD_REQUEST.signed-payload')
-const WRONG_LENGTH = errorReply('BAD_REQUEST.decoded-length')
-const MALFORMED = errorReply('BAD_REQUEST.signed-chunk')
-const INCOMPLETE = errorReply('BAD_REQUEST.last-chunk')
+const UNKNOWN_FORM = ownError('BAD_REQUEST.signed-payload')
+const WRONG_LENGTH = ownError('BAD_REQUEST.decoded-length')
+const MALFORMED = ownError('BAD_REQUEST.signed-chunk')
+const INCOMPLETE = ownError('BAD_REQUEST.last-chunk')
 
 /**
  * Edits the headers of a request whose body has signed chunks, and returns the filter that converts the body. Null: the body can pass as

@@ -20,6 +20,7 @@ import {
   type WholeBody,
 } from 'raftway/plugin'
 import { getOrCreate, Preparation, whenReady } from 'raftway/util'
+import { ownError } from './error-messages.ts'
 import { Matching, OutOfTime } from './json-schema/matching.ts'
 import { Run, SCHEMA_STEPS_MAX, TooMuchToCheck } from './json-schema/run.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
@@ -48,11 +49,11 @@ type ExpectedBody = {
 /** A check whose patterns have used up their time continues in another turn: once for each so many bytes, up to TURNS_MAX times. */
 const BYTES_PER_TURN = 32 * 1_024
 const TURNS_MAX = 16
-const SLOW_PARAMETERS = errorReply('REQUEST_INVALID.limit')
+const SLOW_PARAMETERS = ownError('REQUEST_INVALID.limit')
 const SLOW_BODY = limitReply('takes too long to validate. Raise bodyBytesMax to allow more work')
 const BODY_REQUIRED: readonly Issue[] = [{ path: 'body', message: 'is required' }]
 const ANY_MEDIA: BodyMedia = { schema: null, itemSchema: null, encoding: {} }
-const UNKNOWN_CODING = errorReply('UNSUPPORTED_MEDIA_TYPE.coding')
+const UNKNOWN_CODING = ownError('UNSUPPORTED_MEDIA_TYPE.coding')
 
 /** Routes share the options of their API. */
 const RULES = new WeakMap<ValidateOptions, Preparation<FindRules>>()

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { findXmlError } from '../text/xml-fault.ts'
 import type { ErrorCode } from '../errors.ts'
 import { ERROR_VARIABLES, errorTemplateFault } from '../text/error-template.ts'
+import { ACCESS_ERRORS } from '../traffic-errors.ts'
 import { TRAFFIC_MESSAGES } from '../traffic-messages.ts'
 import { headerNameSchema } from './key-source.ts'
 
@@ -10,9 +11,11 @@ const ERROR_TEMPLATE_CHARS_MAX = 64 * 1_024
 const ERROR_DATA_CHARS_MAX = 4_096
 const ERROR_DATA_MAX = 100
 
-/** Codes of the errors that gateways send. Each has a message. */
+/** Codes of the errors that gateways send. */
 const CODES = [
-  ...new Set(Object.keys(TRAFFIC_MESSAGES).map((name) => name.split('.', 1)[0])),
+  ...new Set(
+    Object.keys({ ...TRAFFIC_MESSAGES, ...ACCESS_ERRORS }).map((name) => name.split('.', 1)[0]),
+  ),
 ] as readonly ErrorCode[] // Names of messages begin with their code.
 
 /** Headers that describe the body or the connection. */

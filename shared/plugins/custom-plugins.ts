@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url'
 import { describeError, RaftwayError } from '../errors.ts'
 import { addCustomExtensions, registered } from '../registry.ts'
 import { isObject } from '../text/json.ts'
-import { addCustomPlugins, listBuiltInPlugins } from './catalog.ts'
+import { addCustomPlugins, hasPlugin, listBuiltInPlugins } from './catalog.ts'
 import { PLUGIN_STAGES, type Plugin, type PluginError } from './definition.ts'
 import { isText } from './sections.ts'
 import { isExtension, type Extension } from '../extension.ts'
@@ -45,7 +45,8 @@ export async function loadCustomPlugins(): Promise<void> {
       }
     })
   }
-  if (plugins.length > 0) addCustomPlugins(plugins)
+  const added = plugins.filter((plugin) => !hasPlugin(plugin))
+  if (added.length > 0) addCustomPlugins(added)
   if (extensions.size === 0) return
   const all = [...extensions.values()]
   for (const [file, extension] of extensions)

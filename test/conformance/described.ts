@@ -12,7 +12,10 @@ type Operation = {
   >
 }
 
-const { paths, components } = inject('openApi')
+// The shared document lacks the options of the test plugins.
+const { paths, components } = process.env['RAFTWAY_PLUGINS']
+  ? (await import('./openapi-setup.ts')).describeCalls()
+  : inject('openApi')
 const templates = Object.keys(paths).map((path) => ({
   path,
   pattern: new RegExp(`^${path.replace(/\{\w+\}/g, '[^/]+')}$`),

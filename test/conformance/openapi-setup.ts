@@ -11,6 +11,10 @@ declare module 'vitest' {
 
 /** Generates the document once for all test files, because that takes half a second. */
 export function setup({ provide }: TestProject): void {
-  // With the internal calls, so that their responses are checked too.
-  provide('openApi', openApi(apiCalls().map(({ contract }) => contract)))
+  provide('openApi', describeCalls())
+}
+
+/** Returns the document with the internal calls, so that their responses are checked too. */
+export function describeCalls(): OpenApi {
+  return openApi(apiCalls().map(({ contract }) => contract))
 }

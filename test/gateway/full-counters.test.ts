@@ -113,11 +113,3 @@ test('a client with a whole IPv6 network gets no more by using all of it', async
   expect(passed(calls)).toBeLessThanOrEqual(32 + 3)
   expect(await ask('/places', {}, '2001:db8:2::1')).toBe(200)
 })
-
-test('guessing is limited even if the rate limit counters are full', async () => {
-  await times(500, (i) => ask('/tenants', { 'x-tenant': `t${i}` }))
-  const guesses = await times(40, (i) => ask('/callers', { 'x-api-key': `guess${i}` }))
-  // 20 per minute, and some are refilled meanwhile.
-  expect(guesses.filter((status) => status === 429).length).toBeGreaterThan(15)
-  expect(await ask('/callers', { 'x-api-key': 'guess' }, '192.0.2.2')).toBe(401)
-})

@@ -28,5 +28,6 @@ test('a record has the fields of all plugins, and the reference lists exactly it
   const listed = [...(table.split('\n\n')[0] ?? '').matchAll(/^\| `(\w+)`/gm)].map(
     ([, name]) => name,
   )
-  expect(listed).toEqual(Object.keys(record))
+  // The field `stream` is not for requests.
+  expect(listed).toEqual(Object.keys(record).filter((name) => name !== 'stream'))
 })

@@ -9,6 +9,7 @@ export const SCHEMAS = {
   guard: z
     .strictObject({
       role: z.string(),
+      bytesMax: z.int(),
       gone: z.boolean(),
       holdsQuery: z.string(),
       regex: z.string(),

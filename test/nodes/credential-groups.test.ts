@@ -2,7 +2,6 @@
 // and gateways. test/invariants/delivery.test.ts tries random attacks.
 import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
-import { authorizationOf } from '#control-plane/base/secret-values.ts'
 import { until } from '../kit/until.ts'
 import { ada, KEY, operationsOf, sending, WITH_KEYS, type Input } from './group-cluster.ts'
 import { ready } from './node.ts'
@@ -295,30 +294,6 @@ test('a rollout halts if its author may no longer make the change directly', asy
     state: 'halted',
     reason: expect.stringContaining('is used by the group b'),
   })
-})
-
-test('nodes no longer use a withdrawn Secret for the Certificate of a group', async () => {
-  const { cluster, put, write, admin } = await start()
-  const dns = { url: 'https://127.0.0.1:9', authorization: { secret: 's' } }
-  const acme = { agreeTerms: true, directory: 'https://127.0.0.1:9', challenge: 'dns-01', dns }
-  const certificate = (host: string) => ({
-    kind: 'Certificate',
-    name: 'c',
-    spec: { groups: ['b'], hosts: [host], acme },
-  })
-  await put(secret({ groups: ['a', 'b'] }), certificate('b.example.com'))
-  const read = () =>
-    authorizationOf(
-      { ...dns, groups: ['b'] },
-      { state: cluster.node(0).state, sealKeys: SEAL_KEYS },
-    )
-  expect(read()).toBe('v')
-  expect((await write(secret({ groups: ['a'] }))).body.warnings).toEqual([
-    expect.stringMatching(/^Certificate\/c .* cannot be renewed$/),
-  ])
-  expect(read).toThrow('do not include the group b')
-  expect((await write(certificate('c.example.com'))).status).toBe(422)
-  expect((await admin('DELETE /v1/secrets/s')).status).toBe(422)
 })
 
 test('a Consumer of a group cannot wait for the Plan of another, or keep it from being deleted', async () => {

@@ -33,6 +33,7 @@ import {
   type StageResult,
 } from 'raftway/plugin'
 import type { CurrentTable } from 'raftway/routing'
+import { ownError } from './error-messages.ts'
 import { verifiedClaimAt } from '../tokens/claim-values.ts'
 import type { AuthenticationOptions } from './options.ts'
 import { Attempts } from './attempts.ts'
@@ -47,7 +48,7 @@ const FAILED_CREDENTIALS_MS = 60_000
 
 const TOO_MANY_ATTEMPTS = errorReply('TOO_MANY_ATTEMPTS')
 const USUAL_ATTEMPTS = { limit: FAILED_CREDENTIALS_DEFAULT, windowMs: FAILED_CREDENTIALS_MS }
-const NO_ANONYMOUS = errorReply('PLUGIN_UNUSABLE.anonymous')
+const NO_ANONYMOUS = ownError('PLUGIN_UNUSABLE.anonymous')
 const NOBODY: readonly Identity[] = []
 
 export const setup: Setup<typeof plugin> = (options, host) => ({
@@ -269,9 +270,9 @@ function knownBefore(context: RequestContext, current: CurrentTable): Identity |
   return null
 }
 
-const OTHER_CONSUMER = errorReply('CREDENTIALS_INVALID.several')
-const NO_CONSUMER = errorReply('CREDENTIALS_INVALID.consumer-and-none')
-const OTHER_SUBJECT = errorReply('CREDENTIALS_INVALID.subject')
+const OTHER_CONSUMER = ownError('CREDENTIALS_INVALID.several')
+const NO_CONSUMER = ownError('CREDENTIALS_INVALID.consumer-and-none')
+const OTHER_SUBJECT = ownError('CREDENTIALS_INVALID.subject')
 
 type Trust = Parameters<typeof verifiedClaimAt>[2]
 
@@ -286,7 +287,7 @@ function comparePeople(claim: string | false | undefined, trust: Trust): Compare
   if (claim === false) return () => null
   const wanted = claim === undefined ? ['iss', 'sub'] : [claim]
   const otherToken =
-    claim === undefined ? OTHER_SUBJECT : errorReply('CREDENTIALS_INVALID.other-claim', { claim })
+    claim === undefined ? OTHER_SUBJECT : ownError('CREDENTIALS_INVALID.other-claim', { claim })
   return (a, b) => {
     // Compare names: each lookup may return a new object.
     if (a.consumer?.name !== b.consumer?.name) {

@@ -8,7 +8,6 @@ import {
 } from 'raftway/callers'
 import {
   encodeHeaderValue,
-  errorReply,
   withHeaders,
   withReason,
   type PluginServices,
@@ -16,6 +15,7 @@ import {
   type Setup,
 } from 'raftway/plugin'
 import { BoundedMap } from 'raftway/util'
+import { ownError } from './error-messages.ts'
 import type { BasicAuthOptions } from './options.ts'
 import { createHmac, randomBytes } from 'node:crypto'
 import { htpasswdUsers } from './htpasswd-users.ts'
@@ -26,7 +26,7 @@ import type plugin from './plugin.ts'
 const KNOWN_PASSWORDS_MAX = 10_000
 
 const AUTHORIZATION = ['authorization']
-const BUSY = errorReply('OVERLOADED.passwords')
+const BUSY = ownError('OVERLOADED.passwords')
 
 export const setup: Setup<typeof plugin> = (options, host) => ({
   authenticator: basicAuth(options, host),
@@ -48,8 +48,8 @@ export function basicAuth(
       `Basic realm="${options.realm ?? 'api'}", charset="UTF-8"`,
     ),
   }
-  const missing = withHeaders(errorReply('CREDENTIALS_MISSING.password'), challenge)
-  const invalid = withHeaders(errorReply('CREDENTIALS_INVALID.password'), challenge)
+  const missing = withHeaders(ownError('CREDENTIALS_MISSING.password'), challenge)
+  const invalid = withHeaders(ownError('CREDENTIALS_INVALID.password'), challenge)
   const wrong = withReason(invalid, 'the password is wrong')
   const unknown = withReason(invalid, users.unknown)
   const malformed = withReason(

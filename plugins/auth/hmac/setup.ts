@@ -9,7 +9,6 @@ import {
 } from 'raftway/callers'
 import { sameJson } from 'raftway/content'
 import {
-  errorReply,
   RequestState,
   withHeaders,
   withReason,
@@ -19,6 +18,7 @@ import {
   type Setup,
   type StreamedBody,
 } from 'raftway/plugin'
+import { ownError } from './error-messages.ts'
 import { SIGNED_COMPONENTS_MAX } from '../limits.ts'
 import type { HmacAlgorithm, HmacOptions } from './options.ts'
 import { BodyDigest, readContentDigest, readDigest, type ExpectedDigest } from './body-digest.ts'
@@ -47,17 +47,17 @@ function challenged(reply: Reply): Reply {
   return withHeaders(reply, CHALLENGE)
 }
 
-const MISSING = challenged(errorReply('CREDENTIALS_MISSING.signature'))
-const MALFORMED = challenged(errorReply('CREDENTIALS_INVALID.malformed-signature'))
-const WRONG = challenged(errorReply('CREDENTIALS_INVALID.signature'))
-const STALE = challenged(errorReply('CREDENTIALS_INVALID.stale'))
-const UNDATED = challenged(errorReply('CREDENTIALS_INVALID.undated'))
-const REPLAYED = challenged(errorReply('CREDENTIALS_INVALID.used-nonce'))
-const NO_NONCE = challenged(errorReply('CREDENTIALS_INVALID.no-nonce'))
-const NO_DIGEST = challenged(errorReply('CREDENTIALS_INVALID.no-digest'))
-const OTHER_BODY = challenged(errorReply('CREDENTIALS_INVALID.other-body'))
-const SEALED = errorReply('PLUGIN_UNUSABLE.consumer-secret')
-const NO_ROOM = errorReply('OVERLOADED.nonces')
+const MISSING = challenged(ownError('CREDENTIALS_MISSING.signature'))
+const MALFORMED = challenged(ownError('CREDENTIALS_INVALID.malformed-signature'))
+const WRONG = challenged(ownError('CREDENTIALS_INVALID.signature'))
+const STALE = challenged(ownError('CREDENTIALS_INVALID.stale'))
+const UNDATED = challenged(ownError('CREDENTIALS_INVALID.undated'))
+const REPLAYED = challenged(ownError('CREDENTIALS_INVALID.used-nonce'))
+const NO_NONCE = challenged(ownError('CREDENTIALS_INVALID.no-nonce'))
+const NO_DIGEST = challenged(ownError('CREDENTIALS_INVALID.no-digest'))
+const OTHER_BODY = challenged(ownError('CREDENTIALS_INVALID.other-body'))
+const SEALED = ownError('PLUGIN_UNUSABLE.consumer-secret')
+const NO_ROOM = ownError('OVERLOADED.nonces')
 
 const NAMES_OF_FIELDS = { rfc9421: ['signature', 'signature-input'], cavage: ['authorization'] }
 const REMOVERS = {
@@ -182,7 +182,7 @@ function judgement(options: HmacOptions, dependencies: PluginServices, digests: 
       )
     const missed = notCovered(known, components, context.exchange)
     if (missed !== null) {
-      return challenged(errorReply('CREDENTIALS_INVALID.not-covered', { component: missed }))
+      return challenged(ownError('CREDENTIALS_INVALID.not-covered', { component: missed }))
     }
     const body = bodyOf(known, context, { isRequired: options.digest === 'required', digests })
     if (body !== null) return body

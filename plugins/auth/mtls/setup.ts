@@ -12,7 +12,6 @@ import {
 import { compileRegex } from 'raftway/content'
 import { Networks } from 'raftway/http'
 import {
-  errorReply,
   withReason,
   type PluginServices,
   type Reply,
@@ -20,6 +19,7 @@ import {
   type Setup,
 } from 'raftway/plugin'
 import { DecisionCache } from 'raftway/util'
+import { ownError } from './error-messages.ts'
 import type { CertificateRule, MtlsOptions } from './options.ts'
 import { proxyHeaderName } from './plugin.ts'
 import {
@@ -35,13 +35,13 @@ const CERTIFICATE_HEADERS_MAX = 100
 const CERTIFICATE_HEADER_CHARS_MAX = 16 * 1_024
 
 const MISSING = withReason(
-  errorReply('CREDENTIALS_MISSING.certificate'),
+  ownError('CREDENTIALS_MISSING.certificate'),
   'the client sent no certificate, or one that the handshake did not accept: the log of the gateway has failed handshakes',
 )
-const UNKNOWN = errorReply('CREDENTIALS_INVALID.certificate')
-const UNTRUSTED = errorReply('CREDENTIALS_INVALID.authority')
-const EXPIRED = errorReply('CREDENTIALS_INVALID.expired-certificate')
-const MALFORMED = errorReply('CREDENTIALS_INVALID.malformed-certificate')
+const UNKNOWN = ownError('CREDENTIALS_INVALID.certificate')
+const UNTRUSTED = ownError('CREDENTIALS_INVALID.authority')
+const EXPIRED = ownError('CREDENTIALS_INVALID.expired-certificate')
+const MALFORMED = ownError('CREDENTIALS_INVALID.malformed-certificate')
 
 /** The owner of a certificate. Valid until a Consumer changes. */
 type CertificateOwner = { readonly version: number; readonly identity: Identity | null }

@@ -18,6 +18,7 @@ import {
 } from 'raftway/plugin'
 import { listPluginRules } from 'raftway/routing'
 import { BoundedMap } from 'raftway/util'
+import { ownError } from './error-messages.ts'
 import { TOKEN_REPLIES } from '../tokens/bearer.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
 import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
@@ -48,7 +49,7 @@ const KNOWN_SESSIONS_MAX = 10_000
 
 const LOGIN_REQUIRED = errorReply('LOGIN_REQUIRED')
 const LOGIN_FAILED = errorReply('LOGIN_FAILED')
-const TOO_LARGE = errorReply('LOGIN_FAILED.too-large')
+const TOO_LARGE = ownError('LOGIN_FAILED.too-large')
 
 /** Each open tab has its own login cookie. Longer URLs share one set of cookies, or the callback would get 431. */
 const LOGIN_PATH_CHARS_MAX = 1_024

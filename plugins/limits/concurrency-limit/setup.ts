@@ -1,6 +1,5 @@
 import { isEnforced, KeyHash, type Counters, type CounterRule } from 'raftway/counters'
 import {
-  errorReply,
   withReason,
   type Check,
   type PluginServices,
@@ -8,13 +7,14 @@ import {
   type RequestContext,
   type Setup,
 } from 'raftway/plugin'
+import { ownError } from './error-messages.ts'
 import type { ConcurrencyLimitOptions } from './options.ts'
 import type plugin from './plugin.ts'
 
 /** How often a waiting request checks whether one in another worker has ended. */
 const CONCURRENT_LOOK_MS = 10
 
-const OVERLOADED = errorReply('OVERLOADED.requests')
+const OVERLOADED = ownError('OVERLOADED.requests')
 const WAITED = withReason(OVERLOADED, 'the request waited longer than waitMs of concurrency-limit')
 
 /** A request that waits for a free slot. */

@@ -16,6 +16,7 @@ import {
 } from 'raftway/plugin'
 import { allowedUpgrade } from 'raftway/routing'
 import type { ErrorCode } from 'raftway/util'
+import { ownError } from '../error-messages.ts'
 import {
   asResponseTo,
   asToolResult,
@@ -42,8 +43,8 @@ type Allowed = {
   readonly tools: readonly string[]
 }
 
-const UNREADABLE = errorReply('BAD_REQUEST.mcp-message')
-const NOT_THIS_TOOL = errorReply('ACCESS_DENIED.tool')
+const UNREADABLE = ownError('BAD_REQUEST.mcp-message')
+const NOT_THIS_TOOL = ownError('ACCESS_DENIED.tool')
 /** Refusals that the model can act on. Others are for the client, which logs in again after 401. */
 const REFUSALS: ReadonlySet<ErrorCode> = new Set(['ACCESS_DENIED', 'OVER_RATE_LIMIT', 'OVER_QUOTA'])
 const BAD_RESPONSE = withReason(

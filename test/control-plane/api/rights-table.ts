@@ -90,6 +90,7 @@ export const MAY: Rights = {
   'GET /v1/authority': 'open',
   'POST /v1/enrolments': ['gateway'],
   'GET /v1/explain': READERS,
+  'GET /v1/session': 'open',
   'GET /healthz': 'open',
   'GET /readyz': 'open',
   'GET /metrics': READERS,

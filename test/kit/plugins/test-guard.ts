@@ -1,6 +1,11 @@
-import { definePlugin, errorReply } from 'raftway/plugin'
+import { defineErrorMessages, definePlugin } from 'raftway/plugin'
 
-/** Refuses every request, except those of callers with `role`. With `holdsQuery`, it refuses none, but never decides on that query. */
+const DENIED = defineErrorMessages({ ACCESS_DENIED: 'the caller lacks the role' })('ACCESS_DENIED')
+
+/**
+ * Refuses every request, except those of callers with `role`. With `bytesMax`, it refuses only larger bodies.
+ * With `holdsQuery`, it refuses none, but never decides on that query.
+ */
 export default definePlugin({
   name: 'test-guard',
   load: { options: async () => ({ schema: (await import('../plugin-options.ts')).SCHEMAS.guard }) },
@@ -9,12 +14,14 @@ export default definePlugin({
     regexes: ({ regex }) => (regex === undefined ? [] : [{ path: 'regex', regex }]),
     upstreams: ({ upstream }) => (upstream === undefined ? [] : [{ path: 'upstream', upstream }]),
   },
-  setup: ({ role = '', gone, holdsQuery }, { refuse }) => ({
+  setup: ({ role = '', gone, holdsQuery, bytesMax }, { refuse }) => ({
+    requestBody: () => (bytesMax === undefined ? null : { bytesMax, whole: (body) => body }),
     request({ access, exchange }) {
+      if (bytesMax !== undefined) return undefined
       if (holdsQuery !== undefined)
         return exchange.query === holdsQuery ? new Promise<undefined>(() => {}) : undefined
       if (access.entitlements?.roles.has(role) === true) return undefined
-      return gone === true ? refuse('TEST_GONE') : errorReply('ACCESS_DENIED.roles')
+      return gone === true ? refuse('TEST_GONE') : DENIED
     },
   }),
 })

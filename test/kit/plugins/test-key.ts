@@ -1,5 +1,5 @@
 import { queryValues } from 'raftway/http'
-import { definePlugin, dropParameter, errorReply } from 'raftway/plugin'
+import { definePlugin, dropParameter, errorReply, withHeaders } from 'raftway/plugin'
 
 /** Identifies a Consumer by the API key in X-Api-Key. Only nodes read `adopt`, as the permission to create Consumers. */
 export default definePlugin({
@@ -18,7 +18,7 @@ export default definePlugin({
     authenticator: {
       fields: [header],
       parameter: query,
-      missing: errorReply('API_KEY_MISSING'),
+      missing: withHeaders(errorReply('API_KEY_MISSING'), { 'WWW-Authenticate': 'ApiKey' }),
       authenticate(context) {
         const { access, exchange, request } = context
         const key = exchange.header(header) ?? queryValues(exchange.query, query ?? '')[0]
@@ -28,6 +28,7 @@ export default definePlugin({
         const found = consumers.byApiKey(key)
         if (found === null) return errorReply('API_KEY_INVALID')
         access.presented = found.identity
+        if (!found.isEnabled) return errorReply('API_KEY_DISABLED')
         return found.expiresAtMs <= epochMs() ? errorReply('API_KEY_EXPIRED') : found.identity
       },
     },

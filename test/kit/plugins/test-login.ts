@@ -7,8 +7,18 @@ import {
   removeForged,
   validityFor,
 } from 'raftway/callers'
-import { definePlugin, errorReply, type Reply, type RequestContext } from 'raftway/plugin'
+import {
+  defineErrorMessages,
+  definePlugin,
+  errorReply,
+  type Reply,
+  type RequestContext,
+} from 'raftway/plugin'
 import { IDENTITY_FIELDS } from 'raftway/routing'
+
+const DENIED = defineErrorMessages({ ACCESS_DENIED: 'no Plan permits this request' })(
+  'ACCESS_DENIED',
+)
 
 /** Runs the first authenticator of a route, and tells the target who calls. Callers without credentials are `anonymous`. */
 export default definePlugin({
@@ -41,8 +51,7 @@ export default definePlugin({
       access.presented = identity
       if (identity.consumer?.isEnabled === false) return errorReply('CONSUMER_DISABLED')
       const entitlements = identity.entitlements(current.table.plans)
-      if (route !== null && !mayCall(entitlements, route, exchange.method))
-        return errorReply('ACCESS_DENIED.plans')
+      if (route !== null && !mayCall(entitlements, route, exchange.method)) return DENIED
       const ambiguous = refuseAmbiguousPath(
         context,
         { current, metrics: workerMetrics },

@@ -11,7 +11,7 @@ test.each<[string, number, number, string, Partial<ApiSpec>]>([
   ['API_KEY_MISSING', 401, 16, 'unauthenticated', { plugins: { 'test-key': {} } }],
   ['ACCESS_DENIED', 403, 7, 'permission_denied', { plugins: { 'test-guard': {} } }],
   ['NOT_FOUND', 404, 12, 'unimplemented', { routes: [{ path: '/other' }] }],
-  ['BODY_TOO_LARGE', 413, 8, 'resource_exhausted', { routes: [{ path: '/', bodyBytesMax: 1 }] }],
+  ['BODY_TOO_LARGE', 413, 8, 'resource_exhausted', { plugins: { 'test-guard': { bytesMax: 1 } } }],
   ['UPSTREAM_UNREACHABLE', 502, 14, 'unavailable', { errors: { format: 'xml' } }],
 ])('%s is readable in each protocol', async (code, status, number, name, spec) => {
   const gateway = await gatewayWith(spec)

@@ -134,7 +134,7 @@ test.each(Object.entries(PLUGINS))(
       recordsLost: 0,
     })
     const seconds = Number(
-      /plugin_seconds_total\{api="busy",plugin="headers"\} (\S+)/.exec(text)?.[1],
+      /plugin_seconds_total\{api="busy",plugin="test-code"\} (\S+)/.exec(text)?.[1],
     )
     // The first backlog may have run before its cost was known.
     expect(seconds).toBeGreaterThan(0.003 * (steps.length - BACKLOG - 2))

@@ -1,4 +1,5 @@
 // Goal: revoking a password or a token ends its open streams and tunnels.
+/* oxlint-disable vitest/expect-expect -- A helper asserts. */
 import { argon2Sync } from 'node:crypto'
 import { test } from 'vitest'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'

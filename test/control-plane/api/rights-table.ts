@@ -9,12 +9,12 @@ import { NOBODY_ELSE, READERS, WRITERS, type Rights } from './rights.ts'
 export const EVERYBODY = ROLES
 
 /** Each extension lists the rights of its calls in its test folder, and the kinds that no caller may write. */
-const EXTENSIONS: readonly { readonly default: Rights; readonly readOnlyKinds?: string[] }[] =
+const EXTENSIONS: readonly { readonly rights: Rights; readonly readOnlyKinds?: string[] }[] =
   await Promise.all(
     globSync(join(import.meta.dirname, '../../extensions/*/rights.ts')).map((file) => import(file)),
   )
 const OF_EXTENSIONS: Rights = Object.fromEntries(
-  EXTENSIONS.flatMap((each) => Object.entries(each.default)),
+  EXTENSIONS.flatMap((each) => Object.entries(each.rights)),
 )
 const READ_ONLY = EXTENSIONS.flatMap(({ readOnlyKinds = [] }) => readOnlyKinds)
 

@@ -4,6 +4,7 @@
  */
 // The rule does not know that an unexpected refusal is printed whole.
 /* oxlint-disable vitest/valid-expect */
+/* oxlint-disable vitest/expect-expect -- A helper asserts. */
 import '../../kit/test-plugins.ts'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Reply } from '../../conformance/api-client.ts'

@@ -1,7 +1,7 @@
 import { WRITERS, type Rights } from '../../control-plane/api/rights.ts'
 
 /** Who may make the calls of the extension. */
-export default {
+export const rights = {
   'POST /v1/certificates/{name}/renew': WRITERS,
 } satisfies Rights
 

@@ -1,7 +1,7 @@
 import { NOBODY_ELSE, READERS, type Rights } from '../../control-plane/api/rights.ts'
 
 /** Who may make the calls of the extension. */
-export default {
+export const rights = {
   'POST /v1/gateways/{name}/records': ['admin', 'gateway'],
   'POST /v1/gateways/{name}/records/{batch}/claim': ['admin', 'gateway'],
   'GET /v1/analytics': READERS,

@@ -1,7 +1,7 @@
 import { READERS, type Rights } from '../../control-plane/api/rights.ts'
 
 /** Who may make the calls of the extension. */
-export default {
+export const rights = {
   'POST /v1/session': 'open',
   'DELETE /v1/session': 'open',
   'GET /v1/openid/start': 'open',

@@ -1,7 +1,7 @@
 import { READERS, WRITERS, type Rights } from '../../control-plane/api/rights.ts'
 
 /** Who may make the calls of the extension. */
-export default {
+export const rights = {
   'POST /v1/gateways/{name}/portal': ['admin', 'gateway'],
   'GET /v1/portal/requests': READERS,
   'POST /v1/portal/requests/{name}/approve': WRITERS,

@@ -2,6 +2,7 @@
  * Goal: revoking a credential also ends its open streams and tunnels. Method: open a stream and a tunnel, revoke the credential
  * in each possible way, and check that another caller is not affected.
  */
+/* oxlint-disable vitest/expect-expect -- A helper asserts. */
 import '../../kit/test-plugins.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { SLOT } from '#gateway/base/metrics/slots.ts'

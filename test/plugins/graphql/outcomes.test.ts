@@ -1,4 +1,5 @@
 // Goal: the errors in a GraphQL response decide the outcome of the request, and whether the target is blamed.
+/* oxlint-disable vitest/expect-expect -- A helper asserts. */
 import { describe, test } from 'vitest'
 import {
   type Expected,

@@ -8,7 +8,4 @@ export const ownError = defineErrorMessages({
   'CREDENTIALS_INVALID.other-claim': ({ claim }: { readonly claim: string }) =>
     `the tokens differ in the claim ${claim}, or one has none`,
   'PLUGIN_UNUSABLE.anonymous': 'the consumer for anonymous callers does not exist',
-  'ACCESS_DENIED.consumer-place': 'the consumer may not call from here',
-  'ACCESS_DENIED.key': 'the API key is not valid for this API',
-  'ACCESS_DENIED.plans': 'the plans of the consumer do not permit this request',
 })

@@ -1,24 +1,12 @@
 import {
+  authorize,
+  consumerValidUntil,
   Identity,
-  isStricterFor,
-  mayCall,
+  IDENTITY_FIELDS,
+  removeForgedHeaders,
   type Authenticated,
-  refuseAmbiguousPath,
-  removeForged,
-  validityFor,
 } from 'raftway/callers'
-import {
-  defineErrorMessages,
-  definePlugin,
-  errorReply,
-  type Reply,
-  type RequestContext,
-} from 'raftway/plugin'
-import { IDENTITY_FIELDS } from 'raftway/routing'
-
-const DENIED = defineErrorMessages({ ACCESS_DENIED: 'no Plan permits this request' })(
-  'ACCESS_DENIED',
-)
+import { definePlugin, errorReply, type Reply, type RequestContext } from 'raftway/plugin'
 
 /** Runs the first authenticator of a route, and tells the target who calls. Callers without credentials are `anonymous`. */
 export default definePlugin({
@@ -26,7 +14,12 @@ export default definePlugin({
   role: 'authentication',
   load: { options: async () => ({ schema: (await import('../plugin-options.ts')).SCHEMAS.login }) },
   definition: { login: ({ anonymous }) => ({ anonymous }) },
-  setup({ anonymous }, { authenticators: [authenticator], consumers, current, workerMetrics }) {
+  setup({ anonymous }, host) {
+    const {
+      authenticators: [authenticator],
+      consumers,
+      current,
+    } = host
     function identify(context: RequestContext) {
       const { calledBy, identity, route } = context
       if (
@@ -42,27 +35,19 @@ export default definePlugin({
     function findAnonymous(): Identity | null {
       const consumer = consumers.byName(anonymous ?? '')
       const validity = (identity: Identity) =>
-        validityFor(identity, consumers.byName(anonymous ?? ''))
+        consumerValidUntil(identity, consumers.byName(anonymous ?? ''))
       return consumer && new Identity({ consumer, credential: null, key: '', validity })
     }
 
     function admit(context: RequestContext, identity: Identity): Reply | undefined {
-      const { access, exchange, request, route } = context
+      const { access, request } = context
       access.presented = identity
-      if (identity.consumer?.isEnabled === false) return errorReply('CONSUMER_DISABLED')
-      const entitlements = identity.entitlements(current.table.plans)
-      if (route !== null && !mayCall(entitlements, route, exchange.method)) return DENIED
-      const ambiguous = refuseAmbiguousPath(
-        context,
-        { current, metrics: workerMetrics },
-        (other, chosen) => isStricterFor(entitlements, { other, chosen }, exchange.method),
-      )
-      if (ambiguous !== undefined) return ambiguous
-      context.identity = identity
-      access.entitlements = entitlements
-      removeForged(context, IDENTITY_FIELDS)
+      const refusal = authorize(context, identity, host)
+      if (refusal !== undefined) return refusal
+      removeForgedHeaders(context, IDENTITY_FIELDS)
       request.headers.append('X-Consumer-Name', identity.consumer?.name ?? '')
-      for (const role of entitlements.roles) request.headers.append('X-Consumer-Roles', role)
+      for (const role of access.entitlements?.roles ?? [])
+        request.headers.append('X-Consumer-Roles', role)
       return undefined
     }
 

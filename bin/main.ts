@@ -5,7 +5,7 @@ import { hasOneWorker, restartLight } from '#cli/start/one-worker.ts'
 const RUN_BY_NPM = new Set(['npx', 'start'])
 
 /** How often to check that npm still runs. */
-const LOOK_MS = 200
+const POLL_MS = 200
 
 /** How long a stopped gateway with one worker may still write its output. */
 const EXIT_MS = 100
@@ -45,20 +45,20 @@ function followParent(): void {
 
 function followNpm(): void {
   const shell = process.ppid
-  const npm = parentOf(shell)
+  const npm = readParentPid(shell)
   const timer = setInterval(() => {
     if (process.ppid !== shell) {
       clearInterval(timer)
       process.kill(process.pid, 'SIGTERM')
-    } else if (npm !== null && parentOf(shell) !== npm) {
+    } else if (npm !== null && readParentPid(shell) !== npm) {
       process.kill(process.pid, 'SIGKILL')
     }
-  }, LOOK_MS)
+  }, POLL_MS)
   timer.unref()
 }
 
 /** Returns the parent of another process, or null without /proc. */
-function parentOf(pid: number): number | null {
+function readParentPid(pid: number): number | null {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
     // The format is `PID (NAME) STATE PPID`. NAME may contain spaces and brackets.

@@ -31,7 +31,7 @@ const ORDER: readonly string[] = [...FIRST, ...KIND_NAMES.filter((kind) => !FIRS
  * If Defaults change, they and the APIs go into one transaction, as far as it has room. Protection may move between them, and no API
  * may be without it in between.
  */
-export function batchesOf(
+export function splitIntoBatches(
   operations: readonly WrittenOperation[],
   standing: readonly Comparable[] = [],
 ): readonly (readonly WrittenOperation[])[] {

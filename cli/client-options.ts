@@ -34,7 +34,7 @@ export const CONTROL_OPTION = {
 export type ClientArguments = ArgumentsOf<typeof CONTROL_OPTION>
 
 /** The parts of a terminal that a client uses. */
-type Around = Pick<Terminal, 'say' | 'env'> & Partial<Pick<Terminal, 'progress'>>
+type Around = Pick<Terminal, 'log' | 'env'> & Partial<Pick<Terminal, 'progress'>>
 
 /**
  * Runs `work` with a client for the cluster of the arguments or of the context, and always closes the client. Throws UsageError, or
@@ -70,8 +70,8 @@ export async function withContext<T>(
     urls,
     token,
     ca: savedCa ?? (await readTrust({ ca: args.ca, token, urls })),
-    origin: originOf(context, terminal.env),
-    say: (message) => terminal.say(message),
+    origin: describeClusterSource(context, terminal.env),
+    log: (message) => terminal.log(message),
     ...(terminal.progress === undefined ? {} : { progress: terminal.progress }),
   })
   try {
@@ -82,7 +82,7 @@ export async function withContext<T>(
 }
 
 /** Returns what selected the cluster, or null if that is obvious: `--control`, or the node on this machine. */
-function originOf({ name, control }: Context, env: Terminal['env']): string | null {
+function describeClusterSource({ name, control }: Context, env: Terminal['env']): string | null {
   if (name === '') return control === env['RAFTWAY_CONTROL'] ? 'RAFTWAY_CONTROL' : null
   return name === DEFAULT_CONTEXT.name ? null : `context "${name}"`
 }

@@ -25,19 +25,19 @@ const CLIENT_REQUEST_MS = 30_000
 const CLIENT_RESPONSE_BYTES_MAX = 1_024 * 1024 * 1024
 
 /** The parts of a contract that the client needs. */
-type Described = Pick<Contract, 'route' | 'response'> & Partial<Pick<Contract, 'need'>>
+type ContractSummary = Pick<Contract, 'route' | 'response'> & Partial<Pick<Contract, 'need'>>
 
 /** The input of a call, and how to wait for it. */
-export type CallInput<C extends Described> = InputOf<C> & Waiting
+export type CallInput<C extends ContractSummary> = InputOf<C> & WaitOptions
 
-type Waiting = {
+type WaitOptions = {
   /** How long the call itself may wait, on top of the usual timeout. */
   readonly waitMs?: number
   /** Shown to people while the call runs. Default: the URL of the node. */
   readonly waitingFor?: string
 }
 
-type Input = Waiting & {
+type Input = WaitOptions & {
   readonly params?: Readonly<Record<string, string>>
   readonly query?: object
   readonly headers?: object
@@ -70,7 +70,7 @@ const RETRIED = new Set([
  */
 export class ControlClient {
   readonly #urls: readonly string[]
-  readonly #say: (message: string) => void
+  readonly #report: (message: string) => void
   readonly #progress: Terminal['progress'] | null
   readonly #token: string | null
   readonly #authorization: Readonly<Record<string, string>>
@@ -78,12 +78,12 @@ export class ControlClient {
   readonly #origin: string | null
   readonly #connections: Connections
   /** Messages already shown. Each failing node is reported once. */
-  readonly #said = new Set<string>()
+  readonly #reported = new Set<string>()
   /** Index of the URL that responded last. 0 ≤ at < urls. */
   #at = 0
 
   /**
-   * `token` is sent with every call; null sends none. `say` explains to people why another node is tried. `progress`
+   * `token` is sent with every call; null sends none. `log` explains to people why another node is tried. `progress`
    * shows slow calls.
    */
   constructor(parts: {
@@ -93,11 +93,11 @@ export class ControlClient {
     readonly ca?: string | null
     /** What selected these URLs, if the user may not be aware of it. The cluster is then announced before the first write. */
     readonly origin?: string | null
-    readonly say: (message: string) => void
+    readonly log: (message: string) => void
     readonly progress?: Terminal['progress']
   }) {
     this.#urls = parts.urls
-    this.#say = parts.say
+    this.#report = parts.log
     this.#progress = parts.progress ?? null
     this.#token = parts.token
     this.#origin = parts.origin ?? null
@@ -128,15 +128,15 @@ export class ControlClient {
 
   /** Tells people which cluster this is, once. */
   announce(): void {
-    this.#sayOnce(`cluster: ${this.cluster}`)
+    this.#logOnce(`cluster: ${this.cluster}`)
   }
 
   /**
    * Makes a call. Throws ApiProblem: an error from the node, UNREACHABLE, or BAD_ANSWER if the response
    * does not fit the contract.
    */
-  call<C extends Described>(contract: C, input?: CallInput<C>): Promise<ResponseOf<C>> {
-    const call = callOf(contract, input)
+  call<C extends ContractSummary>(contract: C, input?: CallInput<C>): Promise<ResponseOf<C>> {
+    const call = buildCall(contract, input)
     const onlyObserves = typeof contract.need === 'object' && contract.need.right === 'observe'
     if (this.#origin !== null && call.method !== 'GET' && !onlyObserves) this.announce()
     const course: CallState = { last: null }
@@ -146,7 +146,7 @@ export class ControlClient {
     return this.#progress.aside(() => courseText(course, call.waitingFor ?? this.url), work)
   }
 
-  async #callInTurn(call: Call, contract: Described, course: CallState): Promise<unknown> {
+  async #callInTurn(call: Call, contract: ContractSummary, course: CallState): Promise<unknown> {
     const isRead = call.method === 'GET'
     const key = isRead ? {} : { 'idempotency-key': randomUUID(), 'raftway-author': author() }
     const headers = { accept: 'application/json', ...key, ...call.headers }
@@ -159,7 +159,7 @@ export class ControlClient {
         } catch (error) {
           const isLastUrl = tried === this.#urls.length - 1
           if (!(error instanceof ApiProblem) || !mayRetry(error, isLastUrl)) throw error
-          course.last = moreTelling(course.last, error)
+          course.last = moreInformative(course.last, error)
           // Waiting does not help if a node is down. A node without a leader will soon have one.
           isWorthWaiting ||= RETRIED.has(error.code) && error.status !== 0
           this.#next(error)
@@ -179,9 +179,9 @@ export class ControlClient {
    */
   async openWatch(from: number | null, signal: AbortSignal): Promise<AsyncIterable<Uint8Array>> {
     const { CONFIG } = await import('#shared/api/config.ts')
-    const call = callOf(CONFIG.watch, { query: { from: from ?? undefined } })
+    const call = buildCall(CONFIG.watch, { query: { from: from ?? undefined } })
     const answer = await this.#request(call, CLIENT_REQUEST_MS, signal)
-    if (answer.statusCode !== 200) throw problemOf(statusOf(answer), await this.#read(answer))
+    if (answer.statusCode !== 200) throw parseProblem(statusOf(answer), await this.#read(answer))
     const issue = watchFormatIssue(answer.headers[WATCH_FORMAT_HEADER])
     if (issue === null) return answer
     answer.destroy()
@@ -192,22 +192,22 @@ export class ControlClient {
    * Opens a response that is too large for memory, on the first node that provides it. Throws like `call`. If the
    * stream breaks later, the caller must start again.
    */
-  async openStream<C extends Described>(
+  async openStream<C extends ContractSummary>(
     contract: C,
     input: CallInput<C>,
   ): Promise<IncomingMessage> {
-    const call = callOf(contract, input)
+    const call = buildCall(contract, input)
     let last: ApiProblem | null = null
     for (let tried = 0; tried < CLIENT_ROUNDS_MAX * this.#urls.length; tried++) {
       if (tried > 0 && tried % this.#urls.length === 0) await pause(CLIENT_RETRY_MS)
       try {
         const answer = await this.#request(call, CLIENT_REQUEST_MS + (call.waitMs ?? 0))
         if (answer.statusCode === 200) return answer
-        throw problemOf(statusOf(answer), await this.#read(answer))
+        throw parseProblem(statusOf(answer), await this.#read(answer))
       } catch (error) {
         const isLastUrl = tried % this.#urls.length === this.#urls.length - 1
         if (!(error instanceof ApiProblem) || !mayRetry(error, isLastUrl)) throw error
-        last = moreTelling(last, error)
+        last = moreInformative(last, error)
         this.#next(error)
       }
     }
@@ -221,7 +221,7 @@ export class ControlClient {
 
   /** Creates a client for one other node, with the same token and without messages. Close it. */
   another(url: string): ControlClient {
-    return new ControlClient({ urls: [url], token: this.#token, ca: this.#ca, say: () => {} })
+    return new ControlClient({ urls: [url], token: this.#token, ca: this.#ca, log: () => {} })
   }
 
   close(): void {
@@ -232,7 +232,7 @@ export class ControlClient {
     const answer = await this.#request(call, CLIENT_REQUEST_MS + (call.waitMs ?? 0))
     const text = await this.#read(answer)
     const status = statusOf(answer)
-    if (status < 200 || status > 299) throw problemOf(status, text)
+    if (status < 200 || status > 299) throw parseProblem(status, text)
     return parseJson(text, status)
   }
 
@@ -275,8 +275,8 @@ export class ControlClient {
   }
 
   #isAlive(): Promise<boolean> {
-    const asked = { url: `${this.url}/healthz`, method: 'GET', headers: {} }
-    return this.#connections.request({ ...asked, silenceMs: CLIENT_CONNECT_MS }).then(
+    const requested = { url: `${this.url}/healthz`, method: 'GET', headers: {} }
+    return this.#connections.request({ ...requested, silenceMs: CLIENT_CONNECT_MS }).then(
       (health) => statusOf(health.resume()) < 500,
       () => false,
     )
@@ -327,13 +327,13 @@ export class ControlClient {
   #next(problem: ApiProblem): void {
     const from = this.url
     this.moveOn()
-    if (this.#urls.length > 1) this.#sayOnce(`${from}: ${problem.code}; trying ${this.url}`)
+    if (this.#urls.length > 1) this.#logOnce(`${from}: ${problem.code}; trying ${this.url}`)
   }
 
-  #sayOnce(text: string): void {
-    if (this.#said.has(text)) return
-    this.#said.add(text)
-    this.#say(text)
+  #logOnce(text: string): void {
+    if (this.#reported.has(text)) return
+    this.#reported.add(text)
+    this.#report(text)
   }
 }
 
@@ -379,11 +379,11 @@ function author(): string {
 }
 
 /** Returns the more informative of two errors. A node's own error is more useful than the failure to reach another. */
-function moreTelling(last: ApiProblem | null, error: ApiProblem): ApiProblem {
+function moreInformative(last: ApiProblem | null, error: ApiProblem): ApiProblem {
   return last !== null && error.status === 0 ? last : error
 }
 
-function callOf(contract: Described, { params = {}, ...input }: Input = {}): Call {
+function buildCall(contract: ContractSummary, { params = {}, ...input }: Input = {}): Call {
   const { method, path } = methodAndPath(contract)
   const encode = (_: string, name: string): string => encodeURIComponent(params[name] ?? '')
   return { ...input, method, path: path.replace(/\{(\w+)\}/g, encode) }
@@ -414,7 +414,7 @@ function parseJson(text: string, status: number): unknown {
 }
 
 /** Rejects only missing members and wrong types. A newer node may send more members and values, and `-o json` shows them. */
-function checked(body: unknown, { response }: Described): unknown {
+function checked(body: unknown, { response }: ContractSummary): unknown {
   const error = response instanceof z.ZodType ? response.safeParse(body).error : undefined
   const issue = error?.issues.find(({ code }) => code === 'invalid_type')
   if (issue === undefined) return body
@@ -423,7 +423,7 @@ function checked(body: unknown, { response }: Described): unknown {
 }
 
 /** Reads the error from a response: a problem document, or whatever a proxy sent. */
-function problemOf(status: number, text: string): ApiProblem {
+function parseProblem(status: number, text: string): ApiProblem {
   let document: Readonly<Record<string, unknown>> = {}
   try {
     const parsed: unknown = JSON.parse(text)

@@ -24,13 +24,13 @@ const CREDENTIAL_NOUNS = {
 
 type Page = ResponseOf<typeof CONFIRMATION.compareGateway>
 /** A finding, and the gateways that have reported it. */
-type Reported<T> = T & { readonly gateways: string[] }
+type WithReporters<T> = T & { readonly gateways: string[] }
 
 /** What a confirmation would change on several gateways. */
 export type FleetComparison = {
   readonly isRestored: boolean
-  readonly differences: readonly Reported<Difference>[]
-  readonly revocations: readonly Reported<Page['revocations'][number]>[]
+  readonly differences: readonly WithReporters<Difference>[]
+  readonly revocations: readonly WithReporters<Page['revocations'][number]>[]
   /** The gateways that have responded, and the others. */
   readonly compared: readonly string[]
   readonly unreachable: readonly string[]
@@ -119,7 +119,7 @@ async function readPages(client: ControlClient, name: string): Promise<readonly 
 }
 
 function merge<T extends object>(
-  known: Map<string, Reported<T>>,
+  known: Map<string, WithReporters<T>>,
   findings: readonly T[],
   gateway: string,
 ): void {

@@ -6,7 +6,7 @@ export const CLIENT_CONNECT_MS = 2_000
 const CLIENT_IDLE_MS = 4_000
 
 /** One HTTP request. */
-export type Outgoing = {
+export type OutgoingRequest = {
   readonly url: string
   readonly method: string
   readonly headers: Readonly<Record<string, string>>
@@ -35,7 +35,7 @@ export class Connections {
   }
 
   /** Sends a request and resolves when the response head arrives. The caller must read or destroy the body. */
-  request({ url, body, silenceMs, ...options }: Outgoing): Promise<Http.IncomingMessage> {
+  request({ url, body, silenceMs, ...options }: OutgoingRequest): Promise<Http.IncomingMessage> {
     const isSecure = url.startsWith('https:')
     const { request: send } = moduleFor(isSecure)
     return new Promise((resolve, reject) => {

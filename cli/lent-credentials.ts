@@ -3,8 +3,8 @@ import { definitionKey } from '#shared/changes.ts'
 import type { Terminal } from '#shared/command/command.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
-import { placesOf } from '#shared/definitions/upstreams/upstream-locations.ts'
+import { findSecretUses } from '#shared/definitions/secrets/secret-uses.ts'
+import { listUpstreamLocations } from '#shared/definitions/upstreams/upstream-locations.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { isEnforced } from '#shared/plugins/enforce.ts'
 import { findLoginRules, optionsOf, listPluginRules } from '#shared/plugins/sections.ts'
@@ -43,9 +43,9 @@ export function warnOfLentCredentials(
   const warnings = [...findLentCredentials([...config.values()])]
     .filter(([key]) => own.has(key) || !known.has(key))
     .map(([, problem]) => `warning: ${problem}. ${LENDING_REMEDY}`)
-  for (const warning of warnings.slice(0, WARNINGS_MAX)) terminal.say(warning)
+  for (const warning of warnings.slice(0, WARNINGS_MAX)) terminal.log(warning)
   const more = warnings.length - WARNINGS_MAX
-  if (more > 0) terminal.say(`warning: ${more} more APIs lend credentials to anonymous callers`)
+  if (more > 0) terminal.log(`warning: ${more} more APIs lend credentials to anonymous callers`)
 }
 
 /** Describes each API that uses a credential of the gateway for anonymous callers on every port, by its key. */
@@ -96,11 +96,11 @@ function lentCredentials(
       !catalog().rules.get(name)?.createsConsumers,
   )
   const spec = { plugins: Object.fromEntries(acting) }
-  const secrets = secretUsesOf({ kind: 'Defaults', name: 'default', spec })
+  const secrets = findSecretUses({ kind: 'Defaults', name: 'default', spec })
   const inheritsUpstream = route.upstream === undefined && route.split === undefined
   const upstreams = [
     ...(inheritsUpstream && api.upstream !== undefined ? [api.upstream] : []),
-    ...placesOf(route).map(({ upstream }) => upstream),
+    ...listUpstreamLocations(route).map(({ upstream }) => upstream),
   ]
   return [
     ...enforced.flatMap(({ name, rules }) =>

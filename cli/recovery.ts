@@ -1,4 +1,4 @@
-import type { Refounded, Survivor } from '#control-plane/offline.ts'
+import type { RefoundResult, Survivor } from '#control-plane/offline.ts'
 import type { Terminal } from '#shared/command/command.ts'
 
 /** The text that a user must type to confirm. */
@@ -26,10 +26,10 @@ the new cluster has another id and refuses them. Empty their data directories an
 
 /** Asks the user to type a text. Returns whether it was typed. */
 export async function isTyped(
-  terminal: Pick<Terminal, 'say' | 'stdin'>,
+  terminal: Pick<Terminal, 'log' | 'stdin'>,
   word: string,
 ): Promise<boolean> {
-  terminal.say(`\nType "${word}" to continue:`)
+  terminal.log(`\nType "${word}" to continue:`)
   let text = ''
   for await (const piece of terminal.stdin) {
     text += piece.toString()
@@ -39,7 +39,7 @@ export async function isTyped(
 }
 
 /** Describes what was done. */
-export function tellRecovery(survivor: Survivor, refounded: Refounded): string {
+export function describeRecovery(survivor: Survivor, refounded: RefoundResult): string {
   const { identity, self, appliedIndex, lastIndex, revision, members } = survivor
   const gone = members.filter(({ id }) => id !== self.id).map(({ name }) => name)
   return [
@@ -54,7 +54,7 @@ export function tellRecovery(survivor: Survivor, refounded: Refounded): string {
 }
 
 /** Tells the operator what remains to be done after a restore or a recovery. `since` describes the age of the data. */
-export function describeNextSteps({ abortedRollouts }: Refounded, since: string): string {
+export function describeNextSteps({ abortedRollouts }: RefoundResult, since: string): string {
   const aborted = abortedRollouts.map(
     (id) => `rollout ${id} was aborted: start it again if you still need it\n`,
   )

@@ -50,14 +50,14 @@ export async function writeAndWait<C extends WriteContract>(
   const response =
     args.wait === true
       ? await context.terminal.progress.during(
-          () => lookAtGateways(context.client),
+          () => describePropagation(context.client),
           () => context.client.call(contract, { ...input, query, waitMs: timeoutMs }),
         )
       : await context.client.call(contract, input)
   const { warnings = [] } = response as Pick<WrittenMany, 'warnings'> // Every write may have them.
   const printed = getOrCreate(PRINTED_WARNINGS, context.client, () => new Set())
   for (const warning of warnings) {
-    if (!printed.has(warning)) context.terminal.say(`warning: ${printable(warning)}`)
+    if (!printed.has(warning)) context.terminal.log(`warning: ${printable(warning)}`)
     printed.add(warning)
   }
   return response
@@ -90,19 +90,19 @@ export function reportWrite(
 export function reportRollout(rollout: Rollout | undefined, terminal: Terminal): ExitCode {
   if (rollout === undefined) return EXIT.ok
   const { gateways, applied, revision, behind, stopped = [] } = rollout
-  if (gateways === 0) terminal.say('no gateway is connected in the affected groups')
-  else terminal.say(`${applied} of ${gateways} gateways serve revision ${revision}`)
+  if (gateways === 0) terminal.log('no gateway is connected in the affected groups')
+  else terminal.log(`${applied} of ${gateways} gateways serve revision ${revision}`)
   for (const gateway of behind) {
     const at =
       gateway.revision === null || gateway.revision === undefined
         ? ''
         : ` at revision ${gateway.revision}`
-    terminal.say(`  behind: ${gateway.name}${at}: ${gateway.reason ?? 'no reason given'}`)
+    terminal.log(`  behind: ${gateway.name}${at}: ${gateway.reason ?? 'no reason given'}`)
   }
   if (stopped.length > 0) {
     const names = stopped.slice(0, STOPPED_NAMED_MAX).map(({ name }) => name)
     const more = stopped.length > names.length ? ` and ${stopped.length - names.length} more` : ''
-    terminal.say(
+    terminal.log(
       `  stopped without this change: ${names.join(', ')}${more}. A gateway that restarts and reaches no node serves its stored ` +
         'config, unless that is older than its --stored-config-max-age. If one is permanently gone: raftway gateways forget NAME',
     )
@@ -111,7 +111,7 @@ export function reportRollout(rollout: Rollout | undefined, terminal: Terminal):
 }
 
 /** Describes how many gateways have the change, and which do not. */
-async function lookAtGateways(client: ControlClient): Promise<string> {
+async function describePropagation(client: ControlClient): Promise<string> {
   // Loaded only here, so that commands that do not wait start faster.
   const { GATEWAYS } = await import('#shared/api/gateways.ts')
   const { items } = await client.call(GATEWAYS.listGateways)

@@ -1,13 +1,13 @@
 import { describeError, isRaftwayError } from '#shared/errors.ts'
 import {
   findCommand,
-  groupsOf,
+  describeGroups,
   helpPath,
   loadCommands,
   type CommandTree,
 } from './parse/command-tree.ts'
 import type { Command, Terminal } from '#shared/command/command.ts'
-import { EXIT, exitCodeOf, type ExitCode } from '#shared/command/exit-codes.ts'
+import { EXIT, toExitCode, type ExitCode } from '#shared/command/exit-codes.ts'
 import { ApiProblem, CommandFailure, InvalidInput, UsageError } from '#shared/command/failures.ts'
 import { withoutOverruled } from './contexts/precedence.ts'
 import { usePlugins, withoutPluginsOption } from './parse/plugins-option.ts'
@@ -31,7 +31,7 @@ export async function runCommandLine(
     // The user's own plugins may fail to load.
     return report(error, '', terminal)
   }
-  const tree: CommandTree = { commands, groups: groupsOf(commands), version: VERSION }
+  const tree: CommandTree = { commands, groups: describeGroups(commands), version: VERSION }
   if (argv[0] === COMPLETE) {
     // Loaded on demand, because completion needs the schemas of all kinds.
     const { completeWords } = await import('./parse/complete.ts')
@@ -46,9 +46,9 @@ export async function runCommandLine(
     const plain = readPlainLine(words, env, commands)
     if (plain !== null) return await plain.command.run(plain.args, terminal)
     const { parseArguments } = await import('./parse/parser.ts')
-    const asked = await parseArguments({ argv: words, env }, tree)
-    if (asked.type === 'run') return await asked.command.run(asked.args, terminal)
-    terminal.out(asked.text)
+    const requested = await parseArguments({ argv: words, env }, tree)
+    if (requested.type === 'run') return await requested.command.run(requested.args, terminal)
+    terminal.out(requested.text)
     return EXIT.ok
   } catch (error) {
     return report(error, helpPath(argv, tree), terminal)
@@ -57,31 +57,31 @@ export async function runCommandLine(
 
 function report(error: unknown, path: string, terminal: Terminal): ExitCode {
   if (error instanceof UsageError) {
-    terminal.say(`${error.message}\nSee: raftway ${path === '' ? '' : `${path} `}--help`)
+    terminal.log(`${error.message}\nSee: raftway ${path === '' ? '' : `${path} `}--help`)
     return EXIT.usage
   }
   if (error instanceof InvalidInput) {
-    for (const issue of error.issues) terminal.say(placed(issue))
-    terminal.say(error.message)
+    for (const issue of error.issues) terminal.log(placed(issue))
+    terminal.log(error.message)
     return EXIT.invalid
   }
   if (error instanceof ApiProblem) {
-    terminal.say(`${error.code}: ${error.message}`)
+    terminal.log(`${error.code}: ${error.message}`)
     for (const issue of error.issues) {
       // Skip an issue that only repeats the line above.
-      if (issue.message !== error.message) terminal.say(`  ${placed({ ...issue, place: '' })}`)
+      if (issue.message !== error.message) terminal.log(`  ${placed({ ...issue, place: '' })}`)
     }
-    return exitCodeOf(error)
+    return toExitCode(error)
   }
   if (error instanceof CommandFailure) {
-    terminal.say(error.message)
+    terminal.log(error.message)
     return error.exitCode
   }
   // Users look up the code, and programs match on it.
   const usual = isRaftwayError(error) ? `${error.code}: ${error.message}` : describeError(error)
-  terminal.say(closedPort(error) ?? usual)
+  terminal.log(closedPort(error) ?? usual)
   if (terminal.env['RAFTWAY_DEBUG'] !== undefined && error instanceof Error) {
-    terminal.say(error.stack ?? '')
+    terminal.log(error.stack ?? '')
   }
   return exitCodeOfEnd(error)
 }

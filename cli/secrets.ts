@@ -1,6 +1,6 @@
-import { hashPathsOf, kindOf, secretPathsOf } from '#shared/definitions/kinds.ts'
+import { hashPathsOf, parseKind, secretPathsOf } from '#shared/definitions/kinds.ts'
 import {
-  fingerprintOf,
+  secretFingerprint,
   isRedacted,
   isSealed,
   mapSecrets,
@@ -14,7 +14,7 @@ import type { Comparable } from '#shared/text/comparable.ts'
 const NEW_SECRET = { redacted: 'a new value' }
 
 /** Definitions from files, ready to compare and print. */
-export type Shown = {
+export type ComparableDefinitions = {
   readonly definitions: readonly Comparable[]
   /** The original definitions whose hidden values only a node can compare. */
   readonly unsure: ReadonlySet<Comparable>
@@ -27,21 +27,21 @@ export type Shown = {
 export function withoutSecrets(
   wanted: readonly Comparable[],
   standing: readonly Comparable[],
-): Shown {
+): ComparableDefinitions {
   const byKey = new Map(standing.map((each) => [definitionKey(each.kind, each.name), each]))
   const unsure = new Set<Comparable>()
   const definitions = wanted.map((definition) => {
-    const kind = kindOf(definition.kind)
+    const kind = parseKind(definition.kind)
     if (kind === null) return definition
     const [secrets, hashes] = [secretPathsOf(kind), hashPathsOf(kind)]
     const before = byKey.get(definitionKey(definition.kind, definition.name))
     const given =
       kind === 'Consumer'
-        ? withStoredAccess(membersOf(definition.spec), before && membersOf(before.spec))
+        ? withStoredAccess(collectMembers(definition.spec), before && collectMembers(before.spec))
         : definition.spec
     const stored = valuesAt(before, [...secrets, ...hashes])
     const withSecrets = mapSecrets(given, secrets, (value, path) => {
-      if (isSealed(value)) return { redacted: fingerprintOf(value) }
+      if (isSealed(value)) return { redacted: secretFingerprint(value) }
       if (typeof value !== 'string') return value
       unsure.add(definition)
       return stored.get(path) ?? NEW_SECRET
@@ -57,7 +57,7 @@ export function withoutSecrets(
   return { definitions, unsure }
 }
 
-function membersOf(spec: unknown): { readonly credentials?: unknown } {
+function collectMembers(spec: unknown): { readonly credentials?: unknown } {
   return spec !== null && typeof spec === 'object' ? spec : {}
 }
 

@@ -1,4 +1,4 @@
-import { isLeftAlone, kindOf, type Kind } from '#shared/definitions/kinds.ts'
+import { isLeftAlone, parseKind, type Kind } from '#shared/definitions/kinds.ts'
 import type { ArgumentsOf, OptionSpecs } from '#shared/command/command.ts'
 import { readKind } from './parse/kind-argument.ts'
 import type { Comparable } from '#shared/text/comparable.ts'
@@ -42,14 +42,16 @@ export type Selection = (definition: Comparable) => boolean
 const NOT_FROM_FILES: readonly Kind[] = ['Consumer', 'Secret']
 
 /** Returns the kinds in `--kinds`. Null if the option is missing. Throws UsageError. */
-export function kindsOf({ kinds }: Pick<SelectionArguments, 'kinds'>): ReadonlySet<string> | null {
+export function parseKinds({
+  kinds,
+}: Pick<SelectionArguments, 'kinds'>): ReadonlySet<string> | null {
   if (kinds === undefined) return null
   return new Set(kinds.split(',').map((each) => readKind(each.trim())))
 }
 
 /** Selects definitions by kind and label. Throws UsageError. */
-export function selectionOf(args: SelectionArguments): Selection {
-  const kinds = kindsOf(args)
+export function parseSelection(args: SelectionArguments): Selection {
+  const kinds = parseKinds(args)
   return (definition) => (kinds?.has(definition.kind) ?? true) && hasLabels(definition, args.label)
 }
 
@@ -59,11 +61,11 @@ export function selectionOf(args: SelectionArguments): Selection {
  * them. Definitions that another program manages are never deleted.
  */
 export function prunable(args: SelectionArguments, files: readonly Comparable[]): Selection {
-  const named = kindsOf(args)
+  const named = parseKinds(args)
   const usual = new Set(files.map(({ kind }) => kind))
   return (definition) => {
     const { kind } = definition
-    const known = kindOf(kind)
+    const known = parseKind(kind)
     const isKept = known === null || isLeftAlone(known) || NOT_FROM_FILES.includes(known)
     const isMeant = named === null ? usual.has(kind) && !isKept : named.has(kind)
     return isMeant && !hasManager(definition) && hasLabels(definition, args.label)

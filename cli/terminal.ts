@@ -14,10 +14,10 @@ export function ownTerminal(): Terminal {
       progress.clear()
       process.stdout.write(text)
     },
-    say: (message) => progress.say(message),
+    log: (message) => progress.log(message),
     progress,
     stdin: process.stdin,
-    askSecret: async (question) => {
+    promptSecret: async (question) => {
       if (!isTerminal(process.stdin)) return null
       // Loaded on demand, because a gateway does not need readline.
       const { typedSecret } = await import('./typed-secret.ts')
@@ -27,10 +27,10 @@ export function ownTerminal(): Terminal {
     cwd: process.cwd(),
     // On a pipe, `isTTY` is undefined instead of false.
     hasColour: isTerminal(process.stdout) && picocolors.isColorSupported,
-    takeStop: takeSignals,
+    captureStop: captureSignals,
     openScreen: (onKey) =>
       isTerminal(process.stdin) && isTerminal(process.stdout) ? openScreen(onKey) : null,
-    onHangUp: (hear) => process.on('SIGHUP', hear),
+    onHangUp: (onData) => process.on('SIGHUP', onData),
   }
 }
 
@@ -38,7 +38,7 @@ function isTerminal(stream: { readonly isTTY?: boolean }): boolean {
   return stream.isTTY === true
 }
 
-function takeSignals(): AbortSignal {
+function captureSignals(): AbortSignal {
   const stop = new AbortController()
   let firstMs: number | null = null
   const onSignal = (name: NodeJS.Signals): void => {
@@ -71,12 +71,12 @@ const CLEAR_REST = `${ESCAPE}J`
 /** Takes over the terminal of this process. See `Terminal.openScreen`. */
 function openScreen(onKey: (key: string) => void): Screen {
   const { stdin, stdout } = process
-  const hear = (keys: Buffer): void => {
+  const onData = (keys: Buffer): void => {
     for (const key of keys.toString()) onKey(key)
   }
   const restore = (): void => void stdout.write(LEAVE)
   stdin.setRawMode(true)
-  stdin.on('data', hear)
+  stdin.on('data', onData)
   stdout.write(ENTER)
   process.once('exit', restore)
   return {
@@ -92,7 +92,7 @@ function openScreen(onKey: (key: string) => void): Screen {
     close() {
       process.off('exit', restore)
       restore()
-      stdin.off('data', hear)
+      stdin.off('data', onData)
       stdin.setRawMode(false)
       stdin.pause()
     },
@@ -100,13 +100,13 @@ function openScreen(onKey: (key: string) => void): Screen {
 }
 
 /** Interval between updates. Shorter waits are not shown. */
-const LOOK_MS = 1_000
+const POLL_MS = 1_000
 
 /** For terminals that report no width, or 0. */
 const COLUMNS = 80
 
 /** Describes what the command waits for. Errors are ignored. */
-type Look = () => string | Promise<string>
+type StatusProvider = () => string | Promise<string>
 
 /** The parts of stderr that are used. */
 type Stream = {
@@ -115,7 +115,7 @@ type Stream = {
   readonly columns?: number
 }
 
-type Waiting = { readonly look: Look; isLooking: boolean }
+type PendingStatus = { readonly describe: StatusProvider; isRefreshing: boolean }
 
 /**
  * Shows what a command waits for. On a terminal, one line is updated every second and cleared at the end. A log gets at
@@ -125,10 +125,10 @@ export class Progress {
   readonly #stream: Stream
   readonly #isLive: boolean
   /** The last one is the innermost, and is shown. */
-  readonly #waiting: Waiting[] = []
+  readonly #waiting: PendingStatus[] = []
   #timer: NodeJS.Timeout | null = null
   #line = ''
-  #hasTold = false
+  #hasPrinted = false
 
   constructor(stream: Stream, env: Readonly<Record<string, string | undefined>> = {}) {
     this.#stream = stream
@@ -136,14 +136,18 @@ export class Progress {
   }
 
   /**
-   * Runs `work`, and calls `look` every second for the text to show. `when` says whether to show it at once or after a
+   * Runs `work`, and calls `describe` every second for the text to show. `when` says whether to show it at once or after a
    * second.
    */
-  async during<T>(look: Look, work: () => Promise<T>, when: 'soon' | 'now' = 'soon'): Promise<T> {
-    const waiting = { look, isLooking: false }
+  async during<T>(
+    describe: StatusProvider,
+    work: () => Promise<T>,
+    when: 'soon' | 'now' = 'soon',
+  ): Promise<T> {
+    const waiting = { describe, isRefreshing: false }
     this.#waiting.push(waiting)
-    this.#timer ??= setInterval(() => void this.#look(), LOOK_MS)
-    if (when === 'now') void this.#look()
+    this.#timer ??= setInterval(() => void this.#refresh(), POLL_MS)
+    if (when === 'now') void this.#refresh()
     try {
       return await work()
     } finally {
@@ -157,12 +161,12 @@ export class Progress {
   }
 
   /** Like `during`, but only on a terminal, and only if nothing else is shown. */
-  aside<T>(look: Look, work: () => Promise<T>): Promise<T> {
-    return this.#isLive && this.#waiting.length === 0 ? this.during(look, work) : work()
+  aside<T>(describe: StatusProvider, work: () => Promise<T>): Promise<T> {
+    return this.#isLive && this.#waiting.length === 0 ? this.during(describe, work) : work()
   }
 
   /** Prints a permanent line above the one being updated. */
-  say(message: string): void {
+  log(message: string): void {
     const line = this.#line
     this.clear()
     this.#stream.write(`${message}\n`)
@@ -175,25 +179,25 @@ export class Progress {
     this.#line = ''
   }
 
-  async #look(): Promise<void> {
+  async #refresh(): Promise<void> {
     const waiting = this.#waiting.at(-1)
-    if (waiting === undefined || waiting.isLooking || (this.#hasTold && !this.#isLive)) return
-    waiting.isLooking = true
+    if (waiting === undefined || waiting.isRefreshing || (this.#hasPrinted && !this.#isLive)) return
+    waiting.isRefreshing = true
     try {
-      const text = await waiting.look()
+      const text = await waiting.describe()
       // The work may have finished meanwhile.
       if (waiting === this.#waiting.at(-1)) this.#show(text)
     } catch {
       // The work reports its own failures.
     } finally {
-      waiting.isLooking = false
+      waiting.isRefreshing = false
     }
   }
 
   #show(text: string): void {
     if (this.#isLive) return this.#rewrite(text)
-    if (!this.#hasTold) this.#stream.write(`${text}\n`)
-    this.#hasTold = true
+    if (!this.#hasPrinted) this.#stream.write(`${text}\n`)
+    this.#hasPrinted = true
   }
 
   #rewrite(text: string): void {

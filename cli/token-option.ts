@@ -19,8 +19,8 @@ export type TokenArguments = ArgumentsOf<typeof TOKEN_OPTIONS>
 /** Returns the token from `--token` or `--token-file`, or null. Throws UsageError, which never quotes it. */
 export async function readToken(args: TokenArguments): Promise<string | null> {
   const { token } = args
-  const file = tokenFileOf(args)
-  const text = file === null ? token : await textOf(file)
+  const file = resolveTokenFile(args)
+  const text = file === null ? token : await readTokenFile(file)
   return text === undefined ? null : checkedToken(text, file ?? '--token')
 }
 
@@ -35,12 +35,12 @@ export function checkedToken(text: string, place: string): string {
 }
 
 /** Returns the file that contains the token, or null if the token does not come from a file. */
-export function tokenFileOf({ token, 'token-file': file }: TokenArguments): string | null {
+export function resolveTokenFile({ token, 'token-file': file }: TokenArguments): string | null {
   if (token === undefined) return file ?? null
   return token.startsWith('@') ? token.slice(1) : null
 }
 
-async function textOf(file: string): Promise<string> {
+async function readTokenFile(file: string): Promise<string> {
   try {
     return (await readFile(file, 'utf8')).trim()
   } catch (error) {

@@ -18,7 +18,7 @@ export async function readTrust(given: {
 }): Promise<string | null> {
   const { ca, token, urls } = given
   if (ca !== undefined) {
-    const text = await textOf(ca)
+    const text = await readCaFile(ca)
     if (text.includes('-----BEGIN CERTIFICATE-----')) return text
     throw new UsageError(`--ca ${ca} contains no certificate: expected a PEM file`)
   }
@@ -39,7 +39,7 @@ export async function readTrust(given: {
 }
 
 /** Reads the file of `--ca`. */
-export async function textOf(file: string): Promise<string> {
+export async function readCaFile(file: string): Promise<string> {
   try {
     return await readFile(file, 'utf8')
   } catch (error) {

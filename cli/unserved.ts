@@ -17,9 +17,9 @@ export async function warnOfUnserved(
   const list = await client.call(GATEWAYS.listGateways).catch(() => null)
   const unserved = list === null ? [] : findUnserved(definitions, list.items)
   for (const { problem, remedy } of unserved.slice(0, WARNINGS_MAX))
-    terminal.say(`warning: ${problem}. ${remedy}`)
+    terminal.log(`warning: ${problem}. ${remedy}`)
   const more = unserved.length - WARNINGS_MAX
-  if (more > 0) terminal.say(`warning: the groups of ${more} more definitions have no gateway`)
+  if (more > 0) terminal.log(`warning: the groups of ${more} more definitions have no gateway`)
 }
 
 /** Describes the APIs, Listeners and Streams whose groups have none of these gateways. */

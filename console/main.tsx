@@ -1,10 +1,10 @@
 import { render } from 'preact'
 import { App } from './shell/app.tsx'
-import { takeSessionKey } from './shell/session-key.ts'
+import { consumeSessionKey } from './shell/session-key.ts'
 import './shell/theme.css'
 import './shell/frame.css'
 import './components/components.css'
 
-takeSessionKey()
+consumeSessionKey()
 const root = document.getElementById('app')
 if (root !== null) render(<App />, root)

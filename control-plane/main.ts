@@ -36,7 +36,7 @@ import { TRANSFER_MS_MAX } from './limits.ts'
 import { openOrReplace, type OpenedStore } from './damage.ts'
 import { FaultBarrier, outsideBarriers } from './base/fault-barrier.ts'
 import {
-  apiAccessOf,
+  resolveApiAccess,
   checkServerOptions,
   needsTokens,
   NODE_OPTIONS,
@@ -272,7 +272,7 @@ class ServerProcess {
         node: this.#options,
         disk: { space: this.#space, onSynced: (listener) => this.#store.onSynced(listener) },
         denied: denyList(this.#options, transport.address),
-        access: apiAccessOf(this.#options),
+        access: resolveApiAccess(this.#options),
         ...(security === null
           ? {}
           : { tls: security.apiTls, certificateService: security.certificateService }),

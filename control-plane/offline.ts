@@ -6,7 +6,7 @@ import { refoundAlone, type Survivor } from './node/recovery/recover.ts'
 import type { NodeAddress, NodeId } from './ports.ts'
 import type { BackupContents } from './storage/backup/backup-contents.ts'
 import { assertForward, restoreBackup } from './storage/backup/backup-restore.ts'
-import type { Refounding } from './storage/backup/refounding.ts'
+import type { RefoundPlan } from './storage/backup/refounding.ts'
 import { SYSTEM_CLOCK } from './system-clock.ts'
 
 // Operations on data directories and backups while no node uses them.
@@ -20,7 +20,7 @@ export type { Survivor } from './node/recovery/recover.ts'
 export type Founder = { readonly name: string; readonly peer: string; readonly api: string }
 
 /** The result of a restore or a recovery. */
-export type Refounded = {
+export type RefoundResult = {
   readonly clusterId: string
   readonly nodeId: NodeId
   /** First revision of the new cluster. */
@@ -49,7 +49,7 @@ export async function restore(options: {
   /** First revision of the new cluster; null for REVISION_BUMP above the backup. */
   readonly revision: number | null
   readonly logger: Logger
-}): Promise<{ readonly contents: BackupContents; readonly refounded: Refounded }> {
+}): Promise<{ readonly contents: BackupContents; readonly refounded: RefoundResult }> {
   const { file, dataDir, name, clusterId, revision, logger } = options
   const founders = options.founders
     .map((founder): NodeAddress => ({ id: founderId(clusterId, founder.name), ...founder }))
@@ -60,7 +60,7 @@ export async function restore(options: {
     file,
     dataDir,
     logger,
-    refound: ({ header }): Refounding => ({
+    refound: ({ header }): RefoundPlan => ({
       identity: { clusterId, nodeId: self.id },
       ancestor: { clusterId: header.clusterId, revision: header.revision },
       founders,
@@ -86,9 +86,9 @@ export async function forceNewCluster(options: {
   readonly nowMs: number
   readonly logger: Logger
   readonly confirm: (survivor: Survivor) => Promise<boolean>
-}): Promise<{ readonly survivor: Survivor; readonly refounded: Refounded | null }> {
+}): Promise<{ readonly survivor: Survivor; readonly refounded: RefoundResult | null }> {
   const { dataDir, logger, confirm, nowMs } = options
-  const decide = async (survivor: Survivor): Promise<Refounding | null> => {
+  const decide = async (survivor: Survivor): Promise<RefoundPlan | null> => {
     const revision = options.revision ?? survivor.revision + REVISION_BUMP
     assertForward(survivor.revision, revision)
     if (!(await confirm(survivor))) return null
@@ -112,9 +112,9 @@ export async function forceNewCluster(options: {
 }
 
 function refoundedBy(
-  { identity, revision }: Refounding,
+  { identity, revision }: RefoundPlan,
   abortedRollouts: readonly string[],
-): Refounded {
+): RefoundResult {
   return { ...identity, revision, abortedRollouts }
 }
 

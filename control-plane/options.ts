@@ -353,7 +353,7 @@ export function needsTokens(options: TlsOptions): boolean {
 }
 
 /** Who may use the API, according to the options. */
-export function apiAccessOf(options: CheckedServerOptions): {
+export function resolveApiAccess(options: CheckedServerOptions): {
   readonly isOpen: boolean
   readonly isLoopback: boolean
   readonly hosts: readonly string[]
@@ -362,13 +362,13 @@ export function apiAccessOf(options: CheckedServerOptions): {
   return {
     isOpen: !needsTokens(options),
     isLoopback: isLoopbackOnly(options),
-    hosts: apiHostsOf(options),
+    hosts: listApiHosts(options),
     hasOpenMetrics: options.openMetrics,
   }
 }
 
 /** Host names of the API. */
-function apiHostsOf({ api, apiHosts, advertiseApi }: CheckedServerOptions): string[] {
+function listApiHosts({ api, apiHosts, advertiseApi }: CheckedServerOptions): string[] {
   const advertised = advertiseApi === null ? [] : [new URL(advertiseApi).hostname]
   return [api.host, ...advertised, ...apiHosts]
 }

@@ -6,7 +6,7 @@ import type { TokenScope } from '#shared/definitions/token-scope.ts'
 import type { GroupCounter, GatewayReadings } from '#shared/protocols/reading-protocol.ts'
 import type { Progress } from '#shared/protocols/link-protocol.ts'
 import type { GatewayReport, WatchLine } from '#shared/protocols/watch-protocol.ts'
-import type { AskedOperation, OperationResult, Origin } from './ports/commands.ts'
+import type { RequestedOperation, OperationResult, Origin } from './ports/commands.ts'
 import type { BackupReport, OutgoingBackup, SpaceLevel } from './ports/disk.ts'
 import type { FleetEventState } from './ports/fleet.ts'
 import type { Identity, NodeAddress } from './ports/members.ts'
@@ -44,7 +44,7 @@ export type WriteRequest = {
   readonly origin?: Origin
   readonly message: string | null
   readonly action:
-    | { readonly type: 'operations'; readonly operations: readonly AskedOperation[] }
+    | { readonly type: 'operations'; readonly operations: readonly RequestedOperation[] }
     /**
      * Replaces the whole config, or the part in scope. Deletes definitions that are not listed, and leaves equal ones
      * unchanged.
@@ -203,7 +203,7 @@ export type GatewayChannel = {
   /** Sets the function that lists the gateways of this node for other nodes. */
   respondWith(read: () => ConnectedGateways): void
   /** Queries the other nodes for their connected gateways. Returns them by node, without nodes that do not respond. Never rejects. */
-  ask(timeoutMs: number): Promise<ReadonlyMap<string, ConnectedGateways>>
+  query(timeoutMs: number): Promise<ReadonlyMap<string, ConnectedGateways>>
   /** Sets the function that reads counters from the gateways of this node for other nodes. */
   readCountersWith(read: ReadCounters): void
   /** Reads counters from the gateways of the other nodes. Omits those that do not respond. Never rejects. */

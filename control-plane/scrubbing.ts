@@ -35,7 +35,7 @@ export function beginScrub(context: ScrubbingContext): Scrub | null {
   const restMs = Math.ceil((scrubRestMs * randomInt(75, 126)) / 100)
   const { logger } = context
   return new Scrub({
-    checks: checksOf(context),
+    checks: buildChecks(context),
     bytesPerSecond,
     restMs,
     clock: SYSTEM_CLOCK,
@@ -43,7 +43,7 @@ export function beginScrub(context: ScrubbingContext): Scrub | null {
   })
 }
 
-function checksOf(context: ScrubbingContext): readonly ScrubCheck[] {
+function buildChecks(context: ScrubbingContext): readonly ScrubCheck[] {
   const { store } = context
   const database = join(context.options.dataDir, 'db')
   return [

@@ -6,7 +6,7 @@ import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import type { Logger } from '#shared/logger.ts'
 import { RevocationList } from './access/revocations.ts'
-import { accessViewOf, verifyToken } from './access/verify-token.ts'
+import { createAccessView, verifyToken } from './access/verify-token.ts'
 import { GivenPair } from './api/bodies/given-pair.ts'
 import type { ApiTls } from './api/tls.ts'
 import type { Clock } from './clock.ts'
@@ -15,7 +15,7 @@ import { openBrowserPair } from './cluster/browser-certificate.ts'
 import { CredentialFiles, type KeyPair } from './cluster/credential-files.ts'
 import { seedSeal } from './cluster/seed-seal.ts'
 import type { Credentials, Subject } from './cluster/credentials.ts'
-import { EnrolmentService, enrolmentSchema, rightOf } from './cluster/enrolment.ts'
+import { EnrolmentService, enrolmentSchema, resolveRight } from './cluster/enrolment.ts'
 import { openCredentials, readJoinToken } from './cluster/enrolment-client.ts'
 import {
   handleEnrolment,
@@ -77,7 +77,7 @@ export class Security {
   static async open(context: SecurityContext): Promise<Security> {
     const { options, self, identity, clock, logger } = context
     const { apiCert: certFile, apiKey: keyFile } = options
-    const subject = subjectOf(options, self, identity)
+    const subject = buildSubject(options, self, identity)
     const hasFiles = certFile !== null && keyFile !== null
     const given = hasFiles ? await GivenPair.open({ certFile, keyFile, clock, logger }) : null
     const files = new CredentialFiles(options.dataDir, seedSeal(context.sealKeys))
@@ -98,8 +98,8 @@ export class Security {
         // Clients that use TLS have pinned an authority, and would refuse a new one.
         mayCreateAuthority: context.isOnlyMember && servesPlainHttp(options),
         openCalls: (fingerprint) => {
-          const asking = () => ({ ...self, clusterId: identity?.clusterId ?? null })
-          return openPinnedCalls({ fingerprint, clock, self: asking })
+          const identify = () => ({ ...self, clusterId: identity?.clusterId ?? null })
+          return openPinnedCalls({ fingerprint, clock, self: identify })
         },
       })
       const hosts = [...subject.hosts, ...options.apiHosts]
@@ -153,7 +153,7 @@ export class Security {
       fault: () => credentials.fault(),
       enrol: (body, by, leaderlessUntilMs) => {
         const checked = check(enrolmentSchema, body)
-        if (checked.ok) return service.enrol(checked.value, rightOf(by), leaderlessUntilMs)
+        if (checked.ok) return service.enrol(checked.value, resolveRight(by), leaderlessUntilMs)
         const { issues } = checked
         throw new RaftwayError('INVALID_REQUEST', 'The enrolment is not valid.', { issues })
       },
@@ -164,7 +164,7 @@ export class Security {
   onEnrol(call: PeerNote): Promise<unknown> {
     const { plane, clock } = this.#context
     const verify: VerifyToken = (text) => {
-      const verified = verifyToken(accessViewOf(plane.state, null), text, clock.now(), null)
+      const verified = verifyToken(createAccessView(plane.state, null), text, clock.now(), null)
       if (!verified.ok) return { ok: false, reason: verified.reason }
       const { name, role } = verified.holder
       return { ok: true, name, role }
@@ -232,28 +232,28 @@ function listsOnlyItself({ join, expect, peer, advertisePeer }: CheckedServerOpt
   return expect === 1 && join.every((entry) => own.includes(entry))
 }
 
-function subjectOf(
+function buildSubject(
   options: CheckedServerOptions,
   { id: nodeId, name }: NodeAddress,
   identity: Identity | null,
 ): Subject {
   const clusterId = identity?.clusterId ?? null
-  return { name, nodeId, clusterId, hosts: hostsOf(options) }
+  return { name, nodeId, clusterId, hosts: listHosts(options) }
 }
 
 const LOOPBACK = ['localhost', '127.0.0.1', '::1'] as const
 const WILDCARDS = ['0.0.0.0', '::']
 
 /** Host names and addresses of this node, from its options and its machine. */
-function hostsOf({ api, peer, advertiseApi, advertisePeer }: CheckedServerOptions): string[] {
+function listHosts({ api, peer, advertiseApi, advertisePeer }: CheckedServerOptions): string[] {
   const bound = [api.host, peer.host].map(withoutBrackets)
-  const told = [
+  const reported = [
     ...(advertiseApi === null ? [] : [new URL(advertiseApi).hostname]),
     ...(advertisePeer === null ? [] : [advertisePeer.replace(/:\d+$/, '')]),
   ].map(withoutBrackets)
   const isLocal = bound.some((host) => isLoopbackHost(host) || WILDCARDS.includes(host))
   const machine = hostname().toLowerCase()
-  const hosts = [...bound, ...told, ...(isLocal ? LOOPBACK : []), machine]
+  const hosts = [...bound, ...reported, ...(isLocal ? LOOPBACK : []), machine]
   const good = hosts.filter((host) => !WILDCARDS.includes(host) && /^[a-z0-9_.:-]+$/i.test(host))
   return [...new Set(good)]
 }

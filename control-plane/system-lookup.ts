@@ -16,8 +16,8 @@ export function systemLookup(server: string | null): Lookup {
   return {
     async addresses(host) {
       if (isIP(host) !== 0) return [host]
-      const asked = server === null ? [] : await askBoth(resolver, host)
-      return asked.length > 0 ? asked : askSystem(host)
+      const requested = server === null ? [] : await queryBothFamilies(resolver, host)
+      return requested.length > 0 ? requested : querySystem(host)
     },
     async services(name) {
       const records = await resolver.resolveSrv(name)
@@ -27,12 +27,12 @@ export function systemLookup(server: string | null): Lookup {
 }
 
 /** Returns an empty list if the server returns no address. The system resolver may still find one. */
-async function askBoth(resolver: dns.Resolver, host: string): Promise<readonly string[]> {
-  const answers = await Promise.allSettled([resolver.resolve4(host), resolver.resolve6(host)])
-  return answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []))
+async function queryBothFamilies(resolver: dns.Resolver, host: string): Promise<readonly string[]> {
+  const responses = await Promise.allSettled([resolver.resolve4(host), resolver.resolve6(host)])
+  return responses.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []))
 }
 
-function askSystem(host: string): Promise<readonly string[]> {
+function querySystem(host: string): Promise<readonly string[]> {
   return new Promise((resolve, reject) => {
     lookupBySystem(host, { all: true }, (error, found) => {
       if (error === null) resolve(found.map(({ address }) => address))

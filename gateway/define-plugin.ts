@@ -8,12 +8,12 @@ import type {
 } from '#shared/plugins/definition.ts'
 import type { PluginService, SetupFunction } from './request/phases/plugin.ts'
 
-type Declared = Pick<PluginFacts, 'name' | 'errors' | 'fields' | 'metrics' | 'protocol'>
+type Declarations = Pick<PluginFacts, 'name' | 'errors' | 'fields' | 'metrics' | 'protocol'>
 
 /** The argument of `definePlugin`. `Own` has the members whose exact types matter. */
-type PluginInput<Schema extends z.ZodType, Own extends Declared> = Omit<
+type PluginInput<Schema extends z.ZodType, Own extends Declarations> = Omit<
   PluginFacts,
-  keyof Declared
+  keyof Declarations
 > &
   Own & {
     /** The zod schema of its options. Default: it has none. */
@@ -71,7 +71,7 @@ export function definePlugin<
       readonly protocol?: Protocol
     }
   >,
-): Omit<Plugin, keyof Declared | 'options'> & {
+): Omit<Plugin, keyof Declarations | 'options'> & {
   readonly name: Name
   readonly options?: Schema
   readonly errors: Errors

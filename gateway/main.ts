@@ -35,7 +35,7 @@ export async function startGateway(
 ): Promise<RunningGateway> {
   const settings = readGatewayOptions(options)
   const secrets =
-    settings.definitionsDir === null
+    settings.definitionSource === null
       ? await LocalSecrets.open(settings.dataDir, settings.sealKeys)
       : null
   const supervisor = new Supervisor(

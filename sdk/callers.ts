@@ -1,7 +1,11 @@
 // Identifies callers, and decides what they may do. For plugins that authenticate.
 
 // Authenticators
-export type { Authenticated, Authenticator, Lockout } from '#gateway/request/phases/plugin.ts'
+export type {
+  AuthenticationResult,
+  Authenticator,
+  Lockout,
+} from '#gateway/request/phases/plugin.ts'
 export { removeForgedHeaders } from '#gateway/request/identity-fields.ts'
 export { IDENTITY_FIELDS } from '#gateway/request/forward/rewrite-request.ts'
 export { basicCredentials } from './callers/basic-credentials.ts'

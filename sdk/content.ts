@@ -7,8 +7,8 @@ export { setOwn } from '#shared/text/canonical-json.ts'
 export { sizeOfJson } from '#shared/text/json-size.ts'
 export {
   isObject,
-  memberOf,
-  membersOf,
+  getOwnMember,
+  asObject,
   resolvePointer,
   splitPointer,
   tryParseJson,
@@ -37,7 +37,7 @@ export {
   variableValue,
   type CompiledValue,
 } from '#gateway/request/phases/template-value.ts'
-export { escapeValue, endsInQuotes, type Escaping } from '#shared/text/error-template.ts'
+export { escapeValue, endsInQuotes, type EscapeMode } from '#shared/text/error-template.ts'
 export { parseValueTemplate, type TemplateVariable } from '#shared/text/value-template.ts'
 
 // Regular expressions

@@ -44,7 +44,7 @@ export {
   type StageResult,
 } from '#gateway/http/reply.ts'
 export type { Issue } from '#shared/errors.ts'
-export { pluginErrorReply } from '#gateway/request/phases/error-of.ts'
+export { pluginErrorReply } from '#gateway/request/phases/plugin-error.ts'
 export { withRetryAfter } from '#gateway/request/limits/retry-after.ts'
 export { recordError, type ResponseError } from '#gateway/request/context.ts'
 export { reportResponseError } from '#gateway/request/outcome.ts'

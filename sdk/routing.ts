@@ -26,7 +26,7 @@ export { allowedUpgrade } from '#gateway/request/rewrite.ts'
 
 // Responding in place of the target
 export type { ResponseWriter } from '#gateway/request/phases/response-writer.ts'
-export { copyError, type Fetching, type Forwarder } from '#gateway/request/context.ts'
+export { copyError, type PendingFetch, type Forwarder } from '#gateway/request/context.ts'
 export type { ResponseHandler } from '#gateway/http/reply.ts'
 export { effectiveStatus } from '#gateway/request/outcome.ts'
 export { attachGuarded } from '#gateway/request/phases/guarded-plugin.ts'

@@ -6,16 +6,16 @@
  * came from. One ordinary key in 65,536 also appears marked.
  */
 export function isClientChosen(a: number, b: number): boolean {
-  return (a & LOW) === markOf(a, b)
+  return (a & LOW) === computeMark(a, b)
 }
 
 /** Returns the first half of a marked key. The second half stays as it is. */
 export function asMadeUp(a: number, b: number): number {
-  return (a & ~LOW) | markOf(a, b)
+  return (a & ~LOW) | computeMark(a, b)
 }
 
 const LOW = 0xffff
 
-function markOf(a: number, b: number): number {
+function computeMark(a: number, b: number): number {
   return Math.imul((a & ~LOW) ^ b, 0x9e3779b1) >>> 16
 }

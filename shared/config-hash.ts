@@ -36,19 +36,19 @@ export class ConfigHash {
 
   /** Adds a definition by its text or bytes. */
   add(text: string | Uint8Array): void {
-    this.addDigest(digestOf(text))
+    this.addDigest(digestText(text))
   }
 
   /** Removes a definition by its text. */
   remove(text: string): void {
-    this.removeDigest(digestOf(text))
+    this.removeDigest(digestText(text))
   }
 
   /** Like `add`, for a caller that already has the SHA-256 of the text, as 32 characters of one byte each. */
   addDigest(digest: string): void {
     let carry = 0
     for (let lane = 0; lane < LANES; lane++) {
-      const sum = (this.#lanes[lane] ?? 0) + laneOf(digest, lane) + carry
+      const sum = (this.#lanes[lane] ?? 0) + readLane(digest, lane) + carry
       this.#lanes[lane] = sum >>> 0
       carry = sum > 0xffff_ffff ? 1 : 0
     }
@@ -58,7 +58,7 @@ export class ConfigHash {
   removeDigest(digest: string): void {
     let borrow = 0
     for (let lane = 0; lane < LANES; lane++) {
-      const difference = (this.#lanes[lane] ?? 0) - laneOf(digest, lane) - borrow
+      const difference = (this.#lanes[lane] ?? 0) - readLane(digest, lane) - borrow
       this.#lanes[lane] = difference >>> 0
       borrow = difference < 0 ? 1 : 0
     }
@@ -81,12 +81,12 @@ export class ConfigHash {
 }
 
 /** The SHA-256 of a text, in the form that `addDigest` accepts. */
-export function digestOf(text: string | Uint8Array): string {
+export function digestText(text: string | Uint8Array): string {
   return hash('sha256', text, 'latin1')
 }
 
 /** Reads four characters of a digest as a number, the first one lowest. */
-function laneOf(digest: string, lane: number): number {
+function readLane(digest: string, lane: number): number {
   const at = lane * LANE_BYTES
   const low = digest.charCodeAt(at) | (digest.charCodeAt(at + 1) << 8)
   const high = digest.charCodeAt(at + 2) | (digest.charCodeAt(at + 3) << 8)

@@ -76,12 +76,12 @@ export class ServiceRegistry {
 }
 
 /** What `start` returns. It is disposed when the process stops. */
-type Running = AsyncDisposable | Disposable | void
+type Disposer = AsyncDisposable | Disposable | void
 
 /** The code of an extension for one type of process: usually a module that exports `start`. */
 export type ExtensionPart<Host> = {
   /** Runs once, before the process serves. If it throws, the process does not start. */
-  start?(host: Host): Running | Promise<Running>
+  start?(host: Host): Disposer | Promise<Disposer>
 }
 
 /** Loads a part. Null: it is not needed with these options, so its code costs nothing. */

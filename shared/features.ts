@@ -41,7 +41,7 @@ export const OWN_RELEASE: Release = {
 export const LEAST_LEVEL = FEATURES.base
 
 /** The highest feature level that a node is known to support. */
-export function levelOf({ release }: { readonly release?: Release | undefined }): number {
+export function knownFeatureLevel({ release }: { readonly release?: Release | undefined }): number {
   return release?.featureLevel ?? LEAST_LEVEL
 }
 

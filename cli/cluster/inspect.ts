@@ -3,10 +3,10 @@ import { CLUSTER, type Cluster } from '#shared/api/cluster.ts'
 import type { GatewayList } from '#shared/api/gateways.ts'
 import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '#shared/limits.ts'
 import type { ControlClient } from '../client.ts'
-import { alarmsOf, type SourcedAlarm } from '../render/alarms.ts'
+import { collectAlarms, type SourcedAlarm } from '../render/alarms.ts'
 
 /** How long to wait for a member's own response before it counts as silent. */
-const ASK_MS = 1_000
+const QUERY_MS = 1_000
 
 /** Members exchange their state several times per second. */
 const SILENT_MS = 3_000
@@ -41,7 +41,7 @@ export type InspectedMember = Cluster['members'][number] & {
 }
 
 /** Calls `GET /v1/cluster`. Retries if there is no leader, because an election takes only a moment. */
-export async function askWithLeader(client: ControlClient): Promise<Cluster> {
+export async function fetchClusterWithLeader(client: ControlClient): Promise<Cluster> {
   for (let round = 1; ; round++) {
     const cluster = await client.call(CLUSTER.getCluster)
     if (cluster.leader !== null || round >= CLIENT_ROUNDS_MAX) return cluster
@@ -63,17 +63,17 @@ export async function inspectCluster(
   cluster: Cluster,
   gateways: GatewayList | null,
 ): Promise<InspectedCluster> {
-  const answers = await Promise.all(
-    cluster.members.map(({ api }) => askMember(client.another(api))),
+  const responses = await Promise.all(
+    cluster.members.map(({ api }) => queryMember(client.another(api))),
   )
   const commitIndex = Math.max(
     cluster.commitIndex,
-    ...answers.map((answer) => answer?.commitIndex ?? 0),
+    ...responses.map((response) => response?.commitIndex ?? 0),
   )
   const isThere = (name: string): boolean =>
-    cluster.members.some((one, at) => one.name === name && (one.healthy || answers[at] !== null))
+    cluster.members.some((one, at) => one.name === name && (one.healthy || responses[at] !== null))
   const members = cluster.members.map((member, at): InspectedMember => {
-    const own = answers[at] ?? null
+    const own = responses[at] ?? null
     if (own === null) {
       const condition = member.healthy ? 'unreachable' : 'down'
       const lag = member.matchIndex > 0 ? Math.max(0, commitIndex - member.matchIndex) : null
@@ -116,11 +116,11 @@ function cutOff(
   return isFine ? [] : silent.map((one) => one.name).filter(isThere)
 }
 
-async function askMember(
+async function queryMember(
   client: ControlClient,
 ): Promise<(Cluster & { readonly clockAheadMs: number }) | null> {
   const sentMs = Date.now()
-  const answer = client.call(CLUSTER.getCluster).then(
+  const response = client.call(CLUSTER.getCluster).then(
     (cluster) => {
       const timeMs = Date.parse(cluster.time)
       // Any time between the request and the response is right.
@@ -130,9 +130,9 @@ async function askMember(
     () => null,
   )
   const silence = Promise.withResolvers<null>()
-  const timer = setTimeout(() => silence.resolve(null), ASK_MS)
+  const timer = setTimeout(() => silence.resolve(null), QUERY_MS)
   try {
-    return await Promise.race([answer, silence.promise])
+    return await Promise.race([response, silence.promise])
   } finally {
     clearTimeout(timer)
     client.close()
@@ -145,6 +145,6 @@ function countGateways({ items }: GatewayList): GatewaySummary {
     connected: connected.length,
     behind: connected.filter((gateway) => (gateway.behind ?? 0) > 0).length,
     lost: items.filter((gateway) => !gateway.connected && gateway.status !== 'stopped').length,
-    alarms: alarmsOf(items),
+    alarms: collectAlarms(items),
   }
 }

@@ -1,5 +1,5 @@
 import type { Cluster } from '#shared/api/cluster.ts'
-import { alarmsOf, renderAlarms } from '../render/alarms.ts'
+import { collectAlarms, renderAlarms } from '../render/alarms.ts'
 import type { Colours } from '#shared/command/colour.ts'
 import { renderTable } from '../render/table.ts'
 import { isOfUse, type InspectedCluster, type InspectedMember } from './inspect.ts'
@@ -36,7 +36,7 @@ export function renderStatus(inspected: InspectedCluster, colours: Colours): str
   ])
   const head = ['NAME', 'ROLE', 'STATE', 'CONDITION', 'LAG', 'REVISION', 'API', 'PEER']
   const alarms =
-    renderAlarms('NODE', alarmsOf(members), colours) +
+    renderAlarms('NODE', collectAlarms(members), colours) +
     renderAlarms('GATEWAY', gateways?.alarms ?? [], colours)
   return `${lines.join('\n')}\n\n${renderTable(head, rows)}${alarms}`
 }

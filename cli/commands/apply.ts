@@ -4,7 +4,7 @@ import { definitionKey } from '#shared/changes.ts'
 import { isAccessKind, type DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { Issue } from '#shared/errors.ts'
 import { CONTROL_OPTION, withClient } from '../client-options.ts'
-import { batchesOf, checkTogether, type WrittenOperation } from '../batches.ts'
+import { splitIntoBatches, checkTogether, type WrittenOperation } from '../batches.ts'
 import type { ControlClient } from '../client.ts'
 import { defineCommand, type Terminal } from '#shared/command/command.ts'
 import { loadDefinitions, FILE_OPTION, requireFiles } from '../documents/load-definitions.ts'
@@ -14,7 +14,7 @@ import { countWords, printJson, OUTPUT_OPTION, printable } from '#shared/command
 import { planChanges, type PlannedChange } from '../plan.ts'
 import { userPart, type Comparable } from '#shared/text/comparable.ts'
 import { colours } from '#shared/command/colour.ts'
-import { letInBy, regainedText, shutOutBy } from '../render/regained.ts'
+import { findRegainedCredentials, regainedText, shutOutBy } from '../render/regained.ts'
 import { warnOfLentCredentials } from '../lent-credentials.ts'
 import { warnOfUnserved } from '../unserved.ts'
 import { withoutSecrets } from '../secrets.ts'
@@ -31,7 +31,7 @@ import {
 } from './rollout.ts'
 import type { ResponseOf } from '#shared/api/contract.ts'
 import type { RolloutOptions } from '#shared/definitions/rollout.ts'
-import { membersOf } from '#shared/text/json.ts'
+import { asObject } from '#shared/text/json.ts'
 
 type ApplyArguments = WaitArguments &
   RolloutArguments &
@@ -124,11 +124,11 @@ type Context = {
   readonly rollout: RolloutOptions | null
 }
 
-type Written = ResponseOf<typeof ROLLOUTS.startRollout>
+type RolloutResponse = ResponseOf<typeof ROLLOUTS.startRollout>
 
-type Applied = {
+type ApplyResult = {
   readonly plan: readonly PlannedChange[]
-  readonly answer: Pick<Written, 'revision' | 'rollout' | 'id' | 'state'>
+  readonly answer: Pick<RolloutResponse, 'revision' | 'rollout' | 'id' | 'state'>
   /** The config before the write. */
   readonly before: readonly Comparable[]
 }
@@ -137,7 +137,7 @@ async function apply(
   context: Context,
   loaded: readonly PlacedDefinition[],
   args: ApplyArguments,
-): Promise<Applied> {
+): Promise<ApplyResult> {
   for (let plans = 1; ; plans++) {
     try {
       return await applyOnce(context, loaded, args)
@@ -148,7 +148,7 @@ async function apply(
       if (isLate && mayPlan && plans < PLANS_MAX) continue
       const { size } = context.written
       if (size > 0)
-        context.terminal.say(
+        context.terminal.log(
           `${size} definitions were written; run the same command again to write the rest`,
         )
       throw error
@@ -160,7 +160,7 @@ async function applyOnce(
   context: Context,
   loaded: readonly PlacedDefinition[],
   args: ApplyArguments,
-): Promise<Applied> {
+): Promise<ApplyResult> {
   const standing = await context.client.call(CONFIG.getConfig)
   const given = loaded.map(({ definition }) => definition)
   const { definitions: wanted, unsure } = withoutSecrets(given, standing.definitions)
@@ -182,17 +182,17 @@ async function applyOnce(
     return { plan: asWritten(plan, context), answer: { revision }, before: standing.definitions }
   }
   const operations = [
-    ...sent.map(({ definition }) => putOf(definition, unsure)),
-    ...surplus.map(deletionOf),
+    ...sent.map(({ definition }) => toPutOperation(definition, unsure)),
+    ...surplus.map(toDeleteOperation),
   ]
   const guard = args['if-revision'] ?? (args.prune === true ? standing.revision : undefined)
   try {
-    const answer = await write(context, operations, { args, guard, loaded, plan, standing })
+    const response = await write(context, operations, { args, guard, loaded, plan, standing })
     // The revision of a dry run does not exist.
-    const revision = args['dry-run'] === true ? standing.revision : answer.revision
+    const revision = args['dry-run'] === true ? standing.revision : response.revision
     return {
       plan: asWritten(plan, context),
-      answer: { ...answer, revision },
+      answer: { ...response, revision },
       before: standing.definitions,
     }
   } catch (error) {
@@ -202,7 +202,7 @@ async function applyOnce(
 
 /** Prints what was done, and follows its rollout. JSON is printed last, because it holds the outcome. */
 async function finish(
-  { plan, answer, before }: Applied,
+  { plan, answer: response, before }: ApplyResult,
   how: {
     readonly context: Context
     readonly args: ApplyArguments
@@ -211,39 +211,42 @@ async function finish(
 ): Promise<ExitCode> {
   const { context, args, loaded } = how
   const { terminal } = context
-  if (args.output === 'text') printReport({ plan, args, terminal, answer })
+  if (args.output === 'text') printReport({ plan, args, terminal, answer: response })
   const given = loaded.map(({ definition }) => definition)
   await warnOfUnserved(context, given)
   // Nodes have validated them.
   const stored = before as readonly DefinitionInput[]
   warnOfLentCredentials(terminal, stored, { written: given, deleted: plan.slice(loaded.length) })
-  const { id, state = 'running' } = answer
+  const { id, state = 'running' } = response
   if (id !== undefined && args.detach === true)
-    terminal.say(`rollout ${id} has started. See: raftway rollout status ${id}`)
+    terminal.log(`rollout ${id} has started. See: raftway rollout status ${id}`)
   const ended = id === undefined || args.detach === true ? null : await followRollout(context, id)
-  const waited = ended === null ? answer.rollout : await awaitGateways(context, ended, args)
+  const waited = ended === null ? response.rollout : await awaitGateways(context, ended, args)
   const exit = reportRollout(waited, terminal)
   const staged = ended ?? (id === undefined ? {} : { id, state })
   if (args.output === 'json')
-    printReport({ plan, args, terminal, answer: { ...answer, rollout: waited }, staged })
+    printReport({ plan, args, terminal, answer: { ...response, rollout: waited }, staged })
   return ended === null || exit !== EXIT.ok ? exit : exitCodeOfRollout(ended)
 }
 
 function stagedKeys(definitions: readonly Comparable[]): ReadonlySet<string> {
   return new Set(
     definitions.flatMap(({ kind, spec }) => {
-      const staged = membersOf(membersOf(spec)['definition'])
+      const staged = asObject(asObject(spec)['definition'])
       return kind === 'StagedChange' ? `${String(staged['kind'])}/${String(staged['name'])}` : []
     }),
   )
 }
 
-function putOf(definition: DefinitionInput, unsure: ReadonlySet<Comparable>): WrittenOperation {
+function toPutOperation(
+  definition: DefinitionInput,
+  unsure: ReadonlySet<Comparable>,
+): WrittenOperation {
   const put = { op: 'put', ...userPart(definition) } as const
   return unsure.has(definition) ? { ...put, ifChanged: true } : put
 }
 
-function deletionOf({ kind, name }: PlannedChange): WrittenOperation {
+function toDeleteOperation({ kind, name }: PlannedChange): WrittenOperation {
   return { op: 'delete', kind, name }
 }
 
@@ -260,9 +263,9 @@ async function write(
     readonly plan: readonly PlannedChange[]
     readonly standing: { readonly definitions: readonly Comparable[] }
   },
-): Promise<Written> {
+): Promise<RolloutResponse> {
   const { args, loaded, standing } = how
-  const batches = batchesOf(operations, standing.definitions)
+  const batches = splitIntoBatches(operations, standing.definitions)
   const { rollout } = context
   if (batches.length > 1) {
     if (rollout !== null)
@@ -270,7 +273,7 @@ async function write(
     checkTogether(loaded, standing.definitions, operations)
     if (args['dry-run'] === true) return { revision: 0, results: [], unchanged: false }
     const count = `${operations.length} definitions`
-    context.terminal.say(`${count} are checked, and written in ${batches.length} transactions`)
+    context.terminal.log(`${count} are checked, and written in ${batches.length} transactions`)
   }
   const planned = new Map(how.plan.map((each) => [definitionKey(each.kind, each.name), each]))
   let { guard } = how
@@ -283,7 +286,7 @@ async function write(
     }
     const input = { query: { dryRun: args['dry-run'], ...(at > 0 && { allGroups: true }) }, body }
     const isLast = at === batches.length - 1
-    const answer: Written = await context.terminal.progress.aside(
+    const response: RolloutResponse = await context.terminal.progress.aside(
       () => `writing: ${at} of ${batches.length} transactions`,
       () =>
         rollout === null
@@ -295,15 +298,15 @@ async function write(
               args,
             ),
     )
-    for (const { kind, name } of [...answer.results, ...(answer.changes ?? [])]) {
+    for (const { kind, name } of [...response.results, ...(response.changes ?? [])]) {
       const key = definitionKey(kind, name)
       const each = planned.get(key)
       // If only a node can compare a secret, the plan says unchanged.
       if (each?.change === 'unchanged') context.written.set(key, { ...each, change: 'changed' })
       else if (each !== undefined) context.written.set(key, each)
     }
-    if (isLast) return answer
-    if (guard !== undefined) guard = answer.revision
+    if (isLast) return response
+    if (guard !== undefined) guard = response.revision
   }
   throw new UsageError('there is nothing to write')
 }
@@ -369,15 +372,15 @@ function printReport(report: {
   readonly plan: readonly PlannedChange[]
   readonly args: ApplyArguments
   readonly terminal: Terminal
-  readonly answer: Applied['answer']
+  readonly answer: ApplyResult['answer']
   readonly staged?: object
 }): void {
-  const { plan, args, terminal, answer, staged } = report
+  const { plan, args, terminal, answer: response, staged } = report
   const isDry = args['dry-run'] === true
   if (args.output === 'json') {
     const results = plan.map((each) => {
       const { kind, name, change } = each
-      const [access, shutOut] = [letInBy(each), shutOutBy(each)]
+      const [access, shutOut] = [findRegainedCredentials(each), shutOutBy(each)]
       return {
         kind,
         name,
@@ -386,9 +389,9 @@ function printReport(report: {
         ...(shutOut.length === 0 ? {} : { shutOut }),
       }
     })
-    const rollout = answer.rollout === undefined ? {} : { rollout: answer.rollout }
+    const rollout = response.rollout === undefined ? {} : { rollout: response.rollout }
     printJson(terminal, {
-      revision: answer.revision,
+      revision: response.revision,
       dryRun: isDry,
       results,
       ...rollout,
@@ -403,17 +406,18 @@ function printReport(report: {
       `${printable(`${kind}/${name}`)} ${paint[change](change)}${isDry ? ' (dry run)' : ''}\n`,
     )
   }
-  for (const each of plan.flatMap(letInBy)) terminal.say(`grants access to ${regainedText(each)}`)
+  for (const each of plan.flatMap(findRegainedCredentials))
+    terminal.log(`grants access to ${regainedText(each)}`)
   for (const each of plan.flatMap(shutOutBy))
-    terminal.say(`removes access for ${regainedText(each)}`)
+    terminal.log(`removes access for ${regainedText(each)}`)
   const counts = countWords(plan.map(({ change }) => change))
   if (plan.every(({ change }) => change === 'unchanged')) {
-    terminal.say(`nothing to do: ${counts}, revision ${answer.revision}`)
+    terminal.log(`nothing to do: ${counts}, revision ${response.revision}`)
   } else if (isDry) {
-    terminal.say(`dry run: ${counts}; nothing was changed`)
-  } else if (answer.id !== undefined) {
-    terminal.say(`${counts}, in rollout ${answer.id}`)
+    terminal.log(`dry run: ${counts}; nothing was changed`)
+  } else if (response.id !== undefined) {
+    terminal.log(`${counts}, in rollout ${response.id}`)
   } else {
-    terminal.say(`${counts}, revision ${answer.revision}`)
+    terminal.log(`${counts}, revision ${response.revision}`)
   }
 }

@@ -1,7 +1,7 @@
 import { CLUSTER } from '#shared/api/cluster.ts'
 import { GATEWAYS } from '#shared/api/gateways.ts'
 import { CONTROL_OPTION, withClient, callOnce } from '../client-options.ts'
-import { askWithLeader, inspectCluster } from '../cluster/inspect.ts'
+import { fetchClusterWithLeader, inspectCluster } from '../cluster/inspect.ts'
 import { renderMembers, renderStatus } from '../cluster/render-status.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
@@ -26,7 +26,7 @@ const STATUS = defineCommand({
   options: OPTIONS,
   run: async (args, terminal) => {
     const inspected = await withClient(args, terminal, async (client) => {
-      const cluster = await askWithLeader(client)
+      const cluster = await fetchClusterWithLeader(client)
       const gateways = await client.call(GATEWAYS.listGateways).catch(() => null)
       return inspectCluster(client, cluster, gateways)
     })
@@ -72,11 +72,11 @@ const ADD = defineCommand({
   options: OPTIONS,
   run: async (args, terminal) => {
     readHostPort('PEER', args.peer)
-    const answer = await callOnce(args, terminal, CLUSTER.addMember, {
+    const response = await callOnce(args, terminal, CLUSTER.addMember, {
       body: { peer: args.peer },
       waitingFor: `${args.peer} to join`,
     })
-    return printResult(args, terminal, answer, `${answer.member.name} added\n`)
+    return printResult(args, terminal, response, `${response.member.name} added\n`)
   },
 })
 
@@ -92,10 +92,10 @@ const REMOVE = defineCommand({
   positionals: { name: { describe: 'the member', required: true } },
   options: OPTIONS,
   run: async (args, terminal) => {
-    const answer = await callOnce(args, terminal, CLUSTER.removeMember, {
+    const response = await callOnce(args, terminal, CLUSTER.removeMember, {
       params: { name: args.name },
     })
-    return printResult(args, terminal, answer, `${args.name} removed\n`)
+    return printResult(args, terminal, response, `${args.name} removed\n`)
   },
 })
 
@@ -111,10 +111,10 @@ const PROMOTE = defineCommand({
   positionals: { name: { describe: 'the learner', required: true } },
   options: OPTIONS,
   run: async (args, terminal) => {
-    const answer = await callOnce(args, terminal, CLUSTER.promoteMember, {
+    const response = await callOnce(args, terminal, CLUSTER.promoteMember, {
       params: { name: args.name },
     })
-    return printResult(args, terminal, answer, `${args.name} promoted\n`)
+    return printResult(args, terminal, response, `${args.name} promoted\n`)
   },
 })
 
@@ -131,11 +131,11 @@ const TRANSFER = defineCommand({
   options: OPTIONS,
   run: async (args, terminal) => {
     if (args.name === '') throw new UsageError('specify a voter, or omit the name')
-    const answer = await callOnce(args, terminal, CLUSTER.transferLeadership, {
+    const response = await callOnce(args, terminal, CLUSTER.transferLeadership, {
       body: { name: args.name },
       waitingFor: `${args.name ?? 'another voter'} to lead`,
     })
-    return printResult(args, terminal, answer, `${answer.leader} leads\n`)
+    return printResult(args, terminal, response, `${response.leader} leads\n`)
   },
 })
 

@@ -17,7 +17,7 @@ import {
 } from '../contexts/context-file.ts'
 import { renderTable } from '../render/table.ts'
 import { checkedToken, readToken, TOKEN_OPTIONS } from '../token-option.ts'
-import { textOf } from '../trust.ts'
+import { readCaFile } from '../trust.ts'
 
 const NAME = /^[A-Za-z0-9][\w.-]{0,252}$/
 
@@ -47,7 +47,7 @@ export const LOGIN_COMMANDS = [
       // A variable must not redirect a context that is only getting a new token.
       const isRenewal = before.contexts.some(({ name }) => name === asked.name)
       const isInherited = isRenewal && asked.control === terminal.env['RAFTWAY_CONTROL']
-      const target = targetOf(
+      const target = buildContext(
         before,
         asked.url ?? (isInherited ? undefined : asked.control),
         asked.name,
@@ -62,7 +62,7 @@ export const LOGIN_COMMANDS = [
       }
       const given = (await readToken(args)) ?? undefined
       const token =
-        given ?? ((await needsToken(identify)) ? await askToken(target, terminal) : undefined)
+        given ?? ((await needsToken(identify)) ? await promptForToken(target, terminal) : undefined)
       const caller = await identify(token)
       if (caller === null)
         throw new CommandFailure(
@@ -72,7 +72,7 @@ export const LOGIN_COMMANDS = [
       const context = {
         ...target,
         token,
-        ca: args.ca === undefined ? target.ca : await textOf(args.ca),
+        ca: args.ca === undefined ? target.ca : await readCaFile(args.ca),
       }
       // Read again, because the prompt may have been open for a long time.
       const others = (await readContexts(terminal.env)).contexts.filter(
@@ -82,7 +82,7 @@ export const LOGIN_COMMANDS = [
         current: context.name,
         contexts: [...others, context],
       })
-      terminal.say(`context "${context.name}" is saved in ${path}, and is now the current one`)
+      terminal.log(`context "${context.name}" is saved in ${path}, and is now the current one`)
       warnOfVariables(terminal)
       const { name, role } = caller
       const line = printable(`logged in to ${context.control} as ${name} (${role})`)
@@ -127,7 +127,7 @@ export const CONTEXT_COMMANDS = [
     run: async (args, terminal) => {
       const control = terminal.env['RAFTWAY_CONTROL']
       if (control) {
-        terminal.say('RAFTWAY_CONTROL is set, so commands use no context')
+        terminal.log('RAFTWAY_CONTROL is set, so commands use no context')
         return printResult(args, terminal, shown({ name: '', control }), `${printable(control)}\n`)
       }
       const saved = await readContexts(terminal.env)
@@ -166,7 +166,7 @@ export const CONTEXT_COMMANDS = [
       const current = saved.current === context.name ? DEFAULT_CONTEXT.name : saved.current
       const contexts = saved.contexts.filter((each) => each !== context)
       await writeContexts(terminal.env, { current, contexts })
-      if (current !== saved.current) terminal.say(`the current context is now "${current}"`)
+      if (current !== saved.current) terminal.log(`the current context is now "${current}"`)
       return printResult(args, terminal, shown(context), `context "${context.name}" deleted\n`)
     },
   }),
@@ -175,7 +175,11 @@ export const CONTEXT_COMMANDS = [
 type Caller = { readonly name: string; readonly role: string }
 
 /** Returns the context to save, without a token. It keeps its authorities only if its nodes stay the same. */
-function targetOf(saved: Contexts, urls: string | undefined, given: string | undefined): Context {
+function buildContext(
+  saved: Contexts,
+  urls: string | undefined,
+  given: string | undefined,
+): Context {
   const named = saved.contexts.find(({ name }) => name === given)
   const text = urls ?? named?.control
   if (text === undefined)
@@ -225,9 +229,9 @@ async function needsToken(
   }
 }
 
-async function askToken({ control }: Context, terminal: Terminal): Promise<string> {
+async function promptForToken({ control }: Context, terminal: Terminal): Promise<string> {
   const typed =
-    (await terminal.askSecret(`Token for ${control}: `)) ?? (await readAll(terminal.stdin))
+    (await terminal.promptSecret(`Token for ${control}: `)) ?? (await readAll(terminal.stdin))
   if (typed.trim() !== '') return checkedToken(typed.trim(), 'the input')
   throw new UsageError(`${control} requires a token: type it, pipe it in, or use --token-file`)
 }
@@ -243,5 +247,5 @@ function shown({ name, control, token }: Context): {
 function warnOfVariables(terminal: Terminal): void {
   for (const name of ['CONTROL', 'CONTEXT', 'TOKEN', 'TOKEN_FILE'].map((each) => `RAFTWAY_${each}`))
     if (terminal.env[name])
-      terminal.say(`warning: ${name} is set, and overrides the current context`)
+      terminal.log(`warning: ${name} is set, and overrides the current context`)
 }

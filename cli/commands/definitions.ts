@@ -10,7 +10,7 @@ import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
 import { readKind } from '../parse/kind-argument.ts'
 import { printJson, printYaml } from '#shared/command/output.ts'
 import { definitionTable, type Status } from '../render/definition-table.ts'
-import { kindsOf, SELECTION_OPTIONS, selectionOf } from '../selection.ts'
+import { parseKinds, SELECTION_OPTIONS, parseSelection } from '../selection.ts'
 import { writeOnce, WRITE_OPTIONS, reportWrite, type WaitArguments } from '../rollout.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import { hasManager, MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
@@ -117,9 +117,9 @@ export const EXPORT_COMMANDS = [
         query: { revision: args.revision },
       })
       const writable = config.definitions.filter(({ kind }) => !UNWRITABLE.has(kind))
-      const matching = writable.filter(selectionOf(args))
+      const matching = writable.filter(parseSelection(args))
       const selected = matching.filter((each) => args.all === true || !hasManager(each))
-      const named = kindsOf(args)
+      const named = parseKinds(args)
       const definitions = selected.filter(
         ({ kind }) => args.all === true || named?.has(kind) === true || !ACCESS_KINDS.has(kind),
       )
@@ -129,10 +129,10 @@ export const EXPORT_COMMANDS = [
       const rest =
         left === 0 ? '' : `; ${left} of kind Token or Revocation left out, --all prints them`
       const what = definitions.length === 1 ? 'definition' : 'definitions'
-      terminal.say(`${definitions.length} ${what} at revision ${config.revision}${rest}`)
+      terminal.log(`${definitions.length} ${what} at revision ${config.revision}${rest}`)
       const managed = matching.length - selected.length
       if (managed > 0)
-        terminal.say(`${managed} with the label ${MANAGED_BY_LABEL} left out, --all prints them`)
+        terminal.log(`${managed} with the label ${MANAGED_BY_LABEL} left out, --all prints them`)
       return EXIT.ok
     },
   }),
@@ -173,7 +173,7 @@ export async function showDefinitions(
   if (args.output === 'json') printJson(terminal, found)
   else if (args.output === 'yaml') await printYaml(terminal, items)
   else if (items.length > 0) terminal.out(definitionTable(kind, items, statuses))
-  else terminal.say(`there is no ${kind} yet`)
+  else terminal.log(`there is no ${kind} yet`)
   return EXIT.ok
 }
 
@@ -211,11 +211,11 @@ export async function deleteByName(
     query: { dryRun: isDry },
     headers: guard === undefined ? {} : { 'If-Match': `"${guard}"` },
   } as const
-  const answer = await writeOnce(args, terminal, definitionContracts(kind).delete, call)
+  const response = await writeOnce(args, terminal, definitionContracts(kind).delete, call)
   return reportWrite(
     args,
     terminal,
-    answer,
+    response,
     `${kind}/${args.name} deleted${isDry ? ' (dry run)' : ''}`,
   )
 }

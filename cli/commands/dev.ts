@@ -51,7 +51,7 @@ export const DEV_COMMANDS = [
       ...OUTPUT_OPTION,
     },
     run: async (args, terminal) => {
-      const stop = terminal.takeStop()
+      const stop = terminal.captureStop()
       const dataDir = pathFrom(terminal.cwd, resolve(terminal.cwd, args['data-dir']))
       const reset = args.reset === true
       if (reset) await checkOwnership(dataDir)
@@ -93,7 +93,7 @@ export const DEV_COMMANDS = [
         }
         return EXIT.ok
       } finally {
-        if (stop.aborted) terminal.say('stopping …')
+        if (stop.aborted) terminal.log('stopping …')
         await session.close()
       }
     },

@@ -9,7 +9,7 @@ import { countWords, printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
 import { planChanges } from '../plan.ts'
 import { userPart, type Comparable } from '#shared/text/comparable.ts'
 import { colours } from '#shared/command/colour.ts'
-import { prunable, PRUNE_OPTIONS, selectionOf, type SelectionArguments } from '../selection.ts'
+import { prunable, PRUNE_OPTIONS, parseSelection, type SelectionArguments } from '../selection.ts'
 import { withoutSecrets } from '../secrets.ts'
 import { renderDifference, type DefinitionDifference } from '../render/difference.ts'
 import type { WrittenOperation } from '../batches.ts'
@@ -82,7 +82,7 @@ export const DIFF_COMMANDS = [
         if (args.output !== 'json') print(differences, terminal)
         const json = { ...differences }
         for (const report of reports) {
-          const made = await report(client, operationsOf(differences, given), uncompared)
+          const made = await report(client, toOperations(differences, given), uncompared)
           Object.assign(json, made.json)
           if (args.output !== 'json') terminal.out(made.text)
         }
@@ -94,7 +94,7 @@ export const DIFF_COMMANDS = [
 ]
 
 /** The operations that would make these changes. */
-function operationsOf(
+function toOperations(
   { changes }: Differences,
   given: readonly Comparable[],
 ): readonly WrittenOperation[] {
@@ -107,7 +107,7 @@ function operationsOf(
 
 /** Keeps only differences of selected definitions. Either version may match the selection. */
 function selected(differences: Differences, args: SelectionArguments): Differences {
-  const isMeant = selectionOf(args)
+  const isMeant = parseSelection(args)
   const changes = differences.changes.filter(({ before, after }) =>
     [before, after].some((each) => each !== null && isMeant(each)),
   )
@@ -129,7 +129,7 @@ async function againstFiles(
   const given = loaded.map(({ definition }) => definition)
   const wanted = withoutSecrets(given, standing.definitions)
   if (wanted.unsure.size > 0)
-    terminal.say('secrets are not compared where only one side shows them in plain text')
+    terminal.log('secrets are not compared where only one side shows them in plain text')
   const ops = { created: 'added', changed: 'changed', deleted: 'removed' } as const
   const changes = planChanges(
     wanted.definitions,
@@ -150,15 +150,17 @@ async function betweenRevisions(
   to: number | null,
 ): Promise<Differences> {
   const query = { from, to: to ?? undefined }
-  const answer = await client.call(CONFIG.getDiff, { query })
-  const changes = answer.changes.map(({ op, kind, name, before, after }): DefinitionDifference => ({
-    op,
-    kind,
-    name,
-    before: before ?? null,
-    after: after ?? null,
-  }))
-  return { from: answer.from, to: answer.to, changes }
+  const response = await client.call(CONFIG.getDiff, { query })
+  const changes = response.changes.map(
+    ({ op, kind, name, before, after }): DefinitionDifference => ({
+      op,
+      kind,
+      name,
+      before: before ?? null,
+      after: after ?? null,
+    }),
+  )
+  return { from: response.from, to: response.to, changes }
 }
 
 function bare(definition: Comparable | null): Comparable | null {
@@ -169,6 +171,6 @@ function print({ from, to, changes }: Differences, terminal: Terminal): void {
   const styles = colours(terminal)
   for (const change of changes) terminal.out(`${renderDifference(change, styles)}\n`)
   const target = to === 'files' ? 'the files' : `revision ${to}`
-  if (changes.length === 0) terminal.say(`no difference between revision ${from} and ${target}`)
-  else terminal.say(`revision ${from} → ${target}: ${countWords(changes.map(({ op }) => op))}`)
+  if (changes.length === 0) terminal.log(`no difference between revision ${from} and ${target}`)
+  else terminal.log(`revision ${from} → ${target}: ${countWords(changes.map(({ op }) => op))}`)
 }

@@ -46,7 +46,7 @@ type Edit = {
   readonly file: string
 }
 
-type Written = ResponseOf<typeof CONFIG.transact>
+type TransactionResponse = ResponseOf<typeof CONFIG.transact>
 
 /** `raftway edit`: changes one definition in the user's editor. */
 export const EDIT_COMMANDS = [
@@ -75,14 +75,14 @@ export const EDIT_COMMANDS = [
         const edit = { client, terminal, args, original, file }
         const written = await editUntilValid(edit).catch(async (error: unknown) => {
           const left = await readFile(file, 'utf8').catch(() => null)
-          if (left === null || withoutHeader(left) === textOf(original))
+          if (left === null || withoutHeader(left) === formatDefinition(original))
             await rm(folder, { recursive: true })
-          else terminal.say(`your changes are kept in ${file}`)
+          else terminal.log(`your changes are kept in ${file}`)
           throw error
         })
         await rm(folder, { recursive: true })
         if (written !== null && !written.unchanged) {
-          terminal.say(`1 changed, revision ${written.revision}`)
+          terminal.log(`1 changed, revision ${written.revision}`)
           return reportWrite(args, terminal, written, `${kind}/${name} changed`)
         }
         const result = written ?? { revision: original.revision, results: [], unchanged: true }
@@ -93,22 +93,22 @@ export const EDIT_COMMANDS = [
 ]
 
 /** Reopens the editor until the definition is valid, or the user leaves it as it is. Returns null if there is nothing to write. */
-async function editUntilValid(edit: Edit): Promise<Written | null> {
+async function editUntilValid(edit: Edit): Promise<TransactionResponse | null> {
   const { terminal, original, file } = edit
   // Ctrl-C also reaches this process, which must live to say where the changes are.
-  const stop = terminal.takeStop()
-  let body = textOf(original)
+  const stop = terminal.captureStop()
+  let body = formatDefinition(original)
   let issues: readonly PlacedIssue[] = []
   // Each round needs another change by the user.
   for (;;) {
-    const header = headerOf(edit, issues)
+    const header = formatHeader(edit, issues)
     await writeFile(file, header.join('') + body, { mode: 0o600 })
     await runEditor(file, terminal.env)
     if (stop.aborted) throw new CommandFailure(EXIT.error, 'interrupted; nothing was changed')
     const saved = withoutHeader(await readFile(file, 'utf8'))
     if (saved === body && issues.length > 0)
       throw new InvalidInput(
-        issues.map((issue) => ({ ...issue, place: `${file}:${lineOf(issue, header.length)}` })),
+        issues.map((issue) => ({ ...issue, place: `${file}:${locateLine(issue, header.length)}` })),
       )
     if (saved === body) return null
     body = saved
@@ -122,7 +122,7 @@ async function editUntilValid(edit: Edit): Promise<Written | null> {
 }
 
 /** Writes the text if the definition still has the revision that was opened. Redacted values keep their stored value. */
-async function write(edit: Edit, text: string): Promise<Written | null> {
+async function write(edit: Edit, text: string): Promise<TransactionResponse | null> {
   const { original, args, file } = edit
   const { kind, name, revision } = original
   const loaded = await loadDefinitions(['-'], { stdin: Readable.from([Buffer.from(text)]) })
@@ -169,12 +169,15 @@ async function isConflict({ client, original }: Edit, error: unknown): Promise<b
 }
 
 /** Nodes store fields in alphabetical order. Parsing restores the documented one. */
-function textOf(definition: DefinitionResponse): string {
+function formatDefinition(definition: DefinitionResponse): string {
   const parsed = parseDefinition(userPart(definition))
   return definitionYaml(parsed.ok ? parsed.value : definition)
 }
 
-function headerOf({ client, original }: Edit, issues: readonly PlacedIssue[]): readonly string[] {
+function formatHeader(
+  { client, original }: Edit,
+  issues: readonly PlacedIssue[],
+): readonly string[] {
   const { kind, name, revision } = original
   const first = [
     `${kind}/${name}, revision ${revision}, on ${client.cluster}`,
@@ -183,7 +186,7 @@ function headerOf({ client, original }: Edit, issues: readonly PlacedIssue[]): r
       : 'Nothing was applied. Fix these errors, or close without a change to give up:',
   ]
   const errors = issues.map((issue) =>
-    [`  line ${lineOf(issue, first.length + issues.length)}`, issue.path, issue.message]
+    [`  line ${locateLine(issue, first.length + issues.length)}`, issue.path, issue.message]
       .filter((part) => part !== '')
       .join(': '),
   )
@@ -195,7 +198,7 @@ function withoutHeader(text: string): string {
 }
 
 /** Issues are located in the text without the header. */
-function lineOf({ place }: PlacedIssue, headerLines: number): number {
+function locateLine({ place }: PlacedIssue, headerLines: number): number {
   return Number(/:(\d+)(?::\d+)?$/.exec(place)?.[1] ?? 1) + headerLines
 }
 

@@ -92,13 +92,14 @@ export const EXPLAIN_COMMANDS = [
 ]
 
 async function decide(
-  request: AskedRequest,
+  request: ParsedRequest,
   args: ExplainArguments,
   terminal: Terminal,
 ): Promise<RouteExplanation> {
   const { file, revision, rollout } = args
-  if (file !== undefined) return explain(await tableOf(file, args, terminal), viewOf(request))
-  const query = { ...queryOf(request), group: groupOf(args), revision, rollout }
+  if (file !== undefined)
+    return explain(await compileTable(file, args, terminal), buildRequestView(request))
+  const query = { ...buildQuery(request), group: resolveGroup(args), revision, rollout }
   return callOnce(args, terminal, EXPLAIN_REQUEST, { query })
 }
 
@@ -110,7 +111,7 @@ async function explainRecorded(
 ): Promise<ExitCode> {
   const record = await withClient(args, terminal, (client) => findRequest(client, id))
   if (record === null) {
-    terminal.say(
+    terminal.log(
       `no record has the request id ${printable(id)}; records arrive within a few seconds`,
     )
     return EXIT.notFound
@@ -137,7 +138,7 @@ async function explainRecorded(
   if (request === null || explanation === null) return EXIT.notFound
   if (args.output !== 'json') terminal.out(`\n${render(request, explanation, colours(terminal))}`)
   if (explanation.candidates.length > 0 && args.header === undefined)
-    terminal.say(
+    terminal.log(
       'records contain no headers and no query values: add the headers that routes depend on with -H',
     )
   return explanation.matched === null ? EXIT.notFound : EXIT.ok
@@ -164,14 +165,14 @@ type ExplainArguments = ClientArguments & {
   readonly output: 'text' | 'json'
 }
 
-function groupOf({ group = DEFAULT_GROUP }: ExplainArguments): string {
+function resolveGroup({ group = DEFAULT_GROUP }: ExplainArguments): string {
   if (GROUP_NAME.test(group)) return group
   throw new UsageError(`--group: "${group}" is not a group name: use a-z, 0-9, "." and "-"`)
 }
 
-async function tableOf(files: readonly string[], args: ExplainArguments, terminal: Terminal) {
+async function compileTable(files: readonly string[], args: ExplainArguments, terminal: Terminal) {
   const table = compileLoaded(await loadDefinitions(files, terminal, args))
-  return runToEnd(tableOfGroup(table, groupOf(args)))
+  return runToEnd(tableOfGroup(table, resolveGroup(args)))
 }
 
 async function explainConnection(
@@ -183,9 +184,9 @@ async function explainConnection(
   const explanation =
     args.file === undefined
       ? await callOnce(args, terminal, EXPLAIN_STREAM, {
-          query: { url, group: groupOf(args), revision },
+          query: { url, group: resolveGroup(args), revision },
         })
-      : explainStream(await tableOf(args.file, args, terminal), question)
+      : explainStream(await compileTable(args.file, args, terminal), question)
   if (args.output === 'json') printJson(terminal, explanation)
   else terminal.out(renderStream(url, explanation, colours(terminal)))
   return explanation.matched === null ? EXIT.notFound : EXIT.ok
@@ -212,7 +213,7 @@ function renderStream(
   return `${lines.join('\n')}\n`
 }
 
-type AskedRequest = {
+type ParsedRequest = {
   readonly method: string
   /** As the user typed it. */
   readonly url: string
@@ -227,7 +228,7 @@ type AskedRequest = {
 
 const URL_PARTS = /^(?<origin>https?:\/\/[^/?#]+)?(?<path>[^?#]*)(?:\?(?<query>[^#]*))?/i
 
-function readRequest(method: string, url: string, headers: readonly string[]): AskedRequest {
+function readRequest(method: string, url: string, headers: readonly string[]): ParsedRequest {
   if (!/^[!#$%&'*+.^_`|~0-9A-Za-z-]{1,32}$/.test(method)) {
     throw new UsageError(`"${method}" is not a method; the order is METHOD URL`)
   }
@@ -247,24 +248,24 @@ function readRequest(method: string, url: string, headers: readonly string[]): A
   return {
     method: method.toUpperCase(),
     url,
-    host: parsed?.hostname.replace(/\.$/, '') ?? hostOf(byName.get('host')) ?? '',
+    host: parsed?.hostname.replace(/\.$/, '') ?? parseHostHeader(byName.get('host')) ?? '',
     path: path === '' ? '/' : path,
     query,
     headers: byName,
   }
 }
 
-function queryOf({ method, url, headers }: AskedRequest) {
+function buildQuery({ method, url, headers }: ParsedRequest) {
   const header = [...headers].map(([name, value]) => `${name}: ${value}`)
   return { method, url, header }
 }
 
 /** Returns the host of a Host header in lower case, without port. */
-function hostOf(header: string | undefined): string | undefined {
+function parseHostHeader(header: string | undefined): string | undefined {
   return header?.toLowerCase().replace(/\.?(:\d+)?$/, '')
 }
 
-function viewOf({ headers, ...request }: AskedRequest): ExplainedRequest {
+function buildRequestView({ headers, ...request }: ParsedRequest): ExplainedRequest {
   return {
     ...request,
     localPort: portOfUrl(request.url),
@@ -273,9 +274,9 @@ function viewOf({ headers, ...request }: AskedRequest): ExplainedRequest {
   }
 }
 
-type Matched = NonNullable<RouteExplanation['matched']>
+type MatchedRoute = NonNullable<RouteExplanation['matched']>
 
-function render(request: AskedRequest, explanation: RouteExplanation, colours: Colours): string {
+function render(request: ParsedRequest, explanation: RouteExplanation, colours: Colours): string {
   const lines = [colours.bold(printable(`${request.method} ${request.url}`))]
   for (
     let at: RouteExplanation | undefined = explanation;
@@ -329,14 +330,14 @@ function decision(explanation: RouteExplanation, colours: Colours): readonly str
   return lines
 }
 
-function destination(matched: Matched): string {
+function destination(matched: MatchedRoute): string {
   const { upstream, response } = matched
   if (response === undefined) return `goes to ${upstream} as ${addressText(matched)}`
   const { plugin, status } = response
   return `the gateway responds itself${status === undefined ? '' : ` with ${status}`}, by plugins.${plugin}`
 }
 
-function settingText({ name, from, off }: Matched['settings'][number]): string {
+function settingText({ name, from, off }: MatchedRoute['settings'][number]): string {
   if (name === 'https')
     return 'https: requests without TLS are redirected or refused, as the API specifies'
   const places = from.map((place) => (place === 'Defaults' ? place : `the ${place}`)).join(' and ')
@@ -344,7 +345,7 @@ function settingText({ name, from, off }: Matched['settings'][number]): string {
 }
 
 /** `POST /v2/orders?full=1`, with the method only if it has changed. */
-function addressText({ targetMethod, targetPath, targetQuery }: Matched): string {
+function addressText({ targetMethod, targetPath, targetQuery }: MatchedRoute): string {
   const method = targetMethod === undefined ? '' : `${targetMethod} `
   return `${method}${targetPath}${targetQuery === undefined ? '' : `?${targetQuery}`}`
 }

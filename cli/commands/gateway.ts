@@ -10,14 +10,14 @@ import { hasCode } from '#shared/process/files.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
 import { readGatewayToken } from '../start/gateway-token.ts'
 import { LOG_OPTION, processLogger } from '../start/log.ts'
-import { flagsOf, readFlags, refuseOptions } from '../start/option-values.ts'
+import { toFlags, readFlags, refuseOptions } from '../start/option-values.ts'
 import { requestReload } from '../start/reload-socket.ts'
 import { Reloader } from '../start/reloader.ts'
 import { runUntilStopped } from '../start/run-until-stopped.ts'
 import { readSealKeyOption, warnOfReaders, GATEWAY_SEAL_KEY_OPTION } from '../start/secret-files.ts'
 import { findPredecessor } from '../start/successor.ts'
-import { readToken, TOKEN_OPTIONS, tokenFileOf } from '../token-option.ts'
-import { textOf } from '../trust.ts'
+import { readToken, TOKEN_OPTIONS, resolveTokenFile } from '../token-option.ts'
+import { readCaFile } from '../trust.ts'
 
 /** The default of `--forget-after` in Kubernetes. */
 const POD_FORGOTTEN_MS = 180_000
@@ -102,7 +102,7 @@ export const GATEWAY_COMMANDS = [
       'Metrics and traces': ['metrics'],
     },
     options: {
-      ...flagsOf(GATEWAY_OPTIONS),
+      ...toFlags(GATEWAY_OPTIONS),
       ...TOKEN_OPTIONS,
       ca: {
         type: 'string',
@@ -124,13 +124,13 @@ export const GATEWAY_COMMANDS = [
         ...given,
         controlUrls:
           given.controlUrls ??
-          (given.definitionsDir || given.localControlUrls ? [] : ['http://127.0.0.1:7400']),
+          (given.definitionSource || given.localControlUrls ? [] : ['http://127.0.0.1:7400']),
         // A reload must not replace a gateway that has a token with one that has none.
         token: await (predecessor === null
           ? readGatewayToken(args, dataDir, logger)
           : readToken(args)),
-        tokenFile: tokenFileOf(args),
-        ca: args.ca === undefined ? null : await textOf(args.ca),
+        tokenFile: resolveTokenFile(args),
+        ca: args.ca === undefined ? null : await readCaFile(args.ca),
         sealKeys: await readSealKeyOption(args['seal-key'], terminal.env),
       }
       const { RAFTWAY_SEAL_KEY_FILE: sealKeyFile } = terminal.env

@@ -61,16 +61,16 @@ async function run(client: ControlClient, args: Arguments, terminal: Terminal): 
   const gateways = await listGateways(client)
   const unconfirmed = gateways.filter(isUnconfirmed)
   const names = args.name === undefined ? unconfirmed.map(({ name }) => name) : [args.name]
-  if (names.length === 0) terminal.say('no gateway needs a confirmation')
+  if (names.length === 0) terminal.log('no gateway needs a confirmation')
   const comparison = await compareGateways(client, names)
   const { differences, revocations, compared, unreachable } = comparison
   const isJson = args.output === 'json'
   const isDryRun = args['dry-run'] === true
   if (isDryRun && !isJson) terminal.out(renderComparison(comparison))
-  if (!isDryRun && differences.length > 0) terminal.say(renderComparison(comparison))
+  if (!isDryRun && differences.length > 0) terminal.log(renderComparison(comparison))
   const missing = findMissingAhead(gateways, comparison)
   for (const { name } of missing)
-    terminal.say(
+    terminal.log(
       `${name} is not connected, and may know later revocations than the others. Start it, or run: raftway gateways forget ${name}`,
     )
   if (missing.length > 0 && args.all === true && !isDryRun)
@@ -79,13 +79,13 @@ async function run(client: ControlClient, args: Arguments, terminal: Terminal): 
       'nothing was changed. You can also confirm gateways by name',
     )
   if (!isDryRun && !(await isApproved(comparison, args, terminal))) {
-    terminal.say('not confirmed: nothing was changed')
+    terminal.log('not confirmed: nothing was changed')
     return EXIT.error
   }
   const chosen = isDryRun ? [] : compared
   if (chosen.length > 0 && args['repeat-revocations'] === true) {
     await repeatRevocations(client, revocations)
-    terminal.say(`revocations repeated: ${revocations.length}`)
+    terminal.log(`revocations repeated: ${revocations.length}`)
   }
   const late = await confirm(client, chosen, args['timeout-ms'])
   const confirmed = chosen.filter((name) => !late.includes(name))
@@ -93,7 +93,7 @@ async function run(client: ControlClient, args: Arguments, terminal: Terminal): 
   if (isJson) printJson(terminal, { confirmed, pending, differences, revocations })
   else for (const name of confirmed) terminal.out(`${name} follows this cluster\n`)
   for (const name of pending)
-    terminal.say(
+    terminal.log(
       `${name} has not ${late.includes(name) ? 'switched' : 'responded'}: check that it is connected and has a token of this cluster, then confirm it again`,
     )
   return pending.length === 0 ? EXIT.ok : EXIT.unavailable
@@ -119,7 +119,7 @@ async function isApproved(
   terminal: Terminal,
 ): Promise<boolean> {
   if (revocations.length > 0 && args['repeat-revocations'] !== true)
-    terminal.say(
+    terminal.log(
       'warning: this revoked access will work again. To prevent that, add --repeat-revocations',
     )
   const isUndoing = revocations.length > 0 || differences.some(({ effect }) => effect !== 'updated')

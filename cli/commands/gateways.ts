@@ -3,7 +3,7 @@ import { callOnce, CONTROL_OPTION } from '../client-options.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { OUTPUT_OPTION, printJson, printResult } from '#shared/command/output.ts'
-import { alarmsOf, renderAlarms } from '../render/alarms.ts'
+import { collectAlarms, renderAlarms } from '../render/alarms.ts'
 import { colours, type Colours } from '#shared/command/colour.ts'
 import { renderTable } from '../render/table.ts'
 import { GATEWAYS_CONFIRM } from './gateways-confirm.ts'
@@ -22,10 +22,10 @@ export const GATEWAYS_COMMANDS = [
     positionals: { name: { describe: 'the gateway', required: true } },
     options: OPTIONS,
     run: async (args, terminal) => {
-      const answer = await callOnce(args, terminal, GATEWAYS.forgetGateway, {
+      const response = await callOnce(args, terminal, GATEWAYS.forgetGateway, {
         params: { name: args.name },
       })
-      return printResult(args, terminal, answer, `${args.name} forgotten\n`)
+      return printResult(args, terminal, response, `${args.name} forgotten\n`)
     },
   }),
   defineCommand({
@@ -44,8 +44,8 @@ export const GATEWAYS_COMMANDS = [
       const all = await callOnce(args, terminal, GATEWAYS.listGateways)
       const items = all.items.filter(({ group }) => group === (args.group ?? group))
       if (args.output === 'json') printJson(terminal, { ...all, items })
-      else if (all.items.length === 0) terminal.say('no gateway has connected yet')
-      else if (items.length === 0) terminal.say(`the group ${args.group} has no gateway`)
+      else if (all.items.length === 0) terminal.log('no gateway has connected yet')
+      else if (items.length === 0) terminal.log(`the group ${args.group} has no gateway`)
       else terminal.out(render({ items }, colours(terminal)))
       return EXIT.ok
     },
@@ -86,7 +86,7 @@ function render({ items }: GatewayList, colours: Colours): string {
     'GROUP',
     'LABELS',
   ]
-  const table = renderTable(head, rows) + renderAlarms('GATEWAY', alarmsOf(items), colours)
+  const table = renderTable(head, rows) + renderAlarms('GATEWAY', collectAlarms(items), colours)
   const reasons = items.flatMap((gateway) =>
     (gateway.quarantined ?? []).map(({ kind, name, reason }) => [
       gateway.name,

@@ -6,7 +6,7 @@ import { defineCommand } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
-import { membersOf, tryParseJson } from '#shared/text/json.ts'
+import { asObject, tryParseJson } from '#shared/text/json.ts'
 
 /** Maximum response size that is read. A longer response does not come from Raftway. */
 const BODY_BYTES_MAX = 64 * 1024
@@ -45,10 +45,10 @@ export const HEALTH_COMMANDS = [
       if (others.length > 0) throw new UsageError('raftway health checks one URL at a time')
       if (args['timeout-ms'] < 1) throw new UsageError('--timeout-ms must be at least 1')
       const path = args.ready === true ? '/readyz' : '/healthz'
-      const found = await look(`${url}${path}`, args['timeout-ms'])
+      const found = await probe(`${url}${path}`, args['timeout-ms'])
       if (args.output === 'json') printJson(terminal, { url, ...found })
       else if (found.healthy) terminal.out(`${found.reason}\n`)
-      else terminal.say(`${url}: ${found.reason}`)
+      else terminal.log(`${url}: ${found.reason}`)
       return found.healthy ? EXIT.ok : EXIT.unavailable
     },
   }),
@@ -57,7 +57,7 @@ export const HEALTH_COMMANDS = [
 type Health = { readonly healthy: boolean; readonly reason: string }
 
 /** Certificates are not verified: nothing secret is sent, and the response affects only this command's result. */
-async function look(url: string, timeoutMs: number): Promise<Health> {
+async function probe(url: string, timeoutMs: number): Promise<Health> {
   try {
     const { status, text } = await httpRequest({
       url,
@@ -79,7 +79,7 @@ async function look(url: string, timeoutMs: number): Promise<Health> {
 
 /** Nodes give `reason` or `status`, gateways `status` or an error with a message. */
 function reasonIn(text: string): string | null {
-  const { reason, error, status } = membersOf(tryParseJson(text))
-  const said = reason ?? membersOf(error)['message'] ?? status
-  return typeof said === 'string' ? said : null
+  const { reason, error, status } = asObject(tryParseJson(text))
+  const detail = reason ?? asObject(error)['message'] ?? status
+  return typeof detail === 'string' ? detail : null
 }

@@ -1,4 +1,4 @@
-import { CONFIG, type History, type Regained } from '#shared/api/config.ts'
+import { CONFIG, type History, type RegainedCredential } from '#shared/api/config.ts'
 import type { WrittenMany } from '#shared/api/common.ts'
 import { PAGE_ITEMS_MAX } from '#shared/limits.ts'
 import { CONTROL_OPTION, callOnce } from '../client-options.ts'
@@ -60,12 +60,12 @@ export const HISTORY_COMMANDS = [
       })
       if (args.output === 'json') printJson(terminal, history)
       else if (history.items.length === 0)
-        terminal.say(
+        terminal.log(
           (author ?? search) === undefined ? 'nothing has changed yet' : 'no revision matches',
         )
       else terminal.out(historyTable(history))
       const { cursor } = history
-      if (cursor !== null && cursor !== undefined) terminal.say(`older ones: --before ${cursor}`)
+      if (cursor !== null && cursor !== undefined) terminal.log(`older ones: --before ${cursor}`)
       return EXIT.ok
     },
   }),
@@ -102,7 +102,7 @@ export const ROLLBACK_COMMANDS = [
     run: async (args, terminal) => {
       const revision = readRevision(args.revision)
       const isDry = args['dry-run'] === true
-      const answer = await writeOnce(args, terminal, CONFIG.rollBack, {
+      const response = await writeOnce(args, terminal, CONFIG.rollBack, {
         query: { dryRun: isDry },
         body: {
           revision,
@@ -112,19 +112,20 @@ export const ROLLBACK_COMMANDS = [
         },
       })
       if (args.output === 'json') {
-        printJson(terminal, answer)
+        printJson(terminal, response)
       } else {
-        printRestored(answer.results, terminal)
-        for (const each of answer.access ?? []) terminal.out(`${regainedText(each)} works again\n`)
-        for (const each of answer.shutOut ?? [])
+        printRestored(response.results, terminal)
+        for (const each of response.access ?? [])
+          terminal.out(`${regainedText(each)} works again\n`)
+        for (const each of response.shutOut ?? [])
           terminal.out(`${regainedText(each)} no longer works\n`)
-        sayWithheld(answer.withheld ?? [], terminal)
-        const nothing = answer.results.length === 0
-        if (nothing) terminal.say(`nothing to do: the config already matches revision ${revision}`)
-        else if (isDry) terminal.say('dry run: nothing was changed')
-        else terminal.say(`as at revision ${revision}, in revision ${answer.revision}`)
+        reportWithheld(response.withheld ?? [], terminal)
+        const nothing = response.results.length === 0
+        if (nothing) terminal.log(`nothing to do: the config already matches revision ${revision}`)
+        else if (isDry) terminal.log('dry run: nothing was changed')
+        else terminal.log(`as at revision ${revision}, in revision ${response.revision}`)
       }
-      return reportRollout(answer.rollout, terminal)
+      return reportRollout(response.rollout, terminal)
     },
   }),
 ]
@@ -147,25 +148,27 @@ export const REVERT_COMMANDS = [
     run: async (args, terminal) => {
       const revision = readRevision(args.revision)
       const isDry = args['dry-run'] === true
-      const answer = await writeOnce(args, terminal, CONFIG.revert, {
+      const response = await writeOnce(args, terminal, CONFIG.revert, {
         query: { dryRun: isDry },
         body: { revision, message: args.message ?? `revert revision ${revision}` },
       })
       if (args.output === 'json') {
-        printJson(terminal, answer)
+        printJson(terminal, response)
       } else {
-        printRestored(answer.results, terminal)
-        if (answer.kept.length > 0)
-          terminal.say(`changes of access are not reverted: ${printable(someOf(answer.kept))}`)
-        if (answer.managed !== undefined)
-          terminal.say(
-            `managed by another program, and not reverted: ${printable(someOf(answer.managed))}`,
+        printRestored(response.results, terminal)
+        if (response.kept.length > 0)
+          terminal.log(
+            `changes of access are not reverted: ${printable(abbreviateNames(response.kept))}`,
           )
-        if (answer.unchanged) terminal.say(`nothing to undo in revision ${revision}`)
-        else if (isDry) terminal.say('dry run: nothing was changed')
-        else terminal.say(`reverted revision ${revision}, in revision ${answer.revision}`)
+        if (response.managed !== undefined)
+          terminal.log(
+            `managed by another program, and not reverted: ${printable(abbreviateNames(response.managed))}`,
+          )
+        if (response.unchanged) terminal.log(`nothing to undo in revision ${revision}`)
+        else if (isDry) terminal.log('dry run: nothing was changed')
+        else terminal.log(`reverted revision ${revision}, in revision ${response.revision}`)
       }
-      return reportRollout(answer.rollout, terminal)
+      return reportRollout(response.rollout, terminal)
     },
   }),
 ]
@@ -183,12 +186,14 @@ export function readRevision(text: string): number {
 
 const WITHHELD_SHOWN = 5
 
-function sayWithheld(withheld: readonly Regained[], terminal: Terminal): void {
+function reportWithheld(withheld: readonly RegainedCredential[], terminal: Terminal): void {
   if (withheld.length === 0) return
-  terminal.say(`not restored: ${someOf(withheld.map(regainedText))}; use --access to restore them`)
+  terminal.log(
+    `not restored: ${abbreviateNames(withheld.map(regainedText))}; use --access to restore them`,
+  )
 }
 
-function someOf(names: readonly string[]): string {
+function abbreviateNames(names: readonly string[]): string {
   const more = names.length - WITHHELD_SHOWN
   return names.slice(0, WITHHELD_SHOWN).join(', ') + (more > 0 ? ` and ${more} more` : '')
 }

@@ -5,14 +5,14 @@ import { join } from 'node:path'
 import { defineCommand, type Terminal } from '#shared/command/command.ts'
 import { commandPrefix } from '../dev/words.ts'
 import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
-import { planProxy, portOf, type ProxyPlan } from '../proxy/definition.ts'
+import { planProxy, effectivePort, type ProxyPlan } from '../proxy/definition.ts'
 import { colours } from '#shared/command/colour.ts'
 import { LOG_OPTION, processLogger } from '../start/log.ts'
 import { hostPortText } from '#shared/process/options.ts'
 import { runUntilStopped } from '../start/run-until-stopped.ts'
 
 /** How long the command tries to connect to the target before it prints what it found. */
-const LOOK_MS_MAX = 1_000
+const PROBE_MS_MAX = 1_000
 
 /** `raftway proxy`: one gateway for one target, without files and without a cluster. */
 export const PROXY_COMMANDS = [
@@ -33,21 +33,21 @@ export const PROXY_COMMANDS = [
       const { definitionYaml } = await import('#shared/text/definition-yaml.ts')
       const yaml = definitionYaml(plan.definition)
       const dataDir = await mkdtemp(join(tmpdir(), 'raftway-proxy-'))
-      const definitionsDir = join(dataDir, 'proxy.yaml')
+      const definitionSource = join(dataDir, 'proxy.yaml')
       const logger = processLogger(args['log-level'], {})
       try {
-        await writeFile(definitionsDir, yaml)
+        await writeFile(definitionSource, yaml)
         return await runUntilStopped(terminal, logger, async () => {
           const { startGateway } = await import('#gateway/main.ts')
           const http = hostPortText(plan.listen)
-          const options = { http, status: '127.0.0.1:0', dataDir, definitionsDir }
+          const options = { http, status: '127.0.0.1:0', dataDir, definitionSource }
           const gateway = await startGateway(
             { name: 'proxy', workers: 1, controlUrls: [], ...options },
             logger,
           )
           const port = gateway.httpPort
           if (args.output === 'json')
-            printJson(terminal, { url: urlOf(plan, port), target: plan.target.href })
+            printJson(terminal, { url: formatLocalUrl(plan, port), target: plan.target.href })
           else await introduce({ ...plan, listen: { ...plan.listen, port } }, yaml, terminal)
           return gateway
         })
@@ -62,9 +62,11 @@ export const PROXY_COMMANDS = [
 async function introduce(plan: ProxyPlan, yaml: string, terminal: Terminal): Promise<void> {
   const { target, listen } = plan
   const { bold } = colours(terminal)
-  terminal.out(`${bold(urlOf(plan, listen.port))} serves ${target.href}. Ctrl-C stops it.\n`)
-  if (!(await takesConnections(target)))
-    terminal.say(
+  terminal.out(
+    `${bold(formatLocalUrl(plan, listen.port))} serves ${target.href}. Ctrl-C stops it.\n`,
+  )
+  if (!(await acceptsConnections(target)))
+    terminal.log(
       `${target.host} is not accepting connections yet. Until it does, requests get 502.`,
     )
   const command = `${commandPrefix(terminal)} gateway start --definitions api.yaml --http ${hostPortText(listen)}`
@@ -72,15 +74,15 @@ async function introduce(plan: ProxyPlan, yaml: string, terminal: Terminal): Pro
   terminal.out(`Then run: ${command}\n`)
 }
 
-function urlOf({ listen }: ProxyPlan, port: number): string {
+function formatLocalUrl({ listen }: ProxyPlan, port: number): string {
   // Clients cannot connect to the wildcard address.
   const host = { '0.0.0.0': '127.0.0.1', '::': '::1' }[listen.host] ?? listen.host
   return `http://${hostPortText({ host, port })}/`
 }
 
-function takesConnections(target: URL): Promise<boolean> {
+function acceptsConnections(target: URL): Promise<boolean> {
   const host = target.hostname.replace(/^\[|\]$/g, '')
-  const socket = connect({ host, port: portOf(target), timeout: LOOK_MS_MAX })
+  const socket = connect({ host, port: effectivePort(target), timeout: PROBE_MS_MAX })
   return new Promise((resolve) => {
     socket.once('connect', () => resolve(true))
     socket.once('timeout', () => resolve(false))

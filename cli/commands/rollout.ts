@@ -8,7 +8,7 @@ import {
   type OptionSpecs,
   type Terminal,
 } from '#shared/command/command.ts'
-import { EXIT, exitCodeOf, type ExitCode } from '#shared/command/exit-codes.ts'
+import { EXIT, toExitCode, type ExitCode } from '#shared/command/exit-codes.ts'
 import { ApiProblem, CommandFailure, UsageError } from '#shared/command/failures.ts'
 import { OUTPUT_OPTION, printable, printJson } from '#shared/command/output.ts'
 import { rolloutOptionsSchema, type RolloutOptions } from '#shared/definitions/rollout.ts'
@@ -18,7 +18,7 @@ import { renderTable } from '../render/table.ts'
 import { reportWrite, WRITE_OPTIONS, writeAndWait, type WaitArguments } from '../rollout.ts'
 import { readDuration } from '../start/option-values.ts'
 
-const LOOK_MS = 250
+const POLL_MS = 250
 /** How long the nodes may be unavailable before the command stops following a rollout. */
 const UNAVAILABLE_MS_MAX = 60_000
 
@@ -78,21 +78,21 @@ export async function followRollout(
 ): Promise<RolloutStatus> {
   let [step, reason, heardAtMs] = [0, 'starting', performance.now()]
   const follow = async (): Promise<RolloutStatus> => {
-    for (; ; await sleep(LOOK_MS)) {
+    for (; ; await sleep(POLL_MS)) {
       const status = await client.call(ROLLOUTS.getRollout, { params: { id } }).catch((error) => {
-        if (!(error instanceof ApiProblem) || exitCodeOf(error) !== EXIT.unavailable) throw error
+        if (!(error instanceof ApiProblem) || toExitCode(error) !== EXIT.unavailable) throw error
         if (performance.now() - heardAtMs < UNAVAILABLE_MS_MAX) return null
         const text = `${error.message}\nThe rollout continues. See: raftway rollout status ${id}`
         throw new CommandFailure(EXIT.unavailable, text)
       })
       if (status === null) continue
-      if (status.step > step) terminal.say(`rollout ${id}: ${stepText(status)}`)
+      if (status.step > step) terminal.log(`rollout ${id}: ${stepText(status)}`)
       ;[step, reason, heardAtMs] = [status.step, status.reason ?? '', performance.now()]
       if (status.state !== 'running') return status
     }
   }
   const ended = await terminal.progress.during(() => printable(reason), follow)
-  terminal.say(endText(ended))
+  terminal.log(endText(ended))
   return ended
 }
 
@@ -140,7 +140,7 @@ export const ROLLOUT_COMMANDS = [
                 : client.call(ROLLOUTS.getRollout, { params: { id } }))
         const items = 'items' in found ? found.items : [found]
         if (args.output === 'json') printJson(terminal, found)
-        else if (items.length === 0) terminal.say('there is no rollout yet')
+        else if (items.length === 0) terminal.log('there is no rollout yet')
         else terminal.out(rolloutTable(items))
         return follow === true && 'state' in found ? exitCodeOfRollout(found) : EXIT.ok
       }),

@@ -1,13 +1,13 @@
 import { catalog } from '#shared/plugins/catalog.ts'
 import { stringify } from 'yaml'
 import { kindSchema } from '#shared/definitions/spec-schemas.ts'
-import { KIND_NAMES, kindOf, KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { KIND_NAMES, parseKind, KINDS, type Kind } from '#shared/definitions/kinds.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { readKind } from '../parse/kind-argument.ts'
 import { printJson } from '#shared/command/output.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
-import { fieldsOf, renderFields, schemaAt, type Schema } from '../render/schema-fields.ts'
+import { collectFields, renderFields, schemaAt, type Schema } from '../render/schema-fields.ts'
 import { editorSchema } from '../render/editor-schema.ts'
 import { renderTable } from '../render/table.ts'
 
@@ -63,10 +63,10 @@ export const SCHEMA_COMMANDS = [
         const { kind, path } = place
         const fields = renderFields(schemaAt(kindSchema(kind) as Schema, path || 'spec'))
         if (path === '') terminal.out(`${kind}: ${KINDS[kind].summary}\nspec: `)
-        else if (kindOf(word ?? '') === null) terminal.out(`${path} of an ${kind}\n`)
+        else if (parseKind(word ?? '') === null) terminal.out(`${path} of an ${kind}\n`)
         terminal.out(fields)
         if (path === '')
-          terminal.say(
+          terminal.log(
             `\n* required. One field: raftway schema ${word} FIELD. JSON Schema: -o json`,
           )
       }
@@ -79,11 +79,11 @@ type Place = { readonly kind: Kind; readonly path: string }
 
 /** Resolves a kind, plugin or field, and a path below it. `spec.` may be omitted. Throws UsageError for an unknown word. */
 function locate(word: string, below = ''): Place {
-  const place = placeOf(word)
+  const place = findSchemaPath(word)
   if (place !== null) return below === '' ? place : { ...place, path: `${place.path}.${below}` }
   const kind = readKind(word, catalog().names)
   const [first = ''] = below.split('.')
-  const isWhole = below === '' || fieldsOf(kindSchema(kind) as Schema).has(first)
+  const isWhole = below === '' || collectFields(kindSchema(kind) as Schema).has(first)
   return { kind, path: isWhole ? below : `spec.${below}` }
 }
 
@@ -91,7 +91,7 @@ function locate(word: string, below = ''): Place {
 function completePath(word: string, current: string): readonly string[] {
   const pathsBelow = (parent: string): readonly string[] => {
     const { kind, path } = locate(word, parent)
-    const names = [...fieldsOf(schemaAt(kindSchema(kind) as Schema, path || 'spec')).keys()]
+    const names = [...collectFields(schemaAt(kindSchema(kind) as Schema, path || 'spec')).keys()]
     if (parent !== '') return names.map((name) => `${parent}.${name}`)
     return path === '' ? [...names, 'spec'] : names
   }
@@ -110,11 +110,11 @@ const PLACES = [
 ] as const
 
 /** Finds a plugin or a field by its name alone. Returns null for a kind, and for an unknown name. */
-function placeOf(name: string): Place | null {
-  if (kindOf(name) !== null) return null
+function findSchemaPath(name: string): Place | null {
+  if (parseKind(name) !== null) return null
   const place = PLACES.find(({ kind, path }) => {
     const schema: object = kindSchema(kind)
-    return fieldsOf(schemaAt(schema, path)).has(name)
+    return collectFields(schemaAt(schema, path)).has(name)
   })
   return place === undefined ? null : { kind: place.kind, path: `${place.path}.${name}` }
 }

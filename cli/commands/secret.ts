@@ -23,17 +23,17 @@ export const SECRET_COMMANDS = [
     },
     run: async (args, terminal) => {
       const isDry = args['dry-run'] === true
-      const answer = await callOnce(args, terminal, CONFIG.reseal, {
+      const response = await callOnce(args, terminal, CONFIG.reseal, {
         query: { dryRun: isDry },
         body: {},
       })
-      const count = answer.results.length
-      if (args.output === 'json') printJson(terminal, answer)
+      const count = response.results.length
+      if (args.output === 'json') printJson(terminal, response)
       else if (count === 0)
-        terminal.out(`nothing to do: all secrets are sealed with key ${answer.keyId}\n`)
+        terminal.out(`nothing to do: all secrets are sealed with key ${response.keyId}\n`)
       else {
-        const done = isDry ? 'would be resealed' : `resealed, revision ${answer.revision}`
-        terminal.out(`${count} with key ${answer.keyId} ${done}\n`)
+        const done = isDry ? 'would be resealed' : `resealed, revision ${response.revision}`
+        terminal.out(`${count} with key ${response.keyId} ${done}\n`)
       }
       return EXIT.ok
     },

@@ -12,7 +12,7 @@ import {
   describeNextSteps,
   explainRecovery,
   isTyped,
-  tellRecovery,
+  describeRecovery,
 } from '../recovery.ts'
 import {
   ADMIN_TOKEN_OPTION,
@@ -21,7 +21,7 @@ import {
 } from '../start/admin-token-file.ts'
 import { configureHeap } from '../start/heap.ts'
 import { LOG_OPTION, processLogger } from '../start/log.ts'
-import { flagsOf, readFlags, refuseOptions } from '../start/option-values.ts'
+import { toFlags, readFlags, refuseOptions } from '../start/option-values.ts'
 import {
   readJoinToken,
   readSealKeyOption,
@@ -70,7 +70,7 @@ const START = defineCommand({
     'Raft timing': ['tick-ms', 'heartbeat-ms', 'election-ms'],
   },
   options: {
-    ...flagsOf(NODE_OPTIONS),
+    ...toFlags(NODE_OPTIONS),
     ...PLUGINS_OPTION,
     ...ADMIN_TOKEN_OPTION,
     ...SEAL_KEY_OPTION,
@@ -159,21 +159,21 @@ const RECOVER = defineCommand({
         nowMs: Date.now(),
         logger: SILENT,
         confirm: async (found) => {
-          terminal.say(explainRecovery(found))
+          terminal.log(explainRecovery(found))
           return args.yes || (await isTyped(terminal, CONFIRMATION))
         },
       }),
     )
     if (refounded === null) {
-      terminal.say('not confirmed: nothing was changed')
+      terminal.log('not confirmed: nothing was changed')
       return EXIT.error
     }
-    terminal.say(describeNextSteps(refounded, `revision ${survivor.revision}`))
+    terminal.log(describeNextSteps(refounded, `revision ${survivor.revision}`))
     return printResult(
       args,
       terminal,
       { ...refounded, from: survivor },
-      tellRecovery(survivor, refounded),
+      describeRecovery(survivor, refounded),
     )
   },
 })

@@ -158,10 +158,10 @@ const RESTORE = defineCommand({
       terminal.out(`restored revision ${revision} of cluster ${from} into ${args['data-dir']}\n`)
       terminal.out(`new cluster ${refounded.clusterId}, beginning at ${refounded.revision}\n`)
     }
-    terminal.say(describeNextSteps(refounded, contents.header.createdAt))
+    terminal.log(describeNextSteps(refounded, contents.header.createdAt))
     if (others.length > 0 && clusterIdGiven === null) {
       const same = `the same file and members, and --cluster-id ${clusterId}`
-      terminal.say(`restore ${others.join(', ')} too, with ${same}`)
+      terminal.log(`restore ${others.join(', ')} too, with ${same}`)
     }
     return EXIT.ok
   },

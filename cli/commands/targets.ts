@@ -26,21 +26,21 @@ export const TARGETS_COMMANDS = [
     run: async (args, terminal) => {
       const query = { group: args.group }
       const found = await callOnce(args, terminal, GATEWAYS.listTargets, { query })
-      const rows = found.items.map((target) => rowOf(target, colours(terminal)))
+      const rows = found.items.map((target) => formatRow(target, colours(terminal)))
       if (args.output === 'json') printJson(terminal, found)
-      else if (rows.length === 0) terminal.say('no gateway has called or checked a target yet')
+      else if (rows.length === 0) terminal.log('no gateway has called or checked a target yet')
       // A reason is useless if it is cut off at the edge of the terminal.
       else terminal.out(renderTable(HEAD, rows, Infinity))
       if (found.incomplete.length > 0) {
         const names = found.incomplete.join(', ')
-        terminal.say(`some targets of ${names} are not listed: see /targets on the status port`)
+        terminal.log(`some targets of ${names} are not listed: see /targets on the status port`)
       }
       return EXIT.ok
     },
   }),
 ]
 
-function rowOf(target: FleetTarget, { green, red, yellow }: Colours): readonly string[] {
+function formatRow(target: FleetTarget, { green, red, yellow }: Colours): readonly string[] {
   const { gateways, lastFailure, state, upstream, url } = target
   const colour = state === 'up' ? green : state === 'starting' || state === 'out' ? yellow : red
   const count = gateways.filter((gateway) => gateway.state === state).length

@@ -102,12 +102,12 @@ const CREATE = defineCommand({
     if (args.founding === true) {
       if (role !== 'node') throw new UsageError('--founding requires --role node')
       const { makeFoundingToken } = await import('#control-plane/founding-token.ts')
-      return tell(terminal, args.output, { token: await makeFoundingToken(), role })
+      return printToken(terminal, args.output, { token: await makeFoundingToken(), role })
     }
     const secret = randomBytes(TOKEN_SECRET_BYTES).toString('base64url')
     const name = args.name ?? `${role}-${randomBytes(4).toString('hex')}`
-    const scope = scopeOf(args['only-label'], args.hosts)
-    const expiresAt = args.ttl === undefined ? undefined : expiryOf(args.ttl, Date.now())
+    const scope = buildScope(args['only-label'], args.hosts)
+    const expiresAt = args.ttl === undefined ? undefined : computeExpiry(args.ttl, Date.now())
     const spec: TokenSpec = {
       role,
       hash: hashOfSecret(secret),
@@ -123,15 +123,15 @@ const CREATE = defineCommand({
     }
     const { fingerprint, url } = await withClient(args, terminal, async (client) => {
       await create(client, name, spec)
-      return { fingerprint: await authorityOf(client), url: client.url }
+      return { fingerprint: await fetchAuthorityFingerprint(client), url: client.url }
     })
     // With TLS, a gateway exchanges the token for its own certificate. Without TLS, it sends the token with every call.
     const mayEnrol = role === 'node' || (role === 'gateway' && fingerprint !== '')
     const letter: TokenLetter = mayEnrol ? 'j' : 't'
     const token = formatToken({ letter, name, secret, fingerprint })
     const more = { name, role, expiresAt: expiresAt ?? null }
-    const exit = tell(terminal, args.output, { token, ...more })
-    if (role === 'gateway' && args.output === 'text') terminal.say(startText(url, spec))
+    const exit = printToken(terminal, args.output, { token, ...more })
+    if (role === 'gateway' && args.output === 'text') terminal.log(startText(url, spec))
     return exit
   },
 })
@@ -143,7 +143,7 @@ function startText(url: string, { groups: [group = DEFAULT_GROUP] = [] }: TokenS
 }
 
 /** Prints a token as the only line on stdout, so that the output can go into a file. */
-function tell(
+function printToken(
   terminal: Terminal,
   output: 'text' | 'json',
   made: { readonly token: string; readonly role: string; readonly name?: string },
@@ -152,16 +152,16 @@ function tell(
   else {
     terminal.out(`${made.token}\n`)
     const name = made.name ?? 'for founding'
-    terminal.say(`token ${name} (${made.role}): store it now, it cannot be shown again`)
+    terminal.log(`token ${name} (${made.role}): store it now, it cannot be shown again`)
   }
   return EXIT.ok
 }
 
 /** Returns the fingerprint by which the bearer recognizes the cluster. Empty without TLS. */
-async function authorityOf(client: ControlClient): Promise<string> {
+async function fetchAuthorityFingerprint(client: ControlClient): Promise<string> {
   try {
-    const answer = await client.call(CLUSTER.getAuthority)
-    return answer.fingerprint
+    const response = await client.call(CLUSTER.getAuthority)
+    return response.fingerprint
   } catch (error) {
     if (error instanceof ApiProblem && NO_AUTHORITY.has(error.code)) return ''
     throw error
@@ -174,7 +174,7 @@ const NO_AUTHORITY: ReadonlySet<string> = new Set(['CERTIFICATE_MISSING', 'UNKNO
 async function create(client: ControlClient, name: string, spec: TokenSpec): Promise<void> {
   // Revocations outlive their token. A new token of the same name would be refused without a visible reason.
   const revocations = await listAll(client, 'Revocation', {})
-  if (revocations.items.some((each) => memberOf(each, 'token') === name)) {
+  if (revocations.items.some((each) => formatMember(each, 'token') === name)) {
     const detail = `a token named ${name} was revoked earlier; choose another name`
     throw new CommandFailure(EXIT.conflict, detail)
   }
@@ -202,7 +202,7 @@ const LIST = defineCommand({
     const { tokens, revoked } = await withClient(args, terminal, readTokens)
     const items = tokens.map((each) => ({
       name: each.name,
-      state: stateOf(each, revoked, Date.now()),
+      state: tokenState(each, revoked, Date.now()),
       ...(each.spec as Readonly<Record<string, unknown>>),
       revision: each.revision,
     }))
@@ -213,13 +213,13 @@ const LIST = defineCommand({
     }
     const rows = tokens.map((each) => [
       each.name,
-      memberOf(each, 'role'),
-      stateOf(each, revoked, Date.now()),
-      memberOf(each, 'expiresAt') || 'never',
-      memberOf(each, 'lastFour'),
-      subjectsOf(each),
+      formatMember(each, 'role'),
+      tokenState(each, revoked, Date.now()),
+      formatMember(each, 'expiresAt') || 'never',
+      formatMember(each, 'lastFour'),
+      describeSubjects(each),
       groupsText(each),
-      memberOf(each, 'description'),
+      formatMember(each, 'description'),
     ])
     const bootstrap = ['bootstrap', 'admin', revoked.has('bootstrap') ? 'revoked' : 'good', 'never']
     terminal.out(
@@ -250,28 +250,28 @@ const REVOKE = defineCommand({
     const { name, reason } = args
     const isDry = args['dry-run'] === true
     const spec = { token: name, ...(reason === undefined ? {} : { reason }) }
-    const { answer, gateways } = await withClient(args, terminal, async (client) => {
+    const { answer: response, gateways } = await withClient(args, terminal, async (client) => {
       const token = name === BOOTSTRAP_NAME ? null : await find(client, name)
       // A caller who needs no token can always create another one.
       if (client.hasToken) await assertOtherAdmin(client, name)
       // Queried first, because these gateways disconnect a moment later.
       const { items } = await client.call(GATEWAYS.listGateways)
       const gateways = gatewaysWith(items, name, token)
-      const answer = await client.call(definitionContracts('Revocation').put, {
+      const response = await client.call(definitionContracts('Revocation').put, {
         params: { name },
         query: { dryRun: isDry },
         body: { spec },
       })
-      return { answer, gateways }
+      return { answer: response, gateways }
     })
     if (args.output === 'json') {
-      printJson(terminal, { ...answer, gateways })
+      printJson(terminal, { ...response, gateways })
       return EXIT.ok
     }
     terminal.out(isDry ? `token ${name} would be revoked\n` : `token ${name} revoked\n`)
     if (gateways.length > 0) {
       terminal.out(`${isDry ? 'would cut off' : 'cut off'}: ${gateways.join(', ')}\n`)
-      terminal.say(
+      terminal.log(
         'they keep serving their current config; to reconnect one, give it another token',
       )
     }
@@ -283,13 +283,14 @@ const REVOKE = defineCommand({
 async function readTokens(client: ControlClient) {
   const { items: tokens } = await listAll(client, 'Token', {})
   const { items } = await listAll(client, 'Revocation', {})
-  return { tokens, revoked: new Set(items.map((each) => memberOf(each, 'token'))) }
+  return { tokens, revoked: new Set(items.map((each) => formatMember(each, 'token'))) }
 }
 
 async function assertOtherAdmin(client: ControlClient, name: string): Promise<void> {
   const { tokens, revoked } = await readTokens(client)
   const made = tokens.filter(
-    (each) => memberOf(each, 'role') === 'admin' && stateOf(each, revoked, Date.now()) === 'good',
+    (each) =>
+      formatMember(each, 'role') === 'admin' && tokenState(each, revoked, Date.now()) === 'good',
   )
   const admins = made.map((each) => each.name)
   if (!revoked.has(BOOTSTRAP_NAME)) admins.push(BOOTSTRAP_NAME)
@@ -309,7 +310,7 @@ function gatewaysWith(
 ): readonly string[] {
   const now = new Map(items.map((gateway) => [gateway.name, gateway.token ?? null]))
   const known = items.flatMap((gateway) => (gateway.token === name ? [gateway.name] : []))
-  const spec = tokenSpecOf(token)
+  const spec = parseTokenSpec(token)
   const enrolled = spec?.role === 'gateway' ? (spec.enrolled ?? []).map((each) => each.name) : []
   const absent = enrolled.filter((gateway) => (now.get(gateway) ?? name) === name)
   return [...new Set([...known, ...absent])].sort()
@@ -335,7 +336,7 @@ const UNIT_MS: Readonly<Record<string, number>> = {
 }
 
 /** Converts a lifetime such as `90d` to an expiry in UTC. Throws UsageError. */
-function expiryOf(ttl: string, nowMs: number): string {
+function computeExpiry(ttl: string, nowMs: number): string {
   const [, count = '', unit = ''] = /^([1-9]\d{0,5})([smhd])$/.exec(ttl) ?? []
   const ms = Number(count) * (UNIT_MS[unit] ?? 0)
   if (ms === 0) throw new UsageError('--ttl must be a number with s, m, h or d, such as 90d')
@@ -343,7 +344,7 @@ function expiryOf(ttl: string, nowMs: number): string {
 }
 
 /** Returns the scope of a token. Undefined: all definitions. Throws UsageError. */
-function scopeOf(
+function buildScope(
   labels: readonly string[] | undefined,
   hosts: readonly string[] | undefined,
 ): TokenScope | undefined {
@@ -362,25 +363,25 @@ function scopeOf(
   return { labels: Object.fromEntries(pairs), ...(places === undefined ? {} : { hosts: places }) }
 }
 
-function stateOf(
+function tokenState(
   token: DefinitionResponse,
   revoked: ReadonlySet<string>,
   nowMs: number,
 ): 'good' | 'revoked' | 'expired' {
   if (revoked.has(token.name)) return 'revoked'
-  const expiresAt = memberOf(token, 'expiresAt')
+  const expiresAt = formatMember(token, 'expiresAt')
   return expiresAt !== '' && Date.parse(expiresAt) <= nowMs ? 'expired' : 'good'
 }
 
-function memberOf({ spec }: DefinitionResponse, member: string): string {
+function formatMember({ spec }: DefinitionResponse, member: string): string {
   if (spec === null || typeof spec !== 'object') return ''
   const value = (spec as Readonly<Record<string, unknown>>)[member]
   return typeof value === 'string' ? value : ''
 }
 
 /** Describes which nodes, gateways or definitions a token is for. Empty if it is for all. */
-function subjectsOf(token: DefinitionResponse): string {
-  const spec = tokenSpecOf(token)
+function describeSubjects(token: DefinitionResponse): string {
+  const spec = parseTokenSpec(token)
   if (spec === null) return ''
   if (spec.role === 'node' || spec.role === 'gateway') return namesOfToken(spec)
   const { kinds = [], scope, targets } = spec
@@ -392,11 +393,11 @@ function subjectsOf(token: DefinitionResponse): string {
 
 /** Lists the groups that a token is limited to. Empty if it has no such limit. */
 function groupsText(token: DefinitionResponse): string {
-  const spec = tokenSpecOf(token)
+  const spec = parseTokenSpec(token)
   return spec?.groups?.join(', ') ?? (spec?.role === 'gateway' ? DEFAULT_GROUP : '')
 }
 
 /** Returns null if the node's version has tokens of another form. */
-function tokenSpecOf(token: DefinitionResponse | null): TokenSpec | null {
+function parseTokenSpec(token: DefinitionResponse | null): TokenSpec | null {
   return tokenSpecSchema.safeParse(token?.spec).data ?? null
 }

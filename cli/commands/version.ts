@@ -15,13 +15,13 @@ export const VERSION_COMMANDS = [
     positionals: {},
     options: { ...CONTROL_OPTION, ...OUTPUT_OPTION },
     run: async (args, terminal) => {
-      const node = await withClient(args, { env: terminal.env, say: () => {} }, async (client) => {
+      const node = await withClient(args, { env: terminal.env, log: () => {} }, async (client) => {
         try {
           const health = await client.call(NODE.getHealth)
           return { url: client.url, version: health.version ?? null }
         } catch (error) {
           if (!(error instanceof ApiProblem)) throw error
-          if (args.output === 'text') terminal.say(`no node responds at ${client.cluster}`)
+          if (args.output === 'text') terminal.log(`no node responds at ${client.cluster}`)
           return null
         }
       })

@@ -33,7 +33,7 @@ export const WATCH_COMMANDS = [
       ...OUTPUT_OPTION,
     },
     run: async (args, terminal) => {
-      const stop = terminal.takeStop()
+      const stop = terminal.captureStop()
       const follower = new Follower(args.from ?? null, args.output === 'json', terminal)
       await withClient(args, terminal, (client) => follower.run(client, stop))
       return EXIT.ok
@@ -64,20 +64,20 @@ class Follower {
       try {
         const stream = await client.openWatch(this.#revision, stop)
         for await (const line of splitLines(stream, WATCH_LINE_BYTES_MAX)) this.#show(line)
-        if (!stop.aborted) this.#tellAway(`${client.url} ended the watch; reconnecting`)
+        if (!stop.aborted) this.#reportDisconnect(`${client.url} ended the watch; reconnecting`)
       } catch (error) {
         if (stop.aborted) return
         if (error instanceof CommandFailure) throw error
         if (error instanceof ApiProblem && error.status >= 400 && error.status < 500) throw error
-        this.#tellAway(`the watch failed: ${(error as Error).message}; reconnecting`)
+        this.#reportDisconnect(`the watch failed: ${(error as Error).message}; reconnecting`)
       }
       client.moveOn()
       await pause(CLIENT_RETRY_MS, undefined, { signal: stop }).catch(() => {})
     }
   }
 
-  #tellAway(message: string): void {
-    if (!this.#isAway) this.#terminal.say(message)
+  #reportDisconnect(message: string): void {
+    if (!this.#isAway) this.#terminal.log(message)
     this.#isAway = true
   }
 
@@ -96,13 +96,13 @@ class Follower {
     const { bold, dim, green, yellow, red } = this.#colours
     switch (line.type) {
       case 'snapshot':
-        this.#terminal.say(`at revision ${line.revision} with ${line.count} definitions`)
+        this.#terminal.log(`at revision ${line.revision} with ${line.count} definitions`)
         return
       case 'compacted':
-        this.#terminal.say(`changes up to revision ${line.revision} are no longer kept`)
+        this.#terminal.log(`changes up to revision ${line.revision} are no longer kept`)
         return
       case 'closed':
-        this.#terminal.say(`the node closed the watch: ${line.reason}`)
+        this.#terminal.log(`the node closed the watch: ${line.reason}`)
         return
       case 'change': {
         const changes = line.changes.map((change) => {

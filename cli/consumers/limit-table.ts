@@ -12,7 +12,7 @@ export function limitTable(limits: readonly Limit[]): string {
   return renderTable(
     ['LIMIT', 'REQUESTS', 'WITHIN', 'BUCKET', 'USED', 'LEFT', 'RESETS', 'GATEWAY', 'ONLY', 'FROM'],
     limits.flatMap((limit) =>
-      linesOf(limit).map(({ key, cells }) => [
+      buildLines(limit).map(({ key, cells }) => [
         limit.name + (key === undefined ? '' : ` (key ${key})`),
         limit.count === undefined ? (limit.limit ?? 'unlimited') : `${limit.limit} ${limit.count}`,
         limit.windowMs === undefined ? '' : timeText(limit.windowMs),
@@ -28,7 +28,7 @@ export function limitTable(limits: readonly Limit[]): string {
 type Line = { readonly key?: string | undefined; readonly cells: readonly (string | number)[] }
 
 /** Gateways that have counted nothing for a limit share one line. */
-function linesOf({ by, limit, usage }: Limit): readonly Line[] {
+function buildLines({ by, limit, usage }: Limit): readonly Line[] {
   if (usage === null && limit !== undefined) return [{ cells: ['', `by ${byText(by)}`, '', ''] }]
   if (usage === null || usage.length === 0) return [{ cells: ['', '', '', ''] }]
   const lines: Line[] = []

@@ -35,9 +35,9 @@ export function readSeconds(option: string, text: string): number {
 /**
  * Prints a secret as the only line on stdout, so that the output can go into a file. Its description goes to stderr.
  */
-export function tellSecret(terminal: Terminal, secret: string, what: string): void {
+export function printSecret(terminal: Terminal, secret: string, what: string): void {
   terminal.out(`${secret}\n`)
-  terminal.say(`${what}: store it now, it cannot be shown again`)
+  terminal.log(`${what}: store it now, it cannot be shown again`)
 }
 
 /** The option for `spec.groups` of a Consumer or a Plan. */

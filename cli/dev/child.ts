@@ -7,7 +7,7 @@ import { findEntryPoint } from '#shared/process/entry-file.ts'
 const TAIL_LINES = 15
 
 /** Describes how a process ended. */
-export type Ending = string
+export type ExitDescription = string
 
 /**
  * A `raftway` process started by this one. It has its own process group, so Ctrl-C reaches only this process, which
@@ -19,7 +19,7 @@ export class DevChild {
   readonly args: readonly string[]
   readonly logFile: string
   /** Resolves when the process has ended. */
-  readonly ended: Promise<Ending>
+  readonly ended: Promise<ExitDescription>
   readonly #process: ChildProcess
   #isRunning = true
 
@@ -32,7 +32,7 @@ export class DevChild {
     this.logFile = start.logFile
     this.#process = child
     this.ended = new Promise((resolve) => {
-      const end = (ending: Ending): void => {
+      const end = (ending: ExitDescription): void => {
         this.#isRunning = false
         resolve(ending)
       }

@@ -5,7 +5,7 @@ import { Level } from 'level'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { CommandFailure } from '#shared/command/failures.ts'
 import { makeDirectory } from '#shared/process/own-directory.ts'
-import { membersOf } from '#shared/text/json.ts'
+import { asObject } from '#shared/text/json.ts'
 
 /** The stored plan. It also marks a folder as created by `raftway dev`. */
 export const PLAN_FILE = 'raftway-dev.json'
@@ -56,7 +56,7 @@ async function tryLock(path: string): Promise<Level | null> {
     await database.open()
     return database
   } catch (error) {
-    if (error instanceof Error && membersOf(error.cause)['code'] === 'LEVEL_LOCKED') return null
+    if (error instanceof Error && asObject(error.cause)['code'] === 'LEVEL_LOCKED') return null
     throw error
   }
 }

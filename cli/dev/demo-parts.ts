@@ -22,7 +22,7 @@ export type DemoContext = {
   readonly gatewayUrl: string
   readonly targetUrl: string
   readonly ownUrl: string
-  readonly say: (text: string) => void
+  readonly log: (text: string) => void
 }
 
 declare module '#shared/extension.ts' {

@@ -64,18 +64,20 @@ export async function applyDemo(
   parts: readonly DemoPart[],
 ): Promise<void> {
   const { definitions } = await client.call(CONFIG.getConfig)
-  const written = new Set(definitions.filter(({ labels }) => labels?.['demo'] === 'true').map(idOf))
+  const written = new Set(
+    definitions.filter(({ labels }) => labels?.['demo'] === 'true').map(formatId),
+  )
   const added = parts
-    .filter((part) => !part.definitions.some((each) => written.has(idOf(each))))
+    .filter((part) => !part.definitions.some((each) => written.has(formatId(each))))
     .map((part) => ({
       author: 'alice',
       message: part.message,
       operations: part.definitions.map(({ kind, name, spec }) => put(kind, name, spec)),
     }))
-  const own = written.size > 0 ? [] : await revisionsOf(`http://127.0.0.1:${targetPort}`)
+  const own = written.size > 0 ? [] : await fetchRevisions(`http://127.0.0.1:${targetPort}`)
   const revisions = own.toSpliced(-1, 0, ...added)
-  const ours = new Set(revisions.flatMap(({ operations }) => operations).map(idOf))
-  const taken = definitions.map(idOf).filter((id) => ours.has(id))
+  const ours = new Set(revisions.flatMap(({ operations }) => operations).map(formatId))
+  const taken = definitions.map(formatId).filter((id) => ours.has(id))
   if (taken.length > 0) {
     const text = `the demo would replace ${taken.join(', ')}; run it with another --data-dir, or with --reset`
     throw new CommandFailure(EXIT.error, text)
@@ -86,7 +88,7 @@ export async function applyDemo(
   }
 }
 
-function idOf({ kind, name }: { readonly kind: string; readonly name: string }): string {
+function formatId({ kind, name }: { readonly kind: string; readonly name: string }): string {
   return `${kind} ${name}`
 }
 
@@ -94,7 +96,7 @@ function put(kind: string, name: string, spec: object, labels = {}) {
   return { op: 'put', kind, name, labels: { demo: 'true', ...labels }, spec }
 }
 
-async function revisionsOf(url: string) {
+async function fetchRevisions(url: string) {
   const upstream = (name: string, target: string) =>
     put('Upstream', name, { targets: [{ url: target }] })
   const options = { name: HOST, lifetimeMs: 100 * DAY_MS }
@@ -146,14 +148,14 @@ function apiSpec(name: string): object {
 }
 
 function consumerSpec(name: string, plan: string): object {
-  const secret = keyOf(name)
+  const secret = deriveKey(name)
   const shown = { prefix: secret.slice(0, 8), lastFour: secret.slice(-4) }
   const key = { name: 'production', hash: hashApiKey(secret), createdAt: new Date().toISOString() }
   return { plans: [plan], credentials: { keys: [{ ...key, ...shown }] } }
 }
 
 /** The keys are public, so that a later run knows them too. The demo listens on loopback only. */
-function keyOf(consumer: string): string {
+function deriveKey(consumer: string): string {
   return `demo-key-of-${consumer}`
 }
 
@@ -172,7 +174,7 @@ export function startDemoTraffic(ports: readonly number[]): () => void {
     const headers = {
       host: HOST,
       'user-agent': 'raftway-demo',
-      'x-api-key': keyOf(chance < 0.02 ? 'a-former-customer' : pick(callers)[0]),
+      'x-api-key': deriveKey(chance < 0.02 ? 'a-former-customer' : pick(callers)[0]),
       'sample-status': chance > 0.96 ? '404' : '200',
       'sample-delay-ms': String(Math.round(ms * (0.5 - Math.log(1 - Math.random()) / 2))),
     }

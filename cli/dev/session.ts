@@ -14,7 +14,7 @@ import type { Terminal } from '#shared/command/command.ts'
 import { loadDefinitions } from '../documents/load-definitions.ts'
 import { loadDemoParts } from './demo-parts.ts'
 import { ApiProblem } from '#shared/command/failures.ts'
-import { membersOf, tryParseJson } from '#shared/text/json.ts'
+import { asObject, tryParseJson } from '#shared/text/json.ts'
 import { DevChild } from './child.ts'
 import type { DevPlan } from './plan.ts'
 import { readCertificate } from '#shared/callers/certificate.ts'
@@ -86,7 +86,7 @@ export class DevSession {
     const client = new ControlClient({
       urls: controlUrls(this.#plan).split(','),
       token: null,
-      say: () => {},
+      log: () => {},
     })
     try {
       const isFresh = await this.#startup.until('the sample is applied', () =>
@@ -144,7 +144,7 @@ export class DevSession {
     return loadDemoParts({
       gatewayUrl: `http://127.0.0.1:${gateway.http}`,
       targetUrl: `http://127.0.0.1:${this.#plan.target}`,
-      say: (text) => this.#terminal.say(text),
+      log: (text) => this.#terminal.log(text),
     })
   }
 
@@ -209,7 +209,7 @@ export class DevSession {
   /** Waits for a step and reports it, so that a log shows the progress too. */
   async #step(goal: string, attempt: () => Promise<string | null>): Promise<void> {
     await this.#startup.until(goal, attempt)
-    this.#terminal.say(`${goal} (${this.#startup.elapsed})`)
+    this.#terminal.log(`${goal} (${this.#startup.elapsed})`)
   }
 
   #pidFile({ name }: DevChild): string {
@@ -220,7 +220,7 @@ export class DevSession {
     rmSync(this.#pidFile(child), { force: true })
     if (this.#isStopping) return
     const line = `${commandPrefix(this.#terminal)} ${shellWords(child.args)}`
-    this.#terminal.say(`${child.name} (pid ${child.pid}) ${ending}. To start it again:\n  ${line}`)
+    this.#terminal.log(`${child.name} (pid ${child.pid}) ${ending}. To start it again:\n  ${line}`)
   }
 }
 
@@ -261,7 +261,7 @@ async function probe(port: number, path: string): Promise<string | null> {
 
 /** Returns null until the gateway is ready and serves `revision`. */
 async function probeGateway(port: number, revision: number): Promise<string | null> {
-  const status = membersOf(tryParseJson((await probe(port, '/status')) ?? ''))
+  const status = asObject(tryParseJson((await probe(port, '/status')) ?? ''))
   return Number(status['revision']) >= revision ? probe(port, '/readyz') : null
 }
 
@@ -289,7 +289,7 @@ async function startSampleTarget(
     request.on('end', () => {
       const { method, url, headers } = request
       const begun = Buffer.concat(shown).toString('utf8')
-      const answer = url?.endsWith('/chat/completions') === true ? sampleAnswer(begun) : null
+      const answer = url?.endsWith('/chat/completions') === true ? sampleResponse(begun) : null
       if (answer !== null) {
         response.setHeader('content-type', answer.type).end(answer.text)
         return
@@ -350,7 +350,7 @@ const callSchema = z.object({
 })
 
 /** Responds to an OpenAI Chat Completions call with a fixed text, for the guide "Model APIs". Null: the body is not such a call. */
-function sampleAnswer(body: string): { readonly type: string; readonly text: string } | null {
+function sampleResponse(body: string): { readonly type: string; readonly text: string } | null {
   const call = callSchema.safeParse(tryParseJson(body)).data
   if (call === undefined) return null
   const head = { id: 'chatcmpl-sample', created: 0, model: call.model }

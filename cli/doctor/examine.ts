@@ -10,7 +10,11 @@ import { GATEWAYS, type Gateway } from '#shared/api/gateways.ts'
 import { ApiProblem } from '#shared/command/failures.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { ControlClient } from '../client.ts'
-import { askWithLeader, inspectCluster, type InspectedCluster } from '../cluster/inspect.ts'
+import {
+  fetchClusterWithLeader,
+  inspectCluster,
+  type InspectedCluster,
+} from '../cluster/inspect.ts'
 
 /** How long a gateway may take to apply a change before it counts as lagging. */
 const LAG_MS = 2_000
@@ -36,7 +40,7 @@ export type Installation = InspectedCluster & {
 
 /** Reads the state of an installation, and changes nothing. Throws ApiProblem if no node responds. */
 export async function examine(client: ControlClient): Promise<Installation> {
-  const cluster = await askWithLeader(client)
+  const cluster = await fetchClusterWithLeader(client)
   const inspected = await inspectCluster(client, cluster, null)
   const read = <T>(call: () => Promise<T>) => (cluster.leader === null ? null : attempt(call()))
   const endpoints = client.urls.map(async (url) => {

@@ -20,7 +20,7 @@ import { documentIssues } from '#shared/definitions/document-issues.ts'
 import { documentsIn } from '#shared/definitions/embedded/documents.ts'
 import { withPart } from '#shared/definitions/embedded/foreign-documents.ts'
 import { withJsonDocuments } from '#shared/definitions/embedded/json-text.ts'
-import { memberOf } from '#shared/text/json.ts'
+import { getOwnMember } from '#shared/text/json.ts'
 import { ALLOW_FILES_OPTION, AllowedFiles } from './allowed-files.ts'
 import { readInputs } from './read-inputs.ts'
 import {
@@ -51,7 +51,7 @@ const DOUBTS_MAX = 20
  */
 export async function loadDefinitions(
   paths: readonly string[],
-  terminal: Pick<Terminal, 'stdin'> & Partial<Pick<Terminal, 'env' | 'say'>>,
+  terminal: Pick<Terminal, 'stdin'> & Partial<Pick<Terminal, 'env' | 'log'>>,
   { env, 'allow-files': allowFiles }: FileArguments = {},
 ): Promise<readonly PlacedDefinition[]> {
   const variables = readVariables(env, terminal.env ?? {})
@@ -63,7 +63,7 @@ export async function loadDefinitions(
   // A folder may hold the texts of its definitions, such as OpenAPI documents.
   const own = files.filter(({ file }) => !textFiles.used.has(resolve(file)))
   for (const { place, path, message } of own.flatMap((file) => file.notes))
-    terminal.say?.(`note: ${place}: ${path}: ${message}`)
+    terminal.log?.(`note: ${place}: ${path}: ${message}`)
   const issues = own.flatMap((file) => file.issues)
   if (issues.length > 0) throw new InvalidInput(issues)
   const loaded = own.flatMap((file) => file.loaded)
@@ -104,15 +104,15 @@ async function loadFile(
 
 function printWarnings(
   loaded: readonly PlacedDefinition[],
-  terminal: Partial<Pick<Terminal, 'say'>>,
+  terminal: Partial<Pick<Terminal, 'log'>>,
 ): void {
-  let said = 0
+  let reported = 0
   for (const { definition, place } of loaded) {
-    for (const { path, message } of warningsOf(definition)) {
-      if (said++ < DOUBTS_MAX) terminal.say?.(`note: ${place(path)}: ${path}: ${message}`)
+    for (const { path, message } of findWarnings(definition)) {
+      if (reported++ < DOUBTS_MAX) terminal.log?.(`note: ${place(path)}: ${path}: ${message}`)
     }
   }
-  if (said > DOUBTS_MAX) terminal.say?.(`note: … and ${said - DOUBTS_MAX} more like these`)
+  if (reported > DOUBTS_MAX) terminal.log?.(`note: … and ${reported - DOUBTS_MAX} more like these`)
 }
 
 function placed(issue: Issue, candidate: Candidate): PlacedIssue {
@@ -158,7 +158,7 @@ const VARIABLE = /\$\{([A-Z][A-Z0-9_]*)\}/
  * Finds text that is valid but probably a mistake: `${HOST}` that nothing replaces, paths in the syntax of other
  * gateways, tolerated flaws of OpenAPI documents, and certificates that clients would reject.
  */
-function warningsOf(definition: DefinitionInput): readonly Issue[] {
+function findWarnings(definition: DefinitionInput): readonly Issue[] {
   const doubts: Issue[] = []
   const documents = documentsIn(definition.spec, []).filter(({ isSchema }) => !isSchema)
   // `--env` does not apply to files, and descriptions often contain shell commands.
@@ -198,11 +198,11 @@ function findVariables(value: unknown, path: string, doubts: Issue[]): void {
   }
 }
 
-type Parsed = ReturnType<typeof parseDefinition>
+type ParseResult = ReturnType<typeof parseDefinition>
 
 /** A parsed definition, and the value that it was parsed from, with the texts of its files. */
 type WithFiles = {
-  readonly parsed: Parsed
+  readonly parsed: ParseResult
   readonly value: unknown
   readonly notes: readonly Issue[]
 }
@@ -256,7 +256,7 @@ function filesAt(value: unknown, issues: readonly Issue[]): readonly FileReferen
   const found = new Map<string, FileReference>()
   for (const issue of issues) {
     const path = issue.path.split('.')
-    const file = fileIn(path.reduce(memberOf, value))
+    const file = fileIn(path.reduce(getOwnMember, value))
     if (file !== null) found.set(path.join('.'), { path, file })
   }
   return [...found.values()]
@@ -265,6 +265,6 @@ function filesAt(value: unknown, issues: readonly Issue[]): readonly FileReferen
 function fileIn(value: unknown): string | null {
   if (value === null || typeof value !== 'object' || Object.keys(value).join() !== 'file')
     return null
-  const file = memberOf(value, 'file')
+  const file = getOwnMember(value, 'file')
   return typeof file === 'string' ? file : null
 }

@@ -80,7 +80,7 @@ const GROUPS: Readonly<Record<string, string>> = {
 }
 
 /** Returns the descriptions of the words that only group some of these commands. */
-export function groupsOf(commands: readonly Command[]): Readonly<Record<string, string>> {
+export function describeGroups(commands: readonly Command[]): Readonly<Record<string, string>> {
   const own = commands.flatMap(({ group, path }) =>
     group === undefined ? [] : [[path.split(' ')[0], group]],
   )

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Command, Completes, Terminal } from '#shared/command/command.ts'
-import { KIND_NAMES, kindOf, KINDS } from '#shared/definitions/kinds.ts'
+import { KIND_NAMES, parseKind, KINDS } from '#shared/definitions/kinds.ts'
 import { withClient, type ClientArguments } from '../client-options.ts'
 import { allContexts, readContexts } from '../contexts/context-file.ts'
 import { withoutOverruled } from '../contexts/precedence.ts'
@@ -126,7 +126,7 @@ async function definitionNames(
   { options }: Line,
   env: Terminal['env'],
 ): Promise<readonly string[]> {
-  const kind = kindOf(word)
+  const kind = parseKind(word)
   if (kind === null) return []
   const valueOf = (name: keyof ClientArguments): string | undefined =>
     options.get(name) ?? (env[`RAFTWAY_${name.replace('-', '_').toUpperCase()}`] || undefined)
@@ -138,7 +138,7 @@ async function definitionNames(
     'token-file': valueOf('token-file'),
   }
   const { listAll } = await import('../commands/definitions.ts')
-  const { items } = await withClient(args, { env, say: () => {} }, (client) =>
+  const { items } = await withClient(args, { env, log: () => {} }, (client) =>
     Promise.race([
       listAll(client, kind, { consistency: 'stale' }),
       pause(NAMES_MS_MAX, { items: [] }, { ref: false }),

@@ -1,4 +1,4 @@
-import { KIND_NAMES, kindOf, KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { KIND_NAMES, parseKind, KINDS, type Kind } from '#shared/definitions/kinds.ts'
 import { suggest } from '#shared/text/suggest.ts'
 import { UsageError } from '#shared/command/failures.ts'
 
@@ -7,10 +7,10 @@ import { UsageError } from '#shared/command/failures.ts'
  * allowed there.
  */
 export function readKind(text: string, others: readonly string[] = []): Kind {
-  const kind = kindOf(text)
+  const kind = parseKind(text)
   if (kind !== null) return kind
   const [before = '', name = ''] = text.split('/')
-  if (name !== '' && kindOf(before) !== null)
+  if (name !== '' && parseKind(before) !== null)
     throw new UsageError(`kind and name are two words: ${before} ${name}`)
   const known = KIND_NAMES.flatMap((name) => [name.toLowerCase(), KINDS[name].plural])
   const meant = suggest(text, [...known, ...others])

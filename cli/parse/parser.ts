@@ -16,7 +16,7 @@ export type ParsedLine =
   | { readonly type: 'print'; readonly text: string }
 
 /** Commands suggested for one unknown word. */
-const PATHS_SAID_MAX = 3
+const SUGGESTIONS_MAX = 3
 
 type Line = { readonly argv: readonly string[]; readonly env: Terminal['env'] }
 type Choose = (command: Command, given: Readonly<Record<string, unknown>>) => void
@@ -26,8 +26,8 @@ type Choose = (command: Command, given: Readonly<Record<string, unknown>>) => vo
  * with a suggestion.
  */
 export async function parseArguments(line: Line, tree: CommandTree): Promise<ParsedLine> {
-  const asked = withoutHelpWord(line.argv)
-  const argv = joinValues(withBooleans(asked, findCommand(asked, tree)), tree.commands)
+  const requested = withoutHelpWord(line.argv)
+  const argv = joinValues(withBooleans(requested, findCommand(requested, tree)), tree.commands)
   const options = argv.slice(0, argv.includes('--') ? argv.indexOf('--') : undefined)
   if (options.includes('--help') || options.includes('-h') || options.at(-1) === 'help')
     return { type: 'print', text: renderHelp(argv, tree) }
@@ -66,7 +66,7 @@ function rootParser(tree: CommandTree, argv: readonly string[]): Argv {
     .help(false)
     .version(tree.version)
     .alias('version', 'v')
-    .demandCommand(1, `specify a command: ${wordsAt(tree, null).join(', ')}`)
+    .demandCommand(1, `specify a command: ${listSubcommands(tree, null).join(', ')}`)
 }
 
 type Level = {
@@ -93,7 +93,7 @@ function addCommands(parser: Argv, level: Level, choose: Choose): void {
 }
 
 /** Returns the words that may follow `raftway` or a group, without repeats. */
-function wordsAt({ commands }: CommandTree, group: string | null): readonly string[] {
+function listSubcommands({ commands }: CommandTree, group: string | null): readonly string[] {
   const inside = commands
     .map(({ path }) => path.split(' '))
     .filter((words) => group === null || (words.length > 1 && words[0] === group))
@@ -103,7 +103,7 @@ function wordsAt({ commands }: CommandTree, group: string | null): readonly stri
 function addGroup(parser: Argv, level: Level & { readonly group: string }, choose: Choose): void {
   parser.command(level.group, level.tree.groups[level.group] ?? '', (inner) => {
     addCommands(inner, level, choose)
-    const words = wordsAt(level.tree, level.group).join(', ')
+    const words = listSubcommands(level.tree, level.group).join(', ')
     return inner.demandCommand(1, `specify a subcommand of "${level.group}": ${words}`)
   })
 }
@@ -286,7 +286,7 @@ function explainUnknown(
   if (elsewhere.length === 0) {
     return withGuess(refusal, suggest(word, siblings), group === undefined ? '' : `${group} `)
   }
-  const paths = elsewhere.slice(0, PATHS_SAID_MAX).map(({ path }) => `"${path}"`)
+  const paths = elsewhere.slice(0, SUGGESTIONS_MAX).map(({ path }) => `"${path}"`)
   return `${refusal}, did you mean ${paths.join(' or ')}?`
 }
 

@@ -6,7 +6,7 @@ export type PlainLine = {
   readonly args: Readonly<Record<string, unknown>>
 }
 
-type Given = Map<string, string | boolean | string[]>
+type OptionValues = Map<string, string | boolean | string[]>
 
 const INTEGER = /^(?:0|[1-9]\d{0,14})$/
 const SHARE = /^(?:0(?:\.\d{1,9})?|1)$/
@@ -30,14 +30,14 @@ export function readPlainLine(
   if (command === undefined) return null
   const rest = argv.slice(command.path.split(' ').length)
   const words: string[] = []
-  const given: Given = new Map()
+  const given: OptionValues = new Map()
   for (let at = 0; at < rest.length; at++) {
     const word = rest[at] ?? ''
     if (PLAIN.test(word)) {
       words.push(word)
       continue
     }
-    const taken = takeOption(command, given, { word, next: rest[at + 1] })
+    const taken = consumeOption(command, given, { word, next: rest[at + 1] })
     if (taken === null) return null
     at += taken - 1
   }
@@ -49,16 +49,16 @@ export function readPlainLine(
 }
 
 /** Reads an option. Returns how many words it takes, or null if it is not simple. */
-function takeOption(
+function consumeOption(
   { options }: Command,
-  given: Given,
+  given: OptionValues,
   { word, next }: { readonly word: string; readonly next: string | undefined },
 ): number | null {
   const equals = word.indexOf('=')
-  const said = equals === -1 ? word : word.slice(0, equals)
+  const flag = equals === -1 ? word : word.slice(0, equals)
   const [name, spec] =
     Object.entries(options).find(
-      ([long, { alias }]) => said === `--${long}` || (alias !== undefined && said === `-${alias}`),
+      ([long, { alias }]) => flag === `--${long}` || (alias !== undefined && flag === `-${alias}`),
     ) ?? []
   if (name === undefined || spec === undefined) return null
   const before = given.get(name)
@@ -90,18 +90,18 @@ function placeWords(
 /** Returns every option with its value: from the command line, the environment, or the default. */
 function fillIn(
   { options }: Command,
-  given: Given,
+  given: OptionValues,
   env: Terminal['env'],
 ): Readonly<Record<string, unknown>> | null {
   const args: Record<string, unknown> = {}
   for (const [name, spec] of Object.entries(options)) {
     const fromEnv = env[`RAFTWAY_${name.replaceAll('-', '_').toUpperCase()}`] ?? ''
-    const said = given.get(name)
+    const flag = given.get(name)
     const variable =
       fromEnv === '' || spec.isFlagOnly === true ? undefined : readVariable(fromEnv, spec)
     // The parser checks a variable even if the command line overrides it.
     if (variable === null) return null
-    const value = said ?? variable
+    const value = flag ?? variable
     if (value === undefined) {
       if (spec.required === true) return null
       if (spec.default !== undefined) args[name] = spec.default

@@ -19,13 +19,13 @@ export function planProxy(port: string, target: string): ProxyPlan {
     throw new UsageError('the port comes first: raftway proxy 8080 http://localhost:3000')
   const listen = readHostPort('the port', /^\d+$/.test(port) ? `127.0.0.1:${port}` : port)
   const url = readTarget(target)
-  if (isOwn(url) && portOf(url) === listen.port)
+  if (isOwn(url) && effectivePort(url) === listen.port)
     throw new UsageError(`port ${listen.port} cannot forward requests to itself`)
-  return { listen, target: url, definition: definitionOf(url) }
+  return { listen, target: url, definition: buildDefinition(url) }
 }
 
 /** Returns the port of a URL, even if it is the default for its scheme. */
-export function portOf({ port, protocol }: URL): number {
+export function effectivePort({ port, protocol }: URL): number {
   if (port !== '') return Number(port)
   return protocol === 'https:' ? 443 : 80
 }
@@ -47,7 +47,7 @@ function isOwn({ hostname }: URL): boolean {
  * A local target gets the client's `Host`, and may have a self-signed certificate. A remote one may serve several hosts, so it gets
  * its own name.
  */
-function definitionOf(target: URL): Comparable {
+function buildDefinition(target: URL): Comparable {
   const prefix = target.pathname.endsWith('/') ? target.pathname : `${target.pathname}/`
   const targets = [{ url: target.origin }]
   const local = target.protocol === 'https:' ? { targets, tls: { verify: false } } : { targets }

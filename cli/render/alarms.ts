@@ -6,7 +6,7 @@ import { renderTable } from './table.ts'
 export type SourcedAlarm = Alarm & { readonly source: string }
 
 /** Collects the alarms of nodes or gateways. */
-export function alarmsOf(
+export function collectAlarms(
   sources: readonly { readonly name: string; readonly alarms?: readonly Alarm[] | undefined }[],
 ): readonly SourcedAlarm[] {
   return sources.flatMap(({ name, alarms = [] }) =>

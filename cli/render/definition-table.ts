@@ -20,10 +20,10 @@ const COLUMNS: Readonly<Partial<Record<Kind, readonly Column[]>>> = {
   Api: [
     { head: 'HOSTS', cell: ({ spec }) => few(listAt(spec, 'hosts').map(String)) || 'any' },
     { head: 'ROUTES', cell: ({ spec }) => few(listAt(spec, 'routes').map(routeText)) },
-    { head: 'UPSTREAM', cell: ({ spec }) => upstreamsOf(spec) },
+    { head: 'UPSTREAM', cell: ({ spec }) => formatUpstreams(spec) },
   ],
   Upstream: [
-    { head: 'TARGETS', cell: ({ spec }) => few(targetsOf(spec)) },
+    { head: 'TARGETS', cell: ({ spec }) => few(listTargets(spec)) },
     { head: 'BALANCE', cell: ({ spec }) => textAt(spec, 'balance') || 'round-robin' },
   ],
   Listener: [
@@ -33,7 +33,7 @@ const COLUMNS: Readonly<Partial<Record<Kind, readonly Column[]>>> = {
   Stream: [
     { head: 'PORT', cell: ({ spec }) => numberAt(spec, 'port') },
     { head: 'SNI', cell: ({ spec }) => few(listAt(spec, 'sni').map(String)) || 'any' },
-    { head: 'UPSTREAM', cell: ({ spec }) => upstreamsOf(spec) },
+    { head: 'UPSTREAM', cell: ({ spec }) => formatUpstreams(spec) },
   ],
   Plan: [
     {
@@ -134,7 +134,7 @@ export function definitionTable(
     : []
   const hasGroups =
     kind !== 'Token' && definitions.some(({ spec }) => listAt(spec, 'groups').length > 0)
-  const columns = [...(hasGroups ? [GROUPS] : []), ...managed, ...columnsOf(kind)]
+  const columns = [...(hasGroups ? [GROUPS] : []), ...managed, ...selectColumns(kind)]
   const table = renderTable(
     ['NAME', ...columns.map(({ head }) => head), 'REVISION'],
     definitions.map((definition) => [
@@ -152,7 +152,7 @@ export function definitionTable(
   return errors.length === 0 ? table : `${table.trimEnd()}\n${errors.join('')}\n`
 }
 
-function columnsOf(kind: Kind): readonly Column[] {
+function selectColumns(kind: Kind): readonly Column[] {
   const declared = KIND_RULES.get(kind)?.columns
   if (declared === undefined) return COLUMNS[kind] ?? LABELS
   return Object.entries(declared).map(([head, format]) => ({
@@ -202,19 +202,19 @@ function routeText(route: unknown): string {
   return textAt(route, 'path') + (match === '' || match === 'prefix' ? '' : ` (${match})`)
 }
 
-function upstreamsOf(spec: unknown): string {
+function formatUpstreams(spec: unknown): string {
   const all = [spec, ...listAt(spec, 'routes'), ...listAt(memberAt(spec, 'split'), 'branches')].map(
     (part) => {
       const upstream = memberAt(part, 'upstream')
       if (typeof upstream === 'string') return upstream
       const called = textAt(upstream, 'api')
-      return called === '' ? few(targetsOf(upstream)) : `Api/${called}`
+      return called === '' ? few(listTargets(upstream)) : `Api/${called}`
     },
   )
   return few([...new Set(all.filter((text) => text !== ''))])
 }
 
-function targetsOf(upstream: unknown): string[] {
+function listTargets(upstream: unknown): string[] {
   return listAt(upstream, 'targets').map((target) => textAt(target, 'url'))
 }
 

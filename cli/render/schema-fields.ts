@@ -27,7 +27,7 @@ export function schemaAt(schema: Schema, path: string): Schema {
   let part = schema
   const walked: string[] = []
   for (const step of path.split('.').filter((each) => each !== '' && !/^\d+$/.test(each))) {
-    const fields = fieldsOf(part)
+    const fields = collectFields(part)
     const next = fields.get(step)?.schema ?? anyMember(part)
     if (next === null) {
       const meant = suggest(step, [...fields.keys()])
@@ -45,14 +45,14 @@ export function schemaAt(schema: Schema, path: string): Schema {
 
 /** Prints a schema for humans: its type, then a row per field. Descriptions wrap at `width`. */
 export function renderFields(schema: Schema, width = terminalWidth()): string {
-  const fields = [...fieldsOf(schema)]
+  const fields = [...collectFields(schema)]
   const about =
     schema.description === undefined ? '' : `${wrapped(schema.description, width).join('\n')}\n`
-  const kind = `${about}${typeOf(schema)}\n`
+  const kind = `${about}${describeType(schema)}\n`
   if (fields.length === 0) return kind
   const rows = fields.map(([name, { schema: field, isRequired }]) => [
     isRequired ? `${name} *` : name,
-    shortened(typeOf(field)),
+    shortened(describeType(field)),
     field.description ?? '',
   ])
   const head = ['FIELD', 'TYPE', 'DESCRIPTION']
@@ -68,9 +68,9 @@ export function renderFields(schema: Schema, width = terminalWidth()): string {
 type Field = { readonly schema: Schema; readonly isRequired: boolean }
 
 /** Returns the fields of an object, of list elements, and of all alternative forms. */
-export function fieldsOf(schema: Schema): ReadonlyMap<string, Field> {
+export function collectFields(schema: Schema): ReadonlyMap<string, Field> {
   const fields = new Map<string, Field>()
-  const forms = formsOf(schema)
+  const forms = listAlternatives(schema)
   // Alternative forms require different fields.
   const isOne = forms.filter(({ properties }) => properties !== undefined).length === 1
   for (const form of forms) {
@@ -82,15 +82,15 @@ export function fieldsOf(schema: Schema): ReadonlyMap<string, Field> {
   return fields
 }
 
-export function formsOf(schema: Schema): readonly Schema[] {
+export function listAlternatives(schema: Schema): readonly Schema[] {
   const { items, anyOf = [] } = schema
-  const inner = typeof items === 'object' ? formsOf(items) : []
-  return [schema, ...inner, ...anyOf.flatMap(formsOf)]
+  const inner = typeof items === 'object' ? listAlternatives(items) : []
+  return [schema, ...inner, ...anyOf.flatMap(listAlternatives)]
 }
 
 /** Returns the schema for the values of a map, or null. */
 function anyMember(schema: Schema): Schema | null {
-  for (const { additionalProperties } of formsOf(schema)) {
+  for (const { additionalProperties } of listAlternatives(schema)) {
     if (typeof additionalProperties === 'object') return additionalProperties
   }
   return null
@@ -103,7 +103,7 @@ function shortened(type: string): string {
   return type.length <= TYPE_CHARS_MAX ? type : `${type.slice(0, TYPE_CHARS_MAX - 1)}…`
 }
 
-export function typeOf({
+export function describeType({
   type,
   items,
   anyOf,
@@ -113,9 +113,10 @@ export function typeOf({
 }: Schema): string {
   if (value !== undefined) return JSON.stringify(value)
   if (values !== undefined) return values.map(String).join(' | ')
-  if (anyOf !== undefined) return [...new Set(anyOf.map(typeOf))].join(' | ')
-  if (type === 'array') return `list of ${typeof items === 'object' ? typeOf(items) : 'anything'}`
+  if (anyOf !== undefined) return [...new Set(anyOf.map(describeType))].join(' | ')
+  if (type === 'array')
+    return `list of ${typeof items === 'object' ? describeType(items) : 'anything'}`
   if (type === 'object' && typeof additionalProperties === 'object')
-    return `map of ${typeOf(additionalProperties)}`
+    return `map of ${describeType(additionalProperties)}`
   return type === undefined ? 'anything' : String(type)
 }

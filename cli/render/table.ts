@@ -20,7 +20,9 @@ export function renderTable(
   const lines = [head, ...rows.map((row) => head.map((_, at) => printable(String(row[at] ?? ''))))]
   const isRight = head.map((_, at) => isNumeric(rows, at))
   const widths = fitting(
-    head.map((_, at) => lines.reduce((most, line) => Math.max(most, widthOf(line[at] ?? '')), 0)),
+    head.map((_, at) =>
+      lines.reduce((most, line) => Math.max(most, measureWidth(line[at] ?? '')), 0),
+    ),
     head.map((_, at) =>
       lines.slice(1).reduce((most, line) => Math.max(most, uncutWidth(line[at] ?? '')), 0),
     ),
@@ -79,7 +81,7 @@ function fitting(
 }
 
 function padded(cell: string, width: number, isRight: boolean): string {
-  const room = width - widthOf(cell)
+  const room = width - measureWidth(cell)
   if (room < 0) return cut(cell, width)
   return isRight ? ' '.repeat(room) + cell : cell + ' '.repeat(room)
 }
@@ -93,7 +95,7 @@ function cut(cell: string, width: number): string {
   let kept = ''
   let room = width - 1
   for (const character of text) {
-    room -= widthOf(character)
+    room -= measureWidth(character)
     if (room < 0) break
     kept += character
   }
@@ -103,7 +105,7 @@ function cut(cell: string, width: number): string {
 let library: typeof StringWidth | null = null
 
 /** Nearly all cells are ASCII, where testing the characters is a hundred times as fast. Loading the library takes 70 ms. */
-function widthOf(text: string): number {
+function measureWidth(text: string): number {
   if (/^[ -~]*$/.test(text)) return text.length
   library ??= createRequire(import.meta.url)('string-width') as typeof StringWidth
   return library.default(text)

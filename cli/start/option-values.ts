@@ -3,7 +3,7 @@ import {
   parseByteSize,
   parseDuration,
   parseHostPort,
-  rowsOf,
+  flattenRows,
   type HostPort,
   type OptionRow,
   type OptionsOf,
@@ -13,9 +13,11 @@ import type { OptionSpec, OptionSpecs } from '#shared/command/command.ts'
 import { UsageError } from '#shared/command/failures.ts'
 
 /** Returns the command-line options for the table of a process. */
-export function flagsOf(table: OptionTable): OptionSpecs {
+export function toFlags(table: OptionTable): OptionSpecs {
   return Object.fromEntries(
-    rowsOf(table).flatMap(({ flag, row }) => (flag === null ? [] : [[flag, specOf(row)]])),
+    flattenRows(table).flatMap(({ flag, row }) =>
+      flag === null ? [] : [[flag, toOptionSpec(row)]],
+    ),
   )
 }
 
@@ -24,16 +26,16 @@ export function readFlags<Table extends OptionTable>(
   table: Table,
   args: Readonly<Record<string, unknown>>,
 ): OptionsOf<Table> {
-  type Nested = { [name: string]: unknown }
-  const options: Nested = {}
-  for (const { path, flag, row } of rowsOf(table)) {
+  type NestedOptions = { [name: string]: unknown }
+  const options: NestedOptions = {}
+  for (const { path, flag, row } of flattenRows(table)) {
     if (flag === null || args[flag] === undefined) continue
     if (row.needs !== undefined && args[row.needs] === undefined) {
       throw new UsageError(`--${flag} needs --${row.needs}`)
     }
     let parent = options
-    for (const name of path.slice(0, -1)) parent = (parent[name] ??= {}) as Nested
-    parent[path.at(-1) ?? ''] = valueOf(row, `--${flag}`, args[flag])
+    for (const name of path.slice(0, -1)) parent = (parent[name] ??= {}) as NestedOptions
+    parent[path.at(-1) ?? ''] = parseValue(row, `--${flag}`, args[flag])
   }
   return options as OptionsOf<Table> // Each value has the type of its row.
 }
@@ -43,7 +45,9 @@ export function refuseOptions(table: OptionTable): (error: unknown) => never {
   return (error) => {
     if (!isRaftwayError(error, 'INVALID_REQUEST') || error.issues.length === 0) throw error
     const texts = error.issues.map(({ path, message }) => {
-      const found = rowsOf(table).find((row) => `${path}.`.startsWith(`${row.path.join('.')}.`))
+      const found = flattenRows(table).find((row) =>
+        `${path}.`.startsWith(`${row.path.join('.')}.`),
+      )
       return `--${found?.flag ?? path}: ${message}`
     })
     throw new UsageError(texts.join('\n'))
@@ -68,7 +72,7 @@ const FLAG_TYPES: Partial<Record<OptionRow['type'], OptionSpec['type']>> = {
   pairs: 'list',
 }
 
-function specOf(row: OptionRow): OptionSpec {
+function toOptionSpec(row: OptionRow): OptionSpec {
   const given = 'choices' in row ? row.choices : undefined
   const choices = given ?? (row.type === 'switch' ? ['on', 'off'] : undefined)
   const spec = {
@@ -84,7 +88,7 @@ function specOf(row: OptionRow): OptionSpec {
   return { ...spec, describe: row.description, default: usual }
 }
 
-function valueOf(row: OptionRow, flag: string, given: unknown): unknown {
+function parseValue(row: OptionRow, flag: string, given: unknown): unknown {
   if (Array.isArray(given)) {
     const pairOf = (text: string) =>
       /^([^=]+)=(.*)$/.exec(text) ?? malformed(flag, 'KEY=VALUE', text)

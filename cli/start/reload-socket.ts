@@ -4,7 +4,7 @@ import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { describeError } from '#shared/errors.ts'
 import { RELOAD_SOCKET } from '#shared/net/allowed-sockets.ts'
-import { membersOf } from '#shared/text/json.ts'
+import { asObject } from '#shared/text/json.ts'
 
 /** The longest path of a Unix socket on all systems. */
 const PATH_BYTES_MAX = 103
@@ -64,7 +64,7 @@ export async function requestReload(dataDir: string): Promise<ReloadResult> {
   })
   socket.setEncoding('utf8').write(REQUEST)
   try {
-    const { ok, pid, version, reason } = membersOf(JSON.parse((await socket.toArray()).join('')))
+    const { ok, pid, version, reason } = asObject(JSON.parse((await socket.toArray()).join('')))
     if (ok === true) return { ok, pid: Number(pid), version: String(version) }
     return { ok: false, reason: String(reason) }
   } catch (error) {

@@ -4,11 +4,11 @@ import { promisify } from 'node:util'
 import { describeError, ERROR_CODES, isRaftwayError } from '#shared/errors.ts'
 import type { Logger } from '#shared/logger.ts'
 import type { Terminal } from '#shared/command/command.ts'
-import { EXIT, exitCodeOf, type ExitCode } from '#shared/command/exit-codes.ts'
+import { EXIT, toExitCode, type ExitCode } from '#shared/command/exit-codes.ts'
 import { tuneSmallHeap } from './one-worker.ts'
 
 /** A server that runs until it is stopped, or exits on its own with a reason. */
-export type Running = {
+export type RunningServer = {
   /** `signal` is the name of the signal that stops it, if any. */
   stop(signal: unknown): Promise<void>
   readonly ended?: Promise<unknown>
@@ -23,12 +23,12 @@ export type Running = {
  * the process at once. A signal during the start takes effect after it. Throws if the start fails.
  */
 export async function runUntilStopped(
-  terminal: Pick<Terminal, 'takeStop' | 'env'>,
+  terminal: Pick<Terminal, 'captureStop' | 'env'>,
   logger: Logger,
-  start: () => Promise<Running>,
+  start: () => Promise<RunningServer>,
 ): Promise<ExitCode> {
-  const stop = terminal.takeStop()
-  const asked = new Promise<null>((resolve) => {
+  const stop = terminal.captureStop()
+  const requested = new Promise<null>((resolve) => {
     stop.addEventListener('abort', () => resolve(null), { once: true })
   })
   const running = await start()
@@ -39,9 +39,9 @@ export async function runUntilStopped(
   tuneSmallHeap()
   const ended = running.ended?.then((reason) => ({ reason }))
   const replaced = running.replaced?.then(() => null)
-  const outcome = await Promise.race([asked, ended ?? asked, replaced ?? asked])
+  const outcome = await Promise.race([requested, ended ?? requested, replaced ?? requested])
   if (outcome === null) logger.info({}, 'stopping')
-  else logger.error(wordsOf(outcome.reason), 'stopped unexpectedly')
+  else logger.error(toLogFields(outcome.reason), 'stopped unexpectedly')
   try {
     await running.stop(stop.reason)
     logger.info({}, 'stopped')
@@ -52,7 +52,7 @@ export async function runUntilStopped(
   }
 }
 
-function wordsOf(reason: unknown): object {
+function toLogFields(reason: unknown): object {
   return {
     reason: describeError(reason),
     ...(isRaftwayError(reason) ? { code: reason.code } : {}),
@@ -66,7 +66,7 @@ function wordsOf(reason: unknown): object {
 export function exitCodeOfEnd(reason: unknown): ExitCode {
   if (!isRaftwayError(reason, 'MEMBER_REMOVED', 'JOIN_REFUSED', 'TOKEN_USED_UP', 'FORBIDDEN'))
     return EXIT.error
-  return exitCodeOf({ code: reason.code, status: ERROR_CODES[reason.code].status })
+  return toExitCode({ code: reason.code, status: ERROR_CODES[reason.code].status })
 }
 
 /**

@@ -3,7 +3,7 @@ import { stat, readFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { parseToken } from '#shared/callers/token-text.ts'
 import type { Logger } from '#shared/logger.ts'
-import { rowsOf, type OptionTable } from '#shared/process/options.ts'
+import { flattenRows, type OptionTable } from '#shared/process/options.ts'
 import { readSealKeys, type SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { describeError } from '#shared/errors.ts'
 import type { OptionSpecs, Terminal } from '#shared/command/command.ts'
@@ -107,7 +107,7 @@ export async function readSecretFlags(
 }> {
   const values: Record<string, string> = {}
   const files: string[] = []
-  for (const { flag, row } of rowsOf(table)) {
+  for (const { flag, row } of flattenRows(table)) {
     const given = flag === null ? undefined : args[flag]
     if (row.isSecret !== true || flag === null || typeof given !== 'string') continue
     values[flag] = await readSecret(`--${flag}`, given)

@@ -3,7 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import type { Inheritance } from '#gateway/main.ts'
 import { describeError } from '#shared/errors.ts'
-import { membersOf } from '#shared/text/json.ts'
+import { asObject } from '#shared/text/json.ts'
 import { VERSION } from '#shared/version.ts'
 
 /** Marks a process that a reload has started. */
@@ -57,7 +57,7 @@ export async function startSuccessor(given: Inheritance, signal: AbortSignal): P
     (error: unknown) => fail(describeError(error)),
   )
   child.once('message', (message) => {
-    const { failure, version } = membersOf(message)
+    const { failure, version } = asObject(message)
     if (typeof failure === 'string') fail(failure)
     else resolve(String(version))
   })

@@ -8,8 +8,8 @@ import { toast } from '../components/toast.tsx'
 import { go, href } from '../shell/router.ts'
 import { savedText } from '../editor/save/rollout-notice.tsx'
 import { ReviewDialog } from '../editor/save/review-dialog.tsx'
-import { issuesOf, tryWrite } from '../editor/save/write.ts'
-import { draftApi, exampleOf, nameFrom, type NewApi } from './new-api.ts'
+import { extractIssues, tryWrite } from '../editor/save/write.ts'
+import { draftApi, buildExample, nameFrom, type NewApi } from './new-api.ts'
 import { useAction, useLoaded } from '../components/hooks.ts'
 import { Tabs } from '../components/tabs.tsx'
 import { listExtensions, type Page } from '../shell/extensions.tsx'
@@ -67,7 +67,7 @@ function FromUrl() {
     setReviewed(true)
   })
   const set = (changes: Partial<NewApi>): void => setApi({ ...api, ...changes })
-  const issues = error instanceof ApiError ? issuesOf(error) : []
+  const issues = error instanceof ApiError ? extractIssues(error) : []
   const issueOf = (field: keyof NewApi): string | null => {
     const place = PLACES.find(([name]) => name === field)?.[1]
     return issues.find(({ path }) => place?.test(path) === true)?.message ?? null
@@ -109,7 +109,7 @@ type NewApiFormProps = {
 }
 
 function NewApiForm({ api, set, issueOf, isBusy, save, children }: NewApiFormProps) {
-  const example = api.name !== '' && api.target !== '' ? exampleOf(api) : null
+  const example = api.name !== '' && api.target !== '' ? buildExample(api) : null
   return (
     <form class="panel narrow" onSubmit={save}>
       <TextField

@@ -9,7 +9,7 @@ import { useDefinitions } from '../shell/definitions.ts'
 import { href, setQuery } from '../shell/router.ts'
 import { useMay } from '../shell/session.tsx'
 import {
-  accessOf,
+  summarizeAccess,
   addressText,
   groupsText,
   searchText,
@@ -109,7 +109,7 @@ function describe(
     address: addressText(spec),
     groups: groupsText(spec),
     target: targetText(spec),
-    access: accessOf(spec, plugins, defaults),
+    access: summarizeAccess(spec, plugins, defaults),
     words: searchText(name, labels, spec),
   }
 }

@@ -22,7 +22,7 @@ import { useMay } from '../shell/session.tsx'
 import { Notice } from '../components/notice.tsx'
 import { AccessBadge } from './api-list.tsx'
 import {
-  accessOf,
+  summarizeAccess,
   addressText,
   groupsText,
   otherTargetText,
@@ -45,7 +45,7 @@ export function ApiOverview({ api }: { readonly api: DefinitionResponse<ApiSpec>
   const { data } = useApi<GatewayList>('v1/gateways', { everyMs: 5_000 })
   const connected = data?.items.filter((gateway) => gateway.connected) ?? []
   if (plugins === null) return null
-  const access = accessOf(api.spec, plugins, defaults)
+  const access = summarizeAccess(api.spec, plugins, defaults)
   return (
     <>
       <ApiProblems api={api} gateways={connected} />

@@ -11,7 +11,7 @@ export type Access =
   | { readonly type: 'partly' | 'protected'; readonly by: readonly string[] }
 
 /** Determines how the routes of an API are protected. `defaults`: the plugins of Defaults. */
-export function accessOf(
+export function summarizeAccess(
   spec: ApiSpec,
   known: readonly PluginInfo[],
   defaults: Plugins = {},

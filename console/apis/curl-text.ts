@@ -7,7 +7,7 @@ export function exampleRequest({ hosts = [], routes: [route], plugins }: ApiSpec
     method: route?.methods?.[0] ?? 'GET',
     host: hosts[0]?.replace(/^\*?\./, 'www.'),
     path: route === undefined ? '/' : examplePath(route),
-    keyHeader: isOn(own['key-auth']) ? keyHeaderOf(own) : undefined,
+    keyHeader: isOn(own['key-auth']) ? findKeyHeader(own) : undefined,
   }
 }
 
@@ -43,7 +43,7 @@ export function findKeyLocations(plugins: ApiSpec['plugins']): KeyLocations | nu
   return isOn(options) ? Object(options) : null
 }
 
-function keyHeaderOf(plugins: ApiSpec['plugins']): string {
+function findKeyHeader(plugins: ApiSpec['plugins']): string {
   const header = findKeyLocations(plugins)?.header
   const [first] = Array.isArray(header) ? header : [header]
   return typeof first === 'string' ? first : 'X-Api-Key'

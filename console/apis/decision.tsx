@@ -2,7 +2,7 @@ import type { RouteExplanation } from '#shared/api/config.ts'
 import { Notice } from '../components/notice.tsx'
 import { href } from '../shell/router.ts'
 
-type Matched = NonNullable<RouteExplanation['matched']>
+type MatchedRoute = NonNullable<RouteExplanation['matched']>
 type Candidate = RouteExplanation['candidates'][number]
 
 /** Explains a routing decision: what matched, what happens to the request, where it goes, and which routes lost. */
@@ -25,7 +25,7 @@ export function Decision({ explained }: { readonly explained: RouteExplanation }
           <ul class="candidates">
             {candidates.map((candidate) => (
               <li key={`${candidate.api}/${candidate.route}/${candidate.host}`}>
-                <ApiLink name={candidate.api} /> <code>{addressOf(candidate)}</code>
+                <ApiLink name={candidate.api} /> <code>{formatAddress(candidate)}</code>
                 <div class="muted">{candidate.reason}</div>
               </li>
             ))}
@@ -42,7 +42,7 @@ export function Decision({ explained }: { readonly explained: RouteExplanation }
   )
 }
 
-function Steps({ matched }: { readonly matched: Matched }) {
+function Steps({ matched }: { readonly matched: MatchedRoute }) {
   const {
     api,
     notes = [],
@@ -63,7 +63,7 @@ function Steps({ matched }: { readonly matched: Matched }) {
           The request matches route {route + 1} of <ApiLink name={api} />
         </strong>
         <div>
-          <code>{addressOf(matched)}</code> <span class="muted">matches ({matched.match})</span>
+          <code>{formatAddress(matched)}</code> <span class="muted">matches ({matched.match})</span>
         </div>
       </li>
       {stricter === undefined ? null : (
@@ -123,7 +123,7 @@ function placeText(place: string): string {
   return place === 'Defaults' ? 'Defaults' : `the ${place === 'Api' ? 'API' : place}`
 }
 
-function addressOf({ host, path }: Candidate): string {
+function formatAddress({ host, path }: Candidate): string {
   return `${host === '' || host === '*' ? 'any host' : host} ${path}`
 }
 

@@ -70,7 +70,7 @@ function splitTarget(target: string): {
 }
 
 /** Shows with an example what the target gets: `/shop/x` → `http://10.0.0.7:9000/v2/x`. */
-export function exampleOf(api: NewApi): { readonly from: string; readonly to: string } {
+export function buildExample(api: NewApi): { readonly from: string; readonly to: string } {
   const { host, path } = splitAddress(api.address, api.name)
   const { origin, prefix } = splitTarget(api.target)
   const rest = path.endsWith('/') ? 'x' : '/x'

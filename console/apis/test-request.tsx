@@ -47,7 +47,7 @@ export function TestRequest({ query, spec }: TestRequestProps) {
   const { run, isBusy, error } = useAction(async () => {
     explain()
     if (maySend)
-      setSent(await call<SentTestRequest>('POST v1/test-requests', { json: bodyOf(input) }))
+      setSent(await call<SentTestRequest>('POST v1/test-requests', { json: buildBody(input) }))
   })
   return (
     <div class="tester">
@@ -134,7 +134,7 @@ function hasBody({ method }: Input): boolean {
   return method !== 'GET' && method !== 'HEAD'
 }
 
-function bodyOf(input: Input) {
+function buildBody(input: Input) {
   return {
     method: input.method,
     url: input.url.trim(),
@@ -157,7 +157,7 @@ function masked(url: string): string {
 }
 
 function Explanation({ input }: { readonly input: Input }) {
-  const { method, url, group, headers } = bodyOf(input)
+  const { method, url, group, headers } = buildBody(input)
   const parameters = new URLSearchParams({ method, url: masked(url), group })
   for (const line of headers)
     parameters.append('header', line.replace(CREDENTIAL_HEADER, '$1: hidden'))

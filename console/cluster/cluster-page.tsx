@@ -190,7 +190,7 @@ function Revoke({ name, onClose }: { readonly name: string; readonly onClose: ()
 const COLUMNS: readonly Column<Row>[] = [
   { id: 'name', title: 'Name', cell: ({ name }) => name, sort: ({ name }) => name },
   { id: 'role', title: 'Role', cell: ({ role }) => role, sort: ({ role }) => role },
-  { id: 'state', title: 'State', cell: stateOf },
+  { id: 'state', title: 'State', cell: tokenState },
   { id: 'limits', title: 'Limited to', cell: limitsText, isWide: true },
   { id: 'end', title: 'Ends with', cell: ({ lastFour }) => lastFour ?? '', isWide: true },
   {
@@ -201,7 +201,7 @@ const COLUMNS: readonly Column<Row>[] = [
   },
 ]
 
-function stateOf({ isRevoked, expiresAt }: Row) {
+function tokenState({ isRevoked, expiresAt }: Row) {
   if (isRevoked) return <span class="badge bad">revoked</span>
   if (expiresAt === undefined) return <span class="badge good">valid</span>
   if (Date.parse(expiresAt) <= Date.now()) return <span class="badge">expired</span>

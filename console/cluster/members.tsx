@@ -34,7 +34,7 @@ export function Members() {
       <Table
         label="Nodes"
         rows={data.members}
-        columns={columnsOf(data, mayOperate ? setAsked : null)}
+        columns={buildColumns(data, mayOperate ? setAsked : null)}
         keyOf={({ name }) => name}
         empty="This node has not joined a cluster yet."
       />
@@ -46,7 +46,9 @@ export function Members() {
         </div>
       ) : null}
       {asked?.what === 'add' ? <AddDialog onClose={close} /> : null}
-      {asked === null || asked.what === 'add' ? null : <AskDialog asked={asked} onClose={close} />}
+      {asked === null || asked.what === 'add' ? null : (
+        <ConfirmActionDialog asked={asked} onClose={close} />
+      )}
     </>
   )
 }
@@ -77,7 +79,7 @@ function Health({ voters, lost }: { readonly voters: number; readonly lost: numb
   return <p class="muted">{text}</p>
 }
 
-function columnsOf(
+function buildColumns(
   cluster: Cluster,
   ask: ((asked: PendingAction) => void) | null,
 ): readonly Column<Member>[] {
@@ -112,12 +114,12 @@ function columnsOf(
   return [...columns, { id: 'actions', title: 'Actions', cell: actions }]
 }
 
-type AskProps = {
+type ConfirmProps = {
   readonly asked: { readonly what: 'lead' | 'remove'; readonly name: string }
   readonly onClose: () => void
 }
 
-function AskDialog({ asked: { what, name }, onClose }: AskProps) {
+function ConfirmActionDialog({ asked: { what, name }, onClose }: ConfirmProps) {
   if (what === 'lead') {
     const lead = async (): Promise<void> => {
       await call('POST v1/cluster/leader', { json: { name } })

@@ -56,7 +56,7 @@ export function NewToken({ onClose }: { readonly onClose: () => void }) {
   const [token, setToken] = useState<string | null>(null)
   const { run, error } = useAction(async () => {
     const line = `POST v1/tokens/${encodeURIComponent(form.name)}/issue`
-    const json = { spec: specOf(form) }
+    const json = { spec: buildSpec(form) }
     const made = await call<ResponseOf<typeof CLUSTER.issueToken>>(line, { json })
     setToken(made.token ?? '')
   })
@@ -149,7 +149,7 @@ function splitList(text: string): readonly string[] {
   return text.split(/[\s,]+/).filter((each) => each !== '')
 }
 
-function specOf(form: Form): Readonly<Record<string, unknown>> {
+function buildSpec(form: Form): Readonly<Record<string, unknown>> {
   const { role, days, label, description } = form
   const [key = '', value = ''] = label.split(/=(.*)/s)
   const [groups, targets] = [splitList(form.groups), splitList(form.targets)]

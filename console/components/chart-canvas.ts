@@ -101,7 +101,9 @@ export class ChartCanvas {
         },
         ...inDrawingOrder(series, this.#props()).map(({ label, colour: name }) => ({
           label,
-          ...(isStacked ? barsOf(colour(`chart-${name}`)) : lineOf(colour(`chart-${name}`))),
+          ...(isStacked
+            ? createBarSeries(colour(`chart-${name}`))
+            : createLineSeries(colour(`chart-${name}`))),
           value: (_plot: uPlot, _value: unknown, _series: number, at: number | null) => {
             const own =
               this.#props().series.find((each) => each.label === label)?.values[at ?? -1] ?? null
@@ -198,11 +200,11 @@ function inDrawingOrder<T>(list: readonly T[], { isStacked = false }: ChartProps
   return isStacked ? list.toReversed() : list
 }
 
-function lineOf(stroke: string): uPlot.Series {
+function createLineSeries(stroke: string): uPlot.Series {
   return { stroke, width: 1.5, points: { show: true, size: 4, filter: lonePoints } }
 }
 
-function barsOf(fill: string): uPlot.Series {
+function createBarSeries(fill: string): uPlot.Series {
   const paths = uPlot.paths.bars?.({ align: 1, size: [0.8, Infinity] })
   return { fill, stroke: fill, width: 0, points: { show: false }, ...(paths && { paths }) }
 }

@@ -10,7 +10,7 @@ export const UNITS = [
 ] as const
 
 /** The longest unit that expresses a duration as a whole number. */
-export function unitOf(ms: number): (typeof UNITS)[number] {
+export function selectUnit(ms: number): (typeof UNITS)[number] {
   return (
     UNITS.findLast(([, unitMs]) => ms >= unitMs && ms % unitMs === 0) ?? UNITS[ms === 0 ? 1 : 0]
   )
@@ -18,7 +18,7 @@ export function unitOf(ms: number): (typeof UNITS)[number] {
 
 /** `1 minute`, `90 seconds` */
 export function durationText(ms: number): string {
-  const [unit, unitMs] = unitOf(ms)
+  const [unit, unitMs] = selectUnit(ms)
   return formatCounted(ms / unitMs, unit)
 }
 

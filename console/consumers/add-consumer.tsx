@@ -1,7 +1,7 @@
 import { findKeyLocations } from '../apis/curl-text.ts'
 import { useState } from 'preact/hooks'
 import type { DefinitionResponse } from '#shared/api/common.ts'
-import { entitledOf } from '#shared/callers/entitlements.ts'
+import { mergeEntitlements } from '#shared/callers/entitlements.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
@@ -113,7 +113,10 @@ type DeniedProps = {
 
 /** Warns if the Plans of the Consumer do not allow the API that the key is for. */
 function Denied({ spec, plans, only }: DeniedProps) {
-  const { access } = entitledOf(spec, new Map(plans.map((each) => [each.name, each.spec ?? {}])))
+  const { access } = mergeEntitlements(
+    spec,
+    new Map(plans.map((each) => [each.name, each.spec ?? {}])),
+  )
   const isDenied = only !== '' && access?.some(({ rule }) => rule.api === only) === false
   if (!isDenied) return null
   return (

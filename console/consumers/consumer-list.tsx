@@ -7,7 +7,7 @@ import { useTraffic } from '../shell/extensions.tsx'
 import { useDefinitions } from '../shell/definitions.ts'
 import { href, setQuery } from '../shell/router.ts'
 import { ADD } from '../definitions/kind-page.tsx'
-import { searchWords, stateOf, type State, type StoredConsumer } from './consumer.ts'
+import { searchWords, credentialState, type State, type StoredConsumer } from './consumer.ts'
 import { SearchList } from '../definitions/search-list.tsx'
 
 type Row = {
@@ -85,7 +85,7 @@ function describe(consumer: StoredConsumer): Row {
     name,
     plans: spec.plans ?? [],
     keys: spec.credentials?.keys?.length ?? 0,
-    state: stateOf(spec, Date.now()),
+    state: credentialState(spec, Date.now()),
     words: searchWords(consumer),
   }
 }

@@ -10,14 +10,14 @@ import { go } from '../shell/router.ts'
 import type { ResponseOf } from '#shared/api/contract.ts'
 import type { CONSUMERS } from '#shared/api/consumers.ts'
 import { TextField } from '../components/field.tsx'
-import { entitledOf } from '#shared/callers/entitlements.ts'
+import { mergeEntitlements } from '#shared/callers/entitlements.ts'
 import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
 import { Links } from '../definitions/kind-page.tsx'
 import { AccessRules } from './access.tsx'
 import { Usage } from './usage.tsx'
-import { changeCredential, stateOf, type StoredConsumer } from './consumer.ts'
+import { changeCredential, credentialState, type StoredConsumer } from './consumer.ts'
 import { StateBadge } from './consumer-list.tsx'
 import { Keys } from './keys.tsx'
 import { NewSecret } from './new-secret.tsx'
@@ -47,7 +47,7 @@ function Overview({ consumer }: { readonly consumer: StoredConsumer }) {
     <>
       <section class="panel facts">
         <Fact title="State">
-          <StateBadge state={stateOf(spec, Date.now())} />
+          <StateBadge state={credentialState(spec, Date.now())} />
         </Fact>
         {spec.description ? <Fact title="Description">{spec.description}</Fact> : null}
         <Fact title="Plans">
@@ -85,7 +85,7 @@ function useAccess(spec: ConsumerSpec): {
       text: isComplete ? 'Its access depends on a Plan that you cannot read.' : '…',
       rules: null,
     }
-  const allowed = entitledOf(spec, plans).access?.map(({ rule }) => rule) ?? null
+  const allowed = mergeEntitlements(spec, plans).access?.map(({ rule }) => rule) ?? null
   const { keys = [], ...others } = spec.credentials ?? {}
   const hasOthers = Object.values(others).some((list = []) => list.length > 0)
   if (keys.length > 0 && !hasOthers && keys.every(({ apis }) => apis !== undefined)) {
@@ -137,7 +137,7 @@ function Actions({ consumer }: { readonly consumer: StoredConsumer }) {
   )
 }
 
-type Made = ResponseOf<typeof CONSUMERS.setPassword>
+type PasswordResponse = ResponseOf<typeof CONSUMERS.setPassword>
 
 type PasswordsProps = { readonly consumer: string; readonly names: readonly string[] }
 
@@ -146,7 +146,7 @@ function Passwords({ consumer, names }: PasswordsProps) {
   const mayWrite = useMayEdit()
   const [isAdding, setAdding] = useState(false)
   const [revoked, setRevoked] = useState<string | null>(null)
-  const [made, setMade] = useState<Made | null>(null)
+  const [made, setMade] = useState<PasswordResponse | null>(null)
   return (
     <section class="group">
       <div class="title">
@@ -209,14 +209,14 @@ function Passwords({ consumer, names }: PasswordsProps) {
 
 type SetPasswordProps = {
   readonly consumer: string
-  readonly onMade: (made: Made) => void
+  readonly onMade: (made: PasswordResponse) => void
   readonly onClose: () => void
 }
 
 function SetPassword({ consumer, onMade, onClose }: SetPasswordProps) {
   const [username, setUsername] = useState('')
   const set = async (): Promise<void> =>
-    onMade(await changeCredential<Made>(consumer, 'POST passwords', { username }))
+    onMade(await changeCredential<PasswordResponse>(consumer, 'POST passwords', { username }))
   return (
     <Confirm title="Set a password" action="Generate password" onConfirm={set} onClose={onClose}>
       <TextField

@@ -10,10 +10,10 @@ export type StoredConsumer = DefinitionResponse<ConsumerSpec | undefined>
 /** The state of a Consumer or a key. */
 export type State = 'active' | 'disabled' | 'expired'
 
-type Limited = { readonly enabled?: boolean | undefined; readonly expiresAt?: string | undefined }
+type Validity = { readonly enabled?: boolean | undefined; readonly expiresAt?: string | undefined }
 
 /** Returns whether a Consumer or a key may be used at `nowMs`. */
-export function stateOf({ enabled, expiresAt }: Limited, nowMs: number): State {
+export function credentialState({ enabled, expiresAt }: Validity, nowMs: number): State {
   if (enabled === false) return 'disabled'
   return expiresAt !== undefined && Date.parse(expiresAt) <= nowMs ? 'expired' : 'active'
 }

@@ -10,7 +10,7 @@ import { toast } from '../components/toast.tsx'
 import { useDefinitions } from '../shell/definitions.ts'
 import { useKeyUses } from '../shell/extensions.tsx'
 import { StateBadge } from './consumer-list.tsx'
-import { changeCredential, keyText, stateOf, type MadeKey } from './consumer.ts'
+import { changeCredential, keyText, credentialState, type MadeKey } from './consumer.ts'
 import { NewSecret } from './new-secret.tsx'
 import { useMayEdit } from '../definitions/managed.tsx'
 
@@ -91,7 +91,11 @@ function columns(
     { id: 'name', title: 'Name', cell: ({ name }) => name, sort: ({ name }) => name },
     { id: 'key', title: 'Key', cell: (key) => <code>{keyText(key)}</code>, isWide: true },
     { id: 'apis', title: 'APIs', cell: ({ apis }) => formatSome(apis ?? ['All']), isWide: true },
-    { id: 'state', title: 'State', cell: (key) => <StateBadge state={stateOf(key, Date.now())} /> },
+    {
+      id: 'state',
+      title: 'State',
+      cell: (key) => <StateBadge state={credentialState(key, Date.now())} />,
+    },
     {
       id: 'created',
       title: 'Created',

@@ -3,7 +3,7 @@ import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import { windowText } from '../components/durations.ts'
 import { formatCount } from '../components/format.ts'
 
-type Counted = Partial<
+type LimitSummary = Partial<
   Pick<RateLimitSpec, 'limit' | 'count' | 'windowMs'> & Pick<QuotaSpec, 'period' | 'everyMs'>
 >
 
@@ -14,7 +14,7 @@ export function limitText({
   windowMs,
   everyMs = windowMs,
   period,
-}: Counted): string {
+}: LimitSummary): string {
   if (limit === undefined) return 'unlimited'
   const amount = formatCount(limit) + (count === 'requests' ? '' : ` ${count.replace('-', ' ')}`)
   if (period !== undefined)

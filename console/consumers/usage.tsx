@@ -51,7 +51,7 @@ export function Usage({
       ) : (
         <Table
           label="Limits and quotas"
-          rows={rowsOf(data).filter(isCallable)}
+          rows={buildRows(data).filter(isCallable)}
           columns={COLUMNS}
           keyOf={({ id }) => String(id)}
           empty="No limits apply to this Consumer."
@@ -62,7 +62,7 @@ export function Usage({
   )
 }
 
-function rowsOf({ quotas, limits }: ConsumerUsage): readonly Row[] {
+function buildRows({ quotas, limits }: ConsumerUsage): readonly Row[] {
   return [...quotas, ...limits]
     .map((each, id): Row => {
       const { name, from, only, limit = 0, usage } = each
@@ -81,7 +81,7 @@ function rowsOf({ quotas, limits }: ConsumerUsage): readonly Row[] {
     .sort((a, b) => (a.apis?.join() ?? '').localeCompare(b.apis?.join() ?? ''))
 }
 
-function shareOf({ used, limit }: Row): number {
+function computeShare({ used, limit }: Row): number {
   return (used ?? 0) / Math.max(1, limit)
 }
 
@@ -102,7 +102,7 @@ const COLUMNS: readonly Column<Row>[] = [
     id: 'used',
     title: 'Used',
     cell: ({ used }) => (used === null ? '–' : formatCount(used)),
-    sort: shareOf,
+    sort: computeShare,
     isNumber: true,
   },
   {
@@ -110,8 +110,8 @@ const COLUMNS: readonly Column<Row>[] = [
     title: 'Share',
     cell: (row) => (
       <Bar
-        share={shareOf(row)}
-        tone={shareOf(row) >= 1 ? 'bad' : shareOf(row) >= WARNING_SHARE ? 'warning' : ''}
+        share={computeShare(row)}
+        tone={computeShare(row) >= 1 ? 'bad' : computeShare(row) >= WARNING_SHARE ? 'warning' : ''}
       />
     ),
     isWide: true,

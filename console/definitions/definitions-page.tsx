@@ -54,7 +54,7 @@ function KindList({ kind }: { readonly kind: Kind }) {
       <Tabs
         label="Kinds"
         tabs={SHOWN.map((each) => ({
-          title: titleOf(each),
+          title: formatTitle(each),
           href: href(['definitions', KINDS[each].plural]),
           isCurrent: each === kind,
         }))}
@@ -62,11 +62,11 @@ function KindList({ kind }: { readonly kind: Kind }) {
       <p class="muted">{summary}</p>
       {error === null ? null : <Problem error={error} />}
       <Table
-        label={titleOf(kind)}
+        label={formatTitle(kind)}
         rows={items}
         columns={COLUMNS}
         keyOf={({ name }) => name}
-        empty={isComplete ? `No ${titleOf(kind)} yet.` : 'Loading …'}
+        empty={isComplete ? `No ${formatTitle(kind)} yet.` : 'Loading …'}
       />
     </>
   )
@@ -106,7 +106,7 @@ function OneDefinition({ kind, name }: { readonly kind: Kind; readonly name: str
   return (
     <ManagedProvider value={isReadOnly(data)}>
       <nav aria-label="Breadcrumb" class="place">
-        <a href={href(['definitions', plural])}>{titleOf(kind)}</a>
+        <a href={href(['definitions', plural])}>{formatTitle(kind)}</a>
       </nav>
       <div class="title">
         <h1 tabIndex={-1}>{isNew ? addTitle(kind) : name}</h1>
@@ -127,7 +127,7 @@ function OneDefinition({ kind, name }: { readonly kind: Kind; readonly name: str
   )
 }
 
-function titleOf(kind: Kind): string {
+function formatTitle(kind: Kind): string {
   const { plural } = KINDS[kind]
   return plural.charAt(0).toUpperCase() + plural.slice(1)
 }

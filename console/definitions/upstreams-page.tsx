@@ -105,7 +105,7 @@ const COLUMNS: readonly Column<Row>[] = [
     id: 'health',
     title: 'Health',
     cell: ({ targets }) => <Health targets={targets} />,
-    sort: ({ targets }) => -failingOf(targets),
+    sort: ({ targets }) => -countFailing(targets),
   },
   {
     id: 'targets',
@@ -120,13 +120,13 @@ const COLUMNS: readonly Column<Row>[] = [
   { id: 'apis', title: 'Used by', cell: ({ apis }) => formatSome(apis, 2), isWide: true },
 ]
 
-function failingOf(targets: readonly Target[]): number {
+function countFailing(targets: readonly Target[]): number {
   return targets.filter(({ state = 'up' }) => isFailing({ state })).length
 }
 
 function Health({ targets }: { readonly targets: readonly Target[] }) {
   const known = targets.filter(({ state }) => state !== undefined).length
-  const failing = failingOf(targets)
+  const failing = countFailing(targets)
   if (known === 0) return <span class="badge">no data</span>
   const tone = failing === 0 ? 'good' : failing === known ? 'bad' : 'warning'
   return (

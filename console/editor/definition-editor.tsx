@@ -14,7 +14,7 @@ import { ConflictDialog } from './save/conflict-dialog.tsx'
 import { ReviewDialog } from './save/review-dialog.tsx'
 import { savedText } from './save/rollout-notice.tsx'
 import { useIssues } from './save/use-issues.ts'
-import type { Stored } from './save/write.ts'
+import type { StoredDefinition } from './save/write.ts'
 import { href, setQuery, useRoute } from '../shell/router.ts'
 import { DefinitionForm } from './form/definition-form.tsx'
 import { ValueField } from './form/value-field.tsx'
@@ -24,7 +24,7 @@ import { editText, rewriteText, type Edit } from './text/edit-text.ts'
 import { definitionYaml } from '#shared/text/definition-yaml.ts'
 import { holdPage } from '../shell/unsaved.ts'
 import { useLoaded } from '../components/hooks.ts'
-import { membersOf } from '#shared/text/json.ts'
+import { asObject } from '#shared/text/json.ts'
 import type { Section } from './compact/spec-form.tsx'
 import { inDocumentedOrder, placedEdit } from './schema/key-order.ts'
 import { withCode } from './form/with-code.tsx'
@@ -50,7 +50,7 @@ export type DefinitionEditorProps = {
 export function DefinitionEditor(props: DefinitionEditorProps) {
   const { kind, name } = props
   const path = name === null ? null : `v1/${KINDS[kind].plural}/${name}`
-  const { data, error } = useApi<Stored>(path, { on: [kind] })
+  const { data, error } = useApi<StoredDefinition>(path, { on: [kind] })
   const { data: schemas, error: schemaError } = useLoaded(loadSchemas)
   const isReady = name === null || data !== null
   if (schemas === null || !isReady) return <Waiting error={error ?? schemaError} />
@@ -66,7 +66,7 @@ export function DefinitionEditor(props: DefinitionEditorProps) {
 type EditorProps = DefinitionEditorProps & {
   readonly schemas: Schemas
   /** The node's current version, which may be newer than the one being edited. */
-  readonly current: Stored | null
+  readonly current: StoredDefinition | null
 }
 
 function Editor({ kind, name, section, template, schemas, current, onSaved }: EditorProps) {
@@ -251,14 +251,14 @@ type DraftOptions = {
   /** The initial definition. */
   readonly first: Comparable
   /** The node's current version, which may be newer than the one being edited. */
-  readonly current: Stored | null
+  readonly current: StoredDefinition | null
 }
 
 /** A definition while someone edits it. */
 type EditedDraft = {
   readonly draft: Draft
   /** The version that was edited. Null: there is none yet. */
-  readonly stored: Stored | null
+  readonly stored: StoredDefinition | null
   /** The parsed text, to the extent that it is a definition. The node validates it. */
   readonly value: Comparable
   readonly isChanged: boolean
@@ -269,7 +269,7 @@ type EditedDraft = {
   readonly change: (text: string) => void
   readonly discard: () => void
   /** Adopts a merged value, based on the newest version. */
-  readonly merge: (value: unknown, stored: Stored | null) => void
+  readonly merge: (value: unknown, stored: StoredDefinition | null) => void
   /** Discards the draft after a save. */
   readonly forget: () => void
 }
@@ -283,7 +283,7 @@ function useDraft({ kind, name, first, current }: DraftOptions): EditedDraft {
     return kept === undefined ? fresh() : { ...kept, draft: readDraft(kept.draft.text) }
   })
   const { draft, stored } = state
-  const given = membersOf(draft.value)
+  const given = asObject(draft.value)
   const ownName = typeof given['name'] === 'string' ? given['name'] : ''
   const value = userPart({ ...given, kind, name: name ?? ownName })
   const isChanged = draft.faults.length > 0 || stored === null || !isSame(stored, value)
@@ -312,7 +312,7 @@ function useDraft({ kind, name, first, current }: DraftOptions): EditedDraft {
   }
 }
 
-type State = { readonly stored: Stored | null; readonly draft: Draft }
+type State = { readonly stored: StoredDefinition | null; readonly draft: Draft }
 
 /** Unsaved drafts by kind and name. They outlive a visit to another page. */
 const drafts = new Map<string, State>()

@@ -7,9 +7,9 @@ const NAMES_MAX = 1_000
 /** How long loaded names are cached, in milliseconds. */
 const FRESH_MS = 30_000
 
-type Loaded = { readonly atMs: number; readonly names: Promise<readonly string[]> }
+type CachedNames = { readonly atMs: number; readonly names: Promise<readonly string[]> }
 
-const loaded = new Map<Kind, Loaded>()
+const loaded = new Map<Kind, CachedNames>()
 
 /** Returns names of definitions of a kind. None if the user may not read them. */
 export function loadNames(kind: Kind): Promise<readonly string[]> {

@@ -1,6 +1,6 @@
 import { canonicalJson } from '#shared/text/canonical-json.ts'
 import type { Path } from './schema/schema.ts'
-import { isObject, membersOf } from '#shared/text/json.ts'
+import { isObject, asObject } from '#shared/text/json.ts'
 
 /** A path that two users changed differently. A value is undefined where it is absent. */
 export type Conflict = {
@@ -36,7 +36,7 @@ function mergeAt(versions: Versions, path: Path, choices: Choices): unknown {
   if (isSame(mine, theirs) || isSame(theirs, before)) return mine
   if (isSame(mine, before)) return theirs
   if (isObject(mine) && isObject(theirs)) {
-    const base = membersOf(before)
+    const base = asObject(before)
     const names = new Set([...Object.keys(mine), ...Object.keys(theirs)])
     const members = [...names].map((name) => {
       const inner = { before: base[name], mine: mine[name], theirs: theirs[name] }

@@ -40,7 +40,7 @@ export function nodeProblems({ leader, members }: Cluster): readonly Problem[] {
 /** Gateways that are gone, behind or faulty. Those with the same problem share an entry. */
 export function gatewayProblems(gateways: readonly Gateway[]): readonly Problem[] {
   const found = gateways.flatMap((gateway) =>
-    faultsOf(gateway).map((fault) => ({ ...fault, name: gateway.name })),
+    collectFaults(gateway).map((fault) => ({ ...fault, name: gateway.name })),
   )
   const alike = Map.groupBy(found, ({ one, detail }) => `${one} ${detail}`)
   return [...alike.values()].flatMap(([first, ...others]) => {
@@ -56,7 +56,7 @@ export function gatewayProblems(gateways: readonly Gateway[]): readonly Problem[
 /** `one` and `many` continue a sentence about one gateway, or about several. */
 type Fault = Pick<Problem, 'severity' | 'detail'> & Readonly<Record<'one' | 'many', string>>
 
-function faultsOf({
+function collectFaults({
   connected,
   status,
   behind,

@@ -91,7 +91,7 @@ export function onRefused(listener: (error: ApiError) => void): () => void {
   return () => refusedListeners.delete(listener)
 }
 
-export type Loaded<T> = {
+export type LoadState<T> = {
   /** Null until the first response. Kept while a later request is pending, or if it fails. */
   readonly data: T | null
   readonly error: ApiError | null
@@ -109,7 +109,10 @@ export type LoadOptions = {
 }
 
 /** Loads `path` of the API, such as `v1/apis?limit=100`, and keeps it up to date. Null loads nothing. */
-export function useApi<T>(path: string | null, { on = [], everyMs }: LoadOptions = {}): Loaded<T> {
+export function useApi<T>(
+  path: string | null,
+  { on = [], everyMs }: LoadOptions = {},
+): LoadState<T> {
   const [state, setState] = useState<{
     path: string | null
     data: T | null

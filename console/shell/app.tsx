@@ -91,7 +91,7 @@ function PageView({ page, route }: { readonly page: Page; readonly route: Route 
 
 /** Long enough for a node to restart. */
 const MOVE_AFTER_MS = 4_000
-const LOOK_MS = 1_000
+const POLL_MS = 1_000
 
 /** Reports that the node is not responding, and moves the page to another node that is. */
 function ConnectionNotice() {
@@ -100,7 +100,7 @@ function ConnectionNotice() {
   const { data: cluster } = useApi<Cluster>('v1/cluster', { on: ['cluster'] })
   const session = useSession()
   const others = useRef<readonly string[]>([])
-  if (cluster !== null) others.current = othersOf(cluster)
+  if (cluster !== null) others.current = listOtherNodes(cluster)
   const node = session?.node ?? 'The node'
   const seconds = useSecondsSince(connection.type === 'lost' ? connection.sinceMs : null)
   useEffect(() => {
@@ -138,7 +138,7 @@ function ConnectionNotice() {
  * The addresses of the other nodes. None if the browser does not reach this node at its own address: a proxy in between
  * finds another node by itself.
  */
-function othersOf({ node, members }: Cluster): readonly string[] {
+function listOtherNodes({ node, members }: Cluster): readonly string[] {
   const own = members.find(({ name }) => name === node)
   if (own === undefined || URL.parse(own.api)?.origin !== location.origin) return []
   return members
@@ -150,7 +150,7 @@ function othersOf({ node, members }: Cluster): readonly string[] {
 async function moveOn(nodes: readonly string[], lost: string): Promise<void> {
   const probes = nodes.map(async (api) => {
     // The response is opaque, but only a running node sends one.
-    await fetch(`${api}/healthz`, { mode: 'no-cors', signal: AbortSignal.timeout(LOOK_MS) })
+    await fetch(`${api}/healthz`, { mode: 'no-cors', signal: AbortSignal.timeout(POLL_MS) })
     return api
   })
   const found = await Promise.any(probes).catch(() => null)
@@ -163,7 +163,7 @@ function useSecondsSince(sinceMs: number | null): number {
   const [nowMs, setNowMs] = useState(0)
   useEffect(() => {
     if (sinceMs === null) return undefined
-    const timer = setInterval(() => setNowMs(Date.now()), LOOK_MS)
+    const timer = setInterval(() => setNowMs(Date.now()), POLL_MS)
     return () => clearInterval(timer)
   }, [sinceMs])
   return sinceMs === null ? 0 : Math.max(0, Math.floor((nowMs - sinceMs) / 1_000))

@@ -33,14 +33,14 @@ type Line = { readonly type: string } & LiveChange
 /** Follows the changes of the cluster over one connection, and connects again until it is closed. */
 export class LiveConnection {
   #source: LiveSource
-  readonly #tell: (event: LiveEvent) => void
+  readonly #notify: (event: LiveEvent) => void
   /** The last event about the connection itself, for tabs that come later. */
   #state: LiveEvent | null = null
   #running = new AbortController()
 
-  constructor(source: LiveSource, tell: (event: LiveEvent) => void) {
+  constructor(source: LiveSource, notify: (event: LiveEvent) => void) {
     this.#source = source
-    this.#tell = tell
+    this.#notify = notify
     void this.#run(this.#running.signal)
   }
 
@@ -106,14 +106,14 @@ export class LiveConnection {
       const isFirst = this.#state === null
       this.#become({ type: 'connected' })
       // Changes made while disconnected were not reported.
-      if (!isFirst) this.#tell({ type: 'changed', revision, changes: [], isAll: true })
+      if (!isFirst) this.#notify({ type: 'changed', revision, changes: [], isAll: true })
     }
     if (type === 'changed' && (isAll || changes.length > 0))
-      this.#tell({ type, revision, changes, isAll })
+      this.#notify({ type, revision, changes, isAll })
   }
 
   #become(state: LiveEvent): void {
     this.#state = state
-    this.#tell(state)
+    this.#notify(state)
   }
 }

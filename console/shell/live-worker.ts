@@ -20,7 +20,7 @@ function onRequest(tab: MessagePort, request: LiveRequest): void {
   switch (request.type) {
     case 'open':
       tabs.add(tab)
-      connection ??= new LiveConnection(request.source, tellAll)
+      connection ??= new LiveConnection(request.source, broadcast)
       // This tab may have signed in since.
       if (connection.state?.type === 'refused') connection.restart(request.source)
       else if (connection.state !== null) tab.postMessage(connection.state)
@@ -36,6 +36,6 @@ function onRequest(tab: MessagePort, request: LiveRequest): void {
   }
 }
 
-function tellAll(event: LiveEvent): void {
+function broadcast(event: LiveEvent): void {
   for (const tab of tabs) tab.postMessage(event)
 }

@@ -10,17 +10,17 @@ type Listener = (change: LiveChange) => void
 const listeners = new Set<{ readonly kinds: readonly string[]; readonly call: Listener }>()
 const followers = new Set<(state: Connection) => void>()
 let state: Connection = { type: 'connecting' }
-let ask: ((request: LiveRequest) => void) | null = null
+let post: ((request: LiveRequest) => void) | null = null
 
 /** Begins to follow the changes of the cluster. `url`: the live stream of the API. */
 export function openLive(url: string): void {
   const source = { url, headers: sessionHeaders() }
-  if (ask !== null) {
-    ask({ type: 'restart', source })
+  if (post !== null) {
+    post({ type: 'restart', source })
     return
   }
-  ask = typeof SharedWorker === 'undefined' ? ownConnection() : sharedConnection()
-  ask({ type: 'open', source })
+  post = typeof SharedWorker === 'undefined' ? ownConnection() : sharedConnection()
+  post({ type: 'open', source })
 }
 
 /** Calls `listener` after changes of these kinds, see `LoadOptions.on`. Returns a function that stops it. */

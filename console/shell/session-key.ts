@@ -17,7 +17,7 @@ export function keepSessionKey(key: string | null): void {
 }
 
 /** Moves the key out of the address, where a login by OpenID puts it before the view: `#key=…/apis`. */
-export function takeSessionKey(): void {
+export function consumeSessionKey(): void {
   const [, key, view = ''] = /^#key=([\w.~-]*)(.*)$/.exec(location.hash) ?? []
   if (key === undefined) return
   // A whole session in a link could sign someone in as the author of the link.

@@ -54,7 +54,7 @@ export function callerName({ via, name }: Caller): string {
 }
 
 /** The author that history shows. It keeps the name that the client claims, but always adds the authenticated name. */
-export function authorOf(caller: Caller, claimed: string | null): string {
+export function resolveAuthor(caller: Caller, claimed: string | null): string {
   if (caller.via === 'local') return claimed ?? 'anonymous'
   const proved = callerName(caller)
   return (claimed === null ? proved : `${claimed} via ${proved}`).slice(0, 2 * AUTHOR_CHARS_MAX)

@@ -25,7 +25,7 @@ export function withKey(
 }
 
 /** The new key, and the old key with its expiry. */
-export type Rotated = {
+export type RotationResult = {
   readonly spec: ConsumerSpec
   readonly key: ConsumerKey
   readonly previous: ConsumerKey
@@ -43,8 +43,8 @@ export function withRotatedKey(
     readonly untilMs: number
     readonly nowMs: number
   },
-): Rotated {
-  const old = keyOf(spec, rotation.name)
+): RotationResult {
+  const old = findKey(spec, rotation.name)
   const endMs = old.expiresAt === undefined ? Infinity : Date.parse(old.expiresAt)
   const previous =
     endMs <= rotation.untilMs ? old : { ...old, expiresAt: momentText(rotation.untilMs) }
@@ -57,7 +57,7 @@ export function withRotatedKey(
 
 /** Returns the Consumer's spec without the key. Throws CREDENTIAL_NOT_FOUND. */
 export function withoutKey(spec: ConsumerSpec, name: string): ConsumerSpec {
-  const revoked = keyOf(spec, name)
+  const revoked = findKey(spec, name)
   return withCredentials(spec, { keys: keysOf(spec).filter((each) => each !== revoked) })
 }
 
@@ -112,7 +112,7 @@ function keysOf(spec: ConsumerSpec): readonly ConsumerKey[] {
   return spec.credentials?.keys ?? []
 }
 
-function keyOf(spec: ConsumerSpec, name: string): ConsumerKey {
+function findKey(spec: ConsumerSpec, name: string): ConsumerKey {
   const found = keysOf(spec).find((each) => each.name === name)
   if (found === undefined) throw notFound(`key named ${name}`)
   return found

@@ -22,7 +22,7 @@ const GRANTED: GatewayClaim = { refusal: null, isNew: false }
  * Checks that a caller may act as the gateway of this name. A gateway may use only the name in its certificate, or the
  * names that its token allows.
  */
-export function claimOf(
+export function claimGatewayName(
   gateway: string,
   { via, name, role }: Caller,
   token: TokenSpec | undefined,
@@ -31,9 +31,10 @@ export function claimOf(
   if (via === 'certificate') return name === gateway ? GRANTED : refused(otherName(name, gateway))
   if (token === undefined)
     return refused(new RaftwayError('FORBIDDEN', 'the token no longer exists'))
-  const answer = tokenResponse(token, useOfBearer(gateway, token))
-  if (answer === 'known' || answer === 'free') return { refusal: null, isNew: answer === 'free' }
-  return refused(refusalOfUse({ name, spec: token }, gateway, answer))
+  const response = tokenResponse(token, useOfBearer(gateway, token))
+  if (response === 'known' || response === 'free')
+    return { refusal: null, isNew: response === 'free' }
+  return refused(refusalOfUse({ name, spec: token }, gateway, response))
 }
 
 /** A gateway that uses a bearer token has no key of its own, so the token's hash stands in for the key. */

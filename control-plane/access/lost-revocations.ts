@@ -70,7 +70,7 @@ function compareValidity(
 ): readonly Restriction[] {
   const { enabled, expiresAt } = served
   const isDisabled = enabled === false && backup.enabled !== false && current.enabled !== false
-  const endsSooner = endMsOf(served) < Math.min(endMsOf(backup), endMsOf(current))
+  const endsSooner = computeEndMs(served) < Math.min(computeEndMs(backup), computeEndMs(current))
   return [
     ...(isDisabled ? [{ action: 'disable' } as const] : []),
     ...(endsSooner ? [{ action: 'expire', expiresAt } as const] : []),
@@ -81,12 +81,12 @@ function shorten<T extends Validity>(subject: T, restrictions: readonly Restrict
   let result = subject
   for (const { action, expiresAt } of restrictions) {
     if (action !== 'expire') result = { ...result, enabled: false }
-    else if (endMsOf({ expiresAt }) < endMsOf(result)) result = { ...result, expiresAt }
+    else if (computeEndMs({ expiresAt }) < computeEndMs(result)) result = { ...result, expiresAt }
   }
   return result
 }
 
-function endMsOf({ expiresAt }: Validity): number {
+function computeEndMs({ expiresAt }: Validity): number {
   return expiresAt === undefined ? Infinity : Date.parse(expiresAt)
 }
 

@@ -1,6 +1,10 @@
 import { hashPathsOf, secretPathsOf, type Definition } from '#shared/definitions/kinds.ts'
 import { withoutManaged } from '#shared/definitions/managed.ts'
-import { fingerprintOf, isSealed, mapSecrets } from '#shared/definitions/secrets/secret-values.ts'
+import {
+  secretFingerprint,
+  isSealed,
+  mapSecrets,
+} from '#shared/definitions/secrets/secret-values.ts'
 
 /** Shown in place of a secret that was never sealed. No such value is ever stored. */
 const UNSEALED = { redacted: '0'.repeat(32) }
@@ -24,7 +28,7 @@ export function redact<T extends Pick<Definition, 'kind' | 'spec'>>(
   const definition = asWritten(stored)
   const { kind } = definition
   const spec = mapSecrets(definition.spec, secretPathsOf(kind), (value) =>
-    isSealed(value) ? { redacted: fingerprintOf(value) } : UNSEALED,
+    isSealed(value) ? { redacted: secretFingerprint(value) } : UNSEALED,
   )
   const shown =
     mark === null

@@ -80,14 +80,14 @@ export class RevocationList {
   /** Why the token that enrolled the holder invalidates this certificate. Null if it does not. */
   #endOfToken({ name, nodeId, token }: CertificateIdentity): string | null {
     if (token === null) return null
-    const reason = this.#read().get(`token/${token.name}`) ?? this.#changeOf(token, name)
+    const reason = this.#read().get(`token/${token.name}`) ?? this.#describeChange(token, name)
     if (reason === null || nodeId === null) return reason
     // Members do not depend on their token: `raftway cluster remove` removes them.
     return this.#source.state.membershipOf(nodeId) === 'member' ? null : reason
   }
 
   /** How the Token changed since the certificate of `holder` was issued. Null if it still covers the holder. */
-  #changeOf(token: TokenMark, holder: string): string | null {
+  #describeChange(token: TokenMark, holder: string): string | null {
     const { state, identity } = this.#source
     // A lagging node cannot check the token yet. Revisions of another cluster cannot show whether it lags.
     const isBehind = token.clusterId === identity?.clusterId && state.revision < token.revision
@@ -111,7 +111,8 @@ export class RevocationList {
         if (definition.kind !== 'Revocation') return []
         const { spec, name } = definition
         const reason = spec.reason ?? `by Revocation ${name}`
-        if (spec.token === undefined) return subjectsOf(spec).map((each) => [each, reason] as const)
+        if (spec.token === undefined)
+          return listSubjects(spec).map((each) => [each, reason] as const)
         const ended = `its token ${spec.token} was revoked: ${reason}`
         return [[`token/${spec.token}`, ended] as const]
       }),
@@ -121,7 +122,7 @@ export class RevocationList {
 }
 
 /** The certificate, node or gateway that a Revocation refers to. */
-function subjectsOf({ certificate, node, gateway }: RevocationSpec): string[] {
+function listSubjects({ certificate, node, gateway }: RevocationSpec): string[] {
   if (certificate !== undefined) return [`certificate/${certificate}`]
   if (node !== undefined) return [`node/${node}`]
   return gateway === undefined ? [] : [`gateway/${gateway}`]

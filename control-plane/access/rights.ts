@@ -1,4 +1,4 @@
-import type { Need, Right } from '#shared/api/contract.ts'
+import type { RequiredRight, Right } from '#shared/api/contract.ts'
 import type { Role } from '#shared/definitions/consumers/access.ts'
 import { isAccessKind, writerOf, type Kind } from '#shared/definitions/kinds.ts'
 import { labelsText, type TokenScope } from '#shared/definitions/token-scope.ts'
@@ -35,12 +35,12 @@ export type RightsHolder = {
  * Describes the missing right, or returns null if the call is allowed. Scopes are applied to single definitions elsewhere, where the
  * definitions are known.
  */
-export function missingRight(holder: RightsHolder, need: Need): string | null {
+export function missingRight(holder: RightsHolder, need: RequiredRight): string | null {
   if (need === 'open') return null
   const { role, kinds, scope } = holder
   const { right, kind } = need
   if (!ROLE_RIGHTS[role].includes(right))
-    return `the role ${role} is not allowed to ${wordsFor(need)}`
+    return `the role ${role} is not allowed to ${describePermission(need)}`
   if (kind !== undefined && right === 'write' && isAccessKind(kind) && role !== 'admin')
     return `only an admin may write a ${kind}`
   const writer = kind === undefined || right !== 'write' ? null : writerOf(kind)
@@ -71,7 +71,7 @@ function outOfScope(right: 'watch' | 'rollback', scope: TokenScope): string {
   return `${only}, and so cannot roll back the whole config; \`raftway export --revision N | raftway apply --prune -f -\` restores its own definitions`
 }
 
-function wordsFor({ right, kind }: Exclude<Need, 'open'>): string {
+function describePermission({ right, kind }: Exclude<RequiredRight, 'open'>): string {
   const words: Readonly<Record<Right, string>> = {
     discover: 'see the members',
     metrics: 'read metrics',

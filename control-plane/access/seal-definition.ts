@@ -4,16 +4,16 @@ import {
   type Definition,
   type DefinitionInput,
 } from '#shared/definitions/kinds.ts'
-import { locationOf } from '#shared/definitions/secrets/opened-secret.ts'
+import { secretLocation } from '#shared/definitions/secrets/opened-secret.ts'
 import {
-  keyIdOf,
+  parseKeyId,
   openSecret,
   sealSecret,
   type SealKeys,
   type SecretLocation,
 } from '#shared/definitions/secrets/seal.ts'
 import {
-  fingerprintOf,
+  secretFingerprint,
   isRedacted,
   isSealed,
   mapSecrets,
@@ -122,7 +122,7 @@ function findStoredSecret(
   },
 ): unknown {
   for (const [path, sealed] of stored) {
-    if (fingerprintOf({ sealed }) !== fingerprint) continue
+    if (secretFingerprint({ sealed }) !== fingerprint) continue
     if (path === place.path) return { sealed }
     // A sealed secret is bound to its path, and paths change when a list gets shorter.
     const opened = openSecret(keys, { ...place, path }, sealed)
@@ -176,9 +176,9 @@ export function resealDefinition(definition: Definition, keys: SealKeys): Sealed
   const issues: Issue[] = []
   let isKeyMissing = newest === undefined
   const spec = mapSecrets(definition.spec, secretPathsOf(definition.kind), (value, path) => {
-    if (!isSealed(value) || newest === undefined || keyIdOf(value.sealed) === newest.id)
+    if (!isSealed(value) || newest === undefined || parseKeyId(value.sealed) === newest.id)
       return value
-    const place = locationOf(definition, path)
+    const place = secretLocation(definition, path)
     const opened = openSecret(keys, place, value.sealed)
     if (opened.ok) return { sealed: sealSecret(newest, place, opened.value) }
     isKeyMissing ||= opened.reason === 'no-key'

@@ -8,7 +8,7 @@ const NO_MARK = '0'.repeat(32)
  * Returns the function that redacts hashes of keys and passwords for callers who may not write Consumers. The marks
  * depend on a secret of the cluster. With public marks, keys could be guessed as easily as from the hashes.
  */
-export function marksOf(access: { readonly clusterSecret: string } | null): MarkOfHash {
+export function createHashRedactor(access: { readonly clusterSecret: string } | null): MarkOfHash {
   if (access === null) return () => NO_MARK
   const { clusterSecret } = access
   return (hash) =>

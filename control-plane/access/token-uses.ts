@@ -33,10 +33,11 @@ export function useOfToken(token: string, use: TokenUse) {
 function withUse(current: Definition | undefined, use: TokenUse): DefinitionInput {
   if (current?.kind !== 'Token') throw new RaftwayError('FORBIDDEN', 'the token no longer exists')
   const { kind, name, labels, spec } = current
-  const answer = tokenResponse(spec, use)
-  if (answer === 'other-name' || answer === 'used-up') throw refusalOfUse(current, use.name, answer)
+  const response = tokenResponse(spec, use)
+  if (response === 'other-name' || response === 'used-up')
+    throw refusalOfUse(current, use.name, response)
   const written =
-    answer === 'known' ? spec : withEnrolled(spec, [...(spec.enrolled ?? []), { ...use }])
+    response === 'known' ? spec : withEnrolled(spec, [...(spec.enrolled ?? []), { ...use }])
   return { kind, name, ...(labels === undefined ? {} : { labels }), spec: written }
 }
 
@@ -44,9 +45,9 @@ function withUse(current: Definition | undefined, use: TokenUse): DefinitionInpu
 export function refusalOfUse(
   { name: token, spec }: Pick<Token, 'name' | 'spec'>,
   name: string,
-  answer: 'other-name' | 'used-up',
+  response: 'other-name' | 'used-up',
 ): RaftwayError {
-  const code = answer === 'used-up' ? 'TOKEN_USED_UP' : 'FORBIDDEN'
+  const code = response === 'used-up' ? 'TOKEN_USED_UP' : 'FORBIDDEN'
   const detail =
     `token ${token} is for ${namesOfToken(spec)}, not for ${name}: make another one, ` +
     `raftway token create --role ${spec.role} --names ${name}`

@@ -36,7 +36,7 @@ export type TokenHolder = {
  */
 export type TokenRefusal = 'malformed' | 'unknown' | 'revoked' | 'expired' | 'role'
 
-export type Verified =
+export type TokenVerification =
   | { readonly ok: true; readonly holder: TokenHolder }
   | { readonly ok: false; readonly reason: TokenRefusal; readonly name: string | null }
 
@@ -52,14 +52,14 @@ export function verifyToken(
   text: string,
   nowMs: number,
   need: readonly Role[] | null,
-): Verified {
+): TokenVerification {
   const parsed = parseToken(text)
   if (parsed === null) return { ok: false, reason: 'malformed', name: null }
   const { name } = parsed
-  const holder = holderOf(view, name)
+  const holder = findTokenHolder(view, name)
   const isRight = sameHash(hashOfSecret(parsed.secret), holder?.hash ?? NOBODY)
   if (!isRight || holder === null) return { ok: false, reason: 'unknown', name }
-  const reason = refusalOf(view, holder, nowMs)
+  const reason = findRefusal(view, holder, nowMs)
   if (reason !== null) return { ok: false, reason, name }
   if (need !== null && !need.includes(holder.role)) return { ok: false, reason: 'role', name }
   return { ok: true, holder }
@@ -71,10 +71,10 @@ export function stillHolds(
   before: TokenHolder,
   nowMs: number,
 ): TokenRefusal | null {
-  const holder = holderOf(view, before.name)
+  const holder = findTokenHolder(view, before.name)
   if (holder === null || !sameHash(holder.hash, before.hash)) return 'unknown'
   const isSame = rightsText(holder) === rightsText(before)
-  return refusalOf(view, holder, nowMs) ?? (isSame ? null : 'role')
+  return findRefusal(view, holder, nowMs) ?? (isSame ? null : 'role')
 }
 
 /** Definitions are canonical, so equal rights give equal text. */
@@ -83,7 +83,7 @@ function rightsText({ role, kinds, scope, groups, targets }: TokenHolder): strin
 }
 
 /** An uncached view that reads definitions on each call. For callers that check tokens rarely. */
-export function accessViewOf(
+export function createAccessView(
   state: {
     get(kind: Kind, name: string): Definition | undefined
     view(kind: Kind): Iterable<Definition>
@@ -92,22 +92,22 @@ export function accessViewOf(
 ): AccessView {
   return {
     bootstrapHash,
-    token: (name) => tokenSpecOf(state.get('Token', name)),
+    token: (name) => parseTokenSpec(state.get('Token', name)),
     isRevoked: (token) =>
-      [...state.view('Revocation')].some((each) => revocationSpecOf(each)?.token === token),
+      [...state.view('Revocation')].some((each) => parseRevocationSpec(each)?.token === token),
   }
 }
 
-export function tokenSpecOf(definition: Definition | undefined): TokenSpec | undefined {
+export function parseTokenSpec(definition: Definition | undefined): TokenSpec | undefined {
   return definition?.kind === 'Token' ? definition.spec : undefined
 }
 
-export function revocationSpecOf(definition: Definition): RevocationSpec | undefined {
+export function parseRevocationSpec(definition: Definition): RevocationSpec | undefined {
   return definition.kind === 'Revocation' ? definition.spec : undefined
 }
 
 /** The token of this name, whether or not it is still valid. Null if there is none. */
-export function holderOf(view: AccessView, name: string): TokenHolder | null {
+export function findTokenHolder(view: AccessView, name: string): TokenHolder | null {
   if (name === BOOTSTRAP_NAME) {
     const { bootstrapHash: hash } = view
     return hash === null ? null : { name, role: 'admin', kinds: null, hash, expiresAtMs: null }
@@ -120,7 +120,7 @@ export function holderOf(view: AccessView, name: string): TokenHolder | null {
   return { name, role, kinds: kinds ?? null, scope, groups, targets, hash, expiresAtMs }
 }
 
-function refusalOf(view: AccessView, holder: TokenHolder, nowMs: number): TokenRefusal | null {
+function findRefusal(view: AccessView, holder: TokenHolder, nowMs: number): TokenRefusal | null {
   if (view.isRevoked(holder.name)) return 'revoked'
   return holder.expiresAtMs !== null && nowMs >= holder.expiresAtMs ? 'expired' : null
 }

@@ -5,10 +5,10 @@ import { suggest } from '#shared/text/suggest.ts'
 import { lingerAfterRefusal } from './bodies/body.ts'
 import { type Call, runCall } from './calls.ts'
 import type { ApiContext } from './context.ts'
-import { asApiError, logFailure, problemOf, sendProblem } from './problem.ts'
+import { asApiError, logFailure, toProblem, sendProblem } from './problem.ts'
 
 /** Paths that a node serves before it belongs to a cluster. */
-const ALWAYS_ANSWERED = new Set([
+const ALWAYS_SERVED = new Set([
   '/healthz',
   '/readyz',
   '/metrics',
@@ -19,7 +19,7 @@ const ALWAYS_ANSWERED = new Set([
 ])
 
 /** Number of characters of an unknown path that the error message repeats. */
-const PATH_CHARS_TOLD = 256
+const QUOTED_PATH_CHARS = 256
 
 /** Creates the API as a request listener. */
 export function createApp(api: ApiContext, calls: readonly Call[]): Express {
@@ -69,7 +69,7 @@ function mountCalls(app: Express, api: ApiContext, calls: readonly Call[]): void
   app.use((request: Request) => {
     const meant = suggest(request.path, byPath.keys())
     const hint = meant === null ? '' : `; did you mean ${meant}?`
-    const path = request.path.slice(0, PATH_CHARS_TOLD)
+    const path = request.path.slice(0, QUOTED_PATH_CHARS)
     throw new RaftwayError('UNKNOWN_CALL', `There is no endpoint ${path}${hint}`)
   })
 }
@@ -85,7 +85,7 @@ const PROTECTION = {
 }
 
 function assertServing(api: ApiContext, request: Request): void {
-  if (ALWAYS_ANSWERED.has(request.path) && request.method !== 'POST') return
+  if (ALWAYS_SERVED.has(request.path) && request.method !== 'POST') return
   if (api.isClosed()) throw new RaftwayError('STOPPING', 'This node is stopping.')
   if (api.plane.identity === null) {
     throw new RaftwayError('NOT_FORMED', 'This node has not formed or joined a cluster yet.')
@@ -100,7 +100,7 @@ function sendFailure(
   const { request, response } = exchange
   logFailure(api.logger, `${request.method} ${request.path}`, error)
   if (isRaftwayError(error, 'BODY_TOO_LARGE') && !request.complete && !response.headersSent) {
-    const text = JSON.stringify(problemOf(error))
+    const text = JSON.stringify(toProblem(error))
     response.statusCode = 413
     response.setHeader('Content-Type', 'application/problem+json; charset=utf-8')
     response.setHeader('Content-Length', Buffer.byteLength(text))

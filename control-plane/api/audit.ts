@@ -1,17 +1,17 @@
 import type { Response, Request } from 'express'
-import type { Contract, Need } from '#shared/api/contract.ts'
+import type { Contract, RequiredRight } from '#shared/api/contract.ts'
 import { isRaftwayError } from '#shared/errors.ts'
 import { callerName } from '../access/caller.ts'
 import type { ApiContext } from './context.ts'
 import type { RequestHead } from './request-head.ts'
-import { addressOf, type Admitted } from './authenticator.ts'
+import { resolveClientAddress, type AdmittedCaller } from './authenticator.ts'
 
 /** Maximum number of definitions listed in one audit line. */
 const AUDIT_NAMES_MAX = 20
 
 /** A property of a request: the definitions that it has written. */
 const WRITTEN = Symbol('written')
-type Noted = RequestHead & { [WRITTEN]?: readonly string[] }
+type AuditedRequest = RequestHead & { [WRITTEN]?: readonly string[] }
 
 /** Rights whose use is logged. */
 const AUDITED = ['write', 'replace', 'rollback', 'operate']
@@ -33,7 +33,7 @@ export function audited(
     readonly contract: Contract
     handle(api: ApiContext, request: Request, response: Response): Promise<void>
   },
-  need: Need,
+  need: RequiredRight,
 ): Promise<void> {
   const { request, response } = exchange
   const action = call.contract.route
@@ -58,7 +58,7 @@ export function audited(
 
 /** Records the definitions that a write has changed, by `definitionKey`. */
 export function noteWritten(request: RequestHead, keys: readonly string[]): void {
-  const noted: Noted = request
+  const noted: AuditedRequest = request
   noted[WRITTEN] = keys
 }
 
@@ -71,7 +71,7 @@ function auditCall(api: ApiContext, { request, response }: Exchange, action: str
   const { statusCode: status } = response
   const isMistake = status >= 400 && status < 500 && status !== 403
   if (isMistake && admitted.vouchedBy === null) return
-  const noted: Noted = request
+  const noted: AuditedRequest = request
   const written = noted[WRITTEN] ?? []
   const names = written.slice(0, AUDIT_NAMES_MAX)
   const fields = {
@@ -98,7 +98,11 @@ export function auditRefusal(
   api.logger.warn({ ...fields, reason: error.message }, 'a call was refused')
 }
 
-function auditFields(request: RequestHead, admitted: Admitted | null, action: string): object {
+function auditFields(
+  request: RequestHead,
+  admitted: AdmittedCaller | null,
+  action: string,
+): object {
   const [path = ''] = (request.url ?? '').split('?')
   const caller = admitted?.caller ?? null
   const node = admitted?.vouchedBy ?? null
@@ -108,7 +112,7 @@ function auditFields(request: RequestHead, admitted: Admitted | null, action: st
     path,
     caller: caller === null ? null : callerName(caller),
     role: caller?.role ?? null,
-    address: caller?.address ?? addressOf(request),
+    address: caller?.address ?? resolveClientAddress(request),
     // The forwarding node has logged the call too, unless the sender only pretends to be a node.
     ...(node === null ? {} : { vouchedBy: node.name, vouchedFrom: node.address }),
   }

@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto'
-import type { Need } from '#shared/api/contract.ts'
+import type { RequiredRight } from '#shared/api/contract.ts'
 import type { TokenMark } from '#shared/callers/certificate.ts'
 import { isRaftwayError, RaftwayError, type ErrorCode } from '#shared/errors.ts'
 import { HOST_CHARS_MAX } from '#shared/limits.ts'
@@ -12,7 +12,7 @@ import {
   type Caller,
 } from '../access/caller.ts'
 import {
-  claimOf,
+  claimGatewayName,
   enrolledNames,
   nameTaken,
   type GatewayClaim,
@@ -21,10 +21,10 @@ import {
 } from '../access/gateway-names.ts'
 import { missingRight } from '../access/rights.ts'
 import {
-  holderOf,
-  revocationSpecOf,
+  findTokenHolder,
+  parseRevocationSpec,
   stillHolds,
-  tokenSpecOf,
+  parseTokenSpec,
   verifyToken,
   type AccessView,
   type TokenHolder,
@@ -45,7 +45,7 @@ const STREAM_EXPIRY_CHECK_MS = 250
  * Authenticates a request by a kind of credential that the core does not know. Returns null if the request has none, and throws a
  * RaftwayError if it is invalid. The authenticator then checks the caller's permissions.
  */
-type AuthenticationScheme = (request: RequestHead) => Admitted | null
+type AuthenticationScheme = (request: RequestHead) => AdmittedCaller | null
 
 declare module '#shared/extension.ts' {
   interface Services {
@@ -84,7 +84,7 @@ export const OPEN_ACCESS: AccessOptions = {
 }
 
 /** An authenticated and authorised caller. */
-export type Admitted = {
+export type AdmittedCaller = {
   readonly caller: Caller
   /** The node that forwarded the call and authenticated the caller; null for direct calls. */
   readonly vouchedBy: { readonly name: string; readonly address: string } | null
@@ -101,7 +101,7 @@ export type Admitted = {
  * calls.
  */
 const ADMITTED = Symbol('admitted')
-type Noted = RequestHead & { [ADMITTED]?: Admitted }
+type AdmittedRequest = RequestHead & { [ADMITTED]?: AdmittedCaller }
 
 type Stream = {
   readonly refusal: () => string | null
@@ -119,7 +119,7 @@ const NO_TOKEN =
   'The request has no token: provide one with --token, in RAFTWAY_TOKEN, or as Authorization: Bearer.'
 
 /** Whether the caller was identified. Some calls need no identification. */
-export function isIdentified({ caller }: Admitted): boolean {
+export function isIdentified({ caller }: AdmittedCaller): boolean {
   return caller.via !== EVERYBODY.via || caller.name !== EVERYBODY.name
 }
 
@@ -147,7 +147,7 @@ export class Authenticator {
     this.#options = options
     this.#pages = new PageGuard(options)
     this.#view = {
-      token: (name) => tokenSpecOf(plane.state.get('Token', name)),
+      token: (name) => parseTokenSpec(plane.state.get('Token', name)),
       isRevoked: (token) => this.#revokedTokens().has(token),
       get bootstrapHash() {
         return plane.state.access?.bootstrapHash ?? null
@@ -165,7 +165,7 @@ export class Authenticator {
    * promise only for an unknown token, which another node may have created a moment ago, and for a gateway's first call
    * with a token.
    */
-  admit(request: RequestHead, need: Need): Admitted | Promise<Admitted> {
+  admit(request: RequestHead, need: RequiredRight): AdmittedCaller | Promise<AdmittedCaller> {
     const vouched = request.headers[CALLER_HEADER]
     if (vouched !== undefined) {
       const admitted = this.#vouchedFor(request, String(vouched))
@@ -173,12 +173,13 @@ export class Authenticator {
       return admitted.then((found) => this.#allow(request, need, found))
     }
     const isForAll = need === 'open' || (this.#options.hasOpenMetrics && need.right === 'metrics')
-    if (need === 'open' || (isForAll && this.#pages.refusalOf(request) === null)) {
-      const caller = { ...EVERYBODY, address: addressOf(request) }
+    if (need === 'open' || (isForAll && this.#pages.explainTokenRequirement(request) === null)) {
+      const caller = { ...EVERYBODY, address: resolveClientAddress(request) }
       return this.#note(request, { caller, vouchedBy: null, refusal: null })
     }
     const { authorization } = request.headers
-    if (authorization !== undefined) return this.#byToken(request, need, bearerOf(authorization))
+    if (authorization !== undefined)
+      return this.#byToken(request, need, parseBearerToken(authorization))
     // An open API needs no credential, and a leftover one must not lock a user out.
     for (const authenticate of this.#options.isOpen ? [] : (this.#options.schemes?.() ?? [])) {
       const admitted = authenticate(request)
@@ -188,7 +189,7 @@ export class Authenticator {
   }
 
   /** Admits the holder of a token, like a call with this token. Throws like `admit`. */
-  admitToken(request: RequestHead, token: string): Admitted | Promise<Admitted> {
+  admitToken(request: RequestHead, token: string): AdmittedCaller | Promise<AdmittedCaller> {
     return this.#byToken(request, { right: 'discover' }, token)
   }
 
@@ -199,7 +200,7 @@ export class Authenticator {
 
   /** The hash of the token with this name, or null. A credential that stands for a token must end when it changes. */
   findTokenHash(name: string): string | null {
-    return holderOf(this.#view, name)?.hash ?? null
+    return findTokenHolder(this.#view, name)?.hash ?? null
   }
 
   /**
@@ -210,10 +211,10 @@ export class Authenticator {
     request: RequestHead,
     name: string,
     isSameToken: (hash: string) => boolean,
-  ): Admitted {
-    const holder = holderOf(this.#view, name)
+  ): AdmittedCaller {
+    const holder = findTokenHolder(this.#view, name)
     if (holder === null || !isSameToken(holder.hash))
-      throw new RaftwayError('UNAUTHENTICATED', `${wordsFor('unknown', null)}.`)
+      throw new RaftwayError('UNAUTHENTICATED', `${describeRefusal('unknown', null)}.`)
     const reason = stillHolds(this.#view, holder, this.#clock.now())
     if (reason !== null) throw this.#failed(request, reason)
     return this.#holding(request, holder)
@@ -230,15 +231,15 @@ export class Authenticator {
   }
 
   /** The caller of an admitted call. */
-  admitted(request: RequestHead): Admitted {
+  admitted(request: RequestHead): AdmittedCaller {
     const admitted = this.admittedOrNull(request)
     if (admitted !== null) return admitted
     throw new RaftwayError('INTERNAL', 'The request was not authenticated.')
   }
 
   /** Like `admitted`, for calls that may have been refused. Null if the caller is unknown. */
-  admittedOrNull(request: RequestHead): Admitted | null {
-    const noted: Noted = request
+  admittedOrNull(request: RequestHead): AdmittedCaller | null {
+    const noted: AdmittedRequest = request
     return noted[ADMITTED] ?? null
   }
 
@@ -259,7 +260,11 @@ export class Authenticator {
     this.#streams.clear()
   }
 
-  #allow(request: RequestHead, need: Need, admitted: Admitted): Admitted | Promise<Admitted> {
+  #allow(
+    request: RequestHead,
+    need: RequiredRight,
+    admitted: AdmittedCaller,
+  ): AdmittedCaller | Promise<AdmittedCaller> {
     // Must come first, so that the audit log can identify rejected callers.
     this.#note(request, admitted)
     const { caller, vouchedBy } = admitted
@@ -281,7 +286,11 @@ export class Authenticator {
   }
 
   /** Adds the group to the caller. Throws FORBIDDEN if its token does not allow that group. */
-  #inGroup(request: RequestHead, need: Exclude<Need, 'open'>, admitted: Admitted): Admitted {
+  #inGroup(
+    request: RequestHead,
+    need: Exclude<RequiredRight, 'open'>,
+    admitted: AdmittedCaller,
+  ): AdmittedCaller {
     const { caller, enrolledWith, refusal } = admitted
     const token = caller.via === 'token' ? caller.name : enrolledWith?.name
     const specOf = () => (token === undefined ? undefined : this.#view.token(token))
@@ -307,17 +316,17 @@ export class Authenticator {
   #actingAs(
     gateway: string,
     request: RequestHead,
-    admitted: Admitted,
-  ): Admitted | Promise<Admitted> {
+    admitted: AdmittedCaller,
+  ): AdmittedCaller | Promise<AdmittedCaller> {
     const { caller, refusal } = admitted
     const token = caller.via === 'token' ? caller.name : (admitted.enrolledWith?.name ?? null)
     const claim = (): GatewayClaim => {
-      const own = claimOf(gateway, caller, this.#view.token(caller.name))
+      const own = claimGatewayName(gateway, caller, this.#view.token(caller.name))
       if (own.refusal !== null || caller.role !== 'gateway') return own
       const taken = this.refusalOfName(gateway, token)
       return taken === null ? own : { refusal: taken, isNew: false }
     }
-    const letIn = (): Admitted => {
+    const letIn = (): AdmittedCaller => {
       const refused = claim().refusal
       if (refused !== null) throw refused
       if (refusal === null) return admitted
@@ -334,13 +343,17 @@ export class Authenticator {
     })
   }
 
-  #note(request: RequestHead, admitted: Admitted): Admitted {
-    const noted: Noted = request
+  #note(request: RequestHead, admitted: AdmittedCaller): AdmittedCaller {
+    const noted: AdmittedRequest = request
     noted[ADMITTED] = admitted
     return admitted
   }
 
-  #byToken(request: RequestHead, need: Need, text: string | null): Admitted | Promise<Admitted> {
+  #byToken(
+    request: RequestHead,
+    need: RequiredRight,
+    text: string | null,
+  ): AdmittedCaller | Promise<AdmittedCaller> {
     if (text === null) throw this.#failed(request, 'malformed')
     if (this.#plane.identity === null) {
       throw new RaftwayError(
@@ -356,7 +369,11 @@ export class Authenticator {
   }
 
   /** Another node may have created the token. Waiting for its definition costs as much as a read. */
-  async #byTokenOnceCaughtUp(request: RequestHead, need: Need, text: string): Promise<Admitted> {
+  async #byTokenOnceCaughtUp(
+    request: RequestHead,
+    need: RequiredRight,
+    text: string,
+  ): Promise<AdmittedCaller> {
     try {
       await this.#plane.readBarrier(TOKEN_CATCH_UP_MS_MAX)
     } catch (error) {
@@ -368,9 +385,9 @@ export class Authenticator {
     return this.#allow(request, need, this.#holding(request, verified.holder))
   }
 
-  #holding(request: RequestHead, holder: TokenHolder): Admitted {
+  #holding(request: RequestHead, holder: TokenHolder): AdmittedCaller {
     const { name, role, kinds, scope, groups, targets } = holder
-    const address = addressOf(request)
+    const address = resolveClientAddress(request)
     return {
       caller: {
         via: 'token',
@@ -386,7 +403,7 @@ export class Authenticator {
       vouchedBy: null,
       refusal: () => {
         const reason = stillHolds(this.#view, holder, this.#clock.now())
-        return reason === null ? null : wordsFor(reason, holder.name)
+        return reason === null ? null : describeRefusal(reason, holder.name)
       },
     }
   }
@@ -422,8 +439,8 @@ export class Authenticator {
   }
 
   /** `isForAll`: the call needs no token, even if others do. */
-  #byConnection(request: RequestHead, isForAll: boolean): Admitted {
-    const address = addressOf(request)
+  #byConnection(request: RequestHead, isForAll: boolean): AdmittedCaller {
+    const address = resolveClientAddress(request)
     const peer = this.#options.peerOf(request)
     if (peer !== null && !peer.isRevoked()) {
       const { role, name } = peer
@@ -443,51 +460,55 @@ export class Authenticator {
       }
     }
     const isOpen = isForAll || this.#options.isOpen
-    const reason = isOpen ? this.#pages.refusalOf(request) : NO_TOKEN
+    const reason = isOpen ? this.#pages.explainTokenRequirement(request) : NO_TOKEN
     if (reason !== null) throw new RaftwayError('UNAUTHENTICATED', reason)
     return { caller: localCaller(address), vouchedBy: null, refusal: null }
   }
 
-  #vouchedFor(request: RequestHead, header: string): Admitted | Promise<Admitted> {
+  #vouchedFor(request: RequestHead, header: string): AdmittedCaller | Promise<AdmittedCaller> {
     if (this.#options.isMutual !== true) {
       // Without TLS the API is open: every caller is an admin, and gains nothing by impersonating another.
       this.#byConnection(request, false)
       const name = String(request.headers[FORWARDED_HEADER] ?? '').slice(0, HOST_CHARS_MAX)
-      return this.#told(request, header, name)
+      return this.#admitForwarded(request, header, name)
     }
     const member = memberVouching(this.#plane, this.#options.peerOf(request))
-    if (!(member instanceof Promise)) return this.#told(request, header, member)
-    return member.then((name) => this.#told(request, header, name))
+    if (!(member instanceof Promise)) return this.#admitForwarded(request, header, member)
+    return member.then((name) => this.#admitForwarded(request, header, name))
   }
 
-  #told(request: RequestHead, header: string, node: string): Admitted {
+  #admitForwarded(request: RequestHead, header: string, node: string): AdmittedCaller {
     const caller = decodeCaller(header)
     if (caller === null) throw this.#failed(request, 'malformed')
-    return { caller, vouchedBy: { name: node, address: addressOf(request) }, refusal: null }
+    return {
+      caller,
+      vouchedBy: { name: node, address: resolveClientAddress(request) },
+      refusal: null,
+    }
   }
 
   #failed(request: RequestHead, reason: TokenRefusal): RaftwayError {
     // The secret was correct, so this is not a guessing attempt.
     if (reason === 'expired' || reason === 'revoked')
-      return new RaftwayError('UNAUTHENTICATED', `${wordsFor(reason, null)}.`)
+      return new RaftwayError('UNAUTHENTICATED', `${describeRefusal(reason, null)}.`)
     const waitMs = this.#waitMs(request)
-    this.#attempts.fail(addressOf(request), this.#clock.monotonic())
+    this.#attempts.fail(resolveClientAddress(request), this.#clock.monotonic())
     if (waitMs > 0) {
       const detail = 'Too many failed attempts came from this address.'
       const extra = { retryAfterSeconds: Math.ceil(waitMs / 1_000) }
       return new RaftwayError('TOO_MANY_ATTEMPTS', detail, { extra })
     }
-    return new RaftwayError('UNAUTHENTICATED', `${wordsFor(reason, null)}.`)
+    return new RaftwayError('UNAUTHENTICATED', `${describeRefusal(reason, null)}.`)
   }
 
   #waitMs(request: RequestHead): number {
-    return this.#attempts.waitMs(addressOf(request), this.#clock.monotonic())
+    return this.#attempts.waitMs(resolveClientAddress(request), this.#clock.monotonic())
   }
 
   #revokedTokens(): ReadonlySet<string> {
     this.#revoked ??= new Set(
       [...this.#plane.state.view('Revocation')].flatMap(
-        (each) => revocationSpecOf(each)?.token ?? [],
+        (each) => parseRevocationSpec(each)?.token ?? [],
       ),
     )
     return this.#revoked
@@ -518,16 +539,16 @@ export class Authenticator {
 }
 
 /** The client's address. An IPv4 address is returned in its usual form, even on a dual-stack socket. */
-export function addressOf(request: Pick<RequestHead, 'socket'>): string {
+export function resolveClientAddress(request: Pick<RequestHead, 'socket'>): string {
   return (request.socket.remoteAddress ?? '').replace(/^::ffff:(?=[\d.]+$)/, '')
 }
 
-function bearerOf(authorization: string): string | null {
+function parseBearerToken(authorization: string): string | null {
   return /^Bearer +([^\s,]+) *$/i.exec(authorization)?.[1] ?? null
 }
 
 /** The reason for refusing a token. Does not reveal which part of an unknown token was wrong. */
-function wordsFor(reason: TokenRefusal, name: string | null): string {
+function describeRefusal(reason: TokenRefusal, name: string | null): string {
   const token = name === null ? 'The token' : `the token ${name}`
   switch (reason) {
     case 'revoked':

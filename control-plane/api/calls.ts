@@ -2,7 +2,7 @@ import type { Request, Response } from 'express'
 import { type BodyOf, type Contract, type ResponseOf, successStatus } from '#shared/api/contract.ts'
 import { parseBody } from './bodies/body-syntax.ts'
 import type { ApiContext } from './context.ts'
-import { type Head, parametersOf, parseBodyOf, parseHead } from './input.ts'
+import { type Head, parseQueryParameters, parseContractBody, parseHead } from './input.ts'
 import { type LeaderCall, isForwarded } from './cluster/forward.ts'
 import { type ResponseContent, sendResponse, streamResponse } from './response.ts'
 import { auditRefusal, audited } from './audit.ts'
@@ -19,7 +19,7 @@ export type Call = {
 }
 
 /** An authorized request with its validated head. */
-export type Incoming<C extends Contract = Contract> = Head<C> & {
+export type IncomingCall<C extends Contract = Contract> = Head<C> & {
   readonly api: ApiContext
   readonly contract: C
   readonly request: Request
@@ -28,7 +28,7 @@ export type Incoming<C extends Contract = Contract> = Head<C> & {
 
 /** Returns the body of the response, or throws a RaftwayError. */
 export type Handler<C extends Contract> = (
-  call: Incoming<C>,
+  call: IncomingCall<C>,
   body: BodyOf<C>,
 ) => ResponseOf<C> | Promise<ResponseOf<C>>
 
@@ -60,7 +60,7 @@ export async function runCall(
   }
   const need =
     typeof needOf === 'function'
-      ? needOf({ params: request.params, query: parametersOf(request.url) })
+      ? needOf({ params: request.params, query: parseQueryParameters(request.url) })
       : needOf
   try {
     const admitted = api.authenticator.admit(request, need)
@@ -70,18 +70,18 @@ export async function runCall(
     throw error
   }
   const admitted = api.authenticator.admitted(request)
-  if (isIdentified(admitted)) api.strangers.letIn(request.socket)
+  if (isIdentified(admitted)) api.strangers.markAuthenticated(request.socket)
   // A forwarded call was charged by the node that received it.
   if (need !== 'open' && need.gateway !== undefined && admitted.vouchedBy === null) {
     const { 'content-length': length = 0, 'transfer-encoding': coding } = request.headers
     const bytes = coding === undefined ? Math.min(Number(length), 4 * CHUNKED_BYTES) : CHUNKED_BYTES
-    api.gate.admitCall(senderOf(api, request, need.gateway), route, bytes)
+    api.gate.admitCall(resolveSender(api, request, need.gateway), route, bytes)
   }
   await audited(api, { request, response }, call, need)
 }
 
 /** The gateway `name` that has made an admitted call. Its group and token come from its credentials, never from the message. */
-export function senderOf(api: ApiContext, request: Request, name: string): Sender {
+export function resolveSender(api: ApiContext, request: Request, name: string): Sender {
   const { caller } = api.authenticator.admitted(request)
   const token = caller.via === 'token' ? caller.name : (caller.token ?? null)
   return { name, group: caller.group ?? DEFAULT_GROUP, token }
@@ -90,14 +90,15 @@ export function senderOf(api: ApiContext, request: Request, name: string): Sende
 /** A call whose handler reads the body and sends the response itself, for example as a stream. */
 export function rawCall<C extends Contract>(
   contract: C,
-  handler: (call: Incoming<C>) => void | Promise<void>,
+  handler: (call: IncomingCall<C>) => void | Promise<void>,
 ): Call {
   const isRead = contract.query?.['consistency'] !== undefined
   return {
     contract,
     async handle(api, request, response) {
       const head = parseHead(contract, request)
-      if (isRead) await readPoint(api, parametersOf(request.url).get('consistency') === 'stale')
+      if (isRead)
+        await readPoint(api, parseQueryParameters(request.url).get('consistency') === 'stale')
       await handler({ ...head, api, contract, request, response })
     },
   }
@@ -106,9 +107,10 @@ export function rawCall<C extends Contract>(
 /** A call that each node answers itself. */
 export function localCall<C extends Contract>(contract: C, handler: Handler<C>): Call {
   return rawCall(contract, async (call) => {
-    const body = contract.body === undefined ? parseBodyOf(contract, {}) : await readInput(call)
+    const body =
+      contract.body === undefined ? parseContractBody(contract, {}) : await readInput(call)
     const { revision } = call.api.plane.state
-    sendResponse(call.response, contentOf(contract, revision, await handler(call, body)))
+    sendResponse(call.response, buildContent(contract, revision, await handler(call, body)))
   })
 }
 
@@ -121,7 +123,7 @@ export function leaderCall<C extends Contract>(contract: C, handler: Handler<C>)
 
 /** Runs a handler on the leader, and returns its response. The call is not repeated if its outcome is unknown. */
 export async function runOnLeader<C extends Contract>(
-  call: Incoming<C>,
+  call: IncomingCall<C>,
   handler: Handler<C>,
 ): Promise<ResponseContent> {
   const { api, contract, request } = call
@@ -132,9 +134,9 @@ export async function runOnLeader<C extends Contract>(
     async local() {
       const result = await handler(
         call,
-        parseBodyOf(contract, await parseBody(body.bytes, body.syntax)),
+        parseContractBody(contract, await parseBody(body.bytes, body.syntax)),
       )
-      return contentOf(contract, api.plane.state.revision, result)
+      return buildContent(contract, api.plane.state.revision, result)
     },
   })
 }
@@ -144,9 +146,9 @@ export async function readInput<C extends Contract>({
   api,
   contract,
   request,
-}: Incoming<C>): Promise<BodyOf<C>> {
+}: IncomingCall<C>): Promise<BodyOf<C>> {
   using body = await readBody(api, request)
-  return parseBodyOf(contract, await parseBody(body.bytes, body.syntax))
+  return parseContractBody(contract, await parseBody(body.bytes, body.syntax))
 }
 
 /** Sends a response whose last member is a long array, which is encoded while it is sent. */
@@ -184,6 +186,6 @@ export function forwarded(
   }
 }
 
-function contentOf(contract: Contract, revision: number, body: unknown): ResponseContent {
+function buildContent(contract: Contract, revision: number, body: unknown): ResponseContent {
   return { status: successStatus(contract), revision, body: Object(body) }
 }

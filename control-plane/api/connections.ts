@@ -1,7 +1,7 @@
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { API_LINGER_MS_MAX } from '../limits.ts'
-import { takeTurn } from '#shared/process/turns.ts'
+import { runInTurn } from '#shared/process/turns.ts'
 
 /** Pipelined requests of one connection. A client that sends more is disconnected. */
 const API_PIPELINE_MAX = 32
@@ -25,7 +25,7 @@ export function serveInOrder(serve: RequestListener): RequestListener {
       responses.shift()
       if (!request.complete) discardBody(request)
     })
-    const start = (): void => takeTurn(() => serve(request, response))
+    const start = (): void => runInTurn(() => serve(request, response))
     if (previous === undefined) return start()
     previous.once('close', () => {
       if (!socket.destroyed) start()
@@ -75,7 +75,7 @@ function onFirstBytes(socket: Socket, timeoutMs: number, begin: (bytes: Buffer) 
     const bytes = socket.read() as Buffer | null
     if (bytes === null) return end()
     socket.unshift(bytes)
-    takeTurn(() => {
+    runInTurn(() => {
       socket.setTimeout(0)
       socket.off('timeout', end).off('error', end)
       if (!socket.destroyed) begin(bytes)

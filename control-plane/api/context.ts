@@ -8,7 +8,7 @@ import type { BackupReport, ControlPlane, ScrubReport } from '../ports.ts'
 import type { BodyBudgets } from './bodies/body-budget.ts'
 import type { CountExchange } from '../fleet/count-exchange.ts'
 import type { Forwarder } from './cluster/forward.ts'
-import type { Admitted, Authenticator } from './authenticator.ts'
+import type { AdmittedCaller, Authenticator } from './authenticator.ts'
 import type { FaultBarrier } from '../base/fault-barrier.ts'
 import type { GatewayGate } from '../fleet/gateway-gate.ts'
 import type { GatewayBalance } from '../fleet/gateway-balance.ts'
@@ -16,7 +16,7 @@ import type { GatewayRegistry } from '../fleet/gateway-registry.ts'
 import type { LeaderlessPeriod } from '../fleet/leaderless-period.ts'
 import type { Metrics } from './metrics.ts'
 import type { ReadingService } from '../fleet/readings.ts'
-import type { RolloutBoard } from '../fleet/rollout.ts'
+import type { PropagationTracker } from '../fleet/propagation.ts'
 import type { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
 import type { UsageRelay } from './gateways/usage-relay.ts'
 import type { TestResult } from '#shared/api/test-requests.ts'
@@ -46,7 +46,7 @@ export type ApiContext = {
   readonly gate: GatewayGate
   readonly barrier: Pick<FaultBarrier, 'report'>
   readonly balance: GatewayBalance
-  readonly rollouts: RolloutBoard
+  readonly rollouts: PropagationTracker
   readonly leaderless: LeaderlessPeriod
   readonly forwarder: Forwarder
   readonly counts: CountExchange
@@ -111,7 +111,7 @@ export type CertificateService = {
    */
   enrol(
     body: unknown,
-    by: Pick<Admitted, 'caller' | 'enrolledWith'>,
+    by: Pick<AdmittedCaller, 'caller' | 'enrolledWith'>,
     leaderlessUntilMs: number | null,
   ): Promise<{ readonly certificate: string; readonly authority: string }>
 }

@@ -6,7 +6,7 @@ import {
   GATEWAY_ROOM_HEADER,
 } from '#shared/protocols/watch-format.ts'
 import { sendResponse } from './response.ts'
-import { type Call, type Incoming, localCall, rawCall } from './calls.ts'
+import { type Call, type IncomingCall, localCall, rawCall } from './calls.ts'
 import type { ApiContext } from './context.ts'
 import type { MetricsSource } from './metrics.ts'
 import type { Kind } from '#shared/definitions/kinds.ts'
@@ -61,7 +61,7 @@ export function metricsSource(api: Omit<ApiContext, 'metrics' | 'forwarder'>): M
   }
 }
 
-function ready({ api, response }: Incoming): void {
+function ready({ api, response }: IncomingCall): void {
   const { revision } = api.plane.state
   const reason = reasonNotReady(api)
   if (reason === null) {

@@ -4,7 +4,7 @@ import type { BodyOf, Contract, Fields, FieldsOf, ParamsOf } from '#shared/api/c
 import { ISSUES_MAX } from '#shared/limits.ts'
 import { type Issue, RaftwayError } from '#shared/errors.ts'
 import { check } from '#shared/definitions/issues.ts'
-import { wordsOf } from '#shared/definitions/wording.ts'
+import { formatIssue } from '#shared/definitions/wording.ts'
 import { unknownField } from '#shared/text/suggest.ts'
 
 /** For URLs without a query. Must not be modified. */
@@ -72,7 +72,7 @@ export function invalidParameter(path: string, message: string): RaftwayError {
  * The query parameters of a request. Code that decides which right a call needs must use this function too: parsers may
  * differ, for example for a second question mark.
  */
-export function parametersOf(url: string): URLSearchParams {
+export function parseQueryParameters(url: string): URLSearchParams {
   const at = url.indexOf('?')
   return at === -1 ? NO_PARAMETERS : new URLSearchParams(url.slice(at))
 }
@@ -80,7 +80,7 @@ export function parametersOf(url: string): URLSearchParams {
 /** Validates everything but the body. Throws INVALID_REQUEST with all issues, including unknown and repeated parameters. */
 export function parseHead<C extends Contract>(contract: C, request: Request): Head<C> {
   const issues = new Issues()
-  const given = parametersOf(request.url)
+  const given = parseQueryParameters(request.url)
   const known = Object.keys(contract.query ?? {})
   for (const name of contract.isLenient === true ? [] : new Set(given.keys())) {
     if (issues.isFull) break
@@ -110,7 +110,7 @@ export function parseInput<T>(schema: z.ZodType<T>, value: unknown = {}): T {
 }
 
 /** Like `parseInput`, with the schema of a contract. Without one, the body must be empty. */
-export function parseBodyOf<C extends Contract>(contract: C, value: unknown): BodyOf<C> {
+export function parseContractBody<C extends Contract>(contract: C, value: unknown): BodyOf<C> {
   return parseInput(contract.body ?? NO_BODY, value) as BodyOf<C> // That is the output type of the schema.
 }
 
@@ -130,7 +130,8 @@ function parseFields(
     if (result instanceof Unreadable) issues.add(name, result.message)
     else if (result.success) parsed[name] = result.data
     else if (value === undefined) issues.add(name, 'is required')
-    else for (const issue of result.error.issues) issues.add(name, wordsOf(issue, schema, value))
+    else
+      for (const issue of result.error.issues) issues.add(name, formatIssue(issue, schema, value))
   }
   return parsed
 }

@@ -24,7 +24,7 @@ export class PageGuard {
   }
 
   /** Why a call needs a token although the API is open; null if it needs none. */
-  refusalOf({ headers, socket }: RequestHead): string | null {
+  explainTokenRequirement({ headers, socket }: RequestHead): string | null {
     const { host, origin } = headers
     const site = headers['sec-fetch-site'] ?? 'none'
     const isOtherPage = origin !== undefined && URL.parse(origin)?.host !== host?.toLowerCase()

@@ -29,7 +29,7 @@ export type Problem = {
 /**
  * The problem document for an error. Any error that is not a RaftwayError becomes INTERNAL, and its text is not shown.
  */
-export function problemOf(error: unknown): Problem {
+export function toProblem(error: unknown): Problem {
   if (!isRaftwayError(error)) {
     return problem('INTERNAL', 'Internal error; see the log of the node.', [], {})
   }
@@ -42,7 +42,7 @@ export function sendProblem(response: ServerResponse, error: unknown): void {
     response.destroy()
     return
   }
-  const document = problemOf(error)
+  const document = toProblem(error)
   const text = JSON.stringify(document)
   response.statusCode = document.status
   response.setHeader('Content-Type', 'application/problem+json; charset=utf-8')
@@ -61,7 +61,7 @@ export function sendProblem(response: ServerResponse, error: unknown): void {
 
 /** Converts errors of the web framework to RaftwayErrors. */
 export function asApiError(error: unknown): unknown {
-  const isUndecodable = error instanceof URIError || statusOf(error) === 400
+  const isUndecodable = error instanceof URIError || statusForError(error) === 400
   if (!isUndecodable || isRaftwayError(error)) return error
   return new RaftwayError('INVALID_REQUEST', 'The path is not percent-encoded UTF-8.', {
     cause: error,
@@ -100,6 +100,6 @@ function blameOf(code: ErrorCode): ErrorSpec['blame'] {
   return ERROR_CODES[code].blame
 }
 
-function statusOf(error: unknown): unknown {
+function statusForError(error: unknown): unknown {
   return error instanceof Error && 'status' in error ? error.status : undefined
 }

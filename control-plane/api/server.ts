@@ -33,16 +33,16 @@ import { metricsSource } from './health.ts'
 import { KeptGateways } from '../fleet/kept-gateways.ts'
 import { LeaderClient } from './cluster/leader-client.ts'
 import { Metrics, type DiskSource } from './metrics.ts'
-import { problemOf } from './problem.ts'
+import { toProblem } from './problem.ts'
 import { QuotaAlerts } from '../fleet/quota-alerts.ts'
 import { ReadingService } from '../fleet/readings.ts'
-import { RolloutBoard } from '../fleet/rollout.ts'
+import { PropagationTracker } from '../fleet/propagation.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
-import { yieldToEventLoop, takeTurn } from '#shared/process/turns.ts'
+import { yieldToEventLoop, runInTurn } from '#shared/process/turns.ts'
 import { ClientCertificates, createTlsServer, type ApiTls } from './tls.ts'
 import { UsageRelay } from './gateways/usage-relay.ts'
-import { acceptUpgrade, asksForLink } from './watch/watch.ts'
+import { acceptUpgrade, requestsLink } from './watch/watch.ts'
 import { WatchHub } from './watch/watch-hub.ts'
 import { apiCalls } from './call-table.ts'
 import { enrolBearer } from './gateways/reports.ts'
@@ -126,7 +126,7 @@ async function serve(options: ApiOptions): Promise<ApiServer> {
   // It may throw, so it comes before anything that must be closed.
   const allCalls = apiCalls()
   const ownPorts = [...(options.denied?.ownPorts ?? [])]
-  const room = createRoom(options, guardOf(options, ownPorts))
+  const room = createRoom(options, createGuard(options, ownPorts))
   const { api } = room
   const app = createApp(api, allCalls)
   const server = listenerFor(options.tls ?? null, {
@@ -138,11 +138,11 @@ async function serve(options: ApiOptions): Promise<ApiServer> {
     noDelay: true,
     keepAlive: true,
     keepAliveInitialDelay: TCP_KEEP_ALIVE_MS,
-    shouldUpgradeCallback: asksForLink,
+    shouldUpgradeCallback: requestsLink,
   })
   server.on('upgrade', (request: IncomingMessage, _socket, first: Buffer) => {
     const response = acceptUpgrade(request, first)
-    takeTurn(() => void app(request, response))
+    runInTurn(() => void app(request, response))
   })
   server.maxConnections = API_CONNECTIONS_MAX + api.bounds.strangersMax
   // The code that reads the body sends `100 Continue`.
@@ -196,7 +196,7 @@ type ApiResources = {
   close(): Promise<void>
 }
 
-function guardOf({ denied, logger }: ApiOptions, ownPorts: DenyList['ownPorts']): TargetGuard {
+function createGuard({ denied, logger }: ApiOptions, ownPorts: DenyList['ownPorts']): TargetGuard {
   const networks = denied?.networks ?? DENIED_NETWORKS
   return new TargetGuard({ networks, ownPorts }, (denial) => {
     logger.warn(denial, 'a definition specifies a forbidden target')
@@ -243,7 +243,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
     usage,
     services,
     metrics,
-    isDiskFull: () => space.look() === 'none',
+    isDiskFull: () => space.level() === 'none',
     scrub: () => options.scrub?.() ?? NOT_SCRUBBED,
     isStopping: () => isStopping,
     isClosed: () => isClosed,
@@ -297,7 +297,7 @@ function createFleet(
     gateways,
     gate: new GatewayGate({ plane, clock, bounds, groups, gateways, metrics }),
     balance: new GatewayBalance({ gateways, clock }),
-    rollouts: new RolloutBoard({ gateways, hashAt }),
+    rollouts: new PropagationTracker({ gateways, hashAt }),
     counts: new CountExchange({ plane, clock, groups, metrics, markers }),
     readings: new ReadingService({ plane, clock, gateways }),
     leaderless: new LeaderlessPeriod({ plane, clock, alarms, graceMs, leaderWaitMs, file }),
@@ -344,7 +344,7 @@ function createAuthenticator(
   const schemes = () => api().services.findAll('authenticationScheme')
   const access = { ...OPEN_ACCESS, ...gateways, schemes, ...options.access }
   if (certificates === null) return new Authenticator(options.plane, options.clock, access)
-  const peerOf: AccessOptions['peerOf'] = (request) => certificates.peerOf(request)
+  const peerOf: AccessOptions['peerOf'] = (request) => certificates.resolvePeer(request)
   const seedOf = () => options.tls?.credentials.seed ?? null
   const mutual = { ...access, isMutual: true, peerOf, seedOf }
   return new Authenticator(options.plane, options.clock, mutual)
@@ -381,7 +381,7 @@ async function closeAll(server: Server, room: ApiResources): Promise<void> {
 
 /** The response for a request that the HTTP parser rejected. There is no response object for it. */
 function refusalOfMalformed(error: Error & { readonly code?: string }, revision: number): string {
-  const document = problemOf(malformed(error.code))
+  const document = toProblem(malformed(error.code))
   const text = JSON.stringify(document)
   const head = [
     `HTTP/1.1 ${document.status} ${document.title}`,

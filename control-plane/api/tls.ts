@@ -4,7 +4,7 @@ import type { Server, ServerOptions } from 'node:http'
 import { createServer } from 'node:https'
 import type { Socket } from 'node:net'
 import { createSecureContext, type TLSSocket } from 'node:tls'
-import { judgeCertificate } from '#shared/callers/certificate.ts'
+import { verifyCertificate } from '#shared/callers/certificate.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { API_HEADERS_MS_MAX, LINK_SWEEP_MS } from '../limits.ts'
 import type { Logger } from '#shared/logger.ts'
@@ -97,20 +97,20 @@ export class ClientCertificates {
   }
 
   /** The verified identity of a connection's peer. A certificate that has since been revoked is ignored. */
-  proofOf(socket: RequestHead['socket']): Proof {
+  readPeerProof(socket: RequestHead['socket']): Proof {
     const proof = this.#proofs.get(socket) ?? { type: 'no-certificate' }
     return proof.type === 'certificate' ? this.#recheck(proof) : proof
   }
 
   /** The peer for the authenticator. Throws UNAUTHENTICATED with the reason if its certificate is not valid. */
-  peerOf({ socket }: RequestHead): Peer | null {
-    const proof = this.proofOf(socket)
+  resolvePeer({ socket }: RequestHead): Peer | null {
+    const proof = this.readPeerProof(socket)
     if (proof.type === 'refused') {
       throw new RaftwayError('UNAUTHENTICATED', `The caller is refused: ${proof.reason}.`)
     }
     if (proof.type !== 'certificate') return null
     const { role, name, nodeId, token, validToMs } = proof.certificate
-    const isRevoked = (): boolean => this.proofOf(socket).type === 'refused'
+    const isRevoked = (): boolean => this.readPeerProof(socket).type === 'refused'
     return { role, name, nodeId, token, validToMs, isRevoked }
   }
 
@@ -118,12 +118,12 @@ export class ClientCertificates {
     const certificate = socket.getPeerX509Certificate()
     if (certificate === undefined) return
     const { credentials } = this.#tls
-    const judged = judgeCertificate(certificate, credentials.authority, this.#clock.now())
-    if (!judged.ok) {
-      this.#proofs.set(socket, { type: 'refused', reason: judged.reason })
+    const verdict = verifyCertificate(certificate, credentials.authority, this.#clock.now())
+    if (!verdict.ok) {
+      this.#proofs.set(socket, { type: 'refused', reason: verdict.reason })
       return
     }
-    const proof = this.#recheck({ type: 'certificate', certificate: judged.identity })
+    const proof = this.#recheck({ type: 'certificate', certificate: verdict.identity })
     this.#proofs.set(socket, proof)
     // The peer gets a readable refusal, so the connection can stay open.
     if (proof.type === 'refused') return

@@ -6,7 +6,7 @@ import { definitionKey } from '#shared/changes.ts'
 import { unreachable } from '#shared/assert.ts'
 import { writerOf, type DefinitionInput, type Kind } from '#shared/definitions/kinds.ts'
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
-import { authorOf, callerName, type Caller } from '../access/caller.ts'
+import { resolveAuthor, callerName, type Caller } from '../access/caller.ts'
 import { createsConsumers, findConsumerGrants } from '#shared/plugins/creates-consumers.ts'
 import { missingRight } from '../access/rights.ts'
 import type {
@@ -19,17 +19,17 @@ import type {
 import { type ResponseContent, sendResponse } from './response.ts'
 import type { ApiContext } from './context.ts'
 import type { LeaderCall } from './cluster/forward.ts'
-import { type Call, type Incoming, rawCall, forwarded } from './calls.ts'
+import { type Call, type IncomingCall, rawCall, forwarded } from './calls.ts'
 import { noteWritten } from './audit.ts'
 import { parseBody } from './bodies/body-syntax.ts'
-import { parseBodyOf } from './input.ts'
+import { parseContractBody } from './input.ts'
 import { runWriteHooks } from './definitions/managed.ts'
 import { readBody } from './bodies/body.ts'
 import type { GroupFeeds } from './watch/group-feeds.ts'
 import { ALL_GROUPS } from '#shared/groups.ts'
 
 /** How long a write that waits for gateways may spend querying other nodes for their gateways. */
-const GATEWAYS_ASK_MS_MAX = 1_000
+const GATEWAYS_QUERY_MS_MAX = 1_000
 /** Parsing a larger body may cause a long garbage collection. */
 const LARGE_BODY_BYTES = 1024 * 1024
 /** Larger responses of the leader are not parsed for the audit log. */
@@ -48,14 +48,14 @@ export type WritePlan<Body = Readonly<Record<string, unknown>>> = {
   readonly reword?: (error: unknown) => unknown
   /** The call has already authorized its caller. If omitted, the caller needs the right to write these definitions. */
   readonly isAllowed?: true
-  readonly answer: (
+  readonly buildResponse: (
     written: WriteResponse,
   ) => ResponseContent<Body> | Promise<ResponseContent<Body>>
 }
 
 /** Turns a request into a plan. Runs at most once, and only on the leader. */
 export type Planner<C extends Contract, Body = BodyOf<C>> = (
-  call: Incoming<C>,
+  call: IncomingCall<C>,
   body: Body,
 ) => WritePlan<ResponseOf<C>> | Promise<WritePlan<ResponseOf<C>>>
 
@@ -90,7 +90,7 @@ type WriteHead = {
 /** A call that writes definitions. */
 export function writeCall<C extends WriteContract>(contract: C, plan: Planner<C>): Call {
   return rawCall(contract, (call) =>
-    runWrite(call, (_call, body) => plan(call, parseBodyOf(contract, body))),
+    runWrite(call, (_call, body) => plan(call, parseContractBody(contract, body))),
   )
 }
 
@@ -99,13 +99,13 @@ export function writeCall<C extends WriteContract>(contract: C, plan: Planner<C>
  * in the audit log; by default the response does.
  */
 export async function runWrite<C extends WriteContract>(
-  call: Incoming<C>,
+  call: IncomingCall<C>,
   plan: Planner<C, unknown>,
   subject?: string,
 ): Promise<void> {
   const { api, request, response } = call
   // Every write has the query and headers of WRITE.
-  const { query, headers } = call as Incoming as Incoming & WriteHead
+  const { query, headers } = call as IncomingCall as IncomingCall & WriteHead
   const { dryRun, timeoutMs } = query
   const waits = query.wait === 'applied' && !dryRun
 
@@ -116,7 +116,7 @@ export async function runWrite<C extends WriteContract>(
 
   // 2. Meanwhile, find all gateways that are connected when the write starts.
   const gatewaysKnown = waits
-    ? api.gateways.refresh(Math.min(timeoutMs, GATEWAYS_ASK_MS_MAX))
+    ? api.gateways.refresh(Math.min(timeoutMs, GATEWAYS_QUERY_MS_MAX))
     : null
 
   // 3. Commit on the leader, and wait until this node has applied the write.
@@ -139,12 +139,12 @@ export async function runWrite<C extends WriteContract>(
   // 4. Note what was written, for the audit log.
   if (subject !== undefined) noteWritten(request, [subject])
   else if (!Buffer.isBuffer(answer.body) || answer.body.length <= AUDITED_BYTES_MAX)
-    noteWritten(request, writtenKeys(membersOf(answer)))
+    noteWritten(request, writtenKeys(parseMembers(answer)))
   if (!waits) return sendResponse(response, answer)
 
   // 5. Wait until the gateways serve the write.
   await gatewaysKnown
-  const members = membersOf(answer)
+  const members = parseMembers(answer)
   const definitions = new Set(writtenKeys(members))
   const { groups: feeds } = api.hub
   await feeds.settled()
@@ -188,8 +188,8 @@ async function writeHere(
   const { action, rollout, ifConfigRevision = null, isAllowed = false } = plan
   const message = plan.message === '' ? null : (plan.message ?? null)
   const { key, dryRun } = options
-  if (!isAllowed) assertMayWriteKinds(caller, kindsOf(action))
-  const author = authorOf(caller, options.author)
+  if (!isAllowed) assertMayWriteKinds(caller, collectKinds(action))
+  const author = resolveAuthor(caller, options.author)
   const origin = { caller: callerName(caller), role: caller.role, address: caller.address }
   const mayWriteSecrets = missingRight(caller, { right: 'write', kind: 'Secret' }) === null
   const isWhole = caller.scope === undefined || isAllowed
@@ -219,9 +219,9 @@ async function writeHere(
     throw plan.hiddenPath === undefined ? error : withoutPath(error, plan.hiddenPath)
   }
   const { warnings = [] } = written
-  const content = await plan.answer(written)
+  const content = await plan.buildResponse(written)
   const answer =
-    warnings.length === 0 ? content : { ...content, body: { ...membersOf(content), warnings } }
+    warnings.length === 0 ? content : { ...content, body: { ...parseMembers(content), warnings } }
   // A dry run creates no revision, so the response must not report the one that it would have created.
   return dryRun ? { ...answer, revision: api.plane.state.revision } : answer
 }
@@ -236,7 +236,7 @@ export function assertMayWriteKinds(caller: Caller, kinds: Iterable<Kind>): void
   }
 }
 
-function kindsOf(action: WritePlan['action']): ReadonlySet<Kind> {
+function collectKinds(action: WritePlan['action']): ReadonlySet<Kind> {
   switch (action.type) {
     case 'operations':
       return new Set(
@@ -305,15 +305,15 @@ function assertCanApply({ plane, isDiskFull }: ApiContext): void {
   throw new RaftwayError('STORAGE_FULL', detail)
 }
 
-type Named = { readonly kind?: string; readonly name?: string }
-type WriteBody = Named & {
+type NamedBody = { readonly kind?: string; readonly name?: string }
+type WriteBody = NamedBody & {
   readonly revision?: number
   readonly unchanged?: boolean
-  readonly results?: readonly Named[]
+  readonly results?: readonly NamedBody[]
 }
 
 /** The leader runs the same code, so its response is an object too. */
-function membersOf({ body }: ResponseContent): WriteBody {
+function parseMembers({ body }: ResponseContent): WriteBody {
   return Buffer.isBuffer(body) ? JSON.parse(body.toString()) : body
 }
 

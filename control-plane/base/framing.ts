@@ -81,10 +81,10 @@ export class FrameDecoder {
     if (this.#bytes < this.#wanted) return []
     const [first] = this.#parts
     const bytes = this.#parts.length === 1 && first ? first : Buffer.concat(this.#parts)
-    return this.#take(bytes)
+    return this.#decode(bytes)
   }
 
-  #take(bytes: Uint8Array): Frame[] {
+  #decode(bytes: Uint8Array): Frame[] {
     const frames: Frame[] = []
     let at = 0
     this.#wanted = PREFIX_BYTES

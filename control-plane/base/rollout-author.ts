@@ -15,7 +15,7 @@ export function identifyAuthor(
   access: Access,
 ): RolloutSpec['startedWith'] {
   const [, token] = /^token:(.+)/s.exec(origin?.caller ?? '') ?? []
-  return token === undefined ? null : { token, digest: digestOf(access.get('Token', token)) }
+  return token === undefined ? null : { token, digest: digestToken(access.get('Token', token)) }
 }
 
 /** Why the author of a rollout may no longer write its changes. Null if they may. `nowMs` is in milliseconds since 1970. */
@@ -39,12 +39,13 @@ export function authorFault(
     const needsNone = name === BOOTSTRAP_NAME || name.startsWith('openid/')
     return needsNone ? null : `${subject} was deleted`
   }
-  if (digestOf(token) !== digest) return `${subject} was replaced, or its permissions have changed`
+  if (digestToken(token) !== digest)
+    return `${subject} was replaced, or its permissions have changed`
   return Date.parse(token.spec.expiresAt ?? '') <= nowMs ? `${subject} has expired` : null
 }
 
 /** Changes with the secret and the permissions of a token. Gateways receive it, so it must reveal neither. */
-function digestOf(token: Definition | undefined): string {
+function digestToken(token: Definition | undefined): string {
   if (token?.kind !== 'Token') return ''
   const { hash: secret, role, kinds, scope, groups, targets } = token.spec
   return hash('sha256', JSON.stringify([secret, role, kinds, scope, groups, targets]), 'base64url')

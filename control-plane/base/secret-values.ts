@@ -9,7 +9,7 @@ import type { StateReader } from '../ports.ts'
  * The value of the Secret in `authorization`, which is sent to `url`, or null. `groups` are those of the Certificate that needs it.
  * Throws if its Secret is not available.
  */
-export function authorizationOf(
+export function resolveAuthorization(
   {
     authorization,
     url,

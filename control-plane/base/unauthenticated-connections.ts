@@ -21,7 +21,7 @@ export class UnauthenticatedConnections {
   }
 
   add(socket: Socket): void {
-    const remote = remoteOf(socket)
+    const remote = formatRemote(socket)
     this.#byRemote.set(remote, socket)
     socket.once('close', () => {
       if (this.#byRemote.get(remote) === socket) this.#byRemote.delete(remote)
@@ -30,10 +30,10 @@ export class UnauthenticatedConnections {
   }
 
   /** Removes a connection after authentication. Over TLS, `socket` is not the object that was added. */
-  letIn(socket: RemoteSocket): void {
+  markAuthenticated(socket: RemoteSocket): void {
     if (this.#known.has(socket)) return
     this.#known.add(socket)
-    this.#byRemote.delete(remoteOf(socket))
+    this.#byRemote.delete(formatRemote(socket))
   }
 
   #endOldest(): void {
@@ -50,6 +50,6 @@ export class UnauthenticatedConnections {
   }
 }
 
-function remoteOf({ remoteAddress, remotePort }: RemoteSocket): string {
+function formatRemote({ remoteAddress, remotePort }: RemoteSocket): string {
   return `${remoteAddress} ${remotePort}`
 }

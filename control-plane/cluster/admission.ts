@@ -3,10 +3,10 @@ import { REFUSAL_LOG_MS } from '../limits.ts'
 import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { Auth, ControlPlane, PeerIdentity } from '../ports.ts'
-import { differenceOf, hasSameAuth } from './common-options.ts'
+import { describeDifference, hasSameAuth } from './common-options.ts'
 
 /** A node that asks to become a member. */
-export type Newcomer = {
+export type JoiningNode = {
   readonly name: string
   /** The node, as its connection identifies it. */
   readonly from: PeerIdentity
@@ -37,7 +37,7 @@ export class Admission {
   }
 
   /** Admits a node. Runs on the leader. Throws JOIN_REFUSED. */
-  admit(newcomer: Newcomer): void {
+  admit(newcomer: JoiningNode): void {
     try {
       this.#assertAuth(newcomer)
       this.#assertSealKey(newcomer)
@@ -47,7 +47,7 @@ export class Admission {
     }
   }
 
-  #assertAuth({ name, from, isReturning }: Newcomer): void {
+  #assertAuth({ name, from, isReturning }: JoiningNode): void {
     const auth = this.#auth()
     // Members may differ temporarily, for example while --auth is rolled out. That includes a member that is replaced
     // meanwhile.
@@ -60,11 +60,11 @@ export class Admission {
    * Other members could not open what a node with a different key sealed. If the cluster has no key yet, a new node may
    * bring the first one.
    */
-  #assertSealKey({ name, from }: Newcomer): void {
+  #assertSealKey({ name, from }: JoiningNode): void {
     const { sealKeyIds = [] } = this.#options
     if (sealKeyIds.length === 0) return
     const newcomer = { name, sealKeyIds: from.sealKeyIds }
-    const difference = differenceOf(newcomer, { name: 'this cluster', sealKeyIds })
+    const difference = describeDifference(newcomer, { name: 'this cluster', sealKeyIds })
     if (difference === null) return
     const cure = `start ${name} with the --seal-key file that the members use`
     throw new RaftwayError('JOIN_REFUSED', `${difference}: ${cure}`)
@@ -76,7 +76,7 @@ export class Admission {
     return auth === 'on' || plane.status().members.some((one) => one.auth === 'on') ? 'on' : 'off'
   }
 
-  #noteRefusal({ name, from }: Newcomer, error: unknown): void {
+  #noteRefusal({ name, from }: JoiningNode, error: unknown): void {
     const nowMs = this.#options.clock.monotonic()
     if (!(error instanceof RaftwayError) || nowMs - this.#refusedMs < REFUSAL_LOG_MS) return
     this.#refusedMs = nowMs

@@ -9,7 +9,7 @@ import { AUTHORITY_CALL, authorityResponseSchema } from './peer-enrolment.ts'
 /** Delay between two rounds of asking members for the cluster authority. */
 const AUTHORITY_RETRY_MS = 1_000
 /** How often a new member checks whether it knows other members yet. */
-const MEMBERS_LOOK_MS = 50
+const MEMBERS_POLL_MS = 50
 
 /**
  * Requests the cluster authority from other members until one provides it. A member that enrolled with a token needs the authority to
@@ -27,7 +27,7 @@ export function seekAuthority(options: {
   /** A new member learns about the others from the first entries that it applies. */
   let knowsOthers = false
   let cancel = (): void => {}
-  const ask = async (): Promise<void> => {
+  const query = async (): Promise<void> => {
     const { self } = plane
     const { members } = plane.status()
     knowsOthers = members.some(({ id }) => id !== self.id)
@@ -36,7 +36,7 @@ export function seekAuthority(options: {
       try {
         const { body } = await call(peer, { type: AUTHORITY_CALL, body: null }, MEMBER_CALL_MS_MAX)
         const { seed } = authorityResponseSchema.parse(body)
-        await credentials.takeSeed(Buffer.from(seed, 'base64url'))
+        await credentials.storeSeed(Buffer.from(seed, 'base64url'))
         isOver = true
         logger.info({ by: name }, 'received the cluster authority')
       } catch (error) {
@@ -48,9 +48,9 @@ export function seekAuthority(options: {
     }
   }
   const again = (): void => {
-    // `ask` never rejects.
-    void ask().finally(() => {
-      if (!isOver) cancel = clock.after(knowsOthers ? AUTHORITY_RETRY_MS : MEMBERS_LOOK_MS, again)
+    // `query` never rejects.
+    void query().finally(() => {
+      if (!isOver) cancel = clock.after(knowsOthers ? AUTHORITY_RETRY_MS : MEMBERS_POLL_MS, again)
     })
   }
   if (!isOver) again()

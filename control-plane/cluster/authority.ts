@@ -6,7 +6,7 @@ import { alternativeNames } from '#shared/net/self-signed.ts'
 import { assert } from '#shared/assert.ts'
 import {
   AUTHORITY_NAME,
-  fingerprintOf,
+  computeFingerprint,
   textOfMark,
   type CertificateRole,
   type TokenMark,
@@ -58,7 +58,7 @@ export async function openAuthority(seed: Uint8Array): Promise<Authority> {
   return {
     seed,
     certificate,
-    fingerprint: fingerprintOf(certificate.raw),
+    fingerprint: computeFingerprint(certificate.raw),
     issue: (request) => issue(request, keys, certificate),
   }
 }
@@ -119,7 +119,7 @@ async function issue(
   const made = await x509.X509CertificateGenerator.create(
     {
       serialNumber: positive(serial),
-      subject: subjectOf(request),
+      subject: buildSubject(request),
       issuer: new x509.X509Certificate(authority.raw).subjectName,
       notBefore: new Date(validFromMs),
       notAfter: new Date(validToMs),
@@ -143,7 +143,7 @@ async function issue(
   return new X509Certificate(Buffer.from(made.rawData))
 }
 
-function subjectOf(request: CertificateRequest): x509.JsonName {
+function buildSubject(request: CertificateRequest): x509.JsonName {
   const { role, name, nodeId, clusterId, token = null } = request
   return [
     { CN: [name] },

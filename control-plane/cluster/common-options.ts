@@ -1,9 +1,9 @@
 import type { CommonOptions } from '../ports.ts'
 
-type Started = CommonOptions & { readonly name: string }
+type NamedOptions = CommonOptions & { readonly name: string }
 
 /** Describes the options that prevent two nodes from sharing a cluster, or returns null. Skips those that are omitted. */
-export function differenceOf(a: Started, b: Started): string | null {
+export function describeDifference(a: NamedOptions, b: NamedOptions): string | null {
   if (!hasSameAuth(a.auth, b.auth)) {
     return `${a.name} runs with --auth ${a.auth}, and ${b.name} with --auth ${b.auth}`
   }

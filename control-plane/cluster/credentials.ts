@@ -9,8 +9,8 @@ import { isIP } from 'node:net'
 import { Alarms } from '#shared/alarms.ts'
 import { assert } from '#shared/assert.ts'
 import {
-  fingerprintOf,
-  judgeCertificate,
+  computeFingerprint,
+  verifyCertificate,
   readCertificate,
   validityFault,
   type CertificateIdentity,
@@ -50,7 +50,7 @@ export type Grant = Pick<
   'role' | 'name' | 'nodeId' | 'clusterId' | 'token' | 'publicKey' | 'hosts'
 > & { readonly lifetimeMs: number }
 
-type Held = {
+type StoredCredentials = {
   readonly pair: KeyPair
   readonly certificate: X509Certificate
   readonly identity: CertificateIdentity
@@ -70,7 +70,7 @@ export class Credentials implements NodeCredentials {
   readonly onRenewal = this.#listeners.add
   #issuer: Authority | null
   #subject: Subject
-  #held: Held
+  #held: StoredCredentials
   readonly #alarms: Alarms
   readonly #cancel: () => void
   #isChecking = false
@@ -121,13 +121,13 @@ export class Credentials implements NodeCredentials {
     kept: {
       readonly authority: X509Certificate
       readonly issuer: Authority | null
-      readonly held: Held
+      readonly held: StoredCredentials
     },
     subject: Subject,
     options: CredentialsOptions,
   ) {
     this.authority = kept.authority
-    this.fingerprint = fingerprintOf(kept.authority.raw)
+    this.fingerprint = computeFingerprint(kept.authority.raw)
     this.#issuer = kept.issuer
     this.#held = kept.held
     this.#subject = subject
@@ -162,7 +162,7 @@ export class Credentials implements NodeCredentials {
    * Stores the authority's seed, so that this node can issue certificates. Throws PEER_REFUSED for the seed of another
    * authority.
    */
-  async takeSeed(seed: Uint8Array): Promise<void> {
+  async storeSeed(seed: Uint8Array): Promise<void> {
     const issuer = await openAuthority(seed)
     if (issuer.fingerprint !== this.fingerprint) {
       throw new RaftwayError('PEER_REFUSED', 'a peer sent the seed of another authority')
@@ -247,7 +247,7 @@ export class Credentials implements NodeCredentials {
 }
 
 /** Due after two thirds of the lifetime, and before the certificate becomes valid. */
-function isDue({ certificate, identity }: Held, nowMs: number): boolean {
+function isDue({ certificate, identity }: StoredCredentials, nowMs: number): boolean {
   const validFromMs = certificate.validFromDate.getTime()
   const issuedMs = validFromMs + CERTIFICATE_BACKDATE_MS
   return nowMs < validFromMs || nowMs >= issuedMs + ((identity.validToMs - issuedMs) * 2) / 3
@@ -257,7 +257,7 @@ async function issuePair(
   authority: Authority,
   subject: Subject,
   { files, clock, lifetimeMs }: CredentialsOptions,
-): Promise<Held> {
+): Promise<StoredCredentials> {
   const { publicKey, privateKey } = generateKeyPairSync('ed25519')
   const grant = { ...subject, role: 'node' as const, publicKey, lifetimeMs }
   const nowMs = clock.now()
@@ -285,12 +285,16 @@ function issueFor(
 }
 
 /** Returns null if the pair is damaged or the certificate is not valid now. */
-function readHeld(pair: KeyPair | null, authority: X509Certificate, nowMs: number): Held | null {
+function readHeld(
+  pair: KeyPair | null,
+  authority: X509Certificate,
+  nowMs: number,
+): StoredCredentials | null {
   const certificate = pair === null ? null : readCertificate(pair.cert)
   if (pair === null || certificate === null) return null
-  const judged = judgeCertificate(certificate, authority, nowMs)
-  if (!judged.ok || !holdsKey(certificate, pair.key)) return null
-  return { pair, certificate, identity: judged.identity }
+  const verdict = verifyCertificate(certificate, authority, nowMs)
+  if (!verdict.ok || !holdsKey(certificate, pair.key)) return null
+  return { pair, certificate, identity: verdict.identity }
 }
 
 function holdsKey(certificate: X509Certificate, key: string): boolean {
@@ -301,7 +305,7 @@ function holdsKey(certificate: X509Certificate, key: string): boolean {
   }
 }
 
-function isFor({ identity, certificate }: Held, subject: Subject): boolean {
+function isFor({ identity, certificate }: StoredCredentials, subject: Subject): boolean {
   const { name, nodeId, clusterId, hosts } = subject
   return (
     identity.name === name &&

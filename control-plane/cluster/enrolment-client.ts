@@ -1,6 +1,6 @@
 import { createPrivateKey, createPublicKey, generateKeyPairSync, randomBytes } from 'node:crypto'
 import type { KeyObject } from 'node:crypto'
-import { fingerprintOf, readCertificate, validityFault } from '#shared/callers/certificate.ts'
+import { computeFingerprint, readCertificate, validityFault } from '#shared/callers/certificate.ts'
 import { signEnrolment } from '#shared/protocols/enrolment.ts'
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { formatToken, parseToken, type TokenText } from '#shared/callers/token-text.ts'
@@ -68,7 +68,7 @@ export async function openCredentials(options: EnrolmentClientOptions): Promise<
     const lent = Credentials.lent(known, pair, subject, credentialsOptions)
     if (lent !== null) return lent
   }
-  if (known !== null) assertSame(token, fingerprintOf(known.raw))
+  if (known !== null) assertSame(token, computeFingerprint(known.raw))
   if (token?.letter === 'f') return foundWith(token, options)
   if (token !== null)
     return enrol(token, options).catch((error: unknown) => {
@@ -201,14 +201,14 @@ async function requestFromMembers(
 ): Promise<EnrolmentResponse | RaftwayError> {
   let last = new RaftwayError('PEER_UNREACHABLE', 'no member was contacted')
   let isHopeless = true
-  const asked = [...join]
+  const requested = [...join]
   // A follower returns the leader's address. Each member is queried once per round.
-  for (let i = 0; i < asked.length && i < 2 * join.length; i++) {
+  for (let i = 0; i < requested.length && i < 2 * join.length; i++) {
     try {
-      const answer = await call(asked[i] ?? '', { type: 'enrol', body }, ENROL_CALL_MS_MAX)
-      const referral = referralSchema.safeParse(answer.body)
-      if (!referral.success) return enrolmentResponseSchema.parse(answer.body)
-      if (!asked.includes(referral.data.leader)) asked.push(referral.data.leader)
+      const response = await call(requested[i] ?? '', { type: 'enrol', body }, ENROL_CALL_MS_MAX)
+      const referral = referralSchema.safeParse(response.body)
+      if (!referral.success) return enrolmentResponseSchema.parse(response.body)
+      if (!requested.includes(referral.data.leader)) requested.push(referral.data.leader)
     } catch (error) {
       if (!isRaftwayError(error)) throw error
       if (isFinal(error)) throw error
@@ -253,7 +253,7 @@ async function keep(
 ): Promise<Credentials> {
   const parsed = readCertificate(authority)
   // The connection verified the member. The certificate that it returned must come from the same authority.
-  if (parsed === null || fingerprintOf(parsed.raw) !== token?.fingerprint) {
+  if (parsed === null || computeFingerprint(parsed.raw) !== token?.fingerprint) {
     throw new RaftwayError('PEER_REFUSED', 'a member responded with another cluster authority')
   }
   const pair = { key, cert: certificate }

@@ -7,7 +7,7 @@ import { keyOfEnrolment, type EnrolmentRequest } from '#shared/protocols/enrolme
 import { RaftwayError } from '#shared/errors.ts'
 import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '#shared/limits.ts'
 import type { Logger } from '#shared/logger.ts'
-import { isNamed, usesMaxOf, type TokenUse } from '#shared/callers/token-uses.ts'
+import { isNamed, tokenUsesMax, type TokenUse } from '#shared/callers/token-uses.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane } from '../ports.ts'
 import { refusalOfUse, useOfToken } from '../access/token-uses.ts'
@@ -89,8 +89,8 @@ export class EnrolmentService {
     const { role, name, nodeId, hosts } = request
     if (right.type === 'token' && leaderlessUntilMs !== null) this.#checkReusable(right.name, name)
     else if (right.type === 'token')
-      await plane.write(useOfToken(right.name, { name, key: hashOf(request) }))
-    const token = right.type === 'token' ? markOf(plane, right.name) : right.enrolledWith
+      await plane.write(useOfToken(right.name, { name, key: computeHash(request) }))
+    const token = right.type === 'token' ? toTokenMark(plane, right.name) : right.enrolledWith
     // Only members have the cluster in their certificate. A node issues that certificate itself, after it has joined
     // and received the authority's seed.
     const clusterId = role === 'node' ? null : (plane.identity?.clusterId ?? null)
@@ -132,7 +132,7 @@ export class EnrolmentService {
     if (!isWhole || publicKey === null) {
       throw new RaftwayError('INVALID_REQUEST', 'the enrolment is not signed by an Ed25519 key')
     }
-    if (nodeId !== null) this.#checkMember({ name, nodeId, key: hashOf(request) })
+    if (nodeId !== null) this.#checkMember({ name, nodeId, key: computeHash(request) })
     return publicKey
   }
 
@@ -163,7 +163,7 @@ export class EnrolmentService {
     const { state, self } = this.#options.plane
     const found = findToken(state, token)
     if (!isNamed(found.spec, gateway)) throw refusalOfUse(found, gateway, 'other-name')
-    if (usesMaxOf(found.spec) === null) return
+    if (tokenUsesMax(found.spec) === null) return
     const detail =
       `The token ${token} has a limit on uses, which only a leader can count, and ${self.name} has none. ` +
       'Wait for a leader, or use a token with --names and without --max-uses.'
@@ -171,7 +171,7 @@ export class EnrolmentService {
   }
 }
 
-function hashOf({ publicKey }: EnrolmentRequest): string {
+function computeHash({ publicKey }: EnrolmentRequest): string {
   return createHash('sha256').update(publicKey).digest('hex')
 }
 
@@ -184,14 +184,14 @@ function hasEnrolled(tokens: readonly Definition[], { name, key }: TokenUse): bo
 }
 
 /** The authorisation of an API caller. Throws FORBIDDEN if the caller has neither a token nor a certificate. */
-export function rightOf({ caller, enrolledWith = null }: Asker): EnrolmentRight {
+export function resolveRight({ caller, enrolledWith = null }: Requester): EnrolmentRight {
   const { via, name, role } = caller
   if (via === 'token') return { type: via, name, role }
   if (via === 'certificate') return { type: via, name, role, enrolledWith }
   throw new RaftwayError('FORBIDDEN', 'enrolment requires a token or a certificate')
 }
 
-type Asker = {
+type Requester = {
   readonly caller: {
     readonly via: 'local' | 'token' | 'certificate'
     readonly name: string
@@ -201,7 +201,7 @@ type Asker = {
 }
 
 /** The reference to a token in a certificate. Throws FORBIDDEN. */
-function markOf(
+function toTokenMark(
   { identity, state }: Pick<ControlPlane, 'identity' | 'state'>,
   token: string,
 ): TokenMark {

@@ -45,7 +45,7 @@ export type Proposal = z.infer<typeof proposalSchema>
  */
 export type FormationState = z.infer<typeof formationStateSchema>
 
-export type Promised = Extract<FormationState, { type: 'promised' }>
+export type PromisedState = Extract<FormationState, { type: 'promised' }>
 
 /** The cluster or proposal that the node is bound to; null while it is free. */
 export function boundTo(state: FormationState): string | null {
@@ -54,7 +54,7 @@ export function boundTo(state: FormationState): string | null {
 }
 
 /** The cluster that the node belongs to permanently, or null. */
-export function memberOf(state: FormationState): string | null {
+export function findCluster(state: FormationState): string | null {
   return state.type === 'founded' || state.type === 'joined' ? boundTo(state) : null
 }
 
@@ -73,7 +73,7 @@ export type Formation =
     }
 
 /** The result for node `self`, or null while forming continues. */
-export function formationOf(state: FormationState, self: NodeId): Formation | null {
+export function resolveFormation(state: FormationState, self: NodeId): Formation | null {
   if (state.type === 'joined') {
     return { type: 'joined', identity: state.identity, members: state.members }
   }

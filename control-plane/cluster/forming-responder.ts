@@ -4,16 +4,16 @@ import { RaftwayError } from '#shared/errors.ts'
 import { FORM_CONTACTS_MAX } from '../limits.ts'
 import type { Logger } from '#shared/logger.ts'
 import type { CommonOptions, NodeAddress, NodeId, PeerIdentity, PeerNote } from '../ports.ts'
-import { differenceOf } from './common-options.ts'
+import { describeDifference } from './common-options.ts'
 import { mayFound, type JoinList } from './founders.ts'
 import {
   boundTo,
   identitySchema,
-  memberOf,
+  findCluster,
   nodeAddressSchema,
   proposalSchema,
   formationStateSchema,
-  type Promised,
+  type PromisedState,
   type Proposal,
   type FormationState,
 } from './formation-state.ts'
@@ -108,7 +108,7 @@ export class FormingResponder {
     return this.#decide((state) => state)
   }
 
-  look(view: View): void {
+  observe(view: View): void {
     this.#view = view
   }
 
@@ -132,7 +132,7 @@ export class FormingResponder {
   }
 
   /** Turns the promise into a founded cluster. */
-  found(promise: Promised): Promise<FormationState> {
+  found(promise: PromisedState): Promise<FormationState> {
     return this.#decide((state) => (state === promise ? this.#founded(promise) : state))
   }
 
@@ -184,7 +184,7 @@ export class FormingResponder {
     const { expect, list, sees } = this.#view
     if (from.id !== this.self.id && from.clusterId === null) this.#remember(from.peer)
     return {
-      clusterId: memberOf(state),
+      clusterId: findCluster(state),
       bound: boundTo(state),
       expect,
       sees: [...sees],
@@ -215,7 +215,7 @@ export class FormingResponder {
     const ids = founders.map((founder) => founder.id)
     if (state.type !== 'fresh') return `${name} is bound to cluster ${boundTo(state)}`
     if (hasCluster) return `${name} sees a cluster that it can join`
-    const difference = differenceOf({ ...this.options, name }, from)
+    const difference = describeDifference({ ...this.options, name }, from)
     if (difference !== null) return difference
     if (expect !== ids.length) return `${name} expects ${expect ?? 'no'} founders`
     if (ids[0] !== from.id || !ids.includes(id)) return `${name} is not among the founders`
@@ -228,7 +228,7 @@ export class FormingResponder {
     const state = await this.#decide((now) =>
       now.type === 'promised' && now.clusterId === clusterId ? this.#founded(now) : now,
     )
-    if (memberOf(state) === clusterId) return null
+    if (findCluster(state) === clusterId) return null
     throw new RaftwayError(
       'MEMBERSHIP_REFUSED',
       `${this.self.name} has not agreed to found cluster ${clusterId}`,
@@ -238,11 +238,11 @@ export class FormingResponder {
   async #onInvite(from: PeerIdentity, invite: Invite): Promise<null> {
     const { identity } = invite
     const state = await this.#decide((now) => {
-      if (identity.nodeId !== this.self.id || memberOf(now) !== null) return now
+      if (identity.nodeId !== this.self.id || findCluster(now) !== null) return now
       const isFree = boundTo(now) === null || boundTo(now) === identity.clusterId
       return isFree && now.type !== 'promised' ? { type: 'joined', ...invite } : now
     })
-    if (memberOf(state) === identity.clusterId && identity.nodeId === this.self.id) {
+    if (findCluster(state) === identity.clusterId && identity.nodeId === this.self.id) {
       this.#logger.info(
         { clusterId: identity.clusterId, by: from.name },
         'was invited into a cluster',
@@ -269,13 +269,13 @@ export class FormingResponder {
    * Runs a decision on the current state, after all earlier decisions. Resolves with the new state once it is durable.
    */
   #decide(step: (state: FormationState) => FormationState): Promise<FormationState> {
-    const decision = this.#turn.then(() => this.#take(step))
+    const decision = this.#turn.then(() => this.#transition(step))
     // The caller gets the error. The next decision does not depend on it.
     this.#turn = decision.catch(() => {})
     return decision
   }
 
-  async #take(step: (state: FormationState) => FormationState): Promise<FormationState> {
+  async #transition(step: (state: FormationState) => FormationState): Promise<FormationState> {
     // After a failed write the state on disk is unknown until the process restarts.
     if (this.#failure !== null) throw this.#failure
     const state = this.#state ?? (await this.#read())

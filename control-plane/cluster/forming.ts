@@ -12,10 +12,10 @@ import { chooseFounders, listSize } from './founders.ts'
 import { expandJoin } from './join-list.ts'
 import {
   boundTo,
-  formationOf,
-  memberOf,
+  resolveFormation,
+  findCluster,
   type Formation,
-  type Promised,
+  type PromisedState,
   type FormationState,
 } from './formation-state.ts'
 import { Survey, type Round, type SurveyResponse } from './survey.ts'
@@ -82,7 +82,7 @@ export async function formOrJoin(options: FormingOptions): Promise<Formation> {
   for (;;) {
     if (signal.aborted) throw new RaftwayError('STOPPING', 'this node is stopping')
     const state = await responder.state()
-    const formation = formationOf(state, responder.self.id)
+    const formation = resolveFormation(state, responder.self.id)
     if (formation !== null) return formation
     await search.step(state)
     await search.pause(FORM_POLL_MS / 2 + random.below(FORM_POLL_MS))
@@ -109,16 +109,16 @@ class Search {
     const { responder, join, lookup, call } = options
     this.#options = options
     this.#survey = new Survey({ responder, join, call, expand: () => expandJoin(join, lookup) })
-    this.#look([], false)
+    this.#observe([], false)
   }
 
   /** Runs one survey round and acts on the result. */
   async step(state: FormationState): Promise<void> {
     const { responder } = this.#options
     const further = state.type === 'promised' ? state.founders.map(({ peer }) => peer) : []
-    const round = await this.#survey.ask(further)
+    const round = await this.#survey.query(further)
     if (round.refusal !== null) this.#log('error', {}, `forming: ${round.refusal}`)
-    this.#look(
+    this.#observe(
       round.sightings,
       round.sightings.some(({ clusterId }) => clusterId !== null),
     )
@@ -144,10 +144,10 @@ class Search {
     })
   }
 
-  #look(sightings: readonly SurveyResponse[], hasCluster: boolean): void {
+  #observe(sightings: readonly SurveyResponse[], hasCluster: boolean): void {
     const { responder, expect } = this.#options
     const sees = sightings.filter(({ fresh }) => fresh !== null).map(({ id }) => id)
-    responder.look({ expect, list: this.#survey.list, sees, hasCluster })
+    responder.observe({ expect, list: this.#survey.list, sees, hasCluster })
   }
 
   /** For a free node: joins a cluster that it sees, or proposes one, or waits. */
@@ -190,7 +190,7 @@ class Search {
   }
 
   /** For a node bound to a proposal: determines its outcome. */
-  async #settle(promise: Promised, round: Round): Promise<void> {
+  async #settle(promise: PromisedState, round: Round): Promise<void> {
     const { responder, logger } = this.#options
     const { clusterId, proposer, founders } = promise
     if (round.sightings.some((sighting) => sighting.clusterId === clusterId)) {
@@ -211,29 +211,31 @@ class Search {
   }
 
   /** For the proposer: asks every founder, and founds the cluster once all have agreed. */
-  async #drive(promise: Promised): Promise<void> {
+  async #drive(promise: PromisedState): Promise<void> {
     const { responder, clock, logger, random } = this.#options
     this.#proposedMs ??= clock.monotonic()
     const { clusterId, founders } = promise
     const others = founders.filter(({ id }) => id !== responder.self.id)
-    const answers = await Promise.all(others.map((founder) => this.#ask(founder, promise)))
-    if (answers.every((answer) => answer === 'agreed')) {
-      if (memberOf(await responder.found(promise)) !== clusterId) return
+    const responses = await Promise.all(
+      others.map((founder) => this.#requestAgreement(founder, promise)),
+    )
+    if (responses.every((answer) => answer === 'agreed')) {
+      if (findCluster(await responder.found(promise)) !== clusterId) return
       logger.info({ clusterId, founders: founders.map(({ name }) => name) }, 'founded a cluster')
-      await Promise.all(others.map((founder) => this.#tell(founder, clusterId)))
+      await Promise.all(others.map((founder) => this.#notifyFounder(founder, clusterId)))
       return
     }
     const isLate = clock.monotonic() - this.#proposedMs > FORM_PROPOSAL_MS_MAX
-    if (!isLate && !answers.includes('refused')) return
+    if (!isLate && !responses.includes('refused')) return
     logger.info({ clusterId, isLate }, 'withdrawing the cluster proposal')
     await responder.release(promise)
     // A random delay, so that two competing proposers do not collide again.
     this.#rest(random.below(20 * FORM_POLL_MS))
   }
 
-  async #ask(
+  async #requestAgreement(
     founder: NodeAddress,
-    { clusterId, founders }: Promised,
+    { clusterId, founders }: PromisedState,
   ): Promise<'agreed' | 'refused' | 'unknown'> {
     const { call, logger } = this.#options
     try {
@@ -253,7 +255,7 @@ class Search {
   }
 
   /** Best effort: a founder that misses this message contacts a node of the cluster later. */
-  async #tell(founder: NodeAddress, clusterId: string): Promise<void> {
+  async #notifyFounder(founder: NodeAddress, clusterId: string): Promise<void> {
     const { call, logger } = this.#options
     const note = { type: 'form-commit', body: { clusterId } }
     await call(founder.peer, note, FORM_CALL_MS_MAX).catch((error: unknown) => {
@@ -282,7 +284,7 @@ class Search {
       )
     }
     if (this.#isResting()) return
-    const invite = await this.#askToJoin(member).catch((error: unknown) => {
+    const invite = await this.#requestJoin(member).catch((error: unknown) => {
       this.#onRefused(member, clusterId, error)
     })
     if (invite === undefined) return
@@ -307,7 +309,7 @@ class Search {
   }
 
   /** A follower may respond with `{ leader }`, the leader's peer address, instead of forwarding the request. */
-  async #askToJoin(member: SurveyResponse): Promise<Invite> {
+  async #requestJoin(member: SurveyResponse): Promise<Invite> {
     const { call, responder, replaces } = this.#options
     const note = { type: 'join', body: { ...responder.self, replaces } }
     const { body } = await call(member.asked, note, FORM_JOIN_MS_MAX)
@@ -349,7 +351,7 @@ class Search {
 /**
  * Whether `round` proves that the promised cluster can never exist. All of its responses must be newer than the promise.
  */
-function isGivenUp(promise: Promised, round: Round, self: NodeAddress): boolean {
+function isGivenUp(promise: PromisedState, round: Round, self: NodeAddress): boolean {
   const { clusterId, founders } = promise
   const seen = new Map(round.sightings.map((sighting) => [sighting.id, sighting]))
   const proposer = seen.get(promise.proposer)

@@ -1,5 +1,5 @@
 import type { CommonOptions, NodeAddress, NodeId } from '../ports.ts'
-import { differenceOf, hasSameAuth } from './common-options.ts'
+import { describeDifference, hasSameAuth } from './common-options.ts'
 
 /** Entries of the join list with the id of the node that answered there; null if none has responded. */
 export type JoinList = ReadonlyMap<string, NodeId | null>
@@ -71,7 +71,10 @@ export function chooseFounders(view: {
   const { self, options, expect, list } = view
   const free = view.fresh.filter((node) => node.expect === expect && node.bound === null)
   const difference = (node: FreshNode): string | null =>
-    differenceOf({ ...node.options, name: node.address.name }, { ...options, name: 'this node' })
+    describeDifference(
+      { ...node.options, name: node.address.name },
+      { ...options, name: 'this node' },
+    )
   const willing = free.filter((node) => difference(node) === null)
   if (willing.length + 1 < expect) {
     const other = free.find((node) => !willing.includes(node))

@@ -15,7 +15,7 @@ export type Expansion = {
 const SERVICE = /^(?:srv\+)?(_[^:\s/]+)$|^srv\+([^:\s/]+)$/
 
 /** The service name of an SRV entry; null for `HOST:PORT`. */
-function serviceOf(entry: string): string | null {
+function parseSrvName(entry: string): string | null {
   const match = SERVICE.exec(entry)
   return match?.[1] ?? match?.[2] ?? null
 }
@@ -44,7 +44,7 @@ export async function expandJoin(
 }
 
 async function lookUp(entry: string, lookup: Lookup): Promise<readonly string[]> {
-  const service = serviceOf(entry)
+  const service = parseSrvName(entry)
   const places = service === null ? [parsePlace(entry)] : await lookup.services(service)
   const found = await Promise.allSettled(
     places.map(async ({ host, port }) => {

@@ -70,7 +70,7 @@ export class Survey {
   }
 
   /** Queries all known nodes and those at `further` in parallel. All requests are sent after this call began. */
-  async ask(further: readonly string[]): Promise<Round> {
+  async query(further: readonly string[]): Promise<Round> {
     const { self, callers } = this.#responder
     const silent = new Map<string, string>()
     let refusal: string | null = null
@@ -80,7 +80,7 @@ export class Survey {
     for (const peer of further) addresses.add(peer)
     // This node contacts itself only if the join list may contain it under another name.
     if (!this.#list.has(self.peer)) addresses.delete(self.peer)
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       [...addresses].map((peer) =>
         this.#hello(peer).catch((error: unknown) => {
           silent.set(peer, describeError(error))
@@ -90,7 +90,7 @@ export class Survey {
       ),
     )
     const sightings = new Map<NodeId, SurveyResponse>()
-    for (const sighting of answers) {
+    for (const sighting of responses) {
       if (sighting === null) continue
       if (this.#list.has(sighting.asked)) this.#list.set(sighting.asked, sighting.id)
       // A node with two addresses counts once. If one of its responses reports a cluster, that response wins.
@@ -120,14 +120,14 @@ export class Survey {
     const { id, name, clusterId, auth } = from
     const who = { id, name, asked: peer, auth }
     if (clusterId !== null) return { ...who, clusterId, fresh: null }
-    const answer = helloResponseSchema.parse(body)
-    this.#learn(answer.contacts)
+    const response = helloResponseSchema.parse(body)
+    this.#addContacts(response.contacts)
     const fresh =
-      answer.clusterId === null ? { ...answer, address: addressOf(from), options: from } : null
-    return { ...who, clusterId: answer.clusterId, fresh }
+      response.clusterId === null ? { ...response, address: toAddress(from), options: from } : null
+    return { ...who, clusterId: response.clusterId, fresh }
   }
 
-  #learn(contacts: z.infer<typeof helloResponseSchema>['contacts']): void {
+  #addContacts(contacts: z.infer<typeof helloResponseSchema>['contacts']): void {
     for (const peer of contacts) {
       if (this.#reported.size >= FORM_CONTACTS_MAX) return
       if (!this.#reported.has(peer)) this.#reported.set(peer, 0)
@@ -144,6 +144,6 @@ export class Survey {
   }
 }
 
-function addressOf({ id, name, api, peer, release }: PeerIdentity): NodeAddress {
+function toAddress({ id, name, api, peer, release }: PeerIdentity): NodeAddress {
   return { id, name, api, peer, ...(release && { release }) }
 }

@@ -2,10 +2,10 @@ import type { ConsumerUsage } from '#shared/api/consumers.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
-import { holderOf, readCounted, sharedName } from '#shared/callers/quota-count.ts'
+import { countOwner, readCounted, sharedName } from '#shared/callers/quota-count.ts'
 import { calendarStart, isFuture, periodEnd } from '#shared/callers/quota-period.ts'
 import type { ControlPlane, PeriodUsage, QuotaUsage } from '../ports.ts'
-import { entitledOf, type Entitled } from '#shared/callers/entitlements.ts'
+import { mergeEntitlements, type MergedEntitlements } from '#shared/callers/entitlements.ts'
 import { HeldLimits, type HeldLimit } from './held-limits.ts'
 import { COUNTERS_READ_MAX } from '#shared/limits.ts'
 import { EVERYWHERE } from '#shared/callers/merge-limits.ts'
@@ -36,7 +36,12 @@ export async function consumerUsage(
   consumer: Consumer,
   sees: (definition: Definition) => boolean,
 ): Promise<ConsumerUsage> {
-  const limits = await limitUsage(api, consumer, entitlementsOf(api.plane.state, consumer), sees)
+  const limits = await limitUsage(
+    api,
+    consumer,
+    resolveEntitlements(api.plane.state, consumer),
+    sees,
+  )
   const quotas = quotaUsage(api.plane, consumer)
   return { consumer: consumer.name, plans: consumer.spec.plans ?? [], quotas, ...limits }
 }
@@ -46,9 +51,9 @@ export function quotaUsage(
   { state, usage }: ControlPlane,
   consumer: Consumer,
 ): ConsumerUsage['quotas'] {
-  return entitlementsOf(state, consumer).quotas.map(({ quota, from }) => {
+  return resolveEntitlements(state, consumer).quotas.map(({ quota, from }) => {
     const counted = sharedName(quota.name, quota, consumer.labels)
-    const used = usage.of(holderOf(consumer.name, counted))?.quotas ?? {}
+    const used = usage.of(countOwner(consumer.name, counted))?.quotas ?? {}
     const names = Object.keys(used).filter((name) => readCounted(name).quota === quota.name)
     const shown = names.length > 0 || quota.by === 'key' ? names : [counted]
     return { ...quota, from, usage: shown.map((name) => usageItem(quota, name, used[name])) }
@@ -56,15 +61,15 @@ export function quotaUsage(
 }
 
 /** Merges what a Consumer and its Plans allow. */
-export function entitlementsOf(
+export function resolveEntitlements(
   state: Pick<ControlPlane['state'], 'get'>,
   { spec }: Consumer,
-): Entitled {
+): MergedEntitlements {
   const plans = (spec.plans ?? []).flatMap((name) => {
     const plan = state.get('Plan', name)
     return plan?.kind === 'Plan' ? [[name, plan.spec] as const] : []
   })
-  return entitledOf(spec, new Map(plans))
+  return mergeEntitlements(spec, new Map(plans))
 }
 
 /** The current usage of a quota, or of one key's part of it. Usage of other periods does not count. */
@@ -103,7 +108,7 @@ function timeText(ms: number | null): string | null {
 async function limitUsage(
   api: Dependencies,
   consumer: Consumer,
-  entitled: Entitled,
+  entitled: MergedEntitlements,
   sees: (definition: Definition) => boolean,
 ): Promise<Pick<ConsumerUsage, 'limits' | 'silent'>> {
   const holding = new HeldLimits(consumer, entitled)
@@ -120,36 +125,39 @@ async function limitUsage(
     .flatMap(({ limit, bucket, counters: own, api: name }) => {
       const groups =
         name === undefined ? valid : commonGroups(valid, index.groupsOf(definitionKey('Api', name)))
-      return (own ?? []).map(({ key }) => ({ limit: countedOf(limit), bucket, key, groups }))
+      return (own ?? []).map(({ key }) => ({ limit: toCountedLimit(limit), bucket, key, groups }))
     })
     .slice(0, COUNTERS_READ_MAX)
-  const answers = counters.length === 0 ? [] : await api.readings.read(counters)
-  const sorted = answers.toSorted((a, b) => (a.gateway < b.gateway ? -1 : 1))
+  const responses = counters.length === 0 ? [] : await api.readings.read(counters)
+  const sorted = responses.toSorted((a, b) => (a.gateway < b.gateway ? -1 : 1))
   let at = 0
   const limits = held.map((each) => {
     const from = at
     at += each.counters?.length ?? 0
-    return limitItem(each, at > COUNTERS_READ_MAX ? null : usageOf(each, from, sorted))
+    return limitItem(each, at > COUNTERS_READ_MAX ? null : computeUsage(each, from, sorted))
   })
-  return { limits, silent: counters.length === 0 ? [] : silentOf(api, counters, answers) }
+  return {
+    limits,
+    silent: counters.length === 0 ? [] : findSilentGateways(api, counters, responses),
+  }
 }
 
 /** The gateways need only these members. The others may be long. */
-function countedOf({ name, limit, windowMs, algorithm, burst, by, scope }: RateLimitSpec) {
+function toCountedLimit({ name, limit, windowMs, algorithm, burst, by, scope }: RateLimitSpec) {
   return { name, limit, windowMs, algorithm, burst, by, scope }
 }
 
 /** Null if the usage cannot be determined. `first`: index of the limit's first counter in the request. */
-function usageOf(
+function computeUsage(
   { limit, counters }: HeldLimit,
   first: number,
-  answers: readonly GatewayReadings[],
+  responses: readonly GatewayReadings[],
 ): readonly UsageItem[] | null {
   if (counters === null) return null
   const { limit: rate = 0, burst = rate, algorithm, scope } = limit
   const most = rate === 0 ? 0 : burst
   return counters.flatMap(({ credential }, at) => {
-    const items = answers.flatMap(({ gateway, readings }) =>
+    const items = responses.flatMap(({ gateway, readings }) =>
       (readings[first + at] ?? []).map(({ left, resetMs }, worker): UsageItem => ({
         ...(credential === null ? {} : { key: credential }),
         gateway,
@@ -159,12 +167,12 @@ function usageOf(
         resetSeconds: Math.min(Math.ceil(resetMs / 1_000), Number.MAX_SAFE_INTEGER),
       })),
     )
-    return scope === 'cluster' && algorithm !== 'concurrency' ? newestOf(items) : items
+    return scope === 'cluster' && algorithm !== 'concurrency' ? selectNewest(items) : items
   })
 }
 
 /** Every gateway has the total count. The highest one is the most complete. */
-function newestOf(items: readonly UsageItem[]): readonly UsageItem[] {
+function selectNewest(items: readonly UsageItem[]): readonly UsageItem[] {
   const [most] = items.toSorted((a, b) => b.used - a.used)
   if (most === undefined) return []
   const { gateway: _, ...item } = most
@@ -181,12 +189,12 @@ function limitItem(
 }
 
 /** Known gateways that may have one of the counters, and did not respond. */
-function silentOf(
+function findSilentGateways(
   { gateways }: Dependencies,
   counters: readonly GroupCounter[],
-  answers: readonly GatewayReadings[],
+  responses: readonly GatewayReadings[],
 ) {
-  const answered = new Set(answers.map(({ gateway }) => gateway))
+  const answered = new Set(responses.map(({ gateway }) => gateway))
   return gateways
     .list()
     .filter(({ status }) => !answered.has(status.name))

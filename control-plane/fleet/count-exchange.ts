@@ -2,12 +2,12 @@ import { createHmac } from 'node:crypto'
 import { CountSum, type SharedCount } from '#shared/protocols/count-sum.ts'
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
 import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '#shared/limits.ts'
-import { takeTurn } from '#shared/process/turns.ts'
+import { runInTurn } from '#shared/process/turns.ts'
 import type { OwnNotices } from '#shared/protocols/link-protocol.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane } from '../ports.ts'
 import { ALL_GROUPS } from '#shared/groups.ts'
-import { ownerOf, type Dropped } from './gateway-gate.ts'
+import { ownerOf, type DroppedKind } from './gateway-gate.ts'
 import type { Sender } from './rate-budget.ts'
 import { CONSUMERS } from '#shared/routing/groups/references.ts'
 
@@ -51,30 +51,30 @@ type CountExchangeOptions = {
   }
   /** Null: markers are dropped. */
   readonly markers: () => MarkerStore | null
-  readonly metrics: { onDropped(what: Dropped, count: number): void }
+  readonly metrics: { onDropped(what: DroppedKind, count: number): void }
 }
 
 /** The progress of a receiver of markers: its next position, and when it started. */
-type Listening = { next: number; beganMs: number }
+type MarkerProgress = { next: number; beganMs: number }
 
 /** The gateways of one group that exchange counts with this node, and the counts that they get. */
 type Audience = {
   readonly group: string
   readonly rounds: CountRounds
-  readonly polling: Map<string, Polling>
+  readonly polling: Map<string, PollingGateway>
   readonly subscribers: Set<Subscriber>
 }
 
 /** A gateway that polls this node. */
-type Polling = Listening & { position: RoundPosition; askedMs: number }
+type PollingGateway = MarkerProgress & { position: RoundPosition; requestedMs: number }
 
 /** Writes one line in two parts. Other gateways share `rest`. Returns false if the gateway is too slow to get it. */
 type SendLine = (head: string, rest: Buffer) => boolean
 
 /** A gateway with a link. The first `closedNotices` of its `notices` are in closed rounds. */
-type Subscriber = Listening & {
+type Subscriber = MarkerProgress & {
   readonly send: SendLine
-  askedMs: number
+  requestedMs: number
   notices: number
   closedNotices: number
 }
@@ -94,7 +94,7 @@ export class CountExchange {
   readonly #audiences = new Map<string, Audience>()
   /** Counts for the other nodes, by the sender's group, so that no group can displace or alter those of another. */
   readonly #outgoing = new Map<string, CountSum>()
-  readonly #others: Listening = { next: 0, beganMs: 0 }
+  readonly #others: MarkerProgress = { next: 0, beganMs: 0 }
   readonly #stops: readonly (() => void)[]
   /** The open round lasts at least until this time. */
   #roundEndMs = 0
@@ -103,7 +103,7 @@ export class CountExchange {
   constructor(options: CountExchangeOptions) {
     this.#options = options
     this.#stops = [
-      options.plane.gateways.onCounts((counts) => void this.#take(counts)),
+      options.plane.gateways.onCounts((counts) => void this.#record(counts)),
       options.clock.every(COUNTS_MS, () => this.#passOn()),
     ]
   }
@@ -115,12 +115,12 @@ export class CountExchange {
     const nowMs = this.#options.clock.monotonic()
     const before = all.get(gateway)
     const others = before === undefined ? new CountSum() : rounds.since(before.position)
-    this.#takeOwn(counts, sender)
+    this.#recordOwn(counts, sender)
     const { next = 0, beganMs = nowMs } = before ?? {}
-    const polling = { next, beganMs, position: rounds.position(), askedMs: nowMs }
+    const polling = { next, beganMs, position: rounds.position(), requestedMs: nowMs }
     all.set(gateway, polling)
     if (this.#usesMarkers(group)) this.#addMarkers(polling, withoutAccounts(others), nowMs)
-    return { seed: this.#seed(), counts: others.take() }
+    return { seed: this.#seed(), counts: others.drain() }
   }
 
   /** Serves the counts of a link, as `shared/protocols/link-protocol.ts` describes. */
@@ -128,14 +128,14 @@ export class CountExchange {
     const { group } = sender
     const { clock } = this.#options
     const beganMs = clock.monotonic()
-    const subscriber = { send, next: 0, beganMs, askedMs: 0, notices: 0, closedNotices: 0 }
+    const subscriber = { send, next: 0, beganMs, requestedMs: 0, notices: 0, closedNotices: 0 }
     return {
       add: (counts) => {
-        subscriber.askedMs = clock.monotonic()
+        subscriber.requestedMs = clock.monotonic()
         subscriber.notices++
         this.#audienceOf(group).subscribers.add(subscriber)
-        if (counts.length > 0) this.#takeOwn(counts, sender)
-        else this.#sendMarkers(subscriber, group, subscriber.askedMs)
+        if (counts.length > 0) this.#recordOwn(counts, sender)
+        else this.#sendMarkers(subscriber, group, subscriber.requestedMs)
       },
       end: () => void this.#audiences.get(group)?.subscribers.delete(subscriber),
     }
@@ -164,7 +164,7 @@ export class CountExchange {
   }
 
   /** Between nodes, the bucket of a count is preceded by the sender's group and a space, because that decides who gets it. */
-  #takeOwn(given: readonly SharedCount[], sender: Sender): void {
+  #recordOwn(given: readonly SharedCount[], sender: Sender): void {
     const { group } = sender
     const { metrics } = this.#options
     const withGroup = memoized((bucket) => `${group} ${bucket}`)
@@ -174,10 +174,10 @@ export class CountExchange {
       counted[7] = isMarker(counted) ? ownerOf(sender) : withGroup(counted[7] ?? '')
     const outgoing = this.#outgoing.get(group) ?? new CountSum()
     this.#outgoing.set(group, outgoing)
-    for (const counted of this.#take(all)) outgoing.add(counted)
+    for (const counted of this.#record(all)) outgoing.add(counted)
   }
 
-  #audiencesOf(origin: string): readonly Audience[] {
+  #findAudiences(origin: string): readonly Audience[] {
     const [sender = '', bucket = ''] = origin.split(' ', 2)
     const groups = bucket === '' ? [sender] : this.#options.groups.groupsSharing(sender, bucket)
     if (groups.includes(ALL_GROUPS)) return [...this.#audiences.values()]
@@ -185,7 +185,7 @@ export class CountExchange {
   }
 
   /** Records counts and markers. Returns the counts. */
-  #take(all: readonly SharedCount[]): readonly SharedCount[] {
+  #record(all: readonly SharedCount[]): readonly SharedCount[] {
     const nowMs = this.#options.clock.monotonic()
     const markers = this.#options.markers()
     const counts = all.filter((counted) => {
@@ -193,7 +193,7 @@ export class CountExchange {
       if (markers?.add(counted, nowMs) !== true) this.#options.metrics.onDropped('logouts', 1)
       return false
     })
-    const audiencesOf = memoized((bucket) => this.#audiencesOf(bucket))
+    const audiencesOf = memoized((bucket) => this.#findAudiences(bucket))
     for (const [a, b, algorithm, limit, windowMs, burst, count, bucket = ''] of counts)
       for (const { rounds } of audiencesOf(bucket))
         rounds.add([a, b, algorithm, limit, windowMs, burst, count])
@@ -201,13 +201,13 @@ export class CountExchange {
   }
 
   /** Restarts from the beginning periodically, so that lost messages are resent. */
-  #rewind(listening: Listening, nowMs: number): void {
+  #rewind(listening: MarkerProgress, nowMs: number): void {
     if (nowMs - listening.beganMs < MARKERS_RESEND_MS) return
     listening.next = 0
     listening.beganMs = nowMs
   }
 
-  #addMarkers(listening: Listening, sum: Pick<CountSum, 'add'>, nowMs: number): void {
+  #addMarkers(listening: MarkerProgress, sum: Pick<CountSum, 'add'>, nowMs: number): void {
     this.#rewind(listening, nowMs)
     listening.next = this.#options.markers()?.read(listening.next, sum, nowMs) ?? 0
   }
@@ -218,14 +218,15 @@ export class CountExchange {
     const next = this.#usesMarkers(group)
       ? (this.#options.markers()?.read(subscriber.next, withoutAccounts(sum), nowMs) ?? 0)
       : 0
-    if (subscriber.send(headOf([0, 0]), this.#restOf(sum.take()))) subscriber.next = next
+    if (subscriber.send(formatLineHead([0, 0]), this.#encodeRest(sum.drain())))
+      subscriber.next = next
   }
 
   #passOn(): void {
     const nowMs = this.#options.clock.monotonic()
     const markers = new CountSum()
     this.#addMarkers(this.#others, markers, nowMs)
-    const outgoing = [markers, ...this.#outgoing.values()].flatMap((sum) => sum.take())
+    const outgoing = [markers, ...this.#outgoing.values()].flatMap((sum) => sum.drain())
     this.#outgoing.clear()
     if (outgoing.length > 0) this.#options.plane.gateways.publishCounts(outgoing)
     const isDue = nowMs >= this.#roundEndMs
@@ -233,16 +234,16 @@ export class CountExchange {
     for (const audience of this.#audiences.values()) {
       const { group, rounds, polling, subscribers } = audience
       let oldestNeeded = Number.POSITIVE_INFINITY
-      for (const [gateway, { askedMs, position }] of polling) {
-        if (nowMs - askedMs > COUNTS_FORGOTTEN_MS) polling.delete(gateway)
+      for (const [gateway, { requestedMs, position }] of polling) {
+        if (nowMs - requestedMs > COUNTS_FORGOTTEN_MS) polling.delete(gateway)
         else oldestNeeded = Math.min(oldestNeeded, position.round)
       }
       if (isDue) paidMs += this.#sendRound(subscribers, rounds.close(oldestNeeded))
       for (const subscriber of subscribers) {
         this.#rewind(subscriber, nowMs)
-        if (nowMs - subscriber.askedMs > COUNTS_FORGOTTEN_MS) subscribers.delete(subscriber)
+        if (nowMs - subscriber.requestedMs > COUNTS_FORGOTTEN_MS) subscribers.delete(subscriber)
         else if (subscriber.next < (this.#options.markers()?.end ?? 0) && this.#usesMarkers(group))
-          takeTurn(() => this.#sendMarkers(subscriber, group, nowMs))
+          runInTurn(() => this.#sendMarkers(subscriber, group, nowMs))
       }
       if (polling.size + subscribers.size === 0) this.#audiences.delete(group)
     }
@@ -253,11 +254,11 @@ export class CountExchange {
   /** Returns how long the node must wait to stay within its limits, in milliseconds. */
   #sendRound(subscribers: ReadonlySet<Subscriber>, counts: readonly SharedCount[]): number {
     if (counts.length === 0 || subscribers.size === 0) return 0
-    const rest = this.#restOf(counts)
+    const rest = this.#encodeRest(counts)
     for (const subscriber of subscribers) {
-      const head = headOf([subscriber.closedNotices, subscriber.notices])
+      const head = formatLineHead([subscriber.closedNotices, subscriber.notices])
       subscriber.closedNotices = subscriber.notices
-      takeTurn(() => void subscriber.send(head, rest))
+      runInTurn(() => void subscriber.send(head, rest))
     }
     const secondsEach = Math.max(
       rest.length / COUNTS_BYTES_PER_SECOND_MAX,
@@ -266,7 +267,7 @@ export class CountExchange {
     return 1_000 * secondsEach * subscribers.size
   }
 
-  #restOf(counts: readonly SharedCount[]): Buffer {
+  #encodeRest(counts: readonly SharedCount[]): Buffer {
     const body: CountsResponse = { seed: this.#seed(), counts }
     return Buffer.from(`${JSON.stringify(body)}}\n`)
   }
@@ -305,7 +306,7 @@ function memoized<T>(compute: (key: string) => T): (key: string) => T {
 }
 
 /** The beginning of a `counts` line, up to its body. */
-function headOf([after, through]: OwnNotices): string {
+function formatLineHead([after, through]: OwnNotices): string {
   return `{"link":"counts","own":[${after},${through}],"body":`
 }
 
@@ -341,7 +342,7 @@ class CountRounds {
 
   /** Ends the open round and returns its counts. Forgets the rounds before `oldestNeeded`. */
   close(oldestNeeded: number): readonly SharedCount[] {
-    const counts = this.#open.take()
+    const counts = this.#open.drain()
     this.#closed.push(counts)
     this.#closedCounts += counts.length
     this.#round++

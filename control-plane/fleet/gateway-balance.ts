@@ -1,7 +1,7 @@
 import type { Clock } from '../clock.ts'
 import type { GatewayRegistry } from './gateway-registry.ts'
 
-const LOOK_MS = 1_000
+const POLL_MS = 1_000
 /** A node redirects gateways only if it has more than this multiple of its share. */
 const SHARE_MAX = 1.1
 /** Fraction of the surplus that is redirected per check, so that not all gateways reconnect and read the config at once. */
@@ -23,7 +23,7 @@ export class GatewayBalance {
 
   constructor({ gateways, clock }: GatewayBalanceOptions) {
     this.#gateways = gateways
-    this.#stop = clock.every(LOOK_MS, () => this.#look())
+    this.#stop = clock.every(POLL_MS, () => this.#rebalance())
   }
 
   /** Number of connected gateways in the cluster, up to a second old. */
@@ -41,7 +41,7 @@ export class GatewayBalance {
     this.#stop()
   }
 
-  #look(): void {
+  #rebalance(): void {
     const { here, all, share } = this.#gateways.spread()
     this.#fleetSize = all
     const surplus = here - Math.ceil(share)

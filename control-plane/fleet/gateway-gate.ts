@@ -1,5 +1,5 @@
 import { BoundedMap } from '#shared/bounded-map.ts'
-import { kindOf, type Kind } from '#shared/definitions/kinds.ts'
+import { parseKind, type Kind } from '#shared/definitions/kinds.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { FairShares } from '#shared/fair-shares.ts'
 import { GATEWAYS_MAX, REPORT_MS } from '#shared/limits.ts'
@@ -28,7 +28,7 @@ const LABELS_MAX = 64
 const LABEL_CHARS_MAX = 64
 
 /** What a node drops if the sender's group does not have it. `logouts` are also dropped if a token has reported too many. */
-export type Dropped = 'usage' | 'records' | 'status' | 'logouts'
+export type DroppedKind = 'usage' | 'records' | 'status' | 'logouts'
 
 /** The budgets of gateways. Tests may use lower ones. */
 export type GatewayBounds = {
@@ -45,7 +45,7 @@ type GatewayGateOptions = {
   readonly bounds: GatewayBounds & { readonly catchUpMs: number }
   readonly groups: { readonly scopes: GroupScopes; settled(): Promise<void> }
   readonly gateways: Pick<GatewayRegistry, 'status'>
-  readonly metrics: { onDropped(what: Dropped, count: number): void }
+  readonly metrics: { onDropped(what: DroppedKind, count: number): void }
 }
 
 /**
@@ -75,17 +75,17 @@ export class GatewayGate {
 
   /** Charges a call before its body is read. Throws OVERLOADED. */
   admitCall(sender: Sender, type: string, bytes: number): void {
-    this.#spend(this.#bytesOf(type), sender, Math.max(MESSAGE_BYTES_MIN, bytes))
+    this.#spend(this.#byteBudget(type), sender, Math.max(MESSAGE_BYTES_MIN, bytes))
   }
 
   /** Charges an admitted call more, for what its body has turned out to contain. */
   chargeCall(sender: Sender, type: string, bytes: number): void {
-    this.#bytesOf(type).spend(sender, bytes, this.#options.clock.monotonic())
+    this.#byteBudget(type).spend(sender, bytes, this.#options.clock.monotonic())
   }
 
   /** Charges lines that were read from a link. Returns how many milliseconds to wait before reading more. */
   chargeLink(sender: Sender, bytes: number): number {
-    const [budget, nowMs] = [this.#bytesOf('link'), this.#options.clock.monotonic()]
+    const [budget, nowMs] = [this.#byteBudget('link'), this.#options.clock.monotonic()]
     budget.spend(sender, Math.max(MESSAGE_BYTES_MIN, bytes), nowMs)
     return budget.waitMs(sender, nowMs)
   }
@@ -146,7 +146,7 @@ export class GatewayGate {
   /** Like `isInScope`, for a key such as `Upstream/pets`, or `Api/shop/0` for a part of a definition. */
   isKeyInScope(sender: Sender, key: string): boolean {
     const [prefix = '', name = ''] = key.split('/')
-    const kind = kindOf(prefix)
+    const kind = parseKind(prefix)
     return kind !== null && this.isInScope(sender, kind, name)
   }
 
@@ -167,7 +167,7 @@ export class GatewayGate {
     return foreign
   }
 
-  countDropped(what: Dropped, count: number): void {
+  countDropped(what: DroppedKind, count: number): void {
     if (count > 0) this.#options.metrics.onDropped(what, count)
   }
 
@@ -201,7 +201,7 @@ export class GatewayGate {
     this.#reportSizes.delete(name)
   }
 
-  #bytesOf(type: string): RateBudget {
+  #byteBudget(type: string): RateBudget {
     const budget =
       this.#bytes.get(type) ?? new RateBudget(this.#options.bounds.gatewayBytesPerSecond)
     this.#bytes.set(type, budget)

@@ -91,7 +91,7 @@ export class GatewayRegistry {
       plane: options.plane,
       size: () => this.#own.size,
       list: () => this.#published(),
-      entry: (name) => this.#entryOf(name, performance.now()),
+      entry: (name) => this.#buildEntry(name, performance.now()),
       onList: (node, gateways) => this.#onList(node, gateways),
       onDelta: (node, news) => this.#onDelta(node, news),
     })
@@ -110,7 +110,7 @@ export class GatewayRegistry {
     token: string | null = null,
     group = DEFAULT_GROUP,
   ): () => void {
-    const gateway = this.#know(name)
+    const gateway = this.#register(name)
     gateway.isWatcher = true
     gateway.labels = labels
     gateway.token = token
@@ -132,7 +132,7 @@ export class GatewayRegistry {
 
   /** Registers the watch of a gateway. Call the returned function when the watch ends. */
   watchedBy(name: string, watcher: GatewayWatcher): () => void {
-    const gateway = this.#know(name)
+    const gateway = this.#register(name)
     const { watchers } = gateway
     watchers.add(watcher)
     gateway.sentOnAt = Number.NEGATIVE_INFINITY
@@ -140,19 +140,19 @@ export class GatewayRegistry {
   }
 
   /** Sends the gateways that watch this node a line that is not a change, unless `lineOf` returns null. Returns their groups by name. */
-  tell(lineOf: (group: string) => Buffer | null): Map<string, string> {
-    const told = new Map<string, string>()
+  broadcast(lineOf: (group: string) => Buffer | null): Map<string, string> {
+    const reported = new Map<string, string>()
     for (const { name, group, watchers } of this.#own.values()) {
       const line = watchers.size > 0 ? lineOf(group) : null
       if (line === null) continue
-      told.set(name, group)
+      reported.set(name, group)
       for (const watcher of watchers) watcher.mark(line)
     }
-    return told
+    return reported
   }
 
   /** Sends a line to one gateway, if it watches this node. Only one of its watches gets it, so that it acts once. */
-  tellOne(name: string, line: Buffer): void {
+  sendTo(name: string, line: Buffer): void {
     const watchers = [...(this.#own.get(name)?.watchers ?? [])]
     watchers.at(-1)?.mark(line)
   }
@@ -187,7 +187,7 @@ export class GatewayRegistry {
 
   /** Records the report of a gateway. If its config differs from this node's, the gateway gets a new snapshot. */
   report(name: string, report: GatewayReport, sender?: Sender): void {
-    const gateway = this.#know(name)
+    const gateway = this.#register(name)
     if (!gateway.isWatcher && sender !== undefined) {
       gateway.group = sender.group
       gateway.token = sender.token
@@ -206,7 +206,7 @@ export class GatewayRegistry {
     if (before !== null && isSameButProgress(before, report))
       this.#gossip.progressed(name, before, report)
     else this.#gossip.changed(name)
-    this.#tell(name)
+    this.#notify(name)
   }
 
   /** All known gateways of the cluster, by name. */
@@ -231,7 +231,7 @@ export class GatewayRegistry {
    * has expired.
    */
   status(name: string): GatewayStatus | null {
-    const best = this.#bestOf(name, performance.now())
+    const best = this.#selectBestStatus(name, performance.now())
     if (best === null || best.connected) return best
     const keptMs = Math.min(this.#forgetAfterMs, best.report?.forgetAfterMs ?? Infinity)
     return best.gone === 'forgotten' || best.lastReportMs > keptMs ? null : best
@@ -256,9 +256,9 @@ export class GatewayRegistry {
     for (const watcher of this.#own.get(gateway)?.watchers ?? []) watcher.mark(encodeLine(line))
   }
 
-  #bestOf(name: string, now: number): GatewayStatus | null {
+  #selectBestStatus(name: string, now: number): GatewayStatus | null {
     const own = this.#own.get(name)
-    let best = own === undefined ? null : this.#statusOf(own, now)
+    let best = own === undefined ? null : this.#buildStatus(own, now)
     const absent = this.#absent.get(name, now)
     if (absent !== null && (best === null || isBetter(absent, best))) best = absent
     for (const node of this.#nodes.values()) {
@@ -280,7 +280,7 @@ export class GatewayRegistry {
    * have responded, or on timeout.
    */
   async refresh(timeoutMs: number): Promise<void> {
-    for (const [node, names] of await this.#options.plane.gateways.ask(timeoutMs)) {
+    for (const [node, names] of await this.#options.plane.gateways.query(timeoutMs)) {
       const now = performance.now()
       const remote = this.#nodes.get(node) ?? { heardAt: now, gateways: new Map() }
       remote.heardAt = now
@@ -290,7 +290,7 @@ export class GatewayRegistry {
         // The node's next note contains what the gateway serves.
         const status = { name, group, node, connected: true, lastReportMs: 0, report: null }
         remote.gateways.set(name, { status, heardAt: now })
-        this.#tell(name)
+        this.#notify(name)
       }
     }
   }
@@ -318,7 +318,7 @@ export class GatewayRegistry {
     for (const watcher of gateway.watchers) watcher.reset()
   }
 
-  #know(name: string): OwnGateway {
+  #register(name: string): OwnGateway {
     const known = this.#own.get(name)
     if (known !== undefined) return known
     if (this.#own.size >= GATEWAYS_MAX) this.#forgetLongestSilent()
@@ -339,7 +339,7 @@ export class GatewayRegistry {
     return gateway
   }
 
-  #statusOf(own: OwnGateway, now: number): GatewayStatus {
+  #buildStatus(own: OwnGateway, now: number): GatewayStatus {
     const status = {
       name: own.name,
       node: this.#options.plane.self.name,
@@ -361,10 +361,10 @@ export class GatewayRegistry {
 
   #changed(name: string): void {
     this.#gossip.changed(name)
-    this.#tell(name)
+    this.#notify(name)
   }
 
-  #tell(name: string): void {
+  #notify(name: string): void {
     if (this.#listeners.size === 0) return
     const status = this.status(name)
     for (const listener of this.#listeners) listener(name, status)
@@ -374,14 +374,14 @@ export class GatewayRegistry {
   #published(): readonly GatewayStatus[] {
     const now = performance.now()
     const names = new Set([...this.#own.keys(), ...this.#absent.names()])
-    return [...names].flatMap((name) => this.#entryOf(name, now) ?? [])
+    return [...names].flatMap((name) => this.#buildEntry(name, now) ?? [])
   }
 
-  #entryOf(name: string, now: number): GatewayStatus | null {
+  #buildEntry(name: string, now: number): GatewayStatus | null {
     const own = this.#own.get(name)
     const absent = this.#absent.get(name, now)
     if (own === undefined) return absent
-    const status = this.#statusOf(own, now)
+    const status = this.#buildStatus(own, now)
     // Another node may have newer data about a gateway.
     return absent !== null && isBetter(absent, status) ? absent : status
   }
@@ -398,13 +398,13 @@ export class GatewayRegistry {
     }
     for (const [name, { status }] of remote.gateways) {
       const old = before?.get(name)?.status
-      if (wasSilent || old === undefined || isChanged(old, status)) this.#tell(name)
+      if (wasSilent || old === undefined || isChanged(old, status)) this.#notify(name)
     }
     // A node that no longer lists a gateway has lost it in a restart.
     for (const [name, { status, heardAt }] of before ?? []) {
       if (remote.gateways.has(name)) continue
       this.#absent.note(status, heardAt)
-      this.#tell(name)
+      this.#notify(name)
     }
   }
 
@@ -420,7 +420,7 @@ export class GatewayRegistry {
       else if (old !== undefined || gateways.size < GATEWAYS_MAX) gateways.set(status.name, entry)
       if (entry === null && old !== undefined) this.#absent.note(old.status, old.heardAt)
       if (entry === null || old === undefined || isChanged(old.status, status))
-        this.#tell(status.name)
+        this.#notify(status.name)
     }
     let isUnderstood = true
     for (const { progress, names } of progressed) {
@@ -433,7 +433,7 @@ export class GatewayRegistry {
         }
         const status = { ...old, report: { ...old.report, revision, hash, routes } }
         gateways.set(name, { status, heardAt: now })
-        if (isChanged(old, status)) this.#tell(name)
+        if (isChanged(old, status)) this.#notify(name)
       }
     }
     return isUnderstood
@@ -452,7 +452,7 @@ export class GatewayRegistry {
   remember(status: GatewayStatus): void {
     const wasKnown = this.status(status.name) !== null
     this.#absent.noteReported(status, performance.now() - status.lastReportMs)
-    if (wasKnown !== (this.status(status.name) !== null)) this.#tell(status.name)
+    if (wasKnown !== (this.status(status.name) !== null)) this.#notify(status.name)
   }
 
   /** Called every few seconds. Publishes the list again, and detects silent gateways and nodes. */
@@ -461,7 +461,7 @@ export class GatewayRegistry {
     for (const own of this.#own.values()) {
       const silentMs = now - own.heardAt
       if (own.watches === 0 && silentMs > this.#forgetAfterMs) this.#own.delete(own.name)
-      if (silentMs > GATEWAYS_NODE_SILENT_MS) this.#tell(own.name)
+      if (silentMs > GATEWAYS_NODE_SILENT_MS) this.#notify(own.name)
     }
     this.#absent.sweep(now, this.#forgetAfterMs)
     for (const [name, node] of this.#nodes) {
@@ -470,7 +470,7 @@ export class GatewayRegistry {
       if (silentMs <= GATEWAYS_NODE_SILENT_MS) continue
       for (const [gateway, { status, heardAt }] of node.gateways) {
         this.#absent.note(status, heardAt)
-        this.#tell(gateway)
+        this.#notify(gateway)
       }
     }
     this.#gossip.sendList()

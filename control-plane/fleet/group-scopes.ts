@@ -3,15 +3,15 @@ import { definitionKey } from '#shared/changes.ts'
 import type { Definition, DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
 import { hasGroup } from '#shared/groups.ts'
 import { runInSlices } from '#shared/process/slices.ts'
-import { GroupIndex, hashed, type Moved } from '#shared/routing/groups/group-index.ts'
+import { GroupIndex, hashed, type MovedKey } from '#shared/routing/groups/group-index.ts'
 import {
   allowedGroups,
-  audienceKeyOf,
+  extractAudienceKey,
   isCredential,
   parseAudience,
   type FindDefinition,
 } from '#shared/routing/groups/credential-groups.ts'
-import { CONSUMERS, groupsOf, plansAssignedBy } from '#shared/routing/groups/references.ts'
+import { CONSUMERS, servingGroups, plansAssignedBy } from '#shared/routing/groups/references.ts'
 import { quotasGivenBy } from '#shared/callers/quota-count.ts'
 import type { Clock } from '../clock.ts'
 import type { StateReader } from '../ports.ts'
@@ -61,11 +61,11 @@ export class GroupScopes {
   /** Whether a definition is within the scope of a group. */
   includes(group: string, kind: Kind, name: string): boolean {
     if (kind !== 'Consumer') return this.#includesKey(group, definitionKey(kind, name))
-    return this.versionsOf(group, kind, name).next().done !== true
+    return this.listVersions(group, kind, name).next().done !== true
   }
 
   /** The versions of a definition that the gateways of a group may serve. The stable one comes first. */
-  *versionsOf(group: string, kind: Kind, name: string): Generator<DefinitionInput> {
+  *listVersions(group: string, kind: Kind, name: string): Generator<DefinitionInput> {
     const key = definitionKey(kind, name)
     if (kind === 'Consumer' && !this.#includesKey(group, CONSUMERS)) return
     const stable = this.#options.plane.state.get(kind, name)
@@ -82,7 +82,7 @@ export class GroupScopes {
     const { kind, name, spec } = definition
     if (kind !== 'Consumer') return hasGroup(index.groupsOf(definitionKey(kind, name)), group)
     if (hasGroup(allowedGroups(spec, index.find), group)) return true
-    return this.#retained(group, audienceKey(audienceKeyOf(JSON.stringify(spec)))).length > 0
+    return this.#retained(group, audienceKey(extractAudienceKey(JSON.stringify(spec)))).length > 0
   }
 
   /** The Plans that plugins in a group add to those of a Consumer, such as by the scopes of a token. */
@@ -101,7 +101,7 @@ export class GroupScopes {
 
   /** Records the effects of a revision. `consumers`: those that it has replaced or deleted. `regrouped`: the audiences that it has moved. */
   record(
-    moved: readonly Moved[],
+    moved: readonly MovedKey[],
     consumers: readonly (Pick<Version, 'text' | 'groups'> & { readonly name: string })[] = [],
     regrouped: readonly { readonly key: string; readonly before: readonly string[] }[] = [],
   ): void {
@@ -122,13 +122,13 @@ export class GroupScopes {
   }
 
   /** Starts over after the state was replaced. `moved` places all definitions. */
-  reset(moved: readonly Moved[]): void {
+  reset(moved: readonly MovedKey[]): void {
     this.#staged.clear()
     this.#recalled = null
     this.record(moved)
   }
 
-  /** Adds the recent changes that this process has not applied itself, from the history. Rejects like `StateReader.historyOf`. */
+  /** Adds the recent changes that this process has not applied itself, from the history. Rejects like `StateReader.readHistory`. */
   recall(): Promise<void> {
     return (this.#recalled ??= this.#readHistory().catch((error: unknown) => {
       this.#recalled = null
@@ -141,7 +141,7 @@ export class GroupScopes {
     const replaced: { readonly definition: Definition; readonly ageMs: number }[] = []
     // One revision at a time, because each may be large.
     for (let before = plane.state.revision + 1, left = RECALLED_CHANGES_MAX; left > 0;) {
-      const [record] = await plane.state.historyOf({ before, limit: 1 })
+      const [record] = await plane.state.readHistory({ before, limit: 1 })
       const ageMs = Math.max(0, clock.now() - (record?.atMs ?? 0))
       if (record === undefined || ageMs > LATE_REPORT_MS_MAX) break
       for (const { before: definition } of record.changes)
@@ -169,7 +169,7 @@ export class GroupScopes {
       const referring = [...index().groupsOf(key), ...earlier.groupsOf(key)]
       const groups = isCredential(definition)
         ? allowedGroups(definition.spec, findEarlier)
-        : (groupsOf(definition) ?? referring)
+        : (servingGroups(definition) ?? referring)
       this.#retain(key, { text: JSON.stringify(definition), groups }, ageMs)
       const staged = stagedIn(definition)
       if (staged !== null) this.#retain(staged.key, staged.version, ageMs)
@@ -228,7 +228,7 @@ function affectsUsage(definition: Definition): boolean {
   return quotasGivenBy(definition).length + plansAssignedBy(definition).length > 0
 }
 
-/** The key that stands for the Consumers with a key of `audienceKeyOf`. */
+/** The key that stands for the Consumers with a key of `extractAudienceKey`. */
 function audienceKey(key: string): string {
   return definitionKey('audience', key)
 }

@@ -5,7 +5,7 @@ import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
-import type { Entitled, Source } from '#shared/callers/entitlements.ts'
+import type { MergedEntitlements, Source } from '#shared/callers/entitlements.ts'
 import {
   EVERYWHERE,
   mergeLimits,
@@ -55,13 +55,13 @@ type RouteLocation = { readonly api: string; readonly path: string; readonly id:
  */
 export class HeldLimits {
   readonly #caller: Caller
-  readonly #entitled: Entitled
+  readonly #entitled: MergedEntitlements
   readonly #given: GivenLimits
   /** Whether the Consumer's limits or access rules can differ between routes of one API. */
-  readonly #tellsRoutes: boolean
+  readonly #distinguishesRoutes: boolean
   readonly #held = new Map<string, HeldLimit>()
 
-  constructor(caller: Caller, entitled: Entitled) {
+  constructor(caller: Caller, entitled: MergedEntitlements) {
     this.#caller = caller
     this.#entitled = entitled
     const limits = entitled.limits.map(({ limit }) => limit)
@@ -71,7 +71,7 @@ export class HeldLimits {
     }
     const access = entitled.access?.map(({ rule }) => rule) ?? []
     const rules = [...access, ...limits.flatMap(({ only = [] }) => only)]
-    this.#tellsRoutes =
+    this.#distinguishesRoutes =
       limits.some(countsByRoute) || rules.some(({ routes }) => routes !== undefined)
   }
 
@@ -79,11 +79,11 @@ export class HeldLimits {
   addApi(api: string, spec: ApiSpec, defaults: PluginSet | null): void {
     const access = this.#entitled.access?.map(({ rule }) => rule)
     const ofApi = mergePlugins(defaults, spec.plugins)
-    const isTold = this.#tellsRoutes || listRateLimits(ofApi).some(countsByRoute)
+    const isReported = this.#distinguishesRoutes || listRateLimits(ofApi).some(countsByRoute)
     let isPlainDone = false
     for (const [at, route] of spec.routes.entries()) {
       // Most routes inherit everything from their API. We check one of them for all, because there may be a million.
-      const isPlain = route.plugins === undefined && !isTold
+      const isPlain = route.plugins === undefined && !isReported
       if (isPlain && isPlainDone) continue
       isPlainDone ||= isPlain
       const place = { api, path: route.path, id: `${api}/${at}` }
@@ -106,7 +106,7 @@ export class HeldLimits {
       if (this.#isExempt(limit)) return []
       const places = held.filter((each) => each.limit === limit)
       if (places.length > 0) return places
-      const counters = this.#countersOf(limit, null)
+      const counters = this.#findCounters(limit, null)
       return [{ limit, from, bucket: limit.bucket ?? EVERYWHERE, counters }]
     })
     return [...given, ...held.filter(({ from }) => from.type === 'api')]
@@ -117,7 +117,7 @@ export class HeldLimits {
     if (limit.unlimited === true || !isNamed(limit.only, place) || this.#isExempt(limit)) return
     if (given === undefined && (!countsCallers(limit) || isTaken(takenBy, place))) return
     const bucket = limit.bucket ?? usual
-    const counters = this.#countersOf(limit, place)
+    const counters = this.#findCounters(limit, place)
     const id = JSON.stringify([bucket, limit.name, limit.limit, limit.windowMs, counters])
     if (this.#held.has(id)) return
     const from = given?.from ?? ({ type: 'api', name: place.api } as const)
@@ -137,13 +137,13 @@ export class HeldLimits {
     )
   }
 
-  #countersOf(limit: RateLimitSpec, place: RouteLocation | null): readonly HeldCounter[] | null {
+  #findCounters(limit: RateLimitSpec, place: RouteLocation | null): readonly HeldCounter[] | null {
     if (limit.unlimited === true) return null
-    const parts = partsOf(limit)
+    const parts = listParts(limit)
     const { keys = [] } = this.#caller.spec.credentials ?? {}
     const counters: HeldCounter[] = []
     for (const apiKey of parts.includes('key') ? keys : [null]) {
-      const key = parts.flatMap((part) => this.#textOf(part, place, apiKey) ?? [])
+      const key = parts.flatMap((part) => this.#deriveKeyText(part, place, apiKey) ?? [])
       if (key.length < parts.length) return null
       counters.push({ credential: apiKey?.name ?? null, key })
     }
@@ -151,7 +151,11 @@ export class HeldLimits {
   }
 
   /** Returns the text that gateways derive for the Consumer. Undefined if it depends on the request. */
-  #textOf(part: Part, place: RouteLocation | null, apiKey: ApiKey | null): string | undefined {
+  #deriveKeyText(
+    part: Part,
+    place: RouteLocation | null,
+    apiKey: ApiKey | null,
+  ): string | undefined {
     if (part === 'consumer') return this.#caller.name
     if (part === 'key') return typeof apiKey?.hash === 'string' ? apiKey.hash : undefined
     if (part === 'api') return place?.api
@@ -164,17 +168,17 @@ export class HeldLimits {
 
 type Part = Exclude<NonNullable<RateLimitSpec['by']>, readonly unknown[]>
 
-function partsOf({ by = 'consumer' }: RateLimitSpec): readonly Part[] {
+function listParts({ by = 'consumer' }: RateLimitSpec): readonly Part[] {
   return [by].flat()
 }
 
 function countsByRoute(limit: RateLimitSpec): boolean {
-  return partsOf(limit).includes('route')
+  return listParts(limit).includes('route')
 }
 
 /** Whether a route's limit counts Consumers separately. */
 function countsCallers(limit: RateLimitSpec): boolean {
-  return partsOf(limit).some(
+  return listParts(limit).some(
     (part) =>
       part === 'consumer' || part === 'key' || (typeof part === 'object' && 'label' in part),
   )

@@ -9,7 +9,7 @@ import { readCounted } from '#shared/callers/quota-count.ts'
 import { periodEnd } from '#shared/callers/quota-period.ts'
 import { sleep, type Clock } from '../clock.ts'
 import type { ControlPlane, UsageStep } from '../ports.ts'
-import { entitlementsOf } from './consumer-usage.ts'
+import { resolveEntitlements } from './consumer-usage.ts'
 
 /** Unsent alerts of one node. Beyond this, alerts are dropped and the loss is logged. */
 const ALERTS_WAITING_MAX = 1_000
@@ -39,7 +39,7 @@ type Alert = {
   readonly periodEndsAt: string | null
 }
 
-function periodTold(
+function describePeriod(
   quota: QuotaSpec,
   startMs: number,
 ): Pick<Alert, 'periodStartedAt' | 'periodEndsAt'> {
@@ -82,7 +82,7 @@ export class QuotaAlerts {
     this.#sender = new AlertSender(options)
     this.#stop = options.plane.usage.onGrown((steps) => {
       const alerts: Alert[] = []
-      for (const step of steps) this.#look(step, alerts)
+      for (const step of steps) this.#checkThresholds(step, alerts)
       if (alerts.length === 0) return
       for (const notify of options.services.findAll('quotaAlertSubscriber')) notify(alerts)
     })
@@ -96,9 +96,9 @@ export class QuotaAlerts {
   /**
    * Adds the thresholds that a step has reached to `alerts`, and sends them to the URL of the quota, if there is one.
    */
-  #look(step: UsageStep, alerts: Alert[]): void {
+  #checkThresholds(step: UsageStep, alerts: Alert[]): void {
     const { quota: name, key, group } = readCounted(step.quota)
-    const quota = this.#quotaOf(step.consumer, name)
+    const quota = this.#findQuota(step.consumer, name)
     if (quota?.alerts === undefined) return
     const { percents, url } = quota.alerts
     for (const percent of percents) {
@@ -113,7 +113,7 @@ export class QuotaAlerts {
         percent,
         limit: quota.limit,
         used: step.used,
-        ...periodTold(quota, step.startMs),
+        ...describePeriod(quota, step.startMs),
       }
       alerts.push(alert)
       if (url === undefined) continue
@@ -123,11 +123,11 @@ export class QuotaAlerts {
   }
 
   /** The quota of the Consumer or its Plans. Only gateways know the quotas of routes. */
-  #quotaOf(consumer: string, name: string): QuotaSpec | undefined {
+  #findQuota(consumer: string, name: string): QuotaSpec | undefined {
     const { state } = this.#options.plane
     const found = state.get('Consumer', consumer)
     if (found?.kind !== 'Consumer') return undefined
-    return entitlementsOf(state, found).quotas.find(({ quota }) => quota.name === name)?.quota
+    return resolveEntitlements(state, found).quotas.find(({ quota }) => quota.name === name)?.quota
   }
 }
 

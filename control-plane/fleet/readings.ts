@@ -15,7 +15,7 @@ export const READINGS_WAITING_MAX = 100
 type ReadingServiceOptions = {
   readonly plane: Pick<ControlPlane, 'gateways'>
   readonly clock: Pick<Clock, 'after'>
-  readonly gateways: Pick<GatewayRegistry, 'tell'>
+  readonly gateways: Pick<GatewayRegistry, 'broadcast'>
 }
 
 /** A read request to this node's gateways, pending until all have responded. */
@@ -53,8 +53,8 @@ export class ReadingService {
   }
 
   /** Records the response of a gateway. Ignores late responses. */
-  answered(ask: string, { gateway, readings }: GatewayReadings): void {
-    const pending = this.#pending.get(ask)
+  recordResponse(queryId: string, { gateway, readings }: GatewayReadings): void {
+    const pending = this.#pending.get(queryId)
     const group = pending?.silent.get(gateway)
     if (pending === undefined || group === undefined) return
     pending.silent.delete(gateway)
@@ -71,27 +71,27 @@ export class ReadingService {
       const detail = `${READINGS_WAITING_MAX} requests to gateways are already pending (READINGS_WAITING_MAX).`
       throw new RaftwayError('OVERLOADED', detail)
     }
-    const ask = randomUUID()
-    const asked = new Map<string, readonly GroupCounter[]>()
+    const queryId = randomUUID()
+    const requested = new Map<string, readonly GroupCounter[]>()
     const lines = new Map<string, Buffer>()
-    const silent = this.#options.gateways.tell((group) => {
-      if (!asked.has(group)) {
+    const silent = this.#options.gateways.broadcast((group) => {
+      if (!requested.has(group)) {
         const own = counters.filter(({ groups }) => hasGroup(groups, group))
-        asked.set(group, own)
+        requested.set(group, own)
         const names = own.map(({ groups: _groups, ...name }) => name)
         if (own.length > 0)
-          lines.set(group, encodeLine({ type: 'read-counters', ask, counters: names }))
+          lines.set(group, encodeLine({ type: 'read-counters', ask: queryId, counters: names }))
       }
       return lines.get(group) ?? null
     })
     const readings: GatewayReadings[] = []
     if (silent.size === 0) return readings
     const { promise, resolve } = Promise.withResolvers<void>()
-    this.#pending.set(ask, { silent, counters, asked, readings, done: resolve })
+    this.#pending.set(queryId, { silent, counters, asked: requested, readings, done: resolve })
     const cancel = this.#options.clock.after(READINGS_MS_MAX, resolve)
     await promise
     cancel()
-    this.#pending.delete(ask)
+    this.#pending.delete(queryId)
     return readings
   }
 }

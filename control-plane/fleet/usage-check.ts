@@ -18,37 +18,38 @@ type Consumer = Extract<DefinitionInput, { kind: 'Consumer' }>
  */
 export function isPossibleCount(scopes: GroupScopes, group: string, count: UsageCount): boolean {
   const [name, api] = readCounted(count.quota).quota.split('@')
-  for (const consumer of scopes.versionsOf(group, 'Consumer', count.consumer)) {
+  for (const consumer of scopes.listVersions(group, 'Consumer', count.consumer)) {
     if (consumer.kind !== 'Consumer') continue
     const counted = api === undefined ? name : `${name}@${api}`
     const fits = (quota: QuotaSpec): boolean =>
       quota.name === name &&
-      hasPeriodOf(count, quota) &&
+      hasPeriod(count, quota) &&
       namesOfCounts(counted ?? '', quota, consumer).includes(count.quota)
     const own =
       api === undefined ? consumer.spec.quotas?.find((each) => each.name === name) : undefined
     // The Consumer's own quota replaces those of its Plans.
     if (own !== undefined && fits(own)) return true
     if (own !== undefined) continue
-    for (const source of sourcesOf(scopes, group, consumer, api))
+    for (const source of listQuotaSources(scopes, group, consumer, api))
       if (quotasGivenBy(source).some(fits)) return true
   }
   return false
 }
 
 /** The definitions that may give a Consumer a quota: those of a route if `api` is given, and otherwise Plans. */
-function* sourcesOf(
+function* listQuotaSources(
   scopes: GroupScopes,
   group: string,
   { spec }: Consumer,
   api: string | undefined,
 ): Generator<DefinitionInput> {
   if (api === undefined) {
-    for (const plan of spec.plans ?? []) yield* scopes.versionsOf(group, 'Plan', plan)
-    for (const plan of scopes.assignablePlans(group)) yield* scopes.versionsOf(group, 'Plan', plan)
+    for (const plan of spec.plans ?? []) yield* scopes.listVersions(group, 'Plan', plan)
+    for (const plan of scopes.assignablePlans(group))
+      yield* scopes.listVersions(group, 'Plan', plan)
   } else if (scopes.includes(group, 'Api', api)) {
-    yield* scopes.versionsOf(group, 'Api', api)
-    yield* scopes.versionsOf(group, 'Defaults', 'default')
+    yield* scopes.listVersions(group, 'Api', api)
+    yield* scopes.listVersions(group, 'Defaults', 'default')
   }
 }
 
@@ -62,7 +63,7 @@ function namesOfCounts(
   return [...credentialNames(spec), name].map((credential) => `${counted}/${credential}`)
 }
 
-function hasPeriodOf({ startMs, periodMs }: UsageCount, quota: QuotaSpec): boolean {
+function hasPeriod({ startMs, periodMs }: UsageCount, quota: QuotaSpec): boolean {
   if (startMs === null) return periodMs === quota.everyMs
   const lengthMs = Math.min(periodEnd(quota, startMs) - startMs, Number.MAX_SAFE_INTEGER)
   return calendarStart(quota, startMs) === startMs && periodMs === lengthMs

@@ -1,6 +1,6 @@
 import { unreachable } from '#shared/assert.ts'
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
-import { levelOf } from '#shared/features.ts'
+import { knownFeatureLevel } from '#shared/features.ts'
 import type { Logger } from '#shared/logger.ts'
 import { runToEnd } from '#shared/steps.ts'
 import { nextTurn, type Clock } from '../clock.ts'
@@ -21,7 +21,7 @@ import { decodeConfChange, type ConfChange } from '../raft/raw-node.ts'
 import { decodeInSteps } from '../state-machine/command.ts'
 import { levelOfCommand } from '../state-machine/feature-level.ts'
 import type { WindowBounds } from '../state-machine/idempotency.ts'
-import { ReplicatedState, type Applied } from '../state-machine/state.ts'
+import { ReplicatedState, type ApplyEffect } from '../state-machine/state.ts'
 import type { UsageApplied } from '../state-machine/usage.ts'
 import { decodeMemberContext } from './membership/member-change.ts'
 import { inSlices, SMALL_WRITE_BYTES, SMALL_WRITE_OPERATIONS } from './slices.ts'
@@ -35,7 +35,7 @@ const NOTHING: AppliedRecord[] = []
 export type ApplierHooks = {
   applyConfChange(change: ConfChange): ConfState
   /** Returns the command for an entry's data if this node proposed it and still has it. Null: decode the data. */
-  readonly takeProposed?: (data: Uint8Array) => WriteCommand | null
+  readonly consumeProposed?: (data: Uint8Array) => WriteCommand | null
   onWrite(command: WriteCommand, result: WriteResult): void
   onChange(change: AppliedChange): void
   onMembership(request: string | null): void
@@ -146,7 +146,7 @@ export class Applier {
   #applyEntry(entry: Entry): readonly AppliedRecord[] | Promise<readonly AppliedRecord[]> {
     if (entry.type !== 'normal') return this.#applyMembership(entry)
     if (entry.data.length === 0) return []
-    const proposed = this.#hooks.takeProposed?.(entry.data) ?? null
+    const proposed = this.#hooks.consumeProposed?.(entry.data) ?? null
     if (proposed !== null) return this.#applyCommand(proposed, entry)
     const steps = this.#decode(entry)
     if (entry.data.length <= SMALL_WRITE_BYTES) return this.#applyCommand(runToEnd(steps), entry)
@@ -166,7 +166,7 @@ export class Applier {
         return this.#applyWrite(command, entry, used)
       case 'member':
         // The member may have been removed before this entry. It must not be added again.
-        if (!membersOf(this.#confState).has(command.address.id)) return used
+        if (!listMembers(this.#confState).has(command.address.id)) return used
         this.#state.applyMember(command.address)
         this.#hooks.onMembership(null)
         return [...used, { type: 'member', address: command.address }]
@@ -192,7 +192,7 @@ export class Applier {
       if (!isRaftwayError(error, 'VERSION_TOO_OLD')) throw error
       const newest = [...this.#state.members.values()].reduce(
         (best: NodeAddress | null, member) =>
-          best === null || levelOf(member) > levelOf(best) ? member : best,
+          best === null || knownFeatureLevel(member) > knownFeatureLevel(best) ? member : best,
         null,
       )
       const by =
@@ -213,15 +213,17 @@ export class Applier {
     used: readonly AppliedRecord[],
   ): readonly AppliedRecord[] | Promise<readonly AppliedRecord[]> {
     if (command.operations.length <= SMALL_WRITE_OPERATIONS && data.length <= SMALL_WRITE_BYTES) {
-      return this.#tell(command, this.#state.apply(command, index), used)
+      return this.#notifyListeners(command, this.#state.apply(command, index), used)
     }
     const steps = this.#state.applyInSteps(command, index)
-    return inSlices(this.#clock, steps).then((applied) => this.#tell(command, applied, used))
+    return inSlices(this.#clock, steps).then((applied) =>
+      this.#notifyListeners(command, applied, used),
+    )
   }
 
-  #tell(
+  #notifyListeners(
     command: WriteCommand,
-    { result, change, records }: Applied,
+    { result, change, records }: ApplyEffect,
     used: readonly AppliedRecord[],
   ): readonly AppliedRecord[] {
     // Notify watchers first: a writer that receives its result may query what watchers have seen.
@@ -235,9 +237,9 @@ export class Applier {
     const change = decodeConfChange(entry)
     const context = decodeMemberContext(change.context)
     const records: AppliedRecord[] = []
-    const before = membersOf(this.#confState)
+    const before = listMembers(this.#confState)
     this.#confState = this.#hooks.applyConfChange(change)
-    const after = membersOf(this.#confState)
+    const after = listMembers(this.#confState)
     const address = context?.address ?? null
     if (address !== null && after.has(address.id)) {
       this.#state.applyMember(address)
@@ -253,7 +255,7 @@ export class Applier {
 }
 
 /** All voters and learners, of both halves of a joint membership. */
-export function membersOf(confState: ConfState): ReadonlySet<NodeId> {
+export function listMembers(confState: ConfState): ReadonlySet<NodeId> {
   return new Set([
     ...confState.voters,
     ...confState.learners,

@@ -40,7 +40,7 @@ export function keepBootstrapped(
   node: {
     readonly raw: RawNode
     readonly applier: Applier
-    readonly gate: Pick<FeatureGate, 'taken'>
+    readonly gate: Pick<FeatureGate, 'markProposed'>
   },
 ): () => void {
   const { bootstrap: port, clock, logger } = options
@@ -62,7 +62,7 @@ export function keepBootstrapped(
     }
     const command = { type: 'access', access } as const
     if (raw.propose([encodeCommand(command)]) !== 'ok') return
-    gate.taken(command)
+    gate.markProposed(command)
     proposedIn = raw.term
     logger.info({ audit: true, action: 'bootstrap-token-made' }, 'the bootstrap token was created')
   })

@@ -9,7 +9,7 @@ import type {
   Transport,
 } from '../ports.ts'
 import type { RawNode, Status } from '../raft/raw-node.ts'
-import { levelOf } from '#shared/features.ts'
+import { knownFeatureLevel } from '#shared/features.ts'
 import type { Applier } from './applier.ts'
 import type { ConfigDigestGossip } from './config-digest-gossip.ts'
 import type { FeatureGate } from './feature-gate.ts'
@@ -37,7 +37,7 @@ export type ClusterViewOptions = {
 /** The cluster status as this node sees it: its own data and the leader's latest progress note. */
 export class ClusterView {
   readonly #options: ClusterViewOptions
-  #told: { readonly note: ProgressNote; readonly atMs: number } | null = null
+  #reported: { readonly note: ProgressNote; readonly atMs: number } | null = null
 
   constructor(options: ClusterViewOptions) {
     this.#options = options
@@ -59,7 +59,7 @@ export class ClusterView {
   onProgressNote(body: unknown): void {
     const note = progressNoteSchema.safeParse(body)
     if (!note.success || note.data.term !== this.#options.raw.term) return
-    this.#told = { note: note.data, atMs: this.#options.clock.monotonic() }
+    this.#reported = { note: note.data, atMs: this.#options.clock.monotonic() }
   }
 
   status(): ClusterStatus {
@@ -86,37 +86,38 @@ export class ClusterView {
     const { release } = this.#options.gate.members.find(({ id }) => id === member.id) ?? member
     const isSelf = member.id === this.#options.self.id
     const { confState } = this.#options.applier
-    const told = this.#toldOf(member.id)
+    const reported = this.#reportedProgress(member.id)
     const own = isSelf ? status.lastIndex : undefined
     return {
       id: member.id,
       name: member.name,
       role: confState.voters.includes(member.id) ? 'voter' : 'learner',
-      state: stateOf(member.id, isSelf, status),
+      state: memberState(member.id, isSelf, status),
       api: member.api,
       peer: member.peer,
-      matchIndex: status.progress?.get(member.id)?.match ?? own ?? told?.match ?? 0,
+      matchIndex: status.progress?.get(member.id)?.match ?? own ?? reported?.match ?? 0,
       healthy:
         isSelf ||
         (status.progress === null
-          ? (told?.healthy ?? this.#isHeard(member.id))
+          ? (reported?.healthy ?? this.#isHeard(member.id))
           : this.#isHeard(member.id)),
       lastHeardMs: isSelf ? null : this.#options.transport.lastHeardMs(member.id),
       auth: this.#options.digests.authOf(member.id),
-      disk: this.#options.digests.folderOf(member.id),
+      disk: this.#options.digests.freeSpaceOf(member.id),
       sameConfig: this.#options.digests.isSame(member.id),
       backup: this.#options.digests.backupOf(member.id),
       alarms: this.#options.digests.alarmsOf(member.id),
       version: release?.version ?? null,
-      featureLevel: levelOf({ release }),
+      featureLevel: knownFeatureLevel({ release }),
     }
   }
 
-  #toldOf(id: NodeId): ProgressNote['members'][number] | undefined {
-    const told = this.#told
+  #reportedProgress(id: NodeId): ProgressNote['members'][number] | undefined {
+    const reported = this.#reported
     const isFresh =
-      told !== null && this.#options.clock.monotonic() - told.atMs < 4 * this.#options.electionMs
-    return isFresh ? told.note.members.find((member) => member.id === id) : undefined
+      reported !== null &&
+      this.#options.clock.monotonic() - reported.atMs < 4 * this.#options.electionMs
+    return isFresh ? reported.note.members.find((member) => member.id === id) : undefined
   }
 
   /** Whether a message from the node arrived within the longest election timeout, as Raft would judge it. */
@@ -127,7 +128,7 @@ export class ClusterView {
   }
 }
 
-function stateOf(id: NodeId, isSelf: boolean, status: Status): MemberStatus['state'] {
+function memberState(id: NodeId, isSelf: boolean, status: Status): MemberStatus['state'] {
   if (id === status.leader) return 'leader'
   const isCandidate = isSelf && (status.role === 'candidate' || status.role === 'pre-candidate')
   return isCandidate ? 'candidate' : 'follower'

@@ -100,7 +100,7 @@ export class ConfigDigestGossip {
   }
 
   /** Sends this node's status note to the others. */
-  tell(): void {
+  broadcast(): void {
     const { self, auth, staysLearner, space, transport } = this.#options
     const backup = this.#options.backup?.() ?? null
     const alarms = this.#options.alarms?.list ?? []
@@ -108,7 +108,7 @@ export class ConfigDigestGossip {
     const body: DigestNote = {
       revision,
       hash,
-      room: space.look(),
+      room: space.level(),
       ...(auth && { auth }),
       ...(backup && { backup }),
       ...(staysLearner === true && { staysLearner }),
@@ -161,8 +161,8 @@ export class ConfigDigestGossip {
   }
 
   /** Free space of a member according to its latest note; null if that note is old or missing. */
-  folderOf(id: NodeId): DigestNote['room'] | null {
-    if (id === this.#options.self.id) return this.#options.space.look()
+  freeSpaceOf(id: NodeId): DigestNote['room'] | null {
+    if (id === this.#options.self.id) return this.#options.space.level()
     return this.#fresh(id)?.note.room ?? null
   }
 

@@ -191,7 +191,7 @@ export class ConsensusLoop {
       this.#deliver(first.responses)
       return
     }
-    const batch = this.#takeAppends()
+    const batch = this.#dequeueAppends()
     const entries = mergeEntries(batch)
     for (const message of batch) if (message.hardState !== null) this.#newest = message.hardState
     const mustSync =
@@ -223,7 +223,7 @@ export class ConsensusLoop {
   }
 
   /** Takes all appends up to the next snapshot. A snapshot is written alone. */
-  #takeAppends(): readonly MessageOf<'storage-append'>[] {
+  #dequeueAppends(): readonly MessageOf<'storage-append'>[] {
     const at = this.#appends.findIndex((message) => message.snapshot !== null)
     return at === -1 ? this.#appends.splice(0) : this.#appends.splice(0, at)
   }

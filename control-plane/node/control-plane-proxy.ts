@@ -1,7 +1,7 @@
 import { EMPTY_TABLE } from '#shared/routing/table.ts'
 import { ConfigHash } from '#shared/config-hash.ts'
 import { RaftwayError } from '#shared/errors.ts'
-import { levelOf } from '#shared/features.ts'
+import { knownFeatureLevel } from '#shared/features.ts'
 import type {
   AppliedChange,
   ClusterStatus,
@@ -39,7 +39,7 @@ const NOTHING: StateReader = {
   find: () => undefined,
   view: () => NO_DEFINITIONS,
   history: () => Promise.resolve([]),
-  historyOf: () => Promise.resolve([]),
+  readHistory: () => Promise.resolve([]),
   configAt: () => Promise.resolve([]),
   *routingTable() {
     yield
@@ -144,7 +144,7 @@ export class ControlPlaneProxy implements ControlPlane {
     if (this.#node !== null) return this.#node.status()
     const { revision, hash } = NOTHING
     const nowhere = { leader: null, term: 0, commitIndex: 0, appliedIndex: 0 }
-    const level = { featureLevel: levelOf(this.self) }
+    const level = { featureLevel: knownFeatureLevel(this.self) }
     return {
       clusterId: '',
       node: this.self.name,

@@ -18,7 +18,7 @@ export function coreOptions(options: NodeOptions, applier: Applier): RaftOptions
     id: options.self.id,
     electionTicks: Math.max(2, Math.round(electionMs / tickMs)),
     heartbeatTicks: Math.max(1, Math.round(heartbeatMs / tickMs)),
-    storage: logOf(store.log, applier),
+    storage: createLogStorage(store.log, applier),
     applied: applier.index,
     asyncStorageWrites: true,
     messageBytesMax: APPEND_BYTES_MAX,
@@ -45,7 +45,7 @@ export function coreOptions(options: NodeOptions, applier: Applier): RaftOptions
 }
 
 /** The durable log. Its snapshots reflect the applied index and the membership at that index. */
-function logOf(log: LogStorage, applier: Applier): LogStorage {
+function createLogStorage(log: LogStorage, applier: Applier): LogStorage {
   return {
     initialState() {
       const { hardState } = log.initialState()

@@ -40,7 +40,7 @@ export class DiskGuard {
         if (room !== 'plenty') this.#handOver()
       }),
       options.clock.every(HANDOVER_CHECK_MS, () => {
-        const room = options.space.look()
+        const room = options.space.level()
         if (room !== 'plenty') this.#handOver()
         if (room === 'none' && this.#handover === null) this.#failWaiting()
       }),
@@ -50,7 +50,7 @@ export class DiskGuard {
   /** Call it before a write is planned. Throws STORAGE_FULL, or NOT_LEADER if a voter with space took over. */
   async admitWrite(): Promise<void> {
     const { space, leadership } = this.#options
-    if (space.look() === 'plenty') return
+    if (space.level() === 'plenty') return
     this.#handOver()
     await this.#handover
     leadership.assertLeading()
@@ -59,7 +59,7 @@ export class DiskGuard {
 
   /** Returns null if log and state may be written now, otherwise a promise that resolves when there is space. */
   untilRoom(): Promise<void> | null {
-    if (this.#isStopped || this.#options.space.look() !== 'none') return null
+    if (this.#isStopped || this.#options.space.level() !== 'none') return null
     return new Promise((resolve) => this.#waiting.add(resolve))
   }
 

@@ -1,5 +1,5 @@
 import { RaftwayError } from '#shared/errors.ts'
-import { LEAST_LEVEL, levelOf } from '#shared/features.ts'
+import { LEAST_LEVEL, knownFeatureLevel } from '#shared/features.ts'
 import { listCustomKinds } from '#shared/registry.ts'
 import type { Command, LoggedOperation, NodeAddress } from '../ports.ts'
 import { levelOfCommand } from '../state-machine/feature-level.ts'
@@ -20,7 +20,7 @@ export class FeatureGate {
   readonly #known: () => readonly NodeAddress[]
   readonly #customKinds = listCustomKinds()
   /** Highest level of the commands that this leader has proposed. */
-  #taken: number = LEAST_LEVEL
+  #proposedLevel: number = LEAST_LEVEL
 
   /**
    * `levelOfCommand` returns the level that a command needs; the default is this program's. `applied.state` provides the level that
@@ -43,7 +43,7 @@ export class FeatureGate {
 
   /** The feature level that every member supports. */
   get level(): number {
-    const levels = this.members.map(levelOf)
+    const levels = this.members.map(knownFeatureLevel)
     return levels.length === 0 ? LEAST_LEVEL : Math.min(...levels)
   }
 
@@ -52,9 +52,9 @@ export class FeatureGate {
     this.#assertKindsKnown(command)
     const needed = this.#levelOf(command)
     if (needed <= LEAST_LEVEL) return
-    const behind = this.members.filter((member) => levelOf(member) < needed)
+    const behind = this.members.filter((member) => knownFeatureLevel(member) < needed)
     if (behind.length === 0) return
-    const who = behind.map((member) => `${member.name} (${programOf(member)})`).join(', ')
+    const who = behind.map((member) => `${member.name} (${describeVersion(member)})`).join(', ')
     const detail = `the write needs feature level ${needed}, which not every member supports: upgrade ${who}`
     throw new RaftwayError('FEATURE_UNAVAILABLE', detail, {
       extra: {
@@ -78,13 +78,13 @@ export class FeatureGate {
   }
 
   /** Records that an admitted command was proposed. */
-  taken(command: Command): void {
-    this.#taken = Math.max(this.#taken, this.#levelOf(command))
+  markProposed(command: Command): void {
+    this.#proposedLevel = Math.max(this.#proposedLevel, this.#levelOf(command))
   }
 
   /** Leadership changed, so proposed commands may be lost. The next leader first applies those that are not. */
   forgetTaken(): void {
-    this.#taken = LEAST_LEVEL
+    this.#proposedLevel = LEAST_LEVEL
   }
 
   /** Throws VERSION_TOO_OLD for a node that could not apply the log. Propose its membership in the same turn. */
@@ -97,17 +97,17 @@ export class FeatureGate {
       const detail = `${newcomer.name} cannot join: it lacks the extension with the kind ${missing}; start it with the --plugins of the members`
       throw new RaftwayError('VERSION_TOO_OLD', detail)
     }
-    const used = Math.max(this.#applied.state.featureLevel, this.#taken)
-    if (levelOf(newcomer) >= used) return
+    const used = Math.max(this.#applied.state.featureLevel, this.#proposedLevel)
+    if (knownFeatureLevel(newcomer) >= used) return
     throw new RaftwayError(
       'VERSION_TOO_OLD',
-      `${newcomer.name} (${programOf(newcomer)}) cannot join: this cluster uses feature level ${used}; upgrade it first`,
+      `${newcomer.name} (${describeVersion(newcomer)}) cannot join: this cluster uses feature level ${used}; upgrade it first`,
     )
   }
 }
 
 /** A member's version, for error messages. */
-function programOf({ release }: NodeAddress): string {
+function describeVersion({ release }: NodeAddress): string {
   if (release === undefined) return 'of unknown version'
   return `raftway ${release.version}, feature level ${release.featureLevel}`
 }
@@ -129,6 +129,6 @@ function describeMember(member: NodeAddress): object {
   return {
     name: member.name,
     version: member.release?.version ?? null,
-    featureLevel: levelOf(member),
+    featureLevel: knownFeatureLevel(member),
   }
 }

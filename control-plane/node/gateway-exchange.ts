@@ -24,7 +24,7 @@ const namesSchema = z.array(z.tuple([z.string(), z.string()])).max(GATEWAYS_MAX)
 
 export type GatewayExchangeOptions = {
   readonly self: NodeAddress
-  readonly transport: Pick<Transport, 'sendNote' | 'call' | 'learned'>
+  readonly transport: Pick<Transport, 'sendNote' | 'call' | 'reportedAddress'>
   readonly members: () => ReadonlyMap<NodeId, NodeAddress>
   readonly isHeard: (id: NodeId) => boolean
 }
@@ -56,11 +56,11 @@ export class GatewayExchange {
   }
 
   publish(gateways: readonly GatewayStatus[]): void {
-    this.#tellOthers({ type: 'gateways', body: gateways })
+    this.#broadcast({ type: 'gateways', body: gateways })
   }
 
   publishDelta(news: GatewayDelta): void {
-    this.#tellOthers({ type: 'gateway-news', body: news })
+    this.#broadcast({ type: 'gateway-news', body: news })
   }
 
   /** Notes from cluster members are trusted to contain what `publishDelta` sent. */
@@ -71,7 +71,7 @@ export class GatewayExchange {
   }
 
   publishCounts(counts: readonly SharedCount[]): void {
-    this.#tellOthers({ type: 'counts', body: counts })
+    this.#broadcast({ type: 'counts', body: counts })
   }
 
   /** Notes from cluster members are trusted to contain what `publishCounts` sent. */
@@ -92,16 +92,19 @@ export class GatewayExchange {
   }
 
   /** The gateways that are connected to this node. */
-  onAsked(): ConnectedGateways {
+  onRequest(): ConnectedGateways {
     return this.#read()
   }
 
   /**
    * Queries the other nodes for their connected gateways. Returns them by node, without nodes that do not respond in time. Never rejects.
    */
-  async ask(timeoutMs: number): Promise<ReadonlyMap<string, ConnectedGateways>> {
+  async query(timeoutMs: number): Promise<ReadonlyMap<string, ConnectedGateways>> {
     const connected = new Map<string, ConnectedGateways>()
-    for (const [node, body] of await this.#askOthers({ type: 'gateways', body: null }, timeoutMs)) {
+    for (const [node, body] of await this.#queryOthers(
+      { type: 'gateways', body: null },
+      timeoutMs,
+    )) {
       const names = namesSchema.safeParse(body)
       if (names.success) connected.set(node, names.data)
     }
@@ -114,7 +117,7 @@ export class GatewayExchange {
   }
 
   /** Responds to another node. Calls from members are trusted to contain what `readCounters` sent. */
-  onCountersAsked(body: unknown): Promise<readonly GatewayReadings[]> {
+  onCountersRequest(body: unknown): Promise<readonly GatewayReadings[]> {
     return this.#readCounters(body as readonly GroupCounter[])
   }
 
@@ -123,8 +126,10 @@ export class GatewayExchange {
     counters: readonly GroupCounter[],
     timeoutMs: number,
   ): Promise<readonly GatewayReadings[]> {
-    const answers = await this.#askOthers({ type: 'read-counters', body: counters }, timeoutMs)
-    return [...answers.values()].flatMap((body) => gatewayReadingsSchema.safeParse(body).data ?? [])
+    const responses = await this.#queryOthers({ type: 'read-counters', body: counters }, timeoutMs)
+    return [...responses.values()].flatMap(
+      (body) => gatewayReadingsSchema.safeParse(body).data ?? [],
+    )
   }
 
   /** Sets the function that passes a line from another node on to a gateway of this node. */
@@ -140,27 +145,27 @@ export class GatewayExchange {
 
   /** Asks the other nodes to pass a line on to a gateway. Never rejects. */
   async relay(relayed: RelayedLine, timeoutMs: number): Promise<void> {
-    await this.#askOthers({ type: 'gateway-line', body: relayed }, timeoutMs)
+    await this.#queryOthers({ type: 'gateway-line', body: relayed }, timeoutMs)
   }
 
   /** Calls all reachable nodes and returns their responses by name. Omits those whose call fails. */
-  async #askOthers(note: PeerNote, timeoutMs: number): Promise<ReadonlyMap<string, unknown>> {
-    const answers = new Map<string, unknown>()
-    if (this.#options === null) return answers
+  async #queryOthers(note: PeerNote, timeoutMs: number): Promise<ReadonlyMap<string, unknown>> {
+    const responses = new Map<string, unknown>()
+    if (this.#options === null) return responses
     const { transport, isHeard } = this.#options
     await Promise.all(
       this.#others()
         .filter(({ id }) => isHeard(id))
         .map(async ({ id, name, peer }) => {
-          const at = transport.learned(id)?.peer ?? peer
-          const answer = await transport.call(at, note, timeoutMs).catch(() => null)
-          if (answer !== null) answers.set(name, answer.body)
+          const at = transport.reportedAddress(id)?.peer ?? peer
+          const response = await transport.call(at, note, timeoutMs).catch(() => null)
+          if (response !== null) responses.set(name, response.body)
         }),
     )
-    return answers
+    return responses
   }
 
-  #tellOthers(note: PeerNote): void {
+  #broadcast(note: PeerNote): void {
     for (const { id } of this.#others()) this.#options?.transport.sendNote(id, note)
   }
 

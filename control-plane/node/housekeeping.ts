@@ -48,7 +48,7 @@ export class Housekeeping {
       ),
       options.clock.every(USAGE_CHECK_MS, () => {
         const nowMs = usageTime.read()
-        if (nowMs !== null && options.space.look() !== 'none') options.usage.dropUnused(nowMs)
+        if (nowMs !== null && options.space.level() !== 'none') options.usage.dropUnused(nowMs)
       }),
       options.clock.every(STORE_REST_MS, () => this.#run('releasing memory', () => this.#rest())),
     ]
@@ -61,7 +61,7 @@ export class Housekeeping {
   }
 
   #run(what: string, work: () => Promise<void>): void {
-    if (this.#space.look() === 'none') return
+    if (this.#space.level() === 'none') return
     this.#running = this.#running.then(work).catch((error: unknown) => {
       this.#logger.warn({ err: error }, `${what} failed; it will be retried`)
     })

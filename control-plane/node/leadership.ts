@@ -26,7 +26,7 @@ export class Leadership {
   readonly #waiting = new Set<{
     /** The expected leader; null for any. */
     readonly heir: NodeId | null
-    readonly hear: LeaderWaiter
+    readonly onLeader: LeaderWaiter
     readonly reject: (error: Error) => void
   }>()
   readonly #appliedTerms: Waiters
@@ -75,8 +75,8 @@ export class Leadership {
    * Whether leader messages still arrive from the known leader. A learner never campaigns, so it never forgets its leader. A former
    * leader may still send messages, but only as a follower.
    */
-  get hearsLeader(): boolean {
-    return this.#raw.hearsLeader
+  get hasActiveLeader(): boolean {
+    return this.#raw.hasActiveLeader
   }
 
   leader(): NodeAddress | null {
@@ -180,7 +180,7 @@ export class Leadership {
   async #transferTo(target: NodeId, deadlineMs: number): Promise<NodeAddress> {
     for (;;) {
       const leftMs = Math.max(1, deadlineMs - this.#clock.monotonic())
-      if (this.#raw.role !== 'leader') return this.#taken(target, leftMs)
+      if (this.#raw.role !== 'leader') return this.#awaitTransfer(target, leftMs)
       try {
         return await this.#attempt(target, Math.min(leftMs, this.#electionMs))
       } catch (error) {
@@ -193,10 +193,10 @@ export class Leadership {
     this.#flush()
     this.#raw.transferLeader(target)
     this.#wake()
-    return this.#taken(target, timeoutMs)
+    return this.#awaitTransfer(target, timeoutMs)
   }
 
-  #taken(target: NodeId, timeoutMs: number): Promise<NodeAddress> {
+  #awaitTransfer(target: NodeId, timeoutMs: number): Promise<NodeAddress> {
     return this.#until(target, timeoutMs, 'leadership was not transferred')
   }
 
@@ -244,7 +244,7 @@ export class Leadership {
     if (softState.leader === this.#leader) return
     this.#leader = softState.leader
     const leader = this.leader()
-    for (const { hear } of this.#waiting) hear(leader)
+    for (const { onLeader } of this.#waiting) onLeader(leader)
   }
 
   /**
@@ -273,7 +273,7 @@ export class Leadership {
     return new Promise((resolve, reject) => {
       const waiter = {
         heir,
-        hear: (leader: NodeAddress | null) => {
+        onLeader: (leader: NodeAddress | null) => {
           if (leader === null || (heir !== null && leader.id !== heir)) return
           finish()
           resolve(leader)

@@ -93,7 +93,7 @@ export class NodeState implements StateReader {
     return this.#store.past.history(range)
   }
 
-  async historyOf(filter: {
+  async readHistory(filter: {
     readonly kind?: Kind
     readonly name?: string
     readonly before?: number
@@ -102,7 +102,7 @@ export class NodeState implements StateReader {
   }): Promise<HistoryRecord[]> {
     // A caller whose write was applied must find it in the history.
     await this.#store.written(this.#applier.state.revision)
-    return this.#store.past.historyOf(filter)
+    return this.#store.past.readHistory(filter)
   }
 
   configAt(revision: number): Promise<Definition[]> {

@@ -19,7 +19,7 @@ import type {
 } from '../ports.ts'
 import type { Entry, Message, MessageOf, NodeId } from '../raft/messages.ts'
 import { isLocalMessage, RawNode, type SoftState } from '../raft/raw-node.ts'
-import { Healing } from './recovery/healing.ts'
+import { StateRepair } from './recovery/state-repair.ts'
 import { lostEntries, noteLostEntries } from './recovery/lost-entries.ts'
 import { Members } from './membership/members.ts'
 import { noteRemoval } from './membership/removal.ts'
@@ -60,7 +60,7 @@ export class Node implements ControlPlane, PeerHandler {
   readonly #leadership: Leadership
   readonly #members: Members
   readonly #housekeeping: Housekeeping
-  readonly #healing: Healing
+  readonly #healing: StateRepair
   readonly #compiler: TableCompiler
   readonly #ticker: Ticker
   readonly #applied: Waiters
@@ -128,7 +128,7 @@ export class Node implements ControlPlane, PeerHandler {
       failWaiting: (error) => this.#proposals.failWaiting(error),
       onRemoved: () => this.#endAsRemoved(),
     })
-    this.#healing = new Healing({
+    this.#healing = new StateRepair({
       ...shared,
       loop: this.#loop,
       leadership: this.#leadership,
@@ -323,7 +323,7 @@ export class Node implements ControlPlane, PeerHandler {
   #applierHooks(): ApplierHooks {
     return {
       applyConfChange: (change) => this.#raw.applyConfChange(change),
-      takeProposed: (data) => this.#proposals.takeProposed(data),
+      consumeProposed: (data) => this.#proposals.consumeProposed(data),
       onWrite: (command, result) => this.#proposals.onApplied(command, result),
       onChange: (change) => {
         this.#members.digests.applied(change)

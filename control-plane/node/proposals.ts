@@ -5,10 +5,10 @@ import type { WriteResponse, WriteCommand, WriteRequest, WriteResult } from '../
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { inputText } from '#shared/definitions/text.ts'
 import { encodeCommand, encodeInSteps } from '../state-machine/command.ts'
-import { keyOf } from '../state-machine/idempotency.ts'
+import { storageKey } from '../state-machine/idempotency.ts'
 import {
   fingerprintInSteps,
-  fingerprintOf,
+  computeFingerprint,
   WritePlanner,
   type Plan,
   type PlanContext,
@@ -20,13 +20,13 @@ import { inSlices, SMALL_WRITE_BYTES, SMALL_WRITE_OPERATIONS } from './slices.ts
 /** Entries proposed at once. Larger batches would block the core for too long. */
 const PROPOSALS_PER_BATCH_MAX = 1_024
 
-type Pending = {
+type PendingProposal = {
   readonly resolve: (result: Extract<WriteResult, { ok: true }>) => void
   readonly reject: (error: Error) => void
 }
 
 /** A plan, with its encoded command if that is known already. */
-type Prepared = Plan & { readonly payload?: Uint8Array }
+type PreparedPlan = Plan & { readonly payload?: Uint8Array }
 
 /**
  * Pending writes of the leader. Each write is planned against the state that earlier writes will leave, so every
@@ -39,13 +39,13 @@ export class Proposals {
   readonly #isClosed: () => boolean
   readonly #assertWritable: () => void
   readonly #wake: () => void
-  readonly #gate: () => Pick<FeatureGate, 'assertAdmitted' | 'taken'>
+  readonly #gate: () => Pick<FeatureGate, 'assertAdmitted' | 'markProposed'>
   readonly #confirm: (revision: number) => Promise<void>
   readonly #whileBusy: <T>(work: () => Promise<T>) => Promise<T>
   #planner: WritePlanner
   /** Planned writes that the core does not have yet, in order. */
   #gathered: { readonly command: WriteCommand; readonly payload: Uint8Array }[] = []
-  readonly #pending = new Map<string, Pending[]>()
+  readonly #pending = new Map<string, PendingProposal[]>()
   readonly #inFlight = new Map<WriteCommand['key'], number>()
   /** Commands by their encoded bytes, so that this node need not decode its own entries. */
   readonly #commands = new Map<Uint8Array, WriteCommand>()
@@ -70,7 +70,7 @@ export class Proposals {
     readonly isClosed: () => boolean
     readonly assertWritable: () => void
     readonly wake: () => void
-    readonly gate: () => Pick<FeatureGate, 'assertAdmitted' | 'taken'>
+    readonly gate: () => Pick<FeatureGate, 'assertAdmitted' | 'markProposed'>
     readonly confirm: (revision: number) => Promise<void>
     readonly whileBusy: <T>(work: () => Promise<T>) => Promise<T>
   }) {
@@ -99,14 +99,14 @@ export class Proposals {
     while (this.#planning !== null) await this.#planning
     const context = {
       atMs: this.#clock.now(),
-      key: keyOf(request.key ?? this.#makeId(), request),
+      key: storageKey(request.key ?? this.#makeId(), request),
       configAtRollback,
     }
     // A node that has just become leader may have to compile its routing table first.
     if (!isSmall(request) || this.#planner.uncompiledCount > SMALL_WRITE_OPERATIONS)
       return this.#whileBusy(() => this.#writeInSlices(request, context))
     // Small writes are planned synchronously, so that those that arrive together share a batch.
-    const fingerprint = fingerprintOf(request)
+    const fingerprint = computeFingerprint(request)
     const plan = orRefusal(() => this.#planner.plan(request, { ...context, fingerprint }))
     return plan instanceof RaftwayError ? this.#refuse(plan) : this.#carryOut(request, plan)
   }
@@ -117,22 +117,22 @@ export class Proposals {
   ): Promise<WriteResponse> {
     const turn = Promise.withResolvers<void>()
     this.#planning = turn.promise
-    let answer: Promise<WriteResponse>
+    let response: Promise<WriteResponse>
     try {
       const plan = await inSlices(this.#clock, this.#prepare(request, context))
-      answer = plan instanceof RaftwayError ? this.#refuse(plan) : this.#carryOut(request, plan)
+      response = plan instanceof RaftwayError ? this.#refuse(plan) : this.#carryOut(request, plan)
     } finally {
       this.#planning = null
       turn.resolve()
     }
-    return answer
+    return response
   }
 
   /** Plans and encodes a write, or returns its refusal. Starts over if the plan is invalidated while it is encoded. */
   *#prepare(
     request: WriteRequest,
     context: Omit<PlanContext, 'fingerprint'>,
-  ): Generator<undefined, Prepared | RaftwayError> {
+  ): Generator<undefined, PreparedPlan | RaftwayError> {
     const fingerprint = yield* fingerprintInSteps(request)
     for (;;) {
       const planner = this.#planner
@@ -162,7 +162,7 @@ export class Proposals {
   }
 
   /** Returns the command that this node proposed with exactly these bytes, once. Null for other entries. */
-  takeProposed(data: Uint8Array): WriteCommand | null {
+  consumeProposed(data: Uint8Array): WriteCommand | null {
     const command = this.#commands.get(data)
     if (command === undefined) return null
     this.#commands.delete(data)
@@ -227,7 +227,7 @@ export class Proposals {
   /** Must run in the same turn as the planning: the next write is planned on top of this one. */
   #carryOut(
     request: WriteRequest,
-    { command, predicted, unchanged, warnings = [], payload: encoded }: Prepared,
+    { command, predicted, unchanged, warnings = [], payload: encoded }: PreparedPlan,
   ): Promise<WriteResponse> {
     if (command !== null) this.#gate().assertAdmitted(command)
     if (request.dryRun) return Promise.resolve({ ...predicted, unchanged, warnings })
@@ -241,8 +241,8 @@ export class Proposals {
     }
     this.#bytes += payload.length
     this.#inFlight.set(command.key, (this.#inFlight.get(command.key) ?? 0) + payload.length)
-    this.#planner.taken(command)
-    this.#gate().taken(command)
+    this.#planner.markProposed(command)
+    this.#gate().markProposed(command)
     this.#gathered.push({ command, payload })
     // Definitions from outside equal what decoding the log would give, field by field. The result of an edit may not,
     // so it is decoded from the log.
@@ -253,9 +253,9 @@ export class Proposals {
   }
 
   /** A repeated write returns its first result, which is committed. A no-op result must be confirmed first. */
-  async #withoutEntry(answer: WriteResponse): Promise<WriteResponse> {
-    if (answer.unchanged) await this.#confirmResponse()
-    return answer
+  async #withoutEntry(response: WriteResponse): Promise<WriteResponse> {
+    if (response.unchanged) await this.#confirmResponse()
+    return response
   }
 
   async #refuse(refusal: RaftwayError): Promise<never> {

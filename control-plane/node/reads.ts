@@ -2,11 +2,14 @@ import { RaftwayError } from '#shared/errors.ts'
 import type { Clock } from '../clock.ts'
 import type { ReadState } from '../raft/raw-node.ts'
 
-type Read = { readonly resolve: (index: number) => void; readonly reject: (error: Error) => void }
-type Round = { readonly context: string; readonly reads: Read[]; askedMs: number }
+type PendingIndexRead = {
+  readonly resolve: (index: number) => void
+  readonly reject: (error: Error) => void
+}
+type Round = { readonly context: string; readonly reads: PendingIndexRead[]; requestedMs: number }
 
 /** An unanswered round is sent again after this time, because messages may be lost. */
-const ASK_AGAIN_MS = 100
+const RETRY_MS = 100
 
 /**
  * Linearizable reads. Reads that arrive during a round wait for the next one, because a round only confirms reads that
@@ -14,17 +17,17 @@ const ASK_AGAIN_MS = 100
  */
 export class Reads {
   readonly #clock: Clock
-  readonly #ask: (context: string) => void
+  readonly #query: (context: string) => void
   readonly #prefix: string
   #sequence = 0
   #round: Round | null = null
-  #next: Read[] = []
+  #next: PendingIndexRead[] = []
 
   /** `ask` sends one ReadIndex request. Contexts start with `prefix` and are unique in the cluster. */
   constructor(clock: Clock, prefix: string, ask: (context: string) => void) {
     this.#clock = clock
     this.#prefix = prefix
-    this.#ask = ask
+    this.#query = ask
   }
 
   /**
@@ -33,7 +36,7 @@ export class Reads {
    */
   point(timeoutMs: number): Promise<number> {
     return new Promise((resolve, reject) => {
-      const read: Read = {
+      const read: PendingIndexRead = {
         resolve: (index) => {
           cancel()
           resolve(index)
@@ -64,14 +67,14 @@ export class Reads {
   /** Repeats a round that was not answered in time. Called on every tick. */
   onTick(): void {
     const round = this.#round
-    if (round === null || this.#clock.monotonic() - round.askedMs < ASK_AGAIN_MS) return
+    if (round === null || this.#clock.monotonic() - round.requestedMs < RETRY_MS) return
     if (round.reads.length === 0) {
       this.#round = null
       if (this.#next.length > 0) this.#begin()
       return
     }
-    round.askedMs = this.#clock.monotonic()
-    this.#ask(round.context)
+    round.requestedMs = this.#clock.monotonic()
+    this.#query(round.context)
   }
 
   /** Rejects all waiting reads. */
@@ -84,12 +87,12 @@ export class Reads {
 
   #begin(): void {
     const context = `${this.#prefix}-${++this.#sequence}`
-    this.#round = { context, reads: this.#next, askedMs: this.#clock.monotonic() }
+    this.#round = { context, reads: this.#next, requestedMs: this.#clock.monotonic() }
     this.#next = []
-    this.#ask(context)
+    this.#query(context)
   }
 
-  #forget(read: Read): void {
+  #forget(read: PendingIndexRead): void {
     for (const reads of [this.#round?.reads, this.#next]) {
       const at = reads?.indexOf(read) ?? -1
       if (at !== -1) reads?.splice(at, 1)

@@ -2,7 +2,7 @@ import type { Clock } from '../clock.ts'
 import type { NodeId, Transport } from '../ports.ts'
 import { NO_NODE } from '../raft/messages.ts'
 import type { RawNode } from '../raft/raw-node.ts'
-import { membersOf, type Applier } from './applier.ts'
+import { listMembers, type Applier } from './applier.ts'
 import type { ConsensusLoop } from './consensus-loop.ts'
 
 /** While a member is busy, election timeouts are this many times as long. */
@@ -86,7 +86,7 @@ export class Ticker {
   announce(): void {
     const { raw, clock, transport, self, applier, heartbeatMs } = this.#options
     this.#announceMs = clock.monotonic() + heartbeatMs
-    for (const id of membersOf(applier.confState)) {
+    for (const id of listMembers(applier.confState)) {
       if (id !== self.id) transport.sendNote(id, { type: 'busy', body: null })
     }
     if (raw.role === 'leader') this.#slowDown()

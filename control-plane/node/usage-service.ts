@@ -39,7 +39,7 @@ type UsageServiceOptions = {
   readonly raw: Pick<RawNode, 'propose' | 'role'>
   readonly makeId: () => string
   readonly applier: Pick<Applier, 'state'>
-  readonly gate: () => Pick<FeatureGate, 'assertAdmitted' | 'taken'>
+  readonly gate: () => Pick<FeatureGate, 'assertAdmitted' | 'markProposed'>
   readonly wake: () => void
 }
 
@@ -63,15 +63,15 @@ export class UsageService implements UsagePort {
   async count(report: UsageReport): Promise<UsageResponse> {
     this.#assertLeading()
     if (report.counts.some(({ used }) => used > 0)) {
-      await this.#take(report.counts.length, ({ reports }) => reports.push(report))
+      await this.#enqueue(report.counts.length, ({ reports }) => reports.push(report))
     }
     return { totals: this.#usage.totalsFor(report.counts, this.#options.clock.now()) }
   }
 
   async adjust(adjustment: UsageAdjustment): Promise<UsageResponse> {
     this.#assertLeading()
-    await this.#take(1, ({ adjustments }) => adjustments.push(adjustment))
-    return { totals: this.#usage.totalsOf([adjustment]) }
+    await this.#enqueue(1, ({ adjustments }) => adjustments.push(adjustment))
+    return { totals: this.#usage.computeTotals([adjustment]) }
   }
 
   /** Drops usage counts that are no longer needed, if this node is the leader. Each call checks the next group of holders. */
@@ -80,7 +80,7 @@ export class UsageService implements UsagePort {
     const found = this.#findUnused(nowMs)
     if (found.length === 0) return
     // If the proposal fails, a later check finds the same counts.
-    this.#take(found.length, ({ unused }) => unused.push(...found)).catch(() => {})
+    this.#enqueue(found.length, ({ unused }) => unused.push(...found)).catch(() => {})
   }
 
   #findUnused(nowMs: number): readonly CountName[] {
@@ -127,7 +127,7 @@ export class UsageService implements UsagePort {
     return this.#options.applier.state.usage
   }
 
-  #take(counts: number, add: (batch: Batch) => void): Promise<void> {
+  #enqueue(counts: number, add: (batch: Batch) => void): Promise<void> {
     const batch = (this.#gathered ??= this.#newBatch())
     add(batch)
     batch.counts += counts
@@ -170,7 +170,7 @@ export class UsageService implements UsagePort {
       batch.applied.reject(error)
       return
     }
-    gate().taken(command)
+    gate().markProposed(command)
     this.#proposed.set(id, batch)
     wake()
   }

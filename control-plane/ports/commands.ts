@@ -33,7 +33,7 @@ export type LoggedOperation =
     }
 
 /** A requested operation. `ifChanged`: skip the put if it would change nothing. */
-export type AskedOperation = Operation & { readonly ifChanged?: true }
+export type RequestedOperation = Operation & { readonly ifChanged?: true }
 
 export type WriteCommand = {
   readonly type: 'write'

@@ -15,7 +15,7 @@ export type SpaceLevel = 'plenty' | 'low' | 'none'
 export type FreeSpace = {
   readonly freeBytes: number
   /** The current level. Cheap enough to call before every write. */
-  look(): SpaceLevel
+  level(): SpaceLevel
   /** Called when the level changes. Returns a function that unregisters it. */
   onRoom(listener: (room: SpaceLevel) => void): () => void
 }

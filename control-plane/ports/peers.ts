@@ -76,9 +76,9 @@ export type Transport = {
    * A member reported an address that differs from the membership. Uses it until the membership changes. Ignores nodes
    * that are not members.
    */
-  learn(address: NodeAddress): void
+  updateAddress(address: NodeAddress): void
   /** The address that a member reported, if it differs from the membership; otherwise null. */
-  learned(id: NodeId): NodeAddress | null
+  reportedAddress(id: NodeId): NodeAddress | null
   /** Milliseconds since the last data from a peer. Null if there was none, or if the peer is gone. */
   lastHeardMs(id: NodeId): number | null
   close(): Promise<void>

@@ -62,7 +62,7 @@ export type SnapshotView = Iterable<Definition> & {
 export type StateReader = {
   readonly revision: number
   readonly hash: string
-  /** History up to and including this revision is incomplete. `historyOf` and `configAt` may still find revisions of operators there. */
+  /** History up to and including this revision is incomplete. `readHistory` and `configAt` may still find revisions of operators there. */
   readonly compactedRevision: number
   readonly count: number
   /** Null until a leader has created it. */
@@ -87,7 +87,7 @@ export type StateReader = {
     readonly limit: number
   }): Promise<HistoryRecord[]>
   /** Revisions, newest first. With `kind` and `name`, only those of one definition. */
-  historyOf(filter: {
+  readHistory(filter: {
     readonly kind?: Kind
     readonly name?: string
     readonly before?: number
@@ -103,7 +103,7 @@ export type StateReader = {
   explainStream(question: StreamView, group: string): Generator<undefined, StreamExplanation>
 }
 
-/** Consumers by their key of `audienceKeyOf`. */
+/** Consumers by their key of `extractAudienceKey`. */
 export type ConsumerAudiences = {
   /** Has only the keys of existing Consumers. */
   readonly audiences: ReadonlyMap<string, { readonly count: number }>

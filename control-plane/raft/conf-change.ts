@@ -78,7 +78,7 @@ function decodeJoint(data: Uint8Array): ConfChange {
   let transition: ConfChange['transition'] = 'auto'
   const changes: MemberChange[] = []
   let context: Uint8Array = EMPTY
-  for (const field of fieldsOf(data)) {
+  for (const field of parseFields(data)) {
     if (field.number === 1) transition = pick(TRANSITIONS, field.value)
     else if (field.number === 2) changes.push(decodeMemberChange(field.bytes))
     else if (field.number === 3) context = field.bytes
@@ -89,7 +89,7 @@ function decodeJoint(data: Uint8Array): ConfChange {
 function decodeMemberChange(data: Uint8Array): MemberChange {
   let type: MemberChange['type'] = 'add-voter'
   let id = 0
-  for (const field of fieldsOf(data)) {
+  for (const field of parseFields(data)) {
     if (field.number === 1) type = pick(CHANGE_TYPES, field.value)
     else if (field.number === 2) id = field.value
   }
@@ -100,7 +100,7 @@ function decodeSingle(data: Uint8Array): ConfChange {
   let type: MemberChange['type'] = 'add-voter'
   let id = 0
   let context: Uint8Array = EMPTY
-  for (const field of fieldsOf(data)) {
+  for (const field of parseFields(data)) {
     if (field.number === 2) type = pick(CHANGE_TYPES, field.value)
     else if (field.number === 3) id = field.value
     else if (field.number === 4) context = field.bytes
@@ -133,7 +133,7 @@ function putVarint(bytes: number[], value: number): void {
 }
 
 /** Splits a payload into its fields. Only varints (wire type 0) and byte strings (wire type 2) are used. */
-function fieldsOf(data: Uint8Array): Field[] {
+function parseFields(data: Uint8Array): Field[] {
   const fields: Field[] = []
   let at = 0
   while (at < data.length) {

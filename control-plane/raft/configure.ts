@@ -4,12 +4,12 @@ import { becomeFollower } from './election.ts'
 import { describeMembership, hex } from './log/log-text.ts'
 import {
   changeSimply,
-  confStateOf,
+  toConfState,
   enterJoint,
   leaveJoint,
   NO_MEMBERS,
   restoreMembers,
-  type Changed,
+  type ChangeResult,
   type Members,
 } from './membership.ts'
 import { NO_NODE, type ConfState, type NodeId } from './messages.ts'
@@ -18,7 +18,7 @@ import { completeConfirmedReads } from './reads.ts'
 import { broadcastAppend, maybeCommit, probeAll } from './replication.ts'
 
 /** Returns the members after `change`, or why the change is not allowed. Does not modify anything. */
-export function changeMembers(raft: Raft, change: ConfChange): Changed {
+export function changeMembers(raft: Raft, change: ConfChange): ChangeResult {
   const members = raft.tracker.members()
   const newcomer = raft.newcomer()
   if (leavesJoint(change)) return leaveJoint(members, newcomer)
@@ -53,7 +53,7 @@ function switchTo(raft: Raft, members: Members): ConfState {
   raft.log?.info(
     `${hex(raft.id)} switched to configuration ${describeMembership(tracker.membership)}`,
   )
-  const confState = confStateOf(tracker.membership)
+  const confState = toConfState(tracker.membership)
   if (raft.role !== 'leader') return confState
 
   const own = tracker.get(raft.id)

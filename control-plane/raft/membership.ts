@@ -23,14 +23,14 @@ export type Members = {
 }
 
 /** Initial values for a new member's progress. */
-export type Newcomer = {
+export type NewMemberProgress = {
   readonly lastIndex: number
   readonly inflightMessagesMax: number
   readonly inflightBytesMax: number
 }
 
 /** The changed members, or the violated rule. The input is never modified. */
-export type Changed =
+export type ChangeResult =
   | { readonly ok: true; readonly members: Members }
   | { readonly ok: false; readonly reason: string }
 
@@ -44,8 +44,8 @@ export const NO_MEMBERS: Members = {
 export function changeSimply(
   members: Members,
   changes: readonly MemberChange[],
-  newcomer: Newcomer,
-): Changed {
+  newcomer: NewMemberProgress,
+): ChangeResult {
   if (members.membership.outgoing.length > 0) {
     return refuse("can't apply simple config change in joint config")
   }
@@ -62,8 +62,8 @@ export function changeSimply(
 export function enterJoint(
   members: Members,
   changes: readonly MemberChange[],
-  options: { readonly autoLeave: boolean; readonly newcomer: Newcomer },
-): Changed {
+  options: { readonly autoLeave: boolean; readonly newcomer: NewMemberProgress },
+): ChangeResult {
   const { incoming, outgoing } = members.membership
   if (outgoing.length > 0) return refuse('config is already joint')
   if (incoming.length === 0) return refuse("can't make a zero-voter config joint")
@@ -74,7 +74,7 @@ export function enterJoint(
 }
 
 /** Leaves C_old,new for C_new. Voters in `learnersNext` become learners. */
-export function leaveJoint(members: Members, newcomer: Newcomer): Changed {
+export function leaveJoint(members: Members, newcomer: NewMemberProgress): ChangeResult {
   if (members.membership.outgoing.length === 0) return refuse("can't leave a non-joint config")
   const draft = new Draft(members, newcomer)
   draft.leave()
@@ -82,7 +82,7 @@ export function leaveJoint(members: Members, newcomer: Newcomer): Changed {
 }
 
 /** Rebuilds the members from `confState` by replaying the changes that lead to it. */
-export function restoreMembers(confState: ConfState, newcomer: Newcomer): Changed {
+export function restoreMembers(confState: ConfState, newcomer: NewMemberProgress): ChangeResult {
   const arriving: MemberChange[] = []
   for (const id of confState.votersOutgoing) arriving.push({ type: 'remove', id })
   for (const id of confState.voters) arriving.push({ type: 'add-voter', id })
@@ -104,7 +104,7 @@ export function restoreMembers(confState: ConfState, newcomer: Newcomer): Change
 }
 
 /** Converts the membership to the form that is stored and sent. */
-export function confStateOf(membership: Membership): ConfState {
+export function toConfState(membership: Membership): ConfState {
   return {
     voters: membership.incoming,
     learners: membership.learners,
@@ -121,9 +121,9 @@ class Draft {
   readonly #learners: Set<NodeId>
   readonly #learnersNext: Set<NodeId>
   readonly #progress = new Map<NodeId, Progress>()
-  readonly #newcomer: Newcomer
+  readonly #newcomer: NewMemberProgress
 
-  constructor(members: Members, newcomer: Newcomer) {
+  constructor(members: Members, newcomer: NewMemberProgress) {
     this.incoming = new Set(members.membership.incoming)
     this.outgoing = new Set(members.membership.outgoing)
     this.#learners = new Set(members.membership.learners)
@@ -156,7 +156,7 @@ class Draft {
     this.outgoing.clear()
   }
 
-  finish(autoLeave: boolean): Changed {
+  finish(autoLeave: boolean): ChangeResult {
     const issue = this.#brokenInvariant()
     if (issue !== null) return refuse(issue)
     const membership = {
@@ -234,7 +234,7 @@ class Draft {
   }
 }
 
-function refuse(reason: string): Changed {
+function refuse(reason: string): ChangeResult {
   return { ok: false, reason }
 }
 

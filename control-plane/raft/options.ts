@@ -72,6 +72,6 @@ export function optionsIssue(options: RaftOptions): string | null {
 }
 
 /** 0 stands for "no bound" in several options. */
-export function boundOf(limit: number): number {
+export function resolveBound(limit: number): number {
   return limit === 0 ? Number.MAX_SAFE_INTEGER : limit
 }

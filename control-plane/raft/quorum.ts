@@ -6,20 +6,20 @@ export type Voters = { readonly incoming: readonly NodeId[]; readonly outgoing: 
 export type VoteResult = 'won' | 'lost' | 'pending'
 
 /** The highest number that each voter has acknowledged; null if it has not responded yet. */
-export type Acknowledged = { acknowledged(voter: NodeId): number | null }
+export type AckedIndexer = { acknowledged(voter: NodeId): number | null }
 
 /**
  * The highest index that a majority of each half holds. An empty half commits everything, so it never blocks the other
  * half.
  */
-export function committedIndex(voters: Voters, progress: Acknowledged): number {
+export function committedIndex(voters: Voters, progress: AckedIndexer): number {
   const incoming = majorityIndex(voters.incoming, progress)
   if (voters.outgoing.length === 0) return incoming
   return Math.min(incoming, majorityIndex(voters.outgoing, progress))
 }
 
 /** The highest index that a majority of `voters` holds; `MAX_SAFE_INTEGER` if there are no voters. */
-export function majorityIndex(voters: readonly NodeId[], progress: Acknowledged): number {
+export function majorityIndex(voters: readonly NodeId[], progress: AckedIndexer): number {
   const count = voters.length
   if (count === 0) return Number.MAX_SAFE_INTEGER
   if (count === 1) return progress.acknowledged(voters[0] ?? 0) ?? 0

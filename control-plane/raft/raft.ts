@@ -1,9 +1,9 @@
 import { assert } from '#shared/assert.ts'
 import type { Random } from '#shared/random.ts'
 import { Inflights } from './inflights.ts'
-import type { Newcomer } from './membership.ts'
+import type { NewMemberProgress } from './membership.ts'
 import { NO_NODE, type HardState, type Message, type MessageOf, type NodeId } from './messages.ts'
-import { boundOf, type RaftLogger, type RaftOptions } from './options.ts'
+import { resolveBound, type RaftLogger, type RaftOptions } from './options.ts'
 import { Progress } from './progress.ts'
 import { RaftLog } from './log/raft-log.ts'
 import { ReadIndex, type PendingRead } from './read-index.ts'
@@ -63,9 +63,9 @@ export class Raft {
     this.log = options.log
     this.options = options
     this.messageBytesMax = options.messageBytesMax
-    this.uncommittedBytesMax = boundOf(options.uncommittedBytesMax)
+    this.uncommittedBytesMax = resolveBound(options.uncommittedBytesMax)
     this.#random = options.random
-    const applyingBytesMax = boundOf(options.committedBytesMax || options.messageBytesMax)
+    const applyingBytesMax = resolveBound(options.committedBytesMax || options.messageBytesMax)
     this.raftLog = new RaftLog(options.storage, applyingBytesMax, options.log)
   }
 
@@ -132,7 +132,7 @@ export class Raft {
     return progress !== undefined && !progress.isLearner && this.raftLog.unstable.snapshot === null
   }
 
-  newcomer(): Newcomer {
+  newcomer(): NewMemberProgress {
     return {
       lastIndex: this.raftLog.lastIndex(),
       inflightMessagesMax: this.options.inflightMessagesMax,

@@ -4,7 +4,7 @@ import { encodeConfChange, type ConfChange } from './conf-change.ts'
 import { applyConfChange, changeMembers, restoreConfState } from './configure.ts'
 import { entriesBytes, makeEntry, ZERO_ID } from './entry.ts'
 import { hex } from './log/log-text.ts'
-import { confStateOf } from './membership.ts'
+import { toConfState } from './membership.ts'
 import {
   APPEND_THREAD,
   APPLY_THREAD,
@@ -81,7 +81,7 @@ export class RawNode {
   }
 
   /** Whether this node is the leader, or has heard from its leader within the shortest election timeout. */
-  get hearsLeader(): boolean {
+  get hasActiveLeader(): boolean {
     const { role, leader, electionElapsed, options } = this.#raft
     if (role === 'leader') return true
     return leader !== NO_NODE && electionElapsed < options.electionTicks
@@ -223,7 +223,7 @@ export class RawNode {
       messages: raft.messages,
       mustSync: entries.length > 0 || raft.vote !== before.vote || raft.term !== before.term,
     }
-    if (this.#isAsync) this.#askThreads(ready)
+    if (this.#isAsync) this.#queueStorageMessages(ready)
     else this.#holdForAdvance(ready)
     this.#accept(ready)
     return ready
@@ -255,7 +255,7 @@ export class RawNode {
       leader: raft.leader,
       role: raft.role,
       leadTransferee: raft.leadTransferee,
-      confState: confStateOf(membership),
+      confState: toConfState(membership),
       hasJointMembership: membership.outgoing.length > 0,
       progress,
     }
@@ -295,15 +295,15 @@ export class RawNode {
    * Asynchronous mode: turns the writes into messages to the storage threads, each with the responses that depend on
    * it.
    */
-  #askThreads(ready: Ready & { readonly messages: Message[] }): void {
+  #queueStorageMessages(ready: Ready & { readonly messages: Message[] }): void {
     const raft = this.#raft
     const { entries, hardState, snapshot, committed } = ready
     const responses: Message[] = raft.messagesAfterPersist
     const isAnything = entries.length > 0 || hardState !== null || snapshot !== null
     if (isAnything || responses.length > 0) {
-      const answer = storageAppendResponse(raft, ready)
+      const response = storageAppendResponse(raft, ready)
       // Must come after the acknowledgements: they still look up the terms of the new entries in the unstable log.
-      if (answer !== null) responses.push(answer)
+      if (response !== null) responses.push(response)
       const term = hardState?.term ?? 0
       const base = { from: raft.id, to: APPEND_THREAD, term }
       ready.messages.push({
@@ -329,8 +329,8 @@ export class RawNode {
       if (message.to === raft.id) this.#stepsOnAdvance.push(message)
       else ready.messages.push(message)
     }
-    const answer = storageAppendResponse(raft, ready)
-    if (answer !== null) this.#stepsOnAdvance.push(answer)
+    const response = storageAppendResponse(raft, ready)
+    if (response !== null) this.#stepsOnAdvance.push(response)
     if (ready.committed.length > 0) {
       this.#stepsOnAdvance.push(storageApplyResponse(raft, ready.committed))
     }

@@ -1,5 +1,5 @@
 import type { NodeId } from './messages.ts'
-import { committedIndex, type Acknowledged, type Voters } from './quorum.ts'
+import { committedIndex, type AckedIndexer, type Voters } from './quorum.ts'
 
 /** A read that waits for confirmation of leadership. */
 export type PendingRead = {
@@ -15,7 +15,7 @@ export type PendingRead = {
  * the newest read, so one round trip confirms all reads up to it. A node that acknowledges number n still followed this
  * leader after read n arrived. Numbers are unique within a term; each term starts with a new object.
  */
-export class ReadIndex implements Acknowledged {
+export class ReadIndex implements AckedIndexer {
   #waiting: PendingRead[] = []
   /** Number of confirmed reads. Read `#confirmed + 1` is the first that waits. */
   #confirmed = 0
@@ -44,7 +44,7 @@ export class ReadIndex implements Acknowledged {
   }
 
   /** Removes and returns the reads that a quorum of `voters` has confirmed, oldest first. */
-  takeConfirmed(voters: Voters): readonly PendingRead[] {
+  dequeueConfirmed(voters: Voters): readonly PendingRead[] {
     if (this.#waiting.length === 0) return []
     const confirmed = Math.min(committedIndex(voters, this), this.#confirmed + this.#waiting.length)
     if (confirmed <= this.#confirmed) return []

@@ -28,13 +28,13 @@ export function releasePostponedReads(raft: Raft): void {
 
 /** Answers the reads that a heartbeat quorum has confirmed. */
 export function completeConfirmedReads(raft: Raft): void {
-  for (const read of raft.reads.takeConfirmed(raft.tracker.membership)) answer(raft, read)
+  for (const read of raft.reads.dequeueConfirmed(raft.tracker.membership)) respond(raft, read)
 }
 
 function confirm(raft: Raft, request: Omit<PendingRead, 'index'>): void {
   const read = { from: request.from, context: request.context, index: raft.raftLog.committed }
   if (raft.options.readOnly === 'lease') {
-    answer(raft, read)
+    respond(raft, read)
     return
   }
   raft.reads.add(read)
@@ -44,7 +44,7 @@ function confirm(raft: Raft, request: Omit<PendingRead, 'index'>): void {
   if (raft.reads.heartbeatContext() !== '') broadcastHeartbeat(raft)
 }
 
-function answer(raft: Raft, read: PendingRead): void {
+function respond(raft: Raft, read: PendingRead): void {
   const { from, context, index } = read
   if (from === NO_NODE || from === raft.id) {
     raft.readStates.push({ index, context })

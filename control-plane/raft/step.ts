@@ -108,17 +108,17 @@ function castVote(raft: Raft, message: MessageOf<'vote' | 'pre-vote'>): void {
     raft.vote === from ||
     (raft.vote === NO_NODE && raft.leader === NO_NODE) ||
     (type === 'pre-vote' && message.term > raft.term)
-  const answer = type === 'vote' ? 'vote-resp' : 'pre-vote-resp'
+  const response = type === 'vote' ? 'vote-resp' : 'pre-vote-resp'
   if (!mayVote || !raft.raftLog.isUpToDate(last)) {
     logVote(raft, message, { verb: 'rejected', suffix: '' })
     const { id, term } = raft
-    raft.sendAfterPersist({ type: answer, from: id, to: from, term, reject: true })
+    raft.sendAfterPersist({ type: response, from: id, to: from, term, reject: true })
     return
   }
   logVote(raft, message, { verb: 'cast', suffix: '' })
   // The response carries the requested term. For a pre-vote, no node has entered that term yet.
   const { id } = raft
-  raft.sendAfterPersist({ type: answer, from: id, to: from, term: message.term, reject: false })
+  raft.sendAfterPersist({ type: response, from: id, to: from, term: message.term, reject: false })
   if (type === 'vote') {
     raft.electionElapsed = 0
     raft.vote = from

@@ -2,10 +2,10 @@ import { assert } from '#shared/assert.ts'
 import { NO_MEMBERS, type Members, type Membership } from './membership.ts'
 import type { NodeId } from './messages.ts'
 import type { Progress } from './progress.ts'
-import { committedIndex, voteResult, type Acknowledged, type VoteResult } from './quorum.ts'
+import { committedIndex, voteResult, type AckedIndexer, type VoteResult } from './quorum.ts'
 
 /** The active members, their replication progress, and the votes of the current election. */
-export class Tracker implements Acknowledged {
+export class Tracker implements AckedIndexer {
   #membership: Membership = NO_MEMBERS.membership
   #progress: ReadonlyMap<NodeId, Progress> = NO_MEMBERS.progress
   #ids: readonly NodeId[] = []

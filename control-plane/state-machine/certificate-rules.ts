@@ -6,7 +6,7 @@ import {
   DEFAULT_HOST,
   OTHER_PORTS,
   servedHosts,
-  wildcardOf,
+  coveringWildcard,
 } from '#shared/routing/client-rules.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange, WriteRequest } from '../ports.ts'
@@ -23,7 +23,10 @@ type Owner = {
 }
 
 /** A Certificate with its hosts, which are costly to read. */
-type Served = Certificate & { readonly hosts: readonly string[]; readonly rules: string }
+type CertificateWithHosts = Certificate & {
+  readonly hosts: readonly string[]
+  readonly rules: string
+}
 
 /**
  * Issues of a write by a token with a scope or groups. Its Certificate must not take a host from another owner's wildcard or default,
@@ -108,17 +111,17 @@ function owns({ scope, groups }: Owner, certificate: Certificate): boolean {
   return isInGroups && (scope === undefined || isInScope(scope, certificate))
 }
 
-function withHosts(certificate: Certificate): Served {
+function withHosts(certificate: Certificate): CertificateWithHosts {
   const { spec } = certificate
   return { ...certificate, hosts: servedHosts(spec), rules: clientRulesText(spec.clients) }
 }
 
 /** The places where `served` admits more clients than one of `guards` would. Groups and ports of `previous` count as separate places. */
 function* listOpenedHosts(
-  served: Served,
-  guards: readonly Served[],
-  previous: readonly Served[],
-): Generator<Place & { readonly guard: Served }> {
+  served: CertificateWithHosts,
+  guards: readonly CertificateWithHosts[],
+  previous: readonly CertificateWithHosts[],
+): Generator<Place & { readonly guard: CertificateWithHosts }> {
   const all = [served, ...previous, ...guards]
   const groups = new Set(all.flatMap(({ spec }) => spec.groups ?? DEFAULT_GROUP))
   const ports = new Set([OTHER_PORTS, ...all.flatMap(({ spec }) => spec.ports ?? [])])
@@ -133,22 +136,26 @@ function* listOpenedHosts(
 }
 
 /** Returns one of the Certificates that gateways would choose without `served`, if `served` admits more clients. */
-function findGuard(served: Served, guards: readonly Served[], place: Place): Served | undefined {
+function findGuard(
+  served: CertificateWithHosts,
+  guards: readonly CertificateWithHosts[],
+  place: Place,
+): CertificateWithHosts | undefined {
   // In the order in which gateways choose a Certificate.
-  return [place.host, wildcardOf(place.host), DEFAULT_HOST]
+  return [place.host, coveringWildcard(place.host), DEFAULT_HOST]
     .map((host) => guards.filter((each) => serves(each, { ...place, host })))
     .find((chosen) => chosen.length > 0)
     ?.find((guard) => admitsMore(served, guard))
 }
 
-function serves({ hosts, spec }: Served, { group, host, port }: Place): boolean {
+function serves({ hosts, spec }: CertificateWithHosts, { group, host, port }: Place): boolean {
   return (
     hosts.includes(host) && hasGroup(spec.groups, group) && (spec.ports?.includes(port) ?? true)
   )
 }
 
 /** With `ask`, the plugin `mtls` refuses clients without a certificate, so only other authorities admit more. */
-function admitsMore(written: Served, guard: Served): boolean {
+function admitsMore(written: CertificateWithHosts, guard: CertificateWithHosts): boolean {
   if (guard.spec.clients === undefined || written.rules === guard.rules) return false
   return guard.spec.clients.mode === 'require' || written.spec.clients !== undefined
 }

@@ -80,8 +80,8 @@ export function operationText(operation: LoggedOperation & { readonly ifChanged?
   if (operation.op === 'delete') return JSON.stringify(operation)
   const { definition, ifRevision, ifChanged } = operation
   const text = definition instanceof UnreadInput ? definition.text : inputText(definition)
-  const asked = ifChanged === undefined ? '' : `,"ifChanged":${ifChanged}`
-  return `${PUT}${text}${GUARD}${ifRevision}${asked}}`
+  const requested = ifChanged === undefined ? '' : `,"ifChanged":${ifChanged}`
+  return `${PUT}${text}${GUARD}${ifRevision}${requested}}`
 }
 
 /**
@@ -101,7 +101,7 @@ export function* decodeInSteps(data: Uint8Array): Generator<undefined, Command> 
     throw new RaftwayError('VERSION_TOO_OLD', detail)
   }
   const command = version === FORMAT_VERSION ? yield* parse(data.subarray(1)) : null
-  const later = laterOf(command)
+  const later = findUnsupportedPart(command)
   if (later !== null) {
     const detail = `a command has the ${later}, which this version of raftway does not know: upgrade this node${later.startsWith('kind') ? ', or start it with the extension of that kind in --plugins' : ''}`
     throw new RaftwayError('VERSION_TOO_OLD', detail)
@@ -114,7 +114,7 @@ export function* decodeInSteps(data: Uint8Array): Generator<undefined, Command> 
  * The part of a command that only a later version supports: its type or level, or the kind of a definition in it. Null if everything
  * is supported.
  */
-function laterOf(command: unknown): string | null {
+function findUnsupportedPart(command: unknown): string | null {
   if (command === null || typeof command !== 'object' || !('type' in command)) return null
   const { type } = command
   if (typeof type === 'string' && !TYPES.includes(type)) return `type ${type}`

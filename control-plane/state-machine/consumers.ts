@@ -1,8 +1,8 @@
 import { keyHashesIn } from '#shared/callers/consumer-text.ts'
-import { audienceKeyOf } from '#shared/routing/groups/credential-groups.ts'
+import { extractAudienceKey } from '#shared/routing/groups/credential-groups.ts'
 import { NameTable } from './name-table.ts'
 import type { StoredChange, RestoredConsumers } from '../ports.ts'
-import { credentialsOf, DIGEST_CHARS } from './credentials.ts'
+import { listCredentials, DIGEST_CHARS } from './credentials.ts'
 import { PackedDefinitions, type PackedView } from './packed-definitions.ts'
 
 /** A prepared change of a Consumer. Only the tables still have to be updated. */
@@ -10,21 +10,21 @@ export type PreparedConsumer = {
   readonly name: string
   /** The new packed definition; null deletes the Consumer. */
   readonly packed: Buffer | null
-  /** See `audienceKeyOf`. */
+  /** See `extractAudienceKey`. */
   readonly audience: string
   /** Digests of the old and of the new credentials. */
   readonly lost: readonly string[]
   readonly won: readonly string[]
 }
 
-/** The Consumers with one key of `audienceKeyOf`. `slot` is above 0, and unique among the audiences that have Consumers. */
+/** The Consumers with one key of `extractAudienceKey`. `slot` is above 0, and unique among the audiences that have Consumers. */
 type Members = { readonly key: string; readonly slot: number; count: number }
 
 /** All Consumers of a state, and the owners of their credentials. */
 export class Consumers implements RestoredConsumers {
   readonly definitions = new PackedDefinitions()
   /** Digest of a credential → id of its Consumer. */
-  readonly #credentials = new NameTable((id, digest) => this.#digestsOf(id).includes(digest))
+  readonly #credentials = new NameTable((id, digest) => this.#listDigests(id).includes(digest))
 
   readonly #audiences = new Map<string, Members>()
   readonly #bySlot: (Members | undefined)[] = [undefined]
@@ -39,12 +39,12 @@ export class Consumers implements RestoredConsumers {
     return this.definitions.count
   }
 
-  /** The number of Consumers for each key of `audienceKeyOf`. */
+  /** The number of Consumers for each key of `extractAudienceKey`. */
   get audiences(): ReadonlyMap<string, { readonly count: number }> {
     return this.#audiences
   }
 
-  /** The Consumers with one of these keys of `audienceKeyOf`. Takes a few milliseconds per million, and reads none of them. */
+  /** The Consumers with one of these keys of `extractAudienceKey`. Takes a few milliseconds per million, and reads none of them. */
   viewOf(audiences: readonly string[]): PackedView {
     const slots = new Set(audiences.flatMap((key) => this.#audiences.get(key)?.slot ?? []))
     if (slots.size === this.#audiences.size) return this.definitions.view()
@@ -52,7 +52,7 @@ export class Consumers implements RestoredConsumers {
     return this.definitions.view((id) => isSelected[this.#slots[id] ?? 0] === 1)
   }
 
-  /** Name of the Consumer with this credential digest (see `credentialsOf`), or null. */
+  /** Name of the Consumer with this credential digest (see `listCredentials`), or null. */
   ownerOf(digest: string): string | null {
     const id = this.#credentials.find(digest)
     return id === 0 ? null : this.definitions.nameOf(id)
@@ -62,9 +62,9 @@ export class Consumers implements RestoredConsumers {
   restore(name: string, text: Buffer): void {
     this.#latest = null
     const id = this.definitions.put(name, text)
-    for (const digest of this.#digestsOf(id)) this.#setOwner(digest, id)
+    for (const digest of this.#listDigests(id)) this.#setOwner(digest, id)
     this.#leaveAudience(id)
-    this.#joinAudience(id, audienceKeyOf(text))
+    this.#joinAudience(id, extractAudienceKey(text))
   }
 
   #joinAudience(id: number, key: string): void {
@@ -93,7 +93,7 @@ export class Consumers implements RestoredConsumers {
     this.#freeSlots.push(members.slot)
   }
 
-  #digestsOf(id: number): readonly string[] {
+  #listDigests(id: number): readonly string[] {
     if (this.#latest?.id !== id) this.#latest = { id, digests: this.#readDigests(id) }
     return this.#latest.digests
   }
@@ -104,7 +104,7 @@ export class Consumers implements RestoredConsumers {
     // The digest of a key is the beginning of its hash.
     if (hashes !== null) return hashes.map((at) => packed.toString('latin1', at, at + DIGEST_CHARS))
     const definition = this.definitions.get(this.definitions.nameOf(id)) ?? null
-    return credentialsOf(definition).map(({ digest }) => digest)
+    return listCredentials(definition).map(({ digest }) => digest)
   }
 
   /** Replaces an earlier owner. */
@@ -118,9 +118,9 @@ export class Consumers implements RestoredConsumers {
     return {
       name,
       packed: after === null ? null : Buffer.from(this.definitions.pack(Buffer.from(after.text))),
-      audience: audienceKeyOf(after?.text ?? ''),
-      lost: credentialsOf(before?.value ?? null).map(({ digest }) => digest),
-      won: credentialsOf(after?.value ?? null).map(({ digest }) => digest),
+      audience: extractAudienceKey(after?.text ?? ''),
+      lost: listCredentials(before?.value ?? null).map(({ digest }) => digest),
+      won: listCredentials(after?.value ?? null).map(({ digest }) => digest),
     }
   }
 

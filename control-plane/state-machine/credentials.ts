@@ -17,7 +17,7 @@ export type Credential = {
 export const DIGEST_CHARS = 12
 
 /** All credentials of a Consumer, in the order of the definition. Empty for other kinds. */
-export function credentialsOf(definition: Definition | DefinitionInput | null): Credential[] {
+export function listCredentials(definition: Definition | DefinitionInput | null): Credential[] {
   if (definition?.kind !== 'Consumer' || definition.spec.credentials === undefined) return []
   const { keys, basic, hmac, certificates, subjects } = definition.spec.credentials
   const found: Credential[] = []
@@ -32,13 +32,13 @@ export function credentialsOf(definition: Definition | DefinitionInput | null): 
     add(digest, `keys.${at}.hash`, 'key')
   }
   for (const [at, { username }] of (basic ?? []).entries())
-    add(digestOf('username', username), `basic.${at}.username`, 'username')
+    add(computeDigest('username', username), `basic.${at}.username`, 'username')
   for (const [at, { keyId }] of (hmac ?? []).entries())
-    add(digestOf('keyId', keyId), `hmac.${at}.keyId`, 'keyId')
+    add(computeDigest('keyId', keyId), `hmac.${at}.keyId`, 'keyId')
   for (const [at, { fingerprint }] of (certificates ?? []).entries())
-    add(digestOf('certificate', fingerprint), `certificates.${at}.fingerprint`, 'certificate')
+    add(computeDigest('certificate', fingerprint), `certificates.${at}.fingerprint`, 'certificate')
   for (const [at, { issuer, subject }] of (subjects ?? []).entries())
-    add(digestOf('subject', issuer ?? '', subject), `subjects.${at}.subject`, 'subject')
+    add(computeDigest('subject', issuer ?? '', subject), `subjects.${at}.subject`, 'subject')
   return found
 }
 
@@ -49,12 +49,12 @@ function isConsumer({ kind }: StoredChange): boolean {
   return kind === 'Consumer'
 }
 
-function digestOf(...parts: readonly string[]): string {
+function computeDigest(...parts: readonly string[]): string {
   return hash('sha256', parts.join('\0'), 'buffer').toString('latin1', 0, DIGEST_CHARS)
 }
 
 /** The credentials that changes remove from Consumers and add to them, in the order in which they take effect. */
-export function credentialChangesOf(changes: readonly StoredChange[]): readonly {
+export function diffCredentials(changes: readonly StoredChange[]): readonly {
   readonly digest: string
   readonly from: string | null
   readonly to: string | null
@@ -63,10 +63,14 @@ export function credentialChangesOf(changes: readonly StoredChange[]): readonly 
   // Removals come first: a released credential is available to all other changes of the same write.
   return [
     ...changes.flatMap(({ name, before }) =>
-      credentialsOf(before?.value ?? null).map(({ digest }) => ({ digest, from: name, to: null })),
+      listCredentials(before?.value ?? null).map(({ digest }) => ({
+        digest,
+        from: name,
+        to: null,
+      })),
     ),
     ...changes.flatMap(({ name, after }) =>
-      credentialsOf(after?.value ?? null).map(({ digest }) => ({ digest, from: null, to: name })),
+      listCredentials(after?.value ?? null).map(({ digest }) => ({ digest, from: null, to: name })),
     ),
   ]
 }
@@ -75,7 +79,7 @@ export function credentialChangesOf(changes: readonly StoredChange[]): readonly 
  * Credentials of changed Consumers that another Consumer has, or that two changed Consumers share. `ownerOf` returns
  * the owner before the changes. Yields after each change.
  */
-export function* clashesOf(
+export function* findClashes(
   changes: readonly StoredChange[],
   ownerOf: (digest: string) => string | null,
 ): Generator<undefined, readonly CompileIssue[]> {
@@ -86,13 +90,13 @@ export function* clashesOf(
     return known === undefined ? ownerOf(digest) : known
   }
   for (const { name, before } of changes) {
-    for (const { digest } of credentialsOf(before?.value ?? null))
+    for (const { digest } of listCredentials(before?.value ?? null))
       if (owner(digest) === name) staged.set(digest, null)
     yield
   }
   const issues: CompileIssue[] = []
   for (const { kind, name, after } of changes) {
-    for (const { digest, path, what } of credentialsOf(after?.value ?? null)) {
+    for (const { digest, path, what } of listCredentials(after?.value ?? null)) {
       const other = owner(digest)
       if (other === null || other === name) staged.set(digest, name)
       else issues.push({ kind, name, path, message: `Consumer "${other}" has this ${what}` })

@@ -71,11 +71,11 @@ export class DefinitionMap {
   /** The definitions of a kind, or of all kinds in the order of KINDS. Sorted by name in code units. */
   view(kind?: Kind): KindsView {
     return new KindsView(
-      (kind === undefined ? KIND_NAMES : [kind]).map((each) => this.#viewOf(each)),
+      (kind === undefined ? KIND_NAMES : [kind]).map((each) => this.#buildView(each)),
     )
   }
 
-  #viewOf(kind: Kind): KindView {
+  #buildView(kind: Kind): KindView {
     if (kind === 'Consumer') return this.#consumers.definitions.view()
     const known = this.#views.get(kind)
     if (known !== undefined) return known

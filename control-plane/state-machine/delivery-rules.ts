@@ -3,10 +3,10 @@
 import { definitionKey } from '#shared/changes.ts'
 import { SUBSCRIBER_KINDS, type DefinitionInput } from '#shared/definitions/kinds.ts'
 import { withoutManaged } from '#shared/definitions/managed.ts'
-import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
+import { findSecretUses } from '#shared/definitions/secrets/secret-uses.ts'
 import { shareGroup, unionOfGroups } from '#shared/groups.ts'
 import { allowedGroups, allowsCertificate } from '#shared/routing/groups/credential-groups.ts'
-import { groupsOf, referencedKeys } from '#shared/routing/groups/references.ts'
+import { servingGroups, referencedKeys } from '#shared/routing/groups/references.ts'
 import {
   describeWithheld,
   findWithheldSecrets,
@@ -14,7 +14,7 @@ import {
 } from '#shared/routing/groups/withheld-secrets.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import { filterInSteps } from '#shared/steps.ts'
-import { contentOf } from './expand.ts'
+import { serializeContent } from './expand.ts'
 import { changesCredentialGroups } from './inheritance-rules.ts'
 import type { ProposedConfig } from './proposed-config.ts'
 
@@ -50,7 +50,7 @@ export function* checkSecretDelivery(
     for (const withheld of findWithheldSecrets(served, config.after, observers)) {
       const subject = findCause(withheld, served, config)
       if (subject !== null) refuse({ ...withheld, subject, served })
-      else if (isAffected(withheld, served, config)) warnings.push(warningOf(withheld, served))
+      else if (isAffected(withheld, served, config)) warnings.push(toWarning(withheld, served))
     }
   }
   for (const subject of writerGroups === undefined ? [] : written) {
@@ -69,7 +69,7 @@ export function* checkSecretDelivery(
       else if (isRewritten(subject, config)) refuse({ ...withheld, subject })
     }
   }
-  return { issues: Array.from(refused.values(), issueOf), warnings }
+  return { issues: Array.from(refused.values(), toIssue), warnings }
 }
 
 /** `subject` is the written definition that needs the Secret for the gateways of `served`. */
@@ -78,7 +78,7 @@ type Refusal = Omit<WithheldSecret, 'routes'> & {
   readonly served?: DefinitionInput
 }
 
-function issueOf({ subject, served = subject, ...withheld }: Refusal): CompileIssue {
+function toIssue({ subject, served = subject, ...withheld }: Refusal): CompileIssue {
   const { kind, name } = subject
   const cause =
     served === subject
@@ -93,14 +93,14 @@ function isRewritten(certificate: DefinitionInput, config: ProposedConfig): bool
   const before = config.before(certificate.kind, certificate.name)
   return (
     before === undefined ||
-    contentOf(withoutManaged(before)) !== contentOf(withoutManaged(certificate))
+    serializeContent(withoutManaged(before)) !== serializeContent(withoutManaged(certificate))
   )
 }
 
 function findSecretsWithheldFromNodes(holder: DefinitionInput, config: ProposedConfig) {
   if (holder.kind !== 'Certificate') return []
-  const missing = groupsOf(holder) ?? []
-  return secretUsesOf(holder).flatMap(({ secret, path }) => {
+  const missing = servingGroups(holder) ?? []
+  return findSecretUses(holder).flatMap(({ secret, path }) => {
     const found = config.after('Secret', secret)
     if (found?.kind !== 'Secret' || allowsCertificate(found.spec, missing)) return []
     return { secret, holder, path, missing, allowed: found.spec.groups ?? [] }
@@ -171,7 +171,7 @@ function isAffected(
   return subjects.some((each) => config.isWritten(each))
 }
 
-function warningOf(withheld: WithheldSecret, subject: DefinitionInput): Warning {
+function toWarning(withheld: WithheldSecret, subject: DefinitionInput): Warning {
   const { holder, routes } = withheld
   const listed = `${routes.slice(0, ROUTES_LISTED_MAX).join(', ')}${routes.length > ROUTES_LISTED_MAX ? ' …' : ''}`
   const effect = isObserver(holder)
@@ -189,7 +189,7 @@ function findForeignSecrets(
   groups: readonly string[],
   config: ProposedConfig,
 ) {
-  return secretUsesOf(holder).flatMap(({ secret, path }) => {
+  return findSecretUses(holder).flatMap(({ secret, path }) => {
     const found = config.after('Secret', secret)
     const allowed = found?.kind === 'Secret' ? allowedGroups(found.spec, config.after) : groups
     return shareGroup(allowed, groups) ? [] : { secret, holder, path, missing: groups, allowed }

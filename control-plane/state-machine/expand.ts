@@ -1,12 +1,12 @@
 import { assert, unreachable } from '#shared/assert.ts'
 import { definitionKey } from '#shared/changes.ts'
-import { withAccessOf, withStoredAccess } from '#shared/definitions/consumers/consumer-access.ts'
+import { withAccessFrom, withStoredAccess } from '#shared/definitions/consumers/consumer-access.ts'
 import {
   isLeftAlone,
   type Definition,
   type DefinitionInput,
   type Kind,
-  inputOf,
+  toDefinitionInput,
   writerOf,
 } from '#shared/definitions/kinds.ts'
 import { managerOf, withManaged, withStoredContents } from '#shared/definitions/managed.ts'
@@ -16,7 +16,7 @@ import { withUses } from '#shared/callers/token-uses.ts'
 import { isInScope } from '#shared/definitions/token-scope.ts'
 import { mapInSteps } from '#shared/steps.ts'
 import { isCreatedByGateway } from '#shared/plugins/creates-consumers.ts'
-import type { AskedOperation, Operation, WriteRequest } from '../ports.ts'
+import type { RequestedOperation, Operation, WriteRequest } from '../ports.ts'
 import { hasManager } from '#shared/definitions/managed-by.ts'
 
 /** The config that an action is applied to. */
@@ -27,7 +27,7 @@ export type ConfigView = {
 }
 
 /** The operations of an action, and the path of each definition in the request. */
-export type Expanded = {
+export type ExpandedAction = {
   readonly operations: readonly Operation[]
   /**
    * Paths such as `operations.0` or `definitions.3` by `definitionKey`. Definitions that the request does not contain
@@ -58,25 +58,26 @@ export function* expandAction(
   },
   config: ConfigView,
   configAtRollback: readonly Definition[] | null,
-): Generator<undefined, Expanded> {
+): Generator<undefined, ExpandedAction> {
   switch (action.type) {
     case 'operations':
       return withinBound(
         yield* wanted(config, yield* storedOperations(config, action.operations, managed)),
-        yield* pathsOf(action.operations.map(subject), 'operations'),
+        yield* collectPaths(action.operations.map(subject), 'operations'),
       )
     case 'edit': {
       const current = config.get(action.kind, action.name)
       const definition = action.change(current)
-      const isSame = current !== undefined && contentOf(current) === contentOf(definition)
+      const isSame =
+        current !== undefined && serializeContent(current) === serializeContent(definition)
       const ifRevision = current?.revision ?? 0
       return {
         operations: isSame ? [] : [{ op: 'put', definition, ifRevision }],
-        paths: yield* pathsOf([definition], 'operations'),
+        paths: yield* collectPaths([definition], 'operations'),
       }
     }
     case 'replace': {
-      const paths = yield* pathsOf(action.definitions, 'definitions')
+      const paths = yield* collectPaths(action.definitions, 'definitions')
       // An exported config may contain such definitions. They are left unchanged.
       const own = action.definitions.filter(({ kind }) => writerOf(kind) === null)
       const definitions = yield* mapInSteps(own, (each) => asStored(config, each, managed))
@@ -85,7 +86,8 @@ export function* expandAction(
     case 'rollback': {
       assert(configAtRollback !== null, 'a rollback comes with the config that it asks for')
       const then = configAtRollback.filter(isReplaced)
-      const restored = action.access === true ? then.map(inputOf) : yield* rolledBack(config, then)
+      const restored =
+        action.access === true ? then.map(toDefinitionInput) : yield* rolledBack(config, then)
       const definitions = restored.map((each) =>
         managerOf(each) === null ? each : asStored(config, each),
       )
@@ -106,7 +108,7 @@ export function* expandAction(
 function withinBound(
   operations: readonly Operation[],
   paths: ReadonlyMap<string, string>,
-): Expanded {
+): ExpandedAction {
   if (operations.length <= OPERATIONS_PER_TRANSACTION_MAX) return { operations, paths }
   const detail =
     `the write has ${operations.length} operations, ` +
@@ -119,9 +121,9 @@ const KINDS_WITH_STORED_DATA: readonly Kind[] = ['Token', 'Consumer', 'Secret', 
 /** Adds to each put what the cluster itself has stored in the definition. Yields after each operation. */
 function* storedOperations(
   config: ConfigView,
-  operations: readonly AskedOperation[],
+  operations: readonly RequestedOperation[],
   managed?: WriteRequest['managed'],
-): Generator<undefined, readonly AskedOperation[]> {
+): Generator<undefined, readonly RequestedOperation[]> {
   if (!operations.some((each) => KINDS_WITH_STORED_DATA.includes(subject(each).kind)))
     return operations
   return yield* mapInSteps(operations, (each) =>
@@ -162,7 +164,7 @@ function asStored(
  */
 function* wanted(
   config: ConfigView,
-  operations: readonly AskedOperation[],
+  operations: readonly RequestedOperation[],
 ): Generator<undefined, readonly Operation[]> {
   if (!operations.some(({ ifChanged }) => ifChanged === true)) return operations
   const kept = yield* mapInSteps(
@@ -171,7 +173,8 @@ function* wanted(
       if (ifChanged !== true || operation.op === 'delete') return [operation]
       const { definition } = operation
       const current = config.get(definition.kind, definition.name)
-      const isSame = current !== undefined && contentOf(current) === contentOf(definition)
+      const isSame =
+        current !== undefined && serializeContent(current) === serializeContent(definition)
       return isSame ? [] : [operation]
     },
   )
@@ -185,7 +188,7 @@ function subject(operation: Operation): Subject {
 }
 
 /** Throws INVALID_REQUEST if a definition occurs twice: it would be unclear which one is meant. */
-function* pathsOf(
+function* collectPaths(
   subjects: readonly Subject[],
   root: string,
 ): Generator<undefined, ReadonlyMap<string, string>> {
@@ -218,7 +221,8 @@ function* difference(
     const { kind, name } = definition
     kept.add(definitionKey(kind, name))
     const current = config.get(kind, name)
-    if (current !== undefined && contentOf(current) === contentOf(definition)) continue
+    if (current !== undefined && serializeContent(current) === serializeContent(definition))
+      continue
     operations.push({ op: 'put', definition, ifRevision: null })
   }
   for (const definition of config.view()) {
@@ -253,7 +257,7 @@ function* rolledBack(
     const before = former.get(definitionKey('Consumer', each.name))
     const isRestored = before?.createdRevision === each.createdRevision && !hasManager(each)
     if (before?.kind === 'Consumer' && isRestored)
-      return [{ ...before, spec: withAccessOf(before.spec, each.spec) }]
+      return [{ ...before, spec: withAccessFrom(before.spec, each.spec) }]
     for (const plan of each.spec.plans ?? []) plans.add(plan)
     return [each]
   })
@@ -263,7 +267,7 @@ function* rolledBack(
       (kind === 'Plan' && plans.has(name) && !former.has(definitionKey(kind, name))),
   )
   const restored = then.filter(({ kind }) => kind !== 'Secret' && kind !== 'Consumer')
-  return [...restored, ...consumers, ...kept].map(inputOf)
+  return [...restored, ...consumers, ...kept].map(toDefinitionInput)
 }
 
 function mayPrune(definition: Definition, scope: WriteRequest['scope']): boolean {
@@ -281,6 +285,6 @@ function isReplaced({ kind }: Subject): boolean {
 }
 
 /** The user's part of a definition as text. Definitions are canonical, so equal content gives equal text. */
-export function contentOf({ labels, spec }: DefinitionInput): string {
+export function serializeContent({ labels, spec }: DefinitionInput): string {
   return JSON.stringify([labels ?? null, spec])
 }

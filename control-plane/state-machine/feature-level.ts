@@ -41,13 +41,13 @@ export function* levelInSteps(
  */
 function levelOfDefinition(definition: DefinitionInput): number {
   const { since = 'base' }: KindSpec = KINDS[definition.kind]
-  return pluginsOf(definition).reduce<number>(
+  return listPlugins(definition).reduce<number>(
     (level, name) => Math.max(level, FEATURES[DECLARATIONS.get(name)?.since ?? 'base']),
     FEATURES[since],
   )
 }
 
-function pluginsOf({ kind, spec }: DefinitionInput): readonly string[] {
+function listPlugins({ kind, spec }: DefinitionInput): readonly string[] {
   if (kind === 'Defaults') return Object.keys(spec.plugins ?? {})
   if (kind !== 'Api') return []
   return [spec, ...spec.routes].flatMap(({ plugins = {} }) => Object.keys(plugins))

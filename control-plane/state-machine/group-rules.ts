@@ -7,7 +7,7 @@ import {
   type Definition,
   type Kind,
 } from '#shared/definitions/kinds.ts'
-import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
+import { findSecretUses } from '#shared/definitions/secrets/secret-uses.ts'
 import { ALL_GROUPS, shareGroup, groupsOutside, groupsText } from '#shared/groups.ts'
 import {
   allowedGroups,
@@ -20,9 +20,9 @@ import {
   CONSUMERS,
   keysOfPlugins,
   referencedKeys,
-  selectorOf,
+  apiSelector,
   selects,
-  groupsOf,
+  servingGroups,
 } from '#shared/routing/groups/references.ts'
 import type { Issue } from '#shared/errors.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
@@ -65,7 +65,7 @@ export function* groupRuleIssues(
     const { kind, name, before, after } = change
     // The call that writes it checks the groups of the API.
     if (splitterOf(kind) !== null) continue
-    const check = isCredential((after ?? before)?.value) ? credentialIssueOf : issueOf
+    const check = isCredential((after ?? before)?.value) ? findCredentialIssue : findIssue
     const issue = check(change, rules)
     if (issue === null) continue
     const remedy = issue.remedy === undefined ? '' : `: ${issue.remedy}`
@@ -78,7 +78,7 @@ export function* groupRuleIssues(
 type Fault = Issue & { readonly remedy?: string }
 
 /** A Secret, a Consumer or a Plan belongs to the groups that may receive it, whether or not they use it. */
-function credentialIssueOf(
+function findCredentialIssue(
   { before, after }: StoredChange,
   { allowed, config }: Rules,
 ): Fault | null {
@@ -105,8 +105,8 @@ function credentialIssueOf(
       message: `has the Plan "${plan}", which does not exist`,
       remedy: 'create it first',
     }
-  const kept = sharedQuotasOf(before?.value)
-  const added = sharedQuotasOf(after?.value).find((name) => !kept.includes(name))
+  const kept = listSharedQuotas(before?.value)
+  const added = listSharedQuotas(after?.value).find((name) => !kept.includes(name))
   if (added === undefined) return null
   const message = `counts the quota "${added}" by a label, together with the Consumers of all groups`
   return { path: 'spec.quotas', message, remedy: 'have an admin add that quota once' }
@@ -117,14 +117,14 @@ function inheritedPlans(definition: Definition | undefined): readonly string[] {
   return (inherits && definition.spec.plans) || []
 }
 
-function sharedQuotasOf(definition: Definition | undefined): readonly string[] {
+function listSharedQuotas(definition: Definition | undefined): readonly string[] {
   if (definition?.kind !== 'Consumer' && definition?.kind !== 'Plan') return []
   return (definition.spec.quotas ?? []).flatMap(({ name, by }) =>
     typeof by === 'object' ? name : [],
   )
 }
 
-function issueOf({ kind, name, before, after }: StoredChange, rules: Rules): Fault | null {
+function findIssue({ kind, name, before, after }: StoredChange, rules: Rules): Fault | null {
   const othersOf = (groups: readonly string[]) =>
     groups.filter((group) => !rules.allowed.includes(group))
   // What belongs to an API is written by that API's groups, whichever gateways receive it.
@@ -135,10 +135,10 @@ function issueOf({ kind, name, before, after }: StoredChange, rules: Rules): Fau
   ])
   if (using.length > 0)
     return { path: '', message: `is used by ${groupsText([...new Set(using)])}` }
-  if (after === null) return kind === 'Api' ? orphanIssueOf(name, rules) : null
+  if (after === null) return kind === 'Api' ? findOrphanIssue(name, rules) : null
   const wanted = othersOf(groupsAffectedBy(after.value, rules))
   if (wanted.length > 0) {
-    const path = groupsOf(after.value) === null ? '' : 'spec.groups'
+    const path = servingGroups(after.value) === null ? '' : 'spec.groups'
     return { path, message: `would apply to ${groupsText(wanted)}` }
   }
   const granted = new Set(before === null ? [] : neededKeys(before.value, rules))
@@ -151,10 +151,10 @@ function issueOf({ kind, name, before, after }: StoredChange, rules: Rules): Fau
 }
 
 /** Another group could reuse the name of a deleted API, and the editor's subscriber would then receive its requests. */
-function orphanIssueOf(api: string, rules: Rules) {
+function findOrphanIssue(api: string, rules: Rules) {
   const orphan = rules.selecting.find((each) => {
     const key = definitionKey(each.kind, each.name)
-    const selector = selectorOf(each)
+    const selector = apiSelector(each)
     if (rules.config.isWritten(each) || selector === 'all' || !selector?.apis?.includes(api))
       return false
     return rules.receiving(key).every((group) => rules.allowed.includes(group))
@@ -166,10 +166,10 @@ function orphanIssueOf(api: string, rules: Rules) {
 
 /** The keys that a definition brings to its gateways. Any group may ask for Consumers, because it gets only its own. */
 function neededKeys(definition: Definition, { selecting }: Rules): readonly string[] {
-  if (definition.kind === 'Certificate') return secretKeysOf(definition)
+  if (definition.kind === 'Certificate') return listSecretKeys(definition)
   if (definition.kind !== 'Api') return referencedKeys(definition)
   const selected = selecting.filter((each) => {
-    const selector = selectorOf(each)
+    const selector = apiSelector(each)
     return selector !== null && selector !== 'all' && selects(selector, definition)
   })
   return [
@@ -181,26 +181,26 @@ function neededKeys(definition: Definition, { selecting }: Rules): readonly stri
   ]
 }
 
-function secretKeysOf(definition: Definition): readonly string[] {
-  return secretUsesOf(definition).map(({ secret }) => definitionKey('Secret', secret))
+function listSecretKeys(definition: Definition): readonly string[] {
+  return findSecretUses(definition).map(({ secret }) => definitionKey('Secret', secret))
 }
 
 /** The groups that a definition applies to, regardless of references to it. */
 function groupsAffectedBy(definition: Definition, rules: Rules): readonly string[] {
   const owner = owningApiOf(definition)
-  const selector = owner === null ? selectorOf(definition) : { apis: [owner] }
+  const selector = owner === null ? apiSelector(definition) : { apis: [owner] }
   const subscription = subscriptionOf(definition)
   const events = subscription?.type === 'events' ? subscription.events : []
   // Events of the cluster concern everyone.
   if (events.some((event) => !(event in REQUEST_EVENTS))) return [ALL_GROUPS]
-  if (selector === null) return groupsOf(definition) ?? []
+  if (selector === null) return servingGroups(definition) ?? []
   // Labels and unused names may select APIs that other groups get later.
   if (selector === 'all' || selector.apis === undefined) return [ALL_GROUPS]
   return selector.apis.flatMap((name) => {
     const key = definitionKey('Api', name)
     const api = rules.find(key)
     if (api === undefined) return rules.config.isWritten({ kind: 'Api', name }) ? [] : [ALL_GROUPS]
-    return [...(groupsOf(api) ?? []), ...rules.receiving(key)]
+    return [...(servingGroups(api) ?? []), ...rules.receiving(key)]
   })
 }
 

@@ -9,7 +9,7 @@ const IDEMPOTENCY_RESULTS_MAX = 200_000
 /** Limits of the window. They must be the same on all nodes of a cluster. */
 export type WindowBounds = { readonly keysMax: number; readonly resultsMax: number }
 
-type Remembered = IdempotencyRecord & { readonly index: number }
+type IndexedRecord = IdempotencyRecord & { readonly index: number }
 
 /** The limits of all released versions. */
 export const DEFAULT_BOUNDS: WindowBounds = {
@@ -24,11 +24,11 @@ export const DEFAULT_BOUNDS: WindowBounds = {
 export class IdempotencyWindow {
   readonly #bounds: WindowBounds
   /** Oldest first, with the log index of each write. */
-  readonly #byKey = new Map<string, Remembered>()
+  readonly #byKey = new Map<string, IndexedRecord>()
   /** Total number of operation results in the window. */
   #resultsCount = 0
 
-  constructor(remembered: readonly Remembered[] = [], bounds = DEFAULT_BOUNDS) {
+  constructor(remembered: readonly IndexedRecord[] = [], bounds = DEFAULT_BOUNDS) {
     this.#bounds = bounds
     for (const record of remembered.toSorted((a, b) => a.index - b.index)) this.#add(record)
   }
@@ -64,7 +64,7 @@ export class IdempotencyWindow {
     return records
   }
 
-  #add(record: Remembered): void {
+  #add(record: IndexedRecord): void {
     this.#byKey.set(record.key, record)
     this.#resultsCount += record.result.results.length
   }
@@ -80,7 +80,7 @@ export class IdempotencyWindow {
  * The key under which a write is stored. Each caller has a separate namespace, so keys of two callers never collide,
  * and none can read another's results. `key`: the client's choice.
  */
-export function keyOf(key: string, { origin }: Pick<WriteRequest, 'origin'>): string {
+export function storageKey(key: string, { origin }: Pick<WriteRequest, 'origin'>): string {
   // A header cannot contain a line break, so a client cannot imitate another caller's key.
   return origin === undefined ? key : `${origin.caller}${BEFORE_KEY}${key}`
 }

@@ -4,8 +4,8 @@ import { isInScope, type TokenScope } from '#shared/definitions/token-scope.ts'
 import { groupsOutside, groupsText, shareGroup } from '#shared/groups.ts'
 import {
   allowedGroups,
-  audienceKeyOf,
-  credentialGroupsOf,
+  extractAudienceKey,
+  defaultCredentialGroups,
   parseAudience,
   type Audience,
   type FindDefinition,
@@ -24,8 +24,8 @@ export type ConsumerRights = {
 
 type Consumers = Pick<Overlay, 'audiences' | 'consumersIn'>
 
-/** Consumers that a written Plan would bring to further groups. `key` is that of `audienceKeyOf`. */
-type Widening = {
+/** Consumers that a written Plan would bring to further groups. `key` is that of `extractAudienceKey`. */
+type PlanWidening = {
   readonly key: string
   readonly plan: string
   readonly before: readonly string[]
@@ -34,14 +34,16 @@ type Widening = {
 
 /** Whether a write changes `credentialGroups` of Defaults. */
 export function changesCredentialGroups({ before, after }: ProposedConfig): boolean {
-  const [old, now] = [before, after].map((find) => credentialGroupsOf(find('Defaults', 'default')))
+  const [old, now] = [before, after].map((find) =>
+    defaultCredentialGroups(find('Defaults', 'default')),
+  )
   return old?.toSorted().join() !== now?.toSorted().join()
 }
 
 /** Issues of a write by a caller who is not an admin. */
 export function credentialGroupsIssues(config: ProposedConfig): readonly CompileIssue[] {
   if (!changesCredentialGroups(config)) return []
-  const current = JSON.stringify(credentialGroupsOf(config.before('Defaults', 'default')))
+  const current = JSON.stringify(defaultCredentialGroups(config.before('Defaults', 'default')))
   const message = `would change \`credentialGroups\`, which only an admin may do: keep \`credentialGroups: ${current}\``
   return [{ kind: 'Defaults', name: 'default', path: 'spec.credentialGroups', message }]
 }
@@ -84,7 +86,7 @@ export function usedPlanIssues(
   if (deleted.length === 0) return []
   const counts = new Map(consumers.audiences())
   const count = (consumer: StoredDefinition | null, step: number): void => {
-    const key = consumer?.kind === 'Consumer' ? audienceKeyOf(consumer.text) : null
+    const key = consumer?.kind === 'Consumer' ? extractAudienceKey(consumer.text) : null
     if (key !== null) counts.set(key, (counts.get(key) ?? 0) + step)
   }
   for (const { before, after } of config.changes) {
@@ -106,7 +108,7 @@ export function usedPlanIssues(
   })
 }
 
-function findWidenings(config: ProposedConfig, consumers: Consumers): readonly Widening[] {
+function findWidenings(config: ProposedConfig, consumers: Consumers): readonly PlanWidening[] {
   // A change of Defaults is an admin's decision, so it counts as made already.
   const before: FindDefinition = (kind, name) =>
     kind === 'Defaults' ? config.after(kind, name) : config.before(kind, name)

@@ -10,7 +10,7 @@ import {
   parseAudience,
   type Credential,
 } from '#shared/routing/groups/credential-groups.ts'
-import { groupsOf, plansAssignedBy } from '#shared/routing/groups/references.ts'
+import { servingGroups, plansAssignedBy } from '#shared/routing/groups/references.ts'
 import { filterInSteps } from '#shared/steps.ts'
 import type { Warning } from './delivery-rules.ts'
 import type { Overlay } from './overlay.ts'
@@ -34,7 +34,10 @@ export function* findKeyWarnings(
   const apis = config.edited.filter((each) => each.kind === 'Api')
   const written = config.edited.filter((each) => each.kind === 'Consumer')
   const keyed = yield* filterInSteps(apis, (api) => admitsOnlyConsumers(api, config))
-  const groups = unionOfGroups([...authenticating, ...keyed.flatMap((api) => groupsOf(api) ?? [])])
+  const groups = unionOfGroups([
+    ...authenticating,
+    ...keyed.flatMap((api) => servingGroups(api) ?? []),
+  ])
   const warnings: Warning[] = []
   for (const consumer of written.slice(0, CONSUMERS_CHECKED_MAX)) {
     warnings.push(...warningsOfConsumer(consumer, groups, config))
@@ -105,7 +108,7 @@ function unreachedApis(
   const allowed = allowedGroups(credential.spec, config.after)
   return [...new Set(names)].flatMap((name) => {
     const api = config.after('Api', name)
-    const groups = api && groupsOf(api)
+    const groups = api && servingGroups(api)
     if (!groups || shareGroup(groups, allowed)) return []
     const text = `${definitionKey(credential.kind, credential.name)} cannot be used with the API "${name}", because it is not delivered to ${groupsText(groups)}: ${remedyFor(credential, allowed, groups, config)}`
     return { subject: credential, text }
@@ -125,7 +128,7 @@ function remedyFor(
 
 /** `valid` lists the groups in which any Consumer is valid. A cluster without Consumers gets no warning. */
 function warningsOfApi(api: Api, valid: readonly string[]): readonly Warning[] {
-  const groups = groupsOf(api)
+  const groups = servingGroups(api)
   if (groups === null || valid.length === 0 || shareGroup(groups, valid)) return []
   const text = `${definitionKey('Api', api.name)} accepts no key yet, because no Consumer is valid in ${groupsText(groups)}: set ${groupsLine([], groups)} in Consumers or their Plans`
   return [{ subject: api, text }]
@@ -133,7 +136,7 @@ function warningsOfApi(api: Api, valid: readonly string[]): readonly Warning[] {
 
 function hasMoved(api: Api, config: ProposedConfig): boolean {
   const before = config.before('Api', api.name)
-  return before === undefined || groupsOf(before)?.join() !== groupsOf(api)?.join()
+  return before === undefined || servingGroups(before)?.join() !== servingGroups(api)?.join()
 }
 
 function admitsOnlyConsumers(api: DefinitionInput | undefined, config: ProposedConfig): boolean {

@@ -25,19 +25,19 @@ export class NameTable {
 
   /** Returns the id of a name, or 0. */
   find(name: string): number {
-    return this.#ids[this.#slotOf(name, hashOf(name))] ?? 0
+    return this.#ids[this.#findSlot(name, hashName(name))] ?? 0
   }
 
   /** Adds a name that is not in the table yet. `id` is above 0. */
   add(name: string, id: number): void {
     if (this.#count + 1 > this.#ids.length * LOAD_MAX) this.#grow()
     this.#count++
-    this.#put(hashOf(name), id)
+    this.#put(hashName(name), id)
   }
 
   /** Removes a name and returns its id, or 0 if there was none. */
   delete(name: string): number {
-    const slot = this.#slotOf(name, hashOf(name))
+    const slot = this.#findSlot(name, hashName(name))
     const id = this.#ids[slot] ?? 0
     if (id !== 0) this.#free(slot)
     return id
@@ -59,7 +59,7 @@ export class NameTable {
   }
 
   /** Returns the slot of a name, or the free slot where it belongs. */
-  #slotOf(name: string, hash: number): number {
+  #findSlot(name: string, hash: number): number {
     const mask = this.#ids.length - 1
     let slot = hash & mask
     for (let id = this.#ids[slot] ?? 0; id !== 0; id = this.#ids[slot] ?? 0) {
@@ -90,7 +90,7 @@ export class NameTable {
 }
 
 /** FNV-1a with a final mix, so that names with different last characters differ in all bits. */
-function hashOf(name: string): number {
+function hashName(name: string): number {
   let hash = 0x811c_9dc5
   for (let at = 0; at < name.length; at++) hash = Math.imul(hash ^ name.charCodeAt(at), 0x0100_0193)
   hash = Math.imul(hash ^ (hash >>> 16), 0x85eb_ca6b)

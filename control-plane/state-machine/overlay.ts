@@ -5,7 +5,7 @@ import {
   type DefinitionInput,
   type Kind,
 } from '#shared/definitions/kinds.ts'
-import { audienceKeyOf } from '#shared/routing/groups/credential-groups.ts'
+import { extractAudienceKey } from '#shared/routing/groups/credential-groups.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import type { StoredChange } from '../ports.ts'
 import type { ReplicatedState } from './state.ts'
@@ -56,14 +56,14 @@ export class Overlay {
     return [...untouched, ...layers.flatMap(({ definition }) => definition?.value ?? [])]
   }
 
-  /** The number of Consumers with each key of `audienceKeyOf`. Has only keys that some Consumer has. */
+  /** The number of Consumers with each key of `extractAudienceKey`. Has only keys that some Consumer has. */
   audiences(): ReadonlyMap<string, number> {
     const counts = new Map(
       Array.from(this.#state.consumers.audiences, ([key, { count }]) => [key, count]),
     )
     const count = (consumer: StoredDefinition | null | undefined, step: number): void => {
       if (!consumer) return
-      const key = audienceKeyOf(consumer.text)
+      const key = extractAudienceKey(consumer.text)
       counts.set(key, (counts.get(key) ?? 0) + step)
       if (counts.get(key) === 0) counts.delete(key)
     }
@@ -75,12 +75,12 @@ export class Overlay {
     return counts
   }
 
-  /** The Consumers with a key of `audienceKeyOf`, each read on demand. */
+  /** The Consumers with a key of `extractAudienceKey`, each read on demand. */
   *consumersIn(audience: string): Generator<Definition> {
     const applied = this.#state.consumers.viewOf([audience])
     const pending = new Set(this.#layers.keys())
     for (const { text, value } of this.#pendingConsumers())
-      if (audienceKeyOf(text) === audience) yield value
+      if (extractAudienceKey(text) === audience) yield value
     for (let at = 0; at < applied.count; at++)
       if (!pending.has(definitionKey('Consumer', applied.nameAt(at)))) yield applied.at(at)
   }

@@ -169,7 +169,7 @@ export class PackedView {
 
   /** The canonical text of the definition at a position. */
   textAt(place: number): string {
-    return textOf(this.#texts.get(this.#order[place] ?? 0))
+    return decodeText(this.#texts.get(this.#order[place] ?? 0))
   }
 
   nameAt(place: number): string {
@@ -183,10 +183,10 @@ export class PackedView {
 }
 
 function parse(packed: Buffer): Definition {
-  return JSON.parse(textOf(packed)) as Definition // Only definitions are packed.
+  return JSON.parse(decodeText(packed)) as Definition // Only definitions are packed.
 }
 
-function textOf(packed: Buffer): string {
+function decodeText(packed: Buffer): string {
   return unpackText(packed, 0, packed.length)
 }
 

@@ -15,8 +15,8 @@ import { runToEnd } from '#shared/steps.ts'
 import type { OperationResult, StoredChange, WriteCommand, WriteRequest } from '../ports.ts'
 import { operationText } from './command.ts'
 import { bypassedGuardIssues, openedHostIssues } from './certificate-rules.ts'
-import { clashesOf, credentialChangesOf } from './credentials.ts'
-import { expandAction, type Expanded } from './expand.ts'
+import { findClashes, diffCredentials } from './credentials.ts'
+import { expandAction, type ExpandedAction } from './expand.ts'
 import { levelInSteps } from './feature-level.ts'
 import { keyReused } from './idempotency.ts'
 import { Overlay } from './overlay.ts'
@@ -53,7 +53,7 @@ export type PlanContext = {
   readonly key: string
   /** Milliseconds since 1970. */
   readonly atMs: number
-  /** The result of `fingerprintOf`. */
+  /** The result of `computeFingerprint`. */
   readonly fingerprint: string
   /** The target config of a rollback; null for other actions. */
   readonly configAtRollback: readonly Definition[] | null
@@ -66,11 +66,11 @@ const WARNINGS_MAX = 20
 const HASHED_CHARS = 64 * 1024
 
 /** SHA-256 of a request in hexadecimal. Two requests with the same fingerprint are the same write. */
-export function fingerprintOf(request: WriteRequest): string {
+export function computeFingerprint(request: WriteRequest): string {
   return runToEnd(fingerprintInSteps(request))
 }
 
-/** Like `fingerprintOf`, but yields after each definition. */
+/** Like `computeFingerprint`, but yields after each definition. */
 export function* fingerprintInSteps(request: WriteRequest): Generator<undefined, string> {
   const { action, ifConfigRevision, message, rollout } = request
   // Most requests are short, and one call hashes them faster.
@@ -154,7 +154,7 @@ export class WritePlanner {
   #inFlight: Step[] = []
   /** The first pending step of each idempotency key. */
   readonly #byKey = new Map<string, Step>()
-  /** `taken` uses it if no other write came in between. */
+  /** `markProposed` uses it if no other write came in between. */
   #planned: Step | null = null
   #epoch = 0
 
@@ -185,7 +185,7 @@ export class WritePlanner {
 
   /**
    * Turns a request into a command that is certain to apply as long as this node remains the leader. Does not change the planner;
-   * `taken` does. Throws INVALID_DEFINITION with all issues by their path, REVISION_CONFLICT and DEFINITION_NOT_FOUND with
+   * `markProposed` does. Throws INVALID_DEFINITION with all issues by their path, REVISION_CONFLICT and DEFINITION_NOT_FOUND with
    * `extra.currentRevision`, IDEMPOTENCY_KEY_REUSED, ROLLOUT_RUNNING or INVALID_REQUEST.
    */
   plan(request: WriteRequest, context: PlanContext): Plan {
@@ -193,7 +193,7 @@ export class WritePlanner {
   }
 
   /**
-   * Like `plan`, for requests with many definitions. Yields in between, so that the node can do other work. `taken`
+   * Like `plan`, for requests with many definitions. Yields in between, so that the node can do other work. `markProposed`
    * must not be called in the meantime. `settled` may be: if its result was unexpected, planning starts again.
    */
   *planInSteps(request: WriteRequest, context: PlanContext): Generator<undefined, Plan> {
@@ -222,8 +222,8 @@ export class WritePlanner {
             paths: new Map<string, string>(),
           }
         : yield* expandAction({ action, scope, managed }, this.#overlay, context.configAtRollback)
-    const asked = { request, operations: expanded.operations, atMs: context.atMs }
-    const [plan, checked] = yield* checkHaltingRollouts(asked, this.#overlay, (operations) =>
+    const requested = { request, operations: expanded.operations, atMs: context.atMs }
+    const [plan, checked] = yield* checkHaltingRollouts(requested, this.#overlay, (operations) =>
       this.#check(request, context, { ...expanded, operations }, ofAuthor),
     )
     if (rollout === undefined || plan.command === null) return plan
@@ -242,7 +242,7 @@ export class WritePlanner {
   *#check(
     request: WriteRequest,
     context: PlanContext,
-    expanded: Expanded,
+    expanded: ExpandedAction,
     ofAuthor: WriteRequest | null = null,
   ): Generator<undefined, Plan> {
     const level = yield* levelInSteps(expanded.operations)
@@ -255,7 +255,7 @@ export class WritePlanner {
       ...(request.origin === undefined ? {} : { origin: request.origin }),
       message: request.message,
       operations: expanded.operations,
-      ifConfigRevision: this.#guardOf(request, expanded),
+      ifConfigRevision: this.#resolveGuard(request, expanded),
       level,
     }
     const transaction = yield* runTransaction(this.#view(), command)
@@ -276,7 +276,7 @@ export class WritePlanner {
     ]
     if (missing.length > 0) throw compileError(missing, expanded)
     yield
-    const clashes = yield* clashesOf(changes, (digest) => this.#reservations.ownerOf(digest))
+    const clashes = yield* findClashes(changes, (digest) => this.#reservations.ownerOf(digest))
     if (clashes.length > 0) throw compileError(clashes, expanded)
     const differing = this.#certificateIssues(changes)
     if (differing.length > 0) throw compileError(differing, expanded)
@@ -292,7 +292,7 @@ export class WritePlanner {
   *#checkCaller(
     request: WriteRequest,
     config: ProposedConfig,
-    expanded: Expanded,
+    expanded: ExpandedAction,
   ): Generator<undefined, readonly string[]> {
     const { scope, groups } = request
     const { changes, before: find } = config
@@ -327,7 +327,7 @@ export class WritePlanner {
   *#checkDelivery(
     request: WriteRequest,
     config: ProposedConfig,
-    expanded: Expanded,
+    expanded: ExpandedAction,
   ): Generator<undefined, readonly string[]> {
     const { scope, groups, rollout, mayWriteConsumers, receiving = () => [] } = request
     if (rollout !== undefined && changesCredentialGroups(config)) {
@@ -349,7 +349,7 @@ export class WritePlanner {
     this.#overlay.get(kind, name)
 
   /** Records that a planned command was proposed. Later plans build on it. */
-  taken(command: WriteCommand): void {
+  markProposed(command: WriteCommand): void {
     const planned = this.#planned
     this.#planned = null
     this.#push(planned?.command === command ? planned : this.#work(command))
@@ -389,7 +389,10 @@ export class WritePlanner {
    * The config revision that the command requires. Self-service revisions since the requested one are not a conflict, unless the write
    * concerns a definition with a manager, which they may have changed.
    */
-  #guardOf({ ifConfigRevision: wanted }: WriteRequest, { operations }: Expanded): number | null {
+  #resolveGuard(
+    { ifConfigRevision: wanted }: WriteRequest,
+    { operations }: ExpandedAction,
+  ): number | null {
     if (wanted === null || wanted >= this.revision) return wanted
     const pending = this.#inFlight.findLast(
       ({ command, changes }) => changes.length > 0 && !isSelfService(command),
@@ -491,13 +494,13 @@ function refusalError({ code, detail, at, currentRevision }: Refusal): RaftwayEr
   return new RaftwayError(code, detail, { issues, extra: { currentRevision } })
 }
 
-function compileError(issues: readonly CompileIssue[], expanded: Expanded): RaftwayError {
+function compileError(issues: readonly CompileIssue[], expanded: ExpandedAction): RaftwayError {
   const placed = placedIssues(issues, expanded)
   const detail = placed.length === 1 ? 'a definition is not valid' : 'definitions are not valid'
   return new RaftwayError('INVALID_DEFINITION', detail, { issues: placed })
 }
 
-function forbiddenError(issues: readonly CompileIssue[], expanded: Expanded): RaftwayError {
+function forbiddenError(issues: readonly CompileIssue[], expanded: ExpandedAction): RaftwayError {
   const detail = `${issues[0]?.kind} "${issues[0]?.name}" ${issues[0]?.message}`
   return new RaftwayError('FORBIDDEN', detail, { issues: placedIssues(issues, expanded) })
 }
@@ -506,7 +509,10 @@ function forbiddenError(issues: readonly CompileIssue[], expanded: Expanded): Ra
  * An issue may concern a definition that the write does not contain, such as an API whose Upstream is deleted. Then the path
  * identifies that definition.
  */
-function placedIssues(issues: readonly CompileIssue[], { paths }: Expanded): readonly Issue[] {
+function placedIssues(
+  issues: readonly CompileIssue[],
+  { paths }: ExpandedAction,
+): readonly Issue[] {
   return issues.slice(0, ISSUES_MAX).map(({ kind, name, path, message }) => {
     const place = paths.get(definitionKey(kind, name)) ?? definitionKey(kind, name)
     return { path: path === '' ? place : `${place}.${path}`, message }
@@ -536,13 +542,13 @@ class CredentialReservations {
 
   /** Records the credentials that `owner` changes. */
   put(changes: readonly StoredChange[], owner: object): void {
-    for (const { digest, to } of credentialChangesOf(changes))
+    for (const { digest, to } of diffCredentials(changes))
       this.#reservations.set(digest, { name: to, owner })
   }
 
   /** Removes the changes of `owner`, unless a later write replaced them. The applied state contains them now. */
   settle(changes: readonly StoredChange[], owner: object): void {
-    for (const { digest } of credentialChangesOf(changes)) {
+    for (const { digest } of diffCredentials(changes)) {
       if (this.#reservations.get(digest)?.owner === owner) this.#reservations.delete(digest)
     }
   }

@@ -2,7 +2,7 @@ import { definitionKey } from '#shared/changes.ts'
 import type { Definition, Kind } from '#shared/definitions/kinds.ts'
 import { filterInSteps } from '#shared/steps.ts'
 import type { StoredChange } from '../ports.ts'
-import { contentOf } from './expand.ts'
+import { serializeContent } from './expand.ts'
 import type { Overlay } from './overlay.ts'
 
 type Subject = { readonly kind: string; readonly name: string }
@@ -35,7 +35,7 @@ export function* proposeChanges(
       kind === 'Consumer' ||
       !before ||
       !after ||
-      contentOf(before.value) !== contentOf(after.value),
+      serializeContent(before.value) !== serializeContent(after.value),
   )
   const edited = differing.flatMap(({ after }) => after?.value ?? [])
   const editedKeys = new Set(edited.map(({ kind, name }) => definitionKey(kind, name)))

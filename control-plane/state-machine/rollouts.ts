@@ -17,17 +17,17 @@ import {
 } from '#shared/definitions/managed.ts'
 import { withRevision } from '#shared/definitions/parse.ts'
 import type { RolloutSpec, StagedChangeSpec } from '#shared/definitions/rollout.ts'
-import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
+import { findSecretUses } from '#shared/definitions/secrets/secret-uses.ts'
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { ALL_GROUPS, hasGroup, shareGroup } from '#shared/groups.ts'
 import { NAME_CHARS_MAX } from '#shared/limits.ts'
-import { GroupIndex, type Moved } from '#shared/routing/groups/group-index.ts'
+import { GroupIndex, type MovedKey } from '#shared/routing/groups/group-index.ts'
 import { referencedKeys } from '#shared/routing/groups/references.ts'
 import { applyInSteps, type RoutingTable } from '#shared/routing/table.ts'
 import { authorFault, identifyAuthor } from '../base/rollout-author.ts'
 import { runningRollout, underRollout } from '../base/running-rollout.ts'
 import type { Operation, StoredChange, WriteRequest } from '../ports.ts'
-import { contentOf } from './expand.ts'
+import { serializeContent } from './expand.ts'
 import { stagedDefinition, type Overlay } from './overlay.ts'
 import { mayOutliveSecret, teamScopes } from './secret-rules.ts'
 import { reasonToYield, type Rival } from './rollout-precedence.ts'
@@ -39,7 +39,7 @@ const CHANGES_LISTED_MAX = 100
 const AFFECTED_APIS_MAX = 1_000
 
 type Config = Pick<Overlay, 'get' | 'find' | 'listOf'>
-type Staged = Extract<Definition, { kind: 'StagedChange' }>
+type StagedDefinition = Extract<Definition, { kind: 'StagedChange' }>
 type Subject = { readonly kind: string; readonly name: string }
 
 /** Whether a rollout stages changes of this kind. The others grant or revoke access, so they take effect at once. */
@@ -63,13 +63,14 @@ export function* startingOperations(
 ): Generator<undefined, readonly Operation[] | null> {
   const changes = write.changes.filter(
     ({ kind, before, after }) =>
-      isStaged(kind) && !(before && after && contentOf(before.value) === contentOf(after.value)),
+      isStaged(kind) &&
+      !(before && after && serializeContent(before.value) === serializeContent(after.value)),
   )
   if (changes.length === 0) return null
   assertPlansExist(write.changes, config)
   const id = String(write.revision)
   const moved = yield* movedBy(changes, config)
-  const staged = changes.flatMap((change) => stagedChangesOf(id, change, moved))
+  const staged = changes.flatMap((change) => buildStagedChanges(id, change, moved))
   const touched = new Set(staged.flatMap(({ groups }) => groups))
   const groups = touched.has(ALL_GROUPS) ? [ALL_GROUPS] : [...touched].sort()
   const rollouts = config.listOf('Rollout').filter((each) => each.kind === 'Rollout')
@@ -96,7 +97,7 @@ export function* startingOperations(
     canaries: [],
     apis,
     isNew: apis?.every((name) => config.find('Api', name) === undefined) ?? false,
-    needs: needsOf(moved, changes),
+    needs: findNeededDefinitions(moved, changes),
   }
   const labels = sharedLabels(changes)
   const forgotten = rollouts
@@ -104,7 +105,7 @@ export function* startingOperations(
     .sort((a, b) => b.createdRevision - a.createdRevision)
     .slice(ROLLOUTS_KEPT_MAX - 1)
   return lastOfEach([
-    ...write.operations.filter((each) => !isStaged(subjectOf(each).kind)),
+    ...write.operations.filter((each) => !isStaged(toSubject(each).kind)),
     ...halts,
     ...staged.map((each) =>
       put({
@@ -189,7 +190,7 @@ export function endingOperations(
   }
   const spec = { ...rollout.spec, state, reason, needs: {}, apis: null }
   return [
-    ...(state === 'promoted' ? staged.flatMap(operationsOf).map(withNewestContents) : []),
+    ...(state === 'promoted' ? staged.flatMap(toOperations).map(withNewestContents) : []),
     ...staged.map(deletion),
     put({ kind: 'Rollout', name: id, ...(rollout.labels && { labels: rollout.labels }), spec }),
   ]
@@ -212,7 +213,7 @@ export function authorsRequest(
   const { role, scope, kinds = null, groups = [ALL_GROUPS], targets } = token.spec
   const operations = stagedIn(config)
     .filter(({ spec }) => spec.rollout === action.id)
-    .flatMap(operationsOf)
+    .flatMap(toOperations)
   return {
     ...request,
     action: { type: 'operations', operations },
@@ -234,7 +235,8 @@ export function assertNotStaged(changes: readonly StoredChange[], config: Config
       before &&
       after &&
       managerOf(after.value) !== null &&
-      contentOf(withoutManaged(before.value)) === contentOf(withoutManaged(after.value))
+      serializeContent(withoutManaged(before.value)) ===
+        serializeContent(withoutManaged(after.value))
     )
       continue
     const found = isStaged(kind) && config.get('StagedChange', stagedName({ kind, name }))
@@ -255,7 +257,7 @@ export function* assertStagedValid(
   const deleted = changes.filter(({ kind, after }) => kind === 'Secret' && after === null)
   for (const [id, own] of Map.groupBy(staged, ({ spec }) => spec.rollout)) {
     const numbers = { revision: Number(id), createdRevision: Number(id) }
-    const wanted = own.flatMap(operationsOf).map((each): DefinitionChange => {
+    const wanted = own.flatMap(toOperations).map((each): DefinitionChange => {
       if (each.op === 'delete') return each
       return { op: 'put', definition: withRevision(each.definition, numbers) }
     })
@@ -270,12 +272,16 @@ export function* assertStagedValid(
 }
 
 /** A rollout whose groups have lost a Secret does not keep the owner from deleting it. */
-function needsSecret(staged: Staged, secret: Definition | undefined, config: Config): boolean {
+function needsSecret(
+  staged: StagedDefinition,
+  secret: Definition | undefined,
+  config: Config,
+): boolean {
   const groups = { allowed: [], receiving: () => staged.spec.groups }
   const find = (kind: Kind, name: string) => config.get(kind, name)
   const caller = { groups, find, teams: teamScopes(config.listOf('Token')) }
   return stagedDefinition(staged).some((referrer) =>
-    secretUsesOf(referrer).some(
+    findSecretUses(referrer).some(
       (use) => use.secret === secret?.name && !mayOutliveSecret(use, referrer, caller),
     ),
   )
@@ -309,7 +315,7 @@ function endedBy(changes: readonly StoredChange[]): ReadonlySet<string> {
   return new Set(changes.flatMap(({ kind, name }) => (kind === 'StagedChange' ? name : [])))
 }
 
-function stagedIn(config: Pick<Config, 'listOf'>): readonly Staged[] {
+function stagedIn(config: Pick<Config, 'listOf'>): readonly StagedDefinition[] {
   const staged = config.listOf('StagedChange').filter((each) => each.kind === 'StagedChange')
   return staged.sort((a, b) => (a.name < b.name ? -1 : 1))
 }
@@ -328,7 +334,7 @@ function deletion({ kind, name }: Pick<Definition, 'kind' | 'name'>): Operation 
   return { op: 'delete', kind, name, ifRevision: null }
 }
 
-function subjectOf(operation: Operation): Pick<Definition, 'kind' | 'name'> {
+function toSubject(operation: Operation): Pick<Definition, 'kind' | 'name'> {
   return operation.op === 'put' ? operation.definition : operation
 }
 
@@ -336,13 +342,13 @@ function subjectOf(operation: Operation): Pick<Definition, 'kind' | 'name'> {
 function lastOfEach(operations: readonly Operation[]): readonly Operation[] {
   const byKey = new Map<string, Operation>()
   for (const operation of operations) {
-    const { kind, name } = subjectOf(operation)
+    const { kind, name } = toSubject(operation)
     byKey.set(definitionKey(kind, name), operation)
   }
   return [...byKey.values()]
 }
 
-function operationsOf({ spec }: Staged): readonly Operation[] {
+function toOperations({ spec }: StagedDefinition): readonly Operation[] {
   // It was validated when the rollout started.
   const definition = spec.definition as DefinitionInput
   if (spec.op === 'leave') return []
@@ -353,7 +359,7 @@ function operationsOf({ spec }: Staged): readonly Operation[] {
 function* movedBy(
   changes: readonly StoredChange[],
   config: Config,
-): Generator<undefined, ReadonlyMap<string, Moved>> {
+): Generator<undefined, ReadonlyMap<string, MovedKey>> {
   const index = new GroupIndex()
   const stable = KIND_NAMES.filter((kind) => kind !== 'Consumer' && kind !== 'Rollout').flatMap(
     (kind) => config.listOf(kind).flatMap(({ name }) => config.find(kind, name) ?? []),
@@ -367,10 +373,10 @@ function* movedBy(
   return new Map(moved.map((each) => [each.key, each]))
 }
 
-function stagedChangesOf(
+function buildStagedChanges(
   rollout: string,
   { kind, name, after }: StoredChange,
-  moved: ReadonlyMap<string, Moved>,
+  moved: ReadonlyMap<string, MovedKey>,
 ): readonly StagedChangeSpec[] {
   const placed = moved.get(definitionKey(kind, name))
   const [had, has] = [[...(placed?.before.groups ?? [])], [...(placed?.after.groups ?? [])]]
@@ -382,8 +388,8 @@ function stagedChangesOf(
 }
 
 /** The unchanged definitions that groups would gain, such as a Secret that only the new version of an API refers to. */
-function needsOf(
-  moved: ReadonlyMap<string, Moved>,
+function findNeededDefinitions(
+  moved: ReadonlyMap<string, MovedKey>,
   changes: readonly StoredChange[],
 ): RolloutSpec['needs'] {
   const changed = new Set(changes.map(({ kind, name }) => definitionKey(kind, name)))

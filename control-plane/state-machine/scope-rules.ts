@@ -18,7 +18,7 @@ import { placesOfCalls } from '#shared/routing/compile/api-calls.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange, WriteRequest, WriteScope } from '../ports.ts'
 import type { Overlay } from './overlay.ts'
-import { outsideOf, readPlaces } from '#shared/routing/served-paths.ts'
+import { findUnservedParts, readPlaces } from '#shared/routing/served-paths.ts'
 import { hasManager, MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
 
 type Find = (kind: Kind, name: string) => Definition | undefined
@@ -48,13 +48,13 @@ export function* refuseOutOfScope(
     if (!isOfOthers(find(kind, name), scope)) return
     throw new RaftwayError('DEFINITION_NOT_FOUND', `There is no ${kind} named ${name}.`)
   }
-  const subjects = subjectsOf(action)
-  const judge = scopeChecker(subjects, scope, find)
+  const subjects = listSubjects(action)
+  const evaluate = scopeChecker(subjects, scope, find)
   const issues: Issue[] = []
   let detail = ''
   for (const subject of subjects) {
     yield
-    for (const { path, message } of judge(subject)) {
+    for (const { path, message } of evaluate(subject)) {
       detail ||= `${subject.kind} "${subject.name}" ${message}`
       issues.push({ path: path === '' ? subject.path : `${subject.path}.${path}`, message })
     }
@@ -114,18 +114,18 @@ function apisNamedBy(definition: DefinitionInput, scope: TokenScope): readonly s
   return isByLabels ? [] : (subscription?.apis ?? [])
 }
 
-function subjectsOf(
+function listSubjects(
   action: Exclude<WriteRequest['action'], { readonly type: 'edit' }>,
 ): readonly Subject[] {
   switch (action.type) {
     case 'operations':
       return action.operations.map((operation, at) => {
         const path = `operations.${at}`
-        if (operation.op === 'put') return subjectOf(operation.definition, path)
+        if (operation.op === 'put') return toSubject(operation.definition, path)
         return { path, kind: operation.kind, name: operation.name, wanted: null }
       })
     case 'replace':
-      return action.definitions.map((each, at) => subjectOf(each, `definitions.${at}`))
+      return action.definitions.map((each, at) => toSubject(each, `definitions.${at}`))
     // The call checks that the rollout is in scope.
     case 'end-rollout':
       return []
@@ -136,7 +136,7 @@ function subjectsOf(
   }
 }
 
-function subjectOf(wanted: DefinitionInput, path: string): Subject {
+function toSubject(wanted: DefinitionInput, path: string): Subject {
   return { path, kind: wanted.kind, name: wanted.name, wanted }
 }
 
@@ -164,7 +164,7 @@ function scopeChecker(
       ...(wanted.kind === 'Api' ? issuesOfCalls(wanted.spec, find(kind, name), isOwnApi) : []),
       ...issuesOfSubscription(wanted, scope, isOwnApi),
       ...(owner === null || isOwnApi(owner) ? [] : [issueOfApi(owner, 'spec.api')]),
-      ...(places === null ? [] : outsideOf(wanted, places)),
+      ...(places === null ? [] : findUnservedParts(wanted, places)),
     ]
   }
 }

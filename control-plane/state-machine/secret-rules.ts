@@ -9,18 +9,18 @@ import {
 import { maySendTo, toSecretHost } from '#shared/definitions/secrets/secret-hosts.ts'
 import {
   NAMED_UPSTREAM,
-  secretUsesOf,
+  findSecretUses,
   type SecretUse,
 } from '#shared/definitions/secrets/secret-uses.ts'
 import { KINDS_NAMING_SECRETS } from '#shared/definitions/secrets/secret.ts'
 import { isInScope, type TokenScope } from '#shared/definitions/token-scope.ts'
 import { shareGroup } from '#shared/groups.ts'
 import { allowedGroups } from '#shared/routing/groups/credential-groups.ts'
-import { groupsOf } from '#shared/routing/groups/references.ts'
+import { servingGroups } from '#shared/routing/groups/references.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
 import type { StoredChange, WriteRequest } from '../ports.ts'
-import { contentOf } from './expand.ts'
+import { serializeContent } from './expand.ts'
 
 type Find = (kind: Kind, name: string) => Definition | undefined
 
@@ -87,11 +87,12 @@ export function* secretRuleIssues(
   }
   for (const { kind, name, before, after } of changes) {
     yield
-    const uses = after === null ? [] : secretUsesOf(after.value)
+    const uses = after === null ? [] : findSecretUses(after.value)
     if (after === null || uses.length === 0) continue
-    if (before !== null && contentOf(before.value) === contentOf(after.value)) continue
+    if (before !== null && serializeContent(before.value) === serializeContent(after.value))
+      continue
     for (const use of uses) {
-      const fault = faultOf(use, after.value, rules)
+      const fault = findFault(use, after.value, rules)
       if (fault !== null) issues.push({ kind, name, ...fault })
     }
   }
@@ -112,7 +113,7 @@ export function missingSecretIssues(
     const mustExist =
       kind === 'Certificate' || KIND_RULES.get(kind)?.referencesSecrets === 'existing'
     if (!mustExist || after === null) return []
-    const places = new Map(secretUsesOf(after.value).map(({ path, secret }) => [path, secret]))
+    const places = new Map(findSecretUses(after.value).map(({ path, secret }) => [path, secret]))
     return [...places].flatMap(([path, secret]) => {
       if (exists(secret)) return []
       const message = `references the Secret "${secret}", which does not exist: create it first, or in the same request`
@@ -156,7 +157,7 @@ export function* referredSecretIssues(
   const issues: CompileIssue[] = []
   for (const referrer of referrers) {
     yield
-    for (const use of secretUsesOf(referrer)) {
+    for (const use of findSecretUses(referrer)) {
       const secret = concerned.get(use.secret)
       if (secret === undefined || (secret !== null && secret.kind !== 'Secret')) continue
       if (secret === null && mayOutliveSecret(use, referrer, { ...caller, teams })) continue
@@ -194,7 +195,7 @@ export function mayOutliveSecret(
   if (teams.some((team) => isInScope(team, referrer))) return false
   // A caller without `groups` can change a referrer that has none of its own.
   const served =
-    groupsOf(referrer) ?? groups?.receiving(definitionKey(referrer.kind, referrer.name))
+    servingGroups(referrer) ?? groups?.receiving(definitionKey(referrer.kind, referrer.name))
   const isOfCluster = subscriptionOf(referrer)?.type === 'events' && served?.length === 0
   return (
     served !== undefined && !isOfCluster && !shareGroup(served, allowedGroups(secret.spec, find))
@@ -225,7 +226,7 @@ function referrerIssue(
 
 type Fault = { readonly path: string; readonly message: string }
 
-function faultOf(use: SecretUse, definition: Definition, rules: Rules): Fault | null {
+function findFault(use: SecretUse, definition: Definition, rules: Rules): Fault | null {
   const { secret, path, sentTo } = use
   const found = rules.secretOf(secret)
   const why = rules.mayWrite(found) ? null : referenceIssue(found, definition)

@@ -39,7 +39,7 @@ const REMOVED_MAX = 1_000
 export const ROUTES_AT_ONCE = 32
 
 /** The effect of one command. Without changes, `change` is null and `records` is empty. */
-export type Applied = {
+export type ApplyEffect = {
   readonly result: WriteResult
   readonly change: AppliedChange | null
   /** The records for the disk, in order. */
@@ -190,7 +190,7 @@ export class ReplicatedState {
     }
     let end = this.#compilingAt
     for (let routes = 0; end < this.#compiling.length; end++) {
-      routes += routesOf(this.#compiling[end])
+      routes += countRoutes(this.#compiling[end])
       if (routes > routesMax && end > this.#compilingAt) break
     }
     const changes = this.#compiling.slice(this.#compilingAt, end).map(readChange)
@@ -255,7 +255,7 @@ export class ReplicatedState {
    * Applies the write at a log index. Total: a refusal changes nothing and is the same on every node. Definitions are
    * taken as they are, because the leader validated them.
    */
-  apply(command: WriteCommand, index: number): Applied {
+  apply(command: WriteCommand, index: number): ApplyEffect {
     return runToEnd(this.applyInSteps(command, index))
   }
 
@@ -263,7 +263,7 @@ export class ReplicatedState {
    * Like `apply`, for writes with many definitions. Yields while it computes the result. The state changes only in the
    * last step, and nothing else may change it in the meantime.
    */
-  *applyInSteps(command: WriteCommand, index: number): Generator<undefined, Applied> {
+  *applyInSteps(command: WriteCommand, index: number): Generator<undefined, ApplyEffect> {
     const known = this.findResult(command)
     if (known !== null) return { result: known, change: null, records: [] }
     const transaction = yield* runTransaction(this, command)
@@ -345,7 +345,7 @@ export class ReplicatedState {
       readonly sum: ConfigHash
       readonly prepared: readonly (PreparedConsumer | null)[]
     },
-  ): Applied {
+  ): ApplyEffect {
     for (const [at, change] of changes.entries())
       this.#definitions.apply(change, prepared[at] ?? null)
     this.#revision = revision
@@ -388,7 +388,7 @@ export function definitionChange(change: StoredChange): DefinitionChange {
 }
 
 /** The cost of compiling a change, in routes. */
-function routesOf(step: AppliedStep | undefined): number {
+function countRoutes(step: AppliedStep | undefined): number {
   const value = step?.op === 'put' ? step.definition.value : null
   return value?.kind === 'Api' ? value.spec.routes.length : 1
 }

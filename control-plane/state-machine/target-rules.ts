@@ -4,7 +4,7 @@ import { isInScope } from '#shared/definitions/token-scope.ts'
 import { compileTargets, parseDestination } from '#shared/definitions/token-targets.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange, WriteRequest } from '../ports.ts'
-import { contentOf } from './expand.ts'
+import { serializeContent } from './expand.ts'
 import type { Overlay } from './overlay.ts'
 
 const NOT_LISTED = 'the --targets of this token'
@@ -67,5 +67,7 @@ export function* targetIssues(
 /** The new definition, or null if it is deleted or stays the same. */
 function changedBy({ before, after }: StoredChange): Definition | null {
   if (after === null) return null
-  return before !== null && contentOf(before.value) === contentOf(after.value) ? null : after.value
+  return before !== null && serializeContent(before.value) === serializeContent(after.value)
+    ? null
+    : after.value
 }

@@ -54,7 +54,7 @@ export class TextStore {
     const before = this.#placeOf(id)
     this.#place(id, place)
     if (before !== 0) this.#release(before)
-    if (last !== this.#current) this.#giveUp(last)
+    if (last !== this.#current) this.#releaseSegment(last)
   }
 
   delete(id: number): void {
@@ -86,7 +86,7 @@ export class TextStore {
   }
 
   #append(id: number, text: Buffer): number {
-    const bytes = sizeOf(text.length)
+    const bytes = recordBytes(text.length)
     if (bytes > LARGE_BYTES) return this.#write(this.#open(bytes), id, text)
     const current = this.#segments[this.#current] ?? null
     if (current === null || current.end + bytes > SEGMENT_BYTES)
@@ -108,8 +108,8 @@ export class TextStore {
     segment.bytes.writeUInt32LE(id, at)
     segment.bytes.writeUInt32LE(text.length, at + 4)
     text.copy(segment.bytes, at + HEAD_BYTES)
-    segment.end += sizeOf(text.length)
-    segment.live += sizeOf(text.length)
+    segment.end += recordBytes(text.length)
+    segment.live += recordBytes(text.length)
     return number * UNITS + at / UNIT
   }
 
@@ -118,12 +118,12 @@ export class TextStore {
     const number = Math.floor(place / UNITS)
     const segment = this.#segments[number]
     assert(segment !== null && segment !== undefined, 'a text lies in a segment')
-    segment.live -= sizeOf(segment.bytes.readUInt32LE((place % UNITS) * UNIT + 4))
-    this.#giveUp(number)
+    segment.live -= recordBytes(segment.bytes.readUInt32LE((place % UNITS) * UNIT + 4))
+    this.#releaseSegment(number)
   }
 
   /** Drops a segment if most of it is obsolete, and moves the rest. */
-  #giveUp(number: number): void {
+  #releaseSegment(number: number): void {
     const segment = this.#segments[number] ?? null
     if (segment === null || number === this.#current) return
     if (segment.live > segment.end * this.#liveMin) return
@@ -134,12 +134,12 @@ export class TextStore {
       const end = from + segment.bytes.readUInt32LE(at + 4)
       if (this.#placeOf(id) === number * UNITS + at / UNIT)
         this.#place(id, this.#append(id, segment.bytes.subarray(from, end)))
-      at += sizeOf(end - from)
+      at += recordBytes(end - from)
     }
     this.#segments[number] = null
     this.#freeSegments.push(number)
     // The current segment filled up in the meantime, and may itself be mostly obsolete.
-    if (last !== this.#current) this.#giveUp(last)
+    if (last !== this.#current) this.#releaseSegment(last)
   }
 
   #placeOf(id: number): number {
@@ -188,6 +188,6 @@ function textAt(segments: readonly (Segment | null)[], place: number): Buffer {
 }
 
 /** Size of a record with its header. */
-function sizeOf(textBytes: number): number {
+function recordBytes(textBytes: number): number {
   return Math.ceil((HEAD_BYTES + textBytes) / UNIT) * UNIT
 }

@@ -55,10 +55,10 @@ export class UnusedCounts {
   #named(counted: string, spec: ConsumerSpec): readonly QuotaSpec[] {
     const [name, api] = readCounted(counted).quota.split('@')
     const own = api === undefined ? (spec.quotas ?? []) : []
-    return [...own, ...this.#given(api ?? '')].filter((each) => each.name === name)
+    return [...own, ...this.#listQuotas(api ?? '')].filter((each) => each.name === name)
   }
 
-  #given(api: string): readonly QuotaSpec[] {
+  #listQuotas(api: string): readonly QuotaSpec[] {
     let quotas = this.#quotas.get(api)
     if (quotas === undefined) {
       const givers =

@@ -1,5 +1,5 @@
 import { GATEWAYS_MAX, QUOTA_PERIOD_MS_MAX } from '#shared/limits.ts'
-import { holderOf } from '#shared/callers/quota-count.ts'
+import { countOwner } from '#shared/callers/quota-count.ts'
 import { isFuture, samePeriodAt } from '#shared/callers/quota-period.ts'
 import type { UsageCount, UsageTotal } from '#shared/protocols/usage-protocol.ts'
 import type {
@@ -75,7 +75,7 @@ export class Usage {
   }
 
   /** The totals of the current periods. Omits unknown counts. */
-  totalsOf(counts: readonly Pick<UsageCount, 'consumer' | 'quota'>[]): UsageTotal[] {
+  computeTotals(counts: readonly Pick<UsageCount, 'consumer' | 'quota'>[]): UsageTotal[] {
     return counts.flatMap(({ consumer, quota }) => {
       const usage = this.#usageOf(consumer, quota)
       return usage === undefined
@@ -100,27 +100,30 @@ export class Usage {
       for (const count of counts) {
         if (count.used === 0 || !hasPossiblePeriod(count)) continue
         const step = this.#count(count, command.atMs)
-        changed.add(holderOf(count.consumer, count.quota), count.quota)
+        changed.add(countOwner(count.consumer, count.quota), count.quota)
         if (step !== null) grown.push(step)
       }
     }
     for (const adjustment of command.adjustments) {
       const { consumer, quota } = adjustment
-      if (this.#adjust(adjustment, command.atMs)) changed.add(holderOf(consumer, quota), quota)
+      if (this.#adjust(adjustment, command.atMs)) changed.add(countOwner(consumer, quota), quota)
     }
     for (const name of command.unused ?? []) {
       if (this.#release(name, command.atMs)) changed.add(name.holder, name.quota)
     }
     for (const [holder, quotas] of changed.byHolder)
-      records.push(...this.#recordsOf(holder, quotas))
+      records.push(...this.#buildRecords(holder, quotas))
     records.push(...this.#forgetSources())
     const counts = command.reports.flatMap((report) => report.counts)
-    const totals = [...this.totalsFor(counts, command.atMs), ...this.totalsOf(command.adjustments)]
+    const totals = [
+      ...this.totalsFor(counts, command.atMs),
+      ...this.computeTotals(command.adjustments),
+    ]
     return { totals, grown, records }
   }
 
   /** One record per changed count. */
-  *#recordsOf(holder: string, changed: ReadonlySet<string>): Generator<UsageRecord> {
+  *#buildRecords(holder: string, changed: ReadonlySet<string>): Generator<UsageRecord> {
     let isLess = false
     for (const quota of changed) {
       const usage = this.#usageOf(holder, quota)
@@ -151,12 +154,12 @@ export class Usage {
   }
 
   #usageOf(consumer: string, quota: string): QuotaUsage | undefined {
-    const quotas = this.#byHolder.get(holderOf(consumer, quota))
+    const quotas = this.#byHolder.get(countOwner(consumer, quota))
     return quotas !== undefined && Object.hasOwn(quotas, quota) ? quotas[quota] : undefined
   }
 
   #set(consumer: string, quota: string, usage: QuotaUsage): void {
-    const holder = holderOf(consumer, quota)
+    const holder = countOwner(consumer, quota)
     const quotas = this.#byHolder.get(holder)
     if (quotas === undefined) this.#byHolder.set(holder, { [quota]: usage })
     else quotas[quota] = usage
@@ -253,7 +256,7 @@ function periodFor(
   usage: QuotaUsage | undefined,
   atMs: number,
 ): Period {
-  const known = periodsOf(usage)
+  const known = listPeriods(usage)
   if (startMs === null) {
     // A period that a wrong clock started may overlap the right one, which has had more use.
     const [running] = known
@@ -265,17 +268,17 @@ function periodFor(
   if (startMs !== usage?.startMs && isFuture(startMs, atMs)) {
     // If the leader is the one that is wrong, the current period is a better guess than one from its clock.
     period =
-      usage !== undefined && usage.endMs > atMs ? currentOf(usage) : samePeriodAt(period, atMs)
+      usage !== undefined && usage.endMs > atMs ? currentPeriod(usage) : samePeriodAt(period, atMs)
   }
   return { ...period, used: known.find((each) => each.startMs === period.startMs)?.used ?? 0 }
 }
 
 /** The period that an operator's adjustment applies to: the current one, unless a wrong clock started it. */
 function periodToAdjust(usage: QuotaUsage, atMs: number): Period {
-  const current = currentOf(usage)
+  const current = currentPeriod(usage)
   if (!isFuture(usage.startMs, atMs)) return current
   const present = samePeriodAt(current, atMs)
-  const known = periodsOf(usage)
+  const known = listPeriods(usage)
   const found =
     known.find(({ startMs }) => startMs === present.startMs) ??
     known.find(({ startMs }) => contains(startMs, present.periodMs, atMs))
@@ -289,7 +292,7 @@ function withCurrent(
 ): QuotaUsage {
   const current = { startMs, used, endMs: startMs + periodMs }
   if (usage?.startMs === startMs) return { ...usage, ...current }
-  const rest = periodsOf(usage).filter((each) => each.startMs !== startMs)
+  const rest = listPeriods(usage).filter((each) => each.startMs !== startMs)
   const kept = rest.slice(0, PERIODS_KEPT)
   const earlier = kept.filter((each) => each.startMs < current.endMs)
   const previous = earlier.toSorted((a, b) => b.startMs - a.startMs)[0] ?? null
@@ -314,13 +317,13 @@ function withoutFuture({ others = [], ...usage }: QuotaUsage, atMs: number): Quo
   return past.length > 0 ? { ...usage, others: past } : usage
 }
 
-function periodsOf(usage: QuotaUsage | undefined): readonly PeriodUsage[] {
+function listPeriods(usage: QuotaUsage | undefined): readonly PeriodUsage[] {
   if (usage === undefined) return []
   const { startMs, used, previous, others = [] } = usage
   return [{ startMs, used }, ...(previous === null ? [] : [previous]), ...others]
 }
 
-function currentOf({ startMs, endMs, used }: QuotaUsage): Period {
+function currentPeriod({ startMs, endMs, used }: QuotaUsage): Period {
   return { startMs, periodMs: endMs - startMs, used }
 }
 

@@ -10,7 +10,7 @@ import type { FreeSpace, SpaceLevel } from '../ports.ts'
 import { Listeners } from '#shared/listeners.ts'
 
 /** Maximum age of the free space measurement, and the measuring interval when there are no writes. */
-const DISK_LOOK_MS = 5
+const DISK_CACHE_MS = 5
 const DISK_POLL_MS = 250
 
 const BALLAST = 'ballast'
@@ -21,7 +21,7 @@ const RECOVERY_SHARE = 4
 const PIECE_BYTES = 256 * 1024
 
 /** Bytes that an unprivileged process can still write to the directory's file system. */
-function freeBytesOf(dir: string): number {
+function readFreeBytes(dir: string): number {
   const { bavail, bsize } = statfsSync(dir)
   return bavail * bsize
 }
@@ -51,16 +51,16 @@ export class DiskSpace implements FreeSpace {
   #ballasting: Promise<void> = Promise.resolve()
   #free = Number.POSITIVE_INFINITY
   #room: SpaceLevel = 'plenty'
-  #lookedMs = Number.NEGATIVE_INFINITY
+  #checkedMs = Number.NEGATIVE_INFINITY
 
   private constructor(options: DiskSpaceOptions, hasBallast: boolean) {
     this.#dir = options.dir
     this.#reserveBytes = options.reserveBytes
     this.#clock = options.clock
     this.#logger = options.logger
-    this.#freeBytesOf = options.freeBytesOf ?? freeBytesOf
+    this.#freeBytesOf = options.readFreeBytes ?? readFreeBytes
     this.#hasBallast = hasBallast
-    this.look()
+    this.level()
     this.#stop = this.#clock.every(DISK_POLL_MS, () => this.#poll())
   }
 
@@ -88,18 +88,18 @@ export class DiskSpace implements FreeSpace {
     return this.#free
   }
 
-  /** The current level, at most DISK_LOOK_MS old. Reading it takes a few microseconds. */
-  look(): SpaceLevel {
+  /** The current level, at most DISK_CACHE_MS old. Reading it takes a few microseconds. */
+  level(): SpaceLevel {
     const nowMs = this.#clock.monotonic()
-    if (nowMs - this.#lookedMs < DISK_LOOK_MS) return this.#room
-    this.#lookedMs = nowMs
+    if (nowMs - this.#checkedMs < DISK_CACHE_MS) return this.#room
+    this.#checkedMs = nowMs
     try {
       this.#free = this.#freeBytesOf(this.#dir)
     } catch (error) {
       this.#logger.warn({ reason: describeError(error) }, 'the free space cannot be read')
       return this.#room
     }
-    this.#become(this.#folderOf(this.#free))
+    this.#become(this.#classifyFreeSpace(this.#free))
     return this.#room
   }
 
@@ -109,7 +109,7 @@ export class DiskSpace implements FreeSpace {
     await this.#ballasting
   }
 
-  #folderOf(free: number): SpaceLevel {
+  #classifyFreeSpace(free: number): SpaceLevel {
     const bytes = this.#isSpent ? free - ballastBytes(this.#reserveBytes) : free
     if (bytes < this.#reserveBytes / 2) return 'none'
     if (bytes < this.#reserveBytes) return 'low'
@@ -133,7 +133,7 @@ export class DiskSpace implements FreeSpace {
   }
 
   #poll(): void {
-    if (this.look() !== 'plenty' || this.#hasBallast) return
+    if (this.level() !== 'plenty' || this.#hasBallast) return
     const bytes = ballastBytes(this.#reserveBytes)
     const isNear = this.#free < BALLAST_RESERVES * this.#reserveBytes
     const fits = this.#free >= this.#reserveBytes + this.#reserveBytes / RECOVERY_SHARE + bytes
@@ -183,7 +183,7 @@ type DiskSpaceOptions = {
   readonly clock: Clock
   readonly logger: Logger
   /** Returns the free bytes. Tests replace it; the default queries the file system. */
-  readonly freeBytesOf?: (dir: string) => number
+  readonly readFreeBytes?: (dir: string) => number
 }
 
 function ballastBytes(reserveBytes: number): number {
@@ -192,7 +192,7 @@ function ballastBytes(reserveBytes: number): number {
 
 /** Throws STORAGE_FULL unless the disk has plenty of space. For writes that can wait. */
 export function assertRoom(space: FreeSpace): void {
-  if (space.look() === 'plenty') return
+  if (space.level() === 'plenty') return
   const detail = `the disk of this node has ${space.freeBytes} bytes left, less than its reserve`
   throw new RaftwayError('STORAGE_FULL', detail)
 }
@@ -205,5 +205,5 @@ export function raiseWhileFull(space: FreeSpace, alarms: Alarms): void {
     alarms.raise('disk', `free space is below --disk-reserve, so the node ${effect}`)
   }
   space.onRoom(update)
-  update(space.look())
+  update(space.level())
 }

@@ -49,11 +49,11 @@ export function stateKey(generation: number, suffix: Buffer): Buffer {
 }
 
 /** The part of a state key after its generation. */
-export function suffixOf(key: Buffer): Buffer {
+export function keySuffix(key: Buffer): Buffer {
   return key.subarray(STATE_PREFIX_BYTES)
 }
 
-export function generationOf(key: Buffer): number {
+export function parseGeneration(key: Buffer): number {
   return key.readUInt32BE(1)
 }
 
@@ -97,7 +97,7 @@ export function keyedSuffix(key: string): Buffer {
 }
 
 /** The kind in a `definitionSuffix`. */
-export function kindOf(suffix: Buffer): string {
+export function parseKind(suffix: Buffer): string {
   return suffix.toString('utf8', 1, suffix.indexOf('/'))
 }
 
@@ -110,7 +110,10 @@ export function historySuffix(revision: number, at: number): Buffer {
 }
 
 /** Revision and position in a history key. */
-export function historyLocationOf(key: Buffer): { readonly revision: number; readonly at: number } {
+export function parseHistoryLocation(key: Buffer): {
+  readonly revision: number
+  readonly at: number
+} {
   return {
     revision: Number(key.readBigUInt64BE(key.length - 12)),
     at: key.readUInt32BE(key.length - 4),
@@ -126,7 +129,7 @@ export function historyRange(generation: number, low: number, high: number): Key
 }
 
 /** The number at the end of an idempotency or member key. */
-export function numberOf(key: Buffer): number {
+export function parseKeyNumber(key: Buffer): number {
   return Number(key.readBigUInt64BE(key.length - 8))
 }
 

@@ -90,7 +90,7 @@ export class LevelDisk implements Disk {
     const batch = job.batch()
     try {
       if (job.sync) await syncWriteAheadLogs(this.path, this.#syncFile)
-      const bytes = bytesOf(batch)
+      const bytes = measureBatch(batch)
       this.#writtenBytes += bytes
       if (batch.length > WRITES_AT_ONCE || bytes > BYTES_AT_ONCE) await this.#writeLarge(batch, job)
       else if (batch.length > 0) await this.#db.batch([...batch], { sync: job.sync })
@@ -120,7 +120,7 @@ export class LevelDisk implements Disk {
   async get(key: Buffer, snapshot?: DiskSnapshot): Promise<Buffer | null> {
     const encodings = { keyEncoding: 'buffer', valueEncoding: 'buffer' }
     const options =
-      snapshot === undefined ? encodings : { ...encodings, snapshot: viewOf(snapshot) }
+      snapshot === undefined ? encodings : { ...encodings, snapshot: createView(snapshot) }
     const found = await this.#read(() => this.#db.get<Buffer, Buffer>(key, options))
     return found ?? null
   }
@@ -135,7 +135,7 @@ export class LevelDisk implements Disk {
   ): AsyncGenerator<[Buffer, Buffer][]> {
     const iterator = this.#db.iterator<Buffer, Buffer>({
       ...range,
-      ...(snapshot === undefined ? {} : { snapshot: viewOf(snapshot) }),
+      ...(snapshot === undefined ? {} : { snapshot: createView(snapshot) }),
       reverse,
       keyEncoding: 'buffer',
       valueEncoding: 'buffer',
@@ -210,7 +210,7 @@ function isClassic(db: Database): db is Database & Classic {
   return 'approximateSize' in db && 'compactRange' in db
 }
 
-function viewOf(snapshot: DiskSnapshot): LevelSnapshot['view'] {
+function createView(snapshot: DiskSnapshot): LevelSnapshot['view'] {
   assert(snapshot instanceof LevelSnapshot, 'a snapshot is read from the disk that it was taken of')
   return snapshot.view
 }
@@ -232,7 +232,7 @@ function diskError(error: unknown, what: string): RaftwayError {
 }
 
 /** Total size of the keys and values in a batch. */
-function bytesOf(batch: readonly Write[]): number {
+function measureBatch(batch: readonly Write[]): number {
   let bytes = 0
   for (const write of batch) {
     bytes += write.key.length + (write.type === 'put' ? write.value.length : 0)

@@ -24,11 +24,11 @@ const TAG = {
 /** The numbers of all current tables. Null if a record is invalid. Ignores a last record that a crash cut short. */
 export function liveTables(manifest: Buffer): ReadonlySet<number> | null {
   const live = new Set<number>()
-  for (const record of recordsOf(manifest)) if (!applyEdit(record, live)) return null
+  for (const record of encodeRecords(manifest)) if (!applyEdit(record, live)) return null
   return live
 }
 
-function recordsOf(log: Buffer): readonly Buffer[] {
+function encodeRecords(log: Buffer): readonly Buffer[] {
   const records: Buffer[] = []
   let pieces: Buffer[] = []
   let at = 0

@@ -23,7 +23,7 @@ import { memberSuffix, SECTION, type Section } from './keys.ts'
 import { LogStore } from './log/log-store.ts'
 import { getMeta, Notes, putMeta } from './meta.ts'
 import type { SegmentFiles } from './log/segment-files.ts'
-import { refoundingWrites, type Refounding } from './backup/refounding.ts'
+import { refoundingWrites, type RefoundPlan } from './backup/refounding.ts'
 import type { RetainedLog } from './log/retained-log.ts'
 import { BACKUP_HISTORY_BYTES_MAX, type Retention } from './history/retention.ts'
 import { StagedSnapshot } from './snapshots/snapshot-in.ts'
@@ -41,7 +41,7 @@ import {
 } from './state-records.ts'
 import { StateStore } from './state-store.ts'
 import type { Pace } from './table-check.ts'
-import { assertKnown, assertReadable, noteWriter, writerOf } from './log/written-by.ts'
+import { assertKnown, assertReadable, noteWriter, readWriter } from './log/written-by.ts'
 
 const IDENTITY = 'identity'
 const NODE_ID = 'node-id'
@@ -56,7 +56,7 @@ export type StoreOptions = {
   /** The log files, which are outside the database. */
   readonly files: SegmentFiles
   /** Free space of the disk. Without it, space counts as unlimited. */
-  readonly space?: Pick<FreeSpace, 'look'> | undefined
+  readonly space?: Pick<FreeSpace, 'level'> | undefined
   /** Creates the id of a new node. Random, so that two nodes of a cluster never get the same one. */
   readonly makeNodeId: () => NodeId
   /** The running version. Tests may override it. */
@@ -122,14 +122,14 @@ export class NodeStore {
   static async open(disk: Disk, options: StoreOptions): Promise<NodeStore> {
     const { logger, clock, retention, files, space } = options
     const { makeNodeId, release = OWN_RELEASE } = options
-    const hasRoom = (): boolean => space === undefined || space.look() === 'plenty'
+    const hasRoom = (): boolean => space === undefined || space.level() === 'plenty'
     const { logSegmentBytes: segmentBytes, logEntriesInMemory: recentMax } = retention
     const logOptions = { segmentBytes, recentMax, hasRoom }
     let log: LogStore | null = null
     try {
       await assertReadable(disk, release)
       const state = await StateStore.open(disk, clock, space)
-      assertKnown(state.mark, `the data stored in ${disk.path}`, await writerOf(disk), release)
+      assertKnown(state.mark, `the data stored in ${disk.path}`, await readWriter(disk), release)
       log = await LogStore.open({ disk, files, options: logOptions, logger }, state.mark)
       const identity = (await getMeta(disk, IDENTITY)) as Identity | null
       const restored = await loadState(disk, state.generation)
@@ -233,10 +233,10 @@ export class NodeStore {
     readonly hardState: HardState | null
   }): Promise<void> {
     const persisted = this.#log.persist(batch)
-    const tell = this.#onSynced
-    if (tell === null) return persisted
+    const notify = this.#onSynced
+    if (notify === null) return persisted
     const beganMs = performance.now()
-    return persisted.then(() => tell(performance.now() - beganMs))
+    return persisted.then(() => notify(performance.now() - beganMs))
   }
 
   /** Calls `listener` with the time that each write to the log took until it was durable. */
@@ -307,7 +307,7 @@ export class NodeStore {
    */
   async installSnapshot(incoming: IncomingSnapshot, hardState: HardState): Promise<RestoredState> {
     assert(incoming instanceof StagedSnapshot, 'a snapshot is installed where it was staged')
-    const restored = incoming.takeRestored()
+    const restored = incoming.releaseRestored()
     const { meta, generation } = incoming
     // Earlier applied batches belong to the previous state.
     await this.#settled()
@@ -332,9 +332,9 @@ export class NodeStore {
    * Turns a received state into the start of a new cluster, in one synchronous batch.
    * Close the store afterwards: its identity has changed.
    */
-  async foundFrom(incoming: IncomingSnapshot, refounding: Refounding): Promise<readonly string[]> {
+  async foundFrom(incoming: IncomingSnapshot, refounding: RefoundPlan): Promise<readonly string[]> {
     assert(incoming instanceof StagedSnapshot, 'a snapshot is installed where it was staged')
-    const restored = incoming.takeRestored()
+    const restored = incoming.releaseRestored()
     const { appliedIndex, appliedTerm, confState, revision, hash } = restored
     const { compactedRevision, featureLevel } = restored
     const reached = { appliedIndex, appliedTerm, confState, revision, hash }
@@ -358,7 +358,7 @@ export class NodeStore {
   async refound(
     batch: AppliedBatch,
     definitions: readonly Definition[],
-    refounding: Refounding,
+    refounding: RefoundPlan,
   ): Promise<readonly string[]> {
     const { generation } = this.#state
     const changed: ChangedDefinitions = new Map()
@@ -378,7 +378,7 @@ export class NodeStore {
 
   async #refound(
     base: Parameters<typeof refoundingWrites>[0],
-    refounding: Refounding,
+    refounding: RefoundPlan,
     first: () => readonly Write[],
   ): Promise<readonly string[]> {
     const { mark, writes, aborted } = refoundingWrites(base, refounding)
@@ -402,7 +402,7 @@ export class NodeStore {
   }
 
   #stage(meta: SnapshotMeta, skipped: readonly Section[]): StagedSnapshot {
-    const generation = this.#state.takeGeneration()
+    const generation = this.#state.allocateGeneration()
     return new StagedSnapshot({ disk: this.#disk, meta, generation, skipped })
   }
 
@@ -412,7 +412,7 @@ export class NodeStore {
    */
   async replaceState(incoming: IncomingSnapshot): Promise<RestoredState> {
     assert(incoming instanceof StagedSnapshot, 'a snapshot is installed where it was staged')
-    const restored = incoming.takeRestored()
+    const restored = incoming.releaseRestored()
     const { meta, generation } = incoming
     await this.#settled()
     const replaced = this.#state.generation

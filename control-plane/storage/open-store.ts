@@ -27,7 +27,7 @@ const LOG_DIRECTORY = 'raft-log'
 export async function openStoreIn(
   dataDir: string,
   logger: Logger,
-  space?: Pick<FreeSpace, 'look'>,
+  space?: Pick<FreeSpace, 'level'>,
   retention?: Partial<Retention>,
 ): Promise<NodeStore> {
   const path = join(dataDir, 'db')

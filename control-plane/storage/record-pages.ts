@@ -1,6 +1,6 @@
 import { RaftwayError } from '#shared/errors.ts'
 import type { Disk } from './disk.ts'
-import { suffixOf, type KeyRange } from './keys.ts'
+import { keySuffix, type KeyRange } from './keys.ts'
 import { isWhole, SEAL_BYTES } from './seal.ts'
 
 /** A record of the state: its key within the generation, and its verified content. */
@@ -16,7 +16,7 @@ export async function* recordPages(
 ): AsyncGenerator<readonly StoredRecord[]> {
   for await (const page of ahead(disk.pages(range))) {
     yield page.map(([key, value]) => {
-      const suffix = suffixOf(key)
+      const suffix = keySuffix(key)
       if (isWhole(suffix, value)) return { suffix, payload: value.subarray(SEAL_BYTES) }
       const what = `${suffix.toString('latin1')} in ${disk.path}`
       throw new RaftwayError('STORAGE_CORRUPT', `${what} is damaged: its checksum does not match`)

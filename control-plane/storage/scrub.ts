@@ -20,7 +20,7 @@ export type ScrubCheck = {
 }
 
 /** Ends a running check. */
-class Ended extends Error {}
+class ScrubAborted extends Error {}
 
 /**
  * Reads all stored data repeatedly and slowly, so that damage is found while other members still have intact copies. Each pass reads
@@ -98,7 +98,7 @@ export class Scrub {
       this.#logger.error({ audit: true, what, detail }, 'data on disk is DAMAGED')
       await check.heal(detail)
     } catch (error) {
-      if (error instanceof Ended) return
+      if (error instanceof ScrubAborted) return
       this.#logger.warn(
         { what, reason: describeError(error) },
         'data on disk could not be checked; it will be retried',
@@ -114,7 +114,7 @@ export class Scrub {
       this.#unpacedBytes = 0
       await this.#pause(owedMs)
     }
-    if (this.#isStopped) throw new Ended()
+    if (this.#isStopped) throw new ScrubAborted()
   }
 
   /** `stop` ends it early. */

@@ -20,7 +20,7 @@ import type { ConfState, NodeId } from '../raft/messages.ts'
 import { unreachable } from '#shared/assert.ts'
 import { loadDefinitions } from './definition-files/definition-records.ts'
 import type { Disk, DiskSnapshot, Write } from './disk.ts'
-import { forgottenOf, readOperatorRevision } from './history/history.ts'
+import { resolveForgottenRevision, readOperatorRevision } from './history/history.ts'
 import { historyTexts } from './history/history-values.ts'
 import {
   APPLIED_SUFFIX,
@@ -28,7 +28,7 @@ import {
   idempotencySuffix,
   keyedSuffix,
   memberSuffix,
-  numberOf,
+  parseKeyNumber,
   SECTION,
   sectionRange,
   stateKey,
@@ -79,11 +79,11 @@ export const EMPTY_MARK: AppliedMark = {
 }
 
 /** The fields of a mark that a batch changes. */
-export type Reached = Pick<AppliedMark, 'appliedIndex' | 'appliedTerm' | 'confState'> &
+export type AppliedPosition = Pick<AppliedMark, 'appliedIndex' | 'appliedTerm' | 'confState'> &
   Partial<AppliedMark>
 
 /** The changes of the mark after applying a batch. */
-export function reachedBy(batch: AppliedBatch): Reached {
+export function reachedBy(batch: AppliedBatch): AppliedPosition {
   const { appliedIndex, appliedTerm, confState, records } = batch
   const last = records.findLast((record) => record.type === 'revision')
   const config = last === undefined ? {} : { revision: last.history.revision, hash: last.hash }
@@ -96,7 +96,7 @@ export function reachedBy(batch: AppliedBatch): Reached {
 export function withCompaction(mark: AppliedMark, upTo: number, forgetUpTo: number): AppliedMark {
   const { forgottenRevision: _before, ...rest } = mark
   const compactedRevision = Math.max(mark.compactedRevision, Math.min(upTo, mark.revision))
-  const forgottenRevision = Math.max(forgottenOf(mark), forgetUpTo)
+  const forgottenRevision = Math.max(resolveForgottenRevision(mark), forgetUpTo)
   const kept = forgottenRevision < compactedRevision ? { forgottenRevision } : {}
   return { ...rest, compactedRevision, ...kept }
 }
@@ -228,7 +228,7 @@ export async function loadState(disk: Disk, generation: number): Promise<Restore
   for await (const page of recordPages(disk, sectionRange(generation, SECTION.idempotency))) {
     for (const { suffix, payload } of page) {
       const record = JSON.parse(payload.toString()) as IdempotencyRecord
-      idempotency.push({ ...record, index: numberOf(suffix) })
+      idempotency.push({ ...record, index: parseKeyNumber(suffix) })
     }
   }
   const members: NodeAddress[] = []
@@ -264,7 +264,13 @@ async function loadOperatorRevision(
   const { revision } = mark
   const snapshot = disk.snapshot()
   try {
-    const place = { disk, snapshot, generation, revision, forgottenRevision: forgottenOf(mark) }
+    const place = {
+      disk,
+      snapshot,
+      generation,
+      revision,
+      forgottenRevision: resolveForgottenRevision(mark),
+    }
     const operatorRevision = await readOperatorRevision(place, 0)
     return operatorRevision === revision ? {} : { operatorRevision }
   } finally {

@@ -4,7 +4,7 @@ import type { AppliedBatch, AppliedRecord, FreeSpace, RestoredState } from '../p
 import type { ConfState } from '../raft/messages.ts'
 import type { Disk, Write } from './disk.ts'
 import { clearOtherGenerations } from './log/generations.ts'
-import { forgottenOf, isShortLivedValue } from './history/history.ts'
+import { resolveForgottenRevision, isShortLivedValue } from './history/history.ts'
 import { historyRange } from './keys.ts'
 import { getMeta, putMeta } from './meta.ts'
 import {
@@ -16,7 +16,7 @@ import {
   withCompaction,
   type AppliedMark,
   type ChangedDefinitions,
-  type Reached,
+  type AppliedPosition,
 } from './state-records.ts'
 
 const GENERATION = 'generation'
@@ -32,12 +32,12 @@ const GATHER_MS = 1_000
 /** Limit for the collected history. The changed definitions take at most as much again. */
 const GATHER_BYTES_MAX = 1024 * 1024
 /** How often free space is checked while writes wait for a full disk. */
-const ROOM_LOOK_MS = 50
+const FREE_SPACE_POLL_MS = 50
 
 /** Batches that are written together. */
-type Gathered = {
+type PendingFlush = {
   /** The mark after the last of them. */
-  reached: Reached
+  reached: AppliedPosition
   /** Applied records that are not encoded yet. */
   readonly waiting: AppliedRecord[]
   readonly writes: Write[]
@@ -57,7 +57,7 @@ type Gathered = {
 export class StateStore {
   readonly #disk: Disk
   readonly #clock: Pick<Clock, 'defer' | 'after'>
-  readonly #space: Pick<FreeSpace, 'look'> | undefined
+  readonly #space: Pick<FreeSpace, 'level'> | undefined
   #isClosing = false
   #generation: number
   #nextGeneration: number
@@ -66,7 +66,7 @@ export class StateStore {
   /** The membership after the latest batch. */
   #confState: ConfState | null = null
   /** Batches that are still being collected. */
-  #gathered: Gathered | null = null
+  #gathered: PendingFlush | null = null
   /** Batches are encoded and written one after another. */
   #tail: Promise<void> = Promise.resolve()
   readonly #waiting = new Set<{ readonly revision: number; readonly resolve: () => void }>()
@@ -74,7 +74,7 @@ export class StateStore {
   private constructor(options: {
     readonly disk: Disk
     readonly clock: Pick<Clock, 'defer' | 'after'>
-    readonly space: Pick<FreeSpace, 'look'> | undefined
+    readonly space: Pick<FreeSpace, 'level'> | undefined
     readonly generation: number
     readonly mark: AppliedMark
   }) {
@@ -93,7 +93,7 @@ export class StateStore {
   static async open(
     disk: Disk,
     clock: Pick<Clock, 'defer' | 'after'>,
-    space?: Pick<FreeSpace, 'look'>,
+    space?: Pick<FreeSpace, 'level'>,
   ): Promise<StateStore> {
     const generation = ((await getMeta(disk, GENERATION)) ?? FIRST_GENERATION) as number
     await clearOtherGenerations(disk, generation)
@@ -111,7 +111,7 @@ export class StateStore {
   }
 
   /** Returns an unused generation number for staging a snapshot. */
-  takeGeneration(): number {
+  allocateGeneration(): number {
     return this.#nextGeneration++
   }
 
@@ -122,7 +122,7 @@ export class StateStore {
    * position of the disk.
    */
   apply(applied: AppliedBatch, done: (mark: AppliedMark) => void): Promise<void> {
-    const gathered: Gathered = (this.#gathered ??= {
+    const gathered: PendingFlush = (this.#gathered ??= {
       reached: reachedBy(applied),
       waiting: [],
       writes: [],
@@ -187,7 +187,7 @@ export class StateStore {
     }
   }
 
-  async #applyNext({ encoded, writes, changed, reached, done }: Gathered): Promise<void> {
+  async #applyNext({ encoded, writes, changed, reached, done }: PendingFlush): Promise<void> {
     await encoded
     let [count, bytes] = [0, 0]
     for (const write of definitionWrites(this.#generation, changed)) {
@@ -218,10 +218,10 @@ export class StateStore {
    * contains them all.
    */
   async #untilRoom(): Promise<void> {
-    while (this.#space?.look() === 'none') {
+    while (this.#space?.level() === 'none') {
       if (this.#isClosing)
         throw new RaftwayError('STORAGE_FULL', 'applied changes stay in the log only')
-      await sleep(this.#clock, ROOM_LOOK_MS)
+      await sleep(this.#clock, FREE_SPACE_POLL_MS)
     }
   }
 
@@ -229,7 +229,7 @@ export class StateStore {
    * Encodes the waiting records, including those that are added in the meantime. Yields to the event loop if there are
    * many.
    */
-  async #encode(gathered: Gathered): Promise<void> {
+  async #encode(gathered: PendingFlush): Promise<void> {
     const { waiting, writes, changed } = gathered
     gathered.isEncoding = true
     let turnAt = gathered.bytes + BYTES_AT_ONCE
@@ -267,7 +267,7 @@ export class StateStore {
         this.#mark = mark
       },
     })
-    const forgotten = forgottenOf(mark)
+    const forgotten = resolveForgottenRevision(mark)
     // Starts at the first revision, because a crash may have interrupted an earlier compaction.
     await this.#deleteHistory(generation, [0, forgotten], () => true)
     // What a crash leaves here does no harm, and is deleted when it is forgotten.

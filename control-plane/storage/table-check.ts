@@ -31,7 +31,7 @@ export type Pace = (bytes: number) => Promise<void>
  * a table is missing. Reads about 400 MB/s.
  */
 export async function checkTables(path: string): Promise<void> {
-  for (const file of await tablesOf(path)) await checkTable(file, null)
+  for (const file of await listTables(path)) await checkTable(file, null)
 }
 
 /** An open database may briefly show a half-written change. Only damage that is still there after this time counts. */
@@ -46,7 +46,7 @@ export async function damagedTable(path: string, pace: Pace, clock: Clock): Prom
 
 async function findDamagedTable(path: string, pace: Pace): Promise<string | null> {
   try {
-    for (const file of await tablesOf(path)) {
+    for (const file of await listTables(path)) {
       // The database may have deleted this table in the meantime.
       await ifExists(checkTable(file, pace))
     }
@@ -58,7 +58,7 @@ async function findDamagedTable(path: string, pace: Pace): Promise<string | null
 }
 
 /** Paths of all current tables. Throws STORAGE_CORRUPT if CURRENT or the manifest is damaged or missing. */
-async function tablesOf(path: string): Promise<readonly string[]> {
+async function listTables(path: string): Promise<readonly string[]> {
   const names = await readdir(path)
   if (!names.includes('CURRENT')) {
     // LevelDB would treat the directory as empty, create a new database, and delete the existing files.
@@ -91,11 +91,11 @@ function damaged(file: string, offset: number): RaftwayError {
 /** The offset of the first damaged block, or null. */
 async function findTableDamage(table: Buffer, pace: Pace | null): Promise<number | null> {
   const at = Math.max(0, table.length - FOOTER_BYTES)
-  const lists = listsOf(table)
+  const lists = readIndexHandles(table)
   if (lists === null) return at
   const blocks = table.subarray(0, at)
   for (const list of lists) {
-    const handles = isWhole(blocks, list) ? handlesIn(contentsOf(blocks, list)) : null
+    const handles = isWhole(blocks, list) ? handlesIn(decompressBlock(blocks, list)) : null
     if (handles === null) return list.offset
     for (const handle of handles) {
       if (!isWhole(blocks, handle)) return handle.offset
@@ -108,7 +108,7 @@ async function findTableDamage(table: Buffer, pace: Pace | null): Promise<number
 /**
  * The two blocks that list all others: the metaindex, and the index of the data blocks. Null if the footer is invalid.
  */
-function listsOf(table: Buffer): readonly [Handle, Handle] | null {
+function readIndexHandles(table: Buffer): readonly [Handle, Handle] | null {
   if (table.length < FOOTER_BYTES) return null
   if (table.readBigUInt64LE(table.length - 8) !== MAGIC) return null
   const footer = table.subarray(table.length - FOOTER_BYTES)
@@ -127,7 +127,7 @@ function isWhole(blocks: Buffer, { offset, bytes }: Handle): boolean {
 }
 
 /** The decompressed contents of a block; null if they are invalid. */
-function contentsOf(blocks: Buffer, { offset, bytes }: Handle): Buffer | null {
+function decompressBlock(blocks: Buffer, { offset, bytes }: Handle): Buffer | null {
   const contents = blocks.subarray(offset, offset + bytes)
   return blocks[offset + bytes] === 0 ? contents : unsnappy(contents)
 }

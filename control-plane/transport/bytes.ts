@@ -18,7 +18,7 @@ export class ByteWriter {
   }
 
   /** Returns the reserved and the written bytes. The caller owns them. */
-  take(): Buffer {
+  finish(): Buffer {
     return this.#bytes.subarray(0, this.#at)
   }
 

@@ -5,7 +5,7 @@ import type { PeerIdentity, PeerNote, Transport } from '../ports.ts'
 import { malformed } from './bytes.ts'
 import type { Connection } from './connection.ts'
 import { type Adopt, dial } from './greeting.ts'
-import { decodeAnswer, decodeError, encodeJson, FRAME, toRaftwayError } from './wire.ts'
+import { decodeResponse, decodeError, encodeJson, FRAME, toRaftwayError } from './wire.ts'
 import type { Clock } from '../clock.ts'
 import { pinnedLinks } from './tls-links.ts'
 
@@ -13,7 +13,7 @@ const PEER_CALL_IDLE_MS_MAX = 10_000
 
 export type CallResponse = { readonly from: PeerIdentity; readonly body: unknown }
 
-type Waiting = {
+type PendingCall = {
   readonly resolve: (answer: CallResponse) => void
   readonly reject: (error: unknown) => void
 }
@@ -46,7 +46,7 @@ export class CallClient {
     }
     this.#waiting++
     try {
-      return await this.#ask(peer, note, timeoutMs)
+      return await this.#sendCall(peer, note, timeoutMs)
     } finally {
       this.#waiting--
     }
@@ -66,7 +66,7 @@ export class CallClient {
    * The peer knows this node's identity as it was when connecting. If this node has joined or founded a cluster since, the peer may
    * refuse it. Then a new connection presents the new identity.
    */
-  async #ask(peer: string, note: PeerNote, timeoutMs: number): Promise<CallResponse> {
+  async #sendCall(peer: string, note: PeerNote, timeoutMs: number): Promise<CallResponse> {
     const link = this.#link(peer)
     const { isOpen } = link
     try {
@@ -102,7 +102,7 @@ class CallLink {
   readonly #peer: string
   readonly #onClose: () => void
   readonly #end = new AbortController()
-  readonly #waiting = new Map<number, Waiting>()
+  readonly #waiting = new Map<number, PendingCall>()
   /** Frames of calls made while connecting. */
   #queue: Uint8Array[] = []
   #connection: Connection | null = null
@@ -198,13 +198,13 @@ class CallLink {
   #onFrame({ type, payload }: Frame, peer: PeerIdentity): void {
     this.#usedMs = performance.now()
     if (type === FRAME.answer) {
-      const { id, clusterId, body } = decodeAnswer(payload)
-      this.#take(id)?.resolve({ from: this.#speaker(peer, clusterId), body })
+      const { id, clusterId, body } = decodeResponse(payload)
+      this.#removePending(id)?.resolve({ from: this.#speaker(peer, clusterId), body })
     } else if (type === FRAME.error) {
       const error = decodeError(payload)
       // The peer learns only in a handshake that this node has become a member.
       if (error.code === 'PEER_REFUSED') this.#isLastCall = true
-      this.#take(error.id ?? -1)?.reject(toRaftwayError(error))
+      this.#removePending(error.id ?? -1)?.reject(toRaftwayError(error))
     } else {
       throw malformed(`frame ${type} among answers`)
     }
@@ -225,7 +225,7 @@ class CallLink {
   }
 
   /** Returns undefined if the call has already timed out. */
-  #take(id: number): Waiting | undefined {
+  #removePending(id: number): PendingCall | undefined {
     const waiting = this.#waiting.get(id)
     this.#waiting.delete(id)
     return waiting

@@ -131,13 +131,13 @@ export function receive(options: {
   const welcome = (hello: Hello): void => {
     const { protocol: _max, protocolMin: _min, purpose, ...said } = hello
     const from = { ...said, isVerified: proof.type === 'certificate' }
-    const answer = decide(from, purpose, connection)
-    if (answer instanceof RaftwayError) return refuse(answer)
+    const response = decide(from, purpose, connection)
+    if (response instanceof RaftwayError) return refuse(response)
     clearTimeout(timer)
     connection.send(encodeWelcome(self()))
     // Unauthenticated peers may only send small frames.
     const isStranger = purpose === 'enrol' || (purpose === 'calls' && !from.isVerified)
-    connection.become(answer, isStranger ? PEER_UNVERIFIED_BYTES_MAX : undefined)
+    connection.become(response, isStranger ? PEER_UNVERIFIED_BYTES_MAX : undefined)
   }
   const connection = new Connection(stream, remote, {
     onFrame(frame) {
@@ -199,12 +199,12 @@ function refuseStranger(self: PeerIdentity, own: Protocols, hello: Hello): Raftw
   const behind = other.max < own.min ? hello.name : self.name
   return new RaftwayError(
     'PEER_REFUSED',
-    `${programOf(self)} speaks protocol ${rangeText(own)}, and ${programOf(hello)} ${rangeText(other)}: ` +
+    `${describeVersion(self)} speaks protocol ${rangeText(own)}, and ${describeVersion(hello)} ${rangeText(other)}: ` +
       `upgrade ${behind}, one release at a time`,
   )
 }
 
-function programOf({ name, release }: PeerIdentity): string {
+function describeVersion({ name, release }: PeerIdentity): string {
   return release === undefined ? name : `${name} (raftway ${release.version})`
 }
 

@@ -83,7 +83,7 @@ export class Inbound {
   }
 
   /** Accepts an incoming stream and starts the handshake. */
-  take(link: Link): Connection {
+  accept(link: Link): Connection {
     const { self, protocols } = this.#options
     const connection = receive({
       link,
@@ -152,7 +152,7 @@ export class Inbound {
     const refusal =
       this.#refusal(from) ?? this.#refusalOfRemoved(from) ?? this.#refusalOfNewcomer(from, proof)
     if (refusal !== null) return refusal
-    if (purpose === 'messages') return this.#takeMessages(from, connection)
+    if (purpose === 'messages') return this.#receiveMessages(from, connection)
     if (this.#snapshots >= PEER_SNAPSHOTS_MAX) {
       return new RaftwayError(
         'OVERLOADED',
@@ -205,7 +205,7 @@ export class Inbound {
     return new RaftwayError('PEER_REFUSED', `${from.name} has not joined this cluster yet`)
   }
 
-  #takeMessages(from: PeerIdentity, connection: Connection): ConnectionOwner {
+  #receiveMessages(from: PeerIdentity, connection: Connection): ConnectionOwner {
     const old = this.#links.get(from.id)
     this.#links.set(from.id, { connection, from })
     // Messages left in the old connection must not arrive after those of the new one.
@@ -218,7 +218,7 @@ export class Inbound {
       onHeard: () => this.#options.onHeard(from.id),
       onFrame: (frame) => {
         if (frame.type === FRAME.note) return handler.onNote(from.id, decodeNote(frame.payload))
-        const message = messageOf(frame)
+        const message = readMessage(frame)
         // The message was meant for the previous node at this address.
         if (message.to !== self().id) return
         leadsTerm = LEADER_MESSAGES.includes(message.type) ? message.term : null
@@ -241,7 +241,7 @@ export class Inbound {
 }
 
 /** Decodes a frame of a connection for messages. Throws FRAME_CORRUPT. */
-function messageOf({ type, payload }: Frame): Message {
+function readMessage({ type, payload }: Frame): Message {
   if (type !== FRAME.message) throw malformed(`frame ${type} among messages`)
   const message = decodeMessage(payload)
   if (message.type === 'snap') throw malformed('unexpected snapshot among messages')
@@ -270,7 +270,7 @@ function serveCalls(options: {
       }
       running++
       // Rejects only on a violated invariant, which ends the process.
-      void answer(options, call).finally(() => {
+      void respond(options, call).finally(() => {
         running--
       })
     },
@@ -278,7 +278,7 @@ function serveCalls(options: {
   }
 }
 
-async function answer(
+async function respond(
   { connection, from, self, onCall, logger }: Parameters<typeof serveCalls>[0],
   call: ReturnType<typeof decodeCall>,
 ): Promise<void> {

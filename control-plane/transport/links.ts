@@ -54,7 +54,7 @@ export function tcpLinks(lookup: Lookup | null): LinkPort {
 
     listen(at, onLink) {
       return listenOn(at, (socket) => {
-        onLink({ stream: socket, remote: remoteOf(socket), proof: { type: 'plain' } })
+        onLink({ stream: socket, remote: formatRemote(socket), proof: { type: 'plain' } })
       })
     },
   }
@@ -115,19 +115,19 @@ export function listenOn(at: HostPort, onSocket: (socket: Socket) => void): Prom
       server.off('error', reject)
       // The server failed to accept a connection, for example for lack of file descriptors. It keeps listening.
       server.on('error', ignoreHere)
-      resolve({ at: addressOf(server, at), close: () => closeServer(server) })
+      resolve({ at: resolveAddress(server, at), close: () => closeServer(server) })
     })
   })
 }
 
-export function remoteOf(socket: Socket): string {
+export function formatRemote(socket: Socket): string {
   return `${socket.remoteAddress ?? 'nowhere'}:${socket.remotePort ?? 0}`
 }
 
 /** A 'close' event follows every error, and the stream's owner handles that one. */
 export function ignoreHere(): void {}
 
-function addressOf(server: Server, asked: HostPort): HostPort {
+function resolveAddress(server: Server, asked: HostPort): HostPort {
   const address = server.address()
   return address === null || typeof address === 'string'
     ? asked

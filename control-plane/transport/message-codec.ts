@@ -67,7 +67,7 @@ export function encodeMessage(message: Message, reserved = 0): Buffer {
   writer.varint(message.from)
   writer.varint(message.term)
   writeBody(writer, message)
-  return writer.take()
+  return writer.finish()
 }
 
 /** Decodes what `encodeMessage` wrote. The data of entries shares memory with `bytes`. Throws FRAME_CORRUPT. */

@@ -200,11 +200,12 @@ export class TcpTransport implements Transport {
       else this.#forget(id, link)
     }
     // A connected node that becomes a member reported its own address, which may be newer than the log.
-    for (const [id, { address }] of this.#guests) if (this.#inbound.hasLink(id)) this.learn(address)
+    for (const [id, { address }] of this.#guests)
+      if (this.#inbound.hasLink(id)) this.updateAddress(address)
     for (const id of wanted.keys()) this.#updateLink(id)
   }
 
-  learn(address: NodeAddress): void {
+  updateAddress(address: NodeAddress): void {
     const { id, name, api, peer, release } = address
     const member = this.#members.get(id)
     if (this.#end.signal.aborted || member === undefined || peer === '') return
@@ -213,7 +214,7 @@ export class TcpTransport implements Transport {
     this.#updateLink(id)
   }
 
-  learned(id: NodeId): NodeAddress | null {
+  reportedAddress(id: NodeId): NodeAddress | null {
     return this.#learned.get(id) ?? null
   }
 
@@ -295,13 +296,13 @@ export class TcpTransport implements Transport {
       link.stream.destroy()
       return
     }
-    this.#connections.add(this.#inbound.take(link))
+    this.#connections.add(this.#inbound.accept(link))
   }
 
   /** A node of this cluster has connected. It is reachable and needs responses. */
   #onLink(peer: PeerIdentity): void {
     if (this.#members.has(peer.id)) {
-      this.learn(peer)
+      this.updateAddress(peer)
       return this.#peers.get(peer.id)?.wake()
     }
     const guest = this.#guests.get(peer.id)
@@ -334,7 +335,7 @@ export class TcpTransport implements Transport {
   #findAgain(id: NodeId): void {
     const speaker = this.#inbound.peerIdentityOf(id)
     const failures = this.#peers.get(id)?.failures ?? 0
-    if (speaker !== null && failures > PEER_ATTEMPTS_BY_LOG) this.learn(speaker)
+    if (speaker !== null && failures > PEER_ATTEMPTS_BY_LOG) this.updateAddress(speaker)
   }
 
   #onHeard(id: NodeId): void {

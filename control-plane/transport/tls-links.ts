@@ -2,8 +2,8 @@ import type { X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { connect, createServer, type TLSSocket } from 'node:tls'
 import {
-  fingerprintOf,
-  judgeCertificate,
+  computeFingerprint,
+  verifyCertificate,
   readCertificate,
   type CertificateIdentity,
 } from '#shared/callers/certificate.ts'
@@ -17,12 +17,12 @@ import {
 import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
-import { takeTurn } from '#shared/process/turns.ts'
+import { runInTurn } from '#shared/process/turns.ts'
 import {
   ignoreHere,
   listenOn,
   openSocket,
-  remoteOf,
+  formatRemote,
   type Link,
   type LinkListener,
   type LinkPort,
@@ -55,7 +55,7 @@ export function tlsLinks(options: TlsLinkOptions): LinkPort {
       const { authority, pair } = options.credentials
       const { lookup = null } = options
       const stream = await secure({ peer, signal, lookup }, { ...pair, ca: pem(authority) })
-      const proof = proofOf(stream, options)
+      const proof = readPeerProof(stream, options)
       if (proof.type === 'certificate' && proof.certificate.role === 'node') {
         open.add(stream, peer, proof.certificate)
         return { stream, remote: peer, proof }
@@ -97,12 +97,12 @@ function refusalReason(seen: {
 }): string | null {
   const { certificate, authority, fingerprint, nowMs } = seen
   if (certificate === undefined || authority === null) return 'it presented no cluster authority'
-  if (fingerprintOf(authority.raw) !== fingerprint) {
+  if (computeFingerprint(authority.raw) !== fingerprint) {
     return 'its cluster authority did not issue the token: it belongs to another cluster'
   }
-  const judged = judgeCertificate(certificate, authority, nowMs)
-  if (!judged.ok) return judged.reason
-  return judged.identity.role === 'node' ? null : 'it is not a node'
+  const verdict = verifyCertificate(certificate, authority, nowMs)
+  if (!verdict.ok) return verdict.reason
+  return verdict.identity.role === 'node' ? null : 'it is not a node'
 }
 
 /**
@@ -119,7 +119,7 @@ async function secure(
     const stream = connect({
       ...shown,
       socket,
-      // `proofOf` or `refusalReason` verifies the peer instead: the node id in the certificate is more precise than a host
+      // `readPeerProof` or `refusalReason` verifies the peer instead: the node id in the certificate is more precise than a host
       // name.
       rejectUnauthorized: false,
       ALPNProtocols: [PROTOCOL_NAME],
@@ -127,7 +127,7 @@ async function secure(
     })
     const onAbort = () => stream.destroy(new Error('gave up connecting'))
     signal.addEventListener('abort', onAbort, { once: true })
-    stream.on('error', (error) => reject(refusalOf(peer, error)))
+    stream.on('error', (error) => reject(toRefusal(peer, error)))
     stream.once('close', () => {
       signal.removeEventListener('abort', onAbort)
       reject(new Error('the connection closed before it was secure'))
@@ -141,7 +141,7 @@ async function secure(
 }
 
 /** Handshake errors carry OpenSSL codes. A few of them show what the other side is. */
-function refusalOf(peer: string, error: unknown): unknown {
+function toRefusal(peer: string, error: unknown): unknown {
   const code = error instanceof Error && 'code' in error ? String(error.code) : ''
   if (code === 'ERR_SSL_WRONG_VERSION_NUMBER' || code === 'ERR_SSL_PACKET_LENGTH_TOO_LONG') {
     const detail = `${peer}: it does not use TLS on this port, but this node does: start both with --tls on, or neither`
@@ -154,13 +154,16 @@ function refusalOf(peer: string, error: unknown): unknown {
   return new RaftwayError('PEER_REFUSED', `${peer}: ${describeError(error)}`, { cause: error })
 }
 
-function proofOf(stream: TLSSocket, { credentials, revocations, clock }: TlsLinkOptions): Proof {
+function readPeerProof(
+  stream: TLSSocket,
+  { credentials, revocations, clock }: TlsLinkOptions,
+): Proof {
   const certificate = stream.getPeerX509Certificate()
   if (certificate === undefined) return { type: 'no-certificate' }
-  const judged = judgeCertificate(certificate, credentials.authority, clock.now())
-  if (!judged.ok) return { type: 'refused', reason: judged.reason }
-  const reason = revocations.reasonFor(judged.identity)
-  if (reason === null) return { type: 'certificate', certificate: judged.identity }
+  const verdict = verifyCertificate(certificate, credentials.authority, clock.now())
+  if (!verdict.ok) return { type: 'refused', reason: verdict.reason }
+  const reason = revocations.reasonFor(verdict.identity)
+  if (reason === null) return { type: 'certificate', certificate: verdict.identity }
   return { type: 'refused', reason: `its certificate is revoked: ${reason}` }
 }
 
@@ -216,9 +219,9 @@ async function listenSecurely(
   const refused = refusalLogger(logger)
   server.on('secureConnection', (stream: TLSSocket) => {
     stream.on('error', ignoreHere)
-    arriving.letIn(stream)
-    const remote = remoteOf(stream)
-    const proof = proofOf(stream, options)
+    arriving.markAuthenticated(stream)
+    const remote = formatRemote(stream)
+    const proof = readPeerProof(stream, options)
     if (proof.type === 'certificate') open.add(stream, remote, proof.certificate)
     // Logged here as well as in the response to hello. The peer may refuse this node too, and disconnect without a
     // hello.
@@ -226,7 +229,7 @@ async function listenSecurely(
     onLink({ stream, remote, proof })
   })
   server.on('tlsClientError', (error, stream) => {
-    logger.debug({ err: error, remote: remoteOf(stream) }, 'a TLS handshake failed')
+    logger.debug({ err: error, remote: formatRemote(stream) }, 'a TLS handshake failed')
   })
   const listener = await listenOn(at, (socket) => {
     arriving.add(socket)
@@ -236,11 +239,11 @@ async function listenSecurely(
       clearTimeout(timer)
       if (byte === HANDSHAKE_BYTE) {
         // Hundreds of handshakes may start concurrently, and each takes half a millisecond.
-        takeTurn(() => void (socket.destroyed || server.emit('connection', socket)))
+        runInTurn(() => void (socket.destroyed || server.emit('connection', socket)))
         return
       }
-      arriving.letIn(socket)
-      onLink({ stream: socket, remote: remoteOf(socket), proof: SPEAKS_PLAIN })
+      arriving.markAuthenticated(socket)
+      onLink({ stream: socket, remote: formatRemote(socket), proof: SPEAKS_PLAIN })
     })
   })
   const stops = [
@@ -261,10 +264,10 @@ async function listenSecurely(
 
 /** Logs refusals at a limited rate. */
 function refusalLogger(logger: Logger): (remote: string, reason: string) => void {
-  let saidMs = -Infinity
+  let reportedMs = -Infinity
   return (remote, reason) => {
-    if (performance.now() - saidMs < REFUSAL_LOG_MS) return
-    saidMs = performance.now()
+    if (performance.now() - reportedMs < REFUSAL_LOG_MS) return
+    reportedMs = performance.now()
     logger.warn({ remote }, `rejecting a TLS connection: ${reason}`)
   }
 }
@@ -275,7 +278,7 @@ const SPEAKS_PLAIN: Proof = {
 }
 
 /** Reads the first byte of a connection without consuming it. */
-function onFirstByte(socket: Socket, look: (byte: number) => void): void {
+function onFirstByte(socket: Socket, inspect: (byte: number) => void): void {
   socket.once('readable', () => {
     const chunk = socket.read() as Buffer | null
     if (chunk === null) {
@@ -284,7 +287,7 @@ function onFirstByte(socket: Socket, look: (byte: number) => void): void {
       return
     }
     socket.unshift(chunk)
-    look(chunk[0] ?? 0)
+    inspect(chunk[0] ?? 0)
   })
 }
 

@@ -98,12 +98,12 @@ export function encodeHello(
   purpose: Purpose,
   { min, max }: Protocols = PROTOCOLS,
 ): Buffer {
-  const said = { ...identityOf(self), protocol: max, protocolMin: min, purpose }
-  return encodeJson(FRAME.hello, said)
+  const greeting = { ...toIdentity(self), protocol: max, protocolMin: min, purpose }
+  return encodeJson(FRAME.hello, greeting)
 }
 
 export function encodeWelcome(self: PeerIdentity): Buffer {
-  return encodeJson(FRAME.welcome, identityOf(self))
+  return encodeJson(FRAME.welcome, toIdentity(self))
 }
 
 /** Encodes an error for the peer. Hides the text of errors that are not a RaftwayError. */
@@ -145,7 +145,7 @@ export function decodeCall(payload: Uint8Array): PeerNote & { readonly id: numbe
   return decodeJson(callSchema, payload)
 }
 
-export function decodeAnswer(payload: Uint8Array): z.infer<typeof responseSchema> {
+export function decodeResponse(payload: Uint8Array): z.infer<typeof responseSchema> {
   return decodeJson(responseSchema, payload)
 }
 
@@ -159,7 +159,7 @@ function decodeJson<T>(schema: z.ZodType<T>, payload: Uint8Array): T {
 }
 
 /** Selects the fields that are sent. */
-function identityOf(self: PeerIdentity): PeerIdentity {
+function toIdentity(self: PeerIdentity): PeerIdentity {
   const { clusterId, id, name, api, peer, release, auth, sealKeyIds } = self
   return {
     clusterId,

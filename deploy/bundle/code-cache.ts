@@ -14,7 +14,11 @@ import { X509CertificateGenerator } from '@peculiar/x509'
 const RUN_MS_MAX = 120_000
 const ANY_PORT = '127.0.0.1:0'
 
-type Listening = { readonly api: string; readonly httpPort: number; readonly httpsPort: number }
+type ListeningPorts = {
+  readonly api: string
+  readonly httpPort: number
+  readonly httpsPort: number
+}
 
 /**
  * Writes V8's code cache for the bundle in `dir`. It is taken from processes that have started and served, so it also has
@@ -86,10 +90,10 @@ async function exchange(socket: Socket): Promise<void> {
 }
 
 /** Returns the addresses from the log of a node or a gateway. */
-async function listening({ stderr }: ChildProcess): Promise<Listening> {
+async function listening({ stderr }: ChildProcess): Promise<ListeningPorts> {
   let log = ''
   for await (const line of stderr === null ? [] : createInterface(stderr)) {
-    if (line.includes('"msg":"listening"')) return JSON.parse(line) as Listening
+    if (line.includes('"msg":"listening"')) return JSON.parse(line) as ListeningPorts
     log += `${line}\n`
   }
   throw new Error(`the bundle does not start:\n${log}`)

@@ -7,7 +7,7 @@ import { rolldown, type OutputChunk, type Plugin } from 'rolldown'
 import { rollup } from 'rollup'
 import '#bin/modules.ts'
 import { registered } from '#shared/registry.ts'
-import { licenceOf } from '../packages/licences.ts'
+import { readLicence } from '../packages/licences.ts'
 import { INSTALLED, ROOT } from '../packages/program.ts'
 import { writeCodeCache } from './code-cache.ts'
 import { mergeWorkerChunks } from './worker-chunks.ts'
@@ -147,7 +147,7 @@ async function licences(all: readonly OutputChunk[]): Promise<string> {
   const ids = all.flatMap(({ moduleIds }) => moduleIds)
   ids.push(...LIBRARY_FILES.map((file) => join(ROOT, 'node_modules', file)))
   const folders = new Set(ids.flatMap((id) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id) ?? []))
-  return (await Promise.all([...folders].toSorted().map(licenceOf))).join('\n')
+  return (await Promise.all([...folders].toSorted().map(readLicence))).join('\n')
 }
 
 function write(path: string, text: string): Promise<void> {

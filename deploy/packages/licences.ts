@@ -10,18 +10,18 @@ type Manifest = {
 }
 
 /** Returns the licence texts of all packages below a `node_modules` folder. Throws PackageError if one has none. */
-export async function licencesOf(modules: string): Promise<string> {
+export async function collectLicences(modules: string): Promise<string> {
   const files = (await readdir(modules, { recursive: true })).toSorted()
   const folders = files
     .filter((file) => /(^|node_modules\/)(@[^/]+\/)?[^/@]+\/package\.json$/.test(file))
     .map((file) => file.slice(0, -'/package.json'.length))
   const texts: string[] = []
-  for (const folder of folders) texts.push(await licenceOf(join(modules, folder)))
+  for (const folder of folders) texts.push(await readLicence(join(modules, folder)))
   return texts.join('\n')
 }
 
 /** Returns the licence text of the package in a folder. */
-export async function licenceOf(folder: string): Promise<string> {
+export async function readLicence(folder: string): Promise<string> {
   const manifest = JSON.parse(await readFile(join(folder, 'package.json'), 'utf8')) as Manifest
   const names = await readdir(folder)
   const found = names.filter((name) => /^(licen[sc]e|copying|notice)/i.test(name))

@@ -3,7 +3,7 @@ import { chmod, cp, mkdir, readdir, readFile, rename, rm, writeFile } from 'node
 import { join, relative } from 'node:path'
 import { parseArgs, promisify } from 'node:util'
 import { gzip } from 'node:zlib'
-import { groupsOf, loadCommands } from '#cli/parse/command-tree.ts'
+import { describeGroups, loadCommands } from '#cli/parse/command-tree.ts'
 import {
   ARCHITECTURES,
   OWN_ARCHITECTURE,
@@ -12,7 +12,7 @@ import {
   type Architecture,
   type Build,
 } from './architectures.ts'
-import { checksumsOf, DOC_DIR, MANIFEST, ROOT, writeProgram } from './program.ts'
+import { computeChecksums, DOC_DIR, MANIFEST, ROOT, writeProgram } from './program.ts'
 import { PackageError, run, showStep } from './run.ts'
 import { manPages } from './man-pages.ts'
 
@@ -127,9 +127,9 @@ async function makeDeb(build: Build, tree: string): Promise<string> {
   const control = join(tree, 'DEBIAN')
   const sizeKib = await installedKib(tree)
   await mkdir(control)
-  await writeFile(join(control, 'control'), controlOf(build, version, sizeKib))
+  await writeFile(join(control, 'control'), renderControlFile(build, version, sizeKib))
   await writeFile(join(control, 'conffiles'), OPTION_FILES.map((file) => `${file}\n`).join(''))
-  await writeFile(join(control, 'md5sums'), await checksumsOf(tree))
+  await writeFile(join(control, 'md5sums'), await computeChecksums(tree))
   await cp(join(ROOT, 'deploy/packages/debian'), control, { recursive: true })
   const postinst = await readFile(join(control, 'postinst'), 'utf8')
   const setUp = `${await setUpScript()}${await keepProgramScript()}`
@@ -154,7 +154,7 @@ async function installedKib(tree: string): Promise<number> {
 }
 
 /** Node needs libatomic1, and the C library of Debian 10 or newer. */
-function controlOf({ architecture }: Build, version: string, sizeKib: number): string {
+function renderControlFile({ architecture }: Build, version: string, sizeKib: number): string {
   return `Package: raftway
 Version: ${version}
 Architecture: ${architecture}
@@ -192,7 +192,12 @@ async function makeRpm(build: Build, tree: string): Promise<string> {
   const spec = join(top, 'raftway.spec')
   await writeFile(
     spec,
-    specOf({ version, tree, setUp: await setUpScript(), keepProgram: await keepProgramScript() }),
+    renderRpmSpec({
+      version,
+      tree,
+      setUp: await setUpScript(),
+      keepProgram: await keepProgramScript(),
+    }),
   )
   const options = ['--quiet', '--target', `${architecture}-linux`, '--define', `_topdir ${top}`]
   await run('rpmbuild', ['-bb', ...options, spec], { env: { SOURCE_DATE_EPOCH: build.epoch } })
@@ -202,7 +207,7 @@ async function makeRpm(build: Build, tree: string): Promise<string> {
 }
 
 /** The first lines keep rpmbuild from changing the files, and from noting when and where it ran. */
-function specOf(given: {
+function renderRpmSpec(given: {
   readonly version: string
   readonly tree: string
   readonly setUp: string
@@ -374,7 +379,7 @@ async function writeMachineFiles(
   const commands = await loadCommands(undefined)
   for (const [name, text] of manPages({
     commands,
-    groups: groupsOf(commands),
+    groups: describeGroups(commands),
     version: given.version,
   })) {
     await writeFile(join(pages, `${name}.gz`), await promisify(gzip)(text, { level: 9 }))

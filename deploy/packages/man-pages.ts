@@ -105,9 +105,9 @@ function optionHead(name: string, { type, alias, choices }: OptionSpec): string 
 
 function about({ describe, default: usual, required }: OptionSpec): string {
   if (required === true) return `${describe}. Required`
-  const isSaid =
+  const isReported =
     usual === undefined || usual === false || usual === '' || describe.includes('default')
-  return isSaid ? describe : `${describe}. Default ${usual}`
+  return isReported ? describe : `${describe}. Default ${usual}`
 }
 
 function title(name: string, version: string): string {

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { cp, mkdir, readdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ARCHITECTURES, type Architecture, type Build } from './architectures.ts'
-import { licencesOf } from './licences.ts'
+import { collectLicences } from './licences.ts'
 import { run, showStep } from './run.ts'
 
 /** The checkout. */
@@ -59,7 +59,7 @@ export async function writeProgram(build: Build, tree: string): Promise<void> {
     else if (!kept.includes(name)) await rename(join(program, name), join(docs, name))
   }
   const bundled = await readFile(join(program, 'dist/raftway/LICENSES'), 'utf8')
-  const thirds = `${nodeLicence}\n${bundled}\n${await licencesOf(join(program, 'node_modules'))}`
+  const thirds = `${nodeLicence}\n${bundled}\n${await collectLicences(join(program, 'node_modules'))}`
   await writeFile(join(docs, 'THIRD-PARTY-LICENSES'), thirds)
   await removeDevelopment(join(program, 'node_modules'), build.architecture)
   await writeCommand(program)
@@ -138,7 +138,7 @@ require(require('node:fs').existsSync(kept) ? kept : '../dist/raftway/main.js')
 }
 
 /** Returns `md5sum` lines for all files of a tree, as packages of Debian have them. */
-export async function checksumsOf(tree: string): Promise<string> {
+export async function computeChecksums(tree: string): Promise<string> {
   const entries = await readdir(tree, { recursive: true, withFileTypes: true })
   const paths = entries
     .filter((entry) => entry.isFile())

@@ -1,6 +1,6 @@
 import { CONTROL_OPTION } from '#cli/client-options.ts'
 import type { Command, OptionSpec, OptionSpecs } from '#shared/command/command.ts'
-import { groupsOf, loadCommands } from '#cli/parse/command-tree.ts'
+import { describeGroups, loadCommands } from '#cli/parse/command-tree.ts'
 import { optionSections } from '#cli/parse/help.ts'
 import { block, code, page, table } from './markdown.ts'
 import { OUTPUT_OPTION } from '#shared/command/output.ts'
@@ -11,7 +11,7 @@ const COMMON: OptionSpecs = { ...CONTROL_OPTION, ...OUTPUT_OPTION }
 const COMMANDS = await loadCommands(undefined)
 
 /** First words of commands. */
-const WORDS = [...new Set(COMMANDS.map(({ path }) => wordOf(path)))]
+const WORDS = [...new Set(COMMANDS.map(({ path }) => commandName(path)))]
 
 /** A page for each first word of commands, and one for the options that they share, by file name. */
 export function commandPages(): ReadonlyMap<string, string> {
@@ -24,13 +24,13 @@ export function commandPages(): ReadonlyMap<string, string> {
 /** The list of commands, as the index has it. */
 export function commandTable(): string {
   const rows = COMMANDS.map(({ path, summary }) => [
-    `[${path}](commands/${wordOf(path)}.md)`,
+    `[${path}](commands/${commandName(path)}.md)`,
     summary,
   ])
   return table(['command', 'description'], rows)
 }
 
-function wordOf(path: string): string {
+function commandName(path: string): string {
   return path.split(' ')[0] ?? path
 }
 
@@ -43,18 +43,18 @@ function commonPage(): string {
 }
 
 function wordPage(word: string): string {
-  const commands = COMMANDS.filter(({ path }) => wordOf(path) === word)
+  const commands = COMMANDS.filter(({ path }) => commandName(path) === word)
   const [first] = commands
   const isAlone = commands.length === 1 && first?.path === word
-  const about = groupsOf(COMMANDS)[word]
+  const about = describeGroups(COMMANDS)[word]
   return page(
     `# raftway ${word}`,
     isAlone || about === undefined ? '' : `${about}.`,
-    ...commands.map((command) => sectionOf(command, isAlone)),
+    ...commands.map((command) => renderSection(command, isAlone)),
   )
 }
 
-function sectionOf(command: Command, isAlone: boolean): string {
+function renderSection(command: Command, isAlone: boolean): string {
   const { usage, path, summary, examples, positionals, options } = command
   const own = Object.entries(options).filter(([name, spec]) => !isCommon(name, spec))
   const common = Object.keys(options).filter((name) => own.every(([other]) => other !== name))
@@ -83,18 +83,18 @@ function isCommon(name: string, spec: OptionSpec): boolean {
 function optionTable(options: readonly (readonly [string, OptionSpec])[]): string {
   const rows = options.map(([name, spec]) => {
     const alias = spec.alias === undefined ? '' : `, ${code(`-${spec.alias}`)}`
-    return [`${code(`--${name}`)}${alias}`, valueOf(spec), describe(spec)]
+    return [`${code(`--${name}`)}${alias}`, formatValue(spec), describe(spec)]
   })
   return table(['option', 'value', 'description'], rows)
 }
 
-function valueOf({ type, choices }: OptionSpec): string {
+function formatValue({ type, choices }: OptionSpec): string {
   if (choices !== undefined) return choices.map((choice) => code(choice)).join(', ')
   return { string: 'text', number: 'number', share: '0 to 1', boolean: '', list: 'list' }[type]
 }
 
 function describe({ describe: text, default: usual, required }: OptionSpec): string {
   if (required === true) return `${text}. Required`
-  const isSaid = usual === undefined || usual === false || text.includes('default')
-  return isSaid ? text : `${text}. Default ${code(String(usual))}`
+  const isReported = usual === undefined || usual === false || text.includes('default')
+  return isReported ? text : `${text}. Default ${code(String(usual))}`
 }

@@ -4,7 +4,13 @@ import { RECORD_FIELDS } from '#shared/records/access-record.ts'
 import { kindSchema } from '#shared/definitions/spec-schemas.ts'
 import type { KindSpec } from '#shared/definitions/kind-spec.ts'
 import { KIND_RULES, KIND_NAMES, KINDS, type Kind } from '#shared/definitions/kinds.ts'
-import { fieldsOf, formsOf, schemaAt, typeOf, type Schema } from '#cli/render/schema-fields.ts'
+import {
+  collectFields,
+  listAlternatives,
+  schemaAt,
+  describeType,
+  type Schema,
+} from '#cli/render/schema-fields.ts'
 import { ERROR_CODES, type ErrorCode } from '#shared/errors.ts'
 import { ACCESS_ERRORS, TRAFFIC_ERRORS, type ErrorSpec } from '#shared/traffic-errors.ts'
 import { ALL_MESSAGES } from './error-messages.ts'
@@ -81,19 +87,19 @@ const LABELS = '`labels`: up to 64 pairs of text, to select definitions by (`-l 
 
 /** A page for each kind of definition, by file name. */
 function definitionPages(): ReadonlyMap<string, string> {
-  return new Map(KIND_NAMES.map((kind) => [`definitions/${fileOf(kind)}`, kindPage(kind)]))
+  return new Map(KIND_NAMES.map((kind) => [`definitions/${pageFile(kind)}`, kindPage(kind)]))
 }
 
 /** The list of kinds, as the index has it. */
 function kindTable(): string {
   const rows = KIND_NAMES.map((kind) => [
-    `[${kind}](definitions/${fileOf(kind)})`,
+    `[${kind}](definitions/${pageFile(kind)})`,
     KINDS[kind].summary,
   ])
   return table(['kind', 'description'], rows)
 }
 
-function fileOf(kind: Kind): string {
+function pageFile(kind: Kind): string {
   return `${kind.toLowerCase()}.md`
 }
 
@@ -108,12 +114,12 @@ function kindPage(kind: Kind): string {
     example === undefined ? '' : block('yaml', stringify({ kind, ...example })),
     `Read: ${code(`raftway get ${plural}`)}. HTTP API: ${code(`/v1/${plural}/{name}`)}.`,
     `${code('name')}: ${onlyName === undefined ? NAMES : `always ${code(onlyName)}.`} ${LABELS} Fields in bold are required.`,
-    fieldTables(spec, 'spec', elsewhereOf(kind)),
+    fieldTables(spec, 'spec', linkedPages(kind)),
   )
 }
 
 /** Plugins have pages of their own, and so has an Upstream that is written inline. */
-function elsewhereOf(kind: Kind): Elsewhere {
+function linkedPages(kind: Kind): Elsewhere {
   return (_schema, path) => {
     if (path.endsWith('.plugins')) return '../README.md#plugins'
     if (kind !== 'Upstream' && /\.upstream(\[\])?$/.test(path)) return 'upstream.md#spec'
@@ -186,18 +192,18 @@ function pluginPage(plugin: PluginDeclaration): string {
   const ofRoute = plugin.definition?.merge
     ? 'The options of a route are merged with those of its API.'
     : 'The options of a route replace those of its API.'
-  const hasOptions = fieldsOf(schema).size > 0
+  const hasOptions = collectFields(schema).size > 0
   return page(
     `# ${name}`,
     summary,
     block('yaml', stringify({ plugins: { [name]: example } })),
     `Set it in \`plugins\` of an API or a route. ${ofRoute} \`false\` disables the plugin.`,
     hasOptions ? fieldTables(schema, 'options', () => null) : 'It has no options.',
-    errorsOf(plugin),
+    renderErrors(plugin),
   )
 }
 
-function errorsOf({ errors = {}, codes = [] }: PluginDeclaration): string {
+function renderErrors({ errors = {}, codes = [] }: PluginDeclaration): string {
   const rows = [
     ...codes.map((each) => [code(each), String(ERROR_CODES[each].status), ERROR_CODES[each].title]),
     ...Object.entries(errors).map(([own, { status, message }]) => [
@@ -306,8 +312,11 @@ function fieldTables(schema: Schema, path: string, elsewhere: Elsewhere): string
   for (let next = open.shift(); next !== undefined; next = open.shift()) {
     shown.set(fingerprint(next.schema), next.path)
     const inside: Section[] = []
-    const rows = [...fieldsOf(next.schema)].map(([name, field]) => {
-      const inner = { path: `${next.path}.${name}${suffixOf(field.schema)}`, schema: field.schema }
+    const rows = [...collectFields(next.schema)].map(([name, field]) => {
+      const inner = {
+        path: `${next.path}.${name}${formatSuffix(field.schema)}`,
+        schema: field.schema,
+      }
       return [
         field.isRequired ? `**${code(name)}**` : code(name),
         typeCell(inner, inside),
@@ -324,8 +333,8 @@ function fieldTables(schema: Schema, path: string, elsewhere: Elsewhere): string
     const type = plainType(field)
     const link = elsewhere(field, inner)
     if (link !== null) return `[${type}](${link})`
-    const part = memberOf(field)
-    if (fieldsOf(part).size === 0) return type
+    const part = memberSchema(field)
+    if (collectFields(part).size === 0) return type
     const same = [...open, ...inside].find(
       (other) => fingerprint(other.schema) === fingerprint(part),
     )
@@ -336,32 +345,36 @@ function fieldTables(schema: Schema, path: string, elsewhere: Elsewhere): string
 }
 
 /** What a map holds, or the schema itself. */
-function memberOf(schema: Schema): Schema {
-  if (fieldsOf(schema).size > 0) return schema
-  const map = formsOf(schema).find(({ additionalProperties: more }) => typeof more === 'object')
+function memberSchema(schema: Schema): Schema {
+  if (collectFields(schema).size > 0) return schema
+  const map = listAlternatives(schema).find(
+    ({ additionalProperties: more }) => typeof more === 'object',
+  )
   return typeof map?.additionalProperties === 'object' ? map.additionalProperties : schema
 }
 
-function suffixOf(schema: Schema): string {
-  if (formsOf(schema).some(({ type }) => type === 'array')) return '[]'
-  return fieldsOf(schema).size === 0 && fieldsOf(memberOf(schema)).size > 0 ? '.NAME' : ''
+function formatSuffix(schema: Schema): string {
+  if (listAlternatives(schema).some(({ type }) => type === 'array')) return '[]'
+  return collectFields(schema).size === 0 && collectFields(memberSchema(schema)).size > 0
+    ? '.NAME'
+    : ''
 }
 
 /** Identifies an object by its fields, ignoring its own description. */
 function fingerprint(schema: Schema): string {
-  return JSON.stringify([...fieldsOf(schema)])
+  return JSON.stringify([...collectFields(schema)])
 }
 
 const TYPE_CHARS_MAX = 90
 
 /** The type, with its bounds if they are meaningful. */
 function plainType(schema: Schema): string {
-  const type = typeOf(schema).replaceAll(' | ', ' or ')
+  const type = describeType(schema).replaceAll(' | ', ' or ')
   const short = type.length > TYPE_CHARS_MAX ? `${type.slice(0, TYPE_CHARS_MAX - 1)}…` : type
-  return `${short}${boundsOf(schema)}`
+  return `${short}${describeBounds(schema)}`
 }
 
-function boundsOf({ minimum, maximum, maxLength, maxItems }: Schema): string {
+function describeBounds({ minimum, maximum, maxLength, maxItems }: Schema): string {
   if (maxItems !== undefined) return `, at most ${count(maxItems)}`
   if (maxLength !== undefined) return `, at most ${count(maxLength)} characters`
   const least = isBound(minimum) ? count(minimum) : null

@@ -5,7 +5,7 @@ import { z } from 'zod'
 const TIMEOUT_MS = 3_000
 const TOKENS_MAX = 10_000
 
-type Swapped = { readonly token: string; readonly untilMs: number }
+type ExchangedToken = { readonly token: string; readonly untilMs: number }
 
 export default definePlugin({
   name: 'token-exchange',
@@ -28,10 +28,10 @@ export default definePlugin({
   },
   setup: (options, host) => {
     /** By the `Authorization` of callers. */
-    const known = new Map<string, Swapped>()
+    const known = new Map<string, ExchangedToken>()
     const tokens = new RequestState<string>()
 
-    async function swap(given: string): Promise<Swapped | null> {
+    async function swap(given: string): Promise<ExchangedToken | null> {
       const secret = host.secrets.getFor(options.clientSecret.secret, options.url)
       if (secret === null) throw new Error(`no Secret "${options.clientSecret.secret}"`)
       const { status, body, failure } = await host.send({

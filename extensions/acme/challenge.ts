@@ -1,4 +1,4 @@
-import type { Sealed } from '#shared/definitions/secrets/secret-values.ts'
+import type { SealedSecret } from '#shared/definitions/secrets/secret-values.ts'
 
 /** A proof of control over a host, which gateways present to a certificate authority. */
 export type Challenge = { readonly token: string } & (
@@ -7,7 +7,7 @@ export type Challenge = { readonly token: string } & (
       readonly type: 'tls-alpn-01'
       readonly serverName: string
       readonly certificate: string
-      readonly key: Sealed
+      readonly key: SealedSecret
     }
 )
 

@@ -108,7 +108,11 @@ export type Registration = {
 }
 
 /** A parsed response. `retryAtMs`: as in `AcmeError`. */
-export type Fetched<T> = { readonly body: T; readonly location: string; readonly retryAtMs: number }
+export type AcmeResponse<T> = {
+  readonly body: T
+  readonly location: string
+  readonly retryAtMs: number
+}
 
 /** The requests of one account to one authority, one at a time. All methods reject with AcmeError. */
 export class AcmeClient {
@@ -133,11 +137,11 @@ export class AcmeClient {
   async logIn(key: string, { email, binding }: Registration): Promise<void> {
     this.#key = createPrivateKey(key)
     const { newAccount } = this.directory
-    const ask = async (payload: object): Promise<void> => {
+    const query = async (payload: object): Promise<void> => {
       this.#accountUrl = (await this.post(newAccount, payload, z.object({}))).location
     }
     try {
-      return await ask({ onlyReturnExisting: true })
+      return await query({ onlyReturnExisting: true })
     } catch (error) {
       if (!(error instanceof AcmeError) || error.type !== 'accountDoesNotExist') throw error
     }
@@ -146,7 +150,7 @@ export class AcmeClient {
       throw new AcmeError(
         'the authority requires external account binding: set `acme.externalAccount`',
       )
-    await ask({
+    await query({
       termsOfServiceAgreed: true,
       contact: email === undefined ? undefined : [`mailto:${email}`],
       externalAccountBinding:
@@ -164,7 +168,11 @@ export class AcmeClient {
   }
 
   /** Sends a signed request. A null payload reads the resource (RFC 8555 6.3). */
-  async post<T>(to: string, payload: object | null, schema: z.ZodType<T>): Promise<Fetched<T>> {
+  async post<T>(
+    to: string,
+    payload: object | null,
+    schema: z.ZodType<T>,
+  ): Promise<AcmeResponse<T>> {
     return parsed(await this.#post(to, payload), schema, this.#options)
   }
 
@@ -174,7 +182,7 @@ export class AcmeClient {
   }
 
   /** Reads a resource that needs no account. */
-  async get<T>(from: string, schema: z.ZodType<T>): Promise<Fetched<T>> {
+  async get<T>(from: string, schema: z.ZodType<T>): Promise<AcmeResponse<T>> {
     return parsed(await send(this.#options, { url: from }), schema, this.#options)
   }
 
@@ -252,7 +260,7 @@ async function send(
     {
       type,
       isTemporary: status >= 500 || status === 429 || type === 'badNonce',
-      retryAtMs: retryAtOf(response, options),
+      retryAtMs: parseRetryAfter(response, options),
       // RFC 8555 6.7.1
       hosts: problem?.subproblems?.flatMap(({ identifier }) => identifier?.value ?? []) ?? [],
     },
@@ -263,7 +271,7 @@ function parsed<T>(
   response: HttpResponse,
   schema: z.ZodType<T>,
   options: ClientOptions,
-): Fetched<T> {
+): AcmeResponse<T> {
   const result = schema.safeParse(tryParseJson(response.text))
   if (!result.success) {
     const field = result.error.issues[0]?.path.join('.') || 'the body'
@@ -271,14 +279,14 @@ function parsed<T>(
     throw new AcmeError(message, { isTemporary: true })
   }
   const location = String(response.headers['location'] ?? '')
-  return { body: result.data, location, retryAtMs: retryAtOf(response, options) }
+  return { body: result.data, location, retryAtMs: parseRetryAfter(response, options) }
 }
 
 /** Let's Encrypt's longest limits last a week. */
 const RETRY_AFTER_MS_MAX = 8 * 86_400_000
 
 /** Retry-After has seconds or a date (RFC 9110 10.2.3). */
-function retryAtOf({ headers }: HttpResponse, { now }: ClientOptions): number {
+function parseRetryAfter({ headers }: HttpResponse, { now }: ClientOptions): number {
   const text = String(headers['retry-after'] ?? '')
   const atMs = /^\d+$/.test(text) ? now() + 1_000 * Number(text) : Date.parse(text)
   return Number.isNaN(atMs) ? 0 : Math.min(atMs, now() + RETRY_AFTER_MS_MAX)

@@ -24,7 +24,7 @@ export const COMMANDS = [
         params: { name: args.name },
       })
       if (args.output === 'json') printJson(terminal, done)
-      else terminal.say(`renewal requested; follow it with: raftway get certificates ${args.name}`)
+      else terminal.log(`renewal requested; follow it with: raftway get certificates ${args.name}`)
       return EXIT.ok
     },
   }),

@@ -1,10 +1,10 @@
 import { hash, X509Certificate } from 'node:crypto'
 import type { ApiContext } from '#control-plane/api/context.ts'
-import type { AskedOperation, WriteRequest } from '#control-plane/ports.ts'
+import type { RequestedOperation, WriteRequest } from '#control-plane/ports.ts'
 import { definitionKey } from '#shared/changes.ts'
 import type { AcmeOptions } from './options.ts'
 import { coversHost, hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
-import { inputOf, type Definition, secretPathsOf } from '#shared/definitions/kinds.ts'
+import { toDefinitionInput, type Definition, secretPathsOf } from '#shared/definitions/kinds.ts'
 import { managedFieldsOf, withManaged } from '#shared/definitions/managed.ts'
 import type { ManagedError, ManagedStatus } from '#shared/definitions/managed-status.ts'
 import type { Challenge } from './challenge.ts'
@@ -15,8 +15,8 @@ import { openSecret, sealSecret, type SecretLocation } from '#shared/definitions
 import { RaftwayError } from '#shared/errors.ts'
 import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
 import { canonical } from '#shared/text/canonical-json.ts'
-import type { Issued, OrderRecord } from './kinds.ts'
-import { validityOf } from './schedule.ts'
+import type { IssuedCertificate, OrderRecord } from './kinds.ts'
+import { readValidity } from './schedule.ts'
 import { mapSecrets } from '#shared/definitions/secrets/secret-values.ts'
 
 type Certificate = Extract<Definition, { kind: 'Certificate' }>
@@ -60,10 +60,10 @@ export class Issuance {
     this.hosts = [...new Set(hostsOfCertificate(spec))].sort()
     this.groups = spec.groups ?? [DEFAULT_GROUP]
     this.product = [this.directory, acme.profile ?? '-', acme.keyType ?? 'ecdsa'].join(' ')
-    this.request = digestOf([this.hosts, this.groups, acme])
+    this.request = computeDigest([this.hosts, this.groups, acme])
     const stored = api.plane.state.get('AcmeOrder', name)
     this.#recordRevision = stored?.revision ?? 0
-    const known = recordOf(stored)
+    const known = parseRecord(stored)
     const owner = { createdRevision, groups: [...this.groups] }
     const isWider = this.groups.some((group) => !hasGroup(known?.owner.groups ?? [], group))
     // Another team may have taken the name. Keys must not reach gateways that never had them.
@@ -76,12 +76,12 @@ export class Issuance {
   }
 
   /** The newest issued certificate that fits the spec, even if it has expired. */
-  get current(): Issued | undefined {
+  get current(): IssuedCertificate | undefined {
     return this.issuedFor(this.hosts)
   }
 
   /** The certificate for gateways: `current`, or a newer one that lacks refused hosts. */
-  get served(): Issued | undefined {
+  get served(): IssuedCertificate | undefined {
     const { current, hosts, product } = this
     return this.record.issued.find(
       (each) =>
@@ -98,7 +98,7 @@ export class Issuance {
   }
 
   /** Returns the newest certificate of the spec's product that covers these hosts. */
-  issuedFor(hosts: readonly string[]): Issued | undefined {
+  issuedFor(hosts: readonly string[]): IssuedCertificate | undefined {
     return this.record.issued.find(
       ({ product, certificate }) => product === this.product && coversAll(certificate, hosts),
     )
@@ -133,9 +133,9 @@ export class Issuance {
     this.record = { ...before, ...change }
     const { served: current } = this
     const status = {
-      previous: current?.isPartial && this.#previousOf(current),
+      previous: current?.isPartial && this.#previousStatus(current),
       challenges: this.record.order && challenges.length > 0 ? challenges : undefined,
-      error: this.#errorOf(waiting),
+      error: this.#buildError(waiting),
       renewsAt:
         current && new Date(Math.max(current.renewsAtMs, current.keptUntilMs)).toISOString(),
     }
@@ -153,10 +153,10 @@ export class Issuance {
     }
     const spec = mapKeys(this.record, (value, path) => this.seal('AcmeOrder', path, value))
     const { labels } = certificate
-    const operations: AskedOperation[] = [
+    const operations: RequestedOperation[] = [
       {
         op: 'put',
-        definition: inputOf(certificate),
+        definition: toDefinitionInput(certificate),
         ifRevision: certificate.revision,
         ifChanged: true,
       },
@@ -189,11 +189,11 @@ export class Issuance {
   }
 
   /** A host may be refused for a passing reason, so it keeps its last certificate until that expires. */
-  #previousOf(served: Issued): ManagedStatus['previous'] {
+  #previousStatus(served: IssuedCertificate): ManagedStatus['previous'] {
     const missing = this.hosts.filter((host) => !coversAll(served.certificate, [host]))
     for (const { certificate, key } of this.record.issued) {
       const hosts = missing.filter((host) => coversAll(certificate, [host]))
-      if (hosts.length > 0 && validityOf(certificate).toMs > this.#api.clock.now())
+      if (hosts.length > 0 && readValidity(certificate).toMs > this.#api.clock.now())
         return {
           hosts,
           certificate,
@@ -223,7 +223,7 @@ export class Issuance {
     }
   }
 
-  #errorOf(waiting: string | undefined): ManagedError | undefined {
+  #buildError(waiting: string | undefined): ManagedError | undefined {
     const { failure } = this
     const iso = (ms: number): string => new Date(ms).toISOString()
     if (waiting === undefined)
@@ -270,7 +270,7 @@ export async function reportError(
   const fields = { ...managedFieldsOf(certificate), status: { ...spec.status, error } }
   const put = {
     op: 'put',
-    definition: inputOf(certificate),
+    definition: toDefinitionInput(certificate),
     ifRevision: revision,
     ifChanged: true,
   } as const
@@ -286,16 +286,16 @@ export async function reportError(
  * The name of the account for a Certificate. An authority remembers the hosts that an account has validated, so each set of groups has
  * its own: a team that is limited to one group cannot get the certificates of another.
  */
-export function accountOf({ spec: { acme, groups = [DEFAULT_GROUP] } }: Certificate): string {
+export function accountName({ spec: { acme, groups = [DEFAULT_GROUP] } }: Certificate): string {
   const { directory = ACME_DIRECTORY_DEFAULT, email, externalAccount, dns } = acme ?? {}
-  return digestOf([directory, groups.toSorted(), email, externalAccount, dns?.authorization])
+  return computeDigest([directory, groups.toSorted(), email, externalAccount, dns?.authorization])
 }
 
 /** Commits a write of this extension. Rejects as `plane.write`. */
 export function write(
   { plane }: Pick<Api, 'plane'>,
   message: string,
-  operations: readonly AskedOperation[],
+  operations: readonly RequestedOperation[],
   managed?: WriteRequest['managed'],
 ) {
   const action = { type: 'operations', operations } as const
@@ -305,7 +305,7 @@ export function write(
 }
 
 /** The spec of a stored AcmeOrder, with sealed keys. */
-export function recordOf(definition: Definition | undefined): OrderRecord | null {
+export function parseRecord(definition: Definition | undefined): OrderRecord | null {
   return (definition?.spec as OrderRecord | undefined) ?? null // Only this extension writes the kind.
 }
 
@@ -314,15 +314,15 @@ const ISSUED_MAX = 3
 
 /** Adds a new certificate, and drops those that it replaces or that have expired, so that nothing can bring them back. */
 export function withIssued(
-  known: readonly Issued[],
-  added: Issued,
-  replaced: Issued | undefined,
+  known: readonly IssuedCertificate[],
+  added: IssuedCertificate,
+  replaced: IssuedCertificate | undefined,
   nowMs: number,
-): Issued[] {
-  const isReplaced = ({ product, certificate }: Issued): boolean =>
+): IssuedCertificate[] {
+  const isReplaced = ({ product, certificate }: IssuedCertificate): boolean =>
     product === added.product && coversAll(added.certificate, hostsOfCertificate({ certificate }))
   const others = known.filter(
-    (each) => each !== replaced && !isReplaced(each) && validityOf(each.certificate).toMs > nowMs,
+    (each) => each !== replaced && !isReplaced(each) && readValidity(each.certificate).toMs > nowMs,
   )
   return [added, ...others].slice(0, ISSUED_MAX)
 }
@@ -334,7 +334,7 @@ export function coversAll(chain: string, hosts: readonly string[]): boolean {
 }
 
 /** 32 hex digits that identify canonical JSON. */
-function digestOf(value: unknown): string {
+function computeDigest(value: unknown): string {
   return hash('sha256', JSON.stringify(value)).slice(0, 32)
 }
 

@@ -61,14 +61,14 @@ export const recordSchema = z.strictObject({
 type WithOpenKey<T> = Omit<T, 'key'> & { readonly key: string }
 
 /** An issued certificate. Its key is PEM, unless the record comes straight from the state. */
-export type Issued = WithOpenKey<z.infer<typeof issuedSchema>>
+export type IssuedCertificate = WithOpenKey<z.infer<typeof issuedSchema>>
 
-/** An order that has not ended. Its key is as in `Issued`. */
+/** An order that has not ended. Its key is as in `IssuedCertificate`. */
 export type PendingOrder = WithOpenKey<z.infer<typeof orderSchema>>
 
 /** The spec of an AcmeOrder. */
 export type OrderRecord = Omit<z.infer<typeof recordSchema>, 'issued' | 'order'> & {
-  readonly issued: readonly Issued[]
+  readonly issued: readonly IssuedCertificate[]
   readonly order?: PendingOrder | undefined
 }
 

@@ -6,16 +6,16 @@ import { sealingFailed } from '#control-plane/api/definitions/sealing.ts'
 import type { NodeHost } from '#control-plane/api/extensions.ts'
 import { runWrite, type Planner } from '#control-plane/api/write.ts'
 import { definitionKey } from '#shared/changes.ts'
-import { inputOf } from '#shared/definitions/kinds.ts'
+import { toDefinitionInput } from '#shared/definitions/kinds.ts'
 import { managerOf } from '#shared/definitions/managed.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { DEFAULT_GROUP, groupsText } from '#shared/groups.ts'
 import { canonical } from '#shared/text/canonical-json.ts'
 import { ACME } from './contracts.ts'
-import { recordOf } from './issuance.ts'
+import { parseRecord } from './issuance.ts'
 import type { OrderRecord } from './kinds.ts'
 import { Renewer } from './renewer.ts'
-import { validityOf } from './schedule.ts'
+import { readValidity } from './schedule.ts'
 import type { CertificateSpec } from '#shared/definitions/certificate.ts'
 
 /** The admin calls of this extension. */
@@ -44,7 +44,8 @@ export function addMetrics(registers: Registry[], api: ApiContext | null): void 
   gauge(
     'raftway_acme_expiry_timestamp_seconds',
     'When the certificate of a Certificate with acme expires. Absent until one is issued.',
-    ({ certificate }) => (certificate === undefined ? null : validityOf(certificate).toMs / 1_000),
+    ({ certificate }) =>
+      certificate === undefined ? null : readValidity(certificate).toMs / 1_000,
   )
   gauge(
     'raftway_acme_failing',
@@ -92,7 +93,7 @@ const planRenewal: Planner<typeof ACME.renewCertificate, unknown> = async ({
       name,
       asked: { call: 'renew' },
       change(current) {
-        const record = recordOf(current)
+        const record = parseRecord(current)
         if (current?.kind !== 'AcmeOrder' || record === null)
           throw new RaftwayError(
             'INVALID_REQUEST',
@@ -102,7 +103,7 @@ const planRenewal: Planner<typeof ACME.renewCertificate, unknown> = async ({
           ...record.failure,
           retryAtMs: Math.max(record.failure.notBeforeMs, record.failure.sinceMs),
         }
-        return inputOf({
+        return toDefinitionInput({
           ...current,
           spec: canonical({ ...record, failure, renew: true }) as OrderRecord,
         }) // It only sorts members.
@@ -111,6 +112,6 @@ const planRenewal: Planner<typeof ACME.renewCertificate, unknown> = async ({
     message: `Certificate ${name}: renewal requested`,
     isAllowed: true,
     hiddenPath: 'operations.0',
-    answer: ({ revision }) => ({ status: 200, revision, body: { revision } }),
+    buildResponse: ({ revision }) => ({ status: 200, revision, body: { revision } }),
   }
 }

@@ -6,13 +6,13 @@
 // exactly one certificate is issued, wherever a leader fails.
 import { isIP } from 'node:net'
 import type { z } from 'zod'
-import { authorizationOf } from '#control-plane/base/secret-values.ts'
+import { resolveAuthorization } from '#control-plane/base/secret-values.ts'
 import { pairFault } from '#shared/definitions/certificate-checks.ts'
 import { describeError } from '#shared/errors.ts'
 import { CERTIFICATE_CHARS_MAX } from '#shared/limits.ts'
 import { openClient, poll, type Attempt } from './attempt.ts'
 import { AcmeError, ORDER, problemText, type AcmeClient } from './client.ts'
-import { accountOf, coversAll, openKey, write } from './issuance.ts'
+import { accountName, coversAll, openKey, write } from './issuance.ts'
 import type { PendingOrder } from './kinds.ts'
 import {
   awaitGateways,
@@ -24,7 +24,7 @@ import {
   recordsFor,
   validate,
 } from './validation.ts'
-import { createKey, createRequest, renewalIdOf } from './x509.ts'
+import { createKey, createRequest, computeRenewalId } from './x509.ts'
 
 const PROPAGATION_SECONDS_DEFAULT = 60
 
@@ -72,7 +72,7 @@ export async function runOrder(attempt: Attempt): Promise<Outcome> {
       { isTemporary: order.status !== 'invalid' },
     )
   const certificate = await client.download(order.certificate)
-  const fault = faultOf(certificate, pending.key, issuance.orderedHosts)
+  const fault = findFault(certificate, pending.key, issuance.orderedHosts)
   if (fault !== null) throw new AcmeError(`the authority sent an unusable certificate: ${fault}`)
   return { certificate, key: pending.key }
 }
@@ -81,7 +81,7 @@ export async function runOrder(attempt: Attempt): Promise<Outcome> {
 async function logIn({ api, issuance }: Attempt, client: AcmeClient): Promise<void> {
   const { directory, acme, record } = issuance
   const { email, externalAccount: external } = acme
-  const name = accountOf(issuance.certificate)
+  const name = accountName(issuance.certificate)
   const stored = api.plane.state.get('AcmeAccount', name)
   const place = { kind: 'AcmeAccount', name, path: 'spec.key' }
   let accountKey =
@@ -100,7 +100,7 @@ async function logIn({ api, issuance }: Attempt, client: AcmeClient): Promise<vo
   const binding = () => {
     const secrets = { state: api.plane.state, sealKeys: api.sealKeys }
     try {
-      const key = authorizationOf(
+      const key = resolveAuthorization(
         { authorization: external?.key, url: directory, groups: issuance.groups },
         secrets,
       )
@@ -132,7 +132,9 @@ async function findOrder(
   const create = (replaces?: string) =>
     client.post(newOrder, { identifiers, profile, replaces }, ORDER)
   const replaces =
-    renewalInfo === undefined || current === undefined ? null : renewalIdOf(current.certificate)
+    renewalInfo === undefined || current === undefined
+      ? null
+      : computeRenewalId(current.certificate)
   // Authorities refuse `replaces` with many statuses, 500 included. The order is valid without it (RFC 9773 5).
   const { body, location } = await create(replaces ?? undefined).catch((error: unknown) => {
     if (
@@ -199,7 +201,7 @@ async function orderAfter(
   return fetched.body
 }
 
-function faultOf(chain: string, key: string, hosts: readonly string[]): string | null {
+function findFault(chain: string, key: string, hosts: readonly string[]): string | null {
   if (chain.length > CERTIFICATE_CHARS_MAX) return 'the chain is too long'
   const fault = pairFault(chain, key)
   if (fault !== null) return `its ${fault.path} ${fault.message}`

@@ -7,8 +7,8 @@ import { describeError, isRaftwayError } from '#shared/errors.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { openClient, type Attempt } from './attempt.ts'
 import { AcmeError } from './client.ts'
-import { accountOf, Issuance, recordOf, reportError, withIssued, write } from './issuance.ts'
-import type { Issued } from './kinds.ts'
+import { accountName, Issuance, parseRecord, reportError, withIssued, write } from './issuance.ts'
+import type { IssuedCertificate } from './kinds.ts'
 import { runOrder } from './order.ts'
 import {
   minimumAgeMs,
@@ -18,12 +18,12 @@ import {
   remainingValidity,
   renewalByLifetime,
   renewalInWindow,
-  validityOf,
+  readValidity,
 } from './schedule.ts'
 import { callDnsWebhook } from './validation.ts'
-import { renewalIdOf } from './x509.ts'
+import { computeRenewalId } from './x509.ts'
 
-const LOOK_MS = 200
+const POLL_MS = 200
 /** Certificates that the leader works on at the same time. @limit Certificates */
 const ATTEMPTS_MAX = 32
 /** A slow authority must not keep the other Certificates waiting. */
@@ -66,7 +66,7 @@ export class Renewer {
     this.#api = api
     this.#guard = guard
     this.#stops = [
-      api.clock.every(LOOK_MS, () => this.#look()),
+      api.clock.every(POLL_MS, () => this.#checkDue()),
       api.plane.onApplied((change) => this.#onApplied(change)),
     ]
   }
@@ -84,7 +84,7 @@ export class Renewer {
     await Promise.all(running.map(({ done }) => done))
   }
 
-  #look(): void {
+  #checkDue(): void {
     const { plane, clock } = this.#api
     const term = plane.isLeader && !this.#api.isStopping() ? plane.status().term : null
     if (term !== this.#term) {
@@ -103,7 +103,7 @@ export class Renewer {
       else if (task.dueAtMs <= clock.now()) due.push([name, task])
     }
     for (const [name, task] of due.sort(([, a], [, b]) => a.dueAtMs - b.dueAtMs)) {
-      const spec = this.#specOf(name)
+      const spec = this.#serializeSpec(name)
       if (spec === '' && plane.state.get('AcmeOrder', name) === undefined) this.#tasks.delete(name)
       else if (free-- <= 0) return
       else {
@@ -125,12 +125,12 @@ export class Renewer {
       const { kind, name } = change.op === 'put' ? change.definition : change
       if (kind !== 'Certificate' && kind !== 'AcmeOrder') continue
       const { running } = this.#wake(name)
-      if (running !== null && running.spec !== this.#specOf(name)) running.abort.abort()
+      if (running !== null && running.spec !== this.#serializeSpec(name)) running.abort.abort()
     }
   }
 
   /** What users have ordered, or an empty text if the name has no Certificate with `acme`. */
-  #specOf(name: string): string {
+  #serializeSpec(name: string): string {
     const found = this.#api.plane.state.get('Certificate', name)
     if (found?.kind !== 'Certificate' || found.spec.acme === undefined) return ''
     return JSON.stringify([found.spec.hosts, found.spec.groups, found.spec.acme])
@@ -172,7 +172,7 @@ export class Renewer {
       task.failedWrites = 0
     } catch (error) {
       // A lost write may have cost an order, so the pauses grow.
-      dueAtMs = api.clock.now() + backoffMs(task.failedWrites++, LOOK_MS, 30 * 60_000)
+      dueAtMs = api.clock.now() + backoffMs(task.failedWrites++, POLL_MS, 30 * 60_000)
       const isExpected = signal.aborted || isRaftwayError(error, 'REVISION_CONFLICT')
       api.logger[isExpected ? 'debug' : 'warn'](
         { certificate: name, reason: describeError(error) },
@@ -192,10 +192,10 @@ export class Renewer {
 async function deleteUnusedAccounts(api: ApiContext): Promise<void> {
   const { state } = api.plane
   const used = new Set([
-    ...Array.from(state.view('AcmeOrder'), (each) => recordOf(each)?.account),
+    ...Array.from(state.view('AcmeOrder'), (each) => parseRecord(each)?.account),
     ...Array.from(
       state.view('Certificate'),
-      (each) => each.kind === 'Certificate' && each.spec.acme && accountOf(each),
+      (each) => each.kind === 'Certificate' && each.spec.acme && accountName(each),
     ),
   ])
   const unused = [...state.view('AcmeAccount')].filter(({ name }) => !used.has(name))
@@ -209,9 +209,9 @@ async function deleteUnusedAccounts(api: ApiContext): Promise<void> {
 /** Deletes an AcmeOrder without a Certificate, when neither a rollback nor a pause needs it. Returns when to look again. */
 async function expire(api: ApiContext, name: string): Promise<number> {
   const stored = api.plane.state.get('AcmeOrder', name)
-  const record = recordOf(stored)
+  const record = parseRecord(stored)
   if (stored === undefined || record === null) return 0
-  const ends = record.issued.map(({ certificate }) => validityOf(certificate).toMs)
+  const ends = record.issued.map(({ certificate }) => readValidity(certificate).toMs)
   const endMs = Math.max(record.failure?.retryAtMs ?? 0, ...ends)
   if (endMs > api.clock.now()) return endMs
   await write(api, `Certificate ${name}: its order is no longer needed`, [
@@ -345,7 +345,10 @@ async function fail(attempt: Attempt, error: AcmeError): Promise<number> {
 function planWithout(
   { api, issuance }: Attempt,
   { hosts: refused, isTemporary }: AcmeError,
-): { readonly skippedHosts?: string[] | undefined; readonly others?: Issued | undefined } {
+): {
+  readonly skippedHosts?: string[] | undefined
+  readonly others?: IssuedCertificate | undefined
+} {
   const { failure, hosts, record } = issuance
   // A temporary error keeps the pending order. After any other, an order that has left hosts out is followed by a complete one.
   if (isTemporary) return { skippedHosts: failure?.skippedHosts }
@@ -361,7 +364,7 @@ function planWithout(
 }
 
 /** When the pause after a refusal ends. It never outlasts the renewal of the hosts that were not refused. */
-function retryAfterRefusal(refusals: number, nowMs: number, others?: Issued): number {
+function retryAfterRefusal(refusals: number, nowMs: number, others?: IssuedCertificate): number {
   const renewsAtMs =
     others === undefined ? Infinity : Math.max(others.renewsAtMs, others.keptUntilMs)
   return Math.min(nowMs + pauseAfterRefusalMs(refusals), Math.max(renewsAtMs, nowMs + WAITING_MS))
@@ -380,16 +383,20 @@ async function deleteRecords(attempt: Attempt): Promise<void> {
 }
 
 /** Plans the renewal by the authority's window (ARI). Keeps the plan if there is none. Never rejects. */
-async function withWindow(attempt: Attempt, task: Task, issued: Issued): Promise<Issued> {
+async function withWindow(
+  attempt: Attempt,
+  task: Task,
+  issued: IssuedCertificate,
+): Promise<IssuedCertificate> {
   const { api, issuance } = attempt
   const { certificate } = issued
   const plan = (retryAtMs: number): void => {
-    task.windowDueAtMs = nextWindowCheck(validityOf(certificate), api.clock.now(), retryAtMs)
+    task.windowDueAtMs = nextWindowCheck(readValidity(certificate), api.clock.now(), retryAtMs)
   }
   plan(0)
   try {
     const client = await openClient(attempt)
-    const [base, id] = [client.directory.renewalInfo, renewalIdOf(certificate)]
+    const [base, id] = [client.directory.renewalInfo, computeRenewalId(certificate)]
     if (base === undefined || id === null) return issued
     const { body, retryAtMs } = await client.get(`${base.replace(/\/$/, '')}/${id}`, WINDOW)
     plan(retryAtMs)

@@ -10,14 +10,14 @@ const DAY_MS = 24 * HOUR_MS
 export type Validity = { readonly fromMs: number; readonly toMs: number }
 
 /** Reads the validity of the first certificate of a chain. */
-export function validityOf(chain: string): Validity {
+export function readValidity(chain: string): Validity {
   const { validFromDate, validToDate } = new X509Certificate(chain)
   return { fromMs: validFromDate.getTime(), toMs: validToDate.getTime() }
 }
 
 /** The validity of a new certificate from now on. Authorities backdate its start by up to an hour, which may be most of a short lifetime. */
 export function remainingValidity(chain: string, nowMs: number): Validity {
-  const { fromMs, toMs } = validityOf(chain)
+  const { fromMs, toMs } = readValidity(chain)
   return { fromMs: nowMs < toMs ? Math.max(fromMs, nowMs) : fromMs, toMs }
 }
 
@@ -32,7 +32,7 @@ export function renewalByLifetime({ fromMs, toMs }: Validity): number {
  * time. A tenth of the lifetime is always left.
  */
 export function renewalInWindow(chain: string, window: Validity): number {
-  const { fromMs, toMs } = validityOf(chain)
+  const { fromMs, toMs } = readValidity(chain)
   const share = hash('sha256', chain, 'buffer').readUInt32BE() / 2 ** 32
   const chosenMs = window.fromMs + share * (window.toMs - window.fromMs)
   return Math.round(Math.min(chosenMs, toMs - (toMs - fromMs) / 10))

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { z } from 'zod'
-import { authorizationOf } from '#control-plane/base/secret-values.ts'
+import { resolveAuthorization } from '#control-plane/base/secret-values.ts'
 import { definitionKey } from '#shared/changes.ts'
 import type { Challenge } from './challenge.ts'
 import { describeError } from '#shared/errors.ts'
@@ -9,7 +9,7 @@ import { httpRequest } from '#shared/net/http-client.ts'
 import { AcmeError, AUTHORIZATION, problemText, type AcmeClient } from './client.ts'
 import { poll, type Attempt } from './attempt.ts'
 import type { PendingOrder } from './kinds.ts'
-import { createKey, createProof, serverNameOf } from './x509.ts'
+import { createKey, createProof, toServerName } from './x509.ts'
 
 /** How long one attempt waits for gateways. */
 const GATEWAYS_WAIT_MS = 5_000
@@ -48,7 +48,7 @@ export async function readOffers(
   for (const authorizationUrl of urls) {
     const { body } = await client.post(authorizationUrl, null, AUTHORIZATION)
     if (body.status === 'valid') continue
-    if (body.status !== 'pending') throw refusalOf([body])
+    if (body.status !== 'pending') throw toRefusal([body])
     const host = body.identifier.value
     // The DNS webhook must not be asked for other names, whatever the authority says.
     if (!attempt.issuance.hosts.some((each) => each === host || each === `*.${host}`))
@@ -91,7 +91,7 @@ export async function challengesFor(
     offers.map(async ({ host, token, keyAuthorization }, at) => ({
       type: 'tls-alpn-01' as const,
       token,
-      serverName: serverNameOf(host),
+      serverName: toServerName(host),
       certificate: await createProof(key, host, keyAuthorization, api.clock.now()),
       key: issuance.seal('Certificate', `spec.status.challenges.${at}.key`, key),
     })),
@@ -167,7 +167,7 @@ export async function callDnsWebhook(
   url.pathname = `${url.pathname.replace(/\/$/, '')}/${action}`
   for (const record of records) {
     try {
-      const authorization = authorizationOf(
+      const authorization = resolveAuthorization(
         { ...dns, groups: issuance.groups },
         { state: api.plane.state, sealKeys: api.sealKeys },
       )
@@ -215,13 +215,13 @@ export async function validate(
       return fetched.retryAtMs
     })
   }
-  if (refused.length > 0) throw refusalOf(refused)
+  if (refused.length > 0) throw toRefusal(refused)
 }
 
 type Authorization = z.infer<typeof AUTHORIZATION>
 
 /** Names all hosts, with the reason of the first. */
-function refusalOf(refused: readonly Authorization[]): AcmeError {
+function toRefusal(refused: readonly Authorization[]): AcmeError {
   const hosts = refused.map(({ identifier }) => identifier.value)
   const error = refused[0]?.challenges.find((each) => each.error)?.error
   const reason = error ? problemText(error) : `its authorization is ${refused[0]?.status}`

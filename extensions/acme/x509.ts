@@ -22,7 +22,7 @@ export async function createKey(type: 'ecdsa' | 'rsa' = 'ecdsa'): Promise<string
 
 /** Creates a signing request in base64url. It has no common name, which authorities treat differently. */
 export async function createRequest(key: string, hosts: readonly string[]): Promise<string> {
-  const options = { ...(await signerOf(key)), extensions: alternativeNames(hosts) }
+  const options = { ...(await createSigner(key)), extensions: alternativeNames(hosts) }
   const request = await x509.Pkcs10CertificateRequestGenerator.create(options, crypto)
   return request.toString('base64url')
 }
@@ -38,7 +38,7 @@ export async function createProof(
   const digest = Uint8Array.of(4, 32, ...hash('sha256', keyAuthorization, 'buffer'))
   const made = await x509.X509CertificateGenerator.createSelfSigned(
     {
-      ...(await signerOf(key)),
+      ...(await createSigner(key)),
       name: [{ CN: ['ACME challenge'] }],
       notBefore: new Date(nowMs - DAY_MS),
       notAfter: new Date(nowMs + 30 * DAY_MS),
@@ -50,7 +50,7 @@ export async function createProof(
 }
 
 /** The server name that an authority sends for a host. For an address, it is its reverse DNS name (RFC 8738 6). */
-export function serverNameOf(host: string): string {
+export function toServerName(host: string): string {
   if (isIP(host) === 0) return host
   if (isIP(host) === 4) return `${host.split('.').reverse().join('.')}.in-addr.arpa`
   const [head = [], tail = []] = host
@@ -62,7 +62,7 @@ export function serverNameOf(host: string): string {
 }
 
 /** The id of a certificate for ARI (RFC 9773 4.1). Null if it has no authority key identifier. */
-export function renewalIdOf(chain: string): string | null {
+export function computeRenewalId(chain: string): string | null {
   const leaf = new x509.X509Certificate(x509.PemConverter.decodeFirst(chain))
   const keyId = leaf.getExtension(x509.AuthorityKeyIdentifierExtension)?.keyId
   if (keyId === undefined) return null
@@ -71,7 +71,7 @@ export function renewalIdOf(chain: string): string | null {
   return [keyId, serial].map((hex) => Buffer.from(hex, 'hex').toString('base64url')).join('.')
 }
 
-async function signerOf(pem: string) {
+async function createSigner(pem: string) {
   const key = createPrivateKey(pem)
   const signingAlgorithm = key.asymmetricKeyType === 'rsa' ? RSA : ECDSA
   const [pkcs8, spki] = [

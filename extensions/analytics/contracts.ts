@@ -343,6 +343,6 @@ export type Impact = ResponseOf<typeof ANALYTICS.previewImpact>
 /** What would happen to some of them. */
 export type Effect = Impact['effects'][number]
 /** Routes and keys without a recorded request. */
-export type Unused = ResponseOf<typeof ANALYTICS.listUnused>
+export type UnusedItems = ResponseOf<typeof ANALYTICS.listUnused>
 /** When the keys of a Consumer were last used. */
 export type LastUses = ResponseOf<typeof ANALYTICS.listKeyUses>

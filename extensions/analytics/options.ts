@@ -4,7 +4,7 @@ import { brokenRules, Invalid, type OptionTable, type SettingsOf } from '#shared
 import { suggest } from '#shared/text/suggest.ts'
 import {
   ACCESS_OPTIONS,
-  accessOf,
+  buildAccess,
   parseAddress,
   parseEngine,
   URL_FORM,
@@ -93,7 +93,7 @@ export const ANALYTICS_OPTIONS = {
 export type AnalyticsOptions = SettingsOf<typeof ANALYTICS_OPTIONS>
 
 /** Returns how the node uses ClickHouse, or null. Throws INVALID_REQUEST, with issues, if the options contradict each other. */
-export function clickhouseOf(options: AnalyticsOptions): ClickhouseSettings | null {
+export function parseClickhouseSettings(options: AnalyticsOptions): ClickhouseSettings | null {
   const { store, engine, writers, ca, countriesFile } = options
   const address = typeof store === 'string' ? null : store
   const issues = brokenRules([
@@ -115,7 +115,7 @@ export function clickhouseOf(options: AnalyticsOptions): ClickhouseSettings | nu
   ])
   if (issues.length > 0)
     throw new RaftwayError('INVALID_REQUEST', 'The options of analytics are not valid.', { issues })
-  return address === null ? null : { ...accessOf(address, options), engine, writers }
+  return address === null ? null : { ...buildAccess(address, options), engine, writers }
 }
 
 /** Without this check, the store would fail again and again while the node runs. */

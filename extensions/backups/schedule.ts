@@ -162,7 +162,7 @@ export class BackupSchedule {
     const name = backupName(this.#owner, atMs, backup.revision)
     try {
       const { signal } = this.#aborted
-      const { bytes } = await place.save(name, piecesOf(backup, signal), signal)
+      const { bytes } = await place.save(name, streamBackup(backup, signal), signal)
       logger.info({ to: place.name, name, bytes }, 'created a backup')
     } finally {
       await backup.close()
@@ -215,7 +215,10 @@ export class BackupSchedule {
 }
 
 /** The bytes of a backup. Lets the node do other work in between. */
-async function* piecesOf(backup: OutgoingBackup, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+async function* streamBackup(
+  backup: OutgoingBackup,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
   for await (const piece of backup.pieces()) {
     signal.throwIfAborted()
     yield piece
@@ -226,12 +229,12 @@ async function* piecesOf(backup: OutgoingBackup, signal: AbortSignal): AsyncGene
 /** The name of a backup, such as `raftway-1a2b3c4d-n1-20261224T180000.000Z-42.backup`. */
 export function backupName(owner: BackupOwner, atMs: number, revision: number): string {
   const time = new Date(atMs).toISOString().replace(/[-:]/g, '')
-  return `${beginningOf(owner)}${time}-${revision}.backup`
+  return `${backupPrefix(owner)}${time}-${revision}.backup`
 }
 
 /** Parses the name of a backup. Returns null for other owners' files, which must never be deleted. */
 function readBackupName(owner: BackupOwner, name: string): KeptBackup | null {
-  const beginning = beginningOf(owner)
+  const beginning = backupPrefix(owner)
   if (!name.startsWith(beginning)) return null
   const parts =
     /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z-(\d{1,16})\.backup$/.exec(
@@ -242,6 +245,6 @@ function readBackupName(owner: BackupOwner, name: string): KeptBackup | null {
   return Number.isNaN(atMs) ? null : { name, atMs, revision: Number(revision) }
 }
 
-function beginningOf({ clusterId, node }: BackupOwner): string {
+function backupPrefix({ clusterId, node }: BackupOwner): string {
   return `raftway-${clusterId.slice(0, 8)}-${node === null ? '' : `${node}-`}`
 }

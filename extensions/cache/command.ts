@@ -40,7 +40,7 @@ export const CACHE_COMMANDS = [
         body: { api, prefix, tag },
       })
       if (args.output === 'json') printJson(terminal, done)
-      else terminal.say(`purged at revision ${done.revision}`)
+      else terminal.log(`purged at revision ${done.revision}`)
       return reportRollout(done.rollout, terminal)
     },
   }),

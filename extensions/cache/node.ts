@@ -7,7 +7,7 @@ import { rawCall } from '#control-plane/api/calls.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import { type Planner, runWrite } from '#control-plane/api/write.ts'
 import { findShown } from '#control-plane/api/definitions/shown.ts'
-import { parseBodyOf } from '#control-plane/api/input.ts'
+import { parseContractBody } from '#control-plane/api/input.ts'
 import { groupsText } from '#shared/groups.ts'
 import { CACHE } from './contracts.ts'
 import { PURGE_NAME, withPurge } from './purge-list.ts'
@@ -23,7 +23,7 @@ const planPurge: Planner<typeof CACHE.purgeCache, unknown> = async (
   { api, contract, request },
   body,
 ) => {
-  const selection = parseBodyOf(contract, body ?? {})
+  const selection = parseContractBody(contract, body ?? {})
   await assertMayPurge(api, request, selection)
   const nowMs = api.clock.now()
   return {
@@ -40,7 +40,7 @@ const planPurge: Planner<typeof CACHE.purgeCache, unknown> = async (
     },
     message: `purge ${describeSelection(selection)}`,
     isAllowed: true,
-    answer: ({ revision }) => ({ status: 200, revision, body: { revision } }),
+    buildResponse: ({ revision }) => ({ status: 200, revision, body: { revision } }),
   }
 }
 

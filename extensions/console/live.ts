@@ -13,7 +13,7 @@ const GATHER_MS = 100
 const ALIVE_MS = 3_000
 
 /** More changes than this are reported as `isAll`. */
-const CHANGES_TOLD_MAX = 200
+const LISTED_CHANGES_MAX = 200
 
 /**
  * `GET /v1/live`: newline-delimited JSON that reports what has changed, but not how: `{"type":"changed","revision":7,
@@ -35,24 +35,24 @@ export const LIVE_CALL = rawCall(CONSOLE.followChanges, ({ api, request, respons
   // Otherwise nginx buffers some kilobytes of lines.
   response.setHeader('X-Accel-Buffering', 'no')
   if (request.method === 'HEAD') response.end()
-  else tellChanges(api, request, response)
+  else streamChanges(api, request, response)
 })
 
-function tellChanges(api: ApiContext, request: Request, response: Response): void {
+function streamChanges(api: ApiContext, request: Request, response: Response): void {
   const { plane, clock } = api
-  const told = new Map<string, { readonly kind: string; readonly name: string }>()
+  const reported = new Map<string, { readonly kind: string; readonly name: string }>()
   let isAll = false
   const { scope, kinds } = api.authenticator.admitted(request).caller
   const hidesNames = scope !== undefined || kinds !== null
   const add = (kind: string, name = ''): void => {
     const change = { kind, name: hidesNames ? '' : name }
-    told.set(`${kind}/${change.name}`, change)
-    isAll ||= told.size > CHANGES_TOLD_MAX || (hidesNames && name !== '')
+    reported.set(`${kind}/${change.name}`, change)
+    isAll ||= reported.size > LISTED_CHANGES_MAX || (hidesNames && name !== '')
   }
   const write = (line: object): void => void response.write(`${JSON.stringify(line)}\n`)
   const revision = (): number => plane.state.revision
   let members = membersText(api)
-  let toldAtMs = clock.monotonic()
+  let reportedAtMs = clock.monotonic()
   const stops = [
     plane.onApplied(({ changes }) => {
       for (const change of changes) {
@@ -75,16 +75,16 @@ function tellChanges(api: ApiContext, request: Request, response: Response): voi
       members = now
       // A client that is not reading receives the missed changes later, in one line.
       if (response.writableNeedDrain) return
-      const isSilent = clock.monotonic() - toldAtMs >= ALIVE_MS
-      if (told.size === 0 && !isAll && !isSilent) return
-      toldAtMs = clock.monotonic()
+      const isSilent = clock.monotonic() - reportedAtMs >= ALIVE_MS
+      if (reported.size === 0 && !isAll && !isSilent) return
+      reportedAtMs = clock.monotonic()
       write({
         type: 'changed',
         revision: revision(),
-        changes: isAll ? [] : [...told.values()],
+        changes: isAll ? [] : [...reported.values()],
         isAll,
       })
-      told.clear()
+      reported.clear()
       isAll = false
     }),
     api.authenticator.watchOver(request, (code, reason) => {

@@ -92,9 +92,9 @@ export class OpenIdClient {
   }
 
   #signedIn(claims: Claims): SignedIn {
-    const name = nameOf(claims)
+    const name = displayName(claims)
     const found = this.#options.roles.find(
-      ({ claim, value }) => claim === null || valuesOf(claims, claim).includes(value),
+      ({ claim, value }) => claim === null || claimValues(claims, claim).includes(value),
     )
     if (found !== undefined) return { name, role: found.role }
     throw refused(
@@ -177,13 +177,13 @@ function withoutUnverified(claims: Claims): Claims {
   return Object.fromEntries(Object.entries(claims).filter(([name]) => !isUnverified(name)))
 }
 
-function nameOf({ email, sub }: Claims): string {
+function displayName({ email, sub }: Claims): string {
   const name = typeof email === 'string' ? email : String(sub)
   return name.slice(0, HOST_CHARS_MAX - 'openid/'.length)
 }
 
 /** The values of a claim. Dots select nested fields: `realm_access.roles`. A claim whose own name contains dots also matches. */
-function valuesOf(claims: Claims, claim: string): readonly unknown[] {
+function claimValues(claims: Claims, claim: string): readonly unknown[] {
   const inner = claim
     .split('.')
     .reduce<unknown>((value, member) => (value as Record<string, unknown> | null)?.[member], claims)

@@ -1,10 +1,10 @@
 import type { Response } from 'express'
 import { ERROR_CODES, isRaftwayError, RaftwayError } from '#shared/errors.ts'
-import { type Call, type Incoming, rawCall } from '#control-plane/api/calls.ts'
+import { type Call, type IncomingCall, rawCall } from '#control-plane/api/calls.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import { readLogin, writeLogin, type OpenIdClient } from './openid-client.ts'
 import { deliverSession, readCookie } from './session-cookie.ts'
-import { invalidParameter, parametersOf } from '#control-plane/api/input.ts'
+import { invalidParameter, parseQueryParameters } from '#control-plane/api/input.ts'
 import { CONSOLE } from './contracts.ts'
 import { stateOf } from './state.ts'
 
@@ -21,7 +21,11 @@ export const OPENID_CALLS: readonly Call[] = [
 ]
 
 /** `base`: the address of the API, as the browser sees it. `view`: the console view that the user came from. */
-async function start({ api, response, query }: Incoming<typeof CONSOLE.startLogin>): Promise<void> {
+async function start({
+  api,
+  response,
+  query,
+}: IncomingCall<typeof CONSOLE.startLogin>): Promise<void> {
   const client = clientOf(api)
   const base = URL.parse(query.base)
   if (base === null || !/^https?:$/.test(base.protocol))
@@ -36,13 +40,13 @@ async function finish({
   api,
   request,
   response,
-}: Incoming<typeof CONSOLE.finishLogin>): Promise<void> {
+}: IncomingCall<typeof CONSOLE.finishLogin>): Promise<void> {
   const client = clientOf(api)
   const login = readLogin(readCookie(request.headers.cookie, LOGIN_COOKIE) ?? '')
   try {
     if (login === null)
       throw new RaftwayError('LOGIN_FAILED', 'The login took too long. Sign in again.')
-    const { name, role } = await client.finish(login, parametersOf(request.url))
+    const { name, role } = await client.finish(login, parseQueryParameters(request.url))
     const { identity, state } = api.plane
     const session = stateOf(api).sessions.begin({
       type: 'login',

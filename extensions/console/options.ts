@@ -55,7 +55,7 @@ export const CONSOLE_OPTIONS = {
       section: SECTION,
       type: 'list',
       max: 100,
-      parse: mustBe('CLAIM:VALUE=ROLE, such as groups:ops=admin, or *=viewer', roleRuleOf),
+      parse: mustBe('CLAIM:VALUE=ROLE, such as groups:ops=admin, or *=viewer', parseRoleRule),
       description:
         'who may do what: CLAIM:VALUE=ROLE, separated by commas, such as groups:ops=admin,*=viewer; the first match counts',
     },
@@ -86,7 +86,7 @@ function isSafeIssuer(text: string): boolean {
   return url !== null && (text.startsWith('https:') || isLoopbackHost(url.hostname))
 }
 
-function roleRuleOf(text: string): OpenIdOptions['roles'][number] | null {
+function parseRoleRule(text: string): OpenIdOptions['roles'][number] | null {
   const [, claim = null, value = '', role] = ROLE_RULE.exec(text) ?? []
   return role === 'admin' || role === 'editor' || role === 'viewer' ? { claim, value, role } : null
 }

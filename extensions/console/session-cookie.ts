@@ -10,7 +10,7 @@ import type { RequestHead } from '#control-plane/api/request-head.ts'
  * Returns the session that a call presents, or null unless it has both parts. Throws UNAUTHENTICATED if a page of another
  * origin sent the call.
  */
-export function sessionOf(request: RequestHead, identity: Identity | null): SignedSession | null {
+export function readSession(request: RequestHead, identity: Identity | null): SignedSession | null {
   const given = request.headers[SESSION_KEY_HEADER]
   if (typeof given !== 'string') return null
   const [key = '', text = readCookie(request.headers.cookie, cookieName(identity))] =

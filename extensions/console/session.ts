@@ -5,7 +5,7 @@ import { describeCaller, identifyCaller } from '#control-plane/api/caller-info.t
 import { signOutWrite } from './signed-session.ts'
 import {
   type Call,
-  type Incoming,
+  type IncomingCall,
   localCall,
   rawCall,
   readInput,
@@ -13,7 +13,7 @@ import {
 } from '#control-plane/api/calls.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import { sendResponse } from '#control-plane/api/response.ts'
-import { assertOwnPage, deliverSession, sessionCookies, sessionOf } from './session-cookie.ts'
+import { assertOwnPage, deliverSession, sessionCookies, readSession } from './session-cookie.ts'
 import { CONSOLE } from './contracts.ts'
 import { stateOf } from './state.ts'
 
@@ -26,7 +26,7 @@ export const SESSION_CALLS: readonly Call[] = [
   rawCall(CONSOLE.signOut, signOut),
 ]
 
-async function signIn(call: Incoming<typeof CONSOLE.signIn>): Promise<void> {
+async function signIn(call: IncomingCall<typeof CONSOLE.signIn>): Promise<void> {
   const { api, request, response } = call
   assertOwnPage(request)
   const { token } = await readInput(call)
@@ -38,7 +38,7 @@ async function signIn(call: Incoming<typeof CONSOLE.signIn>): Promise<void> {
   sendResponse(response, { status: 200, revision: api.plane.state.revision, body })
 }
 
-async function signOut(call: Incoming<typeof CONSOLE.signOut>): Promise<void> {
+async function signOut(call: IncomingCall<typeof CONSOLE.signOut>): Promise<void> {
   const { api, request, response } = call
   assertOwnPage(request)
   const { plane } = api
@@ -72,7 +72,7 @@ async function identifyVisitor(api: ApiContext, request: Request): Promise<Visit
 
 function hasSession(api: ApiContext, request: Request): boolean {
   try {
-    return sessionOf(request, api.plane.identity) !== null
+    return readSession(request, api.plane.identity) !== null
   } catch {
     return true // A session exists, but not for this page.
   }

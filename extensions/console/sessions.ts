@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import { Attempts } from '#control-plane/access/attempts.ts'
-import { addressOf, type Admitted } from '#control-plane/api/authenticator.ts'
+import { resolveClientAddress, type AdmittedCaller } from '#control-plane/api/authenticator.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import type { RequestHead } from '#control-plane/api/request-head.ts'
 import { RaftwayError } from '#shared/errors.ts'
-import { sessionOf } from './session-cookie.ts'
+import { readSession } from './session-cookie.ts'
 import {
-  callerNameOf,
+  formatCallerName,
   isEnded,
   markOfToken,
   readSignedSession,
@@ -33,7 +33,7 @@ export class Sessions {
   begin(subject: SessionSubject): SignedSession | null {
     const { authenticator, clock } = this.#api
     if (authenticator.isOpen) return null
-    const [caller, nowMs] = [callerNameOf(subject), clock.monotonic()]
+    const [caller, nowMs] = [formatCallerName(subject), clock.monotonic()]
     const retryAfterSeconds = Math.ceil(this.#signIns.waitMs(caller, nowMs) / 1_000)
     if (retryAfterSeconds > 0) {
       const detail = `${caller} has signed in too often. Try again in ${retryAfterSeconds} s.`
@@ -53,9 +53,9 @@ export class Sessions {
   }
 
   /** Returns the user who has signed in, or null if the request has no session. Throws UNAUTHENTICATED or NOT_FORMED. */
-  authenticate(request: RequestHead): Admitted | null {
+  authenticate(request: RequestHead): AdmittedCaller | null {
     const { authenticator, plane, clock } = this.#api
-    const signed = sessionOf(request, plane.identity)
+    const signed = readSession(request, plane.identity)
     if (signed === null) return null
     const secret = authenticator.signingSecret()
     const session = readSignedSession(signed, secret)
@@ -72,14 +72,18 @@ export class Sessions {
   }
 
   /** A token session has the current rights of its token. An OpenID session has the rights of a token with the same role. */
-  #authenticateSubject(request: RequestHead, subject: SessionSubject, secret: string): Admitted {
+  #authenticateSubject(
+    request: RequestHead,
+    subject: SessionSubject,
+    secret: string,
+  ): AdmittedCaller {
     if (subject.type === 'token') {
       const isSameToken = (hash: string): boolean => markOfToken(hash, secret) === subject.mark
       return this.#api.authenticator.authenticateAsToken(request, subject.name, isSameToken)
     }
     if (!this.#hasOpenId) throw sessionEnded()
-    const rights = { name: callerNameOf(subject), role: subject.role, kinds: null }
-    const caller = { via: 'token', ...rights, address: addressOf(request) } as const
+    const rights = { name: formatCallerName(subject), role: subject.role, kinds: null }
+    const caller = { via: 'token', ...rights, address: resolveClientAddress(request) } as const
     return { caller, vouchedBy: null, refusal: null }
   }
 }

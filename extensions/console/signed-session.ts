@@ -44,26 +44,31 @@ export type SignedSession = { readonly text: string; readonly key: string }
 
 /** Identifies a token by its hash, without revealing it. */
 export function markOfToken(tokenHash: string, secret: string): string {
-  return macOf('token', tokenHash, secret)
+  return computeMac('token', tokenHash, secret)
 }
 
 /** Encodes and signs a session. */
 export function signSession(session: Session, secret: string): SignedSession {
   const json = Buffer.from(JSON.stringify(session)).toString('base64url')
-  return { text: `${json}.${macOf('text', json, secret)}`, key: macOf('key', json, secret) }
+  return {
+    text: `${json}.${computeMac('text', json, secret)}`,
+    key: computeMac('key', json, secret),
+  }
 }
 
 /** Returns the session, or null unless this cluster has signed both parts. */
 export function readSignedSession({ text, key }: SignedSession, secret: string): Session | null {
   const [json = ''] = text.split('.')
   const given = Buffer.from(`${text} ${key}`)
-  const wanted = Buffer.from(`${json}.${macOf('text', json, secret)} ${macOf('key', json, secret)}`)
+  const wanted = Buffer.from(
+    `${json}.${computeMac('text', json, secret)} ${computeMac('key', json, secret)}`,
+  )
   if (given.length !== wanted.length || !timingSafeEqual(given, wanted)) return null
   return sessionSchema.safeParse(JSON.parse(Buffer.from(json, 'base64url').toString())).data ?? null
 }
 
 /** The name under which the calls of a session are recorded. */
-export function callerNameOf({ type, name }: SessionSubject): string {
+export function formatCallerName({ type, name }: SessionSubject): string {
   return type === 'login' ? `openid/${name}` : name
 }
 
@@ -74,7 +79,7 @@ export function isEnded(
   nowMs: number,
 ): boolean {
   if (nowMs >= untilMs) return true
-  const own = signOutName(callerNameOf(subject))
+  const own = signOutName(formatCallerName(subject))
   return [...revocations].some((each) => {
     if (each.kind !== 'Revocation') return false
     const { login, sessions = [] } = each.spec
@@ -111,6 +116,6 @@ function signOutName(caller: string): string {
   return `signed-out-${hash('sha256', caller).slice(0, 32)}`
 }
 
-function macOf(part: 'text' | 'key' | 'token', text: string, secret: string): string {
+function computeMac(part: 'text' | 'key' | 'token', text: string, secret: string): string {
   return createHmac('sha256', secret).update(`${part}\n${text}`).digest('base64url')
 }

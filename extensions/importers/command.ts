@@ -140,8 +140,8 @@ export const IMPORT_COMMANDS = [
       }
       const output = await runImporter(source, args, { options, variables: terminal.env })
       const { definitions, losses, notes } = output
-      for (const { place, kind, text } of losses) terminal.say(`${place}: ${kind}: ${text}`)
-      for (const note of notes) terminal.say(`note: ${note}`)
+      for (const { place, kind, text } of losses) terminal.log(`${place}: ${kind}: ${text}`)
+      for (const note of notes) terminal.log(`note: ${note}`)
       if (losses.length > 0 && !args.partial) {
         if (args.output === 'json') printJson(terminal, { definitions: [], losses, notes })
         const what = `${counted(losses.length, 'thing')} ${losses.length === 1 ? 'does' : 'do'}`
@@ -167,7 +167,7 @@ export const IMPORT_COMMANDS = [
       if (out === undefined) terminal.out(text)
       else {
         await offline(() => replaceFile(out, text))
-        terminal.say(`${out}: ${counted(definitions.length, 'definition')}`)
+        terminal.log(`${out}: ${counted(definitions.length, 'definition')}`)
       }
       return check !== null && check.differences.length > 0 ? EXIT.different : EXIT.ok
     },
@@ -222,7 +222,7 @@ async function refuseSecond(args: ClientArguments, terminal: Terminal): Promise<
   } catch (error) {
     if (!(error instanceof ApiProblem)) throw error
     if (error.status === 404) return
-    terminal.say(
+    terminal.log(
       `note: could not check whether the cluster has Defaults: ${error.message}. These would replace them`,
     )
     return

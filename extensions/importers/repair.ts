@@ -46,14 +46,14 @@ class Repair {
   readonly #remarks: Remarks
 
   constructor(definitions: readonly ImportedDefinition[], remarks: Remarks) {
-    this.#original = new Map(definitions.map((each) => [keyOf(each), each]))
+    this.#original = new Map(definitions.map((each) => [definitionKey(each), each]))
     this.#current = new Map(this.#original)
     this.#remarks = remarks
-    for (const { name } of this.#apis()) this.#names.take(name, 'api')
+    for (const { name } of this.#apis()) this.#names.allocate(name, 'api')
   }
 
   add(issue: DefinitionIssue): void {
-    const definition = this.#original.get(keyOf(issue))
+    const definition = this.#original.get(definitionKey(issue))
     if (definition === undefined) return
     const [, field = '', index, part] = issue.path.split('.')
     const isOfRoute = isApi(definition) && field === 'routes' && index !== undefined
@@ -66,7 +66,7 @@ class Repair {
     const setting = issue.path.replace(/^spec\.?(?:routes\.\d+\.?)?/, '')
     const subject = setting || (route === undefined ? `the ${issue.kind}` : 'the route')
     this.#remarks.lost(
-      route?.[PLACE] ?? definition[PLACE] ?? keyOf(definition),
+      route?.[PLACE] ?? definition[PLACE] ?? definitionKey(definition),
       `Raftway rejects ${subject} (${issue.message}). ${outcome}`,
     )
   }
@@ -88,7 +88,7 @@ class Repair {
   /** APIs that refer to a removed Upstream are closed in the next round. */
   #leaveOut(definition: ImportedDefinition): string {
     const { kind, name, spec } = definition
-    this.#current.delete(keyOf(definition))
+    this.#current.delete(definitionKey(definition))
     if (kind === 'Defaults' || (kind === 'Certificate' && 'clients' in spec)) {
       for (const api of this.#apis()) this.#close(api.name, () => true)
       return 'All paths respond with 503 until you correct it, because it may have protected them'
@@ -164,7 +164,7 @@ class Repair {
   }
 
   #addClosed(api: Api, route: Route, where: Pick<ApiSpec, 'groups' | 'hosts'>): void {
-    const name = this.#names.take(`${api.name}-closed`, 'closed')
+    const name = this.#names.allocate(`${api.name}-closed`, 'closed')
     const spec = { ...where, routes: [closed(route)] }
     this.#current.set(`Api ${name}`, { ...api, name, spec, comments: [] })
   }
@@ -184,7 +184,7 @@ class Repair {
       ...(hosts && { hosts }),
       routes: [closed({ path, match: 'text-prefix' })],
     }
-    this.#current.set(keyOf(api), { ...api, spec, comments: [] })
+    this.#current.set(definitionKey(api), { ...api, spec, comments: [] })
     return CLOSES
   }
 
@@ -226,7 +226,7 @@ class Repair {
   }
 }
 
-function keyOf({ kind, name }: Pick<ImportedDefinition, 'kind' | 'name'>): string {
+function definitionKey({ kind, name }: Pick<ImportedDefinition, 'kind' | 'name'>): string {
   return `${kind} ${name}`
 }
 

@@ -22,10 +22,13 @@ function oneYaml(definition: ImportedDefinition): string {
   return `${lines.join('')}${document.toString({ lineWidth: LINE_WIDTH })}`
 }
 
-type Commented = { commentBefore?: string | null | undefined }
+type CommentedNode = { commentBefore?: string | null | undefined }
 
 /** A member's comment goes above its key, and an item's above the item. Undefined for the definition itself. */
-function commentedNode(document: Document, path: ImportedComment['path']): Commented | undefined {
+function commentedNode(
+  document: Document,
+  path: ImportedComment['path'],
+): CommentedNode | undefined {
   const last = path.at(-1)
   if (last === undefined) return undefined
   const parent = path.length === 1 ? document.contents : document.getIn(path.slice(0, -1), true)

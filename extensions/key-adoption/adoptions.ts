@@ -6,7 +6,7 @@ import type { KeyAuthOptions } from '#plugins/auth/key-auth/options.ts'
 import type { Adoption } from '#plugins/auth/key-auth/adoption-protocol.ts'
 import { hasGroup } from '#shared/groups.ts'
 import { allowedGroups } from '#shared/routing/groups/credential-groups.ts'
-import { groupsOf } from '#shared/routing/groups/references.ts'
+import { servingGroups } from '#shared/routing/groups/references.ts'
 import type { Clock } from '#control-plane/clock.ts'
 import type { ControlPlane } from '#control-plane/ports.ts'
 import type { SnapshotView, StateReader } from '#control-plane/ports/state.ts'
@@ -34,7 +34,7 @@ export async function adoptKey(
     own !== undefined && findAdoptingOptions(own).some(({ adopt }) => adopt?.url === adoption.url)
   const labels = isOwn ? own.labels : undefined
   // An internal API is served in the groups of its callers.
-  const spec = { ...granted, groups: (own && groupsOf(own)) ?? [gateway.group] }
+  const spec = { ...granted, groups: (own && servingGroups(own)) ?? [gateway.group] }
   const current = plane.state.get('Consumer', name)
   if (current === undefined) checkRoom(plane.state)
   if (current?.kind === 'Consumer') {
@@ -53,7 +53,7 @@ export async function adoptKey(
         asked: { call: 'adopt', hash: adoption.hash },
         // Another gateway may have been faster.
         change: (standing) =>
-          standing ?? consumerOf({ name, ...(labels !== undefined && { labels }), spec }),
+          standing ?? buildConsumer({ name, ...(labels !== undefined && { labels }), spec }),
       },
       ifConfigRevision: null,
       dryRun: false,
@@ -100,7 +100,7 @@ function findAdoptingOptions({ kind, spec }: DefinitionInput): readonly KeyAuthO
     .filter(({ adopt }) => adopt !== undefined)
 }
 
-function consumerOf(fields: object): DefinitionInput {
+function buildConsumer(fields: object): DefinitionInput {
   const parsed = parseDefinition({ kind: 'Consumer', ...fields })
   if (parsed.ok) return parsed.value
   throw new RaftwayError('INVALID_DEFINITION', 'The Consumer would not be valid.', {
@@ -123,14 +123,16 @@ function isTaken(error: unknown): boolean {
 /** Throws if the cluster has ADOPTED_CONSUMERS_MAX adopted Consumers. */
 function checkRoom(state: Pick<StateReader, 'view'>): void {
   const consumers = state.view('Consumer')
-  const count = placeOf(consumers, `${ADOPTED_PREFIX}~`) - placeOf(consumers, ADOPTED_PREFIX)
+  const count =
+    findInsertionIndex(consumers, `${ADOPTED_PREFIX}~`) -
+    findInsertionIndex(consumers, ADOPTED_PREFIX)
   if (count < ADOPTED_CONSUMERS_MAX) return
   const detail = `The cluster has ${count} adopted Consumers, which is the limit (ADOPTED_CONSUMERS_MAX).`
   throw new RaftwayError('FORBIDDEN', detail)
 }
 
 /** Returns how many of the sorted names precede `text`. */
-function placeOf(view: SnapshotView, text: string): number {
+function findInsertionIndex(view: SnapshotView, text: string): number {
   let [from, to] = [0, view.count]
   while (from < to) {
     const middle = (from + to) >> 1

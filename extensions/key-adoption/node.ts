@@ -1,4 +1,4 @@
-import { leaderCall, senderOf } from '#control-plane/api/calls.ts'
+import { leaderCall, resolveSender } from '#control-plane/api/calls.ts'
 import { REVISION_WRITES } from '#control-plane/fleet/gateway-gate.ts'
 import { definitionKey } from '#shared/changes.ts'
 import { RaftwayError } from '#shared/errors.ts'
@@ -8,7 +8,7 @@ import { ADOPTIONS } from './contracts.ts'
 /** The call with which a gateway reports a key that the old gateway has accepted. */
 export const calls = [
   leaderCall(ADOPTIONS.adoptKey, async ({ api, request, params }, adoption) => {
-    const sender = senderOf(api, request, params.name)
+    const sender = resolveSender(api, request, params.name)
     await api.hub.groups.settled()
     if (!api.hub.groups.receives(sender.group, definitionKey('Api', adoption.api)))
       throw new RaftwayError(

@@ -65,7 +65,7 @@ export const COMMANDS = [
           throw new UsageError(describeError(error))
         },
       )
-      const around = { env: terminal.env, say: (message: string) => logger.debug({}, message) }
+      const around = { env: terminal.env, log: (message: string) => logger.debug({}, message) }
       const run = () =>
         withClient(args, around, (control) =>
           runUntilStopped(terminal, logger, async () => {

@@ -246,7 +246,7 @@ export const RESOURCES: Readonly<Record<KindName, readonly [apiVersion: string, 
   }
 
 /** The path of a collection, or with `name` of one object. Without a namespace, the collection covers all of them. */
-export function pathOf(
+export function resourcePath(
   [apiVersion, plural]: readonly [string, string],
   { namespace, name }: { readonly namespace?: string | undefined; readonly name?: string } = {},
 ): string {

@@ -28,7 +28,7 @@ export class Logouts implements MarkerStore {
   }
 
   read(position: number, sum: Pick<CountSum, 'add'>, nowMs: number): number {
-    return this.#ended.tell(position, sum, nowMs)
+    return this.#ended.exportCounts(position, sum, nowMs)
   }
 
   /** Forgets the sessions that have expired. */

@@ -1,4 +1,4 @@
-import { leaderCall, senderOf } from '#control-plane/api/calls.ts'
+import { leaderCall, resolveSender } from '#control-plane/api/calls.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import type { NodeHost } from '#control-plane/api/extensions.ts'
 import { ownerOf } from '#control-plane/fleet/gateway-gate.ts'
@@ -22,7 +22,7 @@ const EXPIRY_CHECK_MS = 60_000
 /** The call that gateways make before they renew a session. */
 export const calls = [
   leaderCall(OIDC.renewSession, ({ api, request, params }, call) =>
-    decideRenewal(api, call, ownerOf(senderOf(api, request, params.name))),
+    decideRenewal(api, call, ownerOf(resolveSender(api, request, params.name))),
   ),
 ]
 

@@ -24,10 +24,10 @@ const REQUESTS = defineCommand({
       [consumer, portal, email, plan, requestedAt, note].map(inert),
     )
     if (args.output === 'json') printJson(terminal, queue)
-    else if (count === 0) terminal.say('no request is waiting')
+    else if (count === 0) terminal.log('no request is waiting')
     else
       terminal.out(renderTable(['CONSUMER', 'PORTAL', 'EMAIL', 'PLAN', 'REQUESTED', 'NOTE'], rows))
-    if (count > items.length) terminal.say(`${count - items.length} newer requests are not shown`)
+    if (count > items.length) terminal.log(`${count - items.length} newer requests are not shown`)
     return EXIT.ok
   },
 })
@@ -63,7 +63,7 @@ export const COMMANDS = [
       },
       run: (args, terminal) =>
         withClient(args, terminal, async (client) => {
-          const name = await consumerOf(client, args.developer)
+          const name = await findConsumer(client, args.developer)
           const input = { params: { name }, body: { plan: args.plan } }
           const written = await writeAndWait({ client, terminal }, contract, input, args)
           return reportWrite(args, terminal, written, `request of Consumer/${name} ${done}`)
@@ -72,7 +72,7 @@ export const COMMANDS = [
   ),
 ]
 
-async function consumerOf(client: ControlClient, developer: string): Promise<string> {
+async function findConsumer(client: ControlClient, developer: string): Promise<string> {
   if (!developer.includes('@')) return developer
   const { items } = await client.call(PORTAL.listPortalRequests)
   const [first, ...others] = items.filter(

@@ -64,11 +64,11 @@ export function startDemo(context: DemoContext): DemoPart {
     const lines = [`Mail to ${mail.to}: ${mail.subject}`, ...mail.text.trim().split('\n')]
     const shown = lines.map(inert).join('\n  | ')
     mails = [shown, ...mails].slice(0, MAILS_KEPT_MAX)
-    context.say(shown)
+    context.log(shown)
   }
   return {
     message: 'Add the developer portal',
-    definitions: definitionsOf(context, inboxUrl),
+    definitions: buildDefinitions(context, inboxUrl),
     hint: `The developer portal is at ${context.gatewayUrl}/portal/ and its mail is shown here, and at ${inboxUrl}`,
     serve(request, response) {
       // It never rejects.
@@ -86,7 +86,7 @@ export function startDemo(context: DemoContext): DemoPart {
 }
 
 /** The APIs have no hosts, so that a browser can call them at the address of the gateway. */
-function definitionsOf(
+function buildDefinitions(
   { gatewayUrl, targetUrl }: DemoContext,
   inboxUrl: string,
 ): DemoPart['definitions'] {

@@ -51,7 +51,7 @@ export const plugin = definePlugin({
         path: 'mail.password',
         secret: mail?.password?.secret,
         isForNodes: true as const,
-        sentTo: { path: 'mail.url', url: mail?.url && secretUrlOf(mail.url) },
+        sentTo: { path: 'mail.url', url: mail?.url && formatSecretUrl(mail.url) },
       },
     ],
   },
@@ -96,7 +96,7 @@ export const portal = defineExtension({
 })
 
 /** Names a mail server as `hosts` of a Secret do. Its password is sent only over TLS, like one for https. */
-export function secretUrlOf(url: string): string {
+export function formatSecretUrl(url: string): string {
   const { protocol, hostname, port } = new URL(url)
   return `https://${hostname}:${port || (protocol === 'smtps:' ? 465 : 587)}`
 }

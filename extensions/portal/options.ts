@@ -7,7 +7,13 @@ import {
 } from '#shared/definitions/common.ts'
 import { URL_CHARS_MAX } from '#shared/limits.ts'
 import { clientTlsSchema } from '#shared/definitions/upstreams/upstream-tls.ts'
-import { COLOR_DEFAULTS, contrastOf, KEY_DEFAULTS, LIMIT_DEFAULTS, offersOf } from './settings.ts'
+import {
+  COLOR_DEFAULTS,
+  contrastRatio,
+  KEY_DEFAULTS,
+  LIMIT_DEFAULTS,
+  listOffers,
+} from './settings.ts'
 import { TEMPLATES, VARIABLE, type TemplateName } from './templates.ts'
 
 /** Plans that one portal can list. @limit Developer portal */
@@ -43,7 +49,7 @@ const look = {
       accent: colorSchema
         .refine(
           // Links also appear on the shaded background of notices.
-          (color) => !COLOR.test(color) || contrastOf(color, '#f4f6f9') >= 4.5,
+          (color) => !COLOR.test(color) || contrastRatio(color, '#f4f6f9') >= 4.5,
           'is too light to read as text (WCAG requires a contrast of 4.5): choose a darker color, and use this one for `header`',
         )
         .optional()
@@ -178,7 +184,7 @@ export const schema = z
       .min(1)
       .max(PORTAL_PLANS_MAX)
       .refine(
-        (plans) => new Set(offersOf({ plans }).map(({ name }) => name)).size === plans.length,
+        (plans) => new Set(listOffers({ plans }).map(({ name }) => name)).size === plans.length,
         'lists a Plan twice',
       )
       .describe(
@@ -263,7 +269,7 @@ export const schema = z
     if (url === undefined)
       refuse(['url'], 'is required with apiUmbrella, because its developers confirm with a link')
     if (
-      !offersOf({ plans }).some(
+      !listOffers({ plans }).some(
         ({ name, access }) => name === apiUmbrella.plan && access !== 'hidden',
       )
     )

@@ -33,7 +33,7 @@ export const SESSION_SECONDS = 12 * 3_600
 export const PROOF_SECONDS = 600
 
 /** The limits of a portal, with defaults. */
-export function limitsOf({
+export function resolveLimits({
   limits,
 }: {
   readonly limits?: { readonly [Name in LimitName]?: number | undefined } | undefined
@@ -42,7 +42,7 @@ export function limitsOf({
 }
 
 /** All Plans that a portal lists, including hidden ones. */
-export function offersOf({
+export function listOffers({
   plans,
 }: {
   readonly plans: readonly (string | ListedPlan)[]
@@ -58,7 +58,7 @@ export function offersOf({
 export const COLOR_DEFAULTS = { accent: '#1f56c9', header: '#ffffff' } as const
 
 /** The contrast of two colors `#rrggbb`, from 1 to 21 (WCAG 2.2, "contrast ratio"). */
-export function contrastOf(first: string, second: string): number {
+export function contrastRatio(first: string, second: string): number {
   const [a = 0, b = 0] = [first, second].map((color) =>
     [0.2126, 0.7152, 0.0722].reduce((sum, weight, at) => {
       const value = Number.parseInt(color.slice(1 + 2 * at, 3 + 2 * at), 16) / 255

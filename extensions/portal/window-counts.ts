@@ -28,7 +28,7 @@ export class WindowCounts {
 }
 
 /** What one client controls: an IPv4 address, or the /56 network that providers give to a household. */
-export function networkOf(client: string): string {
+export function clientNetwork(client: string): string {
   const address = parseAddress(client)
   return address === null ? client : narrowed(address).subarray(0, 7).join('.')
 }

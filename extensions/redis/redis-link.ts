@@ -2,7 +2,13 @@ import type { Redis } from 'ioredis'
 import { backoffMs, withJitter } from '#shared/backoff.ts'
 import { describeError } from '#shared/errors.ts'
 import { connectRedis } from './client/connection.ts'
-import { primaryOf, RedisLocator, slotOf, SLOTS, type RedisTopology } from './client/topology.ts'
+import {
+  findPrimary,
+  RedisLocator,
+  hashSlot,
+  SLOTS,
+  type RedisTopology,
+} from './client/topology.ts'
 import { hostPortText, type HostPort } from '#shared/process/options.ts'
 import type { Random } from '#shared/random.ts'
 import type { RedisSettings } from './options.ts'
@@ -88,7 +94,7 @@ export class RedisLink {
 
   /** Keys can be used in one script if they have the same number. Outside a cluster, all keys do. */
   slotOf(key: string): number {
-    return this.#topology.mode === 'cluster' ? slotOf(key) : 0
+    return this.#topology.mode === 'cluster' ? hashSlot(key) : 0
   }
 
   /** Returns the timeout of calls that are made now. */
@@ -132,7 +138,7 @@ export class RedisLink {
   }
 
   async #call(key: string, command: Command): Promise<unknown> {
-    let address = primaryOf(this.#topology, this.slotOf(key))
+    let address = findPrimary(this.#topology, this.slotOf(key))
     if (address === null || this.#isClosed) return this.#troubled('no primary is known')
     const turn = this.deadline()
     let [isAsking, isScriptMissing] = [false, false]
@@ -275,7 +281,7 @@ export class RedisLink {
     // These keys reach every slot before the bound.
     for (let tag = 0; keys.size < count && tag < 8 * SLOTS; tag++) {
       const key = `raftway:{${tag}}:probe`
-      const primary = primaryOf(this.#topology, this.slotOf(key))
+      const primary = findPrimary(this.#topology, this.slotOf(key))
       if (primary !== null) keys.set(hostPortText(primary), key)
     }
     await Promise.all(keys.values().map((key) => this.run(DECIDE, [key], PROBE_ARGS)))

@@ -62,7 +62,7 @@ export class LocalCopies {
 
   /** Notes the contents that a write is about to store. */
   noteWritten(definition: Subject, contents: Contents): void {
-    this.#written.set(keyOf(definition), { ...UNKNOWN, local: this.#digest(contents) })
+    this.#written.set(copyKey(definition), { ...UNKNOWN, local: this.#digest(contents) })
   }
 
   /** Notes one read of every local source, and updates the alarms. */
@@ -70,7 +70,7 @@ export class LocalCopies {
     const copies = new Map<string, Copy>()
     const raised = new Set<string>()
     for (const read of reads) {
-      const key = keyOf(read.definition)
+      const key = copyKey(read.definition)
       const before = this.#copies.get(key) ?? this.#written.get(key) ?? UNKNOWN
       this.#written.delete(key)
       const copy = this.#next(before, read)
@@ -89,7 +89,8 @@ export class LocalCopies {
 
   /** Whether the latest read of a source may replace the stored value. */
   mayStore(definition: Subject): boolean {
-    const { local, former, isRotated, difference } = this.#copies.get(keyOf(definition)) ?? UNKNOWN
+    const { local, former, isRotated, difference } =
+      this.#copies.get(copyKey(definition)) ?? UNKNOWN
     if (difference === null || (isRotated && !former.includes(local ?? ''))) return true
     // The reason of the alarm contains the digests, so equal reasons mean equal copies.
     const name = definitionKey(definition.kind, definition.name)
@@ -131,6 +132,6 @@ export class LocalCopies {
   }
 }
 
-function keyOf({ kind, name, spec }: Subject): string {
+function copyKey({ kind, name, spec }: Subject): string {
   return JSON.stringify([kind, name, spec.from?.file, spec.from?.env])
 }

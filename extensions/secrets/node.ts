@@ -8,7 +8,7 @@ import { sealingFailed } from '#control-plane/api/definitions/sealing.ts'
 import type { NodeHost } from '#control-plane/api/extensions.ts'
 import { runAsLeader } from '#control-plane/base/leader-task.ts'
 import { definitionKey } from '#shared/changes.ts'
-import { inputOf, type Definition } from '#shared/definitions/kinds.ts'
+import { toDefinitionInput, type Definition } from '#shared/definitions/kinds.ts'
 import { sharesSource, managedFieldsOf, type ManagedFields } from '#shared/definitions/managed.ts'
 import { sealSecret } from '#shared/definitions/secrets/seal.ts'
 import type { SecretSource } from '#shared/definitions/secrets/source.ts'
@@ -24,10 +24,10 @@ import { assert } from '#shared/assert.ts'
 const READS_MAX = 8
 /** Definitions in one revision of a refresh. */
 const WRITTEN_MAX = 500
-const LOOK_MS = 100
+const POLL_MS = 100
 
 type Subject = ManagedWrite['definition']
-type Stored = Extract<Definition, { kind: 'Secret' | 'Certificate' }>
+type StoredDefinition = Extract<Definition, { kind: 'Secret' | 'Certificate' }>
 
 /** Registers the metrics of this extension. */
 export function addMetrics(registers: Registry[], api: ApiContext | null): void {
@@ -120,7 +120,7 @@ class Refresher {
     this.#copies = copies
     const { clock, plane, logger } = api
     let wasLeader = false
-    const stopLooking = clock.every(LOOK_MS, () => {
+    const stopPolling = clock.every(POLL_MS, () => {
       if (plane.isLeader && !wasLeader) this.#dueAtMs = 0
       wasLeader = plane.isLeader
       if (api.isStopping() || plane.state.access === null) return
@@ -142,7 +142,7 @@ class Refresher {
       )
       if (isUnread) this.#dueAtMs = 0
     })
-    this.#stops = [stopLooking, stopWatching]
+    this.#stops = [stopPolling, stopWatching]
   }
 
   async close(): Promise<void> {
@@ -201,7 +201,7 @@ class Refresher {
   async #write(
     updates: readonly {
       readonly key: string
-      readonly definition: Stored
+      readonly definition: StoredDefinition
       readonly fields: ManagedFields
     }[],
   ): Promise<void> {
@@ -222,7 +222,7 @@ class Refresher {
         type: 'operations',
         operations: current.map(({ definition }) => ({
           op: 'put',
-          definition: inputOf(definition),
+          definition: toDefinitionInput(definition),
           ifRevision: definition.revision,
         })),
       },
@@ -245,7 +245,7 @@ class Refresher {
 /** The fields of a definition after a read, or null if nothing needs to be written. */
 function fieldsAfter(
   api: ApiContext,
-  definition: Stored,
+  definition: StoredDefinition,
   result: Contents | Error,
 ): ManagedFields | null {
   const before = managedFieldsOf(definition)
@@ -268,7 +268,7 @@ function fieldsAfter(
 }
 
 /** In plain text, because nodes may seal with different keys while a key is replaced. Null if there are none. */
-function storedContents({ sealKeys }: ApiContext, definition: Stored): Contents | null {
+function storedContents({ sealKeys }: ApiContext, definition: StoredDefinition): Contents | null {
   const { value, certificate, key } = managedFieldsOf(withOpenSecrets(definition, sealKeys))
   if (typeof value === 'string') return { value }
   return certificate !== undefined && typeof key === 'string' ? { certificate, key } : null
@@ -343,7 +343,7 @@ function uncovered({ hosts = [] }: Subject['spec'], result: Contents | Error): C
     : new Error(`its certificate does not cover ${missing.join(', ')}`)
 }
 
-function* sourced({ plane }: ApiContext): Generator<Stored> {
+function* sourced({ plane }: ApiContext): Generator<StoredDefinition> {
   for (const kind of ['Secret', 'Certificate'] as const)
     for (const each of plane.state.view(kind))
       if ((each.kind === 'Secret' || each.kind === 'Certificate') && each.spec.from !== undefined)

@@ -70,7 +70,7 @@ export class Sources {
   /** Reads and checks the contents for a kind. Rejects with StoreDown, or with an Error about this source. */
   async read(kind: 'Secret' | 'Certificate', from: SecretSource): Promise<Contents> {
     const text = await this.#readText(kind, from)
-    if (kind === 'Certificate') return pairOf(text)
+    if (kind === 'Certificate') return parsePair(text)
     if (text === '') throw new Error('the value is empty')
     if (text.length > SECRET_CHARS_MAX)
       throw new Error(`the value has more than ${SECRET_CHARS_MAX} characters (SECRET_CHARS_MAX)`)
@@ -111,7 +111,7 @@ export class Sources {
     if (file !== undefined) {
       const isFolder =
         kind === 'Certificate' &&
-        (await stat(this.#pathOf(file)).catch(() => null))?.isDirectory() === true
+        (await stat(this.#resolvePath(file)).catch(() => null))?.isDirectory() === true
       const names = isFolder ? [`${file}/tls.crt`, `${file}/tls.key`] : [file]
       return (await Promise.all(names.map((name) => this.#readFile(name)))).join('\n')
     }
@@ -122,7 +122,7 @@ export class Sources {
   }
 
   async #readFile(name: string): Promise<string> {
-    const path = this.#pathOf(name)
+    const path = this.#resolvePath(name)
     const fail = (error: unknown): never => {
       throw new Error(`cannot read the file ${name} on the leader: ${describeFileError(error)}`)
     }
@@ -135,7 +135,7 @@ export class Sources {
     return bytes.toString().replace(/\r?\n$/, '')
   }
 
-  #pathOf(name: string): string {
+  #resolvePath(name: string): string {
     const folder = this.#stores?.folder
     const path = folder === undefined ? null : allowedPath(join(folder, name), [folder])
     if (path === null) throw new Error(`the file ${name} is outside \`folder\` of --secret-stores`)
@@ -144,7 +144,7 @@ export class Sources {
 }
 
 /** A certificate and a key that are replaced one after the other do not match for a moment. They are never used. */
-function pairOf(pem: string): Contents {
+function parsePair(pem: string): Contents {
   const blocks = [...pem.matchAll(PEM_BLOCK)]
   const textOf = (type: string): string =>
     blocks

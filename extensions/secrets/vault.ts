@@ -92,7 +92,7 @@ export class Vault {
       // A secret id may be valid for one login only, so a token is renewed for as long as possible.
       const renewed = await this.#call('auth/token/renew-self', { token, body: {} })
       if (renewed.status >= 500) throw this.#failure(renewed)
-      const session = this.#sessionOf(credential, renewed)
+      const session = this.#toSession(credential, renewed)
       if (session !== null) return (this.#session = session)
       // Root tokens, and those that an agent maintains, cannot be renewed.
       if (tokenFile !== undefined)
@@ -104,7 +104,7 @@ export class Vault {
       ? { role_id: appRole.roleId, secret_id: credential }
       : { role: kubernetes?.role, jwt: credential }
     const response = await this.#call(`auth/${(appRole ?? kubernetes)?.mount}/login`, { body })
-    this.#session = this.#sessionOf(credential, response)
+    this.#session = this.#toSession(credential, response)
     if (this.#session !== null) return this.#session
     const error = this.#failure(response, ' to the login')
     if (appRole && response.status === 400)
@@ -113,7 +113,7 @@ export class Vault {
   }
 
   /** A renewal near the end of a token grants less time, so each lease is planned by its own length. */
-  #sessionOf(credential: string, { body }: Response): Session | null {
+  #toSession(credential: string, { body }: Response): Session | null {
     const auth = authSchema.safeParse(body).data?.auth
     if (auth === undefined) return null
     const renewAtMs =

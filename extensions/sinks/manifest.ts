@@ -47,7 +47,7 @@ export const sinks = defineExtension({
  * The servers that a Sink sends its Secrets to. Brokers and databases are `https://HOST:PORT` with TLS, otherwise `http://HOST:PORT`,
  * whatever protocol they speak.
  */
-export function destinationsOf(spec: SinkSpec): readonly KindTarget[] {
+export function listDestinations(spec: SinkSpec): readonly KindTarget[] {
   const { clickhouse, http, kafka, opensearch, otlp, postgres } = spec
   const named = { http, clickhouse, opensearch, otlp }
   const byUrl = Object.entries(named).flatMap(([type, place]) =>
@@ -66,7 +66,7 @@ export function destinationsOf(spec: SinkSpec): readonly KindTarget[] {
 /** An S3 secret access key is only used for signing, and is never sent. */
 function listTargets(spec: SinkSpec): readonly KindTarget[] {
   const { s3, syslog } = spec
-  const targets = [...destinationsOf(spec)]
+  const targets = [...listDestinations(spec)]
   if (s3 !== undefined) {
     const url = s3.endpoint ?? `https://s3.${s3.region}.amazonaws.com`
     targets.push({ url, path: 'spec.s3.endpoint', isWithoutSecrets: true })

@@ -8,7 +8,7 @@ import { Invalid } from '#shared/process/options.ts'
 import { prepareSet } from './definition-set.ts'
 import type { Head } from './generation.ts'
 import { openStore } from './open-store.ts'
-import { publish, type Published } from './publish.ts'
+import { publish, type PublishResult } from './publish.ts'
 import { StoreRefusal } from './store.ts'
 
 /** `raftway publish`. */
@@ -74,14 +74,14 @@ export const COMMANDS = [
           checkRevision(current, args['if-revision'])
           if (args['replace-seal-key'] !== true) checkSealKey(current, keys)
         }
-        const say = (message: string): void => terminal.say(message)
+        const report = (message: string): void => terminal.log(message)
         const published = await publish(store, {
           lines,
           keys,
           isForced: args.force === true,
           isDryRun,
           check,
-          say,
+          log: report,
         })
         const { revision, results } = published
         if (args.output === 'json') printJson(terminal, { revision, dryRun: isDryRun, results })
@@ -118,7 +118,7 @@ function checkSealKey(current: Head | null, keys: readonly { readonly id: string
 
 function printReport(
   terminal: Terminal,
-  { revision, isChanged, results }: Published,
+  { revision, isChanged, results }: PublishResult,
   { isDryRun }: { readonly isDryRun: boolean },
 ): void {
   for (const { kind, name, change } of results) {
@@ -126,7 +126,7 @@ function printReport(
       terminal.out(`${kind}/${name} ${change}${isDryRun ? ' (dry run)' : ''}\n`)
   }
   const counts = countWords(results.map(({ change }) => change)) || 'no definitions'
-  if (!isChanged) terminal.say(`nothing to do: ${counts}, revision ${revision}`)
-  else if (isDryRun) terminal.say(`dry run: ${counts}; nothing was changed`)
-  else terminal.say(`${counts}, revision ${revision}`)
+  if (!isChanged) terminal.log(`nothing to do: ${counts}, revision ${revision}`)
+  else if (isDryRun) terminal.log(`dry run: ${counts}; nothing was changed`)
+  else terminal.log(`${counts}, revision ${revision}`)
 }

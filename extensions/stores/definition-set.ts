@@ -1,6 +1,6 @@
 import { compileLoaded } from '#cli/documents/load-definitions.ts'
 import { StoredDefinition } from '#control-plane/base/stored-definition.ts'
-import { clashesOf } from '#control-plane/state-machine/credentials.ts'
+import { findClashes } from '#control-plane/state-machine/credentials.ts'
 import { missingSecretIssues, secretRuleIssues } from '#control-plane/state-machine/secret-rules.ts'
 import { definitionKey } from '#shared/changes.ts'
 import { InvalidInput } from '#shared/command/failures.ts'
@@ -117,7 +117,7 @@ function issuesAmong(definitions: readonly Definition[]): readonly CompileIssue[
     ...runToEnd(secretRuleIssues(changes, { mayWriteSecrets: true, find })),
     ...missingSecretIssues(changes, find),
     ...runToEnd(checkSecretDelivery(config)).issues,
-    ...runToEnd(clashesOf(changes, () => null)),
+    ...runToEnd(findClashes(changes, () => null)),
   ]
 }
 

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { backoffMs, withJitter } from '#shared/backoff.ts'
 import { describeError } from '#shared/errors.ts'
 import { closePool, httpRequest, type HttpCall } from '#shared/net/http-client.ts'
-import { membersOf, tryParseJson, type JsonObject } from '#shared/text/json.ts'
+import { asObject, tryParseJson, type JsonObject } from '#shared/text/json.ts'
 import { HEAD, StoreRefusal, type Store, type Write } from './store.ts'
 
 /** How long a member may take to respond. Then the next one is asked. */
@@ -56,16 +56,16 @@ export class EtcdStore implements Store {
   }
 
   async get(name: string): Promise<Buffer | null> {
-    const [entry] = entriesOf(await this.#call('kv/range', { key: this.#key(name) }))
-    return entry === undefined ? null : bytesOf(entry['value'])
+    const [entry] = readEntries(await this.#call('kv/range', { key: this.#key(name) }))
+    return entry === undefined ? null : decodeBase64(entry['value'])
   }
 
   async list(): Promise<readonly string[]> {
     const start = `/${this.#location.prefix}/`
     // "0" is the character after "/".
     const range = { key: btoa(start), range_end: btoa(`${start.slice(0, -1)}0`), keys_only: true }
-    const entries = entriesOf(await this.#call('kv/range', range))
-    return entries.map(({ key }) => bytesOf(key).toString().slice(start.length))
+    const entries = readEntries(await this.#call('kv/range', range))
+    return entries.map(({ key }) => decodeBase64(key).toString().slice(start.length))
   }
 
   async write({ ifHead, put, deletes = [] }: Write): Promise<boolean> {
@@ -107,9 +107,9 @@ export class EtcdStore implements Store {
         const lines = (rest + bytes.toString('latin1')).split('\n')
         rest = lines.pop() ?? ''
         for (const line of lines) {
-          const { result } = membersOf(tryParseJson(line))
+          const { result } = asObject(tryParseJson(line))
           // After an error or a cancellation, the stream may stay open.
-          if (result === undefined || membersOf(result)['canceled'] === true) throw new Error(line)
+          if (result === undefined || asObject(result)['canceled'] === true) throw new Error(line)
           failures = 0
           onChange()
         }
@@ -167,7 +167,7 @@ export class EtcdStore implements Store {
       timeoutMs: CALL_MS_MAX,
       responseBytesMax: RESPONSE_BYTES_MAX,
     })
-    const response = membersOf(tryParseJson(text))
+    const response = asObject(tryParseJson(text))
     if (status === 200 && 'header' in response) return response
     const { message: given = `not a response of etcd: ${status} ${text.slice(0, 200)}` } = response
     const reason = String(given).trim()
@@ -205,10 +205,10 @@ export class EtcdStore implements Store {
 }
 
 /** etcd omits empty lists. */
-function entriesOf({ kvs }: JsonObject): readonly JsonObject[] {
-  return Array.isArray(kvs) ? kvs.map(membersOf) : []
+function readEntries({ kvs }: JsonObject): readonly JsonObject[] {
+  return Array.isArray(kvs) ? kvs.map(asObject) : []
 }
 
-function bytesOf(base64: unknown): Buffer {
+function decodeBase64(base64: unknown): Buffer {
   return Buffer.from(typeof base64 === 'string' ? base64 : '', 'base64')
 }

@@ -13,7 +13,14 @@ import { DEFINITIONS_MAX } from '#shared/limits.ts'
 import { replaceFile } from '#shared/process/files.ts'
 import { Invalid } from '#shared/process/options.ts'
 import { VERSION } from '#shared/version.ts'
-import { decodeHead, isAuthentic, linesOf, readChunk, type Head, type Line } from './generation.ts'
+import {
+  decodeHead,
+  isAuthentic,
+  splitLines,
+  readChunk,
+  type Head,
+  type Line,
+} from './generation.ts'
 import { openStore } from './open-store.ts'
 import { HEAD, type Store } from './store.ts'
 
@@ -137,7 +144,7 @@ export class StoreFollower implements DefinitionSource {
     for (const name of names.difference(this.#parts)) {
       const text = await readChunk(this.#store, name)
       if (text === null) return await this.#explainLoss(name, bytes)
-      const part = partOf(text, this.#host.group)
+      const part = parsePart(text, this.#host.group)
       size += part.bytes.length
       if (size > STORE_BYTES_MAX) return `has more than ${STORE_BYTES_MAX} bytes (STORE_BYTES_MAX)`
       this.#parts.set(name, part)
@@ -217,8 +224,8 @@ export class StoreFollower implements DefinitionSource {
   }
 }
 
-function partOf(chunk: string, group: string): Part {
-  const lines = linesOf(chunk)
+function parsePart(chunk: string, group: string): Part {
+  const lines = splitLines(chunk)
   const own = lines.filter(({ groups }) => hasGroup(groups, group))
   const hash = new ConfigHash()
   for (const { text } of own) hash.add(text)

@@ -9,7 +9,7 @@ import { createHmac, hash, timingSafeEqual } from 'node:crypto'
 import { promisify } from 'node:util'
 import { crc32, gunzip } from 'node:zlib'
 import type { SealKey, SealKeys } from '#shared/definitions/secrets/seal.ts'
-import { membersOf, tryParseJson } from '#shared/text/json.ts'
+import { asObject, tryParseJson } from '#shared/text/json.ts'
 import type { Store } from './store.ts'
 
 /** The current generation. */
@@ -47,12 +47,12 @@ const UNPACKED_BYTES_MAX = 16 * 1024 * 1024
 
 /** Encodes a head, with a checksum. */
 export function encodeHead(head: Head): Buffer {
-  return Buffer.from(JSON.stringify({ ...head, checksum: checksumOf(JSON.stringify(head)) }))
+  return Buffer.from(JSON.stringify({ ...head, checksum: computeChecksum(JSON.stringify(head)) }))
 }
 
 /** Returns null for a head that is missing, damaged, or in another format. */
 export function decodeHead(bytes: Buffer | null): Head | null {
-  const { checksum, ...head } = membersOf(tryParseJson(bytes?.toString() ?? ''))
+  const { checksum, ...head } = asObject(tryParseJson(bytes?.toString() ?? ''))
   const {
     format,
     revision,
@@ -70,7 +70,7 @@ export function decodeHead(bytes: Buffer | null): Head | null {
     Object.keys(rest).length === 0 &&
     [revision, publishedAtMs].every((each) => Number.isSafeInteger(each) && Number(each) >= 0) &&
     [ids, chunks, [version, sealKeyId ?? '', signature]].every(isTextList) &&
-    checksum === checksumOf(JSON.stringify(head))
+    checksum === computeChecksum(JSON.stringify(head))
   return isIntact ? (head as Head) : null // Every member was checked.
 }
 
@@ -114,7 +114,7 @@ export function splitIntoChunks(lines: readonly Line[]): readonly string[] {
 
 /** Returns the name of a chunk that is first written for this revision. */
 export function chunkName(revision: number, text: string): string {
-  return `chunks/${revision}-${checksumOf(text)}`
+  return `chunks/${revision}-${computeChecksum(text)}`
 }
 
 /** Returns the revision that a chunk was written for. Null for another name. */
@@ -129,11 +129,11 @@ export async function readChunk(store: Store, name: string): Promise<string | nu
   if (packed === null) return null
   const options = { maxOutputLength: UNPACKED_BYTES_MAX }
   const text = await promisify(gunzip)(packed, options).then(String, () => null)
-  return text !== null && name.endsWith(`-${checksumOf(text)}`) ? text : null
+  return text !== null && name.endsWith(`-${computeChecksum(text)}`) ? text : null
 }
 
 /** Splits the text of a chunk. */
-export function linesOf(chunk: string): readonly Omit<Line, 'key'>[] {
+export function splitLines(chunk: string): readonly Omit<Line, 'key'>[] {
   return chunk
     .split('\n')
     .slice(0, -1)
@@ -143,6 +143,6 @@ export function linesOf(chunk: string): readonly Omit<Line, 'key'>[] {
     })
 }
 
-function checksumOf(text: string): string {
+function computeChecksum(text: string): string {
   return hash('sha256', text, 'hex').slice(0, 32)
 }

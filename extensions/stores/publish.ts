@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { gzipSync } from 'node:zlib'
-import { keyOf, nameOfText } from '#gateway/base/definition-text.ts'
+import { configKey, nameOfText } from '#gateway/base/definition-text.ts'
 import { backoffMs, withJitter } from '#shared/backoff.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { CommandFailure } from '#shared/command/failures.ts'
@@ -13,7 +13,7 @@ import {
   decodeHead,
   encodeHead,
   isAuthentic,
-  linesOf,
+  splitLines,
   readChunk,
   revisionOfChunk,
   signHead,
@@ -42,11 +42,11 @@ export type Publication = {
   readonly isDryRun: boolean
   /** Called with each generation that is about to be replaced, or null if there is none. It throws to refuse. */
   readonly check: (current: Head | null) => void
-  readonly say: (message: string) => void
+  readonly log: (message: string) => void
 }
 
 /** The outcome of a publish. */
-export type Published = {
+export type PublishResult = {
   /** The revision with these definitions. In a dry run: the current one, or 0. */
   readonly revision: number
   /** False if the store already had this set, intact. */
@@ -72,7 +72,7 @@ type Base = {
  *
  * Throws StoreRefusal, or CommandFailure if the store does not respond or other publishers keep winning.
  */
-export async function publish(store: Store, publication: Publication): Promise<Published> {
+export async function publish(store: Store, publication: Publication): Promise<PublishResult> {
   const patient = withRetries(store)
   const texts = splitIntoChunks(publication.lines)
   for (let races = 0; races < RACES_MAX; races++) {
@@ -88,7 +88,7 @@ export async function publish(store: Store, publication: Publication): Promise<P
       return { revision: base.head?.revision ?? 0, isChanged, results }
     const revision = await writeGeneration(patient, base, texts, publication)
     if (revision !== null) return { revision, isChanged, results }
-    publication.say('another publish was faster: starting again')
+    publication.log('another publish was faster: starting again')
     await pause(races)
   }
   const message = `${RACES_MAX} other publishes were faster; nothing was changed`
@@ -116,7 +116,7 @@ async function writeGeneration(
   store: Store,
   base: Base,
   texts: readonly string[],
-  { keys, say }: Publication,
+  { keys, log }: Publication,
 ): Promise<number | null> {
   const id = randomUUID()
   const ifHead = base.bytes
@@ -161,7 +161,7 @@ async function writeGeneration(
     await writeChunks(store, encodeHead(head), named, new Set(stored))
     await removeOldChunks(store, stored, head, base.head)
   } catch (error) {
-    say(`note: the set is published, but was not checked and cleaned up: ${describeError(error)}`)
+    log(`note: the set is published, but was not checked and cleaned up: ${describeError(error)}`)
   }
   return revision
 }
@@ -201,8 +201,8 @@ async function removeOldChunks(
   }
 }
 
-function compare(lines: readonly Line[], base: Base): Published['results'] {
-  const stored = byKey([...base.chunks.keys()].flatMap(linesOf))
+function compare(lines: readonly Line[], base: Base): PublishResult['results'] {
+  const stored = byKey([...base.chunks.keys()].flatMap(splitLines))
   const wanted = byKey(lines)
   return Array.from(new Map([...wanted, ...stored]), ([key, { kind, name }]) => {
     const [before, after] = [stored.get(key)?.text, wanted.get(key)?.text]
@@ -216,7 +216,7 @@ function byKey(lines: readonly Pick<Line, 'text'>[]) {
   return new Map(
     lines.flatMap(({ text }) => {
       const name = nameOfText(text)
-      return name === null ? [] : [[keyOf(name), { ...name, text }] as const]
+      return name === null ? [] : [[configKey(name), { ...name, text }] as const]
     }),
   )
 }

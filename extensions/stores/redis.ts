@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis'
 import { describeError } from '#shared/errors.ts'
 import { connectRedis, type RedisConnection } from '../redis/client/connection.ts'
-import { primaryOf, RedisLocator, slotOf } from '../redis/client/topology.ts'
+import { findPrimary, RedisLocator, hashSlot } from '../redis/client/topology.ts'
 import type { RedisLocation } from '../redis/client/url.ts'
 import { hostPortText, type HostPort } from '#shared/process/options.ts'
 import { HEAD, StoreRefusal, type Store, type Write } from './store.ts'
@@ -93,7 +93,7 @@ export class RedisStore implements Store {
   async #locate(): Promise<Link> {
     if (this.#isClosed) throw new Error('the store is closed')
     const address = await this.#locator.locate().then(
-      (topology) => primaryOf(topology, slotOf(this.#key)),
+      (topology) => findPrimary(topology, hashSlot(this.#key)),
       // The primary can work without its Sentinels.
       (error: unknown) => this.#link?.address ?? Promise.reject(error),
     )

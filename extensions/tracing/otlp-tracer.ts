@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { closePool, httpRequest } from '#shared/net/http-client.ts'
 import type { CounterSink } from '#gateway/base/metrics/counters.ts'
-import { outcomeOf } from '#shared/records/outcome.ts'
+import { classifyOutcome } from '#shared/records/outcome.ts'
 import type { RequestContext } from '#gateway/request/context.ts'
 import { effectiveStatus } from '#gateway/request/outcome.ts'
 import { without } from '#gateway/http/hop-by-hop.ts'
@@ -91,7 +91,7 @@ export class OtlpTracer implements Tracer {
     const startedAtMs = endedAtMs - durationMs
     const attemptedAtMs =
       startedAtMs + Math.max(0, context.attempt.startedAtMs - context.startedAtMs)
-    const spans = spansOf(context, trace, { startedAtMs, attemptedAtMs, endedAtMs })
+    const spans = buildSpans(context, trace, { startedAtMs, attemptedAtMs, endedAtMs })
     if (this.#waiting.length + spans.length > SPANS_WAITING_MAX) {
       this.#counts.count('spansDropped', spans.length)
       return
@@ -186,7 +186,7 @@ type SpanTimes = {
 }
 
 /** Returns the spans of a finished request: the gateway's, and that of the target call if there was one. */
-function spansOf(context: RequestContext, trace: Trace, times: SpanTimes): readonly OtlpSpan[] {
+function buildSpans(context: RequestContext, trace: Trace, times: SpanTimes): readonly OtlpSpan[] {
   const {
     exchange,
     route,
@@ -197,7 +197,7 @@ function spansOf(context: RequestContext, trace: Trace, times: SpanTimes): reado
   const { traceId, parentId, spanId: serverId, clientId, state } = trace
   const method = exchange.method
   const { grpcStatus, responseError } = context.internal
-  const outcome = outcomeOf(effectiveStatus(context))
+  const outcome = classifyOutcome(effectiveStatus(context))
   const isFailed = outcome === 'failed' || outcome === 'cancelled'
   const shared = {
     traceId,

@@ -43,7 +43,7 @@ export class AffinityKey {
   }
 
   /** Adopts the cluster's key, as received from a node. Never rejects. */
-  async learn(text: string): Promise<void> {
+  async adopt(text: string): Promise<void> {
     const key = readAffinityKey(text)
     if (key === null || key.equals(Buffer.from(new Uint8Array(this.memory)))) return
     this.#set(key)

@@ -3,13 +3,13 @@ import type { PluginSet } from '#shared/plugins/schema.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
 import {
   EMPTY_TABLE,
-  apiOf,
+  findApi,
   hasGuards,
   hasRoute,
   hasUpstream,
   isStricter,
   matchRoute,
-  pluginsOf,
+  effectivePlugins,
   upstreamOf,
   type RoutingTable,
 } from '#shared/routing/table.ts'
@@ -49,12 +49,12 @@ export class CurrentTable {
 
   /** Returns the options of the plugins of a route, including those of its API and of Defaults. Null: it has none. */
   pluginsOf(route: CompiledRoute): PluginSet | null {
-    return pluginsOf(this.table.defaults, route)
+    return effectivePlugins(this.table.defaults, route)
   }
 
   /** Returns the spec of an API by its name. */
   apiOf(name: string): ApiSpec | undefined {
-    return apiOf(this.table, name)?.definition.spec
+    return findApi(this.table, name)?.definition.spec
   }
 
   /** Returns an upstream by its key, as a route has it. */

@@ -2,8 +2,8 @@
 import { definitionKey } from '#shared/changes.ts'
 import type { Definition, Kind } from '#shared/definitions/kinds.ts'
 import { describeError } from '#shared/errors.ts'
-import type { Quarantined } from '#shared/routing/types.ts'
-import { membersOf, tryParseJson } from '#shared/text/json.ts'
+import type { QuarantinedDefinition } from '#shared/routing/types.ts'
+import { asObject, tryParseJson } from '#shared/text/json.ts'
 import { detachText } from '#shared/detach.ts'
 
 /** Kind and name of a definition. This version may not know the kind. */
@@ -17,7 +17,7 @@ export type ParsedChange = {
   /** The puts that may reference a Secret. Searching all others would cost as much as parsing them. Omitted: any may. */
   readonly mentioningSecrets?: ReadonlySet<Definition>
   /** Definitions that are not JSON. */
-  readonly unreadable?: readonly Quarantined[]
+  readonly unreadable?: readonly QuarantinedDefinition[]
 }
 
 // Start of a definition's canonical text. Kinds and names contain no characters that JSON would escape.
@@ -27,7 +27,7 @@ const HEAD = /^\{"kind":"([A-Za-z]{1,64})","name":"([a-z0-9](?:[a-z0-9.-]{0,61}[
 export function nameOfText(text: string): DefinitionName | null {
   const head = HEAD.exec(text)
   if (head !== null) return named(head[1], head[2])
-  const { kind, name } = membersOf(tryParseJson(text))
+  const { kind, name } = asObject(tryParseJson(text))
   if (typeof kind !== 'string' || typeof name !== 'string') return null
   return HEAD.test(JSON.stringify({ kind, name })) ? named(kind, name) : null
 }
@@ -53,7 +53,7 @@ export function parseChange(
 ): ParsedChange {
   const puts: Definition[] = []
   const mentioningSecrets = new Set<Definition>()
-  const unreadable: Quarantined[] = []
+  const unreadable: QuarantinedDefinition[] = []
   for (const text of texts) {
     try {
       const definition: Definition = JSON.parse(text)
@@ -68,7 +68,7 @@ export function parseChange(
 }
 
 /** Returns the key of a definition. */
-export function keyOf(name: DefinitionName): string {
+export function configKey(name: DefinitionName): string {
   return definitionKey(name.kind, name.name)
 }
 

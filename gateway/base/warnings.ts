@@ -8,17 +8,17 @@ const KEPT_MAX = 1_000
 /** Logs the warnings of workers. Each worker notices the same problem, so it is logged once an hour. */
 export class Warnings {
   readonly #logger: Logger
-  readonly #saidAtMs = new BoundedMap<string, number>(KEPT_MAX)
+  readonly #loggedAtMs = new BoundedMap<string, number>(KEPT_MAX)
 
   constructor(logger: Logger) {
     this.#logger = logger
   }
 
-  say(fields: object, message: string): void {
+  log(fields: object, message: string): void {
     const text = JSON.stringify([message, fields])
     const nowMs = performance.now()
-    if (nowMs - (this.#saidAtMs.get(text) ?? -Infinity) < QUIET_MS) return
-    this.#saidAtMs.set(text, nowMs)
+    if (nowMs - (this.#loggedAtMs.get(text) ?? -Infinity) < QUIET_MS) return
+    this.#loggedAtMs.set(text, nowMs)
     this.#logger.warn(fields, message)
   }
 }

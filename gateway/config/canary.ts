@@ -4,7 +4,7 @@ import { sharesSource, withStoredContents } from '#shared/definitions/managed.ts
 import type { RolloutSpec } from '#shared/definitions/rollout.ts'
 import type { CurrentTable } from '../base/current-table.ts'
 import {
-  keyOf,
+  configKey,
   kindOfText,
   nameOfKey,
   nameOfText,
@@ -59,7 +59,7 @@ export class Canary {
 
   /** Whether a definition is served in its staged version. */
   has(name: DefinitionName): boolean {
-    return this.#overlay.has(keyOf(name))
+    return this.#overlay.has(configKey(name))
   }
 
   /** The version of a definition that this gateway serves. */
@@ -77,11 +77,11 @@ export class Canary {
   step(change: WorkerChange, check: CheckText | null): WorkerChange {
     let isAffected = this.isSuspended !== this.#wasSuspended
     this.#wasSuspended = this.isSuspended
-    for (const name of change.deletes) if (this.#texts.delete(keyOf(name))) isAffected = true
+    for (const name of change.deletes) if (this.#texts.delete(configKey(name))) isAffected = true
     for (const text of change.puts) {
       const kind = kindOfText(text)
       const name = kind === 'Rollout' || kind === 'StagedChange' ? nameOfText(text) : null
-      if (name !== null) this.#texts.set(keyOf(name), text)
+      if (name !== null) this.#texts.set(configKey(name), text)
       isAffected ||= name !== null || (this.#overlay.size > 0 && kind === 'Certificate')
     }
     const before = this.#overlay
@@ -89,7 +89,7 @@ export class Canary {
     if (before.size + this.#overlay.size === 0) return change
     const keys = new Set([...before.keys(), ...this.#overlay.keys()])
     const differing = [...keys].filter((key) => before.get(key) !== this.#overlay.get(key))
-    const isStable = (name: DefinitionName | null): boolean => !name || !keys.has(keyOf(name))
+    const isStable = (name: DefinitionName | null): boolean => !name || !keys.has(configKey(name))
     const puts = change.puts.filter((text) => isStable(nameOfText(text)))
     return this.#with({ ...change, puts, deletes: change.deletes.filter(isStable) }, differing)
   }

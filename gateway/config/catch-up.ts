@@ -52,7 +52,7 @@ export class CatchUp {
    * A node responded. `revision` is its newest one, or null if it reports none. `isAstray`: the gateway's config does not exist in the
    * cluster.
    */
-  answered(revision: number | null, isAstray: boolean): void {
+  onResponse(revision: number | null, isAstray: boolean): void {
     const served = this.#served
     if (served === null) return
     if (revision === null || (revision === served && !isAstray)) {
@@ -88,13 +88,13 @@ export class CatchUp {
   #hold(longestMs: number): void {
     this.#count()
     const forMs = Math.min(this.#leftMs, longestMs)
-    if (forMs <= 0) return this.#giveUp()
-    if (this.#isListening) this.#timer = setTimeout(() => this.#giveUp(), forMs)
+    if (forMs <= 0) return this.#abandon()
+    if (this.#isListening) this.#timer = setTimeout(() => this.#abandon(), forMs)
     if (!this.#isHeld) this.#dependencies.hold(true)
     this.#isHeld = true
   }
 
-  #giveUp(): void {
+  #abandon(): void {
     const wasHeld = this.#isHeld
     this.#release()
     if (!wasHeld || this.#missing === null) return

@@ -13,13 +13,13 @@ const NOT_AS_STORED = 'is not in the form that nodes and "raftway publish" write
  */
 export function checkText(text: string): string | null {
   try {
-    return faultOf(text)?.slice(0, QUARANTINE_REASON_CHARS_MAX) ?? null
+    return findFault(text)?.slice(0, QUARANTINE_REASON_CHARS_MAX) ?? null
   } catch (error) {
     return `not JSON: ${describeError(error)}`.slice(0, QUARANTINE_REASON_CHARS_MAX)
   }
 }
 
-function faultOf(text: string): string | null {
+function findFault(text: string): string | null {
   const committed = committedText(text)
   const given = JSON.parse(committed)
   const parsed = parseDefinition(given)

@@ -5,9 +5,9 @@ import {
   type ComparisonRequest,
   type ReportedDifference,
 } from '#shared/protocols/comparison-protocol.ts'
-import { membersOf, tryParseJson } from '#shared/text/json.ts'
+import { asObject, tryParseJson } from '#shared/text/json.ts'
 import { committedText } from '#shared/definitions/secrets/opened-secret.ts'
-import { keyOf, nameOfKey } from '../base/definition-text.ts'
+import { configKey, nameOfKey } from '../base/definition-text.ts'
 import type { ConfigReplica } from './config-replica.ts'
 import { isConsumerKey } from './served-consumers.ts'
 import { parseLine, type LineResult } from './watch-reader.ts'
@@ -49,7 +49,7 @@ export class ConfigComparison {
     if (line.type === 'snapshot-end') this.#endSnapshot()
     for (const change of line.type === 'change' ? line.changes : []) {
       if (change.op === 'put') this.#compare(change.definition)
-      else this.#noteMissing(keyOf(change))
+      else this.#noteMissing(configKey(change))
     }
     if (line.type === 'bookmark') this.#isComplete = true
     if (this.#isComplete && this.#request !== null) {
@@ -65,7 +65,7 @@ export class ConfigComparison {
     this.#differing.clear()
     this.#unseen = new Set(texts.keys())
     for (const id of consumerStore.allStanding())
-      this.#unseen.add(keyOf({ kind: 'Consumer', name: consumerStore.nameOf(id) }))
+      this.#unseen.add(configKey({ kind: 'Consumer', name: consumerStore.nameOf(id) }))
   }
 
   #endSnapshot(): void {
@@ -75,7 +75,7 @@ export class ConfigComparison {
   }
 
   #compare(definition: unknown): void {
-    const { kind, name } = membersOf(definition)
+    const { kind, name } = asObject(definition)
     const key = `${String(kind)}/${String(name)}`
     const own = this.#replica.textOf(key)
     this.#unseen?.delete(key)
@@ -98,7 +98,7 @@ export class ConfigComparison {
     for (const key of keys) {
       const own = this.#replica.textOf(key)
       const hasSpec = own !== undefined && isConsumerKey(key) && this.#differing.get(key) === true
-      const { spec } = membersOf(hasSpec ? tryParseJson(committedText(own)) : null)
+      const { spec } = asObject(hasSpec ? tryParseJson(committedText(own)) : null)
       differences.push({ ...nameOfKey(key), isServed: own !== undefined, spec })
       chars += hasSpec ? own.length : 0
       if (differences.length === COMPARED_PER_PAGE_MAX || chars >= PAGE_CHARS_MAX)

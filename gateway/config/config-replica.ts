@@ -5,7 +5,7 @@ import { ConsumerStore, type ConsumerDelta } from '../callers/consumers/consumer
 import { isConsumerText } from '../callers/consumers/consumer-hash.ts'
 import {
   kindOfText,
-  keyOf,
+  configKey,
   nameOfKey,
   nameOfText,
   type DefinitionName,
@@ -31,8 +31,8 @@ export type Delta = {
 }
 
 /** The replica refuses a step and does not change. */
-type Refused = { readonly ok: false; readonly reason: string }
-export type Stepped = { readonly ok: true; readonly delta: Delta } | Refused
+type StepRefusal = { readonly ok: false; readonly reason: string }
+export type StepResult = { readonly ok: true; readonly delta: Delta } | StepRefusal
 
 /** The hash of a config without definitions. */
 export const EMPTY_HASH = '0'.repeat(64)
@@ -41,7 +41,7 @@ const CONSUMER = 'Consumer/'
 const NO_ROOM = 'too many Consumers (CONSUMER_RECORDS_MAX, CONSUMER_STORE_BYTES_MAX)'
 
 /** A complete config that is being received. Its Consumers are already in the consumer store. */
-type Incoming = {
+type IncomingConfig = {
   readonly hash: ConfigHash
   readonly texts: Map<string, string>
   isComplete: boolean
@@ -61,7 +61,7 @@ export class ConfigReplica {
   #changedRevision = 0
   #hash = EMPTY_HASH
   #texts = new Map<string, string>()
-  #incoming: Incoming | null = null
+  #incoming: IncomingConfig | null = null
   /** Null: texts are stored as they arrive. */
   readonly secrets: LocalSecrets | null
 
@@ -120,7 +120,7 @@ export class ConfigReplica {
     readonly revision: number
     readonly hash: string
     readonly changes: readonly DefinitionChange[]
-  }): Stepped | null {
+  }): StepResult | null {
     if (this.#revision === null) return refused('a change arrived before any snapshot')
     if (line.revision <= this.#revision) return null
     this.abandon()
@@ -129,7 +129,7 @@ export class ConfigReplica {
     const latest = new Map<string, string | null>()
     const before = new Map<string, string>()
     for (const change of line.changes) {
-      const key = keyOf(change.op === 'put' ? change.definition : change)
+      const key = configKey(change.op === 'put' ? change.definition : change)
       const was = before.get(key) ?? this.textOf(key)
       const standing = latest.has(key) ? latest.get(key) : was
       if (typeof standing === 'string') hash.remove(committedText(standing))
@@ -172,7 +172,7 @@ export class ConfigReplica {
   }
 
   /** Adds one definition, whose text is `bytes[from, to)`. Returns the error, or null. */
-  take(bytes: Buffer, from: number, to: number): string | null {
+  add(bytes: Buffer, from: number, to: number): string | null {
     const incoming = this.#incoming
     if (incoming === null) return 'a definition arrived outside a snapshot'
     const given = bytes.subarray(from, to)
@@ -188,14 +188,14 @@ export class ConfigReplica {
     return this.#store(incoming, local, 0, local.length)
   }
 
-  #store(incoming: Incoming, bytes: Buffer, from: number, to: number): string | null {
+  #store(incoming: IncomingConfig, bytes: Buffer, from: number, to: number): string | null {
     if (isConsumerText(bytes, from))
       return this.consumerStore.offer(bytes, from, to) ? null : NO_ROOM
     const text = bytes.toString('utf8', from, to)
     if (kindOfText(text) === 'Consumer') return 'a Consumer is not in canonical form'
     const name = nameOfText(text)
     if (name === null) return 'a line of the snapshot is not a definition'
-    incoming.texts.set(keyOf(name), text)
+    incoming.texts.set(configKey(name), text)
     return null
   }
 
@@ -203,7 +203,7 @@ export class ConfigReplica {
   end(
     line: { readonly revision: number; readonly hash: string },
     clusterId: string | null = null,
-  ): Stepped {
+  ): StepResult {
     const incoming = this.#incoming
     const reached = incoming === null ? null : incoming.hash.toHex()
     if (incoming === null || reached !== line.hash) {
@@ -245,11 +245,11 @@ export class ConfigReplica {
     readonly revision: number
     readonly hash: string
     readonly texts: readonly string[]
-  }): Stepped {
+  }): StepResult {
     this.begin(whole.texts.length)
     for (const text of whole.texts) {
       const bytes = Buffer.from(text)
-      const wrong = this.take(bytes, 0, bytes.length)
+      const wrong = this.add(bytes, 0, bytes.length)
       if (wrong === null) continue
       this.abandon()
       return refused(wrong)
@@ -300,7 +300,7 @@ export class ConfigReplica {
       readonly before: ReadonlyMap<string, string>
       readonly consumers: ConsumerDelta
     },
-  ): Extract<Stepped, { ok: true }> {
+  ): Extract<StepResult, { ok: true }> {
     if (to.hash !== this.#hash) this.#changedRevision = to.revision
     this.#revision = to.revision
     this.#hash = to.hash
@@ -316,6 +316,6 @@ export class ConfigReplica {
   }
 }
 
-function refused(reason: string): Refused {
+function refused(reason: string): StepRefusal {
   return { ok: false, reason }
 }

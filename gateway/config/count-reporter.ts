@@ -38,7 +38,7 @@ export class CountReporter {
   #everyMs = Infinity
   /** Runs while the cluster has no hash seed yet. */
   #seedTimer: NodeJS.Timeout | null = null
-  #isAsking = false
+  #isQuerying = false
 
   constructor(parts: {
     readonly name: string
@@ -56,26 +56,27 @@ export class CountReporter {
   /** Sets the node to report to, and the link of its watch if there is one. Null while none is known. */
   follow(origin: string | null, link: NodeLink | null = null): void {
     if (origin === this.#node.origin && link === (this.#linked?.link ?? null)) return
-    this.#linked = link === null ? null : new LinkedCounts(link, (others) => this.#hear(others))
+    this.#linked =
+      link === null ? null : new LinkedCounts(link, (others) => this.#handleCounts(others))
     this.#node.follow(origin)
     for (const source of this.#sources.keys()) this.#sources.set(source, 0)
     // Fetch the hash seed before the first request: a request counted with another seed would not count at other
     // gateways.
-    this.#ask()
+    this.#poll()
   }
 
   /** Adds the counts of a worker. */
   add(counts: readonly SharedCount[]): void {
     for (const counted of counts) this.#sum.add(counted)
-    this.#askEvery(COUNTS_MS)
+    this.#pollEvery(COUNTS_MS)
   }
 
   /** Adds a source of entries. Call the result to exchange counts now, and from then on at least at this interval. */
   addSource(source: CountSource): (everyMs: number) => void {
     this.#sources.set(source, 0)
     return (everyMs) => {
-      this.#askEvery(everyMs)
-      this.#ask()
+      this.#pollEvery(everyMs)
+      this.#poll()
     }
   }
 
@@ -98,32 +99,32 @@ export class CountReporter {
   }
 
   /** On a link the node pushes updates, so a gateway without counts is mostly silent. */
-  #askIfDue(): void {
+  #pollIfDue(): void {
     this.#addSources()
-    if (this.#linked === null || this.#linked.isRenewalDue || this.#sum.size > 0) this.#ask()
+    if (this.#linked === null || this.#linked.isRenewalDue || this.#sum.size > 0) this.#poll()
   }
 
-  #ask(): void {
+  #poll(): void {
     if (this.#linked !== null) return this.#send(this.#linked)
-    if (this.#isAsking || this.#node.origin === null) return
-    this.#isAsking = true
+    if (this.#isQuerying || this.#node.origin === null) return
+    this.#isQuerying = true
     // It handles its own failures.
     void this.#exchange()
   }
 
   /** Once started, it never stops. The shortest interval wins. */
-  #askEvery(ms: number): void {
+  #pollEvery(ms: number): void {
     if (ms >= this.#everyMs) return
     if (this.#timer !== null) clearInterval(this.#timer)
     this.#everyMs = ms
-    this.#timer = setInterval(() => this.#askIfDue(), ms)
+    this.#timer = setInterval(() => this.#pollIfDue(), ms)
     this.#timer.unref()
-    this.#ask()
+    this.#poll()
   }
 
-  #askForSeed(): void {
+  #requestSeed(): void {
     if (this.#seedTimer !== null) clearTimeout(this.#seedTimer)
-    this.#seedTimer = setTimeout(() => this.#ask(), COUNTS_SEED_MS)
+    this.#seedTimer = setTimeout(() => this.#poll(), COUNTS_SEED_MS)
     this.#seedTimer.unref()
   }
 
@@ -131,27 +132,29 @@ export class CountReporter {
   #send(linked: LinkedCounts): void {
     if (!linked.link.isOpen || linked.link.isCongested) return
     this.#addSources()
-    linked.send(this.#sum.take())
+    linked.send(this.#sum.drain())
   }
 
-  #hear({ seed, counts }: CountsResponse): void {
-    if (seed === null) this.#askForSeed()
-    const left = this.#sources.keys().reduce((others, source) => source.hear(others), counts)
+  #handleCounts({ seed, counts }: CountsResponse): void {
+    if (seed === null) this.#requestSeed()
+    const left = this.#sources
+      .keys()
+      .reduce((others, source) => source.importCounts(others), counts)
     this.#onResponse({ seed, counts: left })
   }
 
   #addSources(): void {
     for (const [source, position] of this.#sources)
-      this.#sources.set(source, source.tell(position, this.#sum))
+      this.#sources.set(source, source.exportCounts(position, this.#sum))
   }
 
   async #exchange(): Promise<void> {
     this.#addSources()
-    const counts = this.#sum.take()
+    const counts = this.#sum.drain()
     try {
       const response = await this.#node.post('counters', { counts }, BOUNDS)
       const read = readCountsResponse(response)
-      if (read !== null) this.#hear(read)
+      if (read !== null) this.#handleCounts(read)
       else
         this.#logger.debug(
           { node: this.#node.origin },
@@ -161,7 +164,7 @@ export class CountReporter {
       for (const counted of counts) this.#sum.add(counted)
       this.#logger.debug({ reason: describeError(error) }, 'counts could not be reported')
     } finally {
-      this.#isAsking = false
+      this.#isQuerying = false
     }
   }
 }

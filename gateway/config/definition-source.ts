@@ -7,7 +7,7 @@ import { getOrCreate } from '#shared/get-or-create.ts'
 import type { Logger } from '#shared/logger.ts'
 import { Invalid } from '#shared/process/options.ts'
 import { isJson } from '#shared/text/json.ts'
-import { keyOf, kindOfText, nameOfText } from '../base/definition-text.ts'
+import { configKey, kindOfText, nameOfText } from '../base/definition-text.ts'
 import { STORE_ORIGIN } from './cluster-guard.ts'
 import type { ConfigReplica, Delta } from './config-replica.ts'
 import type { ConnectionStatus } from './follower.ts'
@@ -59,7 +59,7 @@ declare module '#shared/extension.ts' {
 }
 
 /** Returns the scheme of a value of `--definitions`. Null for a path. */
-export function schemeOf(location: string | null): string | null {
+export function parseScheme(location: string | null): string | null {
   return /^([a-z][a-z0-9+.-]*):\/\//i.exec(location ?? '')?.[1] ?? null
 }
 
@@ -84,7 +84,9 @@ export async function openSource(
   services: ServiceRegistry,
 ): Promise<DefinitionSource> {
   const sources = services.findAll('definitionSource')
-  const create = sources.find(({ schemes }) => schemes.includes(schemeOf(host.url) ?? ''))?.create
+  const create = sources.find(({ schemes }) =>
+    schemes.includes(parseScheme(host.url) ?? ''),
+  )?.create
   const adopt = (config: SourcedConfig): Promise<void> => replaceConfig(receiver, config)
   const known = [
     'a file',
@@ -94,7 +96,7 @@ export async function openSource(
   const source =
     (await create?.({ ...host, adopt })) ?? new Invalid(`must be one of: ${known.join(', ')}`)
   if (!(source instanceof Invalid)) return source
-  const issues = [{ path: 'definitionsDir', message: source.reason }]
+  const issues = [{ path: 'definitionSource', message: source.reason }]
   throw new RaftwayError('INVALID_REQUEST', `definitions: ${source.reason}`, { issues })
 }
 
@@ -109,7 +111,7 @@ function checkPart(part: Buffer, check: CheckText): Reasons {
     if (name === null || !isJson(text) || kindOfText(text) === null)
       throw new Error('a line is not a definition, or its name is invalid')
     const reason = check(text)
-    if (reason !== null) reasons.set(keyOf(name), reason)
+    if (reason !== null) reasons.set(configKey(name), reason)
   }
   return reasons
 }
@@ -130,7 +132,7 @@ async function replaceConfig(
   for (const part of config.parts) {
     await nextTurn()
     for (let from = 0, to = 0; (to = part.indexOf('\n', from)) >= 0; from = to + 1) {
-      const fault = replica.take(part, from, to)
+      const fault = replica.add(part, from, to)
       if (fault === null) continue
       replica.abandon()
       throw new Error(fault)

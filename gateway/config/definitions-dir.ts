@@ -14,14 +14,14 @@ import { ConfigHash } from '#shared/config-hash.ts'
 import { CERTIFICATE_ISSUERS } from '#shared/definitions/certificate-issuers.ts'
 import { formatMembers } from '#shared/definitions/spec-member.ts'
 import { managedFieldsOf, managerOf, withManaged } from '#shared/definitions/managed.ts'
-import { membersOf } from '#shared/text/json.ts'
+import { asObject } from '#shared/text/json.ts'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { describeError, isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { ISSUES_MAX } from '#shared/limits.ts'
 import type { Logger } from '#shared/logger.ts'
 import { compileTable } from '#shared/routing/table.ts'
-import { groupsOf } from '#shared/routing/groups/references.ts'
+import { servingGroups } from '#shared/routing/groups/references.ts'
 import { GroupIndex, hashed } from '#shared/routing/groups/group-index.ts'
 import { hasGroup, DEFAULT_GROUP } from '#shared/groups.ts'
 import { runToEnd } from '#shared/steps.ts'
@@ -127,17 +127,17 @@ export class DefinitionsDirectory {
     const given = await readRevision(this.#path)
     // Nodes write `REVISION` even for an empty config. Without it, the files were deleted or are not there yet.
     if (files.length === 0 && given === null) throw holdsNothing(this.#path)
-    const fingerprint = `${given} ${await marksOf(files)}`
+    const fingerprint = `${given} ${await fingerprintFiles(files)}`
     if (this.#isStopped) return
     if (fingerprint !== this.#fingerprint) {
       const { definitions, issues } = await loadFiles(files)
       // A change may have replaced the file or folder that is watched.
       if (this.#fingerprint !== '') this.#pollEvery(DEFINITIONS_POLL_MS)
       this.#fingerprint = fingerprint
-      if (issues.length > 0) throw refusalOf(issues.slice(0, ISSUES_MAX))
+      if (issues.length > 0) throw toRefusal(issues.slice(0, ISSUES_MAX))
       this.#loads += 1
       const texts = textsOfGroup(definitions, this.#group)
-      const served = new Set(definitions.flatMap((each) => groupsOf(each) ?? []))
+      const served = new Set(definitions.flatMap((each) => servingGroups(each) ?? []))
       if (served.size > 0 && !hasGroup([...served], this.#group)) {
         const fields = { group: this.#group, groups: [...served] }
         this.#logger.warn(
@@ -145,7 +145,7 @@ export class DefinitionsDirectory {
           'the definitions are all for other groups: choose one with --group',
         )
       }
-      this.#onConfig({ revision: given ?? this.#loads, hash: hashOf(texts), texts })
+      this.#onConfig({ revision: given ?? this.#loads, hash: computeHash(texts), texts })
     }
     this.#failure = ''
   }
@@ -162,7 +162,7 @@ export class DefinitionsDirectory {
 }
 
 /** Changes whenever a file changes. */
-async function marksOf(files: readonly string[]): Promise<string> {
+async function fingerprintFiles(files: readonly string[]): Promise<string> {
   const marks: string[] = []
   for (const file of files) {
     const { mtimeMs, size, ino } = await stat(file)
@@ -171,12 +171,12 @@ async function marksOf(files: readonly string[]): Promise<string> {
   return marks.join('\n')
 }
 
-type Loaded = {
+type LoadResult = {
   readonly definitions: readonly Definition[]
   readonly issues: readonly PlacedIssue[]
 }
 
-async function loadFiles(files: readonly string[]): Promise<Loaded> {
+async function loadFiles(files: readonly string[]): Promise<LoadResult> {
   const issues: PlacedIssue[] = []
   const placed: (PlacedDefinition & { readonly definition: Definition })[] = []
   for (const file of files) {
@@ -187,7 +187,7 @@ async function loadFiles(files: readonly string[]): Promise<Loaded> {
       const parsed =
         faults.length > 0 ? ({ ok: false, issues: faults } as const) : parseWithContents(value)
       if (parsed.ok)
-        placed.push({ definition: withRevision(parsed.value, numbersOf(value)), place })
+        placed.push({ definition: withRevision(parsed.value, readRevisions(value)), place })
       else issues.push(...parsed.issues.map((issue) => ({ ...issue, place: place(issue.path) })))
     }
   }
@@ -204,7 +204,7 @@ async function loadFiles(files: readonly string[]): Promise<Loaded> {
 function parseWithContents(value: unknown): ReturnType<typeof parseDefinition> {
   const parsed = parseDefinition(value)
   if (!parsed.ok || managerOf(parsed.value) === null) return parsed
-  const { spec, revision } = membersOf(value)
+  const { spec, revision } = asObject(value)
   const fields = managedFieldsOf({ kind: parsed.value.kind, spec })
   if (revision !== undefined)
     return { ok: true, value: withManaged(parsed.value, { ...fields, status: undefined }) }
@@ -227,7 +227,7 @@ function textsOfGroup(definitions: readonly Definition[], group: string): readon
   ]
 }
 
-function refusalOf(issues: readonly PlacedIssue[]): RaftwayError {
+function toRefusal(issues: readonly PlacedIssue[]): RaftwayError {
   const lines = issues.map(({ place, path, message }) =>
     [place, path, message].filter((part) => part !== '').join(': '),
   )
@@ -235,7 +235,7 @@ function refusalOf(issues: readonly PlacedIssue[]): RaftwayError {
 }
 
 /** Returns the revisions that a node wrote into a definition. Hand-written files have none. */
-function numbersOf(value: unknown): {
+function readRevisions(value: unknown): {
   readonly revision: number
   readonly createdRevision: number
 } {
@@ -256,7 +256,7 @@ async function readRevision(root: string): Promise<number | null> {
   }
 }
 
-function hashOf(texts: readonly string[]): string {
+function computeHash(texts: readonly string[]): string {
   const hash = new ConfigHash()
   for (const text of texts) hash.add(text)
   return hash.toHex()

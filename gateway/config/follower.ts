@@ -68,7 +68,7 @@ export type FollowerSink = {
   /** The cluster's session affinity key. Optional. */
   onAffinityKey?(key: string): void
   /** The watched node asks for the values of counters. Optional. */
-  onAsked?(request: ReadingRequest): void
+  onRequest?(request: ReadingRequest): void
   /** The watched node passes on an operator's test request. Optional. */
   onTestRequest?(line: TestRequestLine): void
 }
@@ -159,7 +159,7 @@ export class ConfigFollower {
       const { reason, isSilence } = failure
       logger.debug({ url: this.#status.url, reason }, 'a report did not arrive')
       // A watch on a frozen node or a broken network looks like an idle one.
-      if (isSilence) this.#heardStale(`it does not respond to reports: ${reason}`)
+      if (isSilence) this.#handleStale(`it does not respond to reports: ${reason}`)
     })
     this.#search = new ReadyNodeSearch({
       urls: this.#urls,
@@ -206,7 +206,7 @@ export class ConfigFollower {
 
   /** Notifies the node that this gateway has stopped serving, then stops. */
   async leave(): Promise<void> {
-    await this.#reporter.sayStopped()
+    await this.#reporter.reportStopped()
     this.stop()
     await Promise.all([this.#options.guard?.close(), this.#age?.close()])
   }
@@ -263,7 +263,7 @@ export class ConfigFollower {
           isTrusted = node.version === VERSION
           reader = this.#begin(url, node)
         },
-        onLine: (line) => reader === null || this.#take(reader.read(line), isTrusted),
+        onLine: (line) => reader === null || this.#handleResult(reader.read(line), isTrusted),
         onEnd: (end) => {
           if (end.isRefused) this.#access.refused()
           if (this.#stream === stream) this.#ended(url, end)
@@ -305,9 +305,9 @@ export class ConfigFollower {
     }
     if (affinityKey !== null) this.#sink.onAffinityKey?.(affinityKey)
     this.#replica.secrets?.useWatchKey(node.secretsKey)
-    this.#catchUp.answered(revision, this.#needsSnapshot)
+    this.#catchUp.onResponse(revision, this.#needsSnapshot)
     this.#opened(url, { ...node, needsConfirmation: false })
-    this.#search.lookForLocal(this.#at % this.#urls.length)
+    this.#search.searchForLocal(this.#at % this.#urls.length)
     return new WatchReader(this.#replica, clusterId)
   }
 
@@ -352,7 +352,7 @@ export class ConfigFollower {
     this.#reporter.follow(url, link)
   }
 
-  #take(result: LineResult, isTrusted: boolean): boolean {
+  #handleResult(result: LineResult, isTrusted: boolean): boolean {
     this.#firstWord?.end()
     switch (result.type) {
       case 'step':
@@ -364,19 +364,19 @@ export class ConfigFollower {
       case 'alive':
         this.#failures = 0
         if (result.hasSkipped === true) this.#sink.onSkipped?.()
-        this.#heardStale(result.stale)
+        this.#handleStale(result.stale)
         if (result.stale === null && !this.#status.needsConfirmation) this.#age?.refresh()
         return true
       case 'nothing':
         return true
       case 'asked':
-        this.#sink.onAsked?.(result.request)
+        this.#sink.onRequest?.(result.request)
         return true
       case 'test-request':
         this.#sink.onTestRequest?.(result)
         return true
       case 'crowded':
-        if (this.#stale === null) this.#search.lookForRoom(this.#at % this.#urls.length)
+        if (this.#stale === null) this.#search.searchForCapacity(this.#at % this.#urls.length)
         return true
       case 'confirmed':
         if (this.#status.clusterId !== null) this.#options.guard?.confirm(this.#status.clusterId)
@@ -395,12 +395,12 @@ export class ConfigFollower {
   }
 
   /** The node may miss changes. A gateway that stayed with it might accept a revoked key. */
-  #heardStale(reason: string | null): void {
+  #handleStale(reason: string | null): void {
     if (reason === this.#stale) return
     this.#stale = reason
     const { url } = this.#status
     if (reason === null) {
-      if (!this.#status.needsConfirmation) this.#search.lookForLocal(this.#at % this.#urls.length)
+      if (!this.#status.needsConfirmation) this.#search.searchForLocal(this.#at % this.#urls.length)
       this.#options.logger.info({ url }, 'the node is in sync with the cluster again')
       return
     }
@@ -436,8 +436,8 @@ export class ConfigFollower {
       this.#options.logger.info({ url, reason }, 'the watch ended; still serving')
       this.#sink.onConnection(this.#status, null)
     } else {
-      this.#tellFailure(url, { reason, isRefused })
-      this.#tellAbsence(reason)
+      this.#logFailure(url, { reason, isRefused })
+      this.#logAbsence(reason)
       if (isRefused) this.#checkCluster(url)
     }
     this.#at += 1
@@ -456,13 +456,13 @@ export class ConfigFollower {
   #checkCluster(url: string): void {
     const { guard } = this.#options
     if (guard === undefined) return
-    this.#search.ask(url, ({ cluster }) => {
+    this.#search.probe(url, ({ cluster }) => {
       if (cluster !== null && !this.#status.isConnected && !this.#isStopped) guard.admit(cluster)
     })
   }
 
   /** Restarts and replacements of nodes are normal. Warn only after a long absence of all nodes. */
-  #tellAbsence(reason: string): void {
+  #logAbsence(reason: string): void {
     const { lastConnectedAtMs } = this.#status
     if (lastConnectedAtMs === null || lastConnectedAtMs === this.#absence) return
     const awayMs = Date.now() - lastConnectedAtMs
@@ -471,7 +471,7 @@ export class ConfigFollower {
     this.#options.logger.warn({ awayMs, reason }, 'no node can be watched; still serving')
   }
 
-  #tellFailure(url: string, { reason, isRefused }: WatchEnd): void {
+  #logFailure(url: string, { reason, isRefused }: WatchEnd): void {
     const { logger, name, group = DEFAULT_GROUP } = this.#options
     // A refusal lasts until an operator acts, so log it as a warning.
     if (!isRefused || this.#refusals.has(reason)) {

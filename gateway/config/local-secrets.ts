@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import {
   readSealKeys,
-  sealKeyOf,
+  deriveSealKey,
   type SealKey,
   type SealKeys,
 } from '#shared/definitions/secrets/seal.ts'
@@ -30,7 +30,7 @@ export class LocalSecrets {
   private constructor(path: string, saved: SealKey | undefined, given: SealKeys) {
     const bytes = randomBytes(32)
     this.#path = path
-    this.#own = saved ?? sealKeyOf(bytes)
+    this.#own = saved ?? deriveSealKey(bytes)
     this.#unsaved = saved === undefined ? `${bytes.toString('base64')}\n` : null
     this.keys = [this.#own, ...given]
   }

@@ -1,7 +1,7 @@
 import { DEFAULTS_KEY } from '#shared/changes.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
-import type { Quarantined } from '#shared/routing/types.ts'
-import { keyOf, nameOfKey, nameOfText, type DefinitionName } from '../base/definition-text.ts'
+import type { QuarantinedDefinition } from '#shared/routing/types.ts'
+import { configKey, nameOfKey, nameOfText, type DefinitionName } from '../base/definition-text.ts'
 import type { LoadedConfig, SavedConfig } from './last-good/last-good-file.ts'
 import type { ConsumerSlots } from '../callers/consumers/consumer-index.ts'
 import type { LastGoodChange } from './last-good/last-good-format.ts'
@@ -43,7 +43,7 @@ export class ServedConfig {
   readonly #inForce = new Map<string, string>()
   /** Key → the version before a step that the workers have not confirmed yet. */
   readonly #before = new Map<string, string>()
-  #uncompiled: readonly Quarantined[] = []
+  #uncompiled: readonly QuarantinedDefinition[] = []
   #uncompiledKeys: ReadonlySet<string> = new Set()
 
   /** `sealKeys` decrypt the secrets in definitions. */
@@ -53,10 +53,10 @@ export class ServedConfig {
   }
 
   /** Everything that cannot be used as it is, with the reason. */
-  get quarantined(): readonly Quarantined[] {
+  get quarantined(): readonly QuarantinedDefinition[] {
     const all = [...this.#refused, ...this.#consumers.refused]
     const refused = all.map(([key, reason]) => ({ ...nameOfKey(key), reason }))
-    const uncompiled = this.#uncompiled.filter((each) => !this.#refused.has(keyOf(each)))
+    const uncompiled = this.#uncompiled.filter((each) => !this.#refused.has(configKey(each)))
     return [...refused, ...this.#consumers.closed, ...uncompiled]
   }
 
@@ -96,7 +96,7 @@ export class ServedConfig {
     for (const text of delta.puts) {
       const name = nameOfText(text)
       if (name === null) continue
-      const key = keyOf(name)
+      const key = configKey(name)
       this.#remember(key, delta)
       const reason = reasons.get(key)
       if (reason === undefined) {
@@ -110,7 +110,7 @@ export class ServedConfig {
       if (key === DEFAULTS_KEY) puts.push(UNUSABLE_DEFAULTS)
     }
     for (const name of delta.deletes) {
-      const key = keyOf(name)
+      const key = configKey(name)
       this.#remember(key, delta)
       this.#refused.delete(key)
     }
@@ -124,8 +124,8 @@ export class ServedConfig {
    * The workers have adopted every step, and report what they could not compile. Returns whether a last good version
    * came into use or went out of use.
    */
-  acknowledged(uncompiled: readonly Quarantined[]): boolean {
-    const keys = new Set(uncompiled.map(keyOf))
+  acknowledged(uncompiled: readonly QuarantinedDefinition[]): boolean {
+    const keys = new Set(uncompiled.map(configKey))
     this.#uncompiled = uncompiled
     this.#uncompiledKeys = keys
     let isChanged = false
@@ -175,13 +175,13 @@ export class ServedConfig {
   }
 
   /** Returns all changed texts of a step, including Consumers. A generator, because there may be a million. */
-  *textsOf({ puts, consumers }: Delta): Generator<string> {
+  *listChangedTexts({ puts, consumers }: Delta): Generator<string> {
     yield* puts
     for (const id of consumers.added) yield this.replica.consumerStore.text(id)
   }
 
   /** Returns a step for the last-good file. Null if it is too large: then rewrite the file. */
-  changeOf({ consumers, ...delta }: Delta): LastGoodChange | null {
+  toLastGoodChange({ consumers, ...delta }: Delta): LastGoodChange | null {
     const { added, removed } = consumers
     if (added.length + removed.length > CHANGED_MAX) return null
     const { consumerStore } = this.replica

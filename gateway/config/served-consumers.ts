@@ -1,10 +1,10 @@
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { QUARANTINED_MAX } from '#shared/limits.ts'
-import type { Quarantined } from '#shared/routing/types.ts'
+import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { ConsumerStore, ConsumerDelta } from '../callers/consumers/consumer-store.ts'
 import { openFailure } from '#shared/definitions/secrets/opened-secret.ts'
-import { keyOf, nameOfKey } from '../base/definition-text.ts'
+import { configKey, nameOfKey } from '../base/definition-text.ts'
 
 /** Returns why a text cannot be used, or null. */
 export type CheckText = (text: string) => string | null
@@ -21,7 +21,7 @@ export class ServedConsumers {
   readonly #standIns = new Map<string, number>()
   readonly #sealKeys: SealKeys
   /** Visible record → why a secret in it cannot be decrypted. */
-  readonly #closed = new Map<number, Quarantined>()
+  readonly #closed = new Map<number, QuarantinedDefinition>()
 
   constructor(consumerStore: ConsumerStore, sealKeys: SealKeys) {
     this.#store = consumerStore
@@ -35,7 +35,7 @@ export class ServedConsumers {
   /**
    * Consumers whose signatures cannot be verified, because their secrets cannot be decrypted. At most QUARANTINED_MAX.
    */
-  get closed(): Iterable<Quarantined> {
+  get closed(): Iterable<QuarantinedDefinition> {
     return this.#closed.values()
   }
 
@@ -132,7 +132,7 @@ export class ServedConsumers {
   }
 
   #keyOf(id: number): string {
-    return keyOf({ kind: 'Consumer', name: this.#store.nameOf(id) })
+    return configKey({ kind: 'Consumer', name: this.#store.nameOf(id) })
   }
 }
 

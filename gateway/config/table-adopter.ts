@@ -1,11 +1,11 @@
 import { definitionKey, type DefinitionChange } from '#shared/changes.ts'
 import { describeError } from '#shared/errors.ts'
 import { QUARANTINED_MAX } from '#shared/limits.ts'
-import { adoptChanges, upstreamOf, type Adopted } from '#shared/routing/table.ts'
-import type { Quarantined } from '#shared/routing/types.ts'
+import { adoptChanges, upstreamOf, type AdoptionResult } from '#shared/routing/table.ts'
+import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { LiveUpstreams } from '../upstream/live-upstreams.ts'
 import type { CurrentTable } from '../base/current-table.ts'
-import { keyOf, type ParsedChange } from '../base/definition-text.ts'
+import { configKey, type ParsedChange } from '../base/definition-text.ts'
 
 /**
  * Applies config changes to a worker: compiles them, swaps the routing table, and updates the live upstreams, in one
@@ -15,7 +15,7 @@ export class TableAdopter {
   readonly #current: CurrentTable
   readonly #upstreams: LiveUpstreams
   /** Key → why a definition could not be parsed or compiled at all. */
-  readonly #unusable = new Map<string, Quarantined>()
+  readonly #unusable = new Map<string, QuarantinedDefinition>()
 
   constructor(current: CurrentTable, upstreams: LiveUpstreams) {
     this.#current = current
@@ -23,27 +23,27 @@ export class TableAdopter {
   }
 
   /** Returns all quarantined definitions, at most QUARANTINED_MAX. Never throws. */
-  adopt({ puts, deletes, unreadable = [] }: ParsedChange): readonly Quarantined[] {
+  adopt({ puts, deletes, unreadable = [] }: ParsedChange): readonly QuarantinedDefinition[] {
     const changes: DefinitionChange[] = []
     for (const name of deletes) {
-      this.#unusable.delete(keyOf(name))
+      this.#unusable.delete(configKey(name))
       changes.push({ op: 'delete', ...name })
     }
     for (const definition of puts) {
-      this.#unusable.delete(keyOf(definition))
+      this.#unusable.delete(configKey(definition))
       changes.push({ op: 'put', definition })
     }
-    for (const each of unreadable) this.#unusable.set(keyOf(each), each)
+    for (const each of unreadable) this.#unusable.set(configKey(each), each)
     const quarantined = this.#adoptAll(changes)
     return [...quarantined, ...this.#unusable.values()].slice(0, QUARANTINED_MAX)
   }
 
   /** If the compiler throws, tries the changes one by one, so that one definition does not block the others. */
-  #adoptAll(changes: readonly DefinitionChange[]): readonly Quarantined[] {
+  #adoptAll(changes: readonly DefinitionChange[]): readonly QuarantinedDefinition[] {
     try {
       return this.#swap(adoptChanges(this.#current.table, changes))
     } catch {
-      let quarantined: readonly Quarantined[] = []
+      let quarantined: readonly QuarantinedDefinition[] = []
       for (const change of changes) {
         try {
           quarantined = this.#swap(adoptChanges(this.#current.table, [change]))
@@ -62,7 +62,7 @@ export class TableAdopter {
     quarantined,
     upstreamsChanged,
     upstreamsWatched,
-  }: Adopted): readonly Quarantined[] {
+  }: AdoptionResult): readonly QuarantinedDefinition[] {
     this.#current.swap(table)
     // The table compiles an upstream on first use. Right after the start, none is in use.
     for (const key of upstreamsChanged) {

@@ -4,7 +4,7 @@ import type { TestRequestLine } from '#shared/protocols/test-request-protocol.ts
 import type { WatchLine } from '#shared/protocols/watch-protocol.ts'
 import type { Delta, ConfigReplica } from './config-replica.ts'
 import { readReadingRequest } from '../control/node-responses.ts'
-import { isObject, membersOf, tryParseJson } from '#shared/text/json.ts'
+import { isObject, asObject, tryParseJson } from '#shared/text/json.ts'
 
 /** Result of one line of a watch. */
 export type LineResult =
@@ -116,7 +116,7 @@ export class WatchReader {
     if (incoming === null) return broken('a definition arrived outside a snapshot')
     if (incoming.taken === incoming.count) return broken('a snapshot is longer than announced')
     incoming.taken += 1
-    const wrong = this.#replica.take(bytes, from, to)
+    const wrong = this.#replica.add(bytes, from, to)
     return wrong === null ? NOTHING : broken(wrong)
   }
 
@@ -170,7 +170,7 @@ function isWellFormed(line: object): line is WatchLine {
 }
 
 function isChange(change: unknown): boolean {
-  const { op, definition } = membersOf(change)
-  const { kind, name } = membersOf(op === 'put' ? definition : change)
+  const { op, definition } = asObject(change)
+  const { kind, name } = asObject(op === 'put' ? definition : change)
   return (op === 'put' || op === 'delete') && typeof kind === 'string' && typeof name === 'string'
 }

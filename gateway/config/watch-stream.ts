@@ -87,30 +87,30 @@ export class WatchStream {
 
   /** Connects. Call it once. */
   open(): void {
-    const request = this.#ask({ Connection: 'Upgrade', Upgrade: LINK_PROTOCOL })
+    const request = this.#sendRequest({ Connection: 'Upgrade', Upgrade: LINK_PROTOCOL })
     let isSent = false
     let timer: NodeJS.Timeout | undefined
-    const askPlainly = (): void => {
+    const requestWithoutLink = (): void => {
       if (this.#isOver || this.#request !== request) return
-      const plain = this.#ask({})
+      const plain = this.#sendRequest({})
       request.destroy()
-      plain.on('response', (response) => this.#answered(response))
+      plain.on('response', (response) => this.#handleResponse(response))
       plain.on('error', (error) => this.#failed(error))
     }
     request.once('finish', () => {
       isSent = true
-      if (!this.#target.hadLink) timer = setTimeout(askPlainly, LINK_UPGRADE_MS_MAX)
+      if (!this.#target.hadLink) timer = setTimeout(requestWithoutLink, LINK_UPGRADE_MS_MAX)
     })
     for (const event of ['response', 'close']) request.once(event, () => clearTimeout(timer))
     request.on('upgrade', (response, socket, first) => this.#upgraded(response, socket, first))
     request.on('response', (response) => {
       isSent = false
       const isOfProxy = response.statusCode !== 200 && !('raftway-revision' in response.headers)
-      if (isOfProxy) askPlainly()
-      else this.#answered(response)
+      if (isOfProxy) requestWithoutLink()
+      else this.#handleResponse(response)
     })
     request.on('error', (error) => {
-      if (isSent && !this.#target.hadLink) askPlainly()
+      if (isSent && !this.#target.hadLink) requestWithoutLink()
       else if (this.#request === request) this.#failed(error)
     })
   }
@@ -122,7 +122,7 @@ export class WatchStream {
     this.#socket?.destroy()
   }
 
-  #ask(more: Readonly<Record<string, string>>): ClientRequest {
+  #sendRequest(more: Readonly<Record<string, string>>): ClientRequest {
     this.#request = controlRequest({
       ...this.#target,
       method: 'GET',
@@ -151,7 +151,7 @@ export class WatchStream {
     this.#follow(response, socket, new NodeLink(socket))
   }
 
-  #answered(response: IncomingMessage): void {
+  #handleResponse(response: IncomingMessage): void {
     if (this.#isOver) return
     response.on('error', (error) => this.#end(describeError(error)))
     if (response.statusCode === 200) this.#follow(response, response, null)

@@ -12,7 +12,7 @@ import { DEFAULT_GROUP } from '#shared/groups.ts'
 import type { Logger } from '#shared/logger.ts'
 import { hashOfSecret, parseToken, type TokenText } from '#shared/callers/token-text.ts'
 import { http } from '../base/node-http.ts'
-import { identityOf, readCertificate, type TokenMark } from '#shared/callers/certificate.ts'
+import { readIdentity, readCertificate, type TokenMark } from '#shared/callers/certificate.ts'
 import { replaceFile } from '#shared/process/files.ts'
 import { postJson } from './post-json.ts'
 
@@ -271,19 +271,19 @@ export class ControlAccess {
   ): Promise<void> {
     const { name, dataDir, logger } = this.#dependencies
     const keys = newKey()
-    const asked = { role: 'gateway' as const, name, nodeId: null, hosts: [] }
+    const requested = { role: 'gateway' as const, name, nodeId: null, hosts: [] }
     const agent = this.#agentOf(() => by.pair, origin, { keepAlive: false })
     const response = await postJson(
       { origin, agent, token: by.token },
       {
         path: '/v1/enrolments',
-        body: signEnrolment(asked, keys),
+        body: signEnrolment(requested, keys),
         silenceMs: REPORT_RESPONSE_MS_MAX,
         responseBytesMax: RESPONSE_BYTES_MAX,
       },
     )
     const key = keys.privateKey.export({ type: 'pkcs8', format: 'pem' })
-    const pair = pairOf(key, certificateIn(response))
+    const pair = buildPair(key, certificateIn(response))
     if (pair === null)
       throw new RaftwayError('PEER_REFUSED', 'the node responded with no certificate')
     this.#pairs = this.#pair === null ? [pair] : [pair, this.#pair]
@@ -310,9 +310,9 @@ export function newKey(): { readonly publicKey: KeyObject; readonly privateKey: 
 }
 
 /** Combines a certificate with its key. Null if they do not match. */
-function pairOf(key: string, cert: string): ClientPair | null {
+function buildPair(key: string, cert: string): ClientPair | null {
   const certificate = readCertificate(cert)
-  const identity = certificate === null ? null : identityOf(certificate)
+  const identity = certificate === null ? null : readIdentity(certificate)
   if (certificate === null || identity === null) return null
   try {
     if (!createPublicKey(createPrivateKey(key)).equals(certificate.publicKey)) return null
@@ -344,7 +344,7 @@ async function readPairs(dataDir: string, name: string): Promise<readonly Client
   const text = await readFile(join(dataDir, 'gateway.pem'), 'utf8').catch(() => '')
   return text.split(/(?=-----BEGIN PRIVATE KEY-----)/).flatMap((both) => {
     const end = both.indexOf(KEY_END) + KEY_END.length
-    const pair = pairOf(both.slice(0, end), both.slice(end))
+    const pair = buildPair(both.slice(0, end), both.slice(end))
     return pair?.name === name ? [pair] : []
   })
 }

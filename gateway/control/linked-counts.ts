@@ -51,6 +51,6 @@ export class LinkedCounts {
     const sum = new CountSum()
     for (const counted of counts) sum.add(counted)
     for (const counted of own) sum.subtract(counted)
-    return sum.take()
+    return sum.drain()
   }
 }

@@ -4,26 +4,26 @@ import { isCounted, SHARED_ALGORITHMS } from '#shared/protocols/count-sum.ts'
 import type { LinkLine } from '#shared/protocols/link-protocol.ts'
 import type { CounterName, ReadingRequest } from '#shared/protocols/reading-protocol.ts'
 import type { UsageResponse, UsageTotal } from '#shared/protocols/usage-protocol.ts'
-import { membersOf, tryParseJson } from '#shared/text/json.ts'
+import { asObject, tryParseJson } from '#shared/text/json.ts'
 
 // Validated by hand, because gateways do not load the schemas. Another program or a later release may respond at a
 // node's address.
 
 /** Reads a node's response to reported counts. Null if it is invalid. */
 export function readCountsResponse(response: unknown): CountsResponse | null {
-  const { seed, counts } = membersOf(response)
+  const { seed, counts } = asObject(response)
   return isSeed(seed) && Array.isArray(counts) && counts.every(isCounted) ? { seed, counts } : null
 }
 
 /** Reads a node's response to reported quota use. Null if it is invalid. */
 export function readUsageResponse(response: unknown): UsageResponse | null {
-  const { totals } = membersOf(response)
+  const { totals } = asObject(response)
   return Array.isArray(totals) && totals.every(isTotal) ? { totals } : null
 }
 
 /** Reads a line of a link. Null if it is invalid, or if this release does not know it. */
 export function readLinkLine(line: unknown): LinkLine | null {
-  const { link, id, status, own, body } = membersOf(line)
+  const { link, id, status, own, body } = asObject(line)
   if (link === 'response' && typeof id === 'number' && typeof status === 'number')
     return { link, id, status, body }
   if (link === 'packed' && typeof body === 'string') return { link, body }
@@ -45,7 +45,7 @@ const REFUSAL_CHARS_MAX = 1_024
 
 /** Formats an error response for the log: `401 UNAUTHENTICATED: The token was revoked.` */
 export function refusalText(status: number, text: string): string {
-  const { code, detail } = membersOf(tryParseJson(text))
+  const { code, detail } = asObject(tryParseJson(text))
   return isText(code) && isText(detail)
     ? `${status} ${code}: ${detail}`
     : `${status} ${text.slice(0, REFUSAL_CHARS_MAX)}`
@@ -58,7 +58,7 @@ export function isRefusedFor(status: number): boolean {
 
 /** Reads a node's request for counters. Null if it is invalid, or if this release does not know such counters. */
 export function readReadingRequest(line: unknown): ReadingRequest | null {
-  const { type, ask, counters } = membersOf(line)
+  const { type, ask, counters } = asObject(line)
   return type === 'read-counters' &&
     typeof ask === 'string' &&
     Array.isArray(counters) &&
@@ -68,7 +68,7 @@ export function readReadingRequest(line: unknown): ReadingRequest | null {
 }
 
 function isCounterName(value: unknown): value is CounterName {
-  const { limit, bucket, key } = membersOf(value)
+  const { limit, bucket, key } = asObject(value)
   return (
     isCountedLimit(limit) && typeof bucket === 'string' && Array.isArray(key) && key.every(isText)
   )
@@ -78,7 +78,7 @@ const ALGORITHMS: readonly unknown[] = [undefined, ...SHARED_ALGORITHMS, 'concur
 const SCOPES: readonly unknown[] = [undefined, 'worker', 'gateway', 'cluster']
 
 function isCountedLimit(value: unknown): value is CounterName['limit'] {
-  const { name, limit, windowMs = 1, burst = 0, algorithm, scope } = membersOf(value)
+  const { name, limit, windowMs = 1, burst = 0, algorithm, scope } = asObject(value)
   return (
     isText(name) &&
     isAtLeast(limit, 0) &&
@@ -98,7 +98,7 @@ function isSeed(value: unknown): value is CountsResponse['seed'] {
 }
 
 function isTotal(value: unknown): value is UsageTotal {
-  const { consumer, quota, startMs, used } = membersOf(value)
+  const { consumer, quota, startMs, used } = asObject(value)
   return (
     typeof consumer === 'string' &&
     typeof quota === 'string' &&

@@ -20,11 +20,11 @@ export type NodeCluster = {
  * Shortest interval between requests. The first one comes after a random part of it, so that not all gateways switch at
  * once.
  */
-const ASK_MS = 500
+const QUERY_MS = 500
 /** Without a leader, all gateways poll, each time on new connections. A large fleet must not prevent an election. */
-const SPREADS_BETWEEN_ASKS = 4
+const SPREADS_BETWEEN_PROBES = 4
 /** How often a gateway that watches a remote node asks whether a local one is ready. */
-const ASK_LOCAL_MS = 3_000
+const PROBE_LOCAL_MS = 3_000
 const RESPONSE_MS_MAX = 1_000
 
 /** The nodes to ask. `onFound` gets the index of the first ready one in `urls`. */
@@ -61,35 +61,35 @@ export class ReadyNodeSearch {
     const ask = (): void => {
       search.timer = setTimeout(
         ask,
-        Math.max(ASK_MS, SPREADS_BETWEEN_ASKS * spreadMs * Math.random()),
+        Math.max(QUERY_MS, SPREADS_BETWEEN_PROBES * spreadMs * Math.random()),
       )
-      this.#askOthers(watched, search)
+      this.#probeOthers(watched, search)
     }
-    const firstMs = Math.max(ASK_MS, spreadMs) * Math.random()
+    const firstMs = Math.max(QUERY_MS, spreadMs) * Math.random()
     const search: Search = { goal: 'ready', timer: setTimeout(ask, firstMs) }
     this.#search = search
   }
 
   /** Queries the other nodes once, because the watched node has too many gateways. Accepts only a node with spare capacity. */
-  lookForRoom(watched: number): void {
+  searchForCapacity(watched: number): void {
     if (this.#search !== null) return
     const search: Search = { goal: 'room', timer: setTimeout(() => this.end(), RESPONSE_MS_MAX) }
     this.#search = search
-    this.#askOthers(watched, search)
+    this.#probeOthers(watched, search)
   }
 
   /** Ends any other search. If the watched node is in another region, polls the local nodes until one is ready. */
-  lookForLocal(watched: number): void {
+  searchForLocal(watched: number): void {
     this.end()
     const { localCount } = this.#dependencies
     if (localCount === 0 || watched < localCount) return
     const ask = (): void => {
-      search.timer = setTimeout(ask, ASK_LOCAL_MS)
-      this.#askOthers(watched, search)
+      search.timer = setTimeout(ask, PROBE_LOCAL_MS)
+      this.#probeOthers(watched, search)
     }
     const search: Search = {
       goal: 'local',
-      timer: setTimeout(ask, ASK_LOCAL_MS * (1 + Math.random())),
+      timer: setTimeout(ask, PROBE_LOCAL_MS * (1 + Math.random())),
     }
     this.#search = search
   }
@@ -100,7 +100,7 @@ export class ReadyNodeSearch {
   }
 
   /** Queries one node, which needs no credentials. Calls `onReady` only if the node is ready. */
-  ask(origin: string, onReady: (node: ReadyNode) => void): void {
+  probe(origin: string, onReady: (node: ReadyNode) => void): void {
     const agent = this.#dependencies.agent(origin)
     const request = controlRequest({
       origin,
@@ -129,17 +129,17 @@ export class ReadyNodeSearch {
     request.end()
   }
 
-  #askOthers(watched: number, search: Search): void {
+  #probeOthers(watched: number, search: Search): void {
     const { urls, localCount } = this.#dependencies
     // Only a node that is out of sync is a reason to leave the region.
     const candidates = localCount > 0 && search.goal !== 'ready' ? urls.slice(0, localCount) : urls
     const others = candidates.map((_, at) => at).filter((at) => at !== watched)
     // One address may lead to several nodes, behind a load balancer.
-    for (const at of others.length === 0 ? [watched] : others) this.#ask(at, search)
+    for (const at of others.length === 0 ? [watched] : others) this.#probeNode(at, search)
   }
 
-  #ask(at: number, search: Search): void {
-    this.ask(this.#dependencies.urls[at] ?? '', ({ hasRoom, cluster }) => {
+  #probeNode(at: number, search: Search): void {
+    this.probe(this.#dependencies.urls[at] ?? '', ({ hasRoom, cluster }) => {
       if (this.#search !== search || (search.goal === 'room' && !hasRoom)) return
       if (cluster !== null && !this.#dependencies.mayFollow(cluster)) return
       this.end()

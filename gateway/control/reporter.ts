@@ -9,7 +9,7 @@ import type { ControlAccess } from './control-access.ts'
 import { controlRequest } from './control-request.ts'
 import type { LinkResponse, NodeLink } from './node-link.ts'
 import { readFleetSize, refusalText } from './node-responses.ts'
-import { membersOf } from '#shared/text/json.ts'
+import { asObject } from '#shared/text/json.ts'
 
 /** Bytes of an error response to keep for the log. */
 const REFUSAL_BYTES_MAX = 4_096
@@ -106,7 +106,7 @@ export class Reporter {
   }
 
   /** Notifies the node that this gateway has stopped. Resolves when the node has responded, or after a short time. */
-  async sayStopped(): Promise<void> {
+  async reportStopped(): Promise<void> {
     if (this.#node === null || this.#latest === null) return
     this.#latest = { ...this.#latest, status: 'stopped' }
     const { promise, resolve } = Promise.withResolvers<void>()
@@ -151,22 +151,22 @@ export class Reporter {
     }
     const call = node.link?.call({ link: 'report', body: report }, REPORT_RESPONSE_MS_MAX) ?? null
     if (call === null) this.#post(node, report, finish)
-    // `#outcomeOf` never rejects.
-    else void this.#outcomeOf(call, node, report).then(finish)
+    // `#sendReport` never rejects.
+    else void this.#sendReport(call, node, report).then(finish)
   }
 
-  async #outcomeOf(
+  async #sendReport(
     call: Promise<LinkResponse>,
     node: WatchedNode,
     report: GatewayReport,
   ): Promise<ReportFailure | null> {
     try {
       const { status, body } = await call
-      this.noteFleetSize(membersOf(body)['gateways'])
+      this.noteFleetSize(asObject(body)['gateways'])
       if (status < 300) node.confirmed = report
       return failureOfResponse(status, JSON.stringify(body ?? null))
     } catch (error) {
-      const { reason, isSilence } = failureOf(error)
+      const { reason, isSilence } = toFailure(error)
       // The response may wait behind a large snapshot.
       const isQuiet = (node.link?.silentMs ?? 0) > REPORT_RESPONSE_MS_MAX / 2
       return { reason, isSilence: isSilence && isQuiet }
@@ -188,12 +188,12 @@ export class Reporter {
       this.noteFleetSize(response.headers[FLEET_SIZE_HEADER])
       readResponse(response, done)
     })
-    request.on('error', (error) => done(failureOf(error)))
+    request.on('error', (error) => done(toFailure(error)))
     request.end(body)
   }
 }
 
-function failureOf(error: unknown): ReportFailure {
+function toFailure(error: unknown): ReportFailure {
   return { reason: describeError(error), isSilence: isRaftwayError(error, 'TIMEOUT') }
 }
 
@@ -207,6 +207,6 @@ function readResponse(response: IncomingMessage, done: Done): void {
   response.on('data', (piece: Buffer) => {
     if (text.length < REFUSAL_BYTES_MAX) text += piece.toString('utf8')
   })
-  response.on('error', (error) => done(failureOf(error)))
+  response.on('error', (error) => done(toFailure(error)))
   response.on('end', () => done(failureOfResponse(response.statusCode ?? 0, text)))
 }

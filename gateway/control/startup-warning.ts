@@ -1,6 +1,6 @@
 import type { Logger } from '#shared/logger.ts'
 
-const TOLD_AFTER_MS = 3_000
+const WARN_AFTER_MS = 3_000
 
 /** State of the attempts to get a config. */
 export type StartupWarningDependencies = {
@@ -15,11 +15,11 @@ export type StartupWarningDependencies = {
 export class StartupWarning {
   readonly #dependencies: StartupWarningDependencies
   readonly #timer: NodeJS.Timeout
-  readonly #told = new Set<string>()
+  readonly #reported = new Set<string>()
 
   constructor(dependencies: StartupWarningDependencies) {
     this.#dependencies = dependencies
-    this.#timer = setInterval(() => this.#tell(), TOLD_AFTER_MS)
+    this.#timer = setInterval(() => this.#warn(), WARN_AFTER_MS)
     this.#timer.unref()
   }
 
@@ -28,11 +28,11 @@ export class StartupWarning {
     clearInterval(this.#timer)
   }
 
-  #tell(): void {
+  #warn(): void {
     const dependencies = this.#dependencies
     const fields = dependencies.why()
-    if (this.#told.has(fields.reason)) return
-    this.#told.add(fields.reason)
+    if (this.#reported.has(fields.reason)) return
+    this.#reported.add(fields.reason)
     const text = dependencies.hasConfig()
       ? 'no node has sent a config yet; serving the previous one'
       : 'no config has been received yet: every request gets 503'

@@ -81,11 +81,11 @@ async function readBody(response: IncomingMessage) {
     isComplete = false
   }
   const bytes = Buffer.concat(chunks).subarray(0, TEST_RESPONSE_BYTES_MAX)
-  return { body: textOf(bytes, { stream: !isComplete }), bodyBytes: bytes.length, isComplete }
+  return { body: decodeText(bytes, { stream: !isComplete }), bodyBytes: bytes.length, isComplete }
 }
 
 /** `stream`: the bytes may end within a character. */
-function textOf(bytes: Buffer, options: { readonly stream: boolean }): string | null {
+function decodeText(bytes: Buffer, options: { readonly stream: boolean }): string | null {
   try {
     return bytes.includes(0)
       ? null

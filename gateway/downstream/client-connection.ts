@@ -151,14 +151,14 @@ export class ClientConnection {
   startBody(): void {
     this.#isBodyWanted = true
     this.#awaitBody()
-    if (!this.#isConsuming) this.#goOn()
+    if (!this.#isConsuming) this.#resumeReading()
   }
 
   resumeBody(): void {
     if (!this.#isBodyPaused) return
     this.#isBodyPaused = false
     this.#awaitBody()
-    if (!this.#isConsuming) this.#goOn()
+    if (!this.#isConsuming) this.#resumeReading()
   }
 
   flush(): void {
@@ -183,7 +183,7 @@ export class ClientConnection {
     this.#isBodyWanted = true
     this.#isBodyPaused = false
     this.#deadline.set(Math.min(this.#dependencies.bounds.idleMs, CLIENT_LINGER_MS_MAX))
-    if (!this.#isConsuming) this.#goOn()
+    if (!this.#isConsuming) this.#resumeReading()
   }
 
   /** Writes the head of the response, then hands the socket over. */
@@ -267,7 +267,7 @@ export class ClientConnection {
   }
 
   /** Continues with the held bytes, then with new ones. */
-  #goOn(): void {
+  #resumeReading(): void {
     const held = this.#held
     this.#held = null
     if (held !== null) this.#consume(held, held.length)
@@ -349,13 +349,13 @@ export class ClientConnection {
       this.#refuseBody(body.refusal ?? UNCLEAR)
       return end
     }
-    if (event === BODY.PIECE) this.#takePiece(exchange, bytes)
+    if (event === BODY.PIECE) this.#handleBodyChunk(exchange, bytes)
     // Report the end in the same turn as the last byte, whatever follows it.
-    if (body.isDone && this.#step === 'serving') this.#takeEnd(exchange)
+    if (body.isDone && this.#step === 'serving') this.#handleBodyEnd(exchange)
     return body.at
   }
 
-  #takePiece(exchange: Http1Exchange | null, bytes: Buffer): void {
+  #handleBodyChunk(exchange: Http1Exchange | null, bytes: Buffer): void {
     const { start, end } = this.#body
     const handler = exchange?.handler ?? null
     if (handler === null) return
@@ -367,7 +367,7 @@ export class ClientConnection {
     }
   }
 
-  #takeEnd(exchange: Http1Exchange | null): void {
+  #handleBodyEnd(exchange: Http1Exchange | null): void {
     const handler = exchange?.handler ?? null
     this.#isBodyWanted = false
     if (handler === null) {
@@ -384,7 +384,7 @@ export class ClientConnection {
     this.#exchange = null
     // TLS must still send its closing alert.
     if (!this.head.isPersistent && this.tls === null && this.#isAllTaken) {
-      writeAtEndOfTurn({ onDue: () => this.#closeAsAsked() })
+      writeAtEndOfTurn({ onDue: () => this.#closeOnRequest() })
       return
     }
     if (this.#closes || (this.#isHalfClosed && this.#isAllTaken)) {
@@ -394,14 +394,15 @@ export class ClientConnection {
     this.#step = 'head'
     this.#reader.reset()
     this.#deadline.set(this.#dependencies.keepAlive.ms)
-    if (!this.#isConsuming && (this.#held !== null || this.#socket.isPaused())) this.#goOn()
+    if (!this.#isConsuming && (this.#held !== null || this.#socket.isPaused()))
+      this.#resumeReading()
   }
 
   /**
    * The client asked to close, and sent nothing after its request, so closing causes no reset (RFC 9112 9.6). If the system
    * has taken the whole response, there is nothing to wait for. That saves a fifth of such a request (test/bench/sidecar.ts).
    */
-  #closeAsAsked(): void {
+  #closeOnRequest(): void {
     if (this.#step === 'gone') return
     this.output.write()
     if (this.#isWriting || !this.#isAllTaken) this.#linger()
@@ -461,7 +462,7 @@ export class ClientConnection {
       else if (this.#step === 'head') this.#deadline.set(this.#dependencies.keepAlive.ms)
       else if (!this.#isBodyWanted || this.#isBodyPaused) this.#deadline.clear()
     }
-    if (this.#step === 'head') this.#goOn()
+    if (this.#step === 'head') this.#resumeReading()
     else this.#exchange?.handler?.onDrain()
   }
 

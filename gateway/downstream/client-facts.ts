@@ -1,5 +1,5 @@
 import type { HostCache } from './host-cache.ts'
-import { clientOf, isSecure, proxiedPort, type TrustedProxies } from './trusted-proxies.ts'
+import { resolveClient, isSecure, proxiedPort, type TrustedProxies } from './trusted-proxies.ts'
 import type { Fields } from '#shared/http1/fields.ts'
 import type { ExchangeClient, TlsFacts } from '../http/exchange.ts'
 import { hasBorrowedAddress } from '../http/relayed.ts'
@@ -42,7 +42,7 @@ const client: { -readonly [Name in keyof ExchangeClient]: ExchangeClient[Name] }
 
 /** Describes the client of a request with these header fields. The next call overwrites the result. */
 export function describeClient(connection: ConnectionFacts, fields: Fields): ExchangeClient {
-  const address = clientOf(connection, fields)
+  const address = resolveClient(connection, fields)
   const isTls = isSecure(connection, fields)
   client.clientAddress = address
   client.peerAddress = connection.clientAddress

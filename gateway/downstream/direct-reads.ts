@@ -49,9 +49,9 @@ export class DirectReads {
    * Node does not allow it.
    */
   static of(socket: Socket): DirectReads | null {
-    onReadKeys ??= onReadKeysOf(socket)
+    onReadKeys ??= findOnReadKeys(socket)
     const handle: unknown = Reflect.get(socket, '_handle')
-    if (onReadKeys === null || !takesBuffer(handle) || socket.readableLength > 0) return null
+    if (onReadKeys === null || !acceptsBuffer(handle) || socket.readableLength > 0) return null
     const reads = new DirectReads(socket)
     Reflect.set(socket, onReadKeys.buffer, READ_BUFFER)
     Reflect.set(socket, onReadKeys.callback, reads.#onRead)
@@ -60,14 +60,14 @@ export class DirectReads {
   }
 }
 
-function onReadKeysOf(socket: Socket): OnReadKeys | null {
+function findOnReadKeys(socket: Socket): OnReadKeys | null {
   const keys = Object.getOwnPropertySymbols(socket)
   const buffer = keys.find(({ description }) => description === 'kBuffer')
   const callback = keys.find(({ description }) => description === 'kBufferCb')
   return buffer === undefined || callback === undefined ? null : { buffer, callback }
 }
 
-function takesBuffer(handle: unknown): handle is { useUserBuffer(buffer: Buffer): void } {
+function acceptsBuffer(handle: unknown): handle is { useUserBuffer(buffer: Buffer): void } {
   if (typeof handle !== 'object' || handle === null) return false
   return 'useUserBuffer' in handle && typeof handle.useUserBuffer === 'function'
 }

@@ -5,7 +5,7 @@ import type { Deadline, Deadlines } from '../base/deadlines.ts'
  * Result of inspecting the first bytes. Undecided: try again once `needed` bytes have arrived in total. Decided: the first `taken`
  * bytes are consumed.
  */
-type Look =
+type Inspection =
   | { readonly isDecided: false; readonly needed: number }
   | { readonly isDecided: true; readonly taken: number }
 
@@ -14,7 +14,7 @@ type FirstBytesDependencies = {
   /** Time limit for the decision. */
   readonly withinMs: number
   /** Inspects all bytes received so far. Must limit `needed`. */
-  readonly look: (bytes: Buffer) => Look
+  readonly inspect: (bytes: Buffer) => Inspection
   /** Decided. The socket is paused, and first returns the bytes that were not consumed. */
   readonly onDecided: () => void
   /** Not decided: the client disconnected, closed its side, or was too slow. The socket belongs to the owner again. */
@@ -47,16 +47,16 @@ export class FirstBytes {
   }
 
   onDeadline(): void {
-    this.#giveUp('late')
+    this.#abort('late')
   }
 
-  readonly #onGone = (): void => this.#giveUp('gone')
+  readonly #onGone = (): void => this.#abort('gone')
 
   readonly #onData = (bytes: Buffer): void => {
     this.#keep(bytes)
     if (this.#length < this.#needed) return
     const kept = this.#bytes.subarray(0, this.#length)
-    const look = this.#dependencies.look(kept)
+    const look = this.#dependencies.inspect(kept)
     if (!look.isDecided) {
       this.#needed = look.needed
       return
@@ -79,7 +79,7 @@ export class FirstBytes {
     this.#length = length
   }
 
-  #giveUp(reason: 'gone' | 'late'): void {
+  #abort(reason: 'gone' | 'late'): void {
     this.#leave()
     if (this.#length > 0 && !this.#socket.destroyed && reason === 'late') {
       this.#socket.unshift(this.#bytes.subarray(0, this.#length))

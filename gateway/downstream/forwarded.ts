@@ -34,7 +34,7 @@ export function clientBehind(
  * Reads `X-Forwarded-Proto` of a trusted peer. The last value counts, since the peer added it itself. Null: neither
  * http nor https.
  */
-export function saysHttps(value: string): boolean | null {
+export function indicatesHttps(value: string): boolean | null {
   const proto = value
     .slice(value.lastIndexOf(',') + 1)
     .trim()
@@ -60,10 +60,10 @@ function bareAddress(text: string): string {
  */
 function forwardedHops(value: string): readonly string[] {
   // Empty list elements do not count (RFC 9110 5.6.1).
-  return listElements(value).flatMap((element) => (element === '' ? [] : hopOf(element)))
+  return listElements(value).flatMap((element) => (element === '' ? [] : parseHop(element)))
 }
 
-function hopOf(element: string): string {
+function parseHop(element: string): string {
   let hop: string | null = null
   let at = 0
   while (at < element.length) {

@@ -6,7 +6,7 @@ import type { ServeExchange } from '../http/exchange.ts'
 import { headBounds } from '#shared/http1/head-bounds.ts'
 import { keepAliveLines } from '#shared/http1/serialise.ts'
 import type { ClientCount } from '../base/metrics/client-count.ts'
-import { takeProxyHeader } from './proxy-intake.ts'
+import { consumeProxyHeader } from './proxy-intake.ts'
 import type { ProxyProtocol, TrustedProxies } from './trusted-proxies.ts'
 import type { TlsAcceptor } from './tls/tls-acceptor.ts'
 import { ClientConnection } from './client-connection.ts'
@@ -17,8 +17,8 @@ import { Http2Connection } from './http2-connection.ts'
 import type { Http2Dependencies } from './http2-dependencies.ts'
 import { ListeningPort, type ListenAddress } from './listening-port.ts'
 
-/** Clients are notified that their connections will close after 1/DRAIN_TELL_SHARE of that time. */
-const DRAIN_TELL_SHARE = 10
+/** Clients are notified that their connections will close after 1/DRAIN_NOTICE_SHARE of that time. */
+const DRAIN_NOTICE_SHARE = 10
 /** How long a client has to receive its last response after the drain time. */
 const DRAIN_LAST_REPLY_MS = 1_000
 /** How much longer a connection stays open than the client was told. */
@@ -119,14 +119,14 @@ export class Http1Listener {
     // The header keeps its longer time. With `timeout=1`, undici reconnects immediately, while the port is closing.
     this.#keepAlive.ms = Math.min(this.#keepAlive.ms, idleMs)
     const timers = [
-      setTimeout(() => this.#announceEnd(), quietMs / DRAIN_TELL_SHARE),
+      setTimeout(() => this.#announceEnd(), quietMs / DRAIN_NOTICE_SHARE),
       // Processes requests that have already arrived in this turn.
       setTimeout(() => setImmediate(() => this.#closeIdle()), idleMs),
       setTimeout(() => this.#lastCall(), drainMs - quietMs),
       setTimeout(() => this.#cutOff(), drainMs),
       setTimeout(() => this.#closeAll(), drainMs + DRAIN_LAST_REPLY_MS),
     ]
-    await this.#port.takeBacklog(quietMs / DRAIN_TELL_SHARE / 2)
+    await this.#port.drainBacklog(quietMs / DRAIN_NOTICE_SHARE / 2)
     const closed = this.#port.close()
     onPortClosed?.()
     await closed
@@ -180,7 +180,7 @@ export class Http1Listener {
     }
     this.#clients.opened()
     socket.once('close', this.#onSocketClosed)
-    const address = addressOf(socket)
+    const address = remoteAddress(socket)
     if (this.#proxyProtocol === 'off') this.#begin(socket, address)
     else if (this.#dependencies.trusted?.networks.hasText(address) === true)
       this.#read(socket, address)
@@ -192,7 +192,7 @@ export class Http1Listener {
   #read(socket: Socket, address: string): void {
     this.#beginning.add(socket)
     socket.on('error', () => {})
-    takeProxyHeader(socket, {
+    consumeProxyHeader(socket, {
       deadlines: this.#dependencies.deadlines,
       isOptional: this.#proxyProtocol === 'accept',
       onTaken: (endpoints) => {
@@ -225,7 +225,7 @@ export class Http1Listener {
       return
     }
     this.#perAddress.set(address, ofAddress + 1)
-    const client = { address, isProxied: address !== addressOf(socket), tls: null }
+    const client = { address, isProxied: address !== remoteAddress(socket), tls: null }
     if (this.#tls === null) this.#serve(socket, client)
     else this.#handshake(this.#tls, socket, client)
   }
@@ -270,7 +270,7 @@ export class Http1Listener {
 }
 
 /** Returns the remote address. IPv4 addresses are not mapped to IPv6. */
-function addressOf(socket: Socket): string {
+function remoteAddress(socket: Socket): string {
   const address = socket.remoteAddress ?? ''
   return address.startsWith('::ffff:') ? address.slice(7) : address
 }

@@ -17,8 +17,8 @@ import { Http2Exchange } from './http2-exchange.ts'
 import type { Http2Dependencies } from './http2-dependencies.ts'
 import {
   readHttp2Request,
-  requestLineOf,
-  rpcRequestOf,
+  extractRequestLine,
+  readRpcRequest,
   type Http2Refusal,
 } from './http2-request.ts'
 import { addLines } from '../http/http2/outgoing-fields.ts'
@@ -57,7 +57,7 @@ export class Http2Connection implements EngineEvents {
   /** The client has sent something since the last idle check. */
   #isHeard = false
   /** An idle check has sent a PING. */
-  #isAsked = false
+  #isRequested = false
 
   /** Takes over the socket. Pass the bytes that were already read to `onBytes`. */
   constructor(
@@ -165,9 +165,9 @@ export class Http2Connection implements EngineEvents {
   ): void {
     const reply = messageReply(refusal)
     const requestId = this.#dependencies.nextRequestId()
-    const line = head === null ? null : requestLineOf(head)
+    const line = head === null ? null : extractRequestLine(head)
     this.#dependencies.onRefused(line && refusedRequest(this.client, reply, { requestId, ...line }))
-    const sent = head === null ? reply : rpcReply(rpcRequestOf(head), reply)
+    const sent = head === null ? reply : rpcReply(readRpcRequest(head), reply)
     const fields = [':status', String(sent.status), 'content-length', String(sent.body.length)]
     addLines(fields, replyLines(sent, requestId))
     // RFC 9113 8.1.1: a malformed request is a stream error, and a response may come first.
@@ -180,7 +180,7 @@ export class Http2Connection implements EngineEvents {
   }
 
   onRequest(stream: Http2Stream, head: RawFields, isEnd: boolean): void {
-    this.#isAsked = false
+    this.#isRequested = false
     this.#deadline.set(this.idleMs)
     this.#requests += 1
     if (this.#requests >= this.#dependencies.bounds.requestsMax) this.endSoon()
@@ -221,7 +221,7 @@ export class Http2Connection implements EngineEvents {
   onDeadline(): void {
     if (this.#step === 'ended') this.destroy()
     else if (this.isIdle) this.close()
-    else this.#look()
+    else this.#checkLiveness()
   }
 
   #onGrpc(): void {
@@ -266,15 +266,15 @@ export class Http2Connection implements EngineEvents {
    * Checks whether a silent client is still connected. A client that waits for a response need not send anything, so it gets a PING
    * first (RFC 9113 6.7). Any received byte counts as a sign of life: on a slow line, earlier data comes before the PING response.
    */
-  #look(): void {
+  #checkLiveness(): void {
     if (this.#isHeard) {
       this.#isHeard = false
-      this.#isAsked = false
+      this.#isRequested = false
       this.#deadline.set(this.idleMs)
-    } else if (this.#isAsked) {
+    } else if (this.#isRequested) {
       this.destroy()
     } else {
-      this.#isAsked = true
+      this.#isRequested = true
       this.#engine.ping()
       this.#deadline.set(this.#dependencies.bounds.headMs)
     }

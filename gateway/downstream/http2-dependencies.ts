@@ -22,7 +22,7 @@ const ABUSE_COUNTERS: Readonly<Record<Abuse, Counter>> = {
 }
 
 /** Returns the dependencies for both listeners of a worker. Null: that listener speaks only HTTP/1.1. */
-export function http2DependenciesOf(
+export function createHttp2Dependencies(
   mode: Http2Mode,
   counts: CounterSink,
 ): { readonly http: Http2Dependencies | null; readonly https: Http2Dependencies | null } {

@@ -2,7 +2,7 @@ import { assert } from '#shared/assert.ts'
 import { ERROR, PAYLOAD_BYTES_MAX, type RawFields } from '../http/http2/frames.ts'
 import type { CloseCause, Http2Stream, StreamHandler } from '../http/http2/stream.ts'
 import { CLIENT_DROPPED_BYTES_MAX, CLIENT_LINGER_MS } from '../base/limits.ts'
-import { duplexOf } from '../http/http2/stream-duplex.ts'
+import { toDuplex } from '../http/http2/stream-duplex.ts'
 import type { Deadline, Deadlines } from '../base/deadlines.ts'
 import { HttpExchange, type ByteStream, type ExchangeHandler } from '../http/exchange.ts'
 import { isGrpc } from '../http/grpc.ts'
@@ -104,7 +104,7 @@ export class Http2Exchange extends HttpExchange implements StreamHandler {
       if (!this.isBodyUncertain) return
       this.#hasSentContinue = true
     }
-    this.#stream.sendHeaders(headOf(status, lines), false)
+    this.#stream.sendHeaders(buildHead(status, lines), false)
   }
 
   start(status: number, lines: string, length: number | null): void {
@@ -113,7 +113,7 @@ export class Http2Exchange extends HttpExchange implements StreamHandler {
     this.#isStarted = true
     this.#hasLength = length !== null
     // nghttp2 refuses a status above 599. Clients must treat such a status as a 5xx (RFC 9110 15).
-    this.#head = headOf(status > 599 ? 500 : status, lines)
+    this.#head = buildHead(status > 599 ? 500 : status, lines)
     if (length !== null && status !== 204) this.#head.push('content-length', String(length))
     if (this.#isGrpc) this.#deadline?.clear()
     const hasNoBody = status === 204 || status === 205 || status === 304 || this.method === 'HEAD'
@@ -152,11 +152,11 @@ export class Http2Exchange extends HttpExchange implements StreamHandler {
   switchProtocols(lines: string): ByteStream {
     this.#isOver = true
     this.#deadline?.remove()
-    const head = headOf(200, lines)
+    const head = buildHead(200, lines)
     const at = head.indexOf(NO_ACCEPT)
     if (at !== -1) head.splice(at, 2)
     this.#stream.sendHeaders(head, false)
-    return duplexOf(this.#stream)
+    return toDuplex(this.#stream)
   }
 
   abort(): void {
@@ -264,7 +264,7 @@ export class Http2Exchange extends HttpExchange implements StreamHandler {
   }
 }
 
-function headOf(status: number, lines: string): string[] {
+function buildHead(status: number, lines: string): string[] {
   const head = [':status', String(status)]
   addLines(head, lines)
   return head

@@ -48,7 +48,7 @@ export function readHttp2Request(
   cache: HostCache,
 ): Http2Request | Http2Refusal {
   const pseudo = pseudoFields(raw)
-  const fault = faultOf(pseudo, bounds)
+  const fault = findFault(pseudo, bounds)
   if (fault !== null) return fault
   const method = pseudo.method ?? ''
   const isWebSocket = method === 'CONNECT'
@@ -58,7 +58,7 @@ export function readHttp2Request(
   if (length === null) return malformed(BAD_LENGTH)
   if (isEnd && length !== undefined && length > 0) return malformed(NO_BODY)
   if (isWebSocket && hasTwoKeys(fields)) return refused(UNEXPECTED_KEY)
-  const target = targetOf(pseudo, fields, cache)
+  const target = parseTarget(pseudo, fields, cache)
   if (isRefusal(target)) return refused(target)
   const expectation = fields.get('expect')
   if (expectation !== undefined && expectation.toLowerCase() !== '100-continue') {
@@ -81,7 +81,7 @@ export function refusalOfFields(refusal: Refusal): Http2Refusal {
 }
 
 /** Returns the access record's values for a refused head. A part that is not safe to print is empty. */
-export function requestLineOf(raw: RawFields): {
+export function extractRequestLine(raw: RawFields): {
   readonly protocol: 'HTTP/2'
   readonly method: string
   readonly target: string
@@ -95,8 +95,8 @@ export function requestLineOf(raw: RawFields): {
 }
 
 /** Reads what identifies an RPC client from a head that was refused. */
-export function rpcRequestOf(raw: RawFields): RpcRequest {
-  const { protocol, method, target } = requestLineOf(raw)
+export function readRpcRequest(raw: RawFields): RpcRequest {
+  const { protocol, method, target } = extractRequestLine(raw)
   const header = (name: string) => raw.find((_, at) => at % 2 === 1 && raw[at - 1] === name)
   return { protocol, method, query: target.split('?')[1] ?? '', header }
 }
@@ -143,7 +143,7 @@ function pseudoFields(raw: RawFields): PseudoFields {
 }
 
 /** RFC 9113 8.3.1 and 8.5, RFC 8441 4. */
-function faultOf(pseudo: PseudoFields, bounds: HeadBounds): Http2Refusal | null {
+function findFault(pseudo: PseudoFields, bounds: HeadBounds): Http2Refusal | null {
   const { method, scheme, path, protocol } = pseudo
   if (!pseudo.isInOrder) return malformed(BAD_PSEUDO_FIELD)
   if (!isMethod(method)) return malformed(NO_METHOD)
@@ -160,7 +160,11 @@ function faultOf(pseudo: PseudoFields, bounds: HeadBounds): Http2Refusal | null 
   return path.length > bounds.targetBytesMax ? refused(bounds.longTarget) : null
 }
 
-function targetOf(pseudo: PseudoFields, fields: Fields, cache: HostCache): RequestTarget | Refusal {
+function parseTarget(
+  pseudo: PseudoFields,
+  fields: Fields,
+  cache: HostCache,
+): RequestTarget | Refusal {
   const method = pseudo.method ?? ''
   const host = fields.get('host')
   const authority = pseudo.authority ?? host ?? ''

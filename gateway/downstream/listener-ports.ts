@@ -1,6 +1,6 @@
 import { describeError } from '#shared/errors.ts'
 import type { ListenerDefinition } from '#shared/routing/listeners.ts'
-import type { Quarantined } from '#shared/routing/types.ts'
+import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { DrainTimes, Http1Listener } from './http1.ts'
 import { queueOnPort } from './listening-port.ts'
 import { PORT_RETRY_MS, whyNotOpen, type PortRules } from './streams/port-rules.ts'
@@ -66,7 +66,7 @@ export class ListenerPorts {
   }
 
   /** Listeners whose port is not open, with the reason. */
-  get quarantined(): readonly Quarantined[] {
+  get quarantined(): readonly QuarantinedDefinition[] {
     return [...this.#definitions.values()].flatMap((definition) => {
       const reason = this.#whyNot(definition) ?? this.#failures.get(definition.spec.port)
       return reason === undefined ? [] : [{ kind: 'Listener', name: definition.name, reason }]
@@ -111,7 +111,7 @@ export class ListenerPorts {
       this.#ports
         .entries()
         .filter(([, { definition, isOpen }]) => isOpen && definition.spec.protocol === 'https')
-        .map(([port, { definition }]) => [port, serverNamesOf(definition)]),
+        .map(([port, { definition }]) => [port, listServerNames(definition)]),
     )
   }
 
@@ -170,7 +170,7 @@ export class ListenerPorts {
 /** Every config change reconciles the ports, and a Listener may have thousands of names. */
 const SERVER_NAMES = new WeakMap<ListenerDefinition, ReadonlySet<string>>()
 
-function serverNamesOf(definition: ListenerDefinition): ReadonlySet<string> {
+function listServerNames(definition: ListenerDefinition): ReadonlySet<string> {
   const names =
     SERVER_NAMES.get(definition) ??
     new Set(definition.spec.serverNames?.map((name) => name.toLowerCase()))

@@ -3,7 +3,7 @@ import { createServer, type AddressInfo, type Server, type Socket } from 'node:n
 import { setImmediate as endOfTurn } from 'node:timers/promises'
 import {
   claimInheritedSockets,
-  listeningSocketOf,
+  getListeningSocket,
   type ListeningSocket,
 } from './listening-sockets.ts'
 
@@ -68,7 +68,7 @@ export class ListeningPort {
    * Resolves after a turn without a new connection, or after `withinMs`. Call it before `close`: closing resets the
    * connections that the system has accepted but Node has not.
    */
-  async takeBacklog(withinMs: number): Promise<void> {
+  async drainBacklog(withinMs: number): Promise<void> {
     const endMs = performance.now() + withinMs
     await endOfTurn()
     let seen
@@ -100,7 +100,7 @@ export class ListeningPort {
 
 /** Returns the sockets of all open ports in this thread. Throws if they cannot be passed to another process. */
 export function listOpenSockets(): readonly ListeningSocket[] {
-  return [...SERVERS].filter(({ listening }) => listening).map(listeningSocketOf)
+  return [...SERVERS].filter(({ listening }) => listening).map(getListeningSocket)
 }
 
 /** The last operation that was queued for each port in this thread. */

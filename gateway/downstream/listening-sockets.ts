@@ -1,5 +1,5 @@
 import { createServer, type Server } from 'node:net'
-import { membersOf } from '#shared/text/json.ts'
+import { asObject } from '#shared/text/json.ts'
 
 /** A listening socket, by its file descriptor in this process. */
 export type ListeningSocket = { readonly port: number; readonly fd: number }
@@ -40,9 +40,9 @@ export function claimInheritedSockets(port: number): readonly number[] {
  * Returns the socket of a listening server. Node documents no way to get its descriptor, and only a main thread can send a
  * server to a child process. Throws if there is none, as on Windows: a reload then fails, and the gateway keeps serving.
  */
-export function listeningSocketOf(server: Server): ListeningSocket {
-  const { fd } = membersOf(Reflect.get(server, '_handle'))
-  const { port } = membersOf(server.address())
+export function getListeningSocket(server: Server): ListeningSocket {
+  const { fd } = asObject(Reflect.get(server, '_handle'))
+  const { port } = asObject(server.address())
   if (typeof fd === 'number' && fd >= 0 && typeof port === 'number') return { port, fd }
   throw new Error('this platform cannot pass sockets to another process, so restart the gateway')
 }

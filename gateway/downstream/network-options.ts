@@ -77,7 +77,7 @@ export const NETWORK_OPTIONS = {
 export type NetworkSettings = SettingsOf<typeof NETWORK_OPTIONS>
 
 /** The trusted proxies for listeners. Null if there are none, which makes requests cheaper. */
-export function trustedProxiesOf(settings: NetworkSettings): TrustedProxies | null {
+export function buildTrustedProxies(settings: NetworkSettings): TrustedProxies | null {
   const { trustedProxies, clientAddressFrom } = settings
   if (trustedProxies.length === 0) return null
   return { networks: new Networks(trustedProxies), field: clientAddressFrom }

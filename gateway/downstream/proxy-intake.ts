@@ -18,12 +18,12 @@ export type ProxyIntakeDependencies = {
 }
 
 /** Reads the PROXY header at the start of a trusted proxy's connection. */
-export function takeProxyHeader(socket: Socket, dependencies: ProxyIntakeDependencies): void {
+export function consumeProxyHeader(socket: Socket, dependencies: ProxyIntakeDependencies): void {
   let read: ProxyRead = { type: 'more', needed: 1 }
   const first = new FirstBytes(socket, {
     deadlines: dependencies.deadlines,
     withinMs: PROXY_HEADER_MS_MAX,
-    look: (bytes) => {
+    inspect: (bytes) => {
       read = readProxyHeader(bytes)
       if (read.type === 'more') return { isDecided: false, needed: read.needed }
       return { isDecided: true, taken: read.type === 'header' ? read.length : 0 }

@@ -120,13 +120,13 @@ function endOfAuthority(target: string, start: number): number {
 }
 
 /** Characters of a host name or IPv4 address: RFC 3986 3.2.2, and others in common use. */
-const NAME = charsOf(
+const NAME = buildCharTable(
   "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._~!$&'()*+;=%-",
 )
 /** Characters between the brackets of an IPv6 address. */
-const ADDRESS = charsOf('0123456789abcdefABCDEF:.')
+const ADDRESS = buildCharTable('0123456789abcdefABCDEF:.')
 
-function charsOf(chars: string): Uint8Array {
+function buildCharTable(chars: string): Uint8Array {
   return Uint8Array.from({ length: 128 }, (_, code) =>
     chars.includes(String.fromCharCode(code)) ? 1 : 0,
   )

@@ -1,4 +1,4 @@
-import { clientBehind, saysHttps, type ClientField } from './forwarded.ts'
+import { clientBehind, indicatesHttps, type ClientField } from './forwarded.ts'
 import type { Networks } from '#shared/addresses/networks.ts'
 import type { TlsFacts } from '../http/exchange.ts'
 import type { Fields } from '#shared/http1/fields.ts'
@@ -21,7 +21,7 @@ type Peer = {
 }
 
 /** Returns the client's address: the one that a trusted peer reports, or the peer's own. */
-export function clientOf({ clientAddress, trusted }: Peer, fields: Fields): string {
+export function resolveClient({ clientAddress, trusted }: Peer, fields: Fields): string {
   const value = trusted === null ? undefined : fields.get(trusted.field)
   if (trusted === null || value === undefined) return clientAddress
   return clientBehind(clientAddress, { field: trusted.field, value }, trusted.networks)
@@ -30,14 +30,14 @@ export function clientOf({ clientAddress, trusted }: Peer, fields: Fields): stri
 /** Whether the client used TLS, either with the gateway or as reported by a trusted peer. */
 export function isSecure({ tls, trusted }: Peer, fields: Fields): boolean {
   const isTls = tls !== null
-  const said = trusted === null ? undefined : fields.get('x-forwarded-proto')
-  return said === undefined ? isTls : (saysHttps(said) ?? isTls)
+  const reported = trusted === null ? undefined : fields.get('x-forwarded-proto')
+  return reported === undefined ? isTls : (indicatesHttps(reported) ?? isTls)
 }
 
 /** The port that the client called, as reported by a trusted peer. Null: the peer is not trusted, or reports none. */
 export function proxiedPort({ trusted }: Peer, fields: Fields): number | null {
   if (trusted === null) return null
-  const said = fields.get('x-forwarded-port') ?? ''
-  const port = Number(said.slice(said.lastIndexOf(',') + 1))
+  const reported = fields.get('x-forwarded-port') ?? ''
+  const port = Number(reported.slice(reported.lastIndexOf(',') + 1))
   return Number.isInteger(port) && port > 0 && port < 65_536 ? port : null
 }

@@ -92,7 +92,7 @@ const OF_PLAIN_HTTP: Readonly<Record<number, number>> = {
 const UNKNOWN = 2
 
 /** The gRPC status for a response that is not gRPC. */
-export function grpcStatusOf(httpStatus: number): number {
+export function toGrpcStatus(httpStatus: number): number {
   return OF_PLAIN_HTTP[httpStatus] ?? UNKNOWN
 }
 
@@ -107,7 +107,7 @@ export type ErrorFacts = {
 export type GrpcError = { readonly status: number; readonly message: string }
 
 /** An error of the gateway in the terms of gRPC. It may have the code of a plugin. */
-export function grpcErrorOf(
+export function toGrpcError(
   code: ErrorCode,
   { status, message = '', grpcStatus }: ErrorFacts,
 ): GrpcError {
@@ -124,7 +124,7 @@ export function statusLines({ status, message }: GrpcError): string {
 
 /** The `statusLines` of an error of the gateway. */
 export function grpcLines(code: ErrorCode, reply: ErrorFacts): string {
-  return statusLines(grpcErrorOf(code, reply))
+  return statusLines(toGrpcError(code, reply))
 }
 
 /** Returns the trailers that end a gRPC call with an error of the gateway. */

@@ -121,7 +121,7 @@ export class ResponseHead implements HeadSink<ResponseFault> {
         this.options |= connectionOptions(bytes, from, to)
         return true
       case FIELD.KEEP_ALIVE:
-        this.keepAliveSeconds = timeoutOf(bytes, from, to)
+        this.keepAliveSeconds = parseTimeout(bytes, from, to)
         return true
       default:
         return true
@@ -157,7 +157,7 @@ export class ResponseHead implements HeadSink<ResponseFault> {
 const TIMEOUT = 'timeout='
 
 /** Reads `timeout=5, max=100` as 5. Returns null for anything else, because this is only a hint. */
-function timeoutOf(bytes: Uint8Array, from: number, to: number): number | null {
+function parseTimeout(bytes: Uint8Array, from: number, to: number): number | null {
   for (let i = 0; i < TIMEOUT.length; i++) {
     if (bytes[from + i] !== TIMEOUT.charCodeAt(i)) return null
   }

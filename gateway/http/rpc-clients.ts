@@ -3,8 +3,8 @@ import { encodeEnvelope } from '#shared/net/grpc-envelope.ts'
 import { CONNECT_CODES } from '#shared/records/grpc-status.ts'
 import type { Exchange } from './exchange.ts'
 import {
-  grpcErrorOf,
-  grpcStatusOf,
+  toGrpcError,
+  toGrpcStatus,
   isGrpc,
   statusLines,
   type ErrorFacts,
@@ -17,7 +17,7 @@ import { fromLines, type ReadonlyHeaders } from './headers.ts'
 export type RpcRequest = Pick<Exchange, 'method' | 'protocol' | 'query' | 'header'>
 
 /** The members of a `Reply` that depend on the client's protocol. */
-type Formatted = ErrorFacts & {
+type FormattedError = ErrorFacts & {
   readonly code: ErrorCode | null
   readonly headers: ReadonlyHeaders
   readonly body: Buffer
@@ -64,7 +64,7 @@ export function isRpc(request: RpcRequest): boolean {
   return (
     isGrpc(request) ||
     parseGrpcWebCall(request) !== null ||
-    connectStreamTypeOf(request) !== undefined ||
+    detectConnectStreamType(request) !== undefined ||
     isConnectUnary(request)
   )
 }
@@ -76,14 +76,14 @@ export function isRpc(request: RpcRequest): boolean {
  * Only a POST may get that 200. Caches would store it for a GET. Authorization checks are GETs with the client's headers, and would
  * read it as a permission.
  */
-export function rpcReply(request: RpcRequest, reply: Formatted): Formatted {
+export function rpcReply(request: RpcRequest, reply: FormattedError): FormattedError {
   const { code, status } = reply
   if ((code === null && status < 400) || !isRpc(request)) return reply
-  const error = code === null ? null : grpcErrorOf(code, reply)
+  const error = code === null ? null : toGrpcError(code, reply)
   const web = parseGrpcWebCall(request)
   if (web !== null) {
     // Other libraries derive a status from a plain HTTP error. Google's reports "unknown".
-    const lines = statusLines(error ?? { status: grpcStatusOf(status), message: `HTTP ${status}` })
+    const lines = statusLines(error ?? { status: toGrpcStatus(status), message: `HTTP ${status}` })
     // A calling API or a proxy may still allow the origin.
     const typed = retyped(reply, web.responseType) + lines + EXPOSE_LINE
     return { ...reply, status: 200, headers: fromLines(typed), body: NOTHING }
@@ -103,11 +103,11 @@ export function rpcReply(request: RpcRequest, reply: Formatted): Formatted {
 /** Connect protocol, "Error and EndStreamResponse". */
 function connectReply(
   request: RpcRequest,
-  reply: Formatted,
+  reply: FormattedError,
   { status, message }: GrpcError,
-): Formatted {
+): FormattedError {
   const error = { code: CONNECT_CODES[status], message }
-  const streamType = connectStreamTypeOf(request)
+  const streamType = detectConnectStreamType(request)
   if (streamType !== undefined) {
     const body = encodeEnvelope(END_OF_STREAM, Buffer.from(JSON.stringify({ error })))
     return { ...reply, status: 200, headers: fromLines(retyped(reply, streamType)), body }
@@ -116,7 +116,7 @@ function connectReply(
   return { ...reply, headers: fromLines(retyped(reply, 'application/json')), body }
 }
 
-function connectStreamTypeOf(request: RpcRequest): string | undefined {
+function detectConnectStreamType(request: RpcRequest): string | undefined {
   if (request.method !== 'POST') return undefined
   return CONNECT_STREAM_TYPE.exec(request.header('content-type') ?? '')?.[0]
 }
@@ -127,6 +127,6 @@ function isConnectUnary(request: RpcRequest): boolean {
   return request.method === 'GET' && CONNECT_QUERY.test(request.query)
 }
 
-function retyped({ headers }: Formatted, type: string): string {
+function retyped({ headers }: FormattedError, type: string): string {
   return `Content-Type: ${type}\r\n${without(headers.serialize(), ABOUT_BODY)}`
 }

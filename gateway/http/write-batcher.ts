@@ -95,7 +95,7 @@ export class WriteBatcher {
   #large(bytes: Buffer, from: number, to: number, isChunked: boolean): boolean {
     const before = isChunked ? this.#text + chunkStart(to - from) : this.#text
     this.#text = ''
-    const target = takeWriteBuffer(before.length + (to - from) + 2)
+    const target = acquireWriteBuffer(before.length + (to - from) + 2)
     let end = target.write(before, 0, 'latin1')
     end += bytes.copy(target, end, from, to)
     if (isChunked) end += target.write('\r\n', end, 'latin1')
@@ -136,7 +136,7 @@ let spareBytes = 0
  * A TLS socket never finishes a write synchronously, so one buffer for all writes is not enough. A new buffer for each write makes V8
  * collect the whole heap many times per second (test/bench/proxy.ts, TLS).
  */
-export function takeWriteBuffer(size: number): Buffer {
+export function acquireWriteBuffer(size: number): Buffer {
   const steps = Math.ceil(size / STEP_BYTES)
   const buffer = spare[steps]?.pop()
   if (buffer === undefined) return Buffer.allocUnsafeSlow(steps * STEP_BYTES)

@@ -1,5 +1,5 @@
 import { Lines } from '../base/metrics/lines.ts'
-import { rankOf, type UpstreamReport } from '../upstream/report.ts'
+import { rankState, type UpstreamReport } from '../upstream/report.ts'
 
 /** Targets that have their own series in `GET /metrics`. @limit Upstreams */
 export const TARGET_SERIES_MAX = 500
@@ -43,7 +43,7 @@ function upstreamSeries(upstreams: readonly UpstreamReport[], lines: Lines): voi
     '0 closed, 1 half open, 2 open; the worst of all workers.',
   )
   for (const { upstream, breaker } of upstreams) {
-    if (breaker !== null) lines.value('upstream_breaker', { upstream }, rankOf(breaker))
+    if (breaker !== null) lines.value('upstream_breaker', { upstream }, rankState(breaker))
   }
   lines.family(
     'mirrors_dropped_total',

@@ -11,14 +11,14 @@ const CHECK_MS_MAX = 2_000
  */
 export function applicationCheck(
   address: string,
-  askTargets: () => Promise<readonly UpstreamReport[]>,
+  queryTargets: () => Promise<readonly UpstreamReport[]>,
 ): () => Promise<string | null> {
   const url = new URL(address)
   const check = async (): Promise<string | null> => {
     const failure = await probe(url)
     if (failure !== null) return failure
     // Active health checks mark the target as down while the application starts, and need some time to mark it as up again.
-    const isDown = (await askTargets())
+    const isDown = (await queryTargets())
       .flatMap(({ targets }) => targets)
       .some((target) => target.state === 'down' && isSameEndpoint(URL.parse(target.url), url))
     return isDown ? 'it responds, but its target is still down; see /targets' : null

@@ -2,10 +2,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Alarms } from '#shared/alarms.ts'
 import type { Logger } from '#shared/logger.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
-import type { Quarantined } from '#shared/routing/types.ts'
+import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import {
   changesRoutes,
-  keyOf,
+  configKey,
   kindOfText,
   nameOfText,
   parseLabels,
@@ -13,14 +13,14 @@ import {
 } from '../base/definition-text.ts'
 import { Canary } from '../config/canary.ts'
 import type { ConfigReplica, Delta } from '../config/config-replica.ts'
-import { schemeOf } from '../config/definition-source.ts'
+import { parseScheme } from '../config/definition-source.ts'
 import { LastGoodFile } from '../config/last-good/last-good-file.ts'
 import type { ServedConfig, WorkerChange } from '../config/served-config.ts'
 import type { CheckText } from '../config/served-consumers.ts'
 import type { GatewaySettings } from './options.ts'
 import { RolloutReporter } from './rollout-reporter.ts'
 import type { PoolDependencies, WorkerPool } from './worker-pool.ts'
-import { sharedCopy, type Applied } from './worker-protocol.ts'
+import { sharedCopy, type AppliedConfig } from './worker-protocol.ts'
 
 /** Definitions to validate before yielding to other work. */
 const CHECKS_PER_TURN = 200
@@ -77,17 +77,17 @@ export class ConfigPipeline {
   #check: CheckText | null = null
   #step = 0
   #swaps = 0
-  #applied: Applied | null = null
+  #applied: AppliedConfig | null = null
   #isStopped = false
 
   constructor(parts: PipelineParts) {
     const { settings, logger, alarms, served, pool, onProgress } = parts
-    const { dataDir, definitionsDir, group } = settings
+    const { dataDir, definitionSource, group } = settings
     this.#parts = parts
     this.#served = served
     this.replica = served.replica
-    this.source = definitionsDir === null ? 'control-plane' : 'definitions'
-    const isDirectory = definitionsDir !== null && !schemeOf(definitionsDir)
+    this.source = definitionSource === null ? 'control-plane' : 'definitions'
+    const isDirectory = definitionSource !== null && !parseScheme(definitionSource)
     const owner = { alarms, group, secrets: served.replica.secrets }
     this.lastGood = isDirectory
       ? null
@@ -109,7 +109,7 @@ export class ConfigPipeline {
   }
 
   /** The newest step that all workers serve, or null. */
-  get applied(): Applied | null {
+  get applied(): AppliedConfig | null {
     return this.#applied
   }
 
@@ -129,7 +129,7 @@ export class ConfigPipeline {
     return this.#swaps
   }
 
-  get quarantined(): readonly Quarantined[] {
+  get quarantined(): readonly QuarantinedDefinition[] {
     return this.#served.quarantined
   }
 
@@ -141,7 +141,7 @@ export class ConfigPipeline {
 
   /** Returns the labels of a served definition, or null. Cheap enough for every access record. */
   findLabels(name: DefinitionName): Labels | null {
-    const key = keyOf(name)
+    const key = configKey(name)
     const text = this.canary.textOf(key)
     if (text === undefined) return null
     const known = this.#labels.get(key)
@@ -173,7 +173,7 @@ export class ConfigPipeline {
     this.#served.restoreConsumers(loaded, check, this.#step)
     if (isPlain && bytes !== null) {
       // The workers compile while this thread parses the same texts for its replica.
-      this.#parts.pool.giveAll(
+      this.#parts.pool.sendConfig(
         [{ puts: sharedCopy(bytes), deletes: [], consumers: consumerStore.slots }],
         to,
       )
@@ -182,7 +182,7 @@ export class ConfigPipeline {
     // The replica also has the definitions that were refused.
     const puts = [...this.replica.texts.keys()].flatMap((key) => this.#served.textOf(key) ?? [])
     this.#parts.onChange(puts, [])
-    if (!isPlain || bytes === null) this.#parts.pool.giveAll(this.#served.whole(), to)
+    if (!isPlain || bytes === null) this.#parts.pool.sendConfig(this.#served.whole(), to)
     // No rollout has chosen this process yet, so this changes nothing. It takes part in one that is running, on the stable side.
     this.canary.step({ puts, deletes: [], consumers: null }, null)
     this.rollout.around(() => {})
@@ -222,7 +222,9 @@ export class ConfigPipeline {
     const hasLostConsumers = delta.isSnapshot === true && removed.length > 0
     if (delta.deletes.length > 0 || hasLostConsumers) this.lastGood?.shrunk()
     else
-      this.lastGood?.changed(reasons.size > 0 || isNewCluster ? null : this.#served.changeOf(delta))
+      this.lastGood?.changed(
+        reasons.size > 0 || isNewCluster ? null : this.#served.toLastGoodChange(delta),
+      )
     this.#firstStep.resolve()
   }
 
@@ -235,7 +237,7 @@ export class ConfigPipeline {
   }
 
   /** Every listening worker has applied a step. */
-  onApplied(adopted: Applied): void {
+  onApplied(adopted: AppliedConfig): void {
     const applied = this.#withSkipped(adopted)
     this.replica.consumerStore.release(this.#parts.pool.oldestStep)
     if (applied.step !== this.#applied?.step) this.#swaps += 1
@@ -260,10 +262,10 @@ export class ConfigPipeline {
     for (let next = this.#unchecked.shift(); next !== undefined; next = this.#unchecked.shift()) {
       const reasons = new Map<string, string>()
       let checked = 0
-      for (const text of next.isTrusted ? [] : this.#served.textsOf(next.delta)) {
+      for (const text of next.isTrusted ? [] : this.#served.listChangedTexts(next.delta)) {
         const name = nameOfText(text)
         const reason = check(text)
-        if (reason !== null && name !== null) reasons.set(keyOf(name), reason)
+        if (reason !== null && name !== null) reasons.set(configKey(name), reason)
         checked += 1
         if (checked % CHECKS_PER_TURN === 0) await nextTurn()
       }
@@ -272,25 +274,25 @@ export class ConfigPipeline {
   }
 
   /** Sends a step of the stable config to everything that serves it. */
-  #publish(stable: WorkerChange, to: Applied): void {
+  #publish(stable: WorkerChange, to: AppliedConfig): void {
     const promoted = this.canary.served === null ? 'adopted' : 'kept'
     const end = changesRoutes(stable.puts.map(kindOfText), stable.deletes) ? promoted : 'withdrawn'
     const change = this.canary.step(stable, this.#check)
-    for (const name of change.deletes) this.#labels.delete(keyOf(name))
+    for (const name of change.deletes) this.#labels.delete(configKey(name))
     this.#parts.onChange(change.puts, change.deletes)
     this.rollout.around(
-      () => this.#parts.pool.give(change, { ...to, rollout: this.canary.served }),
+      () => this.#parts.pool.sendChange(change, { ...to, rollout: this.canary.served }),
       end,
     )
   }
 
-  #position(): Applied {
+  #position(): AppliedConfig {
     const { revision, hash } = this.#served
     return { step: this.#step, revision, hash, rollout: this.canary.served }
   }
 
   /** Workers with the latest step also serve the revisions that were skipped after it. */
-  #withSkipped(applied: Applied): Applied {
+  #withSkipped(applied: AppliedConfig): AppliedConfig {
     const isLatest = applied.step === this.#step && this.#checking === null
     return isLatest ? { ...applied, revision: this.#served.revision } : applied
   }

@@ -6,13 +6,13 @@ const DRAIN_QUIET_MS_MAX = 1_000
 const DRAIN_QUIET_SHARE = 20
 
 /** The times for a drain that may take `drainMs`. */
-export function drainTimesOf(drainMs: number): DrainTimes {
+export function computeDrainTimes(drainMs: number): DrainTimes {
   return { quietMs: Math.min(DRAIN_QUIET_MS_MAX, drainMs / DRAIN_QUIET_SHARE), drainMs }
 }
 
 /** Nobody waits for the ports after a reload. So idle connections stay until their next response, which tells the client to close. */
 export function drainTimesAfterReload(drainMs: number): DrainTimes {
-  const times = drainTimesOf(drainMs)
+  const times = computeDrainTimes(drainMs)
   return { ...times, idleMs: drainMs - times.quietMs }
 }
 

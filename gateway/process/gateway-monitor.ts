@@ -12,7 +12,7 @@ import type { ConfigSource } from './config-source.ts'
 import { checkDisk } from './disk-alarm.ts'
 import type { GatewaySettings } from './options.ts'
 import type { WorkerPool } from './worker-pool.ts'
-import type { Applied } from './worker-protocol.ts'
+import type { AppliedConfig } from './worker-protocol.ts'
 
 type MonitorParts = {
   readonly settings: GatewaySettings
@@ -34,7 +34,7 @@ export class GatewayMonitor {
   constructor(parts: MonitorParts) {
     this.#parts = parts
     this.#failing = new FailingTargetWatch(
-      () => parts.pool.askTargets(),
+      () => parts.pool.queryTargets(),
       () => this.report(),
     )
     parts.alarms.onChange(() => this.report())
@@ -46,10 +46,10 @@ export class GatewayMonitor {
     const counters = new FullCounters(pool.metrics, logger, (event) => events.publish([event]))
     let disk: Promise<void> | null = null
     this.#timer = setInterval(() => {
-      counters.look()
+      counters.poll()
       if (this.#pluginLoad.sample(pool.metrics)) this.report('later')
       // Neither rejects. A disk that hangs must not collect calls.
-      void this.#failing.look()
+      void this.#failing.poll()
       disk ??= checkDisk(settings.dataDir, alarms).finally(() => (disk = null))
     }, REPORT_MS).unref()
   }
@@ -65,7 +65,7 @@ export class GatewayMonitor {
     if (pipeline.applied !== null) source.report?.(this.#createReport(pipeline.applied), when)
   }
 
-  #createReport(applied: Applied): GatewayReport {
+  #createReport(applied: AppliedConfig): GatewayReport {
     const { settings, alarms, pool, pipeline, source } = this.#parts
     const { labels, http, forgetAfterMs } = settings
     const served = pipeline.clusterId

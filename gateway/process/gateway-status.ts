@@ -35,19 +35,19 @@ export function createStatusSource(parts: StatusParts): StatusSource {
   const hasConfig = (): boolean => pipeline.applied !== null && !pool.isExpired
   return {
     ...(readyCheck !== null && {
-      checkApplication: applicationCheck(readyCheck, () => pool.askTargets()),
+      checkApplication: applicationCheck(readyCheck, () => pool.queryTargets()),
     }),
     unready: () => (isStopping() ? 'GATEWAY_STOPPING' : hasConfig() ? null : 'NO_CONFIG'),
     status: () => describeStatus(parts),
     metrics: () => formatMetrics(parts),
-    targets: async () => ({ workers: pool.listening, upstreams: await pool.askTargets() }),
+    targets: async () => ({ workers: pool.listening, upstreams: await pool.queryTargets() }),
     hosts: new OwnHosts({ hostname, networkInterfaces }, network.statusHosts),
   }
 }
 
 async function describeStatus(parts: StatusParts): Promise<object> {
   const { settings, alarms, pool, pipeline, source, deliveries } = parts
-  const upstreams = await pool.askTargets()
+  const upstreams = await pool.queryTargets()
   const connection = source.status
   const isAway = connection !== null && !connection.isConnected
   const since = connection?.lastConnectedAtMs ?? null
@@ -82,7 +82,7 @@ async function describeStatus(parts: StatusParts): Promise<object> {
 
 async function formatMetrics(parts: StatusParts): Promise<string> {
   const { alarms, pool, pipeline, source, deliveries, records } = parts
-  const upstreams = await pool.askTargets()
+  const upstreams = await pool.queryTargets()
   const counters = prometheusText(pool.metrics, {
     version: VERSION,
     revision: pipeline.applied?.revision ?? 0,

@@ -17,8 +17,8 @@ const FIRST_QUERY_MS_MAX = 1_000
 type NodeSourceParts = SourceParts & {
   readonly uplink: Uplink
   readonly pool: Pick<WorkerPool, 'hold' | 'expire'>
-  readonly deliveries: Pick<Deliveries, 'asked'>
-  readonly affinityKey: Pick<AffinityKey, 'learn'>
+  readonly deliveries: Pick<Deliveries, 'whenProbed'>
+  readonly affinityKey: Pick<AffinityKey, 'adopt'>
   /** The watched node belongs to another cluster than the last one. */
   readonly onCluster: () => void
 }
@@ -67,7 +67,7 @@ export class NodeSource implements ConfigSource {
     // A gateway that never had a config opens its ports when it has one, so that its first requests find their routes.
     await pipeline.waitForFirstStep(this.#alone.promise)
     // Otherwise the first requests would have no records.
-    await Promise.race([deliveries.asked(), sleep(FIRST_QUERY_MS_MAX, null, { ref: false })])
+    await Promise.race([deliveries.whenProbed(), sleep(FIRST_QUERY_MS_MAX, null, { ref: false })])
   }
 
   listening(ports: GatewayPorts): void {
@@ -107,9 +107,9 @@ export class NodeSource implements ConfigSource {
       onExpired: (isExpired) => pool.expire(isExpired),
       onAlone: this.#alone.resolve,
       // It handles its own failures.
-      onAffinityKey: (key) => void affinityKey.learn(key),
+      onAffinityKey: (key) => void affinityKey.adopt(key),
       // It handles its own failures.
-      onAsked: (request) => void uplink.counts.respond(request),
+      onRequest: (request) => void uplink.counts.respond(request),
       onTestRequest: (line) => tests.start(line),
     }
   }

@@ -11,7 +11,7 @@ import {
   TIMEOUT_MS_MAX,
   WORKERS_MAX,
 } from '#shared/limits.ts'
-import { declaredIn, isText, type Declared } from '#shared/plugins/sections.ts'
+import { declaredIn, isText, type SectionEntry } from '#shared/plugins/sections.ts'
 import {
   brokenRules,
   Invalid,
@@ -20,14 +20,14 @@ import {
   parseHostPort,
   parseHttpUrl,
   readOptions,
-  rowsOf,
+  flattenRows,
   type HostPort,
   type OptionRule,
   type OptionsOf,
   type OptionTable,
   type SettingsOf,
 } from '#shared/process/options.ts'
-import { schemeOf } from '../config/definition-source.ts'
+import { parseScheme } from '../config/definition-source.ts'
 import { CLIENT_OPTIONS } from '../downstream/client-bounds.ts'
 import { NETWORK_OPTIONS } from '../downstream/network-options.ts'
 import { faultOfFormat } from '../request/records/log-format.ts'
@@ -65,14 +65,14 @@ const OWN_OPTIONS = {
     flag: 'control',
     type: 'list',
     max: 64,
-    parse: mustBe('http:// or https://, a host and an optional port', originOf),
+    parse: mustBe('http:// or https://, a host and an optional port', parseOrigin),
     description: 'API URLs of control-plane nodes; default http://127.0.0.1:7400',
   },
   localControlUrls: {
     flag: 'local-control',
     type: 'list',
     max: 64,
-    parse: mustBe('http:// or https://, a host and an optional port', originOf),
+    parse: mustBe('http:// or https://, a host and an optional port', parseOrigin),
     description:
       'API URLs of the nodes in this region; the gateway prefers them to those in --control',
   },
@@ -116,7 +116,7 @@ const OWN_OPTIONS = {
     type: 'pairs',
     description: 'KEY=VALUE, shown in `raftway gateways`; may be repeated',
   },
-  definitionsDir: {
+  definitionSource: {
     flag: 'definitions',
     type: 'text',
     parse: parseDefinitionsLocation,
@@ -324,7 +324,7 @@ export type GatewaySettings = Omit<SettingsOf<typeof BUILT_IN_OPTIONS>, 'workers
 export function readGatewayOptions(options: GatewayOptions): GatewaySettings {
   const issues: Issue[] = []
   const read = readOptions(GATEWAY_OPTIONS, options, issues)
-  issues.push(...brokenRules(rulesOf(read)))
+  issues.push(...brokenRules(buildRules(read)))
   if (issues.length > 0) {
     const text = issues.map((issue) => `${issue.path}: ${issue.message}`).join('; ')
     throw new RaftwayError('INVALID_REQUEST', `gateway options: ${text}`, { issues })
@@ -351,28 +351,28 @@ export function readGatewayOptions(options: GatewayOptions): GatewaySettings {
 }
 
 /** These run even if individual options are invalid, so a setting may be an `Invalid`. */
-function rulesOf(settings: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[] {
-  const { controlUrls, definitionsDir, labels, network, clients } = settings
+function buildRules(settings: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[] {
+  const { controlUrls, definitionSource, labels, network, clients } = settings
   const texts = Object.entries(labels).flat()
   return [
     [
       'controlUrls',
-      controlUrls.length + settings.localControlUrls.length > 0 || definitionsDir !== null,
+      controlUrls.length + settings.localControlUrls.length > 0 || definitionSource !== null,
       'specify at least one control-plane URL, or a definitions directory',
     ],
     [
-      'definitionsDir',
-      controlUrls.length === 0 || definitionsDir === null,
+      'definitionSource',
+      controlUrls.length === 0 || definitionSource === null,
       'is for a gateway without a control plane; omit --control, and unset RAFTWAY_CONTROL',
     ],
     [
       'storedConfigAgeMaxMs',
-      settings.storedConfigAgeMaxMs === null || definitionsDir === null,
+      settings.storedConfigAgeMaxMs === null || definitionSource === null,
       'is for a gateway that follows nodes; omit it, or --definitions',
     ],
     [
       'localControlUrls',
-      settings.localControlUrls.length === 0 || definitionsDir === null,
+      settings.localControlUrls.length === 0 || definitionSource === null,
       'is for a gateway that follows nodes; omit it, or --definitions',
     ],
     [
@@ -402,14 +402,14 @@ function rulesOf(settings: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[
 /** A mistyped URL must not be treated as a path, because the error for a missing path quotes it, with its password. */
 function parseDefinitionsLocation(text: string): string | Invalid {
   const mayHavePassword = /:.*@|password=/s.test(text)
-  if (!mayHavePassword || schemeOf(text) !== null || existsSync(text)) return text
+  if (!mayHavePassword || parseScheme(text) !== null || existsSync(text)) return text
   return new Invalid(
     'must be an existing file or folder, or a URL that starts with SCHEME://, without quotes or spaces',
   )
 }
 
 /** `HOST:PORT` alone means http, as in `--control` of every command. */
-function originOf(text: string): string | null {
+function parseOrigin(text: string): string | null {
   const url = parseHttpUrl(text.includes('://') ? text : `http://${text}`)
   return url?.pathname === '/' && url.search === '' ? url.origin : null
 }
@@ -428,13 +428,13 @@ function parseLogFormat(format: string): string | Invalid {
 }
 
 function faultOfOption(
-  { key, plugin, spec }: Declared<'flags'>,
-  earlier: readonly Declared<'flags'>[],
+  { key, plugin, spec }: SectionEntry<'flags'>,
+  earlier: readonly SectionEntry<'flags'>[],
 ): string | null {
   if (key !== plugin && !/^[a-z][a-z0-9]*(-[a-z0-9]+)+$/.test(key))
     return 'the flag must be in kebab-case, and start with the name of the plugin'
   const flags = [
-    ...rowsOf(BUILT_IN_OPTIONS).map(({ flag }) => flag),
+    ...flattenRows(BUILT_IN_OPTIONS).map(({ flag }) => flag),
     ...earlier.map((each) => each.key),
   ]
   if (flags.includes(key) || COMMAND_FLAGS.test(key)) return 'this flag already exists'

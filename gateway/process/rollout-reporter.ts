@@ -1,5 +1,5 @@
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
-import { keyOf } from '../base/definition-text.ts'
+import { configKey } from '../base/definition-text.ts'
 import type { Canary } from '../config/canary.ts'
 import type { WorkerPool } from './worker-pool.ts'
 import type { RolloutEnd } from '../base/metrics/recent-traffic.ts'
@@ -36,15 +36,15 @@ export class RolloutReporter {
     this.#dependencies = dependencies
   }
 
-  /** Runs `give`, which sends a step to the workers. The traffic of the old and the new config stays apart. `end` applies if the step ends a rollout. */
-  around(give: () => void, end: RolloutEnd = 'withdrawn'): void {
+  /** Runs `proceed`, which sends a step to the workers. The traffic of the old and the new config stays apart. `end` applies if the step ends a rollout. */
+  around(proceed: () => void, end: RolloutEnd = 'withdrawn'): void {
     const { canary, pool } = this.#dependencies
     const [before, { rollout }] = [this.#rollout, canary]
     this.#rollout = rollout
-    if (rollout === before) return give()
+    if (rollout === before) return proceed()
     clearInterval(this.#measuring)
     if (rollout === null) {
-      give()
+      proceed()
       this.report = undefined
       return pool.resume(end)
     }
@@ -57,7 +57,7 @@ export class RolloutReporter {
       this.#restartsBefore = pool.restarts
     // Starts the step. It never rejects.
     void pool.measure(currentStep())
-    give()
+    proceed()
     // All reports of a large fleet reach every node.
     const usualMs = Math.min(spec.bakeMs / 4, MEASURE_MS_MAX)
     const everyMs = Math.max(MEASURE_MS_MIN, usualMs, spec.gateways)
@@ -98,7 +98,7 @@ export class RolloutReporter {
   #fault(): string | null {
     const { canary, pool } = this.#dependencies
     const refused = pool.details.quarantined.find((each) => canary.has(each))
-    const fault = refused ? `quarantined ${keyOf(refused)}: ${refused.reason}` : canary.refusal
+    const fault = refused ? `quarantined ${configKey(refused)}: ${refused.reason}` : canary.refusal
     if (fault !== null) return fault.slice(0, FAULT_CHARS_MAX)
     return pool.restarts > this.#restartsBefore ? 'lost a worker in a crash' : null
   }

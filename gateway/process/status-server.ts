@@ -3,7 +3,7 @@ import { Server as TcpServer, type AddressInfo } from 'node:net'
 import type { OwnHosts } from '#shared/addresses/own-hosts.ts'
 import { RELAY_MARK } from '#shared/net/relay-mark.ts'
 import { isRelayed } from '../http/relayed.ts'
-import { listeningSocketOf, type ListeningSocket } from '../downstream/listening-sockets.ts'
+import { getListeningSocket, type ListeningSocket } from '../downstream/listening-sockets.ts'
 import { http } from '../base/node-http.ts'
 import type { Address } from './options.ts'
 
@@ -60,7 +60,7 @@ export class StatusServer {
           return
         }
         const { host = '' } = request.headers
-        if (!this.#answersTo(host, request) && !FOR_ALL_HOSTS.includes(path)) {
+        if (!this.#acceptsHost(host, request) && !FOR_ALL_HOSTS.includes(path)) {
           send(response, 421, problem('MISDIRECTED_REQUEST', otherHost(host)))
           return
         }
@@ -68,8 +68,8 @@ export class StatusServer {
           send(response, 403, problem('FORBIDDEN', THROUGH_GATEWAY))
           return
         }
-        // `#answer` handles its own failures.
-        void this.#answer(path ?? '', response)
+        // `#respond` handles its own failures.
+        void this.#respond(path ?? '', response)
       },
     )
     // Node would ignore the headers after the 2000th, and those of gateways come last.
@@ -90,7 +90,7 @@ export class StatusServer {
 
   /** Throws if the socket cannot be passed to another process. */
   get socket(): ListeningSocket {
-    return listeningSocketOf(this.#server)
+    return getListeningSocket(this.#server)
   }
 
   /** Leaves new connections to the process that has inherited the socket. */
@@ -111,11 +111,11 @@ export class StatusServer {
   }
 
   /** HTTP/1.0 needs no Host. Browsers always send one. */
-  #answersTo(host: string, { socket }: IncomingMessage): boolean {
+  #acceptsHost(host: string, { socket }: IncomingMessage): boolean {
     return host === '' || this.#source.hosts.has(host, socket.localAddress)
   }
 
-  async #answer(path: string, response: ServerResponse): Promise<void> {
+  async #respond(path: string, response: ServerResponse): Promise<void> {
     try {
       await this.#send(path, response)
     } catch {

@@ -6,7 +6,7 @@ import { TargetGuard, TARGET_DENIED } from '#shared/net/target-guard.ts'
 import { makeOwnDirectory } from '#shared/process/own-directory.ts'
 import { AffinityKey } from '../base/affinity-key.ts'
 import { Warnings } from '../base/warnings.ts'
-import { schemeOf } from '../config/definition-source.ts'
+import { parseScheme } from '../config/definition-source.ts'
 import type { LocalSecrets } from '../config/local-secrets.ts'
 import { ServedConfig } from '../config/served-config.ts'
 import { Deliveries } from '../observe/delivery/deliveries.ts'
@@ -15,7 +15,7 @@ import { RecordFile } from '../observe/record-file.ts'
 import { loadPluginServices } from '../request/phases/code.ts'
 import { ConfigPipeline } from './config-pipeline.ts'
 import { createDirectorySource, createStoreSource, type ConfigSource } from './config-source.ts'
-import { drainTimesAfterReload, drainTimesOf, type EndlessStreams } from './drain.ts'
+import { drainTimesAfterReload, computeDrainTimes, type EndlessStreams } from './drain.ts'
 import { GatewayExtensions } from './extensions.ts'
 import { GatewayMonitor } from './gateway-monitor.ts'
 import { createStatusSource } from './gateway-status.ts'
@@ -104,7 +104,7 @@ export class Supervisor {
     monitor.stop()
     this.#isStopping = !this.handover.isComplete
     // Open connections are served until they close. Config changes apply until then, since one may revoke a key.
-    const times = this.handover.isComplete ? drainTimesAfterReload : drainTimesOf
+    const times = this.handover.isComplete ? drainTimesAfterReload : computeDrainTimes
     await pool.stop(times(settings.drainMs), endless)
     pipeline.stop()
     await source.stop()
@@ -127,7 +127,7 @@ export class Supervisor {
 function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSecrets | null) {
   const alarms = new Alarms(logger, Date.now)
   const warnings = new Warnings(logger)
-  const warn = (fields: object, message: string): void => warnings.say(fields, message)
+  const warn = (fields: object, message: string): void => warnings.log(fields, message)
   const ownPorts: OwnPort[] = []
   const denied = { ...settings.denied, ownPorts }
   const guard = new TargetGuard(denied, (denial) => logger.warn(denial, TARGET_DENIED))
@@ -184,9 +184,12 @@ function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSe
 }
 
 function createSource(parts: ConstructorParameters<typeof NodeSource>[0]): ConfigSource {
-  const { definitionsDir: location } = parts.settings
+  const { definitionSource: location } = parts.settings
   if (location === null) return new NodeSource(parts)
-  return (schemeOf(location) === null ? createDirectorySource : createStoreSource)(location, parts)
+  return (parseScheme(location) === null ? createDirectorySource : createStoreSource)(
+    location,
+    parts,
+  )
 }
 
 function startExtensions(parts: Parts): Promise<void> {
@@ -198,7 +201,7 @@ function startExtensions(parts: Parts): Promise<void> {
     guard,
     deliveries,
     events,
-    readTargets: () => pool.askAllTargets(),
+    readTargets: () => pool.queryAllTargets(),
     findLabels: (name) => pipeline.findLabels(name),
   })
 }
@@ -212,7 +215,7 @@ async function startServices(parts: Parts): Promise<void> {
     options: settings.pluginOptions,
     logger,
     warn,
-    node: settings.definitionsDir === null ? uplink.createCalls(SERVICE_SOCKETS_MAX) : null,
+    node: settings.definitionSource === null ? uplink.createCalls(SERVICE_SOCKETS_MAX) : null,
     now: () => performance.now(),
     exchangeCounts: (source) => uplink.counts.addSource(source),
     sendToWorker: (worker, ...args) => pool.sendToService(worker, plugin, ...args),

@@ -17,7 +17,7 @@ type UplinkParts = {
   readonly logger: Logger
   readonly deliveries: Pick<Deliveries, 'open' | 'follow'>
   /** Called only after `open`. */
-  readonly pool: () => Pick<WorkerPool, 'learnCounts' | 'readCounters'>
+  readonly pool: () => Pick<WorkerPool, 'applyCounts' | 'readCounters'>
 }
 
 /** What a gateway sends to the node that it watches: usage, counts, records and calls. Without nodes, it is never opened. */
@@ -35,7 +35,7 @@ export class Uplink {
     this.usage = new UsageReporter({ ...common, file: usageFileIn(settings.dataDir, logger) })
     this.counts = new CountReporter({
       ...common,
-      onResponse: (response) => pool().learnCounts(response),
+      onResponse: (response) => pool().applyCounts(response),
       read: (counters) => pool().readCounters(counters),
     })
   }

@@ -1,11 +1,11 @@
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
 import type { CounterName, Readings } from '#shared/protocols/reading-protocol.ts'
-import { workersOf } from '../callers/limits/counter-memory.ts'
+import { countWorkers } from '../callers/limits/counter-memory.ts'
 import { Counters } from '../callers/limits/counters.ts'
 import type { LimitStore } from '../callers/limits/limit-store.ts'
-import { ruleOf, SharedCounts } from '../callers/limits/shared-counts.ts'
+import { decodeRule, SharedCounts } from '../callers/limits/shared-counts.ts'
 import { UsageBook } from '../callers/quotas/usage-book.ts'
-import { columnsOf } from '../callers/quotas/usage-columns.ts'
+import { packColumns } from '../callers/quotas/usage-columns.ts'
 import { readCounters } from '../request/limits/readings.ts'
 import { PLUGIN_SCOPE } from '../request/phases/plugin-scope.ts'
 import { RequestEvents } from '../request/request-events.ts'
@@ -42,7 +42,7 @@ export class WorkerCounts {
     this.#supervisor = supervisor
     this.#steadyMs = steadyMs
     this.#keepsCounts = keepsCounts
-    this.#workers = workersOf(start.counters)
+    this.#workers = countWorkers(start.counters)
     this.counters = new Counters(start.counters, start.index)
     this.sharedCounts = new SharedCounts(this.counters.seed, reportSoon)
     this.limitStore = limitStore
@@ -54,20 +54,20 @@ export class WorkerCounts {
   report(): void {
     if (this.#keepsCounts) return
     this.#isReportDue = false
-    const events = this.events.take()
+    const events = this.events.drain()
     if (events !== null) this.#supervisor.send('addEvents', events)
-    const counts = this.sharedCounts.take()
+    const counts = this.sharedCounts.drain()
     if (counts !== null) this.#supervisor.send('addCounts', counts)
-    const usage = this.usage.take(Date.now())
-    if (usage !== null) this.#supervisor.send('addUsage', usage.batch, columnsOf(usage.counts))
+    const usage = this.usage.collect(Date.now())
+    if (usage !== null) this.#supervisor.send('addUsage', usage.batch, packColumns(usage.counts))
   }
 
   /** Adds the counts of other gateways. Calls `onNewSeed` if limits must be compiled again, because the keys of shared ones change. */
-  learn({ seed, counts }: CountsResponse, onNewSeed: () => void): void {
+  apply({ seed, counts }: CountsResponse, onNewSeed: () => void): void {
     if (seed !== null && this.sharedCounts.setSeed(seed)) onNewSeed()
     for (const counted of counts) {
       const [a, b, , , , , cost] = counted
-      this.counters.countElsewhere(ruleOf(counted), cost, { a, b }, this.#steadyMs())
+      this.counters.countElsewhere(decodeRule(counted), cost, { a, b }, this.#steadyMs())
     }
   }
 

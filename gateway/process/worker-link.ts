@@ -1,8 +1,8 @@
-import { keyOf, nameOfText, type DefinitionName } from '../base/definition-text.ts'
+import { configKey, nameOfText, type DefinitionName } from '../base/definition-text.ts'
 import type { WorkerChange } from '../config/served-config.ts'
 import type { UsageColumn } from '../callers/quotas/usage-columns.ts'
 import type {
-  Applied,
+  AppliedConfig,
   WorkerStart,
   SupervisorCalls,
   WorkerCalls,
@@ -36,11 +36,11 @@ export class WorkerLink {
   isListening = false
   readonly #worker: RunningWorker
   /** The last confirmed config. Null before the first one. */
-  #applied: Applied | null = null
+  #applied: AppliedConfig | null = null
   #firstStep = Infinity
   #isBusy = false
   #waiting: {
-    to: Applied
+    to: AppliedConfig
     puts: Map<string, string>
     deletes: Map<string, DefinitionName>
     consumers: WorkerChange['consumers']
@@ -59,7 +59,7 @@ export class WorkerLink {
     this.calls = connectThread(this.#worker.channel, { ...handler, applied })
   }
 
-  get applied(): Applied | null {
+  get applied(): AppliedConfig | null {
     return this.#applied
   }
 
@@ -69,7 +69,7 @@ export class WorkerLink {
   }
 
   /** Sends the complete config to a new worker, in parts. */
-  giveAll(parts: readonly WholePart[], to: Applied): void {
+  sendConfig(parts: readonly WholePart[], to: AppliedConfig): void {
     this.#firstStep = Math.min(this.#firstStep, to.step)
     parts.forEach((part, at) => {
       const isPartial = at < parts.length - 1
@@ -79,7 +79,7 @@ export class WorkerLink {
   }
 
   /** Sends the changes of one step now, or after the worker has confirmed the previous one. */
-  give(change: WorkerChange, to: Applied): void {
+  sendChange(change: WorkerChange, to: AppliedConfig): void {
     if (!this.#isBusy) {
       this.#isBusy = true
       this.#firstStep = Math.min(this.#firstStep, to.step)
@@ -91,14 +91,14 @@ export class WorkerLink {
     this.#waiting.to = to
     this.#waiting.consumers = change.consumers ?? this.#waiting.consumers
     for (const name of change.deletes) {
-      puts.delete(keyOf(name))
-      deletes.set(keyOf(name), name)
+      puts.delete(configKey(name))
+      deletes.set(configKey(name), name)
     }
     for (const text of change.puts) {
       const name = nameOfText(text)
       if (name === null) continue
-      deletes.delete(keyOf(name))
-      puts.set(keyOf(name), text)
+      deletes.delete(configKey(name))
+      puts.set(configKey(name), text)
     }
   }
 
@@ -108,21 +108,21 @@ export class WorkerLink {
   }
 
   /** Sends the cluster's totals for the reported usage. */
-  learnUsage(totals: readonly UsageColumn[], through: number): void {
-    this.send('learnUsage', totals, through)
+  applyUsage(totals: readonly UsageColumn[], through: number): void {
+    this.send('applyUsage', totals, through)
   }
 
   async terminate(): Promise<void> {
     await this.#worker.terminate()
   }
 
-  #confirmed(step: Applied): void {
+  #confirmed(step: AppliedConfig): void {
     this.#applied = step
     this.#isBusy = false
     const waiting = this.#waiting
     if (waiting === null) return
     this.#waiting = null
     const { to, puts, deletes, consumers } = waiting
-    this.give({ puts: [...puts.values()], deletes: [...deletes.values()], consumers }, to)
+    this.sendChange({ puts: [...puts.values()], deletes: [...deletes.values()], consumers }, to)
   }
 }

@@ -1,8 +1,8 @@
 import type { Deadlines } from '../base/deadlines.ts'
 import { ClientCount } from '../base/metrics/client-count.ts'
 import { Http1Listener, type ListenerDependencies } from '../downstream/http1.ts'
-import { http2DependenciesOf } from '../downstream/http2-dependencies.ts'
-import { trustedProxiesOf } from '../downstream/network-options.ts'
+import { createHttp2Dependencies } from '../downstream/http2-dependencies.ts'
+import { buildTrustedProxies } from '../downstream/network-options.ts'
 import type { TlsAcceptor } from '../downstream/tls/tls-acceptor.ts'
 import type { RequestServices } from '../request/services.ts'
 import type { Addresses, Ports, WorkerStart } from './worker-protocol.ts'
@@ -39,10 +39,10 @@ export class WorkerListeners {
       deadlines,
       bounds: clients,
       clients: new ClientCount(start.metrics, start.index),
-      trusted: trustedProxiesOf(network),
+      trusted: buildTrustedProxies(network),
       proxyProtocol: network.proxyProtocol,
     }
-    const http2 = http2DependenciesOf(network.http2, metrics)
+    const http2 = createHttp2Dependencies(network.http2, metrics)
     this.create = (protocol) =>
       new Http1Listener({
         ...common,

@@ -25,18 +25,18 @@ import { READINGS_MS_MAX } from '#shared/limits.ts'
 import { moved } from '../base/rpc.ts'
 import { WorkerAlarms } from './worker-alarms.ts'
 import { WorkerLink, type LinkHandler, type WholePart } from './worker-link.ts'
-import type { Applied, Ports, WorkerDetails } from './worker-protocol.ts'
+import type { AppliedConfig, Ports, WorkerDetails } from './worker-protocol.ts'
 import type { SupervisorServices } from './supervisor-services.ts'
 import type { Address, GatewaySettings } from './options.ts'
 import { serviceFailure } from '../request/phases/service.ts'
-import { type Measured, sumTraffic } from '#shared/protocols/rollout-protocol.ts'
+import { type MeasuredTraffic, sumTraffic } from '#shared/protocols/rollout-protocol.ts'
 import type { MeasuredStep, RolloutEnd } from '../base/metrics/recent-traffic.ts'
 import type { DrainTimes } from '../downstream/http1.ts'
 import type { EndlessStreams } from './drain.ts'
 import type { ListeningSocket } from '../downstream/listening-sockets.ts'
 
 /** How long the status port waits for a worker's report on its targets. */
-const TARGETS_ASK_MS_MAX = 1_000
+const TARGETS_QUERY_MS_MAX = 1_000
 /** How often the key for TLS session tickets changes. The previous key stays valid for the same time. */
 export const TICKET_KEY_MS = 12 * 3_600_000
 /** How long a worker may take beyond the drain time before it is terminated. */
@@ -45,13 +45,13 @@ const WORKER_RESTART_MS_MIN = 50
 const WORKER_RESTART_MS_MAX = 5_000
 
 /** How long a reload waits for a worker's list of sockets. */
-const SOCKETS_ASK_MS_MAX = 10_000
+const SOCKETS_QUERY_MS_MAX = 10_000
 
 /** A listening socket, with the index of its worker. */
 export type WorkerSocket = ListeningSocket & { readonly worker: number }
 
 /** What the workers of the previous process had. */
-type Inherited = {
+type InheritedState = {
   readonly ports: Ports
   readonly sockets: readonly WorkerSocket[]
   readonly hasConfig: boolean
@@ -77,10 +77,10 @@ export type PoolDependencies = {
   /** Returns the complete config for a replacement of a dead worker. Null without a config. */
   readonly whole: () => {
     readonly parts: readonly WorkerChange[]
-    readonly to: Applied
+    readonly to: AppliedConfig
   } | null
   /** Called when every listening worker has applied a step. */
-  readonly onApplied: (applied: Applied, details: WorkerDetails) => void
+  readonly onApplied: (applied: AppliedConfig, details: WorkerDetails) => void
 }
 
 /**
@@ -100,7 +100,7 @@ export class WorkerPool {
   readonly #ticketKeys: TicketKeyMaker | null
   readonly #alarms: WorkerAlarms
   /** Its sockets are removed as workers receive them. */
-  #inherited: Inherited | undefined
+  #inherited: InheritedState | undefined
   #hasConfig = false
   /** The workers listen when they get their first config. */
   #isWaitingForConfig = false
@@ -157,7 +157,7 @@ export class WorkerPool {
   /** Returns the sockets of all ports. Rejects if a worker cannot list them in time. */
   async listSockets(): Promise<readonly WorkerSocket[]> {
     const lists = [...this.#links.values()].map(async ({ calls, index: worker }) => {
-      const sockets = await within(calls.listSockets(), SOCKETS_ASK_MS_MAX)
+      const sockets = await within(calls.listSockets(), SOCKETS_QUERY_MS_MAX)
       if (sockets === null) throw new Error(`worker ${worker} did not list its sockets`)
       return sockets.map(({ port, fd }) => ({ port, fd, worker }))
     })
@@ -174,30 +174,32 @@ export class WorkerPool {
   }
 
   /** Returns the state of all upstreams, from the workers that respond in time. */
-  async askTargets(): Promise<readonly UpstreamReport[]> {
-    const responses = await this.#askTargets()
+  async queryTargets(): Promise<readonly UpstreamReport[]> {
+    const responses = await this.#queryWorkers()
     return mergeReports(responses.filter((response) => response !== null))
   }
 
   /** Returns the state of all upstreams. Null if any worker does not respond in time. */
-  async askAllTargets(): Promise<readonly UpstreamReport[] | null> {
-    const responses = await this.#askTargets()
+  async queryAllTargets(): Promise<readonly UpstreamReport[] | null> {
+    const responses = await this.#queryWorkers()
     const all = responses.filter((response) => response !== null)
     return all.length < responses.length ? null : mergeReports(all)
   }
 
-  #askTargets(): Promise<readonly (readonly UpstreamReport[] | null)[]> {
+  #queryWorkers(): Promise<readonly (readonly UpstreamReport[] | null)[]> {
     return Promise.all(
       [...this.#links.values()].map((link) =>
-        within(link.calls.reportTargets(), TARGETS_ASK_MS_MAX),
+        within(link.calls.reportTargets(), TARGETS_QUERY_MS_MAX),
       ),
     )
   }
 
   /** Returns the traffic of a rollout's step, and starts the step if it is new. Null if a worker does not respond in time. */
-  async measure(step: MeasuredStep): Promise<Measured | null> {
+  async measure(step: MeasuredStep): Promise<MeasuredTraffic | null> {
     const responses = await Promise.all(
-      [...this.#links.values()].map((link) => within(link.calls.measure(step), TARGETS_ASK_MS_MAX)),
+      [...this.#links.values()].map((link) =>
+        within(link.calls.measure(step), TARGETS_QUERY_MS_MAX),
+      ),
     )
     const all = responses.filter((response) => response !== null)
     if (all.length < responses.length) return null
@@ -219,7 +221,7 @@ export class WorkerPool {
   }
 
   /** Starts the threads, which do not listen yet. Throws if a port is in use. */
-  async start(inherited?: Inherited): Promise<void> {
+  async start(inherited?: InheritedState): Promise<void> {
     const { settings, logger } = this.#parts
     const { http, https } = settings
     this.#inherited = inherited
@@ -260,14 +262,14 @@ export class WorkerPool {
   }
 
   /** Sends the complete config to workers without one. */
-  giveAll(parts: readonly WholePart[], to: Applied): void {
-    for (const link of this.#links.values()) link.giveAll(parts, to)
+  sendConfig(parts: readonly WholePart[], to: AppliedConfig): void {
+    for (const link of this.#links.values()) link.sendConfig(parts, to)
     this.#onConfig()
   }
 
   /** Sends the changes of one step. */
-  give(change: WorkerChange, to: Applied): void {
-    for (const link of this.#links.values()) link.give(change, to)
+  sendChange(change: WorkerChange, to: AppliedConfig): void {
+    for (const link of this.#links.values()) link.sendChange(change, to)
     this.#onConfig()
   }
 
@@ -327,10 +329,10 @@ export class WorkerPool {
   }
 
   /** Only one worker adds the counts, because all share the counters. */
-  learnCounts({ seed, counts }: CountsResponse): void {
+  applyCounts({ seed, counts }: CountsResponse): void {
     let left: CountsResponse['counts'] = counts
     for (const link of this.#links.values()) {
-      link.send('learnCounts', { seed, counts: left })
+      link.send('applyCounts', { seed, counts: left })
       left = []
     }
   }
@@ -346,7 +348,7 @@ export class WorkerPool {
     return link !== undefined
   }
 
-  #handlerOf(link: () => WorkerLink): LinkHandler {
+  #createHandler(link: () => WorkerLink): LinkHandler {
     const { counts, deliveries, events, logger, records, services, usage, warn } = this.#parts
     return {
       writeRecords: (lines, count) =>
@@ -387,7 +389,7 @@ export class WorkerPool {
       http: { host: http.host, port: this.#ports.http },
       https: https === null ? null : { host: https.host, port: this.#ports.https ?? 0 },
     }
-    const inherited = this.#takeInherited(link.index)
+    const inherited = this.#claimInherited(link.index)
     // The call fails only if the thread ends, which `#onGone` handles.
     const result = await link.calls.listen(addresses, this.#isShared, inherited).catch(() => null)
     if (result === null) return
@@ -400,7 +402,7 @@ export class WorkerPool {
   }
 
   /** A worker's sockets close with its thread, so its replacement gets none. The number of workers may have changed. */
-  #takeInherited(index: number): readonly WorkerSocket[] {
+  #claimInherited(index: number): readonly WorkerSocket[] {
     if (this.#inherited === undefined) return []
     const { sockets } = this.#inherited
     const isOwn = ({ worker }: WorkerSocket): boolean => worker % this.#workers === index
@@ -474,7 +476,7 @@ export class WorkerPool {
         tls: ticketKeys === null ? null : { ticketKeys },
         ownPorts: this.#parts.ownPorts,
       },
-      this.#handlerOf(() => link),
+      this.#createHandler(() => link),
     )
     this.#links.set(index, link)
     if (this.#isHeld) link.send('hold', true)
@@ -489,7 +491,7 @@ export class WorkerPool {
   #replace(index: number): void {
     const link = this.#spawn(index)
     const whole = this.#parts.whole()
-    if (whole !== null) link.giveAll(whole.parts, whole.to)
+    if (whole !== null) link.sendConfig(whole.parts, whole.to)
     if (this.#isWaitingForConfig) return
     if (this.#hasPorts || this.#links.size === 1) void this.#listen(link)
   }
@@ -497,7 +499,7 @@ export class WorkerPool {
   /** A step is applied when every listening worker serves it. At start, all workers must listen first. */
   #settle(): void {
     if (this.#whenListening !== null) return
-    let least: Applied | null = null
+    let least: AppliedConfig | null = null
     for (const { isListening, applied } of this.#links.values()) {
       if (!isListening) continue
       if (applied === null) return

@@ -1,18 +1,18 @@
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { QUARANTINED_MAX } from '#shared/limits.ts'
 import { upstreamOf } from '#shared/routing/table.ts'
-import type { Quarantined } from '#shared/routing/types.ts'
+import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { CurrentTable } from '../base/current-table.ts'
 import type { Deadlines } from '../base/deadlines.ts'
 import { StreamMetrics } from '../base/metrics/stream-metrics.ts'
-import { trustedProxiesOf } from '../downstream/network-options.ts'
+import { buildTrustedProxies } from '../downstream/network-options.ts'
 import type { Recorder } from '../request/records/recorder.ts'
 import type { LiveUpstreams } from '../upstream/live-upstreams.ts'
-import type { Applied, Ports, WorkerStart, SupervisorCalls } from './worker-protocol.ts'
+import type { AppliedConfig, Ports, WorkerStart, SupervisorCalls } from './worker-protocol.ts'
 import { splitStreams, StreamPorts } from '../downstream/streams/stream-ports.ts'
 import type { DrainTimes } from '../downstream/http1.ts'
 import { ListenerPorts, type ListenerPortsDependencies } from '../downstream/listener-ports.ts'
-import { drainTimesOf } from './drain.ts'
+import { computeDrainTimes } from './drain.ts'
 
 /** The dependencies of a worker's Listeners and Streams. */
 export type WorkerPortsDependencies = {
@@ -40,10 +40,10 @@ export class WorkerPorts {
   #streamPorts: ReadonlySet<number> = new Set()
   readonly #own: Set<number>
   /** The applied step that is not reported yet. */
-  #untold: Applied | null = null
+  #untold: AppliedConfig | null = null
   #whenTried: (() => void) | null = null
   /** Definitions that are quarantined for other reasons. */
-  #quarantined: readonly Quarantined[] = []
+  #quarantined: readonly QuarantinedDefinition[] = []
 
   constructor(dependencies: WorkerPortsDependencies) {
     const { start, current, upstreams, guard, deadlines, records } = dependencies
@@ -60,7 +60,7 @@ export class WorkerPorts {
       record: (record, ms) => records.addConnection(record, ms),
       host: network.streamHost,
       rules: { flag: '--stream-ports', allowed: network.streamPorts, own: this.#own },
-      trusted: trustedProxiesOf(network)?.networks ?? null,
+      trusted: buildTrustedProxies(network)?.networks ?? null,
       drainMs,
       revision: () => current.revision,
       upstreamOf: (key) => upstreamOf(current.table, key),
@@ -71,11 +71,11 @@ export class WorkerPorts {
       },
     })
     if (dependencies.tls !== null)
-      dependencies.tls.passThrough = (...connection) => this.#streams.takeOver(...connection)
+      dependencies.tls.passThrough = (...connection) => this.#streams.acceptHandover(...connection)
     this.#listeners = new ListenerPorts({
       host: network.streamHost,
       rules: { flag: '--listener-ports', allowed: network.listenerPorts, own: this.#own },
-      drainTimes: drainTimesOf(drainMs),
+      drainTimes: computeDrainTimes(drainMs),
       tls: dependencies.tls,
       createListener: dependencies.createListener,
       isStreamPort: (port) => this.#streamPorts.has(port) || this.#streams.has(port),
@@ -109,17 +109,17 @@ export class WorkerPorts {
     this.#metrics.configChanged(this.#dependencies.deadlines.now(), (name) => streams.has(name))
   }
 
-  /** Runs every SERIES_LOOK_MS. */
-  lookAtSeries(): void {
+  /** Runs every SERIES_PRUNE_MS. */
+  pruneSeries(): void {
     const { streams } = this.#dependencies.current.table
-    this.#metrics.look((name) => streams.has(name))
+    this.#metrics.prune((name) => streams.has(name))
   }
 
   /** A config step was adopted. Reports it to the supervisor, immediately or after the ports were tried. */
-  applied(step: Applied, quarantined: readonly Quarantined[]): void {
+  applied(step: AppliedConfig, quarantined: readonly QuarantinedDefinition[]): void {
     this.#quarantined = quarantined
     this.#untold = step
-    if (this.#isSettled) this.#tell()
+    if (this.#isSettled) this.#notify()
   }
 
   /** Stops accepting, and resolves when every connection is closed. */
@@ -134,10 +134,10 @@ export class WorkerPorts {
   #onPortsTried(): void {
     if (!this.#isSettled) return
     this.#whenTried?.()
-    this.#tell()
+    this.#notify()
   }
 
-  #tell(): void {
+  #notify(): void {
     const { current, onApplied } = this.#dependencies
     const quarantined = [
       ...this.#quarantined,

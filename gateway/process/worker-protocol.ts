@@ -2,7 +2,7 @@ import type { DenyList } from '#shared/addresses/denied-targets.ts'
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
 import type { SharedCount } from '#shared/protocols/count-sum.ts'
 import type { CounterName, Readings } from '#shared/protocols/reading-protocol.ts'
-import type { Quarantined } from '#shared/routing/types.ts'
+import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { UsageColumn } from '../callers/quotas/usage-columns.ts'
 import type { CurrentTable } from '../base/current-table.ts'
 import type { AffinityMemory } from '../base/affinity-key.ts'
@@ -19,7 +19,7 @@ import type { DrainTimes } from '../downstream/http1.ts'
 import type { EndlessStreams } from './drain.ts'
 import type { UpstreamReport } from '../upstream/report.ts'
 import type { RecordBlock } from '../request/records/recorder.ts'
-import type { Measured } from '#shared/protocols/rollout-protocol.ts'
+import type { MeasuredTraffic } from '#shared/protocols/rollout-protocol.ts'
 import type { MeasuredStep, RolloutEnd } from '../base/metrics/recent-traffic.ts'
 
 /** Start data of a worker. */
@@ -53,7 +53,7 @@ export type Addresses = { readonly http: Address; readonly https: Address | null
 export type Ports = { readonly http: number; readonly https: number | null }
 
 /** The config that a worker serves. `step` counts the supervisor's changes and only grows. */
-export type Applied = {
+export type AppliedConfig = {
   readonly step: number
   readonly revision: number
   readonly hash: string
@@ -63,7 +63,7 @@ export type Applied = {
 
 /** One step of the config, or a part of it. */
 export type Change = {
-  readonly to: Applied
+  readonly to: AppliedConfig
   /** Canonical texts. Many texts are sent as UTF-8 lines in shared memory. */
   readonly puts: readonly string[] | Uint8Array
   readonly deletes: readonly DefinitionName[]
@@ -76,7 +76,7 @@ export type Change = {
 /** A worker's report on the config that it serves. */
 export type WorkerDetails = {
   readonly routes: number
-  readonly quarantined: readonly Quarantined[]
+  readonly quarantined: readonly QuarantinedDefinition[]
 }
 
 /** The functions of a worker, which the supervisor calls. */
@@ -100,11 +100,11 @@ export type WorkerCalls = {
   /** Resolves after the last request. */
   drain(times: DrainTimes, endless: EndlessStreams): Promise<void>
   /** The cluster's totals include this worker's usage up to a batch. */
-  learnUsage(totals: readonly UsageColumn[], through: number): void
+  applyUsage(totals: readonly UsageColumn[], through: number): void
   /** Counts of shared limits at other gateways. One worker gets the counts, and the others only the seed. */
-  learnCounts(response: CountsResponse): void
+  applyCounts(response: CountsResponse): void
   /** Returns the traffic of a rollout's step. The first call starts the step. */
-  measure(step: MeasuredStep): Promise<Measured>
+  measure(step: MeasuredStep): Promise<MeasuredTraffic>
   /** The rollout has ended. */
   resume(end: RolloutEnd): void
   reportTargets(): readonly UpstreamReport[]
@@ -116,7 +116,7 @@ export type WorkerCalls = {
 /** The functions of the supervisor, which a worker calls. */
 export type SupervisorCalls = {
   /** Confirms a step. Null: only the details have changed, because ports of Listeners or Streams were opened or failed to open. */
-  applied(step: Applied | null, details: WorkerDetails): void
+  applied(step: AppliedConfig | null, details: WorkerDetails): void
   /** Writes complete lines to the access log, and then returns their memory. */
   writeRecords(lines: Uint8Array<ArrayBuffer>, records: number): Promise<Uint8Array<ArrayBuffer>>
   /** Copies records for delivery, and returns their memory. */

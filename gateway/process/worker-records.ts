@@ -20,9 +20,9 @@ export function connectRecorder(
     isOn: sendsBlocks,
     log: settings.records?.settings ?? null,
     sendLines: ({ bytes, records }) =>
-      void calls.writeRecords(moved(bytes), records).then((back) => recorder.lines.taken(back)),
+      void calls.writeRecords(moved(bytes), records).then((back) => recorder.lines.release(back)),
     sendBlock: ({ bytes, ...counts }) =>
-      void calls.addBlock(moved(bytes), counts).then((back) => recorder.blocks.taken(back)),
+      void calls.addBlock(moved(bytes), counts).then((back) => recorder.blocks.release(back)),
   })
   return recorder
 }

@@ -8,7 +8,7 @@ import { TargetGuard, TARGET_DENIED } from '#shared/net/target-guard.ts'
 import { settleHeap } from '#shared/process/settle-heap.ts'
 import { sharedClockMs, steadyMs } from '#shared/process/steady-clock.ts'
 import { Random } from '#shared/random.ts'
-import type { Quarantined } from '#shared/routing/types.ts'
+import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import { CurrentTable } from '../base/current-table.ts'
 import { Deadlines } from '../base/deadlines.ts'
 import { changesRoutes, parseChange } from '../base/definition-text.ts'
@@ -17,10 +17,10 @@ import { RecentTraffic } from '../base/metrics/recent-traffic.ts'
 import { WorkerMetrics } from '../base/metrics/worker-metrics.ts'
 import { Consumers } from '../callers/consumers/consumers.ts'
 import type { LimitStore } from '../callers/limits/limit-store.ts'
-import type { Shedding } from '../callers/limits/shedding.ts'
-import { totalsOf } from '../callers/quotas/usage-columns.ts'
+import type { LoadShedder } from '../callers/limits/load-shedder.ts'
+import { unpackTotals } from '../callers/quotas/usage-columns.ts'
 import { Secrets } from '../callers/secrets/secrets.ts'
-import { linesOf } from '../config/last-good/last-good-format.ts'
+import { splitLines } from '../config/last-good/last-good-format.ts'
 import { TableAdopter } from '../config/table-adopter.ts'
 import type { DrainTimes } from '../downstream/http1.ts'
 import { listOpenSockets } from '../downstream/listening-port.ts'
@@ -54,7 +54,7 @@ import type { Addresses, Change, WorkerCalls, WorkerStart } from './worker-proto
 import { connectRecorder } from './worker-records.ts'
 
 /** How often workers check for series of removed names, and for how many consecutive checks a name must be missing. */
-const SERIES_LOOK_MS = 60_000
+const SERIES_PRUNE_MS = 60_000
 
 const CLOCKS = {
   /** Bound, not wrapped: each request calls it seven times. */
@@ -73,7 +73,7 @@ export type Replacements = {
   readonly pluginCode?: PluginCode
   readonly pluginServices?: ReadonlyMap<string, PluginService>
   readonly random?: Random
-  readonly shedding?: Shedding
+  readonly shedding?: LoadShedder
   /** Schedules the sending of a partial batch of access records. */
   readonly delayRecords?: (ms: number, send: () => void) => void
   /** Usage, events and shared counts stay in the worker. */
@@ -87,7 +87,7 @@ export type AssembledWorker = {
   /** Like `calls.change`, but at once: the code of the plugins must be loaded. Returns the definitions that cannot be used. */
   readonly changeNow: (
     step: Change & { readonly puts: readonly string[] },
-  ) => readonly Quarantined[]
+  ) => readonly QuarantinedDefinition[]
 }
 
 /**
@@ -224,16 +224,16 @@ function handleCalls(parts: Parts): WorkerCalls {
   // A change may wait for the code of plugins. Calls that rely on it wait too.
   let changed = Promise.resolve()
   let drained: Promise<void> | null = null
-  const stopLooking = alignedInterval(SERIES_LOOK_MS, () => {
-    parts.metrics.look(parts.current)
-    parts.ports.lookAtSeries()
+  const stopPolling = alignedInterval(SERIES_PRUNE_MS, () => {
+    parts.metrics.prune(parts.current)
+    parts.ports.pruneSeries()
   })
   return {
     change(step) {
       // A rejection ends the worker, like any other bug.
       changed = changed.then(async () => {
         const puts =
-          step.puts instanceof Uint8Array ? linesOf(new Uint8Array(step.puts)) : step.puts
+          step.puts instanceof Uint8Array ? splitLines(new Uint8Array(step.puts)) : step.puts
         const missing = [...mentionedPlugins(puts).difference(code)]
         for (const [name, compile] of await loadPluginCode(missing)) code.set(name, compile)
         return void change(parts, step, puts)
@@ -245,9 +245,9 @@ function handleCalls(parts: Parts): WorkerCalls {
     hold: (isHeld) => void changed.then(() => parts.hold.set(isHeld)),
     expire: (isExpired) => void changed.then(() => (parts.current.isExpired = isExpired)),
     recordBlocks: (isOn) => void (parts.records.sendsBlocks = isOn),
-    drain: (times, endless) => (drained ??= drain(parts, times, endless).finally(stopLooking)),
-    learnUsage: (totals, through) => counts.usage.learn(totalsOf(totals), through),
-    learnCounts: (response) => counts.learn(response, () => parts.plugins.reset()),
+    drain: (times, endless) => (drained ??= drain(parts, times, endless).finally(stopPolling)),
+    applyUsage: (totals, through) => counts.usage.applyTotals(unpackTotals(totals), through),
+    applyCounts: (response) => counts.apply(response, () => parts.plugins.reset()),
     measure: (step) => changed.then(() => parts.traffic.measure(step, now())),
     resume: (end) => void changed.then(() => parts.traffic.resume(end, now())),
     reportTargets: () => reportUpstreams(parts.upstreams.all(), now()),
@@ -256,7 +256,11 @@ function handleCalls(parts: Parts): WorkerCalls {
   }
 }
 
-function change(parts: Parts, message: Change, texts: readonly string[]): readonly Quarantined[] {
+function change(
+  parts: Parts,
+  message: Change,
+  texts: readonly string[],
+): readonly QuarantinedDefinition[] {
   const { adopter, consumers, current, routeDrain, metrics, now, secrets, ports, tls } = parts
   if (message.consumers !== null) consumers.adopt(message.to.step, message.consumers)
   const parsed = parseChange(texts, message.deletes)
@@ -274,7 +278,7 @@ function change(parts: Parts, message: Change, texts: readonly string[]): readon
   metrics.configChanged(now(), current)
   const written = parsed.puts.map(({ kind }) => kind)
   if (changesRoutes(written, parsed.deletes)) parts.traffic.routesChanged(now())
-  routeDrain.look()
+  routeDrain.sweep()
   ports.adopt()
   if (!message.isPartial) ports.applied(message.to, quarantined)
   return quarantined

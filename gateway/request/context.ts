@@ -1,5 +1,5 @@
 import { isPrepaid, UNITS, type Unit } from '#shared/callers/model-counts.ts'
-import type { Counted } from '#shared/definitions/consumers/counted.ts'
+import type { CountedUnit } from '#shared/definitions/consumers/counted.ts'
 import type { ErrorCode } from '#shared/errors.ts'
 import type { CompiledRoute, CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import type { Entitlements } from '../callers/consumers/grants.ts'
@@ -11,7 +11,7 @@ import type { Exchange, ExchangeHandler, HttpExchange } from '../http/exchange.t
 import type { BodyFilter } from './phases/body-filter.ts'
 import type { TunnelFilter, TunnelWriter } from './phases/tunnel-filter.ts'
 import { PLUGIN_SCOPE, type PluginScope } from './phases/plugin-scope.ts'
-import { grpcErrorOf, isGrpc } from '../http/grpc.ts'
+import { toGrpcError, isGrpc } from '../http/grpc.ts'
 import { isRpc } from '../http/rpc-clients.ts'
 import type { Reply, ResponseHandler, StageResult } from '../http/reply.ts'
 import { setPluginFields } from './records/plugin-fields.ts'
@@ -327,9 +327,9 @@ type Internal = HeaderState & {
   /** Set for a request that the gateway originates, which is not counted or recorded. */
   fetch: {
     /** The fields are reused afterwards. `stickyLine` starts a sticky session for one client. */
-    takeHead(fields: Fields, stickyLine: string): void
+    receiveHead(fields: Fields, stickyLine: string): void
     /** No target has responded. */
-    takeReply(reply: Reply): void
+    receiveReply(reply: Reply): void
   } | null
   /** The client's request that `fetch` is a copy of. Internal APIs see its caller. */
   copyOf: RequestContext | null
@@ -369,7 +369,7 @@ export function recordError(context: RequestContext, reply: Reply): void {
   context.code = code
   internal.codeStatus = reply.status
   internal.responseError = null
-  internal.grpcStatus = code !== null && isRpc(exchange) ? grpcErrorOf(code, reply).status : null
+  internal.grpcStatus = code !== null && isRpc(exchange) ? toGrpcError(code, reply).status : null
   // After an exception in a plugin, the reason already identifies the plugin.
   internal.reason = reason ?? (code === 'INTERNAL' ? internal.reason : null) ?? message ?? null
 }
@@ -407,7 +407,7 @@ export function allowsOrigin(context: RequestContext): boolean {
 /** Returns what plugins have charged in the unit of a limit or quota. Null: nothing, or it counts requests. */
 export function findCharged(
   { internal: { charges } }: RequestContext,
-  count: Counted['count'],
+  count: CountedUnit['count'],
 ): number | null {
   if (charges === null || count === undefined || count === 'requests') return null
   if (count !== 'tokens') return charges[count] ?? null
@@ -439,7 +439,7 @@ export type ResponseHead = { readonly status: number; readonly headers: Readonly
 export type Check = (context: RequestContext) => StageResult
 
 /** A request that the gateway originates. */
-export type Fetching = {
+export type PendingFetch = {
   readonly context: RequestContext
   /** Continues after `onData` returned false. */
   resume(): void
@@ -466,7 +466,7 @@ export type Forwarder = {
   /** Adds a `response` phase to this request, before those of all plugins. */
   addResponsePhase(context: RequestContext, edit: NonNullable<PluginPhases['response']>): void
   /** Sends a copy of this request that does not depend on the client. `headers` replace its own. */
-  fetch(context: RequestContext, headers: ReadonlyHeaders, handler: FetchHandler): Fetching
+  fetch(context: RequestContext, headers: ReadonlyHeaders, handler: FetchHandler): PendingFetch
   /** Sends an interim response (1xx), before `start`. */
   inform(context: RequestContext, head: ResponseHead): void
   /** Sends the events of the exchange to the handler. Until `release`, it is cut off if its route or its credential is removed. */

@@ -1,6 +1,6 @@
 import type { CompiledErrors } from './errors/compile-errors.ts'
 import { compileErrors } from './errors/compile-errors.ts'
-import { fixedFormat, formatOf } from './errors/format-of.ts'
+import { fixedFormat, negotiateFormat } from './errors/format-negotiation.ts'
 import { writeError } from './errors/write-error.ts'
 import type { ApiErrors } from '#shared/definitions/api-errors.ts'
 import { isRpc } from '../http/rpc-clients.ts'
@@ -18,7 +18,7 @@ import { editResponse } from './phases/header-edits.ts'
  */
 export function finalReply(context: RequestContext, given: Reply, services: SharedServices): Reply {
   if (context.internal.fetch !== null) {
-    context.internal.fetch.takeReply(given)
+    context.internal.fetch.receiveReply(given)
     return given
   }
   const reply = written(context, given, services)
@@ -47,9 +47,9 @@ function written(context: RequestContext, reply: Reply, services: SharedServices
   const given = route?.traits.ownErrors ?? current.table.defaults.errors
   const format =
     given?.format === undefined
-      ? formatOf(exchange.path, exchange.query, exchange.header('accept'))
+      ? negotiateFormat(exchange.path, exchange.query, exchange.header('accept'))
       : fixedFormat(given.format)
-  const errors = given === null ? null : compiledOf(given)
+  const errors = given === null ? null : getCompiledErrors(given)
   const vary = format.isNegotiated ? VARY_LINE : ''
   // Most errors are JSON. Their body is already there.
   if (errors === null && format.format === 'json') return withHeaders(reply, fromLines(vary))
@@ -98,7 +98,7 @@ const UTF_8 = '; charset=utf-8'
 const VARY_LINE = 'Vary: Accept\r\n'
 
 /** Compiles the error templates of an API once. Routes of the API share the result. */
-function compiledOf(errors: ApiErrors): CompiledErrors {
+function getCompiledErrors(errors: ApiErrors): CompiledErrors {
   let compiled = COMPILED.get(errors)
   if (compiled === undefined) {
     compiled = compileErrors(errors)

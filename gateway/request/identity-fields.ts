@@ -30,7 +30,7 @@ export function identityHeaderRemover(
   const read = own.fields.map(normalHeaderName)
   // Plugins and services must still see a credential that the gateway replaces.
   const isCredential = (name: string): boolean => name === 'authorization' || read.includes(name)
-  const removed: Removed = {
+  const removed: RemovedHeaders = {
     hidden: set.filter((name) => !isCredential(name)).filter(isRemovable),
     dropped: [
       ...set.filter(isCredential),
@@ -42,7 +42,7 @@ export function identityHeaderRemover(
   return (context) => {
     let left = removed
     for (let caller = context.calledBy; caller !== null; caller = caller.calledBy)
-      left = exceptThoseOf(headersOf(caller), left)
+      left = excludeCallerHeaders(headersOf(caller), left)
     if (left.hidden.length > 0) removeForgedHeaders(context, left.hidden)
     if (left.dropped.length > 0) dropFields(context, left.dropped)
     if (left.schemes.some((scheme) => hasScheme(context, scheme)))
@@ -52,12 +52,15 @@ export function identityHeaderRemover(
 }
 
 /** `hidden`: plugins do not see them either. */
-type Removed = Readonly<Record<'hidden' | 'dropped' | 'schemes', readonly string[]>>
+type RemovedHeaders = Readonly<Record<'hidden' | 'dropped' | 'schemes', readonly string[]>>
 
 const AUTHORIZATION = ['authorization']
 
 /** A calling API has removed the client's values of its own identity headers, and may have set them since. */
-function exceptThoseOf(caller: IdentityHeaders, { hidden, dropped, schemes }: Removed): Removed {
+function excludeCallerHeaders(
+  caller: IdentityHeaders,
+  { hidden, dropped, schemes }: RemovedHeaders,
+): RemovedHeaders {
   const trusted = [...IDENTITY_FIELDS, ...caller.set, ...caller.verified]
   const isLeft = (name: string): boolean => !trusted.includes(name)
   return {

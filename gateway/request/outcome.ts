@@ -3,14 +3,14 @@
 import { ERROR_CODES } from '#shared/errors.ts'
 import type { Fields } from '#shared/http1/fields.ts'
 import { GRPC_STATUSES } from '#shared/records/grpc-status.ts'
-import { CLIENT_GONE, outcomeOf } from '#shared/records/outcome.ts'
+import { CLIENT_GONE, classifyOutcome } from '#shared/records/outcome.ts'
 import type { GrpcError } from '../http/grpc.ts'
 import type { BreakerOutcome } from '../upstream/breaker.ts'
 import type { RequestContext, ResponseError } from './context.ts'
 import { PLUGIN_SCOPE } from './phases/plugin-scope.ts'
 
 /** The parts of a request that decide its outcome. */
-export type Ended = Pick<RequestContext, 'code'> & {
+export type FinishedRequest = Pick<RequestContext, 'code'> & {
   readonly response: { readonly status: number }
   readonly internal: Pick<RequestContext['internal'], 'codeStatus' | 'responseError'>
 }
@@ -37,11 +37,11 @@ const UNREADABLE_REQUEST = new RegExp(
 const EXPIRED_DEADLINE = /deadline.exceeded|exceed context deadline|context canceled/i
 
 /** Returns the HTTP status that describes how a request ended, whatever its client received. 499: the client disconnected first. */
-export function effectiveStatus({ response: { status }, code, internal }: Ended): number {
+export function effectiveStatus({ response: { status }, code, internal }: FinishedRequest): number {
   if (code === null) return internal.responseError?.status ?? (status || CLIENT_GONE)
   const usual = statusOfCode(code) ?? internal.codeStatus
   // The response may have begun before the error, and an API may give an error any status.
-  return outcomeOf(status) === outcomeOf(usual) ? status || usual : usual
+  return classifyOutcome(status) === classifyOutcome(usual) ? status || usual : usual
 }
 
 /** Returns the usual status of an error code. Undefined: a plugin has declared the code. */
@@ -55,7 +55,7 @@ export function targetVerdict(
   status: number,
   { exchange, internal }: RequestContext,
 ): BreakerOutcome {
-  const outcome = outcomeOf(status)
+  const outcome = classifyOutcome(status)
   if (outcome !== 'failed') return outcome === 'cancelled' ? 'none' : 'good'
   if (internal.responseError?.mayBeClients === true) return 'none'
   return status === 504 && hasDeadline(exchange) ? 'none' : 'bad'

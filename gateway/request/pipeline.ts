@@ -11,13 +11,13 @@ import { hasInternalApi } from '#shared/routing/table.ts'
 import { apiConnection, type ServeCall } from './forward/api-call.ts'
 import { InnerPipeline } from './forward/envelope.ts'
 import { Forwarding, maySwitchTo } from './forward/forward.ts'
-import { forwarderOf } from './forward/forwarder.ts'
-import { gatherStage, Gathering } from './phases/gather.ts'
+import { createForwarder } from './forward/forwarder.ts'
+import { gatherStage, BodyReader } from './phases/gather.ts'
 import { upstreamErrorReply } from './forward/upstream-replies.ts'
 import { listPrivateCookies, removePrivateCookies } from './private-cookies.ts'
 import { RequestContext, type Forwarder } from './context.ts'
 import type { RequestServices } from './services.ts'
-import { requestIdOf } from './request-id.ts'
+import { resolveRequestId } from './request-id.ts'
 import { accessStage, respondStage } from './access.ts'
 import { matchStage } from './match.ts'
 import { record } from './record.ts'
@@ -26,7 +26,7 @@ import { checkTarget } from './target-address.ts'
 import { httpsRedirect } from './https-redirect.ts'
 
 /** Returns a reply to end the request, `undefined` to continue, or something to wait for. */
-type Stage = (context: RequestContext, services: RequestServices) => StageResult | Gathering
+type Stage = (context: RequestContext, services: RequestServices) => StageResult | BodyReader
 
 /** The stages before forwarding, in order. */
 const STAGES: readonly Stage[] = [
@@ -72,7 +72,7 @@ export class Pipeline {
     // An invalid name must stop the start, and not fail a request.
     listPrivateCookies()
     this.#services = services
-    this.#forwarder = forwarderOf(services)
+    this.#forwarder = createForwarder(services)
     this.#forEnvelopes = new InnerPipeline(services, (inner) => this.#run(inner, 0))
     services.upstreams.serveApis((api) => apiConnection(api, this.#serveCall))
   }
@@ -103,8 +103,8 @@ export class Pipeline {
         break
       const result = STAGES[at]?.(context, this.#services)
       if (result === undefined) continue
-      if (result instanceof Gathering) this.#gather(context, result, at + 1)
-      else this.#take(context, result, at + 1)
+      if (result instanceof BodyReader) this.#gather(context, result, at + 1)
+      else this.#handleResult(context, result, at + 1)
       return
     }
     const { upstream } = context
@@ -124,26 +124,26 @@ export class Pipeline {
   }
 
   /** Acts on the result of the stage before `next`. */
-  #take(context: RequestContext, result: StageResult, next: number): void {
+  #handleResult(context: RequestContext, result: StageResult, next: number): void {
     if (result === undefined) this.#run(context, next)
     else if (result instanceof Promise) this.#wait(context, result, next)
     else this.#reply(context, result)
   }
 
   /** Continues at stage `next` when the body has arrived. */
-  #gather(context: RequestContext, gathering: Gathering, next: number): void {
+  #gather(context: RequestContext, gathering: BodyReader, next: number): void {
     const waiting = this.#attachPending(context, gathering)
     gathering.start((result) => {
-      if (!waiting.isOver) this.#take(context, result, next)
+      if (!waiting.isOver) this.#handleResult(context, result, next)
     })
   }
 
   /** Continues at stage `next` when the promise resolves, unless the client has disconnected. */
   #wait(context: RequestContext, result: Promise<Reply | undefined>, next: number): void {
-    void this.#goOn(context, result, { waiting: this.#attachPending(context, null), next })
+    void this.#resumeAfter(context, result, { waiting: this.#attachPending(context, null), next })
   }
 
-  #attachPending(context: RequestContext, gathering: Gathering | null): PendingExchange {
+  #attachPending(context: RequestContext, gathering: BodyReader | null): PendingExchange {
     const waiting = new PendingExchange(gathering, {
       onAbort: () => record(context, this.#services),
       onCutOff: (code) => this.#reply(context, upstreamErrorReply({ code })),
@@ -153,7 +153,7 @@ export class Pipeline {
   }
 
   /** Never rejects. */
-  async #goOn(
+  async #resumeAfter(
     context: RequestContext,
     result: Promise<Reply | undefined>,
     { waiting, next }: { readonly waiting: PendingExchange; readonly next: number },
@@ -164,7 +164,7 @@ export class Pipeline {
     } catch {
       reply = CHECK_FAILED
     }
-    if (!waiting.isOver) this.#take(context, reply, next)
+    if (!waiting.isOver) this.#handleResult(context, reply, next)
   }
 
   #reply(context: RequestContext, given: Reply): void {
@@ -174,7 +174,7 @@ export class Pipeline {
 
   #requestIdOf(context: RequestContext): string {
     if (context.requestId !== null) return context.requestId
-    return requestIdOf(context.exchange, this.#services.requestIds)
+    return resolveRequestId(context.exchange, this.#services.requestIds)
   }
 }
 
@@ -210,11 +210,11 @@ type PendingExchangeOwner = Pick<ExchangeHandler, 'onAbort' | 'onCutOff'>
 
 /** Handles an exchange while a stage waits. Reads the body only if a plugin needs it whole. */
 class PendingExchange implements ExchangeHandler {
-  readonly #gathering: Gathering | null
+  readonly #gathering: BodyReader | null
   readonly #owner: PendingExchangeOwner
   #isOver = false
 
-  constructor(gathering: Gathering | null, owner: PendingExchangeOwner) {
+  constructor(gathering: BodyReader | null, owner: PendingExchangeOwner) {
     this.#gathering = gathering
     this.#owner = owner
   }

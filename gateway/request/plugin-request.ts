@@ -219,7 +219,7 @@ export function dropFields(context: Owner, names: readonly string[]): void {
   context.internal.requestDropped = known.joined
 }
 
-type Joined = { readonly names: readonly string[]; readonly joined: readonly string[] }
+type JoinedNames = { readonly names: readonly string[]; readonly joined: readonly string[] }
 
 /** By first list: the last second list, and both joined. */
-const JOINED = new WeakMap<readonly string[], Joined>()
+const JOINED = new WeakMap<readonly string[], JoinedNames>()

@@ -30,12 +30,12 @@ export function makeWantedEvents(): Int32Array {
   return new Int32Array(new SharedArrayBuffer(4))
 }
 
-export function bitOf(event: (typeof EVENT_NAMES)[number]): number {
+export function eventBit(event: (typeof EVENT_NAMES)[number]): number {
   return 1 << EVENT_NAMES.indexOf(event)
 }
 
 /** The parts of a request that are used here. */
-type Refused = Pick<RequestContext, 'code' | 'route'> & {
+type RefusedRequest = Pick<RequestContext, 'code' | 'route'> & {
   readonly access: Pick<RequestContext['access'], 'presented'>
   readonly exchange: Pick<Exchange, 'clientAddress'>
 }
@@ -55,18 +55,18 @@ export class RequestEvents {
   readonly #onDue: () => void
   #dropped = 0
 
-  /** `onDue` is called when `take` has something to return. */
+  /** `onDue` is called when `drain` has something to return. */
   constructor(wanted: Int32Array, onDue = (): void => {}) {
     this.#onDue = onDue
     this.#wanted = wanted
   }
 
   /** Records a request that got an error response. */
-  add({ access, code, route, exchange }: Refused): void {
+  add({ access, code, route, exchange }: RefusedRequest): void {
     const { presented } = access
     const event = code === null ? undefined : EVENT_OF_CODE.get(code)
     if (code === null || event === undefined) return
-    if ((Atomics.load(this.#wanted, 0) & bitOf(event)) === 0) return
+    if ((Atomics.load(this.#wanted, 0) & eventBit(event)) === 0) return
     this.#onDue()
     const client = exchange.clientAddress
     const key = `${code} ${route?.id ?? ''} ${presented?.key ?? client}`
@@ -88,7 +88,7 @@ export class RequestEvents {
   }
 
   /** Returns the events since the last call. Null if there were none. */
-  take(): GatheredEvents | null {
+  drain(): GatheredEvents | null {
     if (this.#gathered.size === 0) return null
     const taken = { events: [...this.#gathered.values()], dropped: this.#dropped }
     this.#gathered.clear()

@@ -26,7 +26,7 @@ export function isRequestId(text: string): boolean {
 }
 
 /** Returns the client's id if it is valid, else a new one. */
-export function requestIdOf(
+export function resolveRequestId(
   exchange: Pick<Exchange, 'header'>,
   ids: Pick<RequestIds, 'next'>,
 ): string {
@@ -41,5 +41,5 @@ export function assignRequestId(context: {
   readonly exchange: Exchange
   requestId: string | null
 }): string {
-  return (context.requestId ??= requestIdOf(context.exchange, EARLY_IDS))
+  return (context.requestId ??= resolveRequestId(context.exchange, EARLY_IDS))
 }

@@ -2,7 +2,7 @@ import { KEEP_PATH } from '#shared/routing/compile/rewrite.ts'
 import { errorReply, type StageResult } from '../http/reply.ts'
 import type { RequestContext } from './context.ts'
 import type { RequestServices } from './services.ts'
-import { requestIdOf, type RequestIds } from './request-id.ts'
+import { resolveRequestId, type RequestIds } from './request-id.ts'
 import { addressTarget } from './target-address.ts'
 import { rewriteRequest } from './forward/rewrite-request.ts'
 
@@ -18,7 +18,7 @@ export function rewriteStage(
   const { plugins } = context.internal
   if (plugins !== null && plugins.requestHead !== null) {
     // A plugin may have needed it before.
-    context.requestId ??= requestIdOf(exchange, requestIds)
+    context.requestId ??= resolveRequestId(exchange, requestIds)
 
     for (const edit of plugins.requestHead) {
       const reply = edit(context)
@@ -26,7 +26,7 @@ export function rewriteStage(
     }
   }
   const { requestDropped: dropped, addedLines: added } = context.internal
-  const ids = plugins === null ? requestIds : idsOf(context, requestIds)
+  const ids = plugins === null ? requestIds : requestIdSource(context, requestIds)
   const {
     lines: given,
     requestId,
@@ -50,7 +50,7 @@ export function rewriteStage(
 }
 
 /** A plugin may have used the request id already. Then it must stay the same. */
-function idsOf(
+function requestIdSource(
   { requestId }: RequestContext,
   ids: Pick<RequestIds, 'next'>,
 ): Pick<RequestIds, 'next'> {

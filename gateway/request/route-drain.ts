@@ -88,7 +88,7 @@ export class RouteDrain {
 
   onDeadline(): void {
     if (this.#closesEndless) for (const holder of this.#holds.keys()) holder.closeIfEndless?.()
-    const nextMs = this.look()
+    const nextMs = this.sweep()
     if (this.#holds.size > 0) this.#deadline.set(nextMs)
   }
 
@@ -96,14 +96,14 @@ export class RouteDrain {
    * Checks all long requests now. A worker does this before it acknowledges a change, so that revoked callers are cut off
    * by then. Returns the milliseconds until the next check.
    */
-  look(): number {
+  sweep(): number {
     const { table } = this.#current
     const nowMs = this.#deadlines.now()
     const isChanged = table !== this.#table
     this.#table = table
     let nextMs = ROUTE_CHECK_MS
     for (const [holder, hold] of this.#holds) {
-      if (isChanged || hold.isNew) this.#look(hold, nowMs)
+      if (isChanged || hold.isNew) this.#checkHold(hold, nowMs)
       hold.callers ??= this.#callers.of(hold.context)
       if (!this.#callers.areGood(hold.callers, hold.route, hold.context))
         this.#end(holder, 'ACCESS_REVOKED')
@@ -118,7 +118,7 @@ export class RouteDrain {
     holder.onCutOff(code)
   }
 
-  #look(hold: Hold, nowMs: number): void {
+  #checkHold(hold: Hold, nowMs: number): void {
     hold.isNew = false
     if (hold.route !== null && isUnchanged(this.#table, hold.route)) return
     const { sentBy } = hold.context.access

@@ -53,8 +53,8 @@ function rewriteAll(
   rewrite: AddressRewrite,
 ): Reply | undefined {
   const { exchange } = context
-  const asked = { path: exchange.path, query: context.outgoing.query ?? exchange.query }
-  const address = rewriteAddress({ rewritePath, rewrite }, asked, (variable) => {
+  const requested = { path: exchange.path, query: context.outgoing.query ?? exchange.query }
+  const address = rewriteAddress({ rewritePath, rewrite }, requested, (variable) => {
     const value = variableValue(variable, context)
     return value === null ? null : encoded(value)
   })

@@ -19,7 +19,7 @@ export class BreakerPass {
   }
 
   /** Sets the outcome. A later call replaces it, until `settle`. */
-  judge(outcome: BreakerOutcome): void {
+  setOutcome(outcome: BreakerOutcome): void {
     this.#outcome = outcome
   }
 

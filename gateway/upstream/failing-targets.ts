@@ -14,14 +14,14 @@ export function failingTargets(upstreams: readonly UpstreamReport[]): readonly F
     for (const target of targets) {
       if (failing.length === FAILING_TARGETS_MAX) return failing
       if (!['failing', 'ejected', 'down'].includes(target.state)) continue
-      const reason = reasonOf(target).slice(0, REASON_CHARS_MAX)
+      const reason = describeReason(target).slice(0, REASON_CHARS_MAX)
       failing.push({ upstream, url: target.url, reason })
     }
   }
   return failing
 }
 
-function reasonOf({ state, denied, lastCheck, lastFailure }: TargetReport): string {
+function describeReason({ state, denied, lastCheck, lastFailure }: TargetReport): string {
   if (denied !== null) return denied
   if (state !== 'down') return lastFailure?.reason ?? 'too many requests failed'
   return lastCheck?.failure ?? 'the health check fails'
@@ -53,12 +53,12 @@ function targetsReport(upstreams: readonly UpstreamReport[]): TargetsReport {
 
 /** Reports when the state or the last failure of a target changes. */
 export class FailingTargetWatch {
-  readonly #ask: () => Promise<readonly UpstreamReport[]>
+  readonly #query: () => Promise<readonly UpstreamReport[]>
   readonly #onChange: () => unknown
   #latest: TargetsReport = { failing: [] }
 
   constructor(ask: () => Promise<readonly UpstreamReport[]>, onChange: () => unknown) {
-    this.#ask = ask
+    this.#query = ask
     this.#onChange = onChange
   }
 
@@ -67,8 +67,8 @@ export class FailingTargetWatch {
   }
 
   /** Call it regularly. Never rejects: a worker that does not respond in time is skipped. */
-  async look(): Promise<void> {
-    const next = targetsReport(await this.#ask())
+  async poll(): Promise<void> {
+    const next = targetsReport(await this.#query())
     if (JSON.stringify(next) === JSON.stringify(this.#latest)) return
     this.#latest = next
     this.#onChange()

@@ -135,7 +135,7 @@ class LeastLoaded<T extends Candidate> implements Picker<T>, LoadOrder {
     let place = from
     while (place > 0) {
       const parent = (place - 1) >> 1
-      if (!comesBefore(target, at(this.#heap, parent))) break
+      if (!precedes(target, at(this.#heap, parent))) break
       this.#put(at(this.#heap, parent), place)
       place = parent
     }
@@ -149,8 +149,8 @@ class LeastLoaded<T extends Candidate> implements Picker<T>, LoadOrder {
     for (;;) {
       let child = 2 * place + 1
       if (child >= heap.length) break
-      if (child + 1 < heap.length && comesBefore(at(heap, child + 1), at(heap, child))) child += 1
-      if (!comesBefore(at(heap, child), target)) break
+      if (child + 1 < heap.length && precedes(at(heap, child + 1), at(heap, child))) child += 1
+      if (!precedes(at(heap, child), target)) break
       this.#put(at(heap, child), place)
       place = child
     }
@@ -163,7 +163,7 @@ class LeastLoaded<T extends Candidate> implements Picker<T>, LoadOrder {
   }
 }
 
-function comesBefore(a: Candidate, b: Candidate): boolean {
+function precedes(a: Candidate, b: Candidate): boolean {
   const difference = load(a) - load(b)
   return difference < 0 || (difference === 0 && a.state.turn < b.state.turn)
 }

@@ -37,7 +37,7 @@ export type LiveUpstream = {
   /** Targets by the token in the cookie or id of a session. Empty without session affinity. */
   readonly byToken: ReadonlyMap<string, LiveTarget>
   /** Mirrored requests. Survives every change. */
-  readonly mirroring: Mirroring
+  readonly mirroring: MirrorCounts
   /** Finds the targets. Survives while its options stay the same. Null when the definition lists the targets. */
   readonly discovery: Discovery | null
   /** Requests that hold this upstream, at least 0. */
@@ -49,7 +49,7 @@ export type LiveUpstream = {
 }
 
 /** Mirrored requests in flight, and those that were cancelled or never sent. */
-type Mirroring = { underWay: number; dropped: number }
+type MirrorCounts = { underWay: number; dropped: number }
 
 /** Starts the active checks of an upstream. Returns a function that stops them. */
 export type WatchTargets = (
@@ -109,7 +109,7 @@ export class LiveUpstreams {
   }
 
   /** Whether a sticky session's token references a target of this upstream. */
-  knows(compiled: CompiledUpstream, token: string): boolean {
+  hasStickyTarget(compiled: CompiledUpstream, token: string): boolean {
     const live = this.acquire(compiled)
     this.release(live)
     return live.byToken.has(token)
@@ -188,7 +188,7 @@ export class LiveUpstreams {
   #bringToLife(compiled: CompiledUpstream, old: LiveUpstream | null): LiveUpstream {
     const discovery = this.#discoveryFor(compiled, old)
     const byOrigin = new Map<string, LiveTarget>()
-    for (const target of targetsOf(compiled, discovery)) {
+    for (const target of resolveTargets(compiled, discovery)) {
       const same = byOrigin.get(target.origin)
       // The same address twice is one target with the sum of both weights.
       if (same !== undefined) same.fullWeight += target.weight
@@ -206,7 +206,7 @@ export class LiveUpstreams {
       byToken: new Map(
         compiled.sticky === null && compiled.plugin === null
           ? []
-          : targets.map((target) => [tokenOf(target), target]),
+          : targets.map((target) => [targetToken(target), target]),
       ),
       mirroring: old?.mirroring ?? { underWay: 0, dropped: 0 },
       discovery,
@@ -277,7 +277,7 @@ export class LiveUpstreams {
 }
 
 /** The discovered targets, or the configured ones while discovery has found none. */
-function targetsOf(
+function resolveTargets(
   compiled: CompiledUpstream,
   discovery: Discovery | null,
 ): readonly CompiledTarget[] {
@@ -292,7 +292,7 @@ export function sameTargets(live: LiveUpstream, earlier: readonly LiveTarget[]):
 }
 
 /** The target's token in the sticky cookie. It is the same on every gateway and does not reveal the address. */
-export function tokenOf({ seed }: LiveTarget): string {
+export function targetToken({ seed }: LiveTarget): string {
   return seed.toString(36)
 }
 

@@ -124,7 +124,7 @@ function worseKnown(a: DiscoveryReport | null, b: DiscoveryReport | null): Disco
 
 function reportTarget(live: LiveUpstream, target: LiveTarget, nowMs: number): TargetReport {
   const { state } = target
-  const standing = standingOf(live, target, nowMs)
+  const standing = targetStanding(live, target, nowMs)
   return {
     url: target.target.origin,
     weight: target.fullWeight,
@@ -153,7 +153,11 @@ function reportTarget(live: LiveUpstream, target: LiveTarget, nowMs: number): Ta
   }
 }
 
-function standingOf({ selector }: LiveUpstream, target: LiveTarget, nowMs: number): TargetStanding {
+function targetStanding(
+  { selector }: LiveUpstream,
+  target: LiveTarget,
+  nowMs: number,
+): TargetStanding {
   if (target.fullWeight === 0) return 'out'
   if (!target.state.isUp || target.connection.denied !== null) return 'down'
   if (target.state.ejectedUntilMs > nowMs) return 'ejected'
@@ -200,7 +204,7 @@ function mergeUpstreams(a: UpstreamReport, b: UpstreamReport): UpstreamReport {
   return {
     upstream: a.upstream,
     panic: a.panic || b.panic,
-    breaker: rankOf(a.breaker) > rankOf(b.breaker) ? a.breaker : b.breaker,
+    breaker: rankState(a.breaker) > rankState(b.breaker) ? a.breaker : b.breaker,
     mirrorsDropped: a.mirrorsDropped + b.mirrorsDropped,
     discovery: worseKnown(a.discovery, b.discovery),
     targets: [...targets.values()],
@@ -208,7 +212,7 @@ function mergeUpstreams(a: UpstreamReport, b: UpstreamReport): UpstreamReport {
 }
 
 /** Position of a breaker state, from best to worst. -1 without a breaker. */
-export function rankOf(state: BreakerState | null): number {
+export function rankState(state: BreakerState | null): number {
   return state === null ? -1 : ['closed', 'half-open', 'open'].indexOf(state)
 }
 

@@ -28,7 +28,7 @@ export class RetryBudget {
   }
 
   /** Takes one retry from the budget. Returns false if none is left. */
-  take(nowMs: number): boolean {
+  spend(nowMs: number): boolean {
     const seconds = Math.max(0, nowMs - this.#filledAtMs) / 1_000
     // In quiet times the budget fills up to one second's worth, not more.
     const filled = Math.max(

@@ -8,7 +8,7 @@ import { largeSet, type Picker } from './large-set.ts'
 /** Steps in which a slow-starting target reaches its full share. */
 const SLOW_START_STEPS = 10
 /** With up to this many targets, each request scans all of them. Larger groups are kept sorted. */
-const TARGETS_LOOKED_THROUGH_MAX = 16
+const TARGETS_SCANNED_MAX = 16
 
 /** A target whose weight follows its health. */
 export type HealthCandidate = Candidate & {
@@ -131,14 +131,14 @@ export class Selector<T extends HealthCandidate> {
       if (target.fullWeight === 0) continue
       all.push(target)
       if (!this.#isWell(target, nowMs)) continue
-      target.weight = this.#weightOf(target, nowMs)
+      target.weight = this.#effectiveWeight(target, nowMs)
       well.push(target)
     }
     this.#isPanic = panicPercent > 0 && well.length * 100 < Math.max(1, all.length * panicPercent)
     if (this.#isPanic) for (const target of all) target.weight = target.fullWeight
     this.#choosable = this.#isPanic ? all : well
     const { length } = this.#choosable
-    const isLarge = length > TARGETS_LOOKED_THROUGH_MAX && !this.#isRetired
+    const isLarge = length > TARGETS_SCANNED_MAX && !this.#isRetired
     this.#large = isLarge ? largeSet(this.#balance, this.#choosable, this.#selection.random) : null
   }
 
@@ -154,7 +154,7 @@ export class Selector<T extends HealthCandidate> {
   }
 
   /** The weight grows in steps, so the set is rebuilt a few times and not on each request. */
-  #weightOf({ fullWeight, state }: T, nowMs: number): number {
+  #effectiveWeight({ fullWeight, state }: T, nowMs: number): number {
     const { slowStartMs } = this.#health
     const stepMs = slowStartMs / SLOW_START_STEPS
     const step =

@@ -16,8 +16,8 @@ export const setup: Setup<typeof plugin> = (options) => ({
 
 /** Allows or refuses clients by the labels of their Consumer. A client without a Consumer has no labels. */
 function acl({ allow, deny = [] }: AclOptions): Check {
-  const allowed = allow === undefined ? null : allow.map(fitOf)
-  const denied = deny.map(fitOf)
+  const allowed = allow === undefined ? null : allow.map(compileFit)
+  const denied = deny.map(compileFit)
   return ({ identity }) => {
     const labels = identity?.consumer?.labels ?? NO_LABELS
     if (fitsAny(denied, labels)) return DENIED
@@ -27,7 +27,7 @@ function acl({ allow, deny = [] }: AclOptions): Check {
 
 type Fit = (labels: Labels) => boolean
 
-function fitOf({ label, values }: AclRule): Fit {
+function compileFit({ label, values }: AclRule): Fit {
   const wanted = values === undefined ? null : new Set(values)
   return (labels) => {
     if (!Object.hasOwn(labels, label)) return false

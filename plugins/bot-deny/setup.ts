@@ -12,8 +12,8 @@ export const setup: Setup<typeof plugin> = (options) => ({
 function botDeny({ deny, allow = [], missing, status }: BotDenyOptions): Check {
   const plain = withReason(errorReply('BOT_DENIED'), 'the User-Agent matches `deny` of bot-deny')
   const refusal = status === undefined ? plain : { ...plain, status }
-  const allowed = allow.map(testOf)
-  const denied = deny.map(testOf)
+  const allowed = allow.map(compileMatcher)
+  const denied = deny.map(compileMatcher)
   const withNone =
     missing === 'deny'
       ? withReason(refusal, 'the request has no User-Agent, which bot-deny requires')
@@ -28,7 +28,7 @@ function botDeny({ deny, allow = [], missing, status }: BotDenyOptions): Check {
   }
 }
 
-function testOf(pattern: UserAgentPattern): (agent: string) => boolean {
+function compileMatcher(pattern: UserAgentPattern): (agent: string) => boolean {
   if (typeof pattern === 'string') {
     const text = pattern.toLowerCase()
     return (agent) => agent.toLowerCase().includes(text)

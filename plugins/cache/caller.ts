@@ -6,10 +6,10 @@ import { digest } from './policy/variant.ts'
 /** Claims that change with each token and do not identify the caller. */
 const OF_TOKEN = new Set(['exp', 'iat', 'jti', 'nbf'])
 
-type Known = { readonly told: string; readonly caller: string }
+type CachedCaller = { readonly told: string; readonly caller: string }
 
 /** There is one identity per credential, not per request. */
-const KNOWN = new WeakMap<Identity, Known>()
+const KNOWN = new WeakMap<Identity, CachedCaller>()
 
 /** The cache handles these request headers itself, by Vary or by its own rules. */
 const HANDLED = [
@@ -34,17 +34,18 @@ export function compileCaller(
   // Most requests of a route get the same headers.
   let last = { edits: '', hash: '' }
   return (context) => {
-    const caller = callerOf(context)
+    const caller = callerKey(context)
     const { calledBy, identity } = context
     const added = context.request.addedHeaders
-    const told = identity?.told?.headers.serialize() ?? ''
+    const sentLines = identity?.told?.headers.serialize() ?? ''
     const isUnedited =
-      !mayDiffer && (added.serialize() === told || added.omit(ignored).serialize() === told)
+      !mayDiffer &&
+      (added.serialize() === sentLines || added.omit(ignored).serialize() === sentLines)
     const signed = signers.length === 0 ? '' : signers.map((each) => each(context)).join('\n')
     if (isUnedited && calledBy === null && signed === '') return caller
-    let given = editsOf(context, ignored) + signed
+    let given = serializeEdits(context, ignored) + signed
     for (let outer = calledBy; outer?.route; outer = outer.calledBy) {
-      given += editsOf(outer, ignoredBy(getPluginEffects(outer)))
+      given += serializeEdits(outer, ignoredBy(getPluginEffects(outer)))
     }
     const edits = context.outgoing.secrets?.hashed(given) ?? given
     if (edits !== last.edits) last = { edits, hash: digest(edits) }
@@ -52,7 +53,7 @@ export function compileCaller(
   }
 }
 
-function editsOf(context: RequestContext, ignored: readonly string[]): string {
+function serializeEdits(context: RequestContext, ignored: readonly string[]): string {
   const { addedHeaders, removedNames } = context.request
   const removed = removedNames.filter((name) => !ignored.includes(name)).join()
   const credentials = getPluginEffects(context).flatMap(
@@ -70,7 +71,7 @@ function ignoredBy(effects: readonly Effects[]): readonly string[] {
  * Returns the cache's identifier for the caller, if the target receives the caller's identity. It covers the credential, its headers,
  * and its claims, which templates may forward. Null: no caller was identified.
  */
-export function callerOf({
+export function callerKey({
   identity,
   access,
 }: {
@@ -83,11 +84,11 @@ export function callerOf({
 }
 
 function one(identity: Identity): string {
-  const told = identity.told?.headers.serialize() ?? ''
+  const sentLines = identity.told?.headers.serialize() ?? ''
   const known = KNOWN.get(identity)
-  if (known?.told === told) return known.caller
+  if (known?.told === sentLines) return known.caller
   const claims = Object.entries(identity.claims ?? {}).filter(([name]) => !OF_TOKEN.has(name))
-  const caller = digest(JSON.stringify([identity.key, told, claims]))
-  KNOWN.set(identity, { told, caller })
+  const caller = digest(JSON.stringify([identity.key, sentLines, claims]))
+  KNOWN.set(identity, { told: sentLines, caller })
   return caller
 }

@@ -9,7 +9,7 @@ const ROUTE_KEYS = new WeakMap<CompiledRoute, string>()
  * Identifies the route of a request, and those of the APIs that have called it. A route keeps its entries when its position in the
  * API changes.
  */
-export function routesOf(context: RequestContext): string {
+export function routeKey(context: RequestContext): string {
   const { calledBy, route } = context
   if (route === null) return ''
   let key = ROUTE_KEYS.get(route)
@@ -19,7 +19,7 @@ export function routesOf(context: RequestContext): string {
     ROUTE_KEYS.set(route, key)
   }
   if (route.traits.ports !== null) key += `:${context.exchange.localPort}`
-  return calledBy === null ? key : key + routesOf(calledBy)
+  return calledBy === null ? key : key + routeKey(calledBy)
 }
 
 /**
@@ -33,7 +33,7 @@ const OVERRIDES = new RegExp(
 )
 
 /** The headers that change how a target reads the request, as a part of the key. */
-export function overridesOf({ exchange: { isFromProxy }, request }: RequestContext): string {
+export function overridesKey({ exchange: { isFromProxy }, request }: RequestContext): string {
   if (!isFromProxy && !request.receivedHeaders.rawNames().some(mayOverride)) return ''
   return request.headers
     .rawEntries()

@@ -3,7 +3,7 @@ import type { MessagePort } from 'node:worker_threads'
 import { defineService } from 'raftway/plugin'
 import type { Definition } from 'raftway/routing'
 import { PageLocks } from 'raftway/util'
-import { CacheFiles, clearFiles, fileStorageOf } from './store/cache-files.ts'
+import { CacheFiles, clearFiles, createFileStorage } from './store/cache-files.ts'
 import {
   type CacheMemory,
   LOCK,
@@ -20,7 +20,7 @@ export const service = defineService({
   async inSupervisor({ dataDir, options, sendToWorker }) {
     await clearFiles(dataDir)
     const seed = [randomInt(2 ** 32), randomInt(2 ** 32)] as const
-    const files = fileStorageOf(dataDir, Number(options['cache-disk-mib']) * 2 ** 20)
+    const files = createFileStorage(dataDir, Number(options['cache-disk-mib']) * 2 ** 20)
     const shared = makeCacheMemory(Number(options['cache-memory-mib']) * 2 ** 20, seed, files)
     const join = (worker: number, key: string, port: MessagePort): void => {
       if (!sendToWorker(worker, key, port)) port.close()

@@ -18,7 +18,10 @@ export type CacheSettings = {
   readonly isCompressedHere: (contentType: string) => boolean
 }
 
-export function settingsOf(options: CacheOptions, effects: readonly Effects[] = []): CacheSettings {
+export function compileSettings(
+  options: CacheOptions,
+  effects: readonly Effects[] = [],
+): CacheSettings {
   return {
     defaultSeconds: effects.some((each) => each.needsExplicitFreshness)
       ? 0

@@ -6,15 +6,15 @@ import type { WorkerCache } from './store/worker-cache.ts'
 import { CACHED_IN_MEMORY_BYTES_MAX } from './limits.ts'
 import { compileCaller } from './caller.ts'
 import plugin from './plugin.ts'
-import { lookupRequestOf, type CacheRoute, RESULTS } from './lookup/lookup-request.ts'
+import { buildLookupRequest, type CacheRoute, RESULTS } from './lookup/lookup-request.ts'
 import { pass } from './lookup/pass.ts'
-import { ownerOf } from './policy/storage.ts'
+import { responseOwner } from './policy/storage.ts'
 import { digest } from './policy/variant.ts'
-import { settingsOf, type CacheSettings } from './settings.ts'
+import { compileSettings, type CacheSettings } from './settings.ts'
 import { service } from './service.ts'
 
 /** A short digest is enough, because few routes share a URL. */
-const TOLD_CHARS = 16
+const EFFECTS_DIGEST_CHARS = 16
 
 /** Serves requests from the store that all workers share. */
 export const setup: Setup<typeof plugin> = (given, host) => {
@@ -26,12 +26,19 @@ export const setup: Setup<typeof plugin> = (given, host) => {
   /** Null until the first request, when the effects of the other plugins are known. */
   let route: CacheRoute | null = null
   const routeOf = (effects: readonly Effects[]): CacheRoute => {
-    const options = boundedSettings(settingsOf(given, effects), cache)
-    const nobody = ownerOf(
+    const options = boundedSettings(compileSettings(given, effects), cache)
+    const nobody = responseOwner(
       { method: 'GET', hasBody: false, caller: null, get: () => undefined },
       options,
     )
-    return { api, options, key, nobody, told: toldBy(effects), callerOf: compileCaller(effects) }
+    return {
+      api,
+      options,
+      key,
+      nobody,
+      told: effectsKey(effects),
+      callerOf: compileCaller(effects),
+    }
   }
   return {
     effects: { responseHeaders: ['Age', 'Cache-Status'] },
@@ -44,10 +51,10 @@ export const setup: Setup<typeof plugin> = (given, host) => {
       const { rollout } = host.current
       const isStaged = rollout !== null && rollout.apis?.includes(api) !== false
       const own = isStaged ? { ...route, told: `${route.told}@${rollout.id}` } : route
-      const asked = lookupRequestOf(own, context, forwarder)
+      const requested = buildLookupRequest(own, context, forwarder)
       if (isSignedForTarget(context)) RESULTS.set(context, { cache: 'pass', notStored: 'signed' })
-      else if (lookup.serve(asked)) return true
-      pass(asked, cache)
+      else if (lookup.serve(requested)) return true
+      pass(requested, cache)
       return false
     },
     done(context) {
@@ -64,9 +71,9 @@ export const setup: Setup<typeof plugin> = (given, host) => {
  * Identifies the data, other than the caller, that plugins may send to the target. It can differ between routes with the same URL, and
  * a target need not list headers in Vary that clients do not send. Empty: none.
  */
-function toldBy(effects: readonly Effects[]): string {
+function effectsKey(effects: readonly Effects[]): string {
   const all = effects.map(({ requestEdits }) => requestEdits).filter((one) => one !== undefined)
-  return all.length === 0 ? '' : digest(JSON.stringify(all)).slice(0, TOLD_CHARS)
+  return all.length === 0 ? '' : digest(JSON.stringify(all)).slice(0, EFFECTS_DIGEST_CHARS)
 }
 
 /** Without disk space, only small bodies are stored. */

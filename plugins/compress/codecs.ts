@@ -16,7 +16,7 @@ import {
   type ZstdOptions,
 } from 'node:zlib'
 import type { Coding } from 'raftway/http'
-import type { Packed } from './response-plan.ts'
+import type { CompressedFormat } from './response-plan.ts'
 import { reusedGzip } from './reused-gzip.ts'
 
 /** Complete bodies up to this size are compressed synchronously. Larger ones are streamed through the thread pool. */
@@ -54,7 +54,7 @@ export function compressor(coding: Coding): Transform {
 }
 
 /** A stream that decompresses in the thread pool. */
-export function decompressor(coding: Packed): Transform {
+export function decompressor(coding: CompressedFormat): Transform {
   if (coding === 'gzip') return createGunzip()
   if (coding === 'deflate') return createInflate()
   return coding === 'br' ? createBrotliDecompress() : createZstdDecompress()

@@ -99,7 +99,7 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
   flush(): void {
     if (this.#isBusy || this.#isClosed || (this.#pieceBytes === 0 && this.#ended === 'none')) return
     this.#isBusy = true
-    const block = this.#takeBlock()
+    const block = this.#dequeueBlock()
     POOL.add(this.#context, block.length, (release) =>
       this.#inScope(() => this.#code(block, release)),
     )
@@ -158,7 +158,7 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
     this.abort()
   }
 
-  #takeBlock(): Buffer {
+  #dequeueBlock(): Buffer {
     let [count, bytes] = [0, 0]
     while (count < this.#pieces.length && bytes < CODED_BLOCK_BYTES)
       bytes += this.#pieces[count++]?.length ?? 0

@@ -26,7 +26,7 @@ export class PoolTurns {
     if (this.#isStarting) return
     this.#isStarting = true
     while (this.#inPoolBytes < IN_POOL_BYTES_MAX) {
-      const next = this.#queue.take()
+      const next = this.#queue.dequeue()
       if (next === null) break
       let { bytes } = next.item
       next.charge(bytes)

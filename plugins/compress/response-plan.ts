@@ -6,7 +6,7 @@ import { accepts, preferredCoding, type AcceptedCodings } from './preferred-codi
 /** Codings of targets that we can decompress. */
 const PACKED = ['gzip', 'br', 'zstd', 'deflate'] as const
 
-export type Packed = (typeof PACKED)[number]
+export type CompressedFormat = (typeof PACKED)[number]
 
 /** What to do with the body of a response. `headers` match it. */
 export type ResponsePlan =
@@ -19,7 +19,11 @@ export type ResponsePlan =
       readonly plainHeaders: ReadonlyHeaders
     }
   /** The client does not accept the coding of the target. */
-  | { readonly type: 'decompress'; readonly coding: Packed; readonly headers: ReadonlyHeaders }
+  | {
+      readonly type: 'decompress'
+      readonly coding: CompressedFormat
+      readonly headers: ReadonlyHeaders
+    }
 
 /** The inputs of the plan. */
 export type PlanFacts = {

@@ -146,8 +146,8 @@ function compileOrigins({ origins, credentials }: CorsOptions): Origins {
   const exact = new Set<string>()
   const tests: ((origin: string) => boolean)[] = []
   for (const origin of origins) {
-    if (typeof origin !== 'string') tests.push(testOf(`^(?:${origin.regex})$`))
-    else if (origin.includes('*')) tests.push(testOf(wildcard(origin.toLowerCase())))
+    if (typeof origin !== 'string') tests.push(compileMatcher(`^(?:${origin.regex})$`))
+    else if (origin.includes('*')) tests.push(compileMatcher(wildcard(origin.toLowerCase())))
     else exact.add(origin.toLowerCase())
   }
   const decisions = new DecisionCache((origin) => {
@@ -165,7 +165,7 @@ function wildcard(origin: string): string {
   return `^${origin.split('*').map(quoteRegex).join('[^/]*')}$`
 }
 
-function testOf(source: string): (origin: string) => boolean {
+function compileMatcher(source: string): (origin: string) => boolean {
   const compiled = compileRegex(source)
   // The definition was validated. If this version still cannot compile the pattern, it allows no origin.
   return compiled.ok ? (origin) => compiled.regex.test(origin) : () => false

@@ -6,7 +6,7 @@ import type { Coding } from 'raftway/http'
 import { HttpHeaders, type ReadonlyHeaders } from 'raftway/plugin'
 import { describeError } from 'raftway/util'
 import { isHidden } from './names.ts'
-import { lastModified, versionOf } from './versions.ts'
+import { lastModified, computeEtag } from './versions.ts'
 
 /** `files` reads files up to this size into memory, and streams larger ones. @limit Other plugins */
 const SMALL_FILE_BYTES_MAX = 64 * 1_024
@@ -35,7 +35,7 @@ export type Folder = {
 }
 
 /** What a path leads to. Null: nothing that may be served. */
-export type Found = {
+export type PathLookup = {
   /** The path is a folder, and the variants are those of its index. */
   readonly isFolder: boolean
   readonly plain: Variant
@@ -73,7 +73,7 @@ export type OpenFile = { readonly handle: FileHandle; readonly stats: Stats }
  * Looks up a decoded path that is not hidden. Rejects with the code EACCES if the gateway may not read the file, and otherwise if the
  * root is unusable or the disk fails.
  */
-export async function lookUp(folder: Folder, path: string): Promise<Found> {
+export async function lookUp(folder: Folder, path: string): Promise<PathLookup> {
   const root = await realRoot(folder.dir)
   const found = await lookUpIn(root, folder, path)
   if (found !== null) return found
@@ -91,8 +91,8 @@ export async function reopen(
   if (file === null || file === 'folder') return null
   const { handle, stats } = file
   try {
-    const version = await versionOf(handle, stats)
-    return { file, variant: variantOf(source, { stats, version, body: null }) }
+    const version = await computeEtag(handle, stats)
+    return { file, variant: toVariant(source, { stats, version, body: null }) }
   } catch (error) {
     await handle.close()
     throw error
@@ -100,7 +100,7 @@ export async function reopen(
 }
 
 /** The code of a system error. */
-export function codeOf(error: unknown): unknown {
+export function errorCode(error: unknown): unknown {
   return error instanceof Error && 'code' in error ? error.code : undefined
 }
 
@@ -115,7 +115,7 @@ async function realRoot(dir: string): Promise<string> {
   }
 }
 
-async function lookUpIn(root: string, folder: Folder, path: string): Promise<Found> {
+async function lookUpIn(root: string, folder: Folder, path: string): Promise<PathLookup> {
   const own = path.endsWith('/') ? 'folder' : await readVariants(root, folder, path)
   if (own !== null && own !== 'folder') return own
   for (const extension of path.endsWith('/') ? [] : folder.extensions) {
@@ -130,7 +130,11 @@ async function lookUpIn(root: string, folder: Folder, path: string): Promise<Fou
   return null
 }
 
-async function readVariants(root: string, folder: Folder, path: string): Promise<Found | 'folder'> {
+async function readVariants(
+  root: string,
+  folder: Folder,
+  path: string,
+): Promise<PathLookup | 'folder'> {
   const file = await read(root, path)
   if (file === null || file === 'folder') return file
   const type = contentType(extname(path)) || 'application/octet-stream'
@@ -140,11 +144,11 @@ async function readVariants(root: string, folder: Folder, path: string): Promise
       const other = await read(root, path + suffix).catch(() => null)
       if (other === null || other === 'folder') return []
       const source = { path: path + suffix, coding, type, hasOthers: true }
-      return [variantOf(source, other)]
+      return [toVariant(source, other)]
     }),
   ).then((lists) => lists.flat())
   const source = { path, coding: null, type, hasOthers: others.length > 0 }
-  const plain = variantOf(source, file)
+  const plain = toVariant(source, file)
   return { isFolder: false, plain, variants: [...others, plain] }
 }
 
@@ -154,7 +158,7 @@ async function read(root: string, path: string): Promise<Content | 'folder' | nu
   const { handle, stats } = file
   try {
     if (stats.size > SMALL_FILE_BYTES_MAX)
-      return { stats, version: await versionOf(handle, stats), body: null }
+      return { stats, version: await computeEtag(handle, stats), body: null }
     const buffer = Buffer.allocUnsafeSlow(stats.size)
     let length = 0
     while (length < buffer.length) {
@@ -163,7 +167,7 @@ async function read(root: string, path: string): Promise<Content | 'folder' | nu
       length += bytesRead
     }
     const body = buffer.subarray(0, length)
-    return { stats, version: await versionOf(body, stats), body }
+    return { stats, version: await computeEtag(body, stats), body }
   } finally {
     await handle.close()
   }
@@ -204,11 +208,11 @@ function isPublic(root: string, real: string): boolean {
 }
 
 function nullIfMissing(error: unknown): null {
-  if (MISSING.has(codeOf(error))) return null
+  if (MISSING.has(errorCode(error))) return null
   throw error
 }
 
-function variantOf(
+function toVariant(
   { path, coding, type, hasOthers }: Source,
   { stats, version, body }: Content,
 ): Variant {

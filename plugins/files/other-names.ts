@@ -37,14 +37,14 @@ export function findProtectingRoute(
   current: CurrentTable,
 ): CompiledRoute | null {
   if (!current.hasGuards) return null
-  const names = namesOf(posix.normalize(file))
+  const names = listNames(posix.normalize(file))
   const [sent = ''] = context.outgoing.path.split('?', 1)
   // An API that calls this one has its own routes and paths.
   for (let each: RequestContext | null = context; each !== null; each = each.calledBy) {
     const { exchange, route } = each
     if (route === null) continue
     const toClientPath = reverseRewrite(exchange.path, sent)
-    const asked = (isFallback && toClientPath(file)) || exchange.path
+    const requested = (isFallback && toClientPath(file)) || exchange.path
     const { method, host, localPort, query } = exchange
     const header = (name: string): string | undefined => exchange.header(name)
     for (const { path: name, needs } of names) {
@@ -55,15 +55,15 @@ export function findProtectingRoute(
       if (other === null || other === route || !current.isStricter(other, route)) continue
       const theirs = current.pluginsOf(other)?.files
       if (needs !== undefined && !needs(options) && !(theirs && needs(theirs))) continue
-      const isOwnRoute = isFallback && other === current.matchRoute({ ...request, path: asked })
-      if (isOwnRoute || !matchesLeniently(other, request, normalPath(asked), AS_WRITTEN))
+      const isOwnRoute = isFallback && other === current.matchRoute({ ...request, path: requested })
+      if (isOwnRoute || !matchesLeniently(other, request, normalPath(requested), AS_WRITTEN))
         return other
     }
   }
   return null
 }
 
-function namesOf(file: string): readonly Name[] {
+function listNames(file: string): readonly Name[] {
   const suffix = SUFFIXES.find(([, end]) => file.endsWith(end))?.[1]
   return [file, ...(suffix === undefined ? [] : [file.slice(0, -suffix.length)])].flatMap(
     (path) => {

@@ -37,7 +37,7 @@ const CONDITIONS = [
 ]
 
 /** The file for a request. `file` is null if the variant has its body. It is closed when the request ends. */
-export type Chosen = { readonly variant: Variant; readonly file: OpenFile | null }
+export type ChosenFile = { readonly variant: Variant; readonly file: OpenFile | null }
 
 /** What a client receives: the headers, and the bytes `[from, to)` of the file. */
 type Part = {
@@ -62,7 +62,7 @@ export class FileResponse implements ResponseHandler {
     this.#forwarder = forwarder
   }
 
-  send({ variant, file }: Chosen): void {
+  send({ variant, file }: ChosenFile): void {
     const context = this.#context
     const { status, headers, from, to } = partFor(context, variant)
     const hasBody = to > from && context.exchange.method !== 'HEAD'

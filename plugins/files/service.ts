@@ -2,7 +2,7 @@ import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { defineService, type Awaitable } from 'raftway/plugin'
 import { BoundedMap, describeError } from 'raftway/util'
-import type { Found } from './folder.ts'
+import type { PathLookup } from './folder.ts'
 
 /** How long a worker reuses a small file, or the fact that a file is missing. @limit Other plugins */
 const FILES_REUSED_MS_MAX = 1_000
@@ -11,7 +11,11 @@ const FILES_KEPT_MAX = 10_000
 /** Memory for small files, in each worker. @limit Other plugins */
 const FILES_KEPT_BYTES_MAX = 32 * 1_024 * 1_024
 
-type Entry = { readonly found: Awaitable<Found>; readonly untilMs: number; readonly bytes: number }
+type Entry = {
+  readonly found: Awaitable<PathLookup>
+  readonly untilMs: number
+  readonly bytes: number
+}
 
 /** Provides the roots by name, and each worker's cache of lookups. */
 export const service = defineService({
@@ -46,13 +50,13 @@ class Lookups {
   }
 
   /** Undefined: there is no result, or it has expired. */
-  get(key: string): Awaitable<Found> | undefined {
+  get(key: string): Awaitable<PathLookup> | undefined {
     const entry = this.#entries.get(key)
     return entry !== undefined && this.#nowMs() < entry.untilMs ? entry.found : undefined
   }
 
   /** Keeps the result of a lookup that has just started, and returns it. A failure is not kept. */
-  async add(key: string, lookup: Promise<Found>): Promise<Found> {
+  async add(key: string, lookup: Promise<PathLookup>): Promise<PathLookup> {
     const untilMs = this.#nowMs() + FILES_REUSED_MS_MAX
     const pending = this.#entries.set(key, { found: lookup, untilMs, bytes: key.length })
     try {

@@ -15,12 +15,12 @@ import {
 } from 'raftway/plugin'
 import { describeError, detachText } from 'raftway/util'
 import { ownError } from './error-messages.ts'
-import { codeOf, lookUp, reopen, type Folder, type Found, type Variant } from './folder.ts'
+import { errorCode, lookUp, reopen, type Folder, type PathLookup, type Variant } from './folder.ts'
 import plugin from './plugin.ts'
 import { decodePath, isHidden } from './names.ts'
 import type { FilesOptions } from './options.ts'
 import { findProtectingRoute } from './other-names.ts'
-import { FileResponse, type Chosen } from './response.ts'
+import { FileResponse, type ChosenFile } from './response.ts'
 import { service } from './service.ts'
 
 const NO_FILE = ownError('NOT_FOUND.file')
@@ -30,7 +30,7 @@ const ROOT_UNKNOWN = pluginErrorReply(plugin, 'FILES_ROOT_UNKNOWN')
 const UNAVAILABLE = pluginErrorReply(plugin, 'FILES_UNAVAILABLE')
 const FORBIDDEN = pluginErrorReply(plugin, 'FILE_FORBIDDEN')
 
-const CHOSEN = new RequestState<Chosen>()
+const CHOSEN = new RequestState<ChosenFile>()
 
 /** Undefined: a file was chosen, or the request falls through. */
 type Outcome = Awaitable<Reply | undefined>
@@ -112,11 +112,11 @@ class Site {
     if (isHidden(path)) return this.#missing
     return this.#find(path, (found) => {
       if (found === null) return this.#fallBack(context, retries)
-      if (found.isFolder && lacksSlash(context, path)) return redirectOf(context, '/')
+      if (found.isFolder && lacksSlash(context, path)) return redirectTo(context, '/')
       // The disk merges slashes, but routes do not. The merged path may belong to a route with other checks.
       if (path.includes('//') && context.exchange.path.includes('//'))
-        return redirectOf(context, '')
-      return this.#take(context, { path, isFallback: false }, found, retries)
+        return redirectTo(context, '')
+      return this.#serve(context, { path, isFallback: false }, found, retries)
     })
   }
 
@@ -126,21 +126,21 @@ class Site {
     return this.#find(path, (found) =>
       found === null
         ? withReason(NO_FILE, `the root "${this.#root}" does not contain the fallback ${path}`)
-        : this.#take(context, { path, isFallback: true }, found, retries),
+        : this.#serve(context, { path, isFallback: true }, found, retries),
     )
   }
 
-  #find(path: string, proceed: (found: Found) => Outcome): Outcome {
+  #find(path: string, proceed: (found: PathLookup) => Outcome): Outcome {
     const key = this.#keyStart + path
     const known = this.#lookups.get(key)
     if (known !== undefined) return known instanceof Promise ? known.then(proceed) : proceed(known)
     return this.#lookups.add(key, lookUp(this.#folder, detachText(path))).then(proceed)
   }
 
-  #take(
+  #serve(
     context: RequestContext,
     { path, isFallback }: { readonly path: string; readonly isFallback: boolean },
-    found: NonNullable<Found>,
+    found: NonNullable<PathLookup>,
     retries: number,
   ): Outcome {
     if (context.isOver) return undefined
@@ -167,9 +167,9 @@ class Site {
 
   #failure(error: unknown): Reply {
     const reason = describeError(error)
-    if (codeOf(error) === 'EACCES') return withReason(FORBIDDEN, reason)
+    if (errorCode(error) === 'EACCES') return withReason(FORBIDDEN, reason)
     // Clients choose the path, so the message of a system error would defeat the log's deduplication.
-    const fields = { root: this.#root, dir: this.#folder.dir, reason: codeOf(error) ?? reason }
+    const fields = { root: this.#root, dir: this.#folder.dir, reason: errorCode(error) ?? reason }
     this.#warn(fields, 'a folder of --files cannot be read')
     return withReason(UNAVAILABLE, `the root "${this.#root}" cannot be read: ${reason}`)
   }
@@ -190,7 +190,7 @@ function lacksSlash({ exchange, route }: RequestContext, path: string): boolean 
 }
 
 /** Redirects to the path without repeated slashes, followed by `end`. */
-function redirectOf({ exchange: { path, query } }: RequestContext, end: '/' | ''): Reply {
+function redirectTo({ exchange: { path, query } }: RequestContext, end: '/' | ''): Reply {
   // Browsers read `//name` and `/\name` as another host.
   const merged = path.replace(/^[/\\]+/, '/').replaceAll(/\/{2,}/g, '/')
   const location = `${merged}${end}${query === '' ? '' : `?${query}`}`
@@ -198,7 +198,10 @@ function redirectOf({ exchange: { path, query } }: RequestContext, end: '/' | ''
 }
 
 /** The variant with the highest weight in Accept-Encoding, as other plugins have left it (RFC 9110 12.5.3). */
-function variantFor({ request }: RequestContext, { plain, variants }: NonNullable<Found>): Variant {
+function variantFor(
+  { request }: RequestContext,
+  { plain, variants }: NonNullable<PathLookup>,
+): Variant {
   if (variants.length === 1) return plain
   const accepted = parseAcceptEncoding(request.headers.get('accept-encoding') ?? '')
   let best = plain

@@ -21,7 +21,7 @@ const hashes = new Map<string, Promise<string>>()
  * Returns the text of a file's ETag. A hash is the same on every gateway, and changes even if a build gives all files the same time. For
  * a very large file, it derives from the inode and its change time, which no copy preserves. Rejects if the file cannot be read.
  */
-export async function versionOf(content: Buffer | FileHandle, stats: Stats): Promise<string> {
+export async function computeEtag(content: Buffer | FileHandle, stats: Stats): Promise<string> {
   if (Buffer.isBuffer(content)) return hashPieces([content])
   const identity = [stats.ino, stats.ctimeMs, stats.mtimeMs, stats.size].join()
   if (stats.size > HASHED_FILE_BYTES_MAX) return hashPieces([Buffer.from(identity)])

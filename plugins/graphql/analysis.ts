@@ -9,7 +9,7 @@ import type {
   SelectionSetNode,
   ValueNode,
 } from 'graphql/language'
-import { COUNT_MAX, sizesOf, type CostFormula, type CostStep, type Size } from './cost.ts'
+import { COUNT_MAX, findSizes, type CostFormula, type CostStep, type Size } from './cost.ts'
 import { badRequest, Refusal } from './refusal.ts'
 import type { Schema } from './schema.ts'
 
@@ -208,7 +208,7 @@ class Measurer {
       this.#addCost(
         step,
         inner,
-        given === undefined ? [] : sizesOf(given, this.#settings.sizePaths),
+        given === undefined ? [] : findSizes(given, this.#settings.sizePaths),
       )
     }
     all.cost =

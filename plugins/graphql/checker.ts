@@ -3,7 +3,7 @@ import type { JsonObject } from 'raftway/content'
 import type { RequestContext } from 'raftway/plugin'
 import { BoundedMap } from 'raftway/util'
 import { analyze, tooManyTokens, type Analysis, type AnalysisSettings } from './analysis.ts'
-import { costOf, COUNT_MAX } from './cost.ts'
+import { computeCost, COUNT_MAX } from './cost.ts'
 import type { GraphqlOptions } from './options.ts'
 import { editsFor, readParameters, type Parameters } from './parameters.ts'
 import { checkLimit, checkOperation, compilePolicies, type Policy } from './policy.ts'
@@ -16,7 +16,7 @@ const GRAPHQL_QUERY_CHARS_MAX = 128 * 1_024
 const CACHED_MAX = 2_000
 const CACHED_CHARS_MAX = 2 * 1_024 * 1_024
 
-type Cached = {
+type CachedAnalysis = {
   readonly checker: number
   readonly operationName: string
   readonly analysis: Analysis
@@ -25,7 +25,7 @@ type Cached = {
 /** By the text of the query. One text may be used on several routes, and with several names. */
 const ANALYSES = new BoundedMap<
   string,
-  { readonly chars: number; readonly all: readonly Cached[] }
+  { readonly chars: number; readonly all: readonly CachedAnalysis[] }
 >(CACHED_MAX, {
   sizeMax: CACHED_CHARS_MAX,
   sizeOf: ({ all, chars }) => chars * all.length,
@@ -96,13 +96,13 @@ export class Checker {
       const text = this.#textOf(parameters)
       if ((sum.chars += text.length) > GRAPHQL_QUERY_CHARS_MAX)
         throw new Refusal('GRAPHQL_LIMIT_EXCEEDED', TOO_LONG)
-      const operation = this.#analysisOf(text, parameters.operationName)
+      const operation = this.#analyze(text, parameters.operationName)
       findings.operations.push(operation)
       if ((sum.tokens += operation.tokens) > tokensMax) throw tooManyTokens(tokensMax)
       checkOperation(operation, policy)
       const cost = Math.max(
-        costOf(operation.cost, parameters.variables),
-        parameters.areVariablesText ? costOf(operation.cost, {}) : 0,
+        computeCost(operation.cost, parameters.variables),
+        parameters.areVariablesText ? computeCost(operation.cost, {}) : 0,
       )
       // Only one per request, or a batch could repeat it for free.
       if (operation.introspection === 'standard') sum.exempt = cost
@@ -149,7 +149,7 @@ export class Checker {
     return null
   }
 
-  #analysisOf(text: string, operationName: string): Analysis {
+  #analyze(text: string, operationName: string): Analysis {
     const known = ANALYSES.get(text)?.all ?? []
     for (const each of known) {
       if (each.checker === this.#id && each.operationName === operationName) return each.analysis

@@ -1,5 +1,5 @@
 import type { ArgumentNode, ValueNode } from 'graphql/language'
-import { memberOf, type JsonObject } from 'raftway/content'
+import { getOwnMember, type JsonObject } from 'raftway/content'
 import { getOrCreate } from 'raftway/util'
 
 /** Costs and counts saturate here, above every `costMax`. */
@@ -22,7 +22,7 @@ export type CostFormula = {
 }
 
 /** Finds the page sizes in the arguments of a field. Each path is the name of an argument, followed by members of input objects. */
-export function sizesOf(
+export function findSizes(
   given: readonly ArgumentNode[],
   paths: readonly (readonly string[])[],
 ): readonly Size[] {
@@ -30,10 +30,10 @@ export function sizesOf(
 }
 
 /** Returns the cost for these variables, from 0 to COUNT_MAX. The time is linear in the length of the query. */
-export function costOf({ steps, defaults }: CostFormula, variables: JsonObject): number {
+export function computeCost({ steps, defaults }: CostFormula, variables: JsonObject): number {
   const valueOf = ({ path, variable }: Exclude<Size, number>): number => {
-    const given = memberOf(variables, variable) ?? null
-    if (given !== null) return sizeOf(path.reduce<unknown>(memberOf, given))
+    const given = getOwnMember(variables, variable) ?? null
+    if (given !== null) return parseSize(path.reduce<unknown>(getOwnMember, given))
     const fallback = defaults.get(variable)
     // Default values cannot contain variables.
     return fallback === undefined ? 1 : largest(sizesIn(fallback, path))
@@ -66,11 +66,11 @@ function sizesIn(value: ValueNode, path: readonly string[]): readonly Size[] {
   if (value.kind === 'Variable') return [{ variable: value.name.value, path }]
   if (value.kind === 'ObjectValue') return sizesAt(value.fields, path)
   if (value.kind === 'ListValue') return path.length === 0 ? [value.values.length] : []
-  return path.length === 0 && 'value' in value ? [sizeOf(value.value)] : []
+  return path.length === 0 && 'value' in value ? [parseSize(value.value)] : []
 }
 
 /** Lenient servers accept numbers in strings, and many read a negative size as "all". */
-function sizeOf(value: unknown): number {
+function parseSize(value: unknown): number {
   if (Array.isArray(value)) return value.length
   const size = typeof value === 'number' || typeof value === 'string' ? Number(value) : 1
   if (Number.isNaN(size)) return 1

@@ -1,5 +1,5 @@
 import { isAscii, isUtf8 } from 'node:buffer'
-import { isObject, memberOf, splitMultipart, type JsonObject } from 'raftway/content'
+import { isObject, getOwnMember, splitMultipart, type JsonObject } from 'raftway/content'
 import type { ReadonlyHeaders, RequestContext } from 'raftway/plugin'
 import {
   checkSpelling,
@@ -12,7 +12,7 @@ import {
 import { badRequest } from './refusal.ts'
 
 /** How to read requests. */
-export type Reading = {
+export type ReadOptions = {
   /** `Checker.check` for the current request. */
   readonly check: (request: unknown) => readonly (JsonObject | null)[]
   readonly bodyBytesMax: number
@@ -35,7 +35,7 @@ const CONTENT_NAME = /^content[-_](?:type|encoding)$/i
  * Checks the request that the target will get, and replaces the ids of persisted queries in it. Throws a Refusal for everything
  * that might contain an operation and cannot be checked. A GET without GraphQL parameters passes, such as one for GraphiQL.
  */
-export function checkHttpRequest(context: RequestContext, reading: Reading): void {
+export function checkHttpRequest(context: RequestContext, reading: ReadOptions): void {
   const {
     outgoing,
     request: { headers },
@@ -46,15 +46,15 @@ export function checkHttpRequest(context: RequestContext, reading: Reading): voi
   const pairs = question < 0 ? [] : readQuery(path.slice(question + 1))
   const deciding = pairs.filter(({ name }) => DECIDING.includes(name))
   if (method === 'POST' && body !== null) {
-    const check: Reading['check'] = (request) => {
+    const check: ReadOptions['check'] = (request) => {
       // Clients add the name to the URL for their logs.
       const isSame = ({ name, value }: Pair) =>
-        name === 'operationName' && value === memberOf(request, name)
+        name === 'operationName' && value === getOwnMember(request, name)
       if (!deciding.every(isSame))
         throw badRequest('a POST must have its GraphQL parameters in the body, not in the URL')
       return reading.check(request)
     }
-    outgoing.body = checkBody(body, contentTypeOf(headers), { ...reading, check })
+    outgoing.body = checkBody(body, readContentType(headers), { ...reading, check })
     outgoing.bodyLength = outgoing.body.length
     return
   }
@@ -65,7 +65,8 @@ export function checkHttpRequest(context: RequestContext, reading: Reading): voi
     throw badRequest('the host and the path must not contain an ampersand')
   if (deciding.length === 0) return
   // A preflight has the URL of the request that it announces, and must succeed for the client to see a refusal.
-  const [edits = null] = method === 'OPTIONS' ? [NO_OPERATION] : reading.check(membersOf(deciding))
+  const [edits = null] =
+    method === 'OPTIONS' ? [NO_OPERATION] : reading.check(pairsToObject(deciding))
   if (edits !== null) outgoing.path = base + editQuery(pairs, edits)
 }
 
@@ -99,7 +100,7 @@ function decode(text: string): string {
   }
 }
 
-function membersOf(pairs: readonly Pair[]): JsonObject {
+function pairsToObject(pairs: readonly Pair[]): JsonObject {
   const members: Record<string, unknown> = {}
   for (const { name, value } of pairs) {
     if (name in members) throw badRequest(`the URL has the parameter ${name} twice`)
@@ -119,7 +120,7 @@ function editQuery(pairs: readonly Pair[], edits: JsonObject): string {
   return kept.length + added.length === 0 ? '' : `?${[...kept, ...added].join('&')}`
 }
 
-function contentTypeOf(headers: ReadonlyHeaders): string {
+function readContentType(headers: ReadonlyHeaders): string {
   const found = headers
     .rawEntries()
     .filter(
@@ -132,7 +133,7 @@ function contentTypeOf(headers: ReadonlyHeaders): string {
 }
 
 /** Returns the body for the target. */
-function checkBody(body: Buffer, type: string, reading: Reading): Buffer {
+function checkBody(body: Buffer, type: string, reading: ReadOptions): Buffer {
   const match =
     TEXT_TYPE.exec(type) ?? (isAscii(body) ? TEXT_TYPE.exec(type.replace(LATIN_CHARSET, '')) : null)
   const format = match?.[1]?.toLowerCase()
@@ -149,7 +150,7 @@ function checkBody(body: Buffer, type: string, reading: Reading): Buffer {
 
 function checkJson(
   bytes: Buffer,
-  { bodyBytesMax, check }: Reading,
+  { bodyBytesMax, check }: ReadOptions,
 ): { readonly bytes: Buffer; readonly request: unknown } {
   if (bytes.length > bodyBytesMax)
     throw badRequest(`the request has more than ${bodyBytesMax} bytes of JSON (bodyBytesMax)`)
@@ -163,7 +164,7 @@ function checkJson(
 }
 
 /** Source: GraphQL multipart request specification, version 2. */
-function checkUpload(body: Buffer, boundary: string, reading: Reading): Buffer {
+function checkUpload(body: Buffer, boundary: string, reading: ReadOptions): Buffer {
   const [operations, map, ...files] = splitMultipart(body, boundary, limitParts) ?? []
   const isPlain = [operations, map].every(
     (part) => part?.isFile === false && TEXT_TYPE.test(part.type ?? 'text/plain'),
@@ -202,5 +203,5 @@ function limitParts(count: number): void {
 /** Servers write a file to any path, including `query`. */
 function isEmptyVariable(request: unknown, path: unknown): boolean {
   if (typeof path !== 'string' || !/^(?:\d+\.)?variables\./.test(path)) return false
-  return path.split('.').reduce<unknown>(memberOf, request) === null
+  return path.split('.').reduce<unknown>(getOwnMember, request) === null
 }

@@ -12,9 +12,10 @@ const GRAPHQL_SCHEMA_CHARS_MAX = 512 * 1_024
 const SCHEMA_CHARS_KEPT_MAX = 128 * 1_024
 const MIB = 1_024 * 1_024
 
-const listOf = <Item extends z.ZodType>(item: Item) => z.array(item).min(1).max(GRAPHQL_LIST_MAX)
-const textOf = (pattern: RegExp, message: string) => z.string().max(256).regex(pattern, message)
-const fieldsSchema = listOf(textOf(/^\w+\.(?:\w+|\*)$/, 'must be `Type.field` or `Type.*`'))
+const listSchema = <Item extends z.ZodType>(item: Item) =>
+  z.array(item).min(1).max(GRAPHQL_LIST_MAX)
+const textSchema = (pattern: RegExp, message: string) => z.string().max(256).regex(pattern, message)
+const fieldsSchema = listSchema(textSchema(/^\w+\.(?:\w+|\*)$/, 'must be `Type.field` or `Type.*`'))
 
 /** What a rule can set for some callers. */
 const POLICY = {
@@ -46,7 +47,7 @@ const POLICY = {
     .max(3)
     .optional()
     .describe('The allowed types of operations. Default: all.'),
-  operationNames: listOf(textOf(/^\w+$/, 'must be the name of an operation'))
+  operationNames: listSchema(textSchema(/^\w+$/, 'must be the name of an operation'))
     .optional()
     .describe('The allowed operations, by name. Requires `persistedQueries`. Default: all.'),
   deniedFields: z
@@ -63,14 +64,16 @@ const POLICY = {
 
 const ruleSchema = z
   .strictObject({
-    consumers: listOf(nameSchema).optional().describe('Applies to these Consumers.'),
+    consumers: listSchema(nameSchema).optional().describe('Applies to these Consumers.'),
     roles: z
       .array(roleSchema)
       .min(1)
       .max(ROLES_MAX)
       .optional()
       .describe('Applies to callers with one of these roles.'),
-    plans: listOf(nameSchema).optional().describe('Applies to callers with one of these Plans.'),
+    plans: listSchema(nameSchema)
+      .optional()
+      .describe('Applies to callers with one of these Plans.'),
     ...POLICY,
   })
   .refine(
@@ -80,7 +83,7 @@ const ruleSchema = z
 
 const graphqlSchema = z.strictObject({
   ...POLICY,
-  rules: listOf(ruleSchema)
+  rules: listSchema(ruleSchema)
     .optional()
     .describe(
       'Settings for some callers. The first rule that matches the caller applies, and its settings replace those above.',
@@ -99,7 +102,10 @@ const graphqlSchema = z.strictObject({
     .describe('Operations in a batch. 0 refuses batches. Default 10.'),
   sizeArguments: z
     .array(
-      textOf(/^\w+(?:\.\w+)*$/, 'must be a name such as `first`, or a path such as `page.size`'),
+      textSchema(
+        /^\w+(?:\.\w+)*$/,
+        'must be a name such as `first`, or a path such as `page.size`',
+      ),
     )
     .max(16)
     .optional()
@@ -121,7 +127,7 @@ const graphqlSchema = z.strictObject({
       'Size of a multipart request with files, which the gateway holds in memory. Default: uploads are refused.',
     ),
   persistedQueries: z
-    .record(textOf(/^\S+$/, 'must not be empty or contain spaces'), z.string().min(1).max(MIB))
+    .record(textSchema(/^\S+$/, 'must not be empty or contain spaces'), z.string().min(1).max(MIB))
     .refine((all) => Object.keys(all).length <= GRAPHQL_LIST_MAX, 'has too many queries')
     .optional()
     .describe(

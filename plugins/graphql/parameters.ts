@@ -1,4 +1,4 @@
-import { isObject, memberOf, parseJsonBody, type JsonObject } from 'raftway/content'
+import { isObject, getOwnMember, parseJsonBody, type JsonObject } from 'raftway/content'
 import { badRequest } from './refusal.ts'
 
 /** One operation as a client requests it (GraphQL over HTTP, "Request Parameters"). */
@@ -76,7 +76,7 @@ export function readParameters(members: unknown): Parameters {
   return {
     query: textIn(members, 'query') || null,
     operationName: textIn(members, 'operationName') ?? '',
-    variables: variablesOf(members['variables']),
+    variables: parseVariables(members['variables']),
     areVariablesText: typeof members['variables'] === 'string',
     id: idIn(members, names) ?? idIn(extensions, extensionNames),
     hash,
@@ -106,12 +106,12 @@ export function editsFor({ members }: Parameters, query: string): JsonObject {
 
 /** Replaces members in the well-formed text of a JSON object. The others keep their text, so long numbers keep their digits. */
 export function editJson(text: string, edits: JsonObject): string {
-  const kept = splitJson(text).filter((member) => !Object.hasOwn(edits, nameOf(member)))
+  const kept = splitJson(text).filter((member) => !Object.hasOwn(edits, memberName(member)))
   return `{${[...kept, JSON.stringify(edits).slice(1, -1)].filter((each) => each !== '').join(',')}}`
 }
 
 /** Returns the name in the text of a JSON member. */
-export function nameOf(member: string): string {
+export function memberName(member: string): string {
   return String(JSON.parse(/"[^"\\]*(?:\\.[^"\\]*)*"/.exec(member)?.[0] ?? '""'))
 }
 
@@ -130,7 +130,7 @@ export function splitJson(text: string): readonly string[] {
 }
 
 /** Older clients send a string, and PHP encodes an empty object as a list. */
-function variablesOf(given: unknown): JsonObject {
+function parseVariables(given: unknown): JsonObject {
   const value =
     typeof given === 'string' ? parseStrictly(Buffer.from(given || 'null'), 'variables') : given
   if (isObject(value)) return value
@@ -147,13 +147,13 @@ function idIn(members: JsonObject, names: readonly string[]): string | null {
 }
 
 function textIn(members: JsonObject, name: string): string | null {
-  const value = memberOf(members, name) ?? null
+  const value = getOwnMember(members, name) ?? null
   if (value === null || typeof value === 'string') return value
   throw badRequest(`${name} must be a string`)
 }
 
 function objectIn(members: JsonObject, name: string): JsonObject {
-  const value = memberOf(members, name) ?? NO_MEMBERS
+  const value = getOwnMember(members, name) ?? NO_MEMBERS
   if (isObject(value)) return value
   throw badRequest(`${name} must be an object`)
 }

@@ -13,11 +13,11 @@ const OPEN = 0x7b
 const CLOSE = 0x7d
 
 const mix = (hash: number, byte: number): number => (Math.imul(hash, 31) + byte) | 0
-const hashOf = (name: string): number => Buffer.from(name).reduce(mix, 0)
-const ERRORS = hashOf('errors')
-const DATA = hashOf('data')
+const hashName = (name: string): number => Buffer.from(name).reduce(mix, 0)
+const ERRORS = hashName('errors')
+const DATA = hashName('data')
 /** Members whose objects have `errors` of their own, in the formats of `@defer` and of Apollo's multipart subscriptions. */
-const ENVELOPES = ['incremental', 'completed', 'payload'].map(hashOf)
+const ENVELOPES = ['incremental', 'completed', 'payload'].map(hashName)
 
 /**
  * Counts the GraphQL errors in a response while its bytes pass. It follows only the nesting of objects, so a result may be

@@ -19,7 +19,7 @@ export function readSchema(text: string): Schema {
   const fields = new Map<string, string>()
   const related = new Map<string, Set<string>>()
   const relatedTo = (type: string) => getOrCreate(related, type, () => new Set([type]))
-  for (const definition of definitionsOf(text)) {
+  for (const definition of parseDefinitions(text)) {
     if ('operationTypes' in definition) {
       for (const { operation, type } of definition.operationTypes ?? [])
         roots[operation] = type.name.value
@@ -41,7 +41,7 @@ export function readSchema(text: string): Schema {
 export function reduceSchema(text: string): string {
   const block = (head: string, members: readonly string[]): string =>
     members.length === 0 ? `${head}\n` : `${head} { ${members.join(' ')} }\n`
-  const parts = definitionsOf(text).map((definition) => {
+  const parts = parseDefinitions(text).map((definition) => {
     if ('operationTypes' in definition) {
       const roots =
         definition.operationTypes?.map(
@@ -66,7 +66,7 @@ export function hasField({ fields, related }: Schema, field: string): boolean {
   return field.endsWith('.*') ? related.has(field.slice(0, -2)) : fields.has(field)
 }
 
-function definitionsOf(text: string) {
+function parseDefinitions(text: string) {
   try {
     return parse(text, { noLocation: true }).definitions
   } catch (error) {

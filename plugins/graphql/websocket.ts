@@ -1,11 +1,11 @@
 import { isObject, type JsonObject } from 'raftway/content'
 import type { Reply, RequestContext, StageResult, TunnelFilter, TunnelWriter } from 'raftway/plugin'
 import { applyMask, frameFor, FrameReader, OPCODE, type FrameHead } from './frames.ts'
-import type { Reading } from './http-request.ts'
+import type { ReadOptions } from './http-request.ts'
 import {
   checkSpelling,
   editJson,
-  nameOf,
+  memberName,
   PARAMETERS_MAX,
   parseStrictly,
   splitJson,
@@ -41,7 +41,7 @@ export function restrictHandshake({ outgoing, request: { headers } }: RequestCon
 }
 
 /** The checks for the operations of one connection. */
-export type SocketChecks = Pick<Reading, 'check' | 'bodyBytesMax'> & {
+export type SocketChecks = Pick<ReadOptions, 'check' | 'bodyBytesMax'> & {
   /** Charges the operation that has just passed `check`. */
   readonly charge: () => StageResult
   /** Called for each refused operation, and if the gateway closes the connection. */
@@ -188,7 +188,7 @@ function readMessage(bytes: Buffer): { readonly message: JsonObject } {
 
 function editPayload(bytes: Buffer, edits: JsonObject): Buffer {
   const members = splitJson(bytes.toString()).map((member) =>
-    nameOf(member) === 'payload'
+    memberName(member) === 'payload'
       ? `"payload":${editJson(member.slice(member.indexOf('{')), edits)}`
       : member,
   )

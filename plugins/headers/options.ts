@@ -6,7 +6,7 @@ const nameSchema = headerNameSchema.refine(isEditable, {
   message: 'is a header that only the gateway sets',
 })
 
-function editsOf(value: typeof valueTemplateSchema) {
+function editsSchema(value: typeof valueTemplateSchema) {
   const values = z
     .record(nameSchema, value)
     .refine((headers) => Object.keys(headers).length <= EDITED_HEADERS_MAX, {
@@ -29,7 +29,7 @@ function editsOf(value: typeof valueTemplateSchema) {
 
 /** The options of the plugin. */
 export const schema = z.strictObject({
-  request: editsOf(valueTemplateSchema)
+  request: editsSchema(valueTemplateSchema)
     .optional()
     .describe(
       'Headers for the target. Values may contain {{client.address}}, {{consumer.name}}, {{consumer.labels.NAME}}, {{claims.NAME}}, ' +
@@ -37,12 +37,12 @@ export const schema = z.strictObject({
         '{{request.method}}, {{request.scheme}}, {{request.host}} (without port), {{request.origin}} (scheme and host), {{request.path}}, {{request.uri}} (path and query) and {{secret.NAME}}. A header whose variables are all ' +
         'empty is not sent.',
     ),
-  response: editsOf(openTemplateSchema)
+  response: editsSchema(openTemplateSchema)
     .optional()
     .describe(
       'Headers for the client, including on responses from the gateway itself. No {{secret.NAME}}.',
     ),
-  success: editsOf(openTemplateSchema)
+  success: editsSchema(openTemplateSchema)
     .optional()
     .describe('Like `response`, but only for statuses below 400. Applied after `response`.'),
 })

@@ -27,12 +27,12 @@ export const setup: Setup<typeof plugin> = ({ request, response, success }, host
   const ofRequest = request === undefined ? null : compileEdits(request, host)
   const ofResponse = response === undefined ? null : compileEdits(response, host)
   const ofSuccess = success === undefined ? null : compileEdits(success, host)
-  const unique = entriesOf(request).filter(([, text]) => ONLY_REQUEST_ID.test(text))
+  const unique = listEntries(request).filter(([, text]) => ONLY_REQUEST_ID.test(text))
   return {
     effects: {
       requestEdits: request,
       uniqueHeaders: unique.map(([name]) => name.toLowerCase()),
-      responseHeaders: [response, success].flatMap(entriesOf).map(([name]) => name),
+      responseHeaders: [response, success].flatMap(listEntries).map(([name]) => name),
     },
     ...(ofRequest !== null && {
       requestHead(context) {
@@ -52,7 +52,7 @@ export const setup: Setup<typeof plugin> = ({ request, response, success }, host
 }
 
 /** The headers that these edits create, with their templates. */
-function entriesOf(edits: HeaderEdits | undefined): readonly (readonly [string, string])[] {
+function listEntries(edits: HeaderEdits | undefined): readonly (readonly [string, string])[] {
   return [edits?.set, edits?.add, edits?.default].flatMap((each) => Object.entries(each ?? {}))
 }
 

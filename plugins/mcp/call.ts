@@ -92,7 +92,7 @@ export class McpCall {
   }
 
   /** Accepts the messages from a plugin that has read the body. Returns a reply if the headers contradict them. */
-  learn(operations: readonly McpOperation[]): Reply | undefined {
+  acceptOperations(operations: readonly McpOperation[]): Reply | undefined {
     const { method, name } = operations.length === 1 ? (operations[0] ?? UNKNOWN) : UNKNOWN
     // Routes may match on these headers, and servers of older versions do not compare them.
     const isOther =
@@ -111,8 +111,8 @@ export class McpCall {
 
   #read(body: Buffer): Buffer | Reply {
     if (this.#isRead) return body
-    if (!this.isFree) return this.learn(readOperations(body)) ?? body
+    if (!this.isFree) return this.acceptOperations(readOperations(body)) ?? body
     const read = readStrictly(body, (name) => this.#exchange.header(name))
-    return read === null ? UNREADABLE : (this.learn(read.operations) ?? read.body)
+    return read === null ? UNREADABLE : (this.acceptOperations(read.operations) ?? read.body)
   }
 }

@@ -31,7 +31,7 @@ export function readStrictly(body: Buffer, header: Header): StrictBody | null {
   const messages: readonly unknown[] = Array.isArray(value) ? value : [value]
   if (!messages.every(isUnambiguous)) return null
   const id = isObject(value) ? value['id'] : undefined
-  return { operations: messages.map(operationOf), body: Buffer.from(JSON.stringify(value)), id }
+  return { operations: messages.map(toOperation), body: Buffer.from(JSON.stringify(value)), id }
 }
 
 /**
@@ -71,7 +71,7 @@ export function asToolResult(id: unknown, reply: Reply, exchange: Exchange): Rep
 export function readOperations(body: Buffer): readonly McpOperation[] {
   try {
     const value: unknown = JSON.parse(body.toString('utf8'))
-    return Array.isArray(value) ? value.map(operationOf) : [operationOf(value)]
+    return Array.isArray(value) ? value.map(toOperation) : [toOperation(value)]
   } catch {
     return []
   }
@@ -106,7 +106,7 @@ export function isObject(value: unknown): value is Message {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-function operationOf(message: unknown): McpOperation {
+function toOperation(message: unknown): McpOperation {
   const { method, params } = isObject(message) ? message : {}
   if (typeof method !== 'string') return { method: null, name: null }
   const member = method.startsWith('resources/') ? 'uri' : 'name'

@@ -1,4 +1,4 @@
-import { memberOf } from 'raftway/content'
+import { getOwnMember } from 'raftway/content'
 import { reportResponseError, type RequestContext, type StreamedBody } from 'raftway/plugin'
 import { parseExactly } from './messages.ts'
 
@@ -30,11 +30,11 @@ export function errorReader(context: RequestContext): StreamedBody {
 
 function report(text: string, context: RequestContext): void {
   const json = text.startsWith('{') ? text : (text.match(/(?<=^data:).+/gm)?.at(-1) ?? '')
-  const error = memberOf(parseExactly(json), 'error')
-  const code = memberOf(error, 'code')
+  const error = getOwnMember(parseExactly(json), 'error')
+  const code = getOwnMember(error, 'code')
   if (typeof code !== 'number') return
   const isServers =
-    code === INTERNAL_ERROR && !CLIENTS_MISTAKE.test(String(memberOf(error, 'message')))
+    code === INTERNAL_ERROR && !CLIENTS_MISTAKE.test(String(getOwnMember(error, 'message')))
   const status = isServers ? 500 : code === METHOD_NOT_FOUND ? 404 : 400
   // The message may contain the arguments of a tool.
   reportResponseError(context, {

@@ -39,7 +39,7 @@ export function priceCall(
     const names = [sent, name, undated(sent), undated(name)]
     if (reported) names.push(reported, undated(reported))
     const price = names.map((each) => prices.get(each)).find((each) => each !== undefined)
-    return price === undefined ? { amount: 0, missingPrice: sent } : costOf(used, price, sent)
+    return price === undefined ? { amount: 0, missingPrice: sent } : computeCost(used, price, sent)
   }
   const ofParts = usage.parts.map(({ model, ...tokens }) => {
     const pair = pairsOf(model)[0] ?? { name: model, sent: model }
@@ -68,7 +68,7 @@ function minus(all: Tokens, part: Tokens): Tokens {
   }
 }
 
-function costOf(usage: Usage, price: Price, model: string): Cost {
+function computeCost(usage: Usage, price: Price, model: string): Cost {
   const { serviceTier, speed, webSearches } = usage
   const tier = [speed, serviceTier].find((each) => each !== null && !STANDARD_TIERS.includes(each))
   const ofTier = Object.entries(price.tiers ?? {}).find(([name]) => name === tier)?.[1]

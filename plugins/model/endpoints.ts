@@ -36,7 +36,7 @@ type CallHead = {
 }
 
 /** Finds the endpoint by the end of the path. Null: the plugin cannot count such a call. */
-export function endpointOf({ method, path }: CallHead): Endpoint | null {
+export function findEndpoint({ method, path }: CallHead): Endpoint | null {
   const endpoints = method === 'POST' ? POSTED : method === 'GET' ? READ : []
   const found = endpoints.find((endpoint) => path.endsWith(endpoint.path))
   const [suffix, name] = (method === 'GET' ? ONE_MODEL.exec(path) : null) ?? []
@@ -45,8 +45,8 @@ export function endpointOf({ method, path }: CallHead): Endpoint | null {
 }
 
 /** The format that the client expects. Both APIs have `/models`: for that path, the header that Anthropic's clients send decides. */
-export function formatOf(request: CallHead): Format {
-  const endpoint = endpointOf(request)
+export function detectFormat(request: CallHead): Format {
+  const endpoint = findEndpoint(request)
   const isAnthropic =
     endpoint === null || endpoint.type === 'list'
       ? request.header('anthropic-version') !== undefined
@@ -61,7 +61,7 @@ const DEPLOYMENT = /(?<=\/deployments\/)[\w.-]+(?=\/)/i
 const BASE = /(?:\/openai)?(?:\/v1|\/deployments\/[\w.-]+)?$/
 
 /** Returns the deployment in a path, or null. */
-export function deploymentOf(path: string): string | null {
+export function extractDeployment(path: string): string | null {
   return DEPLOYMENT.exec(path)?.[0] ?? null
 }
 

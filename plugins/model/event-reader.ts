@@ -94,7 +94,7 @@ export class EventReader {
     let mayContinue = true
     if (end > from && this.#heldBytes === 0) mayContinue = this.#readLines(bytes, from, end, pass)
     else if (end > from) {
-      const joined = this.#takeHeld(bytes.subarray(from, end))
+      const joined = this.#joinHeld(bytes.subarray(from, end))
       mayContinue = this.#readLines(joined, 0, joined.length, pass)
     }
     if (end < to) this.#hold(bytes.subarray(end, to))
@@ -103,7 +103,7 @@ export class EventReader {
 
   /** Reads a last line without a line feed, and returns its bytes for the client. */
   finish(): Buffer {
-    const rest = this.#takeHeld(NOTHING)
+    const rest = this.#joinHeld(NOTHING)
     const at = rest.lastIndexOf(LF) + 1
     this.#isNotable = true
     const verdict =
@@ -117,7 +117,7 @@ export class EventReader {
     this.#heldBytes += bytes.length
   }
 
-  #takeHeld(more: Buffer): Buffer {
+  #joinHeld(more: Buffer): Buffer {
     const joined = Buffer.concat([...this.#held, more])
     this.#held = []
     this.#heldBytes = 0
@@ -203,7 +203,7 @@ export class EventReader {
   }
 
   #readText(event: unknown, lineBytes: number): void {
-    const text = textOf(event)
+    const text = extractOutput(event)
     if (text === null) return
     if (this.#frameBytes < 0) {
       this.#frameBytes = Math.max(0, lineBytes - Buffer.byteLength(text))
@@ -242,7 +242,7 @@ function isPreamble(event: unknown): boolean {
   if (typeof type !== 'string') {
     const change = memberOf(memberOf(memberOf(event, 'choices'), '0'), 'delta') ?? {}
     return (
-      textOf(event) === null &&
+      extractOutput(event) === null &&
       Object.entries(change).every(([name, value]) => name === 'role' || !value)
     )
   }
@@ -260,7 +260,7 @@ function isWebSearch(item: unknown): boolean {
 }
 
 /** The output that an event adds: text, reasoning, or part of a tool call, which may be empty. Null: it adds none. */
-function textOf(event: unknown): string | null {
+function extractOutput(event: unknown): string | null {
   const delta = memberOf(event, 'delta')
   if (typeof delta === 'string') return delta
   if (memberOf(event, 'type') === 'content_block_delta')

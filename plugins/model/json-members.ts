@@ -23,9 +23,9 @@ const CLOSE_OBJECT = 0x7d
 const OPEN_LIST = 0x5b
 const CLOSE_LIST = 0x5d
 
-const SPACES = tableOf(' \t\r\n')
+const SPACES = buildCharTable(' \t\r\n')
 /** Characters allowed outside strings. Lenient parsers accept comments and single quotes, which could hide other members. */
-const ALLOWED = tableOf(' \t\r\n{}[]:,"0123456789+-.Eetruefalsn')
+const ALLOWED = buildCharTable(' \t\r\n{}[]:,"0123456789+-.Eetruefalsn')
 
 /**
  * Finds some members at the top level of a JSON object, while its bytes pass. It builds no other values. So its time is linear
@@ -63,7 +63,7 @@ export class JsonMembers {
   write(piece: Buffer): void {
     for (let at = 0; at < piece.length && this.#place !== 'malformed'; at++) {
       if (this.#isInString) at = this.#skipString(piece, at)
-      else this.#take(piece, at)
+      else this.#consume(piece, at)
     }
     const end = this.#offset + piece.length
     if (this.#isKept(end)) this.#kept.push(Buffer.from(this.#partIn(piece, piece.length)))
@@ -83,7 +83,7 @@ export class JsonMembers {
     return at
   }
 
-  #take(piece: Buffer, at: number): void {
+  #consume(piece: Buffer, at: number): void {
     const byte = piece[at] ?? 0
     if (SPACES[byte] === 1) return
     if (this.#place === 'before' && byte === OPEN_OBJECT) {
@@ -166,7 +166,7 @@ export function memberOf(value: unknown, name: string): unknown {
   return typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined
 }
 
-function tableOf(characters: string): Uint8Array {
+function buildCharTable(characters: string): Uint8Array {
   const table = new Uint8Array(256)
   for (const byte of Buffer.from(characters)) table[byte] = 1
   return table

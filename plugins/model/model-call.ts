@@ -12,9 +12,9 @@ import {
 import type { CompiledUpstream } from 'raftway/routing'
 import { ownError } from './error-messages.ts'
 import {
-  deploymentOf,
-  endpointOf,
-  formatOf,
+  extractDeployment,
+  findEndpoint,
+  detectFormat,
   hasFixedBase,
   withDeployment,
   type Endpoint,
@@ -33,7 +33,7 @@ import {
 import { readBody, type CallBody } from './request-body.ts'
 import plugin from './plugin.ts'
 import { ProviderResponse } from './provider-response.ts'
-import { readState, tagOf, type CallState } from './provider-state.ts'
+import { readState, accountTag, type CallState } from './provider-state.ts'
 import { estimateInput, NO_USAGE, type Usage } from './usage.ts'
 
 /** Settings shared by all calls of one plugin. */
@@ -98,8 +98,8 @@ export class ModelCall implements CalledModel {
     this.team = Object.hasOwn(labels, settings.teamLabel)
       ? (labels[settings.teamLabel] ?? null)
       : null
-    this.endpoint = endpointOf(context.exchange)
-    this.#format = formatOf(context.exchange)
+    this.endpoint = findEndpoint(context.exchange)
+    this.#format = detectFormat(context.exchange)
     this.#routeKey = context.upstream?.key ?? null
     this.#context = context
     this.#settings = settings
@@ -111,7 +111,7 @@ export class ModelCall implements CalledModel {
     if (endpoint === null || endpoint.type === 'list') return
     const { exchange } = this.#context
     const { body: gathered, path: targetPath } = this.#context.outgoing
-    const deployment = deploymentOf(pathOf(targetPath)) ?? deploymentOf(exchange.path)
+    const deployment = extractDeployment(buildPath(targetPath)) ?? extractDeployment(exchange.path)
     const { named } = this.#settings.providers
     if (named.length > 0 || this.#isSplit) this.#state = readState(gathered ?? NO_BODY)
     const body = readBody(this.#state?.body ?? gathered ?? NO_BODY, endpoint, deployment)
@@ -159,7 +159,7 @@ export class ModelCall implements CalledModel {
     }
     this.#choices = this.#candidates()
     if (this.#choices.length === 0) return FOREIGN_STATE
-    const paths = { client: context.exchange.path, target: pathOf(context.outgoing.path) }
+    const paths = { client: context.exchange.path, target: buildPath(context.outgoing.path) }
     const isFixed = context.route !== null && hasFixedBase(context.route, this.endpoint, paths)
     // Only the route's upstream gets the client's path.
     if (!isFixed && this.#choices.some(({ provider }) => provider.named === null))
@@ -308,12 +308,12 @@ export class ModelCall implements CalledModel {
     const choices = this.#choicesForAll(this.name ?? '')
     const { tags, hasUntagged } = this.#state ?? { tags: new Set<string>(), hasUntagged: false }
     const [tag = hasUntagged ? this.#firstTag() : null, other] = tags
-    if (tag === null) return choices.map((choice) => candidateOf(choice, this.#routeKey))
+    if (tag === null) return choices.map((choice) => buildCandidate(choice, this.#routeKey))
     if (other !== undefined) return []
     const keys = new Set([this.#routeKey, ...this.#branchKeys()])
     return choices.flatMap(
       (choice) =>
-        [...keys].map((key) => candidateOf(choice, key)).find((each) => each.tag === tag) ?? [],
+        [...keys].map((key) => buildCandidate(choice, key)).find((each) => each.tag === tag) ?? [],
     )
   }
 
@@ -322,7 +322,7 @@ export class ModelCall implements CalledModel {
     const [first] = this.#choicesFor(this.name ?? '')
     return first === undefined
       ? null
-      : candidateOf(first, this.#branchKeys()[0] ?? this.#routeKey).tag
+      : buildCandidate(first, this.#branchKeys()[0] ?? this.#routeKey).tag
   }
 
   /** The upstreams of a split that any client may reach. */
@@ -355,7 +355,7 @@ export class ModelCall implements CalledModel {
   #address(choice: Candidate): void {
     const context = this.#context
     const { named } = choice.provider
-    const given = pathOf(this.#prepared.path)
+    const given = buildPath(this.#prepared.path)
     const own = choice.model === null ? given : withDeployment(given, choice.model)
     const path = named === null ? own : `${named.path}${this.endpoint?.path}`
     context.outgoing.path = path + this.#prepared.path.slice(given.length)
@@ -363,7 +363,7 @@ export class ModelCall implements CalledModel {
     this.response = null
     this.#isDeclined = false
     if (this.#body === null) return
-    this.providerModel = choice.model ?? deploymentOf(path) ?? this.#body.model
+    this.providerModel = choice.model ?? extractDeployment(path) ?? this.#body.model
     context.outgoing.body = this.#body.forProvider(this.providerModel, choice.provider, (other) =>
       this.#providerName(other),
     )
@@ -371,12 +371,12 @@ export class ModelCall implements CalledModel {
   }
 }
 
-function candidateOf(choice: Choice, routeKey: string | null): Candidate {
+function buildCandidate(choice: Choice, routeKey: string | null): Candidate {
   const upstreamKey = choice.provider.named?.upstreamKey ?? routeKey ?? ''
-  return { ...choice, upstreamKey, tag: choice.provider.tag ?? tagOf(upstreamKey) }
+  return { ...choice, upstreamKey, tag: choice.provider.tag ?? accountTag(upstreamKey) }
 }
 
-function pathOf(target: string): string {
+function buildPath(target: string): string {
   return target.split('?', 1)[0] ?? ''
 }
 

@@ -18,7 +18,7 @@ const CONTENT = new Set(
 )
 
 /** What a value is: the name of a model, part of an entry such as `{"small": ["large"]}`, an option, or content. */
-type Meaning = 'name' | 'entry' | 'option' | 'content'
+type ValueRole = 'name' | 'entry' | 'option' | 'content'
 
 /** Whether a member at the top level may name a model, at any depth. */
 export function mayNameModels(name: string): boolean {
@@ -37,8 +37,8 @@ export function isModelMember(name: string): boolean {
 export function findModels(body: Buffer, { name, from, to }: Member): readonly NamedModel[] | null {
   const text = body.toString('latin1', from, to)
   const found: NamedModel[] = []
-  const open: { readonly meaning: Meaning; readonly isObject: boolean }[] = []
-  let meaning: Meaning = isModelMember(name) ? 'name' : 'option'
+  const open: { readonly meaning: ValueRole; readonly isObject: boolean }[] = []
+  let meaning: ValueRole = isModelMember(name) ? 'name' : 'option'
   let last = ''
   for (let at = 0; at < text.length; at++) {
     const character = text.charAt(at)
@@ -50,7 +50,7 @@ export function findModels(body: Buffer, { name, from, to }: Member): readonly N
       if (isKey ? parent.meaning === 'content' : meaning !== 'name') continue
       const value = parseJson(body.toString('utf8', from + start, from + at + 1))
       if (typeof value !== 'string') return null
-      if (isKey) meaning = meaningOf(foldCase(value), parent.meaning)
+      if (isKey) meaning = classifyValue(foldCase(value), parent.meaning)
       else found.push({ name: value, from: from + start, to: from + at + 1 })
     } else if (character === '{') open.push({ meaning, isObject: true })
     else if (character === '[') {
@@ -63,7 +63,7 @@ export function findModels(body: Buffer, { name, from, to }: Member): readonly N
   return found
 }
 
-function meaningOf(key: string, parent: Meaning): Meaning {
+function classifyValue(key: string, parent: ValueRole): ValueRole {
   if (NAMES_MODELS.test(key)) return 'name'
   if (CONTENT.has(key)) return 'content'
   return parent === 'name' ? 'entry' : 'option'

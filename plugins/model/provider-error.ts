@@ -39,10 +39,10 @@ export function readError(holder: unknown): ProviderError | null {
     return typeof value === 'string' || typeof value === 'number' ? String(value) : ''
   })
   const named = given === 'error' || given === 'response.failed' ? '' : given
-  const ofCode = statusOf(code)
+  const ofCode = extractStatus(code)
   // A word in the code, as in `image_url_unavailable`, must not blame the provider for an invalid request.
   const isClients = named === 'invalid_request_error' && (ofCode ?? 0) >= 500
-  const status = isClients ? 400 : (ofCode ?? statusOf(named))
+  const status = isClients ? 400 : (ofCode ?? extractStatus(named))
   const type = named || code || 'api_error'
   return {
     status: status ?? 500,
@@ -55,7 +55,7 @@ export function readError(holder: unknown): ProviderError | null {
 }
 
 /** OpenRouter, vLLM and llama.cpp put a status into `code`. */
-function statusOf(name = ''): number | undefined {
+function extractStatus(name = ''): number | undefined {
   if (/^[45]\d\d$/.test(name)) return Number(name)
   return STATUSES.find(([words]) => words.test(name.toLowerCase()))?.[1]
 }

@@ -20,7 +20,7 @@ import {
 } from './response-reader.ts'
 
 /** What is known when a provider has accepted a call. */
-export type Accepted = {
+export type AcceptedCall = {
   readonly body: CallBody
   readonly type: Endpoint['type']
   readonly isStream: boolean
@@ -57,7 +57,7 @@ export class ProviderResponse {
   #hasOutput = false
   #error: ResponseError | null = null
 
-  constructor(accepted: Accepted, context: RequestContext, services: PluginServices) {
+  constructor(accepted: AcceptedCall, context: RequestContext, services: PluginServices) {
     const { account, body, coding, isStream, type } = accepted
     this.#context = context
     this.#hasOurKey = accepted.hasOurKey

@@ -27,7 +27,7 @@ const OWN_DATA =
   /\.(?:metadata|parameters|\w*schema|variables|arguments|logprobs|input_examples|headers|(?:content|content_block)\.input)$/
 
 /** State that is only ever sent back in calls. */
-const OF_CALLS = anyOf(
+const OF_CALLS = matchAny(
   /\.(?:input|output|item|response|container|audio)\.id/,
   /\.(?:item|previous_response|comparison_response|previous_message|approval_request|continuation)_id/,
   /\.(?:encrypted_\w+|signature|thought_signatures?|fingerprint)/,
@@ -37,7 +37,7 @@ const OF_CALLS = anyOf(
 )
 
 /** State that clients also create or fetch through other endpoints, which do not know tags. */
-const RESOURCES = anyOf(
+const RESOURCES = matchAny(
   /\.(?:file|vector_store|container|skill|video)_ids?/,
   /\.(?:container|conversation|conversation\.id|prompt\.id)/,
 )
@@ -50,7 +50,7 @@ const ANY_ID = /[._]id$/
 const isSkipped = (path: string): boolean => OWN_DATA.test(path)
 
 /** Returns the tag of an account. It has only characters that ids already contain. */
-export function tagOf(account: string): string {
+export function accountTag(account: string): string {
   return `_rw${hash('sha256', account).slice(0, 8)}`
 }
 
@@ -129,6 +129,6 @@ function memoized(test: (path: string) => boolean): (path: string) => boolean {
 }
 
 /** Matches a path that ends with one of the patterns. */
-function anyOf(...patterns: readonly RegExp[]): RegExp {
+function matchAny(...patterns: readonly RegExp[]): RegExp {
   return new RegExp(`(?:${patterns.map(({ source }) => source).join('|')})$`)
 }

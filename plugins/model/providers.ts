@@ -12,7 +12,7 @@ import { definitionKey, type CompiledUpstream } from 'raftway/routing'
 import { NO_RETRY } from './own-responses.ts'
 import type { Format } from './endpoints.ts'
 import type { ModelOptions } from './options.ts'
-import { tagOf } from './provider-state.ts'
+import { accountTag } from './provider-state.ts'
 
 /** How long a provider may be silent, unless its upstream has `timeouts`. The providers' own clients wait as long. */
 const MODEL_SILENCE_MS_DEFAULT = 600_000
@@ -63,7 +63,7 @@ export function compileProviders(options: ModelOptions): Providers {
       secret: spec.key?.secret ?? null,
       keyHeader: spec.keyHeader ?? null,
       format: spec.format ?? null,
-      tag: tagOf(spec.account ?? name),
+      tag: accountTag(spec.account ?? name),
       acceptsStreamOptions: spec.streamOptions ?? true,
     })
   }

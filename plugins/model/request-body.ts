@@ -75,7 +75,7 @@ export function readBody(
   const mayStream = type !== 'embeddings' && type !== 'free'
   const isStreamed = mayStream && members.get('stream')?.value === true
   const options = members.get('stream_options')
-  const needsAsking = isStreamed && type === 'chat'
+  const needsQuery = isStreamed && type === 'chat'
   const tierIn = (name: string): string | null =>
     readTier(scanned.found.findLast((member) => member.name === name)?.value)
   const isList =
@@ -89,11 +89,11 @@ export function readBody(
     otherModels: others.map(({ name }) => name),
     isStreamed,
     hasSeveralChoices: isList || (n !== undefined && n.value !== 1 && n.value !== null),
-    hidesUsage: needsAsking && memberOf(options?.value, 'include_usage') !== true,
+    hidesUsage: needsQuery && memberOf(options?.value, 'include_usage') !== true,
     forProvider: (other, { acceptsStreamOptions }, rename) =>
       edited(bytes, [
         ...others.map((each) => ({ ...each, text: JSON.stringify(rename(each.name)) })),
-        ...(needsAsking && acceptsStreamOptions ? [askForUsage(options, scanned.endsAt)] : []),
+        ...(needsQuery && acceptsStreamOptions ? [requestUsage(options, scanned.endsAt)] : []),
         ...(other === (isStoredPrompt ? model : named?.value)
           ? []
           : [setMember('model', other, named, scanned.endsAt)]),
@@ -131,7 +131,7 @@ function hasItsType({ name, value }: Member): boolean {
 }
 
 /** A stream of Chat Completions has no usage unless the request asks for it. */
-function askForUsage(options: Member | undefined, endsAt: number): Edit {
+function requestUsage(options: Member | undefined, endsAt: number): Edit {
   const others = Object.entries(options?.value ?? {}).filter(
     ([name]) => foldCase(name) !== 'include_usage',
   )

@@ -13,7 +13,7 @@ import { readError } from './provider-error.ts'
 import { BYTES_PER_TOKEN, NO_USAGE, readReport, servedModel, type Usage } from './usage.ts'
 
 /** The data read from a response until it ended or was aborted. */
-type Reading = {
+type ResponseSummary = {
   readonly usage: Usage
   /** See `servedModel`. */
   readonly model?: string | null
@@ -26,7 +26,7 @@ type Reading = {
 /** A body filter that reads the tokens of a provider's response. */
 export type ResponseReader = StreamedBody & {
   /** Call it after the last byte. */
-  readonly reading: () => Reading
+  readonly reading: () => ResponseSummary
 }
 
 const BROKEN = withReason(
@@ -102,7 +102,7 @@ export function choicesReader(options: JsonReaderOptions): ResponseReader {
       const choices = memberOf(parseJson(Buffer.concat(pieces).toString()), 'choices')
       if (!Array.isArray(choices)) return json.reading()
       const bytes = choices.reduce(
-        (sum: number, choice) => sum + Buffer.byteLength(outputOf(choice)),
+        (sum: number, choice) => sum + Buffer.byteLength(extractOutput(choice)),
         0,
       )
       return { ...json.reading(), estimate: Math.ceil(bytes / BYTES_PER_TOKEN) }
@@ -110,7 +110,7 @@ export function choicesReader(options: JsonReaderOptions): ResponseReader {
   }
 }
 
-function outputOf(choice: unknown): string {
+function extractOutput(choice: unknown): string {
   const message = memberOf(choice, 'message')
   const parts = ['content', 'reasoning_content', 'reasoning', 'tool_calls'].map((name) =>
     memberOf(message, name),

@@ -1,6 +1,6 @@
 import { HttpHeaders, RequestState, type Setup, type WholeBody } from 'raftway/plugin'
 import { ACCOUNT_HEADERS, dropOverrides, dropUnknownHeaders } from './client-head.ts'
-import { formatOf } from './endpoints.ts'
+import { detectFormat } from './endpoints.ts'
 import { ModelCall, type CallSettings } from './model-call.ts'
 import { providerError } from './own-responses.ts'
 import { compileProviders, usesCallersAccount } from './providers.ts'
@@ -62,7 +62,7 @@ export const setup: Setup<typeof plugin> = (options, host) => {
     responseWriter: (context, _owner, out) =>
       CALLS.get(context)?.response?.held.writeTo(out) ?? out,
     ownError: ({ exchange, requestId }, reply) =>
-      providerError(reply, formatOf(exchange), requestId ?? ''),
+      providerError(reply, detectFormat(exchange), requestId ?? ''),
     done: (context) => CALLS.get(context)?.settle(),
   }
 }

@@ -47,8 +47,8 @@ export const BYTES_PER_TOKEN = 4
 export function readReport(holder: unknown, before: Usage): Usage {
   const usage = memberOf(holder, 'usage')
   const searches =
-    countOf(memberOf(usage, 'server_tool_use'), 'web_search_requests') ??
-    countOf(memberOf(memberOf(holder, 'tool_usage'), 'web_search'), 'num_requests')
+    readCount(memberOf(usage, 'server_tool_use'), 'web_search_requests') ??
+    readCount(memberOf(memberOf(holder, 'tool_usage'), 'web_search'), 'num_requests')
   return {
     ...readUsage(usage, before),
     webSearches: searches ?? before.webSearches,
@@ -70,7 +70,7 @@ export function readUsage(usage: unknown, before: Usage): Usage {
   const iterations: unknown = memberOf(usage, 'iterations')
   if (!Array.isArray(iterations)) return { ...before, ...own }
   // Anthropic bills every iteration, but reports only messages at the top level.
-  const isInput = countOf(usage, 'input_tokens') !== null
+  const isInput = readCount(usage, 'input_tokens') !== null
   const total = iterations.reduce(
     (sum: Tokens, iteration: unknown) => {
       const more = readCounts(iteration, NO_TOKENS)
@@ -108,33 +108,33 @@ function readCounts(usage: unknown, before: Tokens): Tokens {
   const details =
     memberOf(usage, 'prompt_tokens_details') ?? memberOf(usage, 'input_tokens_details')
   const read =
-    countOf(details, 'cached_tokens') ??
-    countOf(usage, 'prompt_cache_hit_tokens') ??
-    countOf(usage, 'cached_tokens')
-  const written = countOf(details, 'cache_write_tokens')
-  const cacheRead = read ?? countOf(usage, 'cache_read_input_tokens') ?? before.cacheRead
-  const cacheWrite = written ?? countOf(usage, 'cache_creation_input_tokens') ?? before.cacheWrite
+    readCount(details, 'cached_tokens') ??
+    readCount(usage, 'prompt_cache_hit_tokens') ??
+    readCount(usage, 'cached_tokens')
+  const written = readCount(details, 'cache_write_tokens')
+  const cacheRead = read ?? readCount(usage, 'cache_read_input_tokens') ?? before.cacheRead
+  const cacheWrite = written ?? readCount(usage, 'cache_creation_input_tokens') ?? before.cacheWrite
   const cached = cacheRead + cacheWrite
-  const prompt = countOf(usage, 'prompt_tokens')
-  const given = prompt ?? countOf(usage, 'input_tokens')
+  const prompt = readCount(usage, 'prompt_tokens')
+  const given = prompt ?? readCount(usage, 'input_tokens')
   // OpenAI counts cached tokens as part of the input, and Anthropic in addition to it. Proxies mix the names of both.
   const isIncluded = (read ?? written) !== null || (prompt !== null && prompt >= cached)
   const input = given === null || isIncluded ? given : given + cached
-  const output = countOf(usage, 'completion_tokens') ?? countOf(usage, 'output_tokens')
+  const output = readCount(usage, 'completion_tokens') ?? readCount(usage, 'output_tokens')
   // Some providers report reasoning tokens only in the total.
-  const rest = input === null ? 0 : (countOf(usage, 'total_tokens') ?? 0) - input
+  const rest = input === null ? 0 : (readCount(usage, 'total_tokens') ?? 0) - input
   return {
     input: input ?? before.input,
     output: rest > (output ?? 0) ? rest : (output ?? before.output),
     cacheRead,
     cacheWrite,
     cacheWriteHour:
-      countOf(memberOf(usage, 'cache_creation'), 'ephemeral_1h_input_tokens') ??
+      readCount(memberOf(usage, 'cache_creation'), 'ephemeral_1h_input_tokens') ??
       before.cacheWriteHour,
   }
 }
 
-function countOf(holder: unknown, name: string): number | null {
+function readCount(holder: unknown, name: string): number | null {
   const value = memberOf(holder, name)
   const isCount = typeof value === 'number' && value >= 0
   return isCount ? Math.min(Math.round(value), MODEL_TOKENS_MAX) : null
@@ -176,10 +176,10 @@ export function estimateInput(body: Buffer): number {
   const { levels, lists, names } = sizeOfJson(body)
   const mayParse = body.length > ENCODED_BYTES_COUNTED && levels + lists + names <= PARSED_ITEMS_MAX
   const call = mayParse ? parseJson(body.toString()) : undefined
-  let level = childrenOf([call], 'messages', 'input')
+  let level = collectChildren([call], 'messages', 'input')
   let parts = level
   for (let depth = 1; depth < PART_LEVELS_MAX; depth++) {
-    level = childrenOf(level, 'content', 'output', 'source')
+    level = collectChildren(level, 'content', 'output', 'source')
     parts = parts.concat(level)
   }
   const uncounted = parts.map((part) => Math.max(0, encodedBytes(part) - ENCODED_BYTES_COUNTED))
@@ -187,7 +187,10 @@ export function estimateInput(body: Buffer): number {
 }
 
 /** The objects in the members with these names, which may be lists. */
-function childrenOf(parents: readonly unknown[], ...names: readonly string[]): readonly unknown[] {
+function collectChildren(
+  parents: readonly unknown[],
+  ...names: readonly string[]
+): readonly unknown[] {
   const members = parents.flatMap((parent) => names.map((name) => memberOf(parent, name)))
   return members.flat().filter((member) => typeof member === 'object')
 }

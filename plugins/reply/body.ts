@@ -3,7 +3,7 @@ import {
   escapeValue,
   parseValueTemplate,
   tryParseJson,
-  type Escaping,
+  type EscapeMode,
   type TemplateVariable,
 } from 'raftway/content'
 import { secretsIn } from 'raftway/define'
@@ -18,7 +18,7 @@ type Insertion = { readonly variable: TemplateVariable; readonly isQuoted: boole
 export type Body = {
   /** The value of Content-Type. */
   readonly type: string
-  readonly escaping: Escaping
+  readonly escaping: EscapeMode
   readonly parts: readonly (string | Insertion)[]
 }
 
@@ -26,8 +26,8 @@ type Headers = Readonly<Record<string, string>> | undefined
 
 /** Parses a body that `bodyFault` accepts. */
 export function parseBody(text: string, headers: Headers): Body {
-  const type = typeOf(text, headers)
-  const escaping = escapingOf(type) ?? 'text'
+  const type = detectContentType(text, headers)
+  const escaping = selectEscaping(type) ?? 'text'
   const parsed = parseValueTemplate(text)
   let isQuoted = false
   const parts = (parsed.ok ? parsed.template : [text]).map((part) => {
@@ -52,7 +52,7 @@ export function fillBody(
   return text
 }
 
-function filled(value: string | null, escaping: Escaping, isQuoted: boolean): string {
+function filled(value: string | null, escaping: EscapeMode, isQuoted: boolean): string {
   if (value === null) return escaping === 'json' && !isQuoted ? 'null' : ''
   return escapeValue(value, escaping, isQuoted)
 }
@@ -65,10 +65,10 @@ export function bodyFault(text: string, headers: Headers): string | null {
   const parsed = parseValueTemplate(text)
   if (!parsed.ok) return parsed.reason
   if (secretsIn(text).length > 0) return 'contains a Secret, which is allowed only in requests'
-  const type = typeOf(text, headers)
+  const type = detectContentType(text, headers)
   const hasVariables = parsed.template.some((part) => typeof part !== 'string')
   if (type.includes('{{')) return 'needs a Content-Type without variables, by which it is escaped'
-  const escaping = escapingOf(type)
+  const escaping = selectEscaping(type)
   if (escaping === null)
     return hasVariables ? `has variables, which cannot be escaped in ${type}` : null
   const body = fillBody(parseBody(text, headers), () => HOSTILE)
@@ -81,7 +81,7 @@ export function bodyFault(text: string, headers: Headers): string | null {
   return escaping === 'xml' ? findXmlError(body) : null
 }
 
-function typeOf(text: string, headers: Headers): string {
+function detectContentType(text: string, headers: Headers): string {
   const [, given] =
     Object.entries(headers ?? {}).find(([name]) => name.toLowerCase() === 'content-type') ?? []
   if (given !== undefined) {
@@ -95,7 +95,7 @@ function typeOf(text: string, headers: Headers): string {
 }
 
 /** Null: we do not know how to escape values in this type. */
-function escapingOf(type: string): Escaping | null {
+function selectEscaping(type: string): EscapeMode | null {
   const [media = ''] = type.toLowerCase().split(';')
   const name = media.trim()
   if (/[/+]json$/.test(name)) return 'json'

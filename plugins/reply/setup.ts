@@ -30,7 +30,11 @@ import type plugin from './plugin.ts'
 const NOT_FOUND = errorReply('NOT_FOUND')
 
 /** The client's choice among the examples. An empty string means no preference. */
-type Wanted = { readonly accept: string; readonly code: string; readonly example: string }
+type ExamplePreference = {
+  readonly accept: string
+  readonly code: string
+  readonly example: string
+}
 
 type ExampleResponse = {
   readonly status: number
@@ -108,7 +112,7 @@ function compileRedirect(text: string): (context: RequestContext) => string | nu
   return (context) => {
     let address = ''
     for (const part of parts) {
-      address += typeof part === 'string' ? part : textOf(part, context)
+      address += typeof part === 'string' ? part : renderVariable(part, context)
       if (address.length > HEADER_VALUE_CHARS_MAX) return null
     }
     // Browsers treat the text after `//` or `/\` as a host.
@@ -117,7 +121,7 @@ function compileRedirect(text: string): (context: RequestContext) => string | nu
 }
 
 /** A part of the client's address stays as it was sent, so that `a%2Fb` stays one segment. Others are percent-encoded. */
-function textOf(variable: TemplateVariable, context: RequestContext): string {
+function renderVariable(variable: TemplateVariable, context: RequestContext): string {
   const { name, of } = variable
   const { exchange, route } = context
   if (name === 'request.origin' || name === 'request.host')
@@ -161,7 +165,7 @@ function* compileMock(text: string): Generator<undefined, (context: RequestConte
     const key = [operation.method, operation.path, ...Object.values(wanted)].join('\n')
     let reply = ready.get(key)
     if (reply === undefined) {
-      reply = replyOf(exampleResponse(openApi.root, operation.value, wanted))
+      reply = buildReply(exampleResponse(openApi.root, operation.value, wanted))
       ready.set(key, reply)
     }
     return reply
@@ -173,12 +177,12 @@ function refusal(methods: readonly string[]): Reply {
   return withHeaders(WRONG_METHOD, { Allow: encodeHeaderValue(methods.join(', ')) })
 }
 
-function replyOf({ status, headers, body }: ExampleResponse): Reply {
+function buildReply({ status, headers, body }: ExampleResponse): Reply {
   const encoded = headers.map(([name, value]) => [name, encodeHeaderValue(value)] as const)
   return reply({ status, headers: encoded, body: detachBytes(body) })
 }
 
-function wantedBy(accept = '', prefer = ''): Wanted {
+function wantedBy(accept = '', prefer = ''): ExamplePreference {
   const preference = (name: string): string => {
     // RFC 7240 2: preferences are separated by commas, and their parameters by semicolons.
     const pair = prefer
@@ -190,10 +194,14 @@ function wantedBy(accept = '', prefer = ''): Wanted {
 }
 
 /** Returns an example response of an operation: the first success, unless the client wants another one. */
-function exampleResponse(root: JsonObject, operation: JsonObject, wanted: Wanted): ExampleResponse {
+function exampleResponse(
+  root: JsonObject,
+  operation: JsonObject,
+  wanted: ExamplePreference,
+): ExampleResponse {
   const responses = deref(root, operation['responses']) ?? {}
   const key = keyFor(Object.keys(responses), wanted.code)
-  const status = statusOf(key, wanted.code)
+  const status = parseStatus(key, wanted.code)
   const response = deref(root, responses[key]) ?? {}
   const headers = Object.entries(deref(root, response['headers']) ?? {})
     .filter(([name]) => maySetHeader(name) && !/^content-type$/i.test(name))
@@ -219,7 +227,7 @@ function keyFor(keys: readonly string[], code: string): string {
   return wanted ?? keys.toSorted().find((key) => key.startsWith('2')) ?? keys[0] ?? '200'
 }
 
-function statusOf(key: string, code: string): number {
+function parseStatus(key: string, code: string): number {
   if (/^[2-5]\d\d$/.test(key)) return Number(key)
   const isMeant =
     /^[2-5]\d\d$/.test(code) && (key === 'default' || key.startsWith(code.slice(0, 1)))
@@ -252,7 +260,7 @@ function exampleText(root: JsonObject, holder: JsonObject, name: string, isJson:
   const chosen = key === undefined ? null : deref(root, examples[key])
   if (typeof chosen?.['serializedValue'] === 'string') return chosen['serializedValue']
   const given = [chosen?.['dataValue'], chosen?.['value'], holder['example']]
-  const value = given.find((each) => each !== undefined) ?? exampleOf(root, holder['schema'])
+  const value = given.find((each) => each !== undefined) ?? generateExample(root, holder['schema'])
   if (isJson) return `${JSON.stringify(value)}\n`
   return isObject(value) || Array.isArray(value) ? JSON.stringify(value) : String(value)
 }
@@ -267,7 +275,7 @@ const CHARS_EACH = 100
 const PARTS_MAX = 10_000
 
 /** Builds an example from the examples, defaults and constants in a schema. A part without any gets the simplest value of its type. */
-function exampleOf(root: JsonObject, schema: unknown): unknown {
+function generateExample(root: JsonObject, schema: unknown): unknown {
   return new ExampleMaker(root).make(schema, 0)
 }
 
@@ -286,9 +294,9 @@ class ExampleMaker {
     if (depth > DEPTH_MAX || this.#left <= 0 || this.#parts <= 0) return null
     const schema = deref(this.#root, given)
     if (schema === null) return null
-    const said = saidIn(schema)
-    this.#left -= said === undefined ? CHARS_EACH : JSON.stringify(said).length
-    if (said !== undefined) return this.#left < 0 ? null : said
+    const declared = declaredValue(schema)
+    this.#left -= declared === undefined ? CHARS_EACH : JSON.stringify(declared).length
+    if (declared !== undefined) return this.#left < 0 ? null : declared
     const { allOf, anyOf, oneOf } = schema
     if (Array.isArray(allOf)) return this.#whole(schema, allOf, depth)
     const [first] = [oneOf, anyOf].find(Array.isArray) ?? []
@@ -348,7 +356,7 @@ const TEXTS: Readonly<Record<string, string>> = {
 }
 
 /** The value that a schema itself specifies. */
-function saidIn(schema: JsonObject): unknown {
+function declaredValue(schema: JsonObject): unknown {
   const { const: constant, default: usual, enum: values, example, examples } = schema
   const lists = [examples, values].map((list) => (Array.isArray(list) ? list[0] : undefined))
   return [example, lists[0], constant, usual, lists[1]].find((value) => value !== undefined)

@@ -25,7 +25,7 @@ export const setup: Setup<typeof plugin> = ({ action, from }, { tls }) => {
     return { request: (context) => (context.exchange.isTls ? undefined : refuse(context)) }
   }
   const fromMs = Date.parse(from)
-  const judge = (context: RequestContext, reply: Reply | undefined): Reply | undefined => {
+  const evaluate = (context: RequestContext, reply: Reply | undefined): Reply | undefined => {
     if (reply !== undefined) return isMissing(reply) ? refuse(context) : reply
     const { identity } = context
     // A client without credentials may be the anonymous Consumer, whose identity has no key.
@@ -37,8 +37,8 @@ export const setup: Setup<typeof plugin> = ({ action, from }, { tls }) => {
     (context) => {
       const result: StageResult = inner === null ? undefined : inner(context)
       if (context.exchange.isTls) return result
-      if (result instanceof Promise) return result.then((reply) => judge(context, reply))
-      return judge(context, result)
+      if (result instanceof Promise) return result.then((reply) => evaluate(context, reply))
+      return evaluate(context, result)
     }
   return { around: { plugin: 'authentication', check } }
 }

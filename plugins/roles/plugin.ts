@@ -14,14 +14,14 @@ export default definePlugin({
     impact: {
       admitsRoles: (options, hasRole) =>
         (options.all ?? []).every(hasRole) &&
-        roleGroupsOf(options).every((any) => any.some(hasRole)),
+        listRoleGroups(options).every((any) => any.some(hasRole)),
     },
     merge: mergeRoles,
   },
 })
 
 /** Returns groups of roles. A caller needs one role of each group. */
-export function roleGroupsOf({ any }: RolesOptions): readonly (readonly string[])[] {
+export function listRoleGroups({ any }: RolesOptions): readonly (readonly string[])[] {
   if (any === undefined) return []
   const groups = any.filter((each) => typeof each !== 'string')
   return groups.length > 0 ? groups : [any.filter((each) => typeof each === 'string')]
@@ -31,6 +31,6 @@ export function roleGroupsOf({ any }: RolesOptions): readonly (readonly string[]
 function mergeRoles(api: RolesOptions | undefined, route: RolesOptions): RolesOptions {
   if (api === undefined || route.mode === 'override') return route
   const all = [...new Set([...(api.all ?? []), ...(route.all ?? [])])]
-  const any = [...roleGroupsOf(api), ...roleGroupsOf(route)].map((group) => [...group])
+  const any = [...listRoleGroups(api), ...listRoleGroups(route)].map((group) => [...group])
   return { ...(all.length > 0 && { all }), ...(any.length > 0 && { any }) }
 }

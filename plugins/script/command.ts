@@ -63,8 +63,8 @@ export const SCRIPT_COMMANDS = [
     run: async (args, terminal) => {
       const source = await readScript(resolve(terminal.cwd, args.file))
       const headers = (args.header ?? []).map(parseHeaderArgument)
-      const secrets = secretsFor(source, pairsOf(args.secret, 'secret'))
-      const upstreams = pairsOf(args.upstream, 'upstream')
+      const secrets = secretsFor(source, parsePairs(args.secret, 'secret'))
+      const upstreams = parsePairs(args.upstream, 'upstream')
       const responseBody = args['response-body'] ?? null
       const result = await dryRun({
         source,
@@ -123,7 +123,7 @@ function caller(name: string | undefined): Readonly<Record<string, unknown>> {
   }
 }
 
-function pairsOf(
+function parsePairs(
   given: readonly string[] | undefined,
   option: string,
 ): ReadonlyMap<string, string> {
@@ -180,7 +180,7 @@ async function fetchDirectly(
 }
 
 function render({ steps, logged }: DryRunResult, colour: Colours): string {
-  const lines = steps.flatMap((step) => [colour.bold(title(step)), ...linesOf(step, colour)])
+  const lines = steps.flatMap((step) => [colour.bold(title(step)), ...formatLines(step, colour)])
   if (steps.length === 0) lines.push('the script has no function for this')
   if (logged.length > 0) lines.push(colour.bold('log'), ...logged.map((line) => `  ${line}`))
   return `${lines.join('\n')}\n`
@@ -194,7 +194,7 @@ function title({ functions, cpuMs }: DryRunStep): string {
   return `${names} (${cpuMs.toFixed(1)} ms)`
 }
 
-function linesOf(
+function formatLines(
   { fault, reply, changes, body }: DryRunStep,
   { green, red }: Colours,
 ): readonly string[] {

@@ -45,8 +45,8 @@ export async function plainBody(
 }
 
 /** Returns headers as a script reads them. */
-export function pairsOf(headers: ReadonlyHeaders): Pairs {
-  return headers.rawEntries().map(([name, value]) => [name, textOf(value)])
+export function toPairs(headers: ReadonlyHeaders): Pairs {
+  return headers.rawEntries().map(([name, value]) => [name, toHeaderText(value)])
 }
 
 export function requestFacts({ exchange, identity, request }: RequestContext): RequestFacts {
@@ -61,12 +61,12 @@ export function requestFacts({ exchange, identity, request }: RequestContext): R
     isTls,
     consumer: consumer === null ? null : { name: consumer.name, labels: consumer.labels },
     claims: identity?.claims ?? null,
-    headers: pairsOf(request.receivedHeaders),
+    headers: toPairs(request.receivedHeaders),
   }
 }
 
 /** Header values have one character per byte. Most are ASCII, and the rest are usually UTF-8. */
-function textOf(value: string): string {
+function toHeaderText(value: string): string {
   if (/^[\t\x20-\x7e]*$/.test(value)) return value
   const bytes = Buffer.from(value, 'latin1')
   return isUtf8(bytes) ? bytes.toString() : value

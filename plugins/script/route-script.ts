@@ -48,11 +48,11 @@ type CallArguments = {
 }
 
 /** The changes that the functions made, or the reply that they returned. `body` is null if it is unchanged. */
-export type Changed =
+export type ScriptChanges =
   | { readonly reply: Reply }
   | { readonly reply: null; readonly changes: Changes; readonly body: ScriptBody }
 
-const UNCHANGED: Changed = { reply: null, changes: { headers: [] }, body: null }
+const UNCHANGED: ScriptChanges = { reply: null, changes: { headers: [] }, body: null }
 
 /** Whether a request has ended because its client left. */
 export function isAbandoned({ isOver, response: { status } }: RequestContext): boolean {
@@ -114,7 +114,7 @@ export class RouteScript {
     context: RequestContext,
     wanted: readonly ScriptFunction[],
     { response, body, hasLeft = () => isAbandoned(context) }: CallArguments = {},
-  ): Promise<Changed> {
+  ): Promise<ScriptChanges> {
     const names = wanted.filter((name) => this.has(name))
     if (names.length === 0) return UNCHANGED
     const course = this.stateOf(context)

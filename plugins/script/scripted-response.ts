@@ -7,7 +7,7 @@ import {
 } from 'raftway/plugin'
 import { recordRefusal, type ResponseHandler, type ResponseWriter } from 'raftway/routing'
 import { editHeaders } from './edits.ts'
-import { pairsOf, plainBody } from './message.ts'
+import { toPairs, plainBody } from './message.ts'
 import { isAbandoned, type RouteScript } from './route-script.ts'
 
 const RESPONSE = ['responseHead', 'responseBody'] as const
@@ -18,7 +18,7 @@ type Head = {
   readonly length: number | null
 }
 
-type End = { readonly isFinal: boolean; readonly trailers: ReadonlyHeaders | undefined }
+type BodyEnd = { readonly isFinal: boolean; readonly trailers: ReadonlyHeaders | undefined }
 
 type Dependencies = {
   readonly script: RouteScript
@@ -42,7 +42,7 @@ export class ScriptedResponse implements ResponseWriter {
   /** `closed`: nothing more may be sent. */
   #phase: 'held' | 'open' | 'closed' = 'held'
   /** How the response ended while it was held. Null: it has not. */
-  #end: End | null = null
+  #end: BodyEnd | null = null
 
   constructor({ script, context, owner, out }: Dependencies) {
     this.#script = script
@@ -101,7 +101,7 @@ export class ScriptedResponse implements ResponseWriter {
     return true
   }
 
-  #hold(end: End): void {
+  #hold(end: BodyEnd): void {
     const isFirst = this.#end === null
     this.#end = end
     if (isFirst && this.#isGathering) void this.#run(Buffer.concat(this.#pieces))
@@ -110,7 +110,7 @@ export class ScriptedResponse implements ResponseWriter {
   /** Never rejects. */
   async #run(body: Buffer | null): Promise<void> {
     const { status, headers, length } = this.#head
-    const response = { status, headers: pairsOf(headers) }
+    const response = { status, headers: toPairs(headers) }
     const hasLeft = (): boolean => this.#phase === 'closed' || isAbandoned(this.#context)
     const changed =
       body === null

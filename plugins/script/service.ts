@@ -14,7 +14,7 @@ import type { ScriptFunction } from './sandbox/sandbox.ts'
 import {
   ScriptRunner,
   type CallResult,
-  type Fetched,
+  type FetchResponse,
   type Requester,
 } from './sandbox/script-runner.ts'
 import { encodeHeaders } from './edits.ts'
@@ -79,7 +79,7 @@ export class Scripts {
     const parts: ConstructorParameters<typeof ScriptRunner>[0] = {
       fetch: (request, source) => fetchForScript(request, source, services),
       log: ({ script, api, level, text }) => {
-        const line = this.#lineOf(script)
+        const line = this.#countLogLine(script)
         const more =
           line === SCRIPT_LOG_LINES_MAX ? { note: 'further lines in this second are dropped' } : {}
         if (line <= SCRIPT_LOG_LINES_MAX)
@@ -114,11 +114,11 @@ export class Scripts {
   ): Promise<ScriptResult> {
     const nowMs = this.#services.now()
     const runner = nowMs < script.slowUntilMs ? this.#slow : this.#usual
-    if (runner.callsOf(script.id) >= SCRIPT_CALLS_MAX) return { type: 'busy' }
+    if (runner.countCalls(script.id) >= SCRIPT_CALLS_MAX) return { type: 'busy' }
     const { id, api, source } = script
     const result = await runner.call({ script: id, api, source, ...given }, requester)
     if (result.cpuMs > SLOW_SCRIPT_CPU_MS) script.slowUntilMs = nowMs + SLOW_SCRIPT_MS
-    if (result.type === 'failed' && this.#lineOf(script.id) <= SCRIPT_LOG_LINES_MAX) {
+    if (result.type === 'failed' && this.#countLogLine(script.id) <= SCRIPT_LOG_LINES_MAX) {
       this.#services.log('warn', { api, reason: result.reason, requestId }, 'a script failed')
     }
     return result
@@ -145,7 +145,7 @@ export class Scripts {
   }
 
   /** Counts a script's log line, and returns its number within the current second, from 1. */
-  #lineOf(script: number): number {
+  #countLogLine(script: number): number {
     const second = Math.floor(this.#services.now() / 1_000)
     if (second !== this.#logged.second) this.#logged = { second, lines: new Map() }
     const line = (this.#logged.lines.get(script) ?? 0) + 1
@@ -159,9 +159,9 @@ async function fetchForScript(
   request: ScriptRequest,
   source: string,
   services: PluginServices,
-): Promise<Fetched> {
+): Promise<FetchResponse> {
   const { id, method, path, upstream: name } = request
-  const refused = (reason: string): Fetched => ({
+  const refused = (reason: string): FetchResponse => ({
     answer: JSON.stringify({ id, error: `fetch: ${reason}` }),
     body: null,
   })

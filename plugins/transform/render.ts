@@ -8,17 +8,17 @@ import type {
 } from './template/syntax.ts'
 import {
   ATTRIBUTE,
-  entriesOf,
-  fieldOf,
+  listEntries,
+  readField,
   isObject,
   isTrue,
   LimitExceeded,
   RawText,
   REMEDY,
-  sizeOf,
+  countMembers,
   TemplateStop,
   TEXT,
-  textOf,
+  toText,
   type BodyData,
 } from './values.ts'
 
@@ -37,7 +37,7 @@ export type TemplateInput = {
   readonly valueOf: (variable: TemplateVariable) => string | null
 }
 
-type Rendered =
+type RenderResult =
   | { readonly ok: true; readonly text: string }
   /** The reason, as the end of a sentence about the body. */
   | { readonly ok: false; readonly reason: string; readonly isLimit?: true }
@@ -46,7 +46,7 @@ type Rendered =
 export function renderBodyTemplate(
   { format, nodes }: BodyTemplate,
   input: TemplateInput,
-): Rendered {
+): RenderResult {
   const renderer = new Renderer(format, input)
   try {
     renderer.run(nodes, input.data.value)
@@ -106,7 +106,7 @@ class Renderer {
   }
 
   #range(node: Extract<TemplateNode, { type: 'range' }>, dot: unknown): void {
-    const entries = entriesOf(this.#value(node.of, dot), this.#input.data.isXml)
+    const entries = listEntries(this.#value(node.of, dot), this.#input.data.isXml)
     this.#spend(entries.length * 2)
     for (const [key, item] of entries) {
       if (node.key !== null) this.#variables.set(node.key, key)
@@ -125,7 +125,7 @@ class Renderer {
         return this.#input.valueOf(of.variable)
       case 'path': {
         let value = of.variable === null ? dot : this.#variables.get(of.variable)
-        for (const name of of.names) value = fieldOf(value, name, this.#input.data.isXml)
+        for (const name of of.names) value = readField(value, name, this.#input.data.isXml)
         return value
       }
       default: {
@@ -142,10 +142,10 @@ class Renderer {
   #written(value: unknown, isQuoted: boolean): string {
     const format = this.#format
     if (value instanceof RawText && value.format === format && !isQuoted) return value.text
-    if (format === 'json' && !isQuoted) return this.#counted(jsonOf(value))
-    if (format === 'xml' && isObject(value)) return this.#counted(xmlOf(value), XML_COST)
+    if (format === 'json' && !isQuoted) return this.#counted(toJson(value))
+    if (format === 'xml' && isObject(value)) return this.#counted(toXml(value), XML_COST)
     const isMarkup = format === 'xml' || format === 'html'
-    const text = this.#counted(textOf(value), isMarkup ? XML_COST : 1)
+    const text = this.#counted(toText(value), isMarkup ? XML_COST : 1)
     if (format === 'form') return encodeURIComponent(text.toWellFormed()).replaceAll('%20', '+')
     return escapeValue(text, format, isQuoted)
   }
@@ -188,7 +188,7 @@ function callFunction(name: FunctionName, values: readonly unknown[], call: Call
   const [first, second, third] = values
   // Objects are converted to text too, which may be as long as the body.
   const read = (value: unknown): string => {
-    const text = textOf(value)
+    const text = toText(value)
     call.spend(text.length)
     return text
   }
@@ -214,9 +214,9 @@ function callFunction(name: FunctionName, values: readonly unknown[], call: Call
     case 'ge':
       return compare(read(first), read(second)) >= 0
     case 'len':
-      return lengthOf(first, call)
+      return measureLength(first, call)
     case 'index':
-      return values.slice(1).reduce((value, key) => fieldOf(value, read(key), call.isXml), first)
+      return values.slice(1).reduce((value, key) => readField(value, read(key), call.isXml), first)
     case 'default':
       return isTrue(second) ? second : first
     case 'join':
@@ -230,9 +230,9 @@ function callFunction(name: FunctionName, values: readonly unknown[], call: Call
     case 'replace':
       return replaced([read(first), read(second)], read(third), call)
     case 'json':
-      return new RawText('json', counted(jsonOf(first), call))
+      return new RawText('json', counted(toJson(first), call))
     default:
-      return new RawText('xml', counted(xmlOf(first), call, XML_COST))
+      return new RawText('xml', counted(toXml(first), call, XML_COST))
   }
 }
 
@@ -248,18 +248,18 @@ function compare(a: string, b: string): number {
 
 const NUMBER = /^-?\d{1,15}(?:\.\d{1,15})?$/
 
-function lengthOf(value: unknown, { isXml }: Call): number {
+function measureLength(value: unknown, { isXml }: Call): number {
   if (Array.isArray(value)) return value.length
   if (isXml) return value === undefined || value === null || value === '' ? 0 : 1
   if (typeof value === 'string') return value.length
-  return isObject(value) ? sizeOf(value) : 0
+  return isObject(value) ? countMembers(value) : 0
 }
 
 /** Each item costs as much as a short text. */
 const ITEM_CHARS = 16
 
 function joined(separator: string, value: unknown, { isXml, spend }: Call): string {
-  const texts = entriesOf(value, isXml).map(([, item]) => textOf(item))
+  const texts = listEntries(value, isXml).map(([, item]) => toText(item))
   const perItem = separator.length + ITEM_CHARS
   spend(texts.reduce((sum, text) => sum + text.length + perItem, 0))
   return texts.join(separator)
@@ -278,19 +278,19 @@ function counted(text: string, { spend }: Call, cost = 1): string {
 }
 
 /** A value as JSON. Missing values become null. */
-function jsonOf(value: unknown): string {
+function toJson(value: unknown): string {
   if (value instanceof RawText)
     return value.format === 'json' ? value.text : JSON.stringify(value.text)
   return value === undefined ? 'null' : JSON.stringify(value)
 }
 
 /** The members of a value as XML elements. Members that begin with "-" become attributes. */
-function xmlOf(value: unknown): string {
-  if (!isObject(value)) return escapeValue(textOf(value), 'xml', false)
+function toXml(value: unknown): string {
+  if (!isObject(value)) return escapeValue(toText(value), 'xml', false)
   if (Array.isArray(value)) return value.map((item) => element('item', item)).join('')
   return Object.entries(value)
     .map(([name, member]) => {
-      if (name === TEXT) return xmlOf(member)
+      if (name === TEXT) return toXml(member)
       return name.startsWith(ATTRIBUTE) ? '' : element(name, member)
     })
     .join('')
@@ -304,11 +304,11 @@ function element(given: string, value: unknown): string {
         .filter(([key]) => key.startsWith(ATTRIBUTE))
         .map(
           ([key, text]) =>
-            ` ${elementName(key.slice(1))}="${escapeValue(textOf(text), 'xml', true)}"`,
+            ` ${elementName(key.slice(1))}="${escapeValue(toText(text), 'xml', true)}"`,
         )
         .join('')
     : ''
-  return `<${name}${attributes}>${xmlOf(value)}</${name}>`
+  return `<${name}${attributes}>${toXml(value)}</${name}>`
 }
 
 /** JSON allows any text as a name, XML does not. */

@@ -108,7 +108,7 @@ function responsePhases(
     response(context: RequestContext): void {
       const { headers, receivedHeaders, status } = context.response
       const isWhole = status >= 200 && status < 300 && status !== 206
-      const source = isWhole && !context.isGrpc ? sourceOf(receivedHeaders) : null
+      const source = isWhole && !context.isGrpc ? detectSource(receivedHeaders) : null
       if (source === null || !rules.readsResponse(source.contentType)) return
       sources.set(context, source)
       adaptHeaders(headers, options)
@@ -125,10 +125,10 @@ function responsePhases(
 /** Null: the request has no body, or one that passes as it is. */
 function requestSource({ exchange, isGrpc, request }: RequestContext): Source | null {
   if (exchange.bodyLength === 0 || isGrpc) return null
-  return sourceOf(request.receivedHeaders)
+  return detectSource(request.receivedHeaders)
 }
 
-function sourceOf(headers: ReadonlyHeaders): Source | null {
+function detectSource(headers: ReadonlyHeaders): Source | null {
   const contentType = headers.get('content-type') ?? ''
   const coding = parseContentEncoding(headers.get('content-encoding') ?? undefined)
   return isReadable(contentType) && isKnownCoding(coding) ? { contentType, coding } : null

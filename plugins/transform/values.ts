@@ -48,14 +48,14 @@ export function isObject(value: unknown): value is object {
 }
 
 /** An own member of an object or array, never an inherited one. */
-export function fieldOf(value: unknown, name: string, isXml: boolean): unknown {
+export function readField(value: unknown, name: string, isXml: boolean): unknown {
   if (isXml && name === '0' && !Array.isArray(value)) return value
   if (!isObject(value) || !Object.hasOwn(value, name)) return undefined
   return Array.isArray(value) && name === 'length' ? undefined : Reflect.get(value, name)
 }
 
 /** The keys and values that `range` iterates over. */
-export function entriesOf(
+export function listEntries(
   value: unknown,
   isXml: boolean,
 ): readonly (readonly [unknown, unknown])[] {
@@ -68,11 +68,11 @@ export function entriesOf(
 /** Missing values, 0, and empty strings, lists and objects are false. */
 export function isTrue(value: unknown): boolean {
   if (value instanceof RawText) return value.text !== ''
-  return isObject(value) ? sizeOf(value) > 0 : Boolean(value)
+  return isObject(value) ? countMembers(value) > 0 : Boolean(value)
 }
 
 /** The number of members. A body never changes, so they are counted once. */
-export function sizeOf(value: object): number {
+export function countMembers(value: object): number {
   if (Array.isArray(value)) return value.length
   let size = SIZES.get(value)
   if (size === undefined) {
@@ -85,12 +85,12 @@ export function sizeOf(value: object): number {
 const SIZES = new WeakMap<object, number>()
 
 /** A value as plain text. */
-export function textOf(value: unknown): string {
+export function toText(value: unknown): string {
   if (typeof value === 'string') return value
   if (value === undefined || value === null) return ''
   if (value instanceof RawText) return value.text
   // An XML element with attributes has its text in a member.
-  if (isObject(value) && Object.hasOwn(value, TEXT)) return textOf(Reflect.get(value, TEXT))
+  if (isObject(value) && Object.hasOwn(value, TEXT)) return toText(Reflect.get(value, TEXT))
   return JSON.stringify(value)
 }
 

@@ -22,7 +22,7 @@ export function awsLogin(options: AwsOptions, services: PluginServices): Login {
     convertBody: (request) => convertChunks(request, { isS3: isS3(options.service) }),
     credential(target) {
       if (options.secretAccessKey !== undefined) {
-        const given = givenCredentials(options, target, services)
+        const given = staticCredentials(options, target, services)
         return 'status' in given ? given : signer(given)
       }
       if (!maySendTo(awsHosts, target.url, target.names)) {
@@ -41,7 +41,7 @@ export function awsLogin(options: AwsOptions, services: PluginServices): Login {
   }
 }
 
-function givenCredentials(
+function staticCredentials(
   { accessKeyId, secretAccessKey, sessionToken }: AwsOptions,
   target: AttemptTarget,
   { secrets }: PluginServices,

@@ -26,7 +26,7 @@ type Keys = {
   readonly own: PublicKey
   readonly published: readonly PublicKey[]
 }
-type Signed = { readonly token: string; readonly atMs: number }
+type SignedToken = { readonly token: string; readonly atMs: number }
 
 /** Signs a JWT about the caller. A token is reused for the same claims during half of its lifetime. */
 export function jwtLogin(options: JwtOptions, services: PluginServices): Login {
@@ -35,7 +35,7 @@ export function jwtLogin(options: JwtOptions, services: PluginServices): Login {
     seconds = 60,
     header,
   } = options
-  const signed = new BoundedMap<string, Signed>(CACHED_TOKENS_MAX, {
+  const signed = new BoundedMap<string, SignedToken>(CACHED_TOKENS_MAX, {
     sizeMax: CACHED_CHARS_MAX,
     sizeOf: ({ token }) => token.length,
   })
@@ -123,7 +123,7 @@ function keysIn(text: string, secret: string): Keys | Reply {
   )
   try {
     const blocks = text.match(PEM_KEY) ?? []
-    const published = blocks.flatMap((pem) => publicKeyOf(pem) ?? [])
+    const published = blocks.flatMap((pem) => derivePublicKey(pem) ?? [])
     const [own] = published
     if (own === undefined || published.length < blocks.length) return unusable
     return { key: createPrivateKey(blocks[0] ?? ''), own, published }
@@ -133,7 +133,7 @@ function keysIn(text: string, secret: string): Keys | Reply {
 }
 
 /** The key id is the thumbprint (RFC 7638), so all gateways agree on it. Null: the key is not supported. */
-function publicKeyOf(pem: string): PublicKey | null {
+function derivePublicKey(pem: string): PublicKey | null {
   const key = createPublicKey(pem)
   const { crv, e, kty, n, x, y } = key.export({ format: 'jwk' })
   const alg = ALGORITHMS[crv ?? kty ?? '']

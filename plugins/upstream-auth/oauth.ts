@@ -32,7 +32,14 @@ export function oauthLogin(options: OauthOptions, services: PluginServices): Log
   } = options
   const exchange = options.exchange === true ? {} : options.exchange || null
   const { tokens } = services.service(service)
-  const client = { tokenUrl, clientId, clientAuth, ca, timeoutMs, form: formOf(options, exchange) }
+  const client = {
+    tokenUrl,
+    clientId,
+    clientAuth,
+    ca,
+    timeoutMs,
+    form: buildForm(options, exchange),
+  }
   const header = (exchange?.header ?? 'Authorization').toLowerCase()
   let last = { secret: '', key: '' }
   return {
@@ -68,7 +75,7 @@ export function oauthLogin(options: OauthOptions, services: PluginServices): Log
   }
 }
 
-function formOf(
+function buildForm(
   { audience, form, resource, scopes = [] }: OauthOptions,
   exchange: { readonly subjectTokenType?: string | undefined } | null,
 ): Record<string, string> {

@@ -49,9 +49,9 @@ export default definePlugin({
     upstreams: ({ upstreams = {} }) =>
       Object.keys(upstreams).map((upstream) => ({ path: `upstreams.${upstream}`, upstream })),
     secrets: (options): readonly NamedSecret[] => [
-      ...secretsOf(options, '', 'targets'),
+      ...listSecrets(options, '', 'targets'),
       ...Object.entries(options.upstreams ?? {}).flatMap(([upstream, login]) =>
-        secretsOf(login, `upstreams.${upstream}.`, { path: `upstreams.${upstream}`, upstream }),
+        listSecrets(login, `upstreams.${upstream}.`, { path: `upstreams.${upstream}`, upstream }),
       ),
     ],
     identityHeaders: (options) => ({
@@ -66,7 +66,7 @@ export default definePlugin({
 })
 
 /** A token counts as its Secret: both may go only to the Secret's `hosts`. */
-function secretsOf(
+function listSecrets(
   { oauth, aws, jwt }: LoginOptions,
   at: string,
   sentTo: NonNullable<NamedSecret['sentTo']>,

@@ -9,7 +9,7 @@ export const service = defineService({
     const sources = new TokenSources(host.send)
     const tokens = new GatewayTokens((source) => sources.fetch(source), host)
     return {
-      shared: { awsHosts: awsHostsOf(host.options['aws-hosts']) },
+      shared: { awsHosts: listAwsHosts(host.options['aws-hosts']) },
       calls: { token: async (source: TokenSource, held: HeldToken) => tokens.get(source, held) },
     }
   },
@@ -19,7 +19,7 @@ export const service = defineService({
   }),
 })
 
-function awsHostsOf(option: unknown): readonly string[] {
+function listAwsHosts(option: unknown): readonly string[] {
   const hosts = typeof option === 'string' ? (option.match(/[^\s,]+/g) ?? []) : []
   const invalid = hosts.find((host) => parseSecretHost(host) === null)
   if (invalid === undefined) return hosts

@@ -41,17 +41,17 @@ const NO_OWN_UPSTREAM = failure(
 /** Adds a credential to each attempt, chosen by its upstream. */
 export const setup: Setup<typeof plugin> = (options, host) => {
   const { jwksPath = '/.well-known/jwks.json', upstreams = {} } = options
-  const own = loginOf(options, host)
+  const own = createLogin(options, host)
   const named = new Map(
     Object.entries(upstreams).map(([name, each]) => [
       definitionKey('Upstream', name),
-      loginOf(each, host),
+      createLogin(each, host),
     ]),
   )
   const logins = [own, ...named.values()].filter((login) => login !== null)
   const personal = logins.filter(({ subjectOf }) => subjectOf !== undefined)
   const publishes = jwksPath !== false && logins.some(({ publicKeys }) => publicKeys !== undefined)
-  const onlyKey = onlyUpstreamOf(host)
+  const onlyKey = findOnlyUpstream(host)
   const loginFor = (key: string | undefined, state?: State): Login | Reply | null => {
     const login = named.get(key ?? '') ?? (key === state?.ownKey ? own : null)
     return login === null && own !== null && state?.ownKey === undefined ? NO_OWN_UPSTREAM : login
@@ -100,14 +100,14 @@ export const setup: Setup<typeof plugin> = (options, host) => {
   }
 }
 
-function loginOf({ oauth, aws, jwt }: LoginOptions, services: PluginServices): Login | null {
+function createLogin({ oauth, aws, jwt }: LoginOptions, services: PluginServices): Login | null {
   if (oauth !== undefined) return oauthLogin(oauth, services)
   if (aws !== undefined) return awsLogin(aws, services)
   return jwt === undefined ? null : jwtLogin(jwt, services)
 }
 
 /** The key of the Upstream that the route's plugins call, if there is only one, such as the only provider of `model`. */
-function onlyUpstreamOf({ plugins }: PluginSite): string | undefined {
+function findOnlyUpstream({ plugins }: PluginSite): string | undefined {
   const called = listPluginRules(plugins).flatMap(
     ({ rules, options }) => rules.upstreams?.(options) ?? [],
   )

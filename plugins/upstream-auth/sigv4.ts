@@ -35,7 +35,7 @@ export function signV4(
   const path = isS3(service) ? givenPath.split('/').map(reencoded).join('/') : givenPath
   const query = unambiguousQuery(givenQuery)
   const time = new Date(nowMs).toISOString().replaceAll(/[-:]|\.\d+/g, '')
-  const payload = payloadOf(request, service)
+  const payload = payloadHash(request, service)
   const sent = request.headers.omit(REPLACED).concat({
     'X-Amz-Date': time,
     'X-Amz-Content-Sha256': payload,
@@ -74,7 +74,7 @@ export function signV4(
   }
 }
 
-function payloadOf({ body, bodyLength, headers }: FinalRequest, service: string): string {
+function payloadHash({ body, bodyLength, headers }: FinalRequest, service: string): string {
   const given = isS3(service)
     ? (headers.get('x-amz-content-sha256')?.split(/[\s,]/, 1)[0] ?? '')
     : ''

@@ -54,7 +54,7 @@ export type TokenFailure = {
 }
 
 /** The result of one call to a source. */
-export type Issued =
+export type TokenOutcome =
   | { readonly type: 'token'; readonly value: string; readonly lifetimeMs: number }
   | TokenFailure
 
@@ -70,11 +70,11 @@ export class TokenSources {
   }
 
   /** Never rejects. */
-  async fetch(source: TokenSource): Promise<Issued> {
+  async fetch(source: TokenSource): Promise<TokenOutcome> {
     return source.type === 'aws' ? this.#aws() : this.#oauth(source)
   }
 
-  async #oauth({ client, secret, subject }: OauthSource): Promise<Issued> {
+  async #oauth({ client, secret, subject }: OauthSource): Promise<TokenOutcome> {
     const { tokenUrl, clientId, ca, timeoutMs } = client
     const { origin, pathname } = new URL(tokenUrl)
     const endpoint = `the token endpoint ${origin}${pathname}`
@@ -105,7 +105,7 @@ export class TokenSources {
     }
   }
 
-  async #aws(): Promise<Issued> {
+  async #aws(): Promise<TokenOutcome> {
     const late = Promise.withResolvers<never>()
     const timer = setTimeout(
       late.reject,
@@ -146,7 +146,7 @@ function tokenIn(
   body: Readonly<Record<string, unknown>>,
   subject: string,
   endpoint: string,
-): Issued {
+): TokenOutcome {
   const { access_token: value, token_type: type, expires_in: seconds } = body
   if (!isToken(value)) return tokenFailure(`${endpoint} returned no usable \`access_token\``)
   // Issuers have many names for a bearer token, such as `BearerToken` of Apigee.
@@ -155,14 +155,14 @@ function tokenIn(
       `${endpoint} returned a ${type} token, which needs a proof: configure it for bearer tokens`,
     )
   const givenMs = Number.parseFloat(String(seconds)) * 1_000
-  const ownMs = Number.isNaN(givenMs) ? (leftMsOf(value) ?? LIFETIME_MS_DEFAULT) : givenMs
+  const ownMs = Number.isNaN(givenMs) ? (remainingMs(value) ?? LIFETIME_MS_DEFAULT) : givenMs
   // An expired token of a caller must not go on working from the cache.
-  const subjectMs = subject === '' ? Infinity : (leftMsOf(subject) ?? LIFETIME_MS_DEFAULT)
+  const subjectMs = subject === '' ? Infinity : (remainingMs(subject) ?? LIFETIME_MS_DEFAULT)
   return { type: 'token', value, lifetimeMs: Math.min(ownMs, subjectMs, LIFETIME_MS_MAX) }
 }
 
 /** The time until a JWT expires. Null: the token is not a JWT with `exp`. */
-function leftMsOf(token: string): number | null {
+function remainingMs(token: string): number | null {
   const payload = Buffer.from(token.split('.')[1] ?? '', 'base64url').toString()
   const { exp } = Object(tryParseJson(payload)) as Readonly<Record<string, unknown>>
   return typeof exp === 'number' ? exp * 1_000 - Date.now() : null

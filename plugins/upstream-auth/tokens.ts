@@ -1,7 +1,12 @@
 // The supervisor fetches each token once, and workers keep copies. All times are on the workers' clock `steadyMs`.
 import type { Awaitable, SupervisorHost } from 'raftway/plugin'
 import { BoundedMap } from 'raftway/util'
-import { tokenFailure, type Issued, type TokenFailure, type TokenSource } from './token-sources.ts'
+import {
+  tokenFailure,
+  type TokenOutcome,
+  type TokenFailure,
+  type TokenSource,
+} from './token-sources.ts'
 
 /** Tokens that `upstream-auth` caches for callers. The oldest are dropped. @limit Other plugins */
 export const CACHED_TOKENS_MAX = 10_000
@@ -60,12 +65,12 @@ export class GatewayTokens {
   readonly #entries = new Entries({ replacedAtMs: -Infinity })
   /** By token endpoint. */
   readonly #exchanges = new Map<string, number>()
-  readonly #fetch: (source: TokenSource) => Promise<Issued>
+  readonly #fetch: (source: TokenSource) => Promise<TokenOutcome>
   readonly #host: Pick<SupervisorHost, 'now' | 'warn'>
   #lastId = 0
 
   constructor(
-    fetch: (source: TokenSource) => Promise<Issued>,
+    fetch: (source: TokenSource) => Promise<TokenOutcome>,
     host: Pick<SupervisorHost, 'now' | 'warn'>,
   ) {
     this.#fetch = fetch
@@ -88,13 +93,13 @@ export class GatewayTokens {
     entry.pending = this.#call(source).then((issued) => {
       const retryAtMs = nowMs + this.#host.now() - startedAtMs + CALL_PAUSE_MS
       entry.pending = null
-      entry.result = this.#resultOf(issued, token, { nowMs, retryAtMs, keepUntilMs })
+      entry.result = this.#toResult(issued, token, { nowMs, retryAtMs, keepUntilMs })
       return entry.result
     })
     return entry.pending
   }
 
-  async #call(source: TokenSource): Promise<Issued> {
+  async #call(source: TokenSource): Promise<TokenOutcome> {
     if (source.type === 'aws' || source.subject === '') return this.#fetch(source)
     const { tokenUrl } = source.client
     const count = this.#exchanges.get(tokenUrl) ?? 0
@@ -109,8 +114,8 @@ export class GatewayTokens {
     return issued
   }
 
-  #resultOf(
-    issued: Issued,
+  #toResult(
+    issued: TokenOutcome,
     old: Token | null,
     {
       nowMs,
@@ -144,14 +149,14 @@ export class GatewayTokens {
 /** A worker's copies of the gateway's tokens. */
 export class WorkerTokens {
   readonly #entries = new Entries({ isRejected: false })
-  readonly #ask: (source: TokenSource, held: HeldToken) => Promise<TokenResult>
+  readonly #query: (source: TokenSource, held: HeldToken) => Promise<TokenResult>
   readonly #now: () => number
 
   constructor(
     ask: (source: TokenSource, held: HeldToken) => Promise<TokenResult>,
     now: () => number,
   ) {
-    this.#ask = ask
+    this.#query = ask
     this.#now = now
   }
 
@@ -163,7 +168,7 @@ export class WorkerTokens {
     const token = validToken(entry, nowMs)
     const isUsable = token !== null && !entry.isRejected
     if (isUsable && nowMs < token.refreshAtMs) return token
-    entry.pending ??= this.#ask(source, {
+    entry.pending ??= this.#query(source, {
       id: token?.id ?? null,
       isRejected: entry.isRejected,
       nowMs,

@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer'
 import { parseJsonBody, splitMultipart, type JsonBody } from 'raftway/content'
 import { isJsonType, type MediaType } from 'raftway/http'
-import type { Run } from './json-schema/run.ts'
-import { typesOf } from './json-schema/text-values.ts'
+import type { ValidationRun } from './json-schema/run.ts'
+import { collectTypes } from './json-schema/text-values.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
 import { formValue, splitForm } from './form-values.ts'
 
@@ -19,7 +19,7 @@ export type BodyReader = {
   readonly bytesMax: number
   /** Whether the values are converted from text. */
   readonly isForm?: true
-  readonly read: (bytes: Buffer, run: Run) => JsonBody
+  readonly read: (bytes: Buffer, run: ValidationRun) => JsonBody
 }
 
 const LINES = /^application\/(jsonl|x-jsonl|ndjson|x-ndjson|json-seq)$/
@@ -58,7 +58,7 @@ export function bodyReaderFor(
     return { bytesMax: VALIDATED_FORM_BYTES_DEFAULT, isForm: true, read }
   }
   // JSON Schema cannot describe binary data.
-  if (media.schema === null || !mayBeText(typesOf(media.schema))) return null
+  if (media.schema === null || !mayBeText(collectTypes(media.schema))) return null
   return type.startsWith('text/') ? TEXT : 'passes'
 }
 
@@ -72,7 +72,7 @@ function mayBeText(types: ReadonlySet<string>): boolean {
 }
 
 /** Reads JSON Lines and JSON text sequences (RFC 7464) as a list. */
-function readLines(bytes: Buffer, run: Run): JsonBody {
+function readLines(bytes: Buffer, run: ValidationRun): JsonBody {
   const items: unknown[] = []
   // oxlint-disable-next-line no-control-regex -- it begins each item of a sequence
   for (const line of bytes.toString('latin1').split(/[\n\x1e]/)) {

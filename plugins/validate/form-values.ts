@@ -1,12 +1,17 @@
-import { memberOf, parseJsonBody } from 'raftway/content'
+import { getOwnMember, parseJsonBody } from 'raftway/content'
 import { isJsonType, parseMediaType } from 'raftway/http'
-import type { Run } from './json-schema/run.ts'
+import type { ValidationRun } from './json-schema/run.ts'
 import type { SchemaNode } from './json-schema/schema.ts'
 import { spellingCheck } from './other-spellings.ts'
-import { memberNames, partOf, propertyOf, valueOfTexts } from './json-schema/text-values.ts'
+import {
+  memberNames,
+  findSubschema,
+  findPropertySchema,
+  valueOfTexts,
+} from './json-schema/text-values.ts'
 import { deepTexts, stepsAfter } from './openapi/deep-object.ts'
 import { decodeText, splitValue } from './openapi/parameter-styles.ts'
-import { shapeOf, styleFor } from './openapi/parameters.ts'
+import { expectedShape, styleFor } from './openapi/parameters.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
 
 /** One value of a form. */
@@ -33,9 +38,9 @@ export function formValue(
   parts: readonly FormPart[],
   { schema, encoding }: BodyMedia,
   isEscaped: boolean,
-  run: Run,
+  run: ValidationRun,
 ): object {
-  const encodingOf = (name: string): FormEncoding => memberOf(encoding, name) ?? {}
+  const encodingOf = (name: string): FormEncoding => getOwnMember(encoding, name) ?? {}
   const groups = Map.groupBy(parts, ({ name }) => {
     const [outer = ''] = name.split('[', 1)
     return encodingOf(outer).style === 'deepObject' && stepsAfter(outer, name) !== null
@@ -49,7 +54,7 @@ export function formValue(
   )
   if (schema !== null) spellingCheck(memberNames(schema))(given, run)
   const members = [...groups].map(([name, group]) => {
-    const property = propertyOf(schema, name)
+    const property = findPropertySchema(schema, name)
     const { contentType, style, explode } = encodingOf(name)
     if (style !== 'deepObject')
       return [name, valueOfGroup(group, property, { contentType, style, explode, isEscaped }, run)]
@@ -75,12 +80,12 @@ function valueOfGroup(
   group: readonly FormPart[],
   property: SchemaNode | null,
   encoding: FormEncoding & { readonly isEscaped: boolean },
-  run: Run,
+  run: ValidationRun,
 ): unknown {
   const { contentType, style, explode, isEscaped } = encoding
-  const shape = property === null ? 'text' : shapeOf(property)
-  const elements = shape === 'list' ? partOf(property, 'items') : property
-  const isNested = elements !== null && shapeOf(elements) === 'object' && style === undefined
+  const shape = property === null ? 'text' : expectedShape(property)
+  const elements = shape === 'list' ? findSubschema(property, 'items') : property
+  const isNested = elements !== null && expectedShape(elements) === 'object' && style === undefined
   const decoded = (raw: string): string => (isEscaped ? decodeText(raw, true) : raw)
   const valueOf = ({ raw, type }: FormPart): unknown => {
     const named = type ?? (typeof contentType === 'string' ? contentType : null)
@@ -101,7 +106,7 @@ function valueOfGroup(
   return shape === 'list' || values.length > 1 ? values : values[0]
 }
 
-function jsonValue(text: string, run: Run): unknown {
+function jsonValue(text: string, run: ValidationRun): unknown {
   // A multipart form may be much larger than a JSON body.
   run.spend(10 + text.length / 2)
   const parsed = parseJsonBody(Buffer.from(text))

@@ -1,15 +1,15 @@
 import { isObject } from 'raftway/content'
 import { foldCase, parameterName } from 'raftway/http'
 import { getOrCreate } from 'raftway/util'
-import type { Run } from './json-schema/run.ts'
+import type { ValidationRun } from './json-schema/run.ts'
 import type { SchemaNode } from './json-schema/schema.ts'
-import { memberNames, partOf, propertyOf } from './json-schema/text-values.ts'
+import { memberNames, findSubschema, findPropertySchema } from './json-schema/text-values.ts'
 import { stepsAfter } from './openapi/deep-object.ts'
 
 /** Checks the names in a query, a form or the cookies. The keys are decoded, and the values are not. */
 export type SpellingCheck = (
   given: Iterable<readonly [string, readonly string[]]>,
-  run: Run,
+  run: ValidationRun,
 ) => boolean
 
 /** Names in brackets that are compared. */
@@ -26,10 +26,10 @@ export function spellingCheck(
   deep: readonly string[] = [],
 ): SpellingCheck {
   const exact = new Set(names)
-  const byNormal = new Map(Array.from(exact, (name) => [readingsOf(name).at(-1), name]))
+  const byNormal = new Map(Array.from(exact, (name) => [listReadings(name).at(-1), name]))
   const meantBy = (given: string): string | undefined =>
     // Some servers also decode the names of cookies.
-    readingsOf(parameterName(given))
+    listReadings(parameterName(given))
       .map((reading) => byNormal.get(reading))
       .findLast((name) => name !== undefined)
   return (given, run) => {
@@ -50,8 +50,12 @@ export function spellingCheck(
 }
 
 /** Refuses members, at any depth, that differ from a described one only in case. Go and .NET read `Limit` as `limit`. */
-export function checkMemberCase(schema: SchemaNode | null, value: unknown, run: Run): boolean {
-  const found = schema === null ? null : findOtherCase(membersOf(schema), value)
+export function checkMemberCase(
+  schema: SchemaNode | null,
+  value: unknown,
+  run: ValidationRun,
+): boolean {
+  const found = schema === null ? null : findOtherCase(collectMembers(schema), value)
   return found === null || run.fail(otherSpelling(found.meant), ...found.path)
 }
 
@@ -96,14 +100,18 @@ type Members = {
 
 const MEMBERS = new WeakMap<SchemaNode, Members>()
 
-function membersOf(schema: SchemaNode): Members {
+function collectMembers(schema: SchemaNode): Members {
   return getOrCreate(MEMBERS, schema, () => {
     const exact = memberNames(schema)
-    const [additional, items] = [partOf(schema, 'additionalProperties'), partOf(schema, 'items')]
-    const named = new Map(Array.from(exact, (name) => [name, propertyOf(schema, name)]))
+    const [additional, items] = [
+      findSubschema(schema, 'additionalProperties'),
+      findSubschema(schema, 'items'),
+    ]
+    const named = new Map(Array.from(exact, (name) => [name, findPropertySchema(schema, name)]))
     const prefix: SchemaNode[] = []
-    for (let part; (part = partOf(schema, 'prefixItems', String(prefix.length)));) prefix.push(part)
-    const within = (part: SchemaNode | null): Members | null => part && membersOf(part)
+    for (let part; (part = findSubschema(schema, 'prefixItems', String(prefix.length)));)
+      prefix.push(part)
+    const within = (part: SchemaNode | null): Members | null => part && collectMembers(part)
     return {
       exact,
       recent: Array.from(exact, () => null),
@@ -122,7 +130,7 @@ function otherSpelling(meant: string): string {
  * Returns the normalized names that a server may read in a name, shortest first: `a` and `a-b-c` for `A[b.c][]`. PHP reads dots, spaces
  * and an unclosed bracket as `_`, and stops at NUL. Rack skips leading brackets. ASP.NET ignores case.
  */
-function readingsOf(name: string): readonly string[] {
+function listReadings(name: string): readonly string[] {
   const [text = ''] = foldCase(name).split('\0', 1)
   const steps = text
     .split(/[[\]][[\]\s]*/, BRACKETS_MAX)

@@ -14,8 +14,8 @@ import { compileSchemas } from './json-schema/evaluation.ts'
 import { jsonSchema, type SchemaNode } from './json-schema/schema.ts'
 import {
   memberNames,
-  propertyOf,
-  typesOf,
+  findPropertySchema,
+  collectTypes,
   valueOfTexts,
   type Texts,
 } from './json-schema/text-values.ts'
@@ -54,7 +54,7 @@ const UNCHECKED: BodyRules = { isRequired: false, mediaFor: null, types: [] }
 const NO_BODY: BodyRules = { isRequired: false, mediaFor: () => undefined, types: [] }
 
 const NOTHING_DESCRIBED: RequestRules = {
-  preparation: compilationOf([]),
+  preparation: prepareSchemas([]),
   parameters: [],
   pathValues: NO_VALUES,
   body: NO_BODY,
@@ -69,8 +69,8 @@ export function* compileRules(options: ValidateOptions): Generator<undefined, Fi
     ...(headers === undefined ? [] : [checkOfHeaders(jsonSchema(headers))]),
   ]
   const schema = body === undefined ? null : jsonSchema(body)
-  const preparation = compilationOf(
-    [...schemasOf(parameters), schema].filter((each) => each !== null),
+  const preparation = prepareSchemas(
+    [...listSchemas(parameters), schema].filter((each) => each !== null),
   )
   const common = { preparation, parameters, pathValues: NO_VALUES }
   if (schema === null) return () => ({ ...common, body: UNCHECKED })
@@ -86,11 +86,11 @@ export function* compileRules(options: ValidateOptions): Generator<undefined, Fi
 }
 
 /** Compiles the schemas of an operation. */
-function compilationOf(schemas: readonly SchemaNode[]): Preparation<true> {
+function prepareSchemas(schemas: readonly SchemaNode[]): Preparation<true> {
   return new Preparation(() => compileSchemas(schemas).then(() => true as const))
 }
 
-function schemasOf(parameters: readonly ParameterCheck[]): readonly SchemaNode[] {
+function listSchemas(parameters: readonly ParameterCheck[]): readonly SchemaNode[] {
   return parameters.map(({ schema }) => schema).filter((schema) => schema !== null)
 }
 
@@ -105,8 +105,9 @@ function checkOfQuery(schema: SchemaNode): ParameterCheck {
       const texts = new Map<string, Texts>()
       for (const [name, raw] of queryValues) {
         const values = raw.map((text) => decodeText(text, true))
-        const property = propertyOf(schema, name)
-        const isList = values.length > 1 || (property !== null && typesOf(property).has('array'))
+        const property = findPropertySchema(schema, name)
+        const isList =
+          values.length > 1 || (property !== null && collectTypes(property).has('array'))
         texts.set(name, isList ? values : (values[0] ?? ''))
       }
       checkNames ??= spellingCheck(memberNames(schema))
@@ -151,9 +152,9 @@ function* rulesOfText(text: string): Generator<undefined, FindRules> {
       each.schema,
       each.itemSchema,
     ])
-    const schemas = [...schemasOf(parameters), ...media.filter((schema) => schema !== null)]
+    const schemas = [...listSchemas(parameters), ...media.filter((schema) => schema !== null)]
     const made = {
-      preparation: compilationOf(schemas),
+      preparation: prepareSchemas(schemas),
       parameters,
       body:
         body === null
@@ -168,7 +169,7 @@ function* rulesOfText(text: string): Generator<undefined, FindRules> {
     return made
   }
   return (context) => {
-    const found = operationOf(openApi, context)
+    const found = matchOperation(openApi, context)
     if (found === null) return NOTHING_DESCRIBED
     return 'message' in found
       ? found
@@ -181,7 +182,7 @@ function* rulesOfText(text: string): Generator<undefined, FindRules> {
  * client requested, since some documents describe an API as its clients see it. Null: an OPTIONS request, which documents rarely
  * describe.
  */
-function operationOf(
+function matchOperation(
   openApi: OpenApi,
   { exchange, route }: RequestContext,
 ): FoundOperation | Issue | null {

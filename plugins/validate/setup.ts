@@ -21,8 +21,8 @@ import {
 } from 'raftway/plugin'
 import { getOrCreate, Preparation, whenReady } from 'raftway/util'
 import { ownError } from './error-messages.ts'
-import { Matching, OutOfTime } from './json-schema/matching.ts'
-import { Run, SCHEMA_STEPS_MAX, TooMuchToCheck } from './json-schema/run.ts'
+import { PatternRunner, OutOfTime } from './json-schema/pattern-runner.ts'
+import { ValidationRun, SCHEMA_STEPS_MAX, TooMuchToCheck } from './json-schema/run.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
 import type { RequestParts } from './openapi/parameters.ts'
 import { bodyReaderFor, VALIDATED_BYTES_DEFAULT, type BodyReader } from './body-reader.ts'
@@ -66,7 +66,7 @@ export const setup: Setup<typeof plugin> = (options, host) => {
   const limits = new Map<number, BodyLimit>()
   const expected = new WeakMap<RequestContext, ExpectedBody>()
   const checkHead = (context: RequestContext, rules: RequestRules): Reply | undefined => {
-    const refusal = rules.parameters.length === 0 ? undefined : judgeHead(context, rules, place)
+    const refusal = rules.parameters.length === 0 ? undefined : validateHead(context, rules, place)
     if (refusal !== undefined) return refusal
     const body = bodyFor(context, rules.body)
     if (body === null || 'status' in body) return body ?? undefined
@@ -107,15 +107,15 @@ function limitReply(reason: string): Reply {
   return errorReply('BODY_TOO_LARGE.limit', { plugin: 'validate', reason })
 }
 
-function judgeHead(
+function validateHead(
   context: RequestContext,
   rules: RequestRules,
   place: RouteContext,
 ): Reply | undefined {
-  const run = new Run([], REQUEST_ISSUES_MAX)
+  const run = new ValidationRun([], REQUEST_ISSUES_MAX)
   run.checksFormats = place.checksFormats
   run.isFromText = true
-  const outcome = outcomeOf(run, () => checkParameters(context, rules, run))
+  const outcome = runCheck(run, () => checkParameters(context, rules, run))
   return typeof outcome === 'string' ? tooSlow(SLOW_PARAMETERS, place) : outcome
 }
 
@@ -123,9 +123,9 @@ function judgeHead(
 function checkParameters(
   context: RequestContext,
   { parameters, pathValues }: RequestRules,
-  run: Run,
+  run: ValidationRun,
 ): void {
-  const parts = requestPartsOf(context)
+  const parts = extractRequestParts(context)
   let closest: readonly Issue[] | null = null
   for (const path of pathValues) {
     const request = { ...parts, path }
@@ -189,40 +189,44 @@ function checkBody(bytes: Buffer, check: BodyCheck): Awaitable<Reply | undefined
   const { refusal, coding, isRequired } = check.expected
   if (bytes.length === 0) return isRequired ? invalidReply(BODY_REQUIRED) : undefined
   if (refusal !== null) return refusal
-  if (coding === null) return judgeInTurns(bytes, check)
+  if (coding === null) return validateInTurns(bytes, check)
   const { context, limit, place } = check
   return decompressOrError(bytes, coding, limit.bytesMax).then(
     async (body): Promise<Reply | undefined> => {
       if (body === 'too large') return limit.tooLarge
       if (body === 'damaged')
         return invalidReply([{ path: 'body', message: `cannot be decompressed as ${coding}` }])
-      return await place.site.schedule(context, body.length, () => judgeInTurns(body, check))
+      return await place.site.schedule(context, body.length, () => validateInTurns(body, check))
     },
   )
 }
 
 /** Each turn parses the body again, so that a waiting request holds little more than its bytes. */
-function judgeInTurns(body: Buffer, check: BodyCheck): Awaitable<Reply | undefined> {
+function validateInTurns(body: Buffer, check: BodyCheck): Awaitable<Reply | undefined> {
   const { context, place } = check
-  const matching = new Matching(workScale(body.length, place.bodyBytesMax))
+  const matching = new PatternRunner(workScale(body.length, place.bodyBytesMax))
   let turns = Math.min(TURNS_MAX, Math.floor(body.length / BYTES_PER_TURN))
-  const judge = (): Outcome => judgeBody(body, check, matching)
+  const evaluate = (): Outcome => validateBody(body, check, matching)
   const conclude = (outcome: Outcome): Awaitable<Reply | undefined> => {
     if (typeof outcome !== 'string') return outcome
     if (outcome === 'too many steps' || turns-- === 0) return tooSlow(SLOW_BODY, place)
     matching.nextTurn()
     return setImmediate()
-      .then(() => place.site.schedule(context, body.length, judge))
+      .then(() => place.site.schedule(context, body.length, evaluate))
       .then(conclude)
   }
-  return conclude(judge())
+  return conclude(evaluate())
 }
 
-function judgeBody(body: Buffer, { expected, place }: BodyCheck, matching: Matching): Outcome {
+function validateBody(
+  body: Buffer,
+  { expected, place }: BodyCheck,
+  matching: PatternRunner,
+): Outcome {
   const { reader, media } = expected
   const scale = workScale(body.length, place.bodyBytesMax)
-  const attempt = (extraSteps: number, work: (run: Run) => void): Outcome => {
-    const run = new Run(
+  const attempt = (extraSteps: number, work: (run: ValidationRun) => void): Outcome => {
+    const run = new ValidationRun(
       ['body'],
       REQUEST_ISSUES_MAX,
       scale * SCHEMA_STEPS_MAX + extraSteps,
@@ -231,7 +235,7 @@ function judgeBody(body: Buffer, { expected, place }: BodyCheck, matching: Match
     run.checksFormats = place.checksFormats
     run.isFromText = reader.isForm === true
     run.readNumbers(body)
-    return outcomeOf(run, () => work(run))
+    return runCheck(run, () => work(run))
   }
   let values: readonly unknown[] = []
   let limit: Reply | undefined
@@ -246,7 +250,7 @@ function judgeBody(body: Buffer, { expected, place }: BodyCheck, matching: Match
   return limit ?? outcome
 }
 
-function checkValue(value: unknown, { schema, itemSchema }: BodyMedia, run: Run): void {
+function checkValue(value: unknown, { schema, itemSchema }: BodyMedia, run: ValidationRun): void {
   if (schema?.check(value, run) === true) checkMemberCase(schema, value, run)
   if (itemSchema === null || !Array.isArray(value)) return
   for (const [at, item] of value.entries()) {
@@ -257,7 +261,7 @@ function checkValue(value: unknown, { schema, itemSchema }: BodyMedia, run: Run)
 }
 
 /** Runs a check that records its issues in `run`. */
-function outcomeOf(run: Run, check: () => void): Outcome {
+function runCheck(run: ValidationRun, check: () => void): Outcome {
   try {
     check()
   } catch (error) {
@@ -283,7 +287,7 @@ function invalidReply(issues: readonly Issue[]): Reply {
 }
 
 /** Returns the parts of a request as its target gets them: without what earlier plugins have removed. */
-function requestPartsOf({
+function extractRequestParts({
   exchange,
   outgoing: { query: edited },
   request,
@@ -292,8 +296,8 @@ function requestPartsOf({
   return {
     query,
     queryValues: rawValues(splitForm(query)),
-    header: headersOf(request.receivedHeaders),
-    cookies: cookiesOf(exchange.header('cookie')),
+    header: indexHeaders(request.receivedHeaders),
+    cookies: parseCookies(exchange.header('cookie')),
   }
 }
 
@@ -310,7 +314,7 @@ function rawValues(
 }
 
 /** Returns headers by lower-case name. Many servers read `X_Name` and `X.Name` as `X-Name`, so all count. */
-function headersOf(headers: ReadonlyHeaders): (name: string) => string | undefined {
+function indexHeaders(headers: ReadonlyHeaders): (name: string) => string | undefined {
   let values: Map<string, string> | null = null
   return (name) => {
     if (values === null) {
@@ -325,7 +329,7 @@ function headersOf(headers: ReadonlyHeaders): (name: string) => string | undefin
   }
 }
 
-function cookiesOf(header: string | undefined): ReadonlyMap<string, readonly string[]> {
+function parseCookies(header: string | undefined): ReadonlyMap<string, readonly string[]> {
   const pairs = (header ?? '').split(';').flatMap((pair) => {
     const equals = pair.indexOf('=')
     return equals < 0

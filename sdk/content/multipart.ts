@@ -40,7 +40,7 @@ export function splitMultipart(
     if (!behind.startsWith('\r\n')) return null
     onPart(parts.length + 1)
     const end = body.indexOf(delimiter, at)
-    const part = end < 0 ? null : partOf(body.subarray(at, end))
+    const part = end < 0 ? null : parsePart(body.subarray(at, end))
     if (part === null) return null
     parts.push(part)
     at = end + delimiter.length
@@ -49,7 +49,7 @@ export function splitMultipart(
 }
 
 /** `bytes` begins with the line break after the boundary. */
-function partOf(bytes: Buffer): MultipartPart | null {
+function parsePart(bytes: Buffer): MultipartPart | null {
   const end = bytes.indexOf(HEAD_END)
   if (end < 0) return null
   const fields = new Map<string, string>()

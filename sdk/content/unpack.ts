@@ -14,7 +14,7 @@ import {
   type ZlibOptions,
   type ZstdOptions,
 } from 'node:zlib'
-import { memberOf } from '#shared/text/json.ts'
+import { getOwnMember } from '#shared/text/json.ts'
 
 type Unpack = (bytes: Buffer, options: { readonly maxOutputLength: number }) => Promise<Buffer>
 
@@ -74,7 +74,7 @@ export async function decompressOrError(
     const isGzip = coding.endsWith('gzip')
     return isGzip && bytes.readUInt32LE(bytes.length - 4) !== body.length ? 'damaged' : body
   } catch (error) {
-    return memberOf(error, 'code') === 'ERR_BUFFER_TOO_LARGE' ? 'too large' : 'damaged'
+    return getOwnMember(error, 'code') === 'ERR_BUFFER_TOO_LARGE' ? 'too large' : 'damaged'
   }
 }
 

@@ -4,7 +4,7 @@ import { StoreKey } from '#gateway/callers/limits/store-key.ts'
 import type { RequestContext } from '#gateway/request/context.ts'
 import { countByGroups } from '#gateway/request/limits/client-groups.ts'
 import type { CompiledLimit } from '#gateway/request/limits/compiled-limit.ts'
-import { placeOf } from '#gateway/request/limits/limit-namespace.ts'
+import { limitNamespace } from '#gateway/request/limits/limit-namespace.ts'
 import { MergedLimits } from '#gateway/request/limits/merged-limits.ts'
 import type { PluginServices } from '#gateway/request/phases/plugin.ts'
 import { KeyHash } from '#shared/callers/key-hash.ts'
@@ -23,7 +23,7 @@ export function rateLimitReader(
   host: PluginServices,
 ): (context: RequestContext) => Promise<readonly LimitUsage[]> {
   const { counters, steadyMs, limitStore: store } = host
-  const limits = new MergedLimits(options.limits ?? [], placeOf(options.bucket, host))
+  const limits = new MergedLimits(options.limits ?? [], limitNamespace(options.bucket, host))
   const hash = new KeyHash()
   const storeKey = new StoreKey()
 

@@ -23,7 +23,7 @@ export function evaluateConditions(
   if (isUnchanged(get, response)) return { type: 'not-modified' }
   const range = method === 'GET' ? get('range') : undefined
   if (range === undefined || !isSameVersion(get, response)) return WHOLE
-  return partOf(range, bodyBytes)
+  return applyRange(range, bodyBytes)
 }
 
 /** Whether a response passes If-Match and If-Unmodified-Since (RFC 9110 13.1.1, 13.1.4). */
@@ -31,7 +31,7 @@ export function meetsPreconditions(get: FieldReader, stored: FieldReader): boole
   const match = get('if-match')
   if (match !== undefined) {
     const tag = stored('etag')
-    return match === '*' || (tag !== undefined && !isWeak(tag) && tagsOf(match).includes(tag))
+    return match === '*' || (tag !== undefined && !isWeak(tag) && parseTags(match).includes(tag))
   }
   const since = get('if-unmodified-since')
   const limit = since === undefined ? null : parseDate(since)
@@ -46,7 +46,7 @@ function isUnchanged(get: FieldReader, stored: FieldReader): boolean {
   if (known !== undefined) {
     const tag = stored('etag')
     if (known.trim() === '*') return true
-    return tag !== undefined && tagsOf(known).some((each) => opaqueTag(each) === opaqueTag(tag))
+    return tag !== undefined && parseTags(known).some((each) => opaqueTag(each) === opaqueTag(tag))
   }
   const since = parseDate(get('if-modified-since') ?? '')
   const modified = parseDate(stored('last-modified') ?? stored('date') ?? '')
@@ -55,7 +55,7 @@ function isUnchanged(get: FieldReader, stored: FieldReader): boolean {
 
 const TAGS = /(?:W\/)?"[^"]*"/g
 
-function tagsOf(list: string): readonly string[] {
+function parseTags(list: string): readonly string[] {
   return list.match(TAGS) ?? []
 }
 
@@ -76,7 +76,7 @@ function isSameVersion(get: FieldReader, stored: FieldReader): boolean {
 }
 
 /** Multiple ranges and non-byte ranges get the full response (RFC 9110 14.2). */
-function partOf(range: string, bytes: number): ConditionalResult {
+function applyRange(range: string, bytes: number): ConditionalResult {
   const [, first, last] = /^bytes=[ \t]*(\d*)-(\d*)[ \t]*$/i.exec(range) ?? []
   if (first === undefined || last === undefined || (first === '' && last === '')) return WHOLE
   if (first === '') {

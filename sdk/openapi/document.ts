@@ -2,7 +2,7 @@ import type { Issue } from '#shared/errors.ts'
 import { sizeOfJson } from '#shared/text/json-size.ts'
 import { ISSUES_MAX, PATH_CHARS_MAX } from '#shared/limits.ts'
 import { BadJson, parseJsonInSteps } from '#shared/text/json-in-steps.ts'
-import { isObject, memberOf, resolvePointer, type JsonObject } from '#shared/text/json.ts'
+import { isObject, getOwnMember, resolvePointer, type JsonObject } from '#shared/text/json.ts'
 import { compilePath, type PathTemplate } from './path-template.ts'
 
 /** Arrays and objects in an OpenAPI document. @limit Request validation */
@@ -48,8 +48,8 @@ type ServedPath = {
   readonly operations: Map<string, Operation>
 }
 
-export type OpenApiResult = { readonly ok: true; readonly openApi: OpenApi } | Refused
-type Refused = { readonly ok: false; readonly issues: readonly Issue[] }
+export type OpenApiResult = { readonly ok: true; readonly openApi: OpenApi } | ReadFailure
+type ReadFailure = { readonly ok: false; readonly issues: readonly Issue[] }
 
 const NO_SERVERS: readonly unknown[] = []
 const NO_BASES: ReadonlySet<string> = new Set()
@@ -90,7 +90,7 @@ export function* syntaxIssues({
 
 function* readRoot(
   text: string,
-): Generator<undefined, Refused | ({ readonly ok: true } & Pick<OpenApi, 'root' | 'version'>)> {
+): Generator<undefined, ReadFailure | ({ readonly ok: true } & Pick<OpenApi, 'root' | 'version'>)> {
   yield
   let root: unknown
   try {
@@ -106,7 +106,7 @@ function* readRoot(
   return { ok: true, root, version: `3.${version}` as OpenApi['version'] }
 }
 
-function refused(path: string, message: string): Refused {
+function refused(path: string, message: string): ReadFailure {
   return { ok: false, issues: [{ path, message }] }
 }
 
@@ -262,8 +262,8 @@ function bySegments(served: Iterable<ServedPath>): OpenApi['paths'] {
 function basePaths(servers: readonly unknown[]): ReadonlySet<string> {
   const paths = new Set<string>()
   for (const server of servers) {
-    const url = memberOf(server, 'url')
-    if (typeof url === 'string') paths.add(basePath(url, memberOf(server, 'variables')))
+    const url = getOwnMember(server, 'url')
+    if (typeof url === 'string') paths.add(basePath(url, getOwnMember(server, 'variables')))
   }
   return paths.add('')
 }
@@ -271,7 +271,7 @@ function basePaths(servers: readonly unknown[]): ReadonlySet<string> {
 /** The path of a server, without a trailing slash. A variable stands for one segment or a part of it. It may also stand for a whole URL. */
 export function basePath(url: string, variables: unknown): string {
   const filled = url.replaceAll(/\{([^{}]*)\}/g, (variable, name: string) => {
-    const given = memberOf(memberOf(variables, name), 'default')
+    const given = getOwnMember(getOwnMember(variables, name), 'default')
     return typeof given === 'string' && given.includes('/') ? given : variable
   })
   const path = filled.replace(/^([a-z][a-z0-9+.-]*:)?\/\/[^/?#]*/i, '').replace(/[?#].*$/s, '')

@@ -1,5 +1,5 @@
 import type { OpenApi, Operation } from './document.ts'
-import { matchPath, readingsOf, segmentsOf } from './path-template.ts'
+import { matchPath, listReadings, splitSegments } from './path-template.ts'
 
 /** An operation that a request calls, and the values in its path, still percent-encoded. */
 export type FoundOperation = {
@@ -23,19 +23,19 @@ export function findOperation(
 }
 
 function lookUp({ paths }: OpenApi, method: string, path: string): FoundOperation | null {
-  const given = segmentsOf(path)
+  const given = splitSegments(path)
   for (const { template, operations } of paths.get(given.length) ?? []) {
     const operation = operations.get(method)
     if (operation === undefined) continue
     const values = matchPath(template, given)
-    if (values !== null) return { operation, values, readings: readingsOf(template, given) }
+    if (values !== null) return { operation, values, readings: listReadings(template, given) }
   }
   return null
 }
 
 /** Returns the methods that the document has for a path. */
 export function listAllowedMethods({ paths }: OpenApi, path: string): readonly string[] {
-  const given = segmentsOf(path)
+  const given = splitSegments(path)
   const methods = new Set<string>()
   for (const { template, operations } of paths.get(given.length) ?? []) {
     if (matchPath(template, given) === null) continue

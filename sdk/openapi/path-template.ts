@@ -30,7 +30,7 @@ function compileSegment(text: string): Segment {
 }
 
 /** Splits the path of a request for `matchPath`. */
-export function segmentsOf(path: string): readonly string[] {
+export function splitSegments(path: string): readonly string[] {
   return normalPath(path).slice(1).split('/')
 }
 
@@ -57,7 +57,7 @@ const SPLITS_MAX = 64
  * Returns the possible interpretations of a matching path: `a.b.json` matches `{name}.{ext}` in two ways. Those with longer first
  * values come first. Empty if no segment has several parameters.
  */
-export function readingsOf(
+export function listReadings(
   template: PathTemplate,
   given: readonly string[],
 ): readonly ReadonlyMap<string, string>[] {

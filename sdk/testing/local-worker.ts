@@ -33,7 +33,7 @@ import { TargetGuard } from '#shared/net/target-guard.ts'
 import { listBuiltInPlugins } from '#shared/plugins/catalog.ts'
 import { Random } from '#shared/random.ts'
 import type { AccessRecord } from '#shared/records/access-record.ts'
-import { decodeRecords, recordsOf } from '#shared/records/codec.ts'
+import { decodeRecords, columnsToRecords } from '#shared/records/codec.ts'
 import { publishConsumers } from './consumers.ts'
 
 const DATA_DIR_PREFIX = join(tmpdir(), 'raftway-test-gateway-')
@@ -94,7 +94,7 @@ export async function startLocalWorker(settings: GatewaySettings, given: LocalRe
     /** Returns the records for analytics and Sinks, so far. */
     allRecords(): readonly AccessRecord[] {
       parts.records.blocks.flush()
-      return recordsOf(decodeRecords(zstdCompressSync(Buffer.concat(supervisor.blocks))))
+      return columnsToRecords(decodeRecords(zstdCompressSync(Buffer.concat(supervisor.blocks))))
     },
     /** Warnings for the operator. */
     warnings: supervisor.warnings,

@@ -78,10 +78,10 @@ export class DeniedTargets {
   }
 
   /** Returns why an IP address and port may not be called, or null if they may. */
-  reasonOf(address: string, port: number): string | null {
+  denialReason(address: string, port: number): string | null {
     // The operating system connects such an address to loopback.
     if (ANY_ADDRESS.hasText(address)) {
-      return this.reasonOf('127.0.0.1', port) ?? this.reasonOf('::1', port)
+      return this.denialReason('127.0.0.1', port) ?? this.denialReason('::1', port)
     }
     const own = this.#ownPorts.find((each) => each.port === port && this.#leadsTo(address, each))
     if (own !== undefined) return `${address}:${port} is ${own.name}`

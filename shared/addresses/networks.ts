@@ -15,14 +15,16 @@ export class Networks {
 
   /** Ignores texts that `isNetwork` refuses. */
   constructor(texts: readonly string[]) {
-    const ranges = texts.map(rangeOf).filter((range) => range !== null)
+    const ranges = texts.map(parseRange).filter((range) => range !== null)
     const v4 = merged(ranges.filter(({ from }) => from.length === 4))
-    this.#v4 = Uint32Array.from(v4.flatMap(({ from, to }) => [numberOf(from), numberOf(to)]))
+    this.#v4 = Uint32Array.from(
+      v4.flatMap(({ from, to }) => [ipv4ToNumber(from), ipv4ToNumber(to)]),
+    )
     this.#v6 = merged(ranges.filter(({ from }) => from.length === 16))
   }
 
   has(address: IpAddress): boolean {
-    if (address.length === 4) return this.#hasV4(numberOf(address))
+    if (address.length === 4) return this.#hasV4(ipv4ToNumber(address))
     const ranges = this.#v6
     let low = 0
     let high = ranges.length
@@ -62,10 +64,10 @@ export class Networks {
  * Whether the text is an address or a network in CIDR notation, such as `10.0.0.0/8`. Bits beyond the prefix must be 0.
  */
 export function isNetwork(text: string): boolean {
-  return rangeOf(text) !== null
+  return parseRange(text) !== null
 }
 
-function rangeOf(text: string): Range | null {
+function parseRange(text: string): Range | null {
   const slash = text.indexOf('/')
   const address = parseAddress(slash === -1 ? text : text.slice(0, slash))
   if (address === null) return null
@@ -103,7 +105,7 @@ function merged(ranges: readonly Range[]): readonly Range[] {
 }
 
 /** Converts an IPv4 address to a number. */
-function numberOf(address: IpAddress): number {
+function ipv4ToNumber(address: IpAddress): number {
   // Indexed access: an iterator takes almost twice as long.
   const high = ((address[0] ?? 0) << 8) | (address[1] ?? 0)
   const low = ((address[2] ?? 0) << 8) | (address[3] ?? 0)

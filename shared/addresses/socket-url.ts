@@ -6,6 +6,6 @@ export const SOCKET_URL_FORM =
   'must be unix: and an absolute path of letters, digits and ._-@+=~ without "..", such as unix:/run/app.sock'
 
 /** Returns the path in `unix:/run/app.sock` or `unix:///run/app.sock`. Null for any other text. */
-export function socketPathOf(url: string): string | null {
+export function parseSocketPath(url: string): string | null {
   return SOCKET_URL.exec(url)?.[1] ?? null
 }

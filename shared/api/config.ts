@@ -1,7 +1,7 @@
 import type { PluginForm } from '../plugins/form.ts'
 import { z } from 'zod'
 import { nameSchema, groupSchema } from '../definitions/common.ts'
-import { KIND_NAMES, kindOf } from '../definitions/kinds.ts'
+import { KIND_NAMES, parseKind } from '../definitions/kinds.ts'
 import { NAME_CHARS_MAX, OPERATIONS_PER_TRANSACTION_MAX, TARGET_LINE_BYTES_MAX } from '../limits.ts'
 import {
   anyDefinitionSchema,
@@ -18,7 +18,7 @@ import {
 } from './common.ts'
 import {
   type Frozen,
-  type Need,
+  type RequiredRight,
   type RequestLine,
   type ResponseOf,
   defineContracts,
@@ -301,7 +301,7 @@ export const CONFIG = defineContracts('Config', {
     query: {
       kind: z
         .string()
-        .refine((text) => kindOf(text) !== null, `must be one of ${KIND_NAMES.join(', ')}`)
+        .refine((text) => parseKind(text) !== null, `must be one of ${KIND_NAMES.join(', ')}`)
         .optional()
         .describe('Only changes of this kind: Api, api or apis.'),
       name: z
@@ -453,7 +453,7 @@ export type History = ResponseOf<typeof CONFIG.getHistory>
 /** A revision in the history. */
 export type Revision = History['items'][number]
 /** See `regainedSchema`. */
-export type Regained = Frozen<z.output<typeof regainedSchema>>
+export type RegainedCredential = Frozen<z.output<typeof regainedSchema>>
 /** See `routeExplanationSchema`. */
 export type RouteExplanation = Frozen<z.output<typeof decisionSchema>> & {
   readonly matched:
@@ -462,13 +462,13 @@ export type RouteExplanation = Frozen<z.output<typeof decisionSchema>> & {
 }
 
 /** With a kind in the query, the right to read that kind is enough. */
-function needOfHistory({ query }: RequestLine): Need {
-  const kind = kindOf(query.get('kind') ?? '')
+function needOfHistory({ query }: RequestLine): RequiredRight {
+  const kind = parseKind(query.get('kind') ?? '')
   return kind === null ? { right: 'read' } : { right: 'read', kind }
 }
 
 /** A watch with a gateway name counts as that gateway, and writes wait for it. */
-function needOfWatch({ query }: RequestLine): Need {
+function needOfWatch({ query }: RequestLine): RequiredRight {
   const gateway = query.get('gateway')
   const group = query.get('group') ?? undefined
   return gateway === null ? { right: 'watch', group } : { right: 'follow', gateway, group }

@@ -14,7 +14,7 @@ export type Contract = {
   readonly route: `${'GET' | 'PUT' | 'POST' | 'DELETE'} /${string}`
   readonly summary: string
   /** The right that the caller needs. It is checked before any input is validated. */
-  readonly need: Need | ((line: RequestLine) => Need)
+  readonly need: RequiredRight | ((line: RequestLine) => RequiredRight)
   /** Constraints on path parameters. Without one, a parameter is any string. */
   readonly params?: Fields
   /** Strings, integers, booleans, enums or arrays of strings. A name that ends in `.*` collects all with that prefix. */
@@ -91,7 +91,7 @@ export type Right =
 type GatewayRight = 'follow' | 'report'
 
 /** The right that a call needs, limited to a kind or a gateway if the call concerns only one. `open` needs no right. */
-export type Need =
+export type RequiredRight =
   | 'open'
   | {
       readonly right: Exclude<Right, GatewayRight>

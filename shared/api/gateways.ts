@@ -7,7 +7,12 @@ import { revisionSchema, timeSchema } from './common.ts'
 import { groupSchema } from '../definitions/common.ts'
 import { GATEWAYS_MAX, HOST_CHARS_MAX } from '../limits.ts'
 import { TARGET_STANDINGS } from '../target-standings.ts'
-import { type Need, type RequestLine, type ResponseOf, defineContracts } from './contract.ts'
+import {
+  type RequiredRight,
+  type RequestLine,
+  type ResponseOf,
+  defineContracts,
+} from './contract.ts'
 
 const gatewaysSchema = z.strictObject({
   items: z.array(
@@ -88,7 +93,7 @@ export const gatewayNameSchema = z
 
 /** A call that the gateway `{name}` makes for itself. */
 export const FROM_GATEWAY = {
-  need: ({ params: { name = '' }, query }: RequestLine): Need => ({
+  need: ({ params: { name = '' }, query }: RequestLine): RequiredRight => ({
     right: 'report',
     gateway: String(name),
     group: query.get('group') ?? undefined,

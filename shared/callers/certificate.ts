@@ -41,7 +41,7 @@ export type Judgement =
   | { readonly ok: false; readonly reason: string }
 
 /** 160 bits of the SHA-256 of a certificate (DER), in hex. Tokens carry this fingerprint of the cluster authority. */
-export function fingerprintOf(der: Uint8Array): string {
+export function computeFingerprint(der: Uint8Array): string {
   return createHash('sha256').update(der).digest('hex').slice(0, 40)
 }
 
@@ -49,7 +49,7 @@ export function fingerprintOf(der: Uint8Array): string {
  * Checks a certificate against the cluster authority: signature (RFC 5280 6.1 for a path of one), validity at `nowMs`,
  * and role. TLS proves that the holder has the key. The caller checks revocations.
  */
-export function judgeCertificate(
+export function verifyCertificate(
   certificate: X509Certificate,
   authority: X509Certificate,
   nowMs: number,
@@ -59,7 +59,7 @@ export function judgeCertificate(
   }
   const fault = validityFault(certificate, nowMs)
   if (fault !== null) return refuse(fault)
-  const identity = identityOf(certificate)
+  const identity = readIdentity(certificate)
   return identity === null ? refuse('its certificate has no known role') : { ok: true, identity }
 }
 
@@ -98,9 +98,9 @@ function markIn(text: unknown): TokenMark | null {
  * Reads the holder's identity from a certificate, regardless of its issuer. Returns null if the fields are not those that the
  * authority writes.
  */
-export function identityOf(certificate: X509Certificate): CertificateIdentity | null {
+export function readIdentity(certificate: X509Certificate): CertificateIdentity | null {
   if (certificate.ca) return null
-  const subject = subjectOf(certificate)
+  const subject = parseSubject(certificate)
   const { CN: name, OU: role, O: clusterId = null, serialNumber: number = null } = subject
   const token = markIn(subject['dnQualifier'])
   const nodeId = number === null ? null : Number(number)
@@ -124,7 +124,7 @@ export function identityOf(certificate: X509Certificate): CertificateIdentity | 
  * The attributes of the subject. One that repeats is a list. `toLegacyObject` would do the same, but breaks node:tls if
  * that is not loaded yet (findings/node-legacy-certificate.sh).
  */
-function subjectOf({
+function parseSubject({
   subject = '',
 }: {
   readonly subject?: string

@@ -42,7 +42,7 @@ const FRAGMENTS = [
 type Fragment = (typeof FRAGMENTS)[number]
 
 /** Returns the byte for a fragment. */
-function codeOf(fragment: Fragment): number {
+function fragmentCode(fragment: Fragment): number {
   return FRAGMENTS.indexOf(fragment) + FIRST_FRAGMENT
 }
 
@@ -215,7 +215,7 @@ const ENDS_KEYS = marked(['"]},"revision":', '"}]}},"revision":'])
 
 function marked(fragments: readonly Fragment[]): Uint8Array {
   const marks = new Uint8Array(256)
-  for (const fragment of fragments) marks[codeOf(fragment)] = 1
+  for (const fragment of fragments) marks[fragmentCode(fragment)] = 1
   return marks
 }
 

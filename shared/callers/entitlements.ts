@@ -10,7 +10,7 @@ export type Source =
   | { readonly type: 'plan'; readonly name: string }
 
 /** Everything a Consumer may do, merged from itself and its Plans, with the source of each part. */
-export type Entitled = {
+export type MergedEntitlements = {
   /** By priority, then by name. `plan` is null if the Plan does not exist; it then grants nothing. */
   readonly plans: readonly { readonly name: string; readonly plan: PlanSpec | null }[]
   readonly roles: readonly { readonly role: string; readonly from: Source }[]
@@ -24,26 +24,29 @@ export type Entitled = {
 }
 
 /** The fields of a Consumer that matter here. Null for a caller who has Plans but is not a Consumer. */
-type Own = Pick<ConsumerSpec, 'roles' | 'limits' | 'replaceLimits' | 'quotas' | 'plans'> | null
+type OwnEntitlements = Pick<
+  ConsumerSpec,
+  'roles' | 'limits' | 'replaceLimits' | 'quotas' | 'plans'
+> | null
 
 /**
  * Merges a Consumer's own entitlements with those of its Plans. Roles and access rules are combined. If several limits or quotas share
  * a name, the Consumer's wins, then that of the Plan with the highest priority, then the first by name. If none of a caller's Plans
  * exist, it may not call anything.
  */
-export function entitledOf(
-  consumer: Own,
+export function mergeEntitlements(
+  consumer: OwnEntitlements,
   plans: ReadonlyMap<string, PlanSpec>,
   planNames: readonly string[] = consumer?.plans ?? [],
-): Entitled {
+): MergedEntitlements {
   const ordered = planNames
     .map((name) => ({ name, plan: plans.get(name) ?? null }))
     .toSorted(
       (a, b) => (b.plan?.priority ?? 0) - (a.plan?.priority ?? 0) || (a.name < b.name ? -1 : 1),
     )
-  const roles = new Map<string, Entitled['roles'][number]>()
-  const limits = new Map<string, Entitled['limits'][number]>()
-  const quotas = new Map<string, Entitled['quotas'][number]>()
+  const roles = new Map<string, MergedEntitlements['roles'][number]>()
+  const limits = new Map<string, MergedEntitlements['limits'][number]>()
+  const quotas = new Map<string, MergedEntitlements['quotas'][number]>()
   const access: { rule: AccessRule; from: Source }[] = []
   let isFree = ordered.length === 0
   let replacesLimits = false

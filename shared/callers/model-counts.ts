@@ -1,4 +1,4 @@
-import type { Counted } from '../definitions/consumers/counted.ts'
+import type { CountedUnit } from '../definitions/consumers/counted.ts'
 
 /** What plugins can charge. A limit with `count: tokens` counts both types of tokens. */
 export const UNITS = ['query-cost', 'input-tokens', 'output-tokens'] as const
@@ -11,19 +11,19 @@ export function isPrepaid(unit: Unit): boolean {
 }
 
 /** A limit or quota. */
-type Counting = Counted & { readonly by?: unknown }
+type CountedLimit = CountedUnit & { readonly by?: unknown }
 
 /** Whether a limit or quota counts tokens, not requests. */
-export function countsTokens({ count }: Counted): boolean {
+export function countsTokens({ count }: CountedUnit): boolean {
   return count !== undefined && count.endsWith('tokens')
 }
 
 /** Whether a limit or quota counts the cost of queries, not requests. */
-export function countsQueryCost({ count }: Counted): boolean {
+export function countsQueryCost({ count }: CountedUnit): boolean {
   return count === 'query-cost'
 }
 
 /** Whether a limit or quota applies only to model calls. */
-export function isForModels(spec: Counting): boolean {
+export function isForModels(spec: CountedLimit): boolean {
   return countsTokens(spec) || spec.models !== undefined || [spec.by].flat().includes('model')
 }

@@ -26,7 +26,7 @@ export function certificateName(fingerprint: string): string {
  * Returns the owner of a count: the Consumer, or the name of the count itself if Consumers share it. No Consumer can
  * have such a name.
  */
-export function holderOf(consumer: string, counted: string): string {
+export function countOwner(consumer: string, counted: string): string {
   const colon = counted.indexOf(':')
   // A colon after a slash is part of a credential's name.
   return colon < 0 || counted.lastIndexOf('/', colon) >= 0 ? consumer : counted

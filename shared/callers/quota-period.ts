@@ -21,7 +21,7 @@ export function calendarStart(
   if (period === undefined) return null
   if (period === 'forever') return 0
   const shiftMs = utcOffsetMinutes * MINUTE_MS
-  return startOf(period, atMs + shiftMs) - shiftMs
+  return periodStart(period, atMs + shiftMs) - shiftMs
 }
 
 /** Returns when the period that began at `startMs` ends. Infinity for `forever`. */
@@ -65,12 +65,12 @@ export function samePeriodAt({ startMs, periodMs }: Span, atMs: number): Span {
   const isMonthOrYear = periodMs >= 28 * DAY_MS && Math.abs(shiftMs) <= DAY_MS
   if (!isMonthOrYear) return { startMs: atMs - mod(atMs - startMs, periodMs), periodMs }
   const period = periodMs > 31 * DAY_MS ? 'year' : 'month'
-  const beganMs = startOf(period, atMs + shiftMs) - shiftMs
+  const beganMs = periodStart(period, atMs + shiftMs) - shiftMs
   const endMs = periodEnd({ period, utcOffsetMinutes: shiftMs / MINUTE_MS }, beganMs)
   return { startMs: beganMs, periodMs: endMs - beganMs }
 }
 
-function startOf(period: CalendarPeriod, localMs: number): number {
+function periodStart(period: CalendarPeriod, localMs: number): number {
   const local = new Date(localMs)
   switch (period) {
     case 'hour':

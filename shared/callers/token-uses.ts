@@ -19,7 +19,7 @@ export type TokenResponse = 'known' | 'free' | 'other-name' | 'used-up'
 export function tokenResponse(spec: TokenSpec, use: TokenUse): TokenResponse {
   const { role, enrolled = [] } = spec
   if (!isNamed(spec, use.name)) return 'other-name'
-  const usesMax = usesMaxOf(spec)
+  const usesMax = tokenUsesMax(spec)
   if (usesMax === null) return 'known'
   const isGateway = role === 'gateway'
   const isKnown = enrolled.some(
@@ -35,7 +35,7 @@ export function isNamed({ names }: TokenSpec, name: string): boolean {
 }
 
 /** How many nodes or gateways a token admits. Null for any number. */
-export function usesMaxOf({ role, names, maxUses }: TokenSpec): number | null {
+export function tokenUsesMax({ role, names, maxUses }: TokenSpec): number | null {
   if (maxUses !== undefined) return maxUses
   if (role === 'node') return 1
   return role === 'gateway' && names === undefined ? 1 : null
@@ -45,7 +45,7 @@ export function usesMaxOf({ role, names, maxUses }: TokenSpec): number | null {
 export function namesOfToken(spec: TokenSpec): string {
   const { role, names, enrolled = [] } = spec
   if (names !== undefined) return names.join(', ')
-  const usesMax = usesMaxOf(spec)
+  const usesMax = tokenUsesMax(spec)
   if (usesMax === null) return `any ${role}`
   const known = [...new Set(enrolled.map(({ name }) => name))]
   const left = usesMax - known.length

@@ -43,14 +43,16 @@ type Raw<O extends OptionSpec> = O extends { choices: readonly (infer C)[] }
       list: readonly string[]
     }[O['type']]
 
-type Given<O extends OptionSpec> = O extends
+type OptionValue<O extends OptionSpec> = O extends
   | { required: true }
   | { default: string | number | boolean }
   ? Raw<O>
   : Raw<O> | undefined
 
 /** The arguments for `run`, by the full names of the options. Undefined if an option is missing and has no default. */
-export type ArgumentsOf<O extends OptionSpecs> = { readonly [Name in keyof O]: Given<O[Name]> }
+export type ArgumentsOf<O extends OptionSpecs> = {
+  readonly [Name in keyof O]: OptionValue<O[Name]>
+}
 
 /** A positional argument. In the usage, `<kind>` is required and `[name]` is optional. */
 type PositionalSpec = {
@@ -79,7 +81,7 @@ export type Terminal = {
   /** Writes results, exactly as programs read them. */
   out(text: string): void
   /** Writes a message for humans, such as a warning or error. One line per call, without the newline. */
-  say(message: string): void
+  log(message: string): void
   /** Shows what the command is waiting for. */
   readonly progress: {
     /** Shows the text that `describe` returns while `work` runs. With `soon`, a short wait is not shown. */
@@ -93,7 +95,7 @@ export type Terminal = {
   }
   readonly stdin: AsyncIterable<Uint8Array | string>
   /** Asks for a line without showing what is typed. Returns null if no person can type; then read `stdin`. */
-  askSecret(question: string): Promise<string | null>
+  promptSecret(question: string): Promise<string | null>
   readonly env: Readonly<Record<string, string | undefined>>
   readonly cwd: string
   /**
@@ -107,7 +109,7 @@ export type Terminal = {
    * From now on, the first SIGINT or SIGTERM aborts the returned signal instead of ending the process. The second one
    * ends it at once. For commands that run until they are stopped. The reason is the name of the signal.
    */
-  takeStop(): AbortSignal
+  captureStop(): AbortSignal
   /** From now on, SIGHUP calls `hear` instead of ending the process. */
   onHangUp(hear: () => void): void
 }

@@ -38,6 +38,6 @@ const BY_STATUS: Readonly<Record<number, ExitCode>> = {
 /**
  * Returns the exit code for an error: by its code if listed above, otherwise by its HTTP status. 1 if both are unknown.
  */
-export function exitCodeOf(problem: { readonly code: string; readonly status: number }): ExitCode {
+export function toExitCode(problem: { readonly code: string; readonly status: number }): ExitCode {
   return BY_CODE[problem.code] ?? BY_STATUS[problem.status] ?? EXIT.error
 }

@@ -6,7 +6,7 @@ import {
   isRaftwayError,
   maskUserinfo,
 } from '../errors.ts'
-import { type ExitCode, EXIT, exitCodeOf } from './exit-codes.ts'
+import { type ExitCode, EXIT, toExitCode } from './exit-codes.ts'
 
 /** A command was used wrongly. Exit code 2, with one line and a pointer to the help. */
 export class UsageError extends Error {
@@ -86,7 +86,7 @@ export async function offline<T>(work: () => Promise<T>): Promise<T> {
       throw new UsageError(`${error.path}: ${describeFileError(error)}`)
     if (!isRaftwayError(error)) throw error
     const { code, message } = error
-    const exitCode = exitCodeOf({ code, status: ERROR_CODES[code].status })
+    const exitCode = toExitCode({ code, status: ERROR_CODES[code].status })
     const from = code === 'DATA_DIRECTORY_IN_USE' ? EXIT.conflict : exitCode
     throw new CommandFailure(from, `${code}: ${message}`, error)
   }

@@ -1,6 +1,6 @@
 import type { Issue } from '../errors.ts'
 import { BODY_MEMBERS_MAX } from '../text/json-in-steps.ts'
-import { memberOf, type JsonObject } from '../text/json.ts'
+import { getOwnMember, type JsonObject } from '../text/json.ts'
 
 /** Nested lists and objects in one definition. The rest of BODY_DEPTH_MAX is for the call around it. @limit Definitions */
 const DEFINITION_DEPTH_MAX = 90
@@ -15,7 +15,7 @@ type Excess = { readonly steps: readonly string[]; readonly message: string }
  */
 export function boundsIssue(definition: unknown, at: string): Issue | null {
   // A StagedChange contains a whole definition.
-  const isStaged = memberOf(definition, 'kind') === 'StagedChange'
+  const isStaged = getOwnMember(definition, 'kind') === 'StagedChange'
   const excess = findExcess(definition, DEFINITION_DEPTH_MAX + (isStaged ? 2 : 0))
   if (excess === null) return null
   const steps = [...(at === '' ? [] : [at]), ...excess.steps.slice(0, PATH_STEPS_MAX)]

@@ -18,7 +18,7 @@ export function findPemError(pem: string): string | null {
 export function pairFault(cert: string, key: string | null): Issue | null {
   const damage = findPemError(cert)
   if (damage !== null) return { path: 'certificate', message: damage }
-  if (key !== null && !isKeyOf(cert, key)) {
+  if (key !== null && !keyMatchesCertificate(cert, key)) {
     const message = 'must be the private key of the certificate, as PEM without a password'
     return { path: 'key', message }
   }
@@ -65,7 +65,7 @@ function readChain(pem: string): readonly (X509Certificate | null)[] {
 }
 
 /** Whether a private key belongs to a certificate. Both are PEM. */
-export function isKeyOf(cert: string, key: string): boolean {
+export function keyMatchesCertificate(cert: string, key: string): boolean {
   try {
     return new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))
   } catch {

@@ -4,13 +4,13 @@ import { ISSUES_MAX } from '../limits.ts'
 import { suggest } from '../text/suggest.ts'
 import { placeOfField } from './field-paths.ts'
 import { isSecretSchema, SECRET_MESSAGE, secretSchema } from './secrets/secret.ts'
-import { formWords, unwrap, wordsOf } from './wording.ts'
+import { formWords, unwrap, formatIssue } from './wording.ts'
 import { type JsonObject, isObject } from '../text/json.ts'
 
 /** Above this many members and elements, zod does not check a value as a whole, because it records every fault. */
 const PARTS_MAX = 1_000
 
-export type Checked<T> =
+export type CheckResult<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly issues: readonly Issue[] }
 
@@ -18,14 +18,14 @@ export type Checked<T> =
  * Validates a value. On failure returns issues with dotted paths below `at`, and suggests a name for each unknown
  * field. Stops at ISSUES_MAX issues. Zod alone would first record each of a million faults.
  */
-export function check<T>(schema: z.ZodType<T>, value: unknown, at = ''): Checked<T> {
+export function check<T>(schema: z.ZodType<T>, value: unknown, at = ''): CheckResult<T> {
   const large = new Set<unknown>()
   if (countParts(value, large) <= PARTS_MAX) {
     const parsed = schema.safeParse(value)
     if (parsed.success) return { ok: true, value: parsed.data }
   }
   const finder = new Finder(at, schema, large)
-  finder.look(schema, value, at)
+  finder.check(schema, value, at)
   if (finder.issues.length > 0) return { ok: false, issues: finder.issues }
   const parsed = schema.safeParse(value)
   if (parsed.success) return { ok: true, value: parsed.data }
@@ -73,26 +73,26 @@ class Finder {
   }
 
   /** Records the issues of a value. */
-  look(given: z.ZodType, value: unknown, at: string): void {
+  check(given: z.ZodType, value: unknown, at: string): void {
     if (this.#isFull || (!this.#large.has(value) && given.safeParse(value).success)) return
     if (value === undefined && given instanceof z.ZodOptional) return
     const schema = unwrap(given)
     const before = this.issues.length
-    if (isSecretSchema(schema)) return this.#lookAtSecret(value, at)
-    if (schema instanceof z.ZodUnion) this.#lookAtUnion(schema, value, at)
-    else if (schema instanceof z.ZodObject && isObject(value)) this.#lookInObject(schema, value, at)
-    else if (schema instanceof z.ZodRecord && isObject(value)) this.#lookInRecord(schema, value, at)
+    if (isSecretSchema(schema)) return this.#checkSecret(value, at)
+    if (schema instanceof z.ZodUnion) this.#checkUnion(schema, value, at)
+    else if (schema instanceof z.ZodObject && isObject(value)) this.#checkObject(schema, value, at)
+    else if (schema instanceof z.ZodRecord && isObject(value)) this.#checkRecord(schema, value, at)
     else if (schema instanceof z.ZodArray && Array.isArray(value) && !isTooLong(schema, value)) {
       for (const [place, element] of value.entries()) {
         if (this.#isFull) return
-        this.look(schema.element as z.ZodType, element, join(at, String(place)))
+        this.check(schema.element as z.ZodType, element, join(at, String(place)))
       }
-    } else return this.#ask(given, value, at)
+    } else return this.#checkWithZod(given, value, at)
     // Checks of the whole value run only if all parts are valid.
-    if (this.issues.length === before) this.#ask(wholeOf(schema), value, at)
+    if (this.issues.length === before) this.#checkWithZod(withoutMemberChecks(schema), value, at)
   }
 
-  #lookInObject(schema: z.ZodObject, value: JsonObject, at: string): void {
+  #checkObject(schema: z.ZodObject, value: JsonObject, at: string): void {
     const { shape } = schema
     const isStrict = schema.def.catchall?._zod.def.type === 'never'
     const strange = isStrict ? unknownFields(value, shape) : NONE
@@ -100,7 +100,7 @@ class Finder {
     for (const [name, member] of Object.entries(shape)) {
       // The field exists under a misspelt name.
       if (value[name] === undefined && misspelt.has(name)) continue
-      this.look(member as z.ZodType, value[name], join(at, name))
+      this.check(member as z.ZodType, value[name], join(at, name))
     }
     for (const [name, meant] of strange)
       this.#note(
@@ -124,20 +124,20 @@ class Finder {
     return `belongs in "${place === '' ? this.#root.replace(/^.*\./, '') : place}"`
   }
 
-  #lookInRecord(schema: z.ZodRecord, value: JsonObject, at: string): void {
+  #checkRecord(schema: z.ZodRecord, value: JsonObject, at: string): void {
     for (const name in value) {
       if (this.#isFull) return
-      this.look(schema.keyType as z.ZodType, name, join(at, name))
-      this.look(schema.valueType as z.ZodType, value[name], join(at, name))
+      this.check(schema.keyType as z.ZodType, name, join(at, name))
+      this.check(schema.valueType as z.ZodType, value[name], join(at, name))
     }
   }
 
   /** Reports the issues of the closest option: one of the same type, with the fewest issues. */
-  #lookAtUnion(schema: z.ZodUnion, value: unknown, at: string): void {
+  #checkUnion(schema: z.ZodUnion, value: unknown, at: string): void {
     let best: readonly Issue[] | null = null
     for (const option of schema.options) {
       const finder = new Finder(at, this.#whole, this.#large)
-      finder.look(option as z.ZodType, value, at)
+      finder.check(option as z.ZodType, value, at)
       const { issues, isOtherType } = finder
       if (issues.length === 0) return
       if (!isOtherType && (best === null || issues.length < best.length)) best = issues
@@ -147,12 +147,12 @@ class Finder {
   }
 
   /** Zod's issues could quote the secret, so we use a message of our own. */
-  #lookAtSecret(value: unknown, at: string): void {
+  #checkSecret(value: unknown, at: string): void {
     if (secretSchema.safeParse(value).success) return
     this.#note(at, secretWords(value))
   }
 
-  #ask(schema: z.ZodType, value: unknown, at: string): void {
+  #checkWithZod(schema: z.ZodType, value: unknown, at: string): void {
     const { error } = schema.safeParse(value)
     for (const issue of error?.issues ?? []) {
       const { path, message } = issueBelow(at, issue, { schema, value })
@@ -210,7 +210,7 @@ function issueBelow(
   if (issue.code === 'invalid_type' && issue.message.endsWith(' received undefined'))
     return { path, message: 'is required' }
   const isWhole = issue.path.length === 0
-  return { path, message: wordsOf(issue, asked.schema, isWhole ? asked.value : undefined) }
+  return { path, message: formatIssue(issue, asked.schema, isWhole ? asked.value : undefined) }
 }
 
 /** Zod reports a list that is too long without checking its elements. */
@@ -221,7 +221,7 @@ function isTooLong({ _zod: { bag } }: z.ZodArray, { length }: readonly unknown[]
 const wholes = new WeakMap<z.ZodType, z.ZodType>()
 
 /** Returns a schema with only the checks on the value as a whole, such as its number of members. */
-function wholeOf(schema: z.ZodType): z.ZodType {
+function withoutMemberChecks(schema: z.ZodType): z.ZodType {
   let whole = wholes.get(schema)
   if (whole === undefined)
     wholes.set(schema, (whole = z.custom<never>().check(...(schema.def.checks ?? []))))

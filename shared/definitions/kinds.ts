@@ -114,7 +114,7 @@ export const KIND_NAMES = Object.keys(KINDS) as readonly Kind[] // The keys of a
 /** The kinds whose definitions receive access records or events. */
 export const SUBSCRIBER_KINDS = KIND_NAMES.filter((kind) => KIND_RULES.get(kind)?.subscription)
 
-type Named<K extends Kind, Spec> = {
+type NamedDefinition<K extends Kind, Spec> = {
   readonly kind: K
   readonly name: string
   readonly labels?: Readonly<Record<string, string>>
@@ -123,20 +123,20 @@ type Named<K extends Kind, Spec> = {
 
 /** A definition as users write it, validated. It has no revisions yet. */
 export type DefinitionInput =
-  | Named<'Defaults', DefaultsSpec>
-  | Named<'Api', ApiSpec>
-  | Named<'Upstream', UpstreamSpec>
-  | Named<'Listener', ListenerSpec>
-  | Named<'Stream', StreamSpec>
-  | Named<'Plan', PlanSpec>
-  | Named<'Consumer', ConsumerSpec>
-  | Named<'Secret', SecretSpec>
-  | Named<'Certificate', CertificateSpec>
-  | Named<'Token', TokenSpec>
-  | Named<'Revocation', RevocationSpec>
-  | Named<'Rollout', RolloutSpec>
-  | Named<'StagedChange', StagedChangeSpec>
-  | { [K in keyof Specs]: Named<K, Specs[K]> }[keyof Specs]
+  | NamedDefinition<'Defaults', DefaultsSpec>
+  | NamedDefinition<'Api', ApiSpec>
+  | NamedDefinition<'Upstream', UpstreamSpec>
+  | NamedDefinition<'Listener', ListenerSpec>
+  | NamedDefinition<'Stream', StreamSpec>
+  | NamedDefinition<'Plan', PlanSpec>
+  | NamedDefinition<'Consumer', ConsumerSpec>
+  | NamedDefinition<'Secret', SecretSpec>
+  | NamedDefinition<'Certificate', CertificateSpec>
+  | NamedDefinition<'Token', TokenSpec>
+  | NamedDefinition<'Revocation', RevocationSpec>
+  | NamedDefinition<'Rollout', RolloutSpec>
+  | NamedDefinition<'StagedChange', StagedChangeSpec>
+  | { [K in keyof Specs]: NamedDefinition<K, Specs[K]> }[keyof Specs]
 
 /**
  * A definition in the replicated state. It is canonical: its members have exactly this order, and `canonical` ordered
@@ -198,7 +198,7 @@ export function hashPathsOf(kind: Kind): readonly SecretPath[] {
 const NO_PATHS: readonly SecretPath[] = []
 
 /** Finds a kind by name: `Api`, `api` or `apis`. Returns null if there is none. */
-export function kindOf(text: string): Kind | null {
+export function parseKind(text: string): Kind | null {
   const wanted = text.toLowerCase()
   return (
     KIND_NAMES.find((kind) => kind.toLowerCase() === wanted || KINDS[kind].plural === wanted) ??
@@ -207,7 +207,7 @@ export function kindOf(text: string): Kind | null {
 }
 
 /** The part of a stored definition that can be written again. */
-export function inputOf({ kind, name, labels, spec }: Definition): DefinitionInput {
+export function toDefinitionInput({ kind, name, labels, spec }: Definition): DefinitionInput {
   // TypeScript cannot follow the union of kinds here.
   return (
     labels === undefined ? { kind, name, spec } : { kind, name, labels, spec }

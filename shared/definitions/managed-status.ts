@@ -1,4 +1,4 @@
-import type { Sealed } from './secrets/secret-values.ts'
+import type { SealedSecret } from './secrets/secret-values.ts'
 
 /** Why the leader could not update a managed definition. Times are ISO 8601. */
 export type ManagedError = {
@@ -17,7 +17,11 @@ export type ManagedStatus = Partial<IssuerStatus> & {
   readonly isUnread?: true | undefined
   /** The certificate for the hosts that the latest one lacks, because the authority has refused them. */
   readonly previous?:
-    | { readonly hosts: readonly string[]; readonly certificate: string; readonly key: Sealed }
+    | {
+        readonly hosts: readonly string[]
+        readonly certificate: string
+        readonly key: SealedSecret
+      }
     | undefined
   /** ISO 8601. */
   readonly renewsAt?: string | undefined

@@ -4,7 +4,7 @@ import type { QuotaSpec } from './consumers/quota.ts'
 import { KIND_RULES, type DefinitionInput } from './kinds.ts'
 import { findMember } from './spec-member.ts'
 import { DISCOVERY_PROVIDERS } from './upstreams/discovery-providers.ts'
-import { placesOf, placesOfStream } from './upstreams/upstream-locations.ts'
+import { listUpstreamLocations, placesOfStream } from './upstreams/upstream-locations.ts'
 import type { UpstreamSpec } from './upstreams/upstream.ts'
 
 /** A place where a definition makes a gateway or a node connect to something. */
@@ -37,7 +37,7 @@ export function namedTargets({ kind, spec }: DefinitionInput): readonly NamedTar
     ...ofUpstream(spec.upstream, 'spec.upstream'),
     ...ofPlugins(spec.plugins, 'spec.plugins'),
     ...spec.routes.flatMap((route, at) => [
-      ...placesOf(route).flatMap(({ path, upstream }) =>
+      ...listUpstreamLocations(route).flatMap(({ path, upstream }) =>
         ofUpstream(upstream, `spec.routes.${at}.${path}`),
       ),
       ...ofPlugins(route.plugins, `spec.routes.${at}.plugins`),

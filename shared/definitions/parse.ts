@@ -9,9 +9,9 @@ import { boundsIssue } from './bounds.ts'
 import { labelsSchema, nameSchema } from './common.ts'
 import { placeOfField } from './field-paths.ts'
 import { managedFieldsOf, managerOf, withoutManaged } from './managed.ts'
-import { secretUsesOf } from './secrets/secret-uses.ts'
+import { findSecretUses } from './secrets/secret-uses.ts'
 import { isSealed } from './secrets/secret-values.ts'
-import { check, type Checked } from './issues.ts'
+import { check, type CheckResult } from './issues.ts'
 import type { KindSpec } from './kind-spec.ts'
 import { KIND_NAMES, KINDS, type Definition, type DefinitionInput, type Kind } from './kinds.ts'
 import { SPEC_SCHEMAS } from './spec-schemas.ts'
@@ -24,7 +24,7 @@ const NEEDED_MEMBERS = ['kind', 'name', 'spec']
 const IGNORED_MEMBERS = ['revision', 'createdRevision']
 
 /** Like `parseDefinitionInSteps`, without yielding. */
-export function parseDefinition(input: unknown, at = ''): Checked<DefinitionInput> {
+export function parseDefinition(input: unknown, at = ''): CheckResult<DefinitionInput> {
   return runToEnd(parseDefinitionInSteps(input, at))
 }
 
@@ -38,13 +38,13 @@ export function parseDefinition(input: unknown, at = ''): Checked<DefinitionInpu
 export function* parseDefinitionInSteps(
   input: unknown,
   at = '',
-): Generator<undefined, Checked<DefinitionInput>> {
+): Generator<undefined, CheckResult<DefinitionInput>> {
   try {
     const excess = boundsIssue(input, at)
     if (excess !== null) return { ok: false, issues: [excess] }
     const parsed = yield* parseBounded(input, at)
     // The rules of plugins may fail on options that their schemas accept. Later, that would affect other definitions too.
-    if (parsed.ok) secretUsesOf(parsed.value)
+    if (parsed.ok) findSecretUses(parsed.value)
     return parsed
   } catch (error) {
     const message = `cannot be validated: ${describeError(error)}`
@@ -52,7 +52,10 @@ export function* parseDefinitionInSteps(
   }
 }
 
-function* parseBounded(input: unknown, at: string): Generator<undefined, Checked<DefinitionInput>> {
+function* parseBounded(
+  input: unknown,
+  at: string,
+): Generator<undefined, CheckResult<DefinitionInput>> {
   if (input === null || typeof input !== 'object' || Array.isArray(input)) {
     return notOne(at)
   }

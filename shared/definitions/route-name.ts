@@ -1,7 +1,7 @@
 import type { Match, RouteSpec } from './api.ts'
 import { canonical } from '../text/canonical-json.ts'
 
-type Matched = {
+type RouteMatchFields = {
   readonly path: string
   readonly match?: Match | undefined
   readonly methods?: readonly string[] | null | undefined
@@ -11,7 +11,11 @@ type Matched = {
  * Identifies a route in access records by what it matches, so that other routes do not affect it: `shop /orders`,
  * `shop GET,PUT /orders/{id}` or `shop /orders exact #1x9k2`. `mark` comes from `conditionMark`.
  */
-export function routeName(api: string, { path, match, methods }: Matched, mark: string): string {
+export function routeName(
+  api: string,
+  { path, match, methods }: RouteMatchFields,
+  mark: string,
+): string {
   // GET includes HEAD.
   const own = methods?.filter((method) => method !== 'HEAD' || !methods.includes('GET'))
   const isObvious = match === 'prefix' || (match === 'template' && path.includes('{'))

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { isNetwork, Networks } from '../addresses/networks.ts'
-import { socketPathOf } from '../addresses/socket-url.ts'
+import { parseSocketPath } from '../addresses/socket-url.ts'
 import { parseSecretHost } from './secrets/secret-hosts.ts'
 
 /** Targets of one token. Nodes forward them in a header of each call. */
@@ -15,7 +15,7 @@ export const tokenTargetsSchema = z
         (text) =>
           isNetwork(text) ||
           parseSecretHost(text) !== null ||
-          socketPathOf(text.replace(/\/$/, '')) !== null,
+          parseSocketPath(text.replace(/\/$/, '')) !== null,
         'must be a host or *.example.com, optionally with a port, a socket such as unix:/run/app.sock, a folder such as unix:/run/team/, or a network such as 10.1.0.0/16',
       ),
   )
@@ -31,7 +31,7 @@ const DEFAULT_PORTS: Readonly<Record<string, number>> = { 'http:': 80, 'https:':
 
 /** Parses a URL of any scheme. Returns null if it is invalid. */
 export function parseDestination(text: string): Destination | null {
-  const socketPath = socketPathOf(text)
+  const socketPath = parseSocketPath(text)
   if (socketPath !== null) return { host: `unix:${socketPath}`, port: null }
   const url = URL.parse(text)
   // `URL` normalizes the host only for schemes that it knows.

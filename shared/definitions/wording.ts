@@ -4,7 +4,7 @@ import { suggest } from '../text/suggest.ts'
 /**
  * Turns a zod issue into a message that includes the remedy. `value` is undefined if it is missing or unknown. The message never quotes it.
  */
-export function wordsOf(issue: z.core.$ZodIssue, schema: z.ZodType, value: unknown): string {
+export function formatIssue(issue: z.core.$ZodIssue, schema: z.ZodType, value: unknown): string {
   switch (issue.code) {
     case 'invalid_type':
       return typeWords(issue.expected, schema, value)
@@ -27,7 +27,7 @@ export function formWords(schema: z.ZodUnion, value: unknown): string {
     if (value === null) return NO_VALUE
     if (value === true) return 'must be an object with its options: write {} for the defaults'
   }
-  const forms = new Set(schema.options.map((option) => formOf(option as z.ZodType)))
+  const forms = new Set(schema.options.map((option) => describeSchema(option as z.ZodType)))
   return `must be ${[...forms].join(' or ')}`
 }
 
@@ -42,7 +42,7 @@ function typeWords(expected: string, schema: z.ZodType, value: unknown): string 
   if (expected === 'number') return `must be a number${numberRemedy(value)}`
   // `enabled:true` is a single string in YAML.
   const isGlued = typeof value === 'string' && /^[\w-]+:[^\s/]/.test(value)
-  return `must be ${formOf(schema)}${isGlued ? ': a space is missing after a colon' : ''}`
+  return `must be ${describeSchema(schema)}${isGlued ? ': a space is missing after a colon' : ''}`
 }
 
 function nullWords(schema: z.ZodType): string {
@@ -76,15 +76,15 @@ function sizeWords(origin: string, bound: string, count: number): string {
 }
 
 /** Describes what a schema accepts, with its required fields: `a list such as [{ path: … }]`. */
-function formOf(given: z.ZodType): string {
+function describeSchema(given: z.ZodType): string {
   const schema = unwrap(given)
   if (schema instanceof z.ZodArray) {
     const element = unwrap(schema.element as z.ZodType)
     return element instanceof z.ZodObject
-      ? `a list such as [${sampleOf(element)}]`
+      ? `a list such as [${formatSample(element)}]`
       : 'a list: [ … ]'
   }
-  if (schema instanceof z.ZodObject) return `an object such as ${sampleOf(schema)}`
+  if (schema instanceof z.ZodObject) return `an object such as ${formatSample(schema)}`
   if (schema instanceof z.ZodRecord) return 'an object with names and values'
   if (schema instanceof z.ZodLiteral) return [...schema.values].join(' or ')
   if (schema instanceof z.ZodEnum) return schema.options.join(' or ')
@@ -92,18 +92,18 @@ function formOf(given: z.ZodType): string {
   return schema instanceof z.ZodNumber ? 'a number' : 'text'
 }
 
-function sampleOf({ shape }: z.ZodObject): string {
+function formatSample({ shape }: z.ZodObject): string {
   const fields = Object.entries(shape)
   const needed = fields.filter(([, field]) => !(field instanceof z.ZodOptional))
   const shown = needed.length === 0 ? fields.slice(0, 1) : needed
-  return `{ ${shown.map(([name, field]) => `${name}: ${valueOf(field as z.ZodType)}`).join(', ')} }`
+  return `{ ${shown.map(([name, field]) => `${name}: ${formatValue(field as z.ZodType)}`).join(', ')} }`
 }
 
-function valueOf(given: z.ZodType): string {
+function formatValue(given: z.ZodType): string {
   const schema = unwrap(given)
   if (!(schema instanceof z.ZodArray)) return '…'
   const element = unwrap(schema.element as z.ZodType)
-  return element instanceof z.ZodObject ? `[${sampleOf(element)}]` : '[ … ]'
+  return element instanceof z.ZodObject ? `[${formatSample(element)}]` : '[ … ]'
 }
 
 /** Removes the wrappers that make a schema optional or nullable. */

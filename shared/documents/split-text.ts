@@ -52,7 +52,7 @@ function splitJson({ file, text }: InputText): SplitText {
   const fault = findJsonFault(text)
   if (fault !== null) return issue(fault.at, fault.message)
   const positions = positionsIn(file, text)
-  return { candidates: spread(value, (path) => positions.placeOf(0, path)), issues: [] }
+  return { candidates: spread(value, (path) => positions.locate(0, path)), issues: [] }
 }
 
 function splitYaml({ file, text }: InputText): SplitText {
@@ -69,7 +69,7 @@ function splitYaml({ file, text }: InputText): SplitText {
     if (faults.length > 0) return
     try {
       const value: unknown = document.toJS()
-      candidates.push(...spread(value, (path) => positions.placeOf(at, path)))
+      candidates.push(...spread(value, (path) => positions.locate(at, path)))
     } catch (error) {
       // An alias without an anchor, or aliases that expand too far.
       const place = placeAt(file, document.range[0], lines)
@@ -101,7 +101,7 @@ function spread(value: unknown, placeOf: PlaceOf, below: readonly string[] = [])
 /** Finds the positions of values in a parsed text. */
 type PositionMap = {
   /** Returns `file:line:column` of the value at `path` in a document, or of its nearest ancestor that exists. */
-  placeOf(document: number, path: readonly string[]): string
+  locate(document: number, path: readonly string[]): string
 }
 
 /**
@@ -111,7 +111,7 @@ type PositionMap = {
 function positionsIn(file: string, text: string): PositionMap {
   let tree: { readonly roots: readonly (Node | null)[]; readonly lines: LineCounter } | null = null
   return {
-    placeOf(document, path) {
+    locate(document, path) {
       if (tree === null) {
         const lines = new LineCounter()
         const parsed = parseAllDocuments(text, { lineCounter: lines, prettyErrors: false })

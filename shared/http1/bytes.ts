@@ -2,24 +2,24 @@
 type ByteClass = Uint8Array
 
 /** Characters of a token: methods, field names, connection options (RFC 9110 5.6.2). */
-export const TOKEN: ByteClass = classOf((byte) =>
+export const TOKEN: ByteClass = buildByteClass((byte) =>
   "!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz".includes(
     String.fromCharCode(byte),
   ),
 )
 
 /** Bytes of a field value: visible ASCII, space, tab and obs-text (RFC 9110 5.5). No other control bytes. */
-export const FIELD_TEXT: ByteClass = classOf(
+export const FIELD_TEXT: ByteClass = buildByteClass(
   (byte) => byte === 9 || (byte >= 32 && byte !== 127 && byte <= 255),
 )
 
 /** Bytes of a request target: visible ASCII. */
-export const TARGET_TEXT: ByteClass = classOf((byte) => byte > 32 && byte < 127)
+export const TARGET_TEXT: ByteClass = buildByteClass((byte) => byte > 32 && byte < 127)
 
 /**
  * Like TARGET_TEXT, plus the bytes above ASCII that clients should have percent-encoded. Old browsers send them raw.
  */
-export const RAW_TARGET_TEXT: ByteClass = classOf((byte) => byte > 32 && byte !== 127)
+export const RAW_TARGET_TEXT: ByteClass = buildByteClass((byte) => byte > 32 && byte !== 127)
 
 /** Percent-encodes all bytes above ASCII (RFC 3986 2.1). The text has one character per byte. */
 export function escapeRaw(text: string): string {
@@ -35,7 +35,7 @@ export const CR = 13
 export const SPACE = 32
 export const COLON = 58
 
-function classOf(belongs: (byte: number) => boolean): ByteClass {
+function buildByteClass(belongs: (byte: number) => boolean): ByteClass {
   return Uint8Array.from({ length: 256 }, (_, byte) => (belongs(byte) ? 1 : 0))
 }
 

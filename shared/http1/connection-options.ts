@@ -17,13 +17,13 @@ export function connectionOptions(bytes: Uint8Array, from: number, to: number): 
   for (let at = from; at < to;) {
     let end = at
     while (end < to && bytes[end] !== COMMA) end++
-    options |= optionOf(bytes, at, end)
+    options |= identifyOption(bytes, at, end)
     at = end + 1
   }
   return options
 }
 
-function optionOf(bytes: Uint8Array, from: number, to: number): number {
+function identifyOption(bytes: Uint8Array, from: number, to: number): number {
   let start = from
   let end = to
   while (start < end && isBlank(bytes[start])) start++

@@ -36,9 +36,9 @@ export const FIELD = {
 /** A value of FIELD. */
 export type FieldId = (typeof FIELD)[keyof typeof FIELD]
 
-type Known = { readonly name: string; readonly id: FieldId }
+type KnownField = { readonly name: string; readonly id: FieldId }
 
-const KNOWN: readonly Known[] = [
+const KNOWN: readonly KnownField[] = [
   { name: 'host', id: FIELD.HOST },
   { name: 'connection', id: FIELD.CONNECTION },
   { name: 'content-length', id: FIELD.CONTENT_LENGTH },
@@ -68,19 +68,20 @@ const KNOWN: readonly Known[] = [
 /** Prefix of all other fields that only proxies send. */
 const OF_PROXIES = 'x-forwarded-'
 
-const NONE: readonly Known[] = []
+const NONE: readonly KnownField[] = []
 const LENGTH_MAX = Math.max(...KNOWN.map(({ name }) => name.length))
 
 /** Length of a name → the known names of that length. */
-const BY_LENGTH: readonly (readonly Known[])[] = Array.from({ length: LENGTH_MAX + 1 }, (_, size) =>
-  KNOWN.filter(({ name }) => name.length === size),
+const BY_LENGTH: readonly (readonly KnownField[])[] = Array.from(
+  { length: LENGTH_MAX + 1 },
+  (_, size) => KNOWN.filter(({ name }) => name.length === size),
 )
 
 /** Identifies the field name in `bytes[from, to)`, which must be a token. */
-export function fieldIdOf(bytes: Uint8Array, from: number, to: number): FieldId {
+export function identifyField(bytes: Uint8Array, from: number, to: number): FieldId {
   const candidates = BY_LENGTH[to - from] ?? NONE
   for (let i = 0; i < candidates.length; i++) {
-    const { name, id } = candidates[i] as Known // `i` is below the length.
+    const { name, id } = candidates[i] as KnownField // `i` is below the length.
     const likeness = compare(bytes, from, name)
     if (likeness === 'same') return id
     if (likeness === 'alike') return FIELD.LOOKALIKE
@@ -91,7 +92,7 @@ export function fieldIdOf(bytes: Uint8Array, from: number, to: number): FieldId 
 
 const BY_NAME: ReadonlyMap<string, FieldId> = new Map(KNOWN.map(({ name, id }) => [name, id]))
 
-/** Like `fieldIdOf`, for a name that is already a lower-case string. */
+/** Like `identifyField`, for a name that is already a lower-case string. */
 export function fieldIdOfName(name: string): FieldId {
   const id = BY_NAME.get(name)
   if (id !== undefined) return id

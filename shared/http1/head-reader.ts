@@ -1,6 +1,6 @@
 import { errorMessage } from '../traffic-messages.ts'
 import { COLON, CR, FIELD_TEXT, LF, SPACE, TAB, TOKEN } from './bytes.ts'
-import { FIELD, fieldIdOf, type FieldId } from './field-names.ts'
+import { FIELD, identifyField, type FieldId } from './field-names.ts'
 import type { Fields } from './fields.ts'
 import { TOO_LARGE, type Refusal } from './head-bounds.ts'
 
@@ -228,7 +228,7 @@ export class HeadReader<Fault = never> {
 
   #add(bytes: Uint8Array, { nameEnd, valueStart, valueEnd }: LineOffsets): boolean {
     const line = this.#line
-    const id = fieldIdOf(bytes, line, nameEnd)
+    const id = identifyField(bytes, line, nameEnd)
     if (id !== FIELD.OTHER && !this.#sink.field(id, bytes, valueStart, valueEnd)) return false
     const { fields } = this.#sink
     if (fields.count === this.#fieldsMax) {

@@ -111,7 +111,7 @@ export class RequestHead implements HeadSink {
     if (at - start > this.#targetBytesMax) return this.#refuse(this.tooLong)
     const next = this.#lineEnd(bytes, at + 1, end)
     if (next < 0) return next
-    this.method = methodOf(bytes, line, methodEnd)
+    this.method = identifyMethod(bytes, line, methodEnd)
     this.#targetStart = start - line
     this.#targetEnd = at - line
     return next
@@ -179,7 +179,7 @@ export class RequestHead implements HeadSink {
   }
 }
 
-function methodOf(bytes: Uint8Array, from: number, to: number): string {
+function identifyMethod(bytes: Uint8Array, from: number, to: number): string {
   for (const method of METHODS[to - from] ?? []) {
     if (isAt(bytes, from, method)) return method
   }

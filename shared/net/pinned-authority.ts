@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http'
-import { fingerprintOf, readCertificate } from '../callers/certificate.ts'
+import { computeFingerprint, readCertificate } from '../callers/certificate.ts'
 import { RaftwayError } from '../errors.ts'
 import { connectWithin } from './connect-within.ts'
-import { membersOf, tryParseJson } from '../text/json.ts'
+import { asObject, tryParseJson } from '../text/json.ts'
 
 /** How long a node may take to send its authority's certificate, and how large the response may be. */
 const AUTHORITY_RESPONSE_MS_MAX = 5_000
@@ -15,12 +15,12 @@ const AUTHORITY_RESPONSE_BYTES_MAX = 64 * 1024
  * Throws PEER_REFUSED if the certificate does not match, and PEER_UNREACHABLE if the node does not respond.
  */
 export async function fetchAuthority(origin: string, fingerprint: string): Promise<string> {
-  const text = await ask(`${origin}/v1/authority`).catch((cause: unknown) => {
+  const text = await requestAuthority(`${origin}/v1/authority`).catch((cause: unknown) => {
     const reason = cause instanceof Error ? cause.message : String(cause)
     throw new RaftwayError('PEER_UNREACHABLE', `cannot reach ${origin}: ${reason}`, { cause })
   })
   const certificate = readCertificate(certificateIn(text))
-  if (certificate !== null && fingerprintOf(certificate.raw) === fingerprint) {
+  if (certificate !== null && computeFingerprint(certificate.raw) === fingerprint) {
     return certificate.toString()
   }
   const detail =
@@ -29,20 +29,20 @@ export async function fetchAuthority(origin: string, fingerprint: string): Promi
   throw new RaftwayError('PEER_REFUSED', detail)
 }
 
-function ask(url: string): Promise<string> {
+function requestAuthority(url: string): Promise<string> {
   // Loaded with the first https URL. A process without one need not load TLS.
   const { request } = process.getBuiltinModule('node:https')
   return new Promise((resolve, reject) => {
     // The caller checks the response against the fingerprint instead.
-    const asked = request(url, { rejectUnauthorized: false, agent: false }, (response) => {
+    const requested = request(url, { rejectUnauthorized: false, agent: false }, (response) => {
       collect(response).then(resolve, reject)
     })
-    asked.setTimeout(AUTHORITY_RESPONSE_MS_MAX, () => {
-      asked.destroy(new Error(`no response in ${AUTHORITY_RESPONSE_MS_MAX} ms`))
+    requested.setTimeout(AUTHORITY_RESPONSE_MS_MAX, () => {
+      requested.destroy(new Error(`no response in ${AUTHORITY_RESPONSE_MS_MAX} ms`))
     })
-    connectWithin(asked, AUTHORITY_CONNECT_MS_MAX)
-    asked.on('error', reject)
-    asked.end()
+    connectWithin(requested, AUTHORITY_CONNECT_MS_MAX)
+    requested.on('error', reject)
+    requested.end()
   })
 }
 
@@ -59,6 +59,6 @@ async function collect(response: IncomingMessage): Promise<string> {
 }
 
 function certificateIn(text: string): string {
-  const { certificate } = membersOf(tryParseJson(text))
+  const { certificate } = asObject(tryParseJson(text))
   return typeof certificate === 'string' ? certificate : ''
 }

@@ -16,7 +16,7 @@ export type Denial = {
 
 const DENIALS_KEPT_MAX = 1_000
 /** How long until a target that is still requested is reported again. */
-const TELL_AGAIN_MS = 600_000
+const LOG_AGAIN_MS = 600_000
 
 /**
  * Checks every connection that a definition causes, and every file that it references. It checks the address at the moment of
@@ -30,7 +30,7 @@ export class TargetGuard {
   /** By `Denial.target`. */
   readonly #denials = new BoundedMap<
     string,
-    { readonly reason: string; readonly toldAtMs: number }
+    { readonly reason: string; readonly reportedAtMs: number }
   >(DENIALS_KEPT_MAX)
 
   /** `onDenied` is called once for each target, and again after ten minutes if it is still requested. */
@@ -48,7 +48,7 @@ export class TargetGuard {
   dialOptions(host: string, port: number): { readonly lookup: LookupFunction } {
     const name = host.replace(/^\[(.*)\]$/, '$1')
     const target = `${host}:${port}`
-    const reason = isIP(name) === 0 ? null : this.#denied.reasonOf(name, port)
+    const reason = isIP(name) === 0 ? null : this.#denied.denialReason(name, port)
     if (reason !== null) throw this.#refusal(target, reason)
     return { lookup: (...asked) => this.#lookUp({ target, port }, ...asked) }
   }
@@ -80,7 +80,7 @@ export class TargetGuard {
   ): void {
     lookup(name, { ...options, all: true }, (error, found) => {
       if (error !== null) return callback(error, [])
-      const reasons = found.map(({ address }) => this.#denied.reasonOf(address, port))
+      const reasons = found.map(({ address }) => this.#denied.denialReason(address, port))
       // Names on a local network often resolve to a link-local address too.
       const permitted = found.filter((_each, at) => reasons[at] === null)
       const [first] = permitted
@@ -97,8 +97,8 @@ export class TargetGuard {
   #refusal(target: string, reason: string): RaftwayError {
     const before = this.#denials.get(target)
     const nowMs = performance.now()
-    const isChanged = before === undefined || nowMs - before.toldAtMs >= TELL_AGAIN_MS
-    this.#denials.set(target, { reason, toldAtMs: isChanged ? nowMs : before.toldAtMs })
+    const isChanged = before === undefined || nowMs - before.reportedAtMs >= LOG_AGAIN_MS
+    this.#denials.set(target, { reason, reportedAtMs: isChanged ? nowMs : before.reportedAtMs })
     if (isChanged) this.#onDenied({ target, reason })
     return new RaftwayError('UPSTREAM_DENIED', reason)
   }

@@ -107,7 +107,7 @@ function createCatalog(): Catalog {
 }
 
 /** Returns the options of a plugin if it may refuse requests with them. Undefined: it is absent, or never refuses. */
-export function refusalOf(set: Readonly<Record<string, unknown>>, name: string): unknown {
+export function findRefusingOptions(set: Readonly<Record<string, unknown>>, name: string): unknown {
   const options = set[name]
   if (options === undefined || !isEnforced(options)) return undefined
   const refuses = catalog().plugins.get(name)?.refuses
@@ -116,7 +116,7 @@ export function refusalOf(set: Readonly<Record<string, unknown>>, name: string):
 
 /** Whether any of these plugins may refuse requests. */
 export function canRefuse(set: Readonly<Record<string, unknown>>): boolean {
-  return catalog().refusing.some((name) => refusalOf(set, name) !== undefined)
+  return catalog().refusing.some((name) => findRefusingOptions(set, name) !== undefined)
 }
 
 /**

@@ -24,15 +24,18 @@ export type BuiltIn<Section extends Sections> = Intersection<
  */
 export function declaredIn<Section extends Sections>(
   section: Section,
-  faultOf: (entry: Declared<Section>, earlier: readonly Declared<Section>[]) => string | null,
-): readonly Declared<Section>[] {
-  const entries: Declared<Section>[] = []
+  faultOf: (
+    entry: SectionEntry<Section>,
+    earlier: readonly SectionEntry<Section>[],
+  ) => string | null,
+): readonly SectionEntry<Section>[] {
+  const entries: SectionEntry<Section>[] = []
   const { custom, plugins } = catalog()
   // The order of the fields in a record follows from it, and must not depend on the operator's plugins.
   const builtIn = [...plugins.keys()].filter((name) => !custom.includes(name)).toSorted()
   for (const plugin of [...builtIn, ...custom]) {
     for (const [key, spec] of Object.entries(plugins.get(plugin)?.[section] ?? {})) {
-      const entry = { plugin, key, spec } as Declared<Section> // `faultOf` checks it.
+      const entry = { plugin, key, spec } as SectionEntry<Section> // `faultOf` checks it.
       const fault = Object(spec) === spec ? faultOf(entry, entries) : 'must be an object'
       if (fault !== null) {
         const detail = `the plugin "${plugin}" is invalid: ${section}.${key}: ${fault}`
@@ -69,7 +72,7 @@ export function optionsOf(plugins: object | null | undefined, name: string): unk
 }
 
 /** An entry in a section of a plugin. */
-export type Declared<Section extends Sections> = {
+export type SectionEntry<Section extends Sections> = {
   readonly plugin: string
   readonly key: string
   readonly spec: NonNullable<Plugin[Section]>[string]

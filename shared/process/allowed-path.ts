@@ -7,9 +7,9 @@ import { isAbsolute, relative, resolve, sep } from 'node:path'
  * files exist elsewhere.
  */
 export function allowedPath(path: string, folders: readonly string[]): string | null {
-  const real = realPathOf(path)
+  const real = resolveRealPath(path)
   const isAllowed = folders.some((folder) => {
-    const root = real === null ? resolve(folder) : realPathOf(folder)
+    const root = real === null ? resolve(folder) : resolveRealPath(folder)
     if (root === null) return false
     const rest = relative(root, real ?? resolve(path))
     const steps = rest.split(sep)
@@ -19,7 +19,7 @@ export function allowedPath(path: string, folders: readonly string[]): string | 
 }
 
 /** `..` is resolved first, as in the fallback for missing files. Otherwise `missing/../link` would skip the check. */
-function realPathOf(path: string): string | null {
+function resolveRealPath(path: string): string | null {
   try {
     return realpathSync.native(resolve(path))
   } catch {

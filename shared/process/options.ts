@@ -77,7 +77,7 @@ type Plain<Row extends OptionRow> = {
   pairs: Readonly<Record<string, string>>
 }[Row['type']]
 
-type Parsed<Row, Otherwise> = Row extends { parse: (text: string) => infer Value }
+type ParsedValue<Row, Otherwise> = Row extends { parse: (text: string) => infer Value }
   ? Exclude<Value, Invalid>
   : Otherwise
 
@@ -97,9 +97,9 @@ export type SettingsOf<Table> = {
 }
 
 type SettingOf<Row extends OptionRow> = Row extends { type: 'list' }
-  ? readonly Parsed<Row, string>[]
+  ? readonly ParsedValue<Row, string>[]
   :
-      | Parsed<Row, Plain<Row>>
+      | ParsedValue<Row, Plain<Row>>
       | (Row extends { default: unknown } | { type: 'boolean' | 'pairs' } ? never : null)
 
 /** A row with its position in the table. */
@@ -110,10 +110,13 @@ export type PlacedRow = {
 }
 
 /** Returns all rows, including those of nested tables. */
-export function rowsOf(table: OptionTable, parents: readonly string[] = []): readonly PlacedRow[] {
+export function flattenRows(
+  table: OptionTable,
+  parents: readonly string[] = [],
+): readonly PlacedRow[] {
   return Object.entries(table).flatMap(([name, row]) => {
     const path = [...parents, name]
-    if (!isRow(row)) return rowsOf(row, path)
+    if (!isRow(row)) return flattenRows(row, path)
     const { flag = name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`) } = row
     return [{ path, flag, row }]
   })
@@ -130,7 +133,7 @@ export function readOptions<Table extends OptionTable>(
   const entries = Object.entries(table).map(([name, row]) => {
     const path = prefix + name
     return isRow(row)
-      ? [name, readRow(row, given[name] ?? defaultOf(row), path, issues)]
+      ? [name, readRow(row, given[name] ?? defaultValue(row), path, issues)]
       : [name, readOptions(row, given[name] ?? {}, issues, `${path}.`)]
   })
   return Object.fromEntries(entries) as SettingsOf<Table> // Has a setting for each row.
@@ -160,14 +163,14 @@ function isRow(entry: OptionRow | OptionTable): entry is OptionRow {
   return typeof entry.type === 'string'
 }
 
-function defaultOf(row: OptionRow): unknown {
+function defaultValue(row: OptionRow): unknown {
   if (row.type === 'list') return []
   if (row.type === 'pairs') return {}
   if (row.type === 'boolean') return false
   if (row.default === undefined) return null
   if (row.type === 'switch') return row.default === (row.choices?.[0] ?? 'on')
   if (row.type === 'address') return parseHostPort(row.default)
-  if (row.type === 'duration' || row.type === 'size') return numberOf(row.default)
+  if (row.type === 'duration' || row.type === 'size') return parseNumber(row.default)
   return typeof row.default === 'function' ? row.default() : row.default
 }
 
@@ -199,8 +202,8 @@ function readRow(row: OptionRow, value: unknown, path: string, issues: Issue[]):
   if (row.type === 'integer' || row.type === 'duration' || row.type === 'size') {
     const { min = 0, max = Infinity } = row
     if (!Number.isSafeInteger(value)) return checked(new Invalid('must be a whole number'))
-    if (Number(value) < numberOf(min)) return checked(new Invalid(`must be at least ${min}`))
-    if (Number(value) > numberOf(max)) return checked(new Invalid(`must be at most ${max}`))
+    if (Number(value) < parseNumber(min)) return checked(new Invalid(`must be at least ${min}`))
+    if (Number(value) > parseNumber(max)) return checked(new Invalid(`must be at most ${max}`))
   }
   return value
 }
@@ -211,7 +214,7 @@ function readText(text: unknown, parse: Parse | undefined): unknown {
 }
 
 /** The value of a default or a bound in a table. */
-function numberOf(written: number | string): number {
+function parseNumber(written: number | string): number {
   if (typeof written === 'number') return written
   return parseDuration(written) ?? parseByteSize(written) ?? Number.NaN
 }

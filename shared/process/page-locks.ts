@@ -21,7 +21,7 @@ export class PageLocks {
   }
 
   /** Takes a lock. Returns false if another thread holds it for longer than any operation takes. */
-  take(page: number): boolean {
+  acquire(page: number): boolean {
     const at = page * this.#wordsPerPage
     for (let spins = 0; spins < LOCK_SPINS_MAX; spins++) {
       if (Atomics.compareExchange(this.#words, at, 0, this.#owner) === 0) return true

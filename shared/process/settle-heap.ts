@@ -6,7 +6,7 @@ import { runInNewContext } from 'node:vm'
  * A thread checks this often whether it is idle and can collect garbage. Idle means: busy for at most this percentage,
  * and the check was at most this late.
  */
-export const SETTLE_LOOK_MS = 1_000
+export const SETTLE_POLL_MS = 1_000
 const SETTLE_BUSY_PERCENT_MAX = 5
 const SETTLE_LATE_MS_MAX = 50
 /** The thread collects again only after its heap has grown by this much, and this much time has passed. */
@@ -16,7 +16,11 @@ export const SETTLE_AGAIN_MS = 15_000
 const SETTLE_HEAP_BYTES_MAX = 64 * 1024 * 1024
 
 /** The size of a heap right after a collection. */
-type Settled = { readonly atMs: number; readonly usedBytes: number; readonly residentBytes: number }
+type HeapSample = {
+  readonly atMs: number
+  readonly usedBytes: number
+  readonly residentBytes: number
+}
 
 /**
  * Frees the memory that this thread no longer needs, whenever it is idle: garbage from startup, load and config changes. V8 alone
@@ -40,9 +44,9 @@ export function settleHeap(
   { onLongPause = (): void => {}, firstRestMs = restMs } = {},
 ): () => void {
   let utilization = performance.eventLoopUtilization()
-  let lookedMs = performance.now()
-  let busyMs = lookedMs
-  let settled: Settled | null = null
+  let checkedMs = performance.now()
+  let busyMs = checkedMs
+  let settled: HeapSample | null = null
   const settle = async (): Promise<void> => {
     if (heapNow().usedBytes > SETTLE_HEAP_BYTES_MAX) onLongPause()
     const collected = collectGarbage()
@@ -51,37 +55,37 @@ export function settleHeap(
     settled = heapNow()
     if (againMs === Infinity) clearInterval(timer)
   }
-  const look = (): void => {
+  const check = (): void => {
     const busy = performance.eventLoopUtilization(utilization).utilization
-    const lateMs = performance.now() - lookedMs - SETTLE_LOOK_MS
+    const lateMs = performance.now() - checkedMs - SETTLE_POLL_MS
     utilization = performance.eventLoopUtilization()
-    lookedMs = performance.now()
-    if (100 * busy > SETTLE_BUSY_PERCENT_MAX || lateMs > SETTLE_LATE_MS_MAX) busyMs = lookedMs
-    if (busyMs === lookedMs) return
+    checkedMs = performance.now()
+    if (100 * busy > SETTLE_BUSY_PERCENT_MAX || lateMs > SETTLE_LATE_MS_MAX) busyMs = checkedMs
+    if (busyMs === checkedMs) return
     if (!isWorthwhile(settled)) {
       clearInterval(timer)
       collections.observe({ type: 'gc' })
       return
     }
-    if (lookedMs - busyMs < (settled === null ? firstRestMs : restMs)) return
+    if (checkedMs - busyMs < (settled === null ? firstRestMs : restMs)) return
     // The collection runs in this process and cannot fail.
-    if (settled === null || lookedMs - settled.atMs >= againMs) void settle()
+    if (settled === null || checkedMs - settled.atMs >= againMs) void settle()
   }
   const collections = new PerformanceObserver(() => {
     collections.disconnect()
     utilization = performance.eventLoopUtilization()
-    lookedMs = performance.now()
-    busyMs = lookedMs
-    timer = setInterval(look, SETTLE_LOOK_MS).unref()
+    checkedMs = performance.now()
+    busyMs = checkedMs
+    timer = setInterval(check, SETTLE_POLL_MS).unref()
   })
-  let timer = setInterval(look, SETTLE_LOOK_MS).unref()
+  let timer = setInterval(check, SETTLE_POLL_MS).unref()
   return () => {
     clearInterval(timer)
     collections.disconnect()
   }
 }
 
-function isWorthwhile(settled: Settled | null): boolean {
+function isWorthwhile(settled: HeapSample | null): boolean {
   const { usedBytes, residentBytes } = heapNow()
   // Live objects take at most what is used now, and little more than what was left last time.
   const aliveBytes = Math.min(usedBytes, settled?.usedBytes ?? Infinity)
@@ -89,7 +93,7 @@ function isWorthwhile(settled: Settled | null): boolean {
   return settled === null || residentBytes - settled.residentBytes >= SETTLE_GROWTH_BYTES
 }
 
-function heapNow(): Settled {
+function heapNow(): HeapSample {
   const { used_heap_size: usedBytes, total_physical_size: residentBytes } = getHeapStatistics()
   return { atMs: performance.now(), usedBytes, residentBytes }
 }

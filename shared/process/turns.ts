@@ -13,7 +13,7 @@ let beganMs: number | null = null
  * Runs `work` immediately if this event-loop turn has time left. Otherwise queues it for a later turn, oldest first, so that hundreds
  * of concurrent large calls never delay a leader's heartbeats.
  */
-export function takeTurn(work: () => void): void {
+export function runInTurn(work: () => void): void {
   if (hasTime() && waiting.size === 0) work()
   else waiting.add(work)
 }

@@ -50,7 +50,7 @@ export class CountSum {
 
   /** Returns false if there is no capacity for a new key. */
   add(counted: SharedCount): boolean {
-    const key = keyOf(counted)
+    const key = countKey(counted)
     const known = this.#counts.get(key)
     if (known === undefined) {
       const isOne = isClientChosen(counted[0], counted[1])
@@ -64,7 +64,7 @@ export class CountSum {
 
   /** Subtracts a count. A key that reaches zero is dropped. */
   subtract(counted: SharedCount): void {
-    const key = keyOf(counted)
+    const key = countKey(counted)
     const known = this.#counts.get(key)
     if (known === undefined) return
     known[COUNT_AT] -= counted[COUNT_AT]
@@ -79,7 +79,7 @@ export class CountSum {
   }
 
   /** Returns all counts and starts over. */
-  take(): SharedCount[] {
+  drain(): SharedCount[] {
     const counts = [...this.#counts.values()]
     this.#counts.clear()
     this.#clientChosen = 0
@@ -90,7 +90,7 @@ export class CountSum {
 const COUNT_AT = 6
 
 /** 53 of the 64 bits of a key. A number is faster to look up than a string, and the keys are hashes with a secret seed. */
-function keyOf(counted: SharedCount): number {
+function countKey(counted: SharedCount): number {
   return counted[0] * 2 ** 21 + (counted[1] & (2 ** 21 - 1))
 }
 
@@ -101,7 +101,7 @@ function isWithin(value: unknown, min: number, max: number): boolean {
 /** Sends entries of its own with the counts that gateways exchange. */
 export type CountSource = {
   /** Adds the entries after `position` to the sum, and returns the new position. A new node starts at 0. */
-  tell(position: number, sum: CountSum): number
+  exportCounts(position: number, sum: CountSum): number
   /** Removes this source's entries from a node's message, and returns the others. */
-  hear(counts: readonly SharedCount[]): readonly SharedCount[]
+  importCounts(counts: readonly SharedCount[]): readonly SharedCount[]
 }

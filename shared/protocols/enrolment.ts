@@ -17,11 +17,11 @@ export type EnrolmentRequest = {
   readonly signature: string
 }
 
-type Unsigned = Omit<EnrolmentRequest, 'publicKey' | 'signature'>
+type UnsignedRequest = Omit<EnrolmentRequest, 'publicKey' | 'signature'>
 
 /** Creates a request, signed with the private key. */
 export function signEnrolment(
-  asked: Unsigned,
+  asked: UnsignedRequest,
   keys: { readonly publicKey: KeyObject; readonly privateKey: KeyObject },
 ): EnrolmentRequest {
   const publicKey = keys.publicKey.export({ type: 'spki', format: 'der' }).toString('base64url')

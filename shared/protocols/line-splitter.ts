@@ -23,7 +23,7 @@ export class LineSplitter {
     let end = piece.indexOf(10)
     while (end !== -1) {
       if (this.#bytes + end - from > this.#bytesMax) return false
-      if (!onLine(this.#take(piece.subarray(from, end)))) return false
+      if (!onLine(this.#joinLine(piece.subarray(from, end)))) return false
       from = end + 1
       end = piece.indexOf(10, from)
     }
@@ -33,7 +33,7 @@ export class LineSplitter {
     return this.#bytes <= this.#bytesMax
   }
 
-  #take(last: Buffer): Buffer {
+  #joinLine(last: Buffer): Buffer {
     if (this.#parts.length === 0) return last
     const line = Buffer.concat([...this.#parts, last])
     this.#parts = []

@@ -1,6 +1,6 @@
 // What gateways measure during a rollout. No schemas here, so that gateways can load this file.
 import { GRPC_STATUSES } from '../records/grpc-status.ts'
-import { outcomeOf } from '../records/outcome.ts'
+import { classifyOutcome } from '../records/outcome.ts'
 
 /**
  * The results besides failures that a change must not cause more often, unless its rollout expects them. 400 stands for every refusal
@@ -39,12 +39,12 @@ export type Traffic = {
 }
 
 /** The traffic of a gateway since the current step began, and in the last minute or two before the rollout. */
-export type Measured = { readonly now: Traffic; readonly past: Traffic }
+export type MeasuredTraffic = { readonly now: Traffic; readonly past: Traffic }
 
 /** Classifies a request by its effective status, and by the gRPC status that its target has sent, if any. */
 export function resultKind(status: number, grpcStatus: number | null): ResultKind {
   if (status < 300) return 'ok'
-  const outcome = outcomeOf(status)
+  const outcome = classifyOutcome(status)
   if (outcome === 'failed') return outcome
   const name = GRPC_STATUSES[grpcStatus ?? 0]?.name
   const listed = (value: unknown) => COMPARED_STATUSES.find((each) => each === value)

@@ -1,5 +1,5 @@
 import type { PluginField } from '../plugins/definition.ts'
-import { declaredIn, isText, type BuiltIn, type Declared } from '../plugins/sections.ts'
+import { declaredIn, isText, type BuiltIn, type SectionEntry } from '../plugins/sections.ts'
 
 /** Record fields that all plugins together may declare. @limit Access records and metrics */
 const PLUGIN_FIELDS_MAX = 64
@@ -230,9 +230,9 @@ const RESERVED =
 
 /** All fields, in the order of JSON lines. Encoders, exports, analytics and the reference page derive from this table. */
 export const RECORD_FIELDS: readonly RecordField[] = [
-  ...Object.entries(CORE_FIELDS).map(([name, spec]) => fieldOf(name, spec, null)),
-  ...declaredIn('fields', faultOf).map(({ key, spec, plugin }) => fieldOf(key, spec, plugin)),
-  fieldOf('stream', STREAM_FIELD.stream, null),
+  ...Object.entries(CORE_FIELDS).map(([name, spec]) => buildField(name, spec, null)),
+  ...declaredIn('fields', findFault).map(({ key, spec, plugin }) => buildField(key, spec, plugin)),
+  buildField('stream', STREAM_FIELD.stream, null),
 ]
 
 /** The same fields by name. */
@@ -240,15 +240,15 @@ export const FIELDS_BY_NAME: ReadonlyMap<string, RecordField> = new Map(
   RECORD_FIELDS.map((field) => [field.name, field]),
 )
 
-function fieldOf(name: string, spec: FieldSpec, plugin: string | null): RecordField {
+function buildField(name: string, spec: FieldSpec, plugin: string | null): RecordField {
   const { type, isRequired = false } = spec
   const isNullable = spec.isNullable ?? ((type === 'text' || type === 'millis') && !isRequired)
   return { ...spec, name, plugin, unset: isNullable ? null : type === 'text' ? '' : 0 }
 }
 
-function faultOf(
-  { plugin, key, spec }: Declared<'fields'>,
-  earlier: readonly Declared<'fields'>[],
+function findFault(
+  { plugin, key, spec }: SectionEntry<'fields'>,
+  earlier: readonly SectionEntry<'fields'>[],
 ): string | null {
   if (!/^[a-z][a-zA-Z0-9]{0,31}$/.test(key)) {
     return 'the name must be in camelCase, with up to 32 letters and digits'

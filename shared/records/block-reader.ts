@@ -76,7 +76,10 @@ function readFields(reader: ByteReader, missing: Map<string, Column>): readonly 
     const column = isKnown ? (missing.get(name) ?? null) : null
     if (isKnown) missing.delete(name)
     const isAmount = isKnown && field.type === 'amount'
-    fields.push({ column, read: isAmount ? readAmount : readerOf(wireKind, field?.unset ?? null) })
+    fields.push({
+      column,
+      read: isAmount ? readAmount : createReader(wireKind, field?.unset ?? null),
+    })
   }
   return fields
 }
@@ -85,7 +88,7 @@ function readAmount(bytes: ByteReader): number {
   return bytes.whole() / AMOUNT_PARTS
 }
 
-function readerOf(wireKind: number, unset: FieldValue): FieldReader['read'] {
+function createReader(wireKind: number, unset: FieldValue): FieldReader['read'] {
   switch (wireKind) {
     case WIRE_KINDS.time: {
       let last = 0

@@ -22,7 +22,7 @@ const COMPRESSION = { params: { [constants.ZSTD_c_compressionLevel]: 1 } } as co
 export function encodeRecords(records: readonly FieldValues[]): Uint8Array {
   const writer = new RecordWriter()
   for (const record of records) writer.add(record)
-  return zstdCompressSync(records.length === 0 ? new Uint8Array(0) : writer.take(), COMPRESSION)
+  return zstdCompressSync(records.length === 0 ? new Uint8Array(0) : writer.flush(), COMPRESSION)
 }
 
 /**
@@ -59,7 +59,7 @@ function decompressed(batch: Uint8Array): Uint8Array {
 }
 
 /** Returns single records, in the order of the columns: all, or those of `rows`. */
-export function recordsOf(
+export function columnsToRecords(
   { count, columns }: RecordColumns,
   rows: readonly number[] = Array.from({ length: count }, (_, row) => row),
 ): AccessRecord[] {

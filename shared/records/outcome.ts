@@ -7,7 +7,7 @@ export type Outcome = (typeof OUTCOMES)[number]
 export const CLIENT_GONE = 499
 
 /** Classifies an HTTP status. Any client gets 501 or 505 by sending an unknown method or version, so these are refusals. */
-export function outcomeOf(status: number): Outcome {
+export function classifyOutcome(status: number): Outcome {
   if (status < 400) return 'ok'
   if (status === CLIENT_GONE) return 'cancelled'
   return status < 500 || status === 501 || status === 505 ? 'refused' : 'failed'

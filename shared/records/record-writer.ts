@@ -68,13 +68,13 @@ export class RecordWriter {
   /** Returned memory for reuse. */
   readonly #spare: ArrayBuffer[] = []
 
-  /** Bytes written since the last `take`. */
+  /** Bytes written since the last `flush`. */
   get length(): number {
     return this.#at
   }
 
-  /** Returns the block, and starts a new one. `giveBack` returns the memory. */
-  take(): Uint8Array<ArrayBuffer> {
+  /** Returns the block, and starts a new one. `recycle` returns the memory. */
+  flush(): Uint8Array<ArrayBuffer> {
     const block = this.#bytes.subarray(0, this.#at)
     const head = new DataView(block.buffer)
     head.setUint32(0, this.#rows, true)
@@ -91,8 +91,8 @@ export class RecordWriter {
     return block
   }
 
-  /** Reuses memory from `take`. */
-  giveBack({ buffer }: Uint8Array<ArrayBuffer>): void {
+  /** Reuses memory from `flush`. */
+  recycle({ buffer }: Uint8Array<ArrayBuffer>): void {
     this.#spare.push(buffer)
   }
 

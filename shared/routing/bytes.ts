@@ -3,7 +3,7 @@
 // Writing the string into a buffer costs 0.1 µs once. After that, hashing or comparing four bytes takes 2 ns.
 
 /** Returns the hash of a text. */
-export function hashOf(text: string): number {
+export function hashText(text: string): number {
   scratch.load(text)
   return hashOfRange(scratch, 0, scratch.length)
 }
@@ -39,7 +39,7 @@ const WORD = 4
 /** Holds the bytes of one text at a time, in a reused buffer. */
 export class ByteScratch {
   readonly #own = Buffer.alloc(SCRATCH_BYTES)
-  readonly #ownView = viewOf(this.#own)
+  readonly #ownView = toDataView(this.#own)
   /** The bytes of the text, then leftovers of earlier texts. Valid until the next `load`. */
   bytes: Buffer = this.#own
   /** The same memory as `bytes`. */
@@ -52,12 +52,12 @@ export class ByteScratch {
     // Each UTF-16 code unit becomes at most three bytes.
     const size = text.length * 3
     this.bytes = size <= SCRATCH_BYTES ? this.#own : Buffer.alloc(size)
-    this.view = size <= SCRATCH_BYTES ? this.#ownView : viewOf(this.bytes)
+    this.view = size <= SCRATCH_BYTES ? this.#ownView : toDataView(this.bytes)
     this.length = this.bytes.write(text)
   }
 }
 
-function viewOf(bytes: Buffer): DataView {
+function toDataView(bytes: Buffer): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }
 
@@ -84,15 +84,15 @@ export type Literals = {
 const SLAB_BYTES = 65_536
 const SIZE_BYTES = 2
 
-let slab = viewOf(Buffer.alloc(0))
+let slab = toDataView(Buffer.alloc(0))
 let used = 0
 
 /** Writes literals of up to 32,767 bytes each into a slab. The slab lives as long as any of its literals. */
-export function literalsOf(texts: readonly string[]): Literals {
+export function packLiterals(texts: readonly string[]): Literals {
   let needed = SIZE_BYTES
   for (const text of texts) needed += SIZE_BYTES + text.length * 3
   if (used + needed > slab.byteLength) {
-    slab = viewOf(Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, needed)))
+    slab = toDataView(Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, needed)))
     used = 0
   }
   const from = used

@@ -36,7 +36,7 @@ export function differingClients(other: string, host: string): string {
 }
 
 /** The wildcard that covers a host. */
-export function wildcardOf(host: string): string {
+export function coveringWildcard(host: string): string {
   return `*${host.slice(Math.max(0, host.indexOf('.')))}`
 }
 
@@ -97,7 +97,7 @@ function issuesOnPort(
     if (first !== undefined && first.rules !== rules && isWritten.has(name)) {
       messages.set(name, differingClients(first.name, host))
     }
-    const wildcard = byHost.get(wildcardOf(host))?.find((other) => other.mode === 'require')
+    const wildcard = byHost.get(coveringWildcard(host))?.find((other) => other.mode === 'require')
     if (wildcard === undefined || mode === 'require' || wildcard.host === host) continue
     const message =
       `Certificate "${name}" would serve ${host} without the client certificates that Certificate "${wildcard.name}" requires: ` +

@@ -62,7 +62,7 @@ export function find<V extends object>(
   if (map === null) return undefined
   // `shardOf`, inlined because it runs for every request. There is a shard for each value of the highest bits.
   const { slots } = map.shards[(hash >>> 1) >>> (31 - map.bits)] as Shard<V>
-  return slots[placeOf(slots, hash, isMeant)] as V | undefined // Values have odd indexes.
+  return slots[findSlot(slots, hash, isMeant)] as V | undefined // Values have odd indexes.
 }
 
 /**
@@ -83,7 +83,7 @@ export function update<V extends object>(
   const shard = ownedShard(mine, hash, edit)
   if (after === undefined) remove(shard, before)
   else if (before === undefined) add(shard, hash, after)
-  else shard.slots[placeOf(shard.slots, hash, key.isMeant)] = after
+  else shard.slots[findSlot(shard.slots, hash, key.isMeant)] = after
   mine.count += (after === undefined ? 0 : 1) - (before === undefined ? 0 : 1)
   if (mine.count === 0) return null
   if (shard.count >= SHARD_VALUES_MAX && shard.bits < SHARD_BITS_MAX) cut(mine, hash, edit)
@@ -91,7 +91,7 @@ export function update<V extends object>(
 }
 
 /** Iterates over all values, in no particular order. */
-export function* valuesOf<V extends object>(map: HashMap<V>): Generator<V> {
+export function* iterateValues<V extends object>(map: HashMap<V>): Generator<V> {
   for (const { slots } of new Set(map?.shards)) {
     for (let at = 1; at < slots.length; at += 2) {
       const value = slots[at] as V | undefined // Values have odd indexes.
@@ -101,7 +101,7 @@ export function* valuesOf<V extends object>(map: HashMap<V>): Generator<V> {
 }
 
 /** Returns the number of values. */
-export function sizeOf<V extends object>(map: HashMap<V>): number {
+export function countValues<V extends object>(map: HashMap<V>): number {
   return map === null ? 0 : map.count
 }
 
@@ -115,7 +115,7 @@ function highest(hash: number, bits: number): number {
 }
 
 /** Returns the index of the wanted value, or the free index where it belongs. */
-function placeOf<V>(slots: Slot<V>[], hash: number, isMeant: IsMeant<V>): number {
+function findSlot<V>(slots: Slot<V>[], hash: number, isMeant: IsMeant<V>): number {
   const mask = slots.length - 1
   for (let at = (hash << 1) & mask; ; at = (at + 2) & mask) {
     const value = slots[at + 1] as V | undefined // Values have odd indexes.
@@ -147,7 +147,7 @@ function rehashed<V>(slots: Slot<V>[], without: V | undefined, factor: 1 | 2): S
 
 /** Inserts a value that is not in the table yet. */
 function put<V>(slots: Slot<V>[], hash: number, value: V): void {
-  const at = placeOf(slots, hash, () => false)
+  const at = findSlot(slots, hash, () => false)
   slots[at - 1] = hash
   slots[at] = value
 }

@@ -32,7 +32,10 @@ export function readPlaces(hosts: readonly string[]): ServedPaths {
 }
 
 /** The parts of a definition that are outside these locations. Omits a part only if it is certainly within them. */
-export function outsideOf(definition: DefinitionInput, served: ServedPaths): readonly Issue[] {
+export function findUnservedParts(
+  definition: DefinitionInput,
+  served: ServedPaths,
+): readonly Issue[] {
   switch (definition.kind) {
     case 'Api':
       return outsideOfApi(definition.spec, served)

@@ -106,7 +106,7 @@ export function issuesOfStream({ name, hosts }: CompiledStream): readonly Compil
 }
 
 /** Reports why a Stream cannot share its port with others. */
-export function conflictsOf(
+export function findConflicts(
   stream: CompiledStream,
   onPort: readonly CompiledStream[],
 ): readonly CompileIssue[] {
@@ -119,7 +119,7 @@ export function conflictsOf(
   if (others.length >= STREAMS_PER_PORT_MAX) {
     add('port', `at most ${STREAMS_PER_PORT_MAX} Streams on a port (STREAMS_PER_PORT_MAX)`)
   }
-  const taken = hostsOf(others)
+  const taken = indexHosts(others)
   for (const [at, { text }] of stream.hosts.entries()) {
     const other = taken.get(text)
     if (other === undefined) continue
@@ -142,7 +142,7 @@ export function conflictsOf(
 
 /** Returns what a listener needs to know about a port. If Streams conflict, the earlier one wins. */
 export function streamPort(port: number, streams: readonly CompiledStream[]): StreamPort {
-  const byHost = hostsOf(streams)
+  const byHost = indexHosts(streams)
   return {
     port,
     acceptsProxyProtocol: streams[0]?.acceptsProxyProtocol ?? false,
@@ -151,7 +151,7 @@ export function streamPort(port: number, streams: readonly CompiledStream[]): St
   }
 }
 
-function hostsOf(streams: readonly CompiledStream[]): ReadonlyMap<string, CompiledStream> {
+function indexHosts(streams: readonly CompiledStream[]): ReadonlyMap<string, CompiledStream> {
   const byHost = new Map<string, CompiledStream>()
   for (const stream of streams) {
     for (const { text } of stream.hosts) if (!byHost.has(text)) byHost.set(text, stream)
@@ -164,7 +164,7 @@ function hostsOf(streams: readonly CompiledStream[]): ReadonlyMap<string, Compil
  * null if the client sent no server name or does not use TLS.
  */
 export function matchStream(port: StreamPort, serverName: string | null): CompiledStream | null {
-  for (const pattern of patternsOf(serverName)) {
+  for (const pattern of listPatterns(serverName)) {
     const stream = port.byHost.get(pattern)
     if (stream !== undefined) return stream
   }
@@ -172,7 +172,7 @@ export function matchStream(port: StreamPort, serverName: string | null): Compil
 }
 
 /** Yields the patterns that match a name, the most specific first, in the same order as for APIs. */
-export function* patternsOf(serverName: string | null): Generator<string, undefined> {
+export function* listPatterns(serverName: string | null): Generator<string, undefined> {
   if (serverName !== null) {
     yield serverName
     yield `.${serverName}`

@@ -1,7 +1,7 @@
 import { clientRuleIssues } from './client-rules.ts'
 import { applyChanges } from './compile/apply.ts'
 import { NO_DEFAULTS } from './compile/compile-defaults.ts'
-import { allUpstreams, apiOf, upstreamAt, type RoutingTable } from './compile/draft.ts'
+import { allUpstreams, findApi, upstreamAt, type RoutingTable } from './compile/draft.ts'
 import { EMPTY_HOSTS } from './match/host-index.ts'
 import { NO_READINGS } from './match/reading-counts.ts'
 import type { CompiledRoute, CompiledUpstream, CompileIssue, Definition } from './types.ts'
@@ -53,18 +53,18 @@ export function upstreamOf(table: RoutingTable, key: string): CompiledUpstream |
 /** Whether a route with this id exists. */
 export function hasRoute(table: RoutingTable, id: string): boolean {
   const slash = id.lastIndexOf('/')
-  const routes = apiOf(table, id.slice(0, Math.max(0, slash)))?.routes
+  const routes = findApi(table, id.slice(0, Math.max(0, slash)))?.routes
   return routes !== undefined && Number(id.slice(slash + 1)) < routes.length
 }
 
 /** Whether there is an internal API with this name. */
 export function hasInternalApi(table: RoutingTable, name: string): boolean {
-  return apiOf(table, name)?.definition.spec.internal === true
+  return findApi(table, name)?.definition.spec.internal === true
 }
 
 /** Whether the table still has exactly this route. */
 export function isUnchanged(table: RoutingTable, route: CompiledRoute): boolean {
-  return apiOf(table, route.api)?.routes[route.at] === route
+  return findApi(table, route.api)?.routes[route.at] === route
 }
 
 /** Whether an upstream with this key exists. */
@@ -72,10 +72,10 @@ export function hasUpstream(table: RoutingTable, key: string): boolean {
   return upstreamAt(table, key) !== undefined
 }
 
-export { allUpstreams as upstreams, apiOf }
-export { adoptChanges, adoptInSteps, type Adopted } from './compile/adopt.ts'
+export { allUpstreams as upstreams, findApi }
+export { adoptChanges, adoptInSteps, type AdoptionResult } from './compile/adopt.ts'
 export { applyChanges, applyInSteps } from './compile/apply.ts'
-export { pluginsOf } from './compile/compile-defaults.ts'
+export { effectivePlugins } from './compile/compile-defaults.ts'
 export { explain, explainInSteps } from './match/explain.ts'
 export { matchRoute } from './match/match.ts'
 export { hasGuards, isStricter, otherRoutes } from './match/other-readings.ts'

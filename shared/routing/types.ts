@@ -300,7 +300,11 @@ export type RoutingChange =
 export type CompileIssue = Issue & { readonly kind: Kind; readonly name: string }
 
 /** A definition that cannot be used here. Its last good version, if any, stays active. */
-export type Quarantined = { readonly kind: Kind; readonly name: string; readonly reason: string }
+export type QuarantinedDefinition = {
+  readonly kind: Kind
+  readonly name: string
+  readonly reason: string
+}
 
 export type ExplainedCandidate = {
   readonly api: string

@@ -7,7 +7,7 @@ const ERROR_BODY_CHARS_MAX = 128 * 1_024
 export type ErrorFormat = 'json' | 'xml' | 'csv' | 'html'
 
 /** How to escape a variable's value. `text` does not escape. */
-export type Escaping = ErrorFormat | 'text'
+export type EscapeMode = ErrorFormat | 'text'
 
 type Part =
   | string
@@ -20,7 +20,7 @@ type Part =
     }
 
 /** A parsed template. */
-export type ErrorTemplate = { readonly escaping: Escaping; readonly parts: readonly Part[] }
+export type ErrorTemplate = { readonly escaping: EscapeMode; readonly parts: readonly Part[] }
 
 /** Returns the value of a variable, or undefined if it is unknown. */
 export type VariableOf = (name: string) => string | undefined
@@ -30,7 +30,7 @@ const VARIABLE = /^\{\{\s*([A-Za-z][A-Za-z0-9_.-]{0,63})\s*\}\}/
 /** Parses a template and trims it. On failure returns the reason in one sentence. */
 export function parseErrorTemplate(
   given: string,
-  escaping: Escaping,
+  escaping: EscapeMode,
 ):
   | { readonly ok: true; readonly template: ErrorTemplate }
   | { readonly ok: false; readonly reason: string } {
@@ -55,7 +55,7 @@ export function parseErrorTemplate(
 }
 
 /** Whether the text after a piece of a template is between quotation marks. */
-export function endsInQuotes(piece: string, escaping: Escaping, before: boolean): boolean {
+export function endsInQuotes(piece: string, escaping: EscapeMode, before: boolean): boolean {
   if (escaping !== 'json' && escaping !== 'csv') return false
   let isQuoted = before
   for (let at = 0; at < piece.length; at++) {
@@ -88,7 +88,7 @@ export function renderErrorTemplate(
 }
 
 /** Escapes a value for the format of the text around it. */
-export function escapeValue(value: string, escaping: Escaping, isQuoted: boolean): string {
+export function escapeValue(value: string, escaping: EscapeMode, isQuoted: boolean): string {
   switch (escaping) {
     case 'json': {
       const quoted = JSON.stringify(value)
@@ -147,7 +147,7 @@ const HOSTILE = `a "b" 'c' <d> & \\ , ;\n{{e}}`
  */
 export function errorTemplateFault(
   text: string,
-  escaping: Escaping,
+  escaping: EscapeMode,
   variables: ReadonlySet<string>,
   xmlFault: (text: string) => string | null = () => null,
 ): string | null {

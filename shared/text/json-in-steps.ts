@@ -24,7 +24,7 @@ type JsonObject = Record<string, unknown>
  * A list or object that continues in the next piece: its current value, and the name of its last member (null for a
  * list).
  */
-type Unfinished = { readonly value: unknown; readonly name: string | null }
+type UnfinishedContainer = { readonly value: unknown; readonly name: string | null }
 
 /**
  * Like JSON.parse, but yields in between, so that the caller can do other work: 16 MiB can take seconds. Throws BadJson, including for
@@ -42,7 +42,7 @@ export function* parseJsonInSteps(text: string): Generator<undefined, unknown> {
 }
 
 /** Adds the content of a piece to the unfinished value. */
-function append(unfinished: readonly Unfinished[], piece: unknown): void {
+function append(unfinished: readonly UnfinishedContainer[], piece: unknown): void {
   let more = piece
   for (const { value, name } of unfinished) {
     if (name === null) {
@@ -58,11 +58,11 @@ function append(unfinished: readonly Unfinished[], piece: unknown): void {
 }
 
 /** Whether an object had this member before the one that continues in the next piece. */
-function hasEarlierMember(object: Unfinished | undefined, name: string): boolean {
+function hasEarlierMember(object: UnfinishedContainer | undefined, name: string): boolean {
   return object !== undefined && name !== object.name && Object.hasOwn(Object(object.value), name)
 }
 
-function repeatsEarlierMember(unfinished: readonly Unfinished[], piece: unknown): boolean {
+function repeatsEarlierMember(unfinished: readonly UnfinishedContainer[], piece: unknown): boolean {
   let more = piece as JsonObject
   for (const object of unfinished) {
     if (object.name !== null)
@@ -81,7 +81,11 @@ type Piece = {
 }
 
 /** Parses a piece that continues the `unfinished` values. Throws BadJson for its first error. */
-function parsePiece(text: string, unfinished: readonly Unfinished[], piece: Piece): unknown {
+function parsePiece(
+  text: string,
+  unfinished: readonly UnfinishedContainer[],
+  piece: Piece,
+): unknown {
   const { from, end, names, tail } = piece
   // All pieces but the first start with the comma after the previous value.
   const opened = unfinished.map(({ name }) => (name === null ? '[' : `{${JSON.stringify(name)}:`))
@@ -116,7 +120,7 @@ function countMembers(value: unknown): number {
 }
 
 /** A list or object that is not closed yet. */
-type Open = {
+type OpenContainer = {
   readonly isList: boolean
   size: number
   /** Position of its last member's name, including the quotes. */
@@ -127,7 +131,7 @@ type Open = {
 /** Splits a text at commas, at any depth. Also enforces the limits for depth and members. */
 class Cutter {
   readonly #text: string
-  readonly #open: Open[] = []
+  readonly #open: OpenContainer[] = []
   #at = 0
 
   constructor(text: string) {
@@ -165,7 +169,7 @@ class Cutter {
   }
 
   /** The lists and objects that are not closed yet, within the value parsed so far. */
-  unfinished(whole: unknown): readonly Unfinished[] {
+  unfinished(whole: unknown): readonly UnfinishedContainer[] {
     let value = whole
     return this.#open.map(({ isList, nameFrom, nameEnd }) => {
       const here = value

@@ -7,7 +7,7 @@ export function isObject(value: unknown): value is JsonObject {
 }
 
 /** Returns an own member of an object or list. Undefined for anything else. */
-export function memberOf(value: unknown, name: string): unknown {
+export function getOwnMember(value: unknown, name: string): unknown {
   if (value === null || typeof value !== 'object' || !Object.hasOwn(value, name)) return undefined
   return (value as JsonObject)[name]
 }
@@ -16,7 +16,7 @@ export function memberOf(value: unknown, name: string): unknown {
 export function resolvePointer(root: unknown, pointer: string): unknown {
   if (pointer === '#' || pointer === '') return root
   if (!pointer.startsWith('#/')) return undefined
-  return splitPointer(pointer).reduce(memberOf, root)
+  return splitPointer(pointer).reduce(getOwnMember, root)
 }
 
 /** Splits a pointer that begins with `#/` into names. */
@@ -57,6 +57,6 @@ export function isJson(text: string): boolean {
 }
 
 /** Returns an object as it is, and an empty one for any other value, so that untrusted data can be destructured. */
-export function membersOf(value: unknown): JsonObject {
+export function asObject(value: unknown): JsonObject {
   return isObject(value) ? value : {}
 }

@@ -11,7 +11,7 @@ export type DiffLine = { readonly type: 'same' | 'removed' | 'added'; readonly t
  * because such a diff is too long to read line by line.
  */
 export function diffLines(before: string, after: string): readonly DiffLine[] {
-  const [a, b] = [linesOf(before), linesOf(after)]
+  const [a, b] = [splitLines(before), splitLines(after)]
   const changes = diffArrays(a, b, { maxEditLength: DIFF_EDITS_MAX }) ?? [
     { value: a, removed: true, added: false },
     { value: b, removed: false, added: true },
@@ -41,6 +41,6 @@ export function withContext(
   return kept
 }
 
-function linesOf(text: string): string[] {
+function splitLines(text: string): string[] {
   return text === '' ? [] : text.replace(/\n$/, '').split('\n')
 }

@@ -139,7 +139,7 @@ export function groupNames(expression: string): readonly string[] {
 }
 
 /** Returns the only character that a term matches, or null if it is not a literal or an escaped punctuation mark. */
-export function characterOf({ type, source }: RegexTerm): string | null {
+export function literalCharacter({ type, source }: RegexTerm): string | null {
   if (type === 'literal') return source
   return type === 'escape' && /^\\[^A-Za-z\d]$/.test(source) ? source.slice(1) : null
 }

@@ -20,12 +20,12 @@ const PLAIN = [
 /** Variables that are followed by a name. */
 const NAMED = ['consumer.labels', 'claims', 'header', 'query', 'path', 'secret']
 
-type Parsed =
+type ParseResult =
   | { readonly ok: true; readonly template: ValueTemplate }
   | { readonly ok: false; readonly reason: string }
 
 /** Parses a template, or describes what is wrong with it in one sentence. */
-export function parseValueTemplate(text: string): Parsed {
+export function parseValueTemplate(text: string): ParseResult {
   const parts: (string | TemplateVariable)[] = []
   for (let at = 0; at < text.length;) {
     const open = text.indexOf('{{', at)

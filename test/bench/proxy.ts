@@ -7,7 +7,7 @@
 // BENCH_TOGETHER=1, all servers have their load at the same time, and share the core. A change of the machine's speed then affects all
 // of them equally, so ratios of processor time vary by a few percent only. Rates and latencies are meaningless in this mode.
 import { setTimeout as pause } from 'node:timers/promises'
-import { SETTLE_LOOK_MS } from '#shared/process/settle-heap.ts'
+import { SETTLE_POLL_MS } from '#shared/process/settle-heap.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { programOf } from '../programs.ts'
 import { percentile, printFigure } from './figures.ts'
@@ -109,7 +109,7 @@ async function measureAll(
       if (peer.routesMax >= site.routes) running.push({ peer, server: await startPeer(peer, site) })
     }
     // A new worker collects its heap in its first quiet second. After the warm-up, V8 would have to optimize again.
-    await pause(3 * SETTLE_LOOK_MS)
+    await pause(3 * SETTLE_POLL_MS)
     for (const scene of scenes) await measure(running, scene, { target, ...how })
   } finally {
     await Promise.all(running.map(({ server }) => server.close()))

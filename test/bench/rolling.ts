@@ -102,7 +102,7 @@ function startWriters(fleet: Fleet): Writers {
   const urls = fleet.nodes.map(({ url }) => url)
   const running = Array.from({ length: CLIENTS }, async (_, at) => {
     const order = [...urls.slice(at % urls.length), ...urls.slice(0, at % urls.length)]
-    const client = new ControlClient({ urls: order, token: null, say: () => {} })
+    const client = new ControlClient({ urls: order, token: null, log: () => {} })
     for (let i = 0; !stopped.signal.aborted; i++) {
       const from = performance.now()
       const body = { spec: specOf(at, i) }

@@ -1,6 +1,6 @@
 // Random traffic in the form that gateways report during a rollout.
 import { RecentTraffic } from '#gateway/base/metrics/recent-traffic.ts'
-import { resultKind, type Measured } from '#shared/protocols/rollout-protocol.ts'
+import { resultKind, type MeasuredTraffic } from '#shared/protocols/rollout-protocol.ts'
 import type { Random } from '#shared/random.ts'
 
 /** Returns the API, the status and the duration of a request, or null if it never arrives. */
@@ -59,7 +59,7 @@ export class ModelGateway {
     }
   }
 
-  measure(id: string, step: number): Measured {
+  measure(id: string, step: number): MeasuredTraffic {
     return this.#traffic.measure({ id, step, apis: ['orders'] }, this.#nowMs)
   }
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { batchesOf, type WrittenOperation } from '#cli/batches.ts'
+import { splitIntoBatches, type WrittenOperation } from '#cli/batches.ts'
 import { OPERATIONS_PER_TRANSACTION_MAX } from '#shared/limits.ts'
 
 function deletions(count: number): readonly WrittenOperation[] {
@@ -8,12 +8,12 @@ function deletions(count: number): readonly WrittenOperation[] {
 
 test('operations that fit into one transaction are sent as one', () => {
   const whole = deletions(OPERATIONS_PER_TRANSACTION_MAX)
-  expect(batchesOf(whole)).toEqual([whole])
+  expect(splitIntoBatches(whole)).toEqual([whole])
 })
 
 test('operations that do not fit are sent in small transactions, so that a busy leader survives them', () => {
   const many = deletions(OPERATIONS_PER_TRANSACTION_MAX + 1)
-  const batches = batchesOf(many)
+  const batches = splitIntoBatches(many)
   expect(batches.flat()).toEqual(many)
   expect(Math.max(...batches.map(({ length }) => length))).toBe(2_000)
 })
@@ -25,11 +25,11 @@ test('changed Defaults are sent together with all APIs, because protection may m
   )
   const apis = Array.from({ length: 3_000 }, (_, at) => put('Api', `a${at}`))
   const defaults = put('Defaults', 'default')
-  const batches = batchesOf([...apis, defaults, ...consumers], [defaults])
+  const batches = splitIntoBatches([...apis, defaults, ...consumers], [defaults])
   expect(batches.filter((batch) => batch.some(({ kind }) => kind !== 'Consumer'))).toEqual([
     [defaults, ...apis],
   ])
   // New ones only add protection, so they come first.
-  const [first] = batchesOf([...apis, defaults, ...consumers]).slice(-2)
+  const [first] = splitIntoBatches([...apis, defaults, ...consumers]).slice(-2)
   expect(first?.find(({ kind }) => kind !== 'Consumer')).toBe(defaults)
 })

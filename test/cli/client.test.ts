@@ -53,7 +53,7 @@ function client(...urls: readonly string[]): {
   const made = new ControlClient({
     urls,
     token: null,
-    say: (message) => void said.push(message),
+    log: (message) => void said.push(message),
   })
   closers.push(async () => made.close())
   return { client: made, said }
@@ -122,7 +122,7 @@ describe.concurrent('several nodes', () => {
       [null, /: its certificate is not trusted: use --ca FILE/],
       [other.certificate.toString(), /: its certificate was not issued by the authority in --ca$/],
     ] as const) {
-      const doubting = new ControlClient({ urls: [url], token: null, ca, say: () => {} })
+      const doubting = new ControlClient({ urls: [url], token: null, ca, log: () => {} })
       closers.push(async () => doubting.close())
       await expect(doubting.call(READ)).rejects.toThrow(reason)
     }

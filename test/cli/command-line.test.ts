@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { groupsOf, loadCommands, type CommandTree } from '#cli/parse/command-tree.ts'
+import { describeGroups, loadCommands, type CommandTree } from '#cli/parse/command-tree.ts'
 import { completeWords } from '#cli/parse/complete.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import { parseArguments } from '#cli/parse/parser.ts'
@@ -7,7 +7,7 @@ import { KIND_NAMES } from '#shared/definitions/kinds.ts'
 import { raftway } from './terminal.ts'
 
 const commands = await loadCommands(undefined)
-const tree: CommandTree = { commands, groups: groupsOf(commands), version: '9.9.9' }
+const tree: CommandTree = { commands, groups: describeGroups(commands), version: '9.9.9' }
 
 async function parse(
   line: string,

@@ -92,7 +92,7 @@ test.for([
 ])('clocks that are ahead by %j ms', async ([offsets = [], expected], context) => {
   const cluster = clusterForTest(context)
   await cluster.found(1)
-  const client = new ControlClient({ urls: [cluster.url(0)], token: null, ca: null, say() {} })
+  const client = new ControlClient({ urls: [cluster.url(0)], token: null, ca: null, log() {} })
   const found = await examine(client).finally(() => client.close())
   expect(found.members).toMatchObject([{ clockAheadMs: 0 }])
   const members = offsets.flatMap((ms, at) =>

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { sealKeyOf } from '#shared/definitions/secrets/seal.ts'
+import { deriveSealKey } from '#shared/definitions/secrets/seal.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { CommandBench } from './command-bench.ts'
 import type { Ran } from './terminal.ts'
@@ -21,7 +21,7 @@ spec: { roles: [old] }
 let node: CommandBench
 let folder: string
 beforeAll(async () => {
-  node = await CommandBench.open([sealKeyOf(randomBytes(32))])
+  node = await CommandBench.open([deriveSealKey(randomBytes(32))])
 })
 afterAll(() => node.close())
 beforeEach(async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { exitCodeOf } from '#shared/command/exit-codes.ts'
+import { toExitCode } from '#shared/command/exit-codes.ts'
 import { ERROR_CODES, type ErrorCode } from '#shared/errors.ts'
 
 test.for([
@@ -20,21 +20,21 @@ test.for([
 ] as const satisfies readonly (readonly [ErrorCode, number])[])(
   '%s ends with %i',
   ([code, exit]) => {
-    expect(exitCodeOf({ code, status: ERROR_CODES[code].status })).toBe(exit)
+    expect(toExitCode({ code, status: ERROR_CODES[code].status })).toBe(exit)
   },
 )
 
 test('an unknown error code gets its exit code from the HTTP status', () => {
-  expect(exitCodeOf({ code: 'FORBIDDEN', status: 403 })).toBe(7)
-  expect(exitCodeOf({ code: 'NO_TOKEN', status: 401 })).toBe(7)
-  expect(exitCodeOf({ code: 'TEAPOT', status: 418 })).toBe(1)
-  expect(exitCodeOf({ code: 'UNREACHABLE', status: 0 })).toBe(6)
+  expect(toExitCode({ code: 'FORBIDDEN', status: 403 })).toBe(7)
+  expect(toExitCode({ code: 'NO_TOKEN', status: 401 })).toBe(7)
+  expect(toExitCode({ code: 'TEAPOT', status: 418 })).toBe(1)
+  expect(toExitCode({ code: 'UNREACHABLE', status: 0 })).toBe(6)
 })
 
 test('no error code exits with ok, usage or different', () => {
   const failures = [1, 4, 5, 6, 7, 8]
   const others = Object.entries(ERROR_CODES).filter(
-    ([code, { status }]) => !failures.includes(exitCodeOf({ code, status })),
+    ([code, { status }]) => !failures.includes(toExitCode({ code, status })),
   )
   expect(others).toEqual([])
 })

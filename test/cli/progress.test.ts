@@ -54,7 +54,7 @@ describe('on a terminal', () => {
       () => long,
       async () => {
         await stream.has(cut)
-        progress.say('news')
+        progress.log('news')
       },
       'now',
     )

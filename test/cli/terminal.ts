@@ -46,15 +46,15 @@ function keepingTerminal(around: Around = {}): {
       out.push(text)
       around.onOut?.(text)
     },
-    say: (message) => progress.say(message),
+    log: (message) => progress.log(message),
     progress,
     stdin: Readable.from(around.stdin === undefined ? [] : [Buffer.from(around.stdin)]),
-    askSecret: async () => typed.shift() ?? null,
+    promptSecret: async () => typed.shift() ?? null,
     env: around.env ?? {},
     cwd: around.cwd ?? process.cwd(),
     hasColour: false,
     openScreen: (onKey) => around.screen?.(onKey) ?? null,
-    takeStop: () => around.stop ?? new AbortController().signal,
+    captureStop: () => around.stop ?? new AbortController().signal,
     onHangUp: () => {},
   }
   return { terminal, out, said }

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
-import { sealKeyOf } from '#shared/definitions/secrets/seal.ts'
+import { deriveSealKey } from '#shared/definitions/secrets/seal.ts'
 import { SILENT } from '#shared/logger.ts'
 import { OWN_RELEASE } from '#shared/features.ts'
 
@@ -14,7 +14,7 @@ export const RELEASED_LEVEL: number = 0
 /** From 1 to the level of this build. */
 export const LEVELS = Array.from({ length: OWN_RELEASE.featureLevel }, (_, at) => at + 1)
 
-export const SEAL_KEYS = [sealKeyOf(Buffer.alloc(32, 'fixture'))]
+export const SEAL_KEYS = [deriveSealKey(Buffer.alloc(32, 'fixture'))]
 export const API_KEY = 'the-key-of-the-fixture-0123456789'
 
 /** What the fixtures contain. A request for `/hello` with API_KEY uses all of it. */

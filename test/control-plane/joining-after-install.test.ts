@@ -7,7 +7,7 @@ import { expect, test } from 'vitest'
 import { adminTokenHandlers } from '#cli/start/admin-token-file.ts'
 import { makeFoundingToken } from '#control-plane/founding-token.ts'
 import type { Alarm } from '#shared/alarms.ts'
-import { sealKeyOf } from '#shared/definitions/secrets/seal.ts'
+import { deriveSealKey } from '#shared/definitions/secrets/seal.ts'
 import { SILENT } from '#shared/logger.ts'
 import { until } from '../kit/until.ts'
 import type { Cluster } from '../nodes/cluster.ts'
@@ -23,7 +23,7 @@ function install(
 ): Promise<TestNode[]> {
   const start = async (name: string, at: number): Promise<TestNode> => {
     const node = await cluster.start(name, {
-      sealKeys: [sealKeyOf(Buffer.alloc(32, at))],
+      sealKeys: [deriveSealKey(Buffer.alloc(32, at))],
       ...options,
     })
     await until('the first token', () => node.state.access)
@@ -44,7 +44,7 @@ test.for(['off', 'on'] as const)(
     const cluster = clusterForTest(context)
     const nodes = await install(cluster, ['n1', 'n2', 'n3'], { tls })
     const joinToken = tls === 'on' ? await makeFoundingToken() : null
-    const sealKeys = [sealKeyOf(Buffer.alloc(32, 9))]
+    const sealKeys = [deriveSealKey(Buffer.alloc(32, 9))]
     const options = { join: nodes.map(({ peer }) => peer), expect: 3, joinToken, sealKeys }
     const tokenFile = ({ dataDir }: TestNode) => join(dataDir, 'admin.token')
     await Promise.all(nodes.map((node) => node.stop()))
@@ -170,7 +170,7 @@ test('a founder with another seal key forms the cluster once it has the right on
     expect: 2,
     joinToken: await makeFoundingToken(),
   }
-  const keys = (at: number) => ({ sealKeys: [sealKeyOf(Buffer.alloc(32, at))] })
+  const keys = (at: number) => ({ sealKeys: [deriveSealKey(Buffer.alloc(32, at))] })
   await Promise.all([
     first.start({ ...options, ...keys(1) }),
     second.start({ ...options, ...keys(2) }),

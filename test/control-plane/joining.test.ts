@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, test, type TestContext } from 'vitest'
 import { makeFoundingToken } from '#control-plane/founding-token.ts'
 import type { ServerOptions } from '#control-plane/main.ts'
-import { sealKeyOf } from '#shared/definitions/secrets/seal.ts'
+import { deriveSealKey } from '#shared/definitions/secrets/seal.ts'
 import { OWN_RELEASE } from '#shared/features.ts'
 import { call, type Reply } from '../conformance/api-client.ts'
 import { until } from '../kit/until.ts'
@@ -243,7 +243,7 @@ test.concurrent('a cluster without tokens accepts nodes with the same --auth, an
 })
 
 describe('a cluster that seals secrets', () => {
-  const [own, other] = [sealKeyOf(Buffer.alloc(32, 1)), sealKeyOf(Buffer.alloc(32, 2))]
+  const [own, other] = [deriveSealKey(Buffer.alloc(32, 1)), deriveSealKey(Buffer.alloc(32, 2))]
 
   test.concurrent('accepts a new node with the same seal key, and names both keys to a node with another one', async (context) => {
     const nodes = clusterForTest(context)
@@ -287,7 +287,7 @@ describe('founders', () => {
     const logs = await Promise.all(
       founders.map(async (node, at) => {
         const logger = new LineLogger()
-        const sealKeys = [sealKeyOf(Buffer.alloc(32, at))]
+        const sealKeys = [deriveSealKey(Buffer.alloc(32, at))]
         await node.start({ join, expect: 2, logger, sealKeys })
         return logger
       }),

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { startGateway } from '#gateway/main.ts'
-import { sealKeyOf } from '#shared/definitions/secrets/seal.ts'
+import { deriveSealKey } from '#shared/definitions/secrets/seal.ts'
 import { SILENT } from '#shared/logger.ts'
 import { COMPARED_PER_PAGE_MAX } from '#shared/protocols/comparison-protocol.ts'
 import { raftway, type Ran } from '../cli/terminal.ts'
@@ -29,7 +29,7 @@ function replyWith(body: string) {
 
 /** A node and a gateway. `save` keeps the state of the node, and `goBack` creates a new cluster from it. */
 async function startInstallation(way: (typeof WAYS)[number]) {
-  const sealKeys = [sealKeyOf(randomBytes(32))]
+  const sealKeys = [deriveSealKey(randomBytes(32))]
   const cluster = new Cluster(() => ({ sealKeys }))
   onTestFinished(() => cluster.close())
   await cluster.found(1)

@@ -6,7 +6,7 @@ export class TestDiskSpace implements FreeSpace {
   #room: SpaceLevel = 'plenty'
   readonly #listeners = new Set<(room: SpaceLevel) => void>()
 
-  look(): SpaceLevel {
+  level(): SpaceLevel {
     return this.#room
   }
 

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { groupsOf, loadCommands } from '#cli/parse/command-tree.ts'
+import { describeGroups, loadCommands } from '#cli/parse/command-tree.ts'
 import { parseArguments } from '#cli/parse/parser.ts'
 
 type Job = { readonly steps: readonly { readonly run?: string }[] }
@@ -17,7 +17,7 @@ test('the example pipeline validates, compares and applies with valid options', 
     .map((line) => line.trim().split(' '))
   expect(lines.map(([command]) => command)).toEqual(['validate', 'diff', 'apply', 'apply'])
   const commands = await loadCommands(undefined)
-  const tree = { commands, groups: groupsOf(commands), version: '' }
+  const tree = { commands, groups: describeGroups(commands), version: '' }
   for (const argv of lines)
     expect(await parseArguments({ argv, env: {} }, tree)).toMatchObject({ type: 'run' })
 })

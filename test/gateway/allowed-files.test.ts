@@ -37,7 +37,7 @@ test('a definition cannot name a file outside the allowed folders, also by `..` 
   const options = { name: 'gw1', dataDir: join(root, 'data'), workers: 1, ...ports }
   const network = { allowFiles: [join(root, 'open')] }
   const gateway = await startGateway(
-    { ...options, controlUrls: [], definitionsDir: join(root, 'apis.json'), network },
+    { ...options, controlUrls: [], definitionSource: join(root, 'apis.json'), network },
     SILENT,
   )
   onTestFinished(async () => {

@@ -628,7 +628,7 @@ test('a directory of definitions is enough', async () => {
   const a = await target('a')
   const definitions = temporaryFolder()
   await writeFile(join(definitions, 'a.json'), JSON.stringify(api('a', '/a', targets(a.url))))
-  const gateway = await start({ ...ONE_WORKER, controlUrls: [], definitionsDir: definitions })
+  const gateway = await start({ ...ONE_WORKER, controlUrls: [], definitionSource: definitions })
   expect((await ask(gateway, '/a')).status).toBe(200)
   expect(await statusOf(gateway)).toMatchObject({ source: 'definitions', routes: 1 })
   await writeFile(join(definitions, 'b.json'), JSON.stringify(api('b', '/b', targets(a.url))))

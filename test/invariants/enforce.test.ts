@@ -65,7 +65,7 @@ test.for(REFUSING)('%j changes nothing but the record', async ([plugins, code]) 
   expect(seen).toEqual((await run({})).seen)
   expect(await outcomes(bench, 1)).toEqual([`200 ${code}`])
   expect(bench.worker.allRecords()[0]?.code).toBeNull()
-  expect(bench.worker.events.take()).toBeNull()
+  expect(bench.worker.events.drain()).toBeNull()
   expect(bench.worker.slots[SLOT.overLimit]).toBe(0)
 })
 

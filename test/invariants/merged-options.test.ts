@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { DefaultsSpec } from '#shared/definitions/defaults.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import type { PluginsOrOff, PluginSet } from '#shared/plugins/schema.ts'
-import { matchRoute, pluginsOf, type RoutingTable } from '#shared/routing/table.ts'
+import { matchRoute, effectivePlugins, type RoutingTable } from '#shared/routing/table.ts'
 import { api, request, tableOf } from '../shared/routing/samples.ts'
 
 function defaults(spec: DefaultsSpec): Definition {
@@ -13,7 +13,7 @@ function defaults(spec: DefaultsSpec): Definition {
 function pluginsAt(table: RoutingTable, path: string): PluginSet | null {
   const route = matchRoute(table, request(path))
   if (route === null) throw new Error(`no route takes ${path}`)
-  return pluginsOf(table.defaults, route)
+  return effectivePlugins(table.defaults, route)
 }
 
 test.each<[string, PluginSet, PluginsOrOff, PluginsOrOff, object]>([

@@ -214,7 +214,7 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
     const { usage } = bench.worker
     // The cluster reports when the first use was.
     const first = { consumer: 'ada', quota: 'calls@shop', startMs: bench.nowMs, used: 1 }
-    usage.learn([first], usage.take(bench.nowMs)?.batch ?? 0)
+    usage.applyTotals([first], usage.collect(bench.nowMs)?.batch ?? 0)
     bench.nowMs += 59_999
     expect(await passing(bench, 1)).toBe(0)
     bench.nowMs += 1
@@ -229,7 +229,7 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
     const { head, status } = await bench.get(ADA)
     expect(status).toBe(429)
     expect(head).not.toMatch(/Retry-After|X-Quota-Reset/)
-    expect(bench.worker.usage.take(bench.nowMs)?.counts).toMatchObject([{ startMs: 0, used: 2 }])
+    expect(bench.worker.usage.collect(bench.nowMs)?.counts).toMatchObject([{ startMs: 0, used: 2 }])
   },
   'Tyk: over a quota, requests get 403 and still count': async () => {
     const bench = await pluginBench(
@@ -240,7 +240,7 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
     expect(await passing(bench, 4)).toBe(1)
     const { status, code } = await bench.get(ADA)
     expect([status, code]).toEqual([429, 'OVER_QUOTA'])
-    expect(bench.worker.usage.take(bench.nowMs)?.counts).toMatchObject([{ used: 1 }])
+    expect(bench.worker.usage.collect(bench.nowMs)?.counts).toMatchObject([{ used: 1 }])
   },
 }
 

@@ -17,7 +17,7 @@ import { referencedKeys } from '#shared/routing/groups/references.ts'
 import { compileTable } from '#shared/routing/table.ts'
 import { runToEnd } from '#shared/steps.ts'
 import { parseJsonInSteps } from '#shared/text/json-in-steps.ts'
-import { membersOf } from '#shared/text/json.ts'
+import { asObject } from '#shared/text/json.ts'
 
 type Schema = z.core.JSONSchema.JSONSchema
 type Change = (value: unknown) => unknown
@@ -65,10 +65,10 @@ function* fieldsOf(schema: Schema, given: unknown, path: string): Generator<Fiel
   for (const [name, part] of Object.entries(parts)) {
     // Each plugin has its own subject.
     if (name === 'plugins') continue
-    const own = items ? (value as unknown[])[0] : membersOf(value)[name]
+    const own = items ? (value as unknown[])[0] : asObject(value)[name]
     for (const field of fieldsOf(part as Schema, own, `${path}.${name}`)) {
       const build = (change: Change) =>
-        items ? [field.build(change)] : { ...membersOf(value), [name]: field.build(change) }
+        items ? [field.build(change)] : { ...asObject(value), [name]: field.build(change) }
       yield { path: field.path, build }
     }
   }

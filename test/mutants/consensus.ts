@@ -43,8 +43,8 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     name: 'vote-before-it-is-durable',
     fatal: 'a crash right after the response forgets the vote: two leaders',
     file: 'control-plane/raft/step.ts',
-    text: `raft.sendAfterPersist({ type: answer, from: id, to: from, term: message.term, reject: false })`,
-    replacement: `raft.send({ type: answer, from: id, to: from, term: message.term, reject: false })`,
+    text: `raft.sendAfterPersist({ type: response, from: id, to: from, term: message.term, reject: false })`,
+    replacement: `raft.send({ type: response, from: id, to: from, term: message.term, reject: false })`,
     suites: [PAPER, WEATHER],
   },
   {

@@ -5,7 +5,7 @@ import { readdir, readFile, rm } from 'node:fs/promises'
 import { get, type IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { kindOf } from '#shared/definitions/kinds.ts'
+import { parseKind } from '#shared/definitions/kinds.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { until } from '../kit/until.ts'
 import { startCluster } from './cluster.ts'
@@ -77,7 +77,7 @@ test('no snapshot, change, replay, call or file shows a gateway the definitions 
         name: 'marker-fleet',
         spec: { url: 'http://marker.test', events: ['leader-changed'], authorization },
       },
-    ].filter(({ kind }) => kindOf(kind)),
+    ].filter(({ kind }) => parseKind(kind)),
     { kind: 'Revocation', name: 'marker', spec: { token: 'marker' } },
   )
   await addToken(cluster, 'marker-token', { role: 'viewer' })

@@ -5,7 +5,7 @@ import { connect } from 'node:tls'
 import { once } from 'node:events'
 import { expect, onTestFinished, test } from 'vitest'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
-import { sealKeyOf } from '#shared/definitions/secrets/seal.ts'
+import { deriveSealKey } from '#shared/definitions/secrets/seal.ts'
 import { startHttp2Target } from '../gateway/support/http2-target.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { until } from '../kit/until.ts'
@@ -352,7 +352,7 @@ test("a team's staged Certificate does not stop the change of the seal key", asy
     await cluster.node(0).stop()
     await ready(await cluster.node(0).start({ auth: 'on', sealKeys }))
   }
-  const newKey = sealKeyOf(randomBytes(32))
+  const newKey = deriveSealKey(randomBytes(32))
   await restart([newKey, ...SEAL_KEYS])
   expect((await admin('POST /v1/reseal', {})).status).toBe(200)
   await restart([newKey])

@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { createInterface } from 'node:readline'
 import type { DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
-import { sealKeyOf } from '#shared/definitions/secrets/seal.ts'
+import { deriveSealKey } from '#shared/definitions/secrets/seal.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { until } from '../kit/until.ts'
 import { startCluster, type Cluster } from './cluster.ts'
@@ -12,7 +12,7 @@ import { ready, type NodeOptions, type TestNode } from './node.ts'
 import { Relay } from './relay.ts'
 
 /** The keys of every watched node. */
-export const SEAL_KEYS = [sealKeyOf(randomBytes(32))]
+export const SEAL_KEYS = [deriveSealKey(randomBytes(32))]
 
 /** A request of a gateway other than its watch, and the node's response. */
 export type Exchange = {

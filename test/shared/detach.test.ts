@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { encodeChange } from '#control-plane/api/watch/recent-changes.ts'
 import { makeEntry } from '#control-plane/raft/entry.ts'
 import { RetainedLog } from '#control-plane/storage/log/retained-log.ts'
-import { linesOf } from '#gateway/config/last-good/last-good-format.ts'
+import { splitLines } from '#gateway/config/last-good/last-good-format.ts'
 import { BoundedMap } from '#shared/bounded-map.ts'
 import { DecisionCache } from '#sdk/util/decision-cache.ts'
 import { detachBytes, detachText } from '#shared/detach.ts'
@@ -27,7 +27,7 @@ const KEEPERS: Readonly<Record<string, (at: number) => unknown>> = {
   },
   'a cached decision that quotes a header': (at) =>
     new DecisionCache((origin) => `Allow-Origin: ${origin}`).of(slice(at)),
-  'a line of a config': (at) => linesOf(Buffer.from(`${slice(at)}\n${parentText(at)}\n`))[0],
+  'a line of a config': (at) => splitLines(Buffer.from(`${slice(at)}\n${parentText(at)}\n`))[0],
   'the name of a definition': (at) =>
     nameOfText(`{"kind":"Api","name":"a-name-that-is-not-short","spec":{"a":"${parentText(at)}"}}`),
   'a change for watchers': (revision) => encodeChange({ revision, hash: 'h', changes: [] }),

@@ -8,7 +8,7 @@ import {
   type ForwardPort,
 } from '#control-plane/api/cluster/forward.ts'
 import { Authenticator, OPEN_ACCESS } from '#control-plane/api/authenticator.ts'
-import { problemOf } from '#control-plane/api/problem.ts'
+import { toProblem } from '#control-plane/api/problem.ts'
 import { readPoint, watchStart } from '#control-plane/api/definitions/reads.ts'
 import { WatchHub } from '#control-plane/api/watch/watch-hub.ts'
 import type { WatchSink } from '#control-plane/api/watch/watcher.ts'
@@ -95,7 +95,7 @@ export class NodeApi {
       const content = Buffer.isBuffer(body) ? body : Buffer.from(JSON.stringify(body))
       return { ...rest, body: content }
     } catch (error) {
-      const problem = problemOf(error)
+      const problem = toProblem(error)
       const { revision } = this.#plane.state
       return { status: problem.status, revision, body: Buffer.from(JSON.stringify(problem)) }
     }
@@ -117,7 +117,7 @@ export class NodeApi {
   ): Promise<void> {
     const { groups } = this.hub
     const wanted = await watchStart(this.#context, from)
-    const start = group === undefined ? wanted : await groups.startOf(group, wanted, hash)
+    const start = group === undefined ? wanted : await groups.resolveStart(group, wanted, hash)
     if (isGone()) return
     this.hub.assertRoom()
     this.hub.open(sink, start, {
@@ -219,7 +219,7 @@ export class NodeApi {
           const { operations, message } = JSON.parse(body.toString()) as WriteBody
           assert(caller.address === clientOf(message), 'a write is its client’s')
           const action = { type: 'operations', operations } as const
-          return { action, message, ifConfigRevision: null, answer: manyWritten }
+          return { action, message, ifConfigRevision: null, buildResponse: manyWritten }
         },
       },
     )

@@ -5,7 +5,7 @@ import type { RecordLocation } from '#control-plane/storage/log/log-record.ts'
 import { definitionKey, type DefinitionChange } from '#shared/changes.ts'
 import { readChange } from '#control-plane/base/stored-definition.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
-import { LEAST_LEVEL, levelOf } from '#shared/features.ts'
+import { LEAST_LEVEL, knownFeatureLevel } from '#shared/features.ts'
 import { sharedKeyIn } from './keys.ts'
 import type { Machine } from './machine.ts'
 import { Shadow, type SeenEntry, type SeenMark } from './shadow-log.ts'
@@ -256,7 +256,7 @@ export class Oracle {
     this.expectEqual(text, known, `state at index ${appliedIndex} of ${machine.name}`)
     if (!mark.isInForce) return
     const { featureLevel = LEAST_LEVEL } = mark
-    if (featureLevel > levelOf(machine))
+    if (featureLevel > knownFeatureLevel(machine))
       this.fail(`${machine.name} is given what its program does not know: level ${featureLevel}`)
     const from = this.#checkedTo.get(machine.id) ?? 0
     for (let index = Math.max(from, written.base.index) + 1; index <= appliedIndex; index++) {

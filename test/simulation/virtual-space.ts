@@ -9,7 +9,7 @@ export class VirtualSpace implements FreeSpace {
     return { plenty: 1_000_000, low: 1_000, none: 0 }[this.#room]
   }
 
-  look(): SpaceLevel {
+  level(): SpaceLevel {
     return this.#room
   }
 

@@ -177,11 +177,11 @@ export class VirtualTransport implements Transport {
     this.#members = wanted
     for (const guest of guests) {
       this.#guests.delete(guest.id)
-      if (this.#isHeard(guest.id)) this.learn(guest)
+      if (this.#isHeard(guest.id)) this.updateAddress(guest)
     }
   }
 
-  learn(address: NodeAddress): void {
+  updateAddress(address: NodeAddress): void {
     const { id, name, api, peer } = address
     const member = this.#members.get(id)
     if (member === undefined || peer === '') return
@@ -189,7 +189,7 @@ export class VirtualTransport implements Transport {
     else this.#learned.set(id, { id, name, api, peer })
   }
 
-  learned(id: NodeId): NodeAddress | null {
+  reportedAddress(id: NodeId): NodeAddress | null {
     return this.#learned.get(id) ?? null
   }
 
@@ -214,7 +214,7 @@ export class VirtualTransport implements Transport {
       this.#lives.set(from.id, from.life)
       if (isNew) this.#awaitEnd(from)
       if (!this.#members.has(from.id)) this.#guests.set(from.id, from)
-      else if (isNew) this.learn(from)
+      else if (isNew) this.updateAddress(from)
       deliver()
     })
   }
@@ -247,7 +247,7 @@ export class VirtualTransport implements Transport {
     this.#failures.set(id, failures)
     const speaker = this.#speakers.get(id)
     if (speaker !== undefined && failures > PEER_ATTEMPTS_BY_LOG && this.#isHeard(id))
-      this.learn(speaker)
+      this.updateAddress(speaker)
   }
 
   #addressOf(id: NodeId): NodeAddress | undefined {

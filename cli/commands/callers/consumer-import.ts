@@ -16,9 +16,9 @@ import { reportRollout, WRITE_OPTIONS, type WaitArguments } from '../../rollout.
 /** Rows of one Consumer import. @limit Command line */
 const IMPORT_ROWS_MAX = 1_000_000
 /** Maximum number of node issues that are printed individually. */
-const SAID_MAX = 1_000
+const PRINTED_ISSUES_MAX = 1_000
 /** Line numbers printed for each ignored field. */
-const LINES_SAID_MAX = 5
+const PRINTED_LINES_MAX = 5
 
 const FORMATS = new Map(SERVICES.findAll('consumerFormat').map((format) => [format.name, format]))
 const FORMAT_NOTES = [...FORMATS].map(([name, { describe }]) => `${name}: ${describe}`)
@@ -107,7 +107,7 @@ async function importRows(
   const { terminal } = context
   const isDry = args['dry-run'] === true
   const startMs = performance.now()
-  for (const line of leftOutText(args.leftOut, args.file)) terminal.say(line)
+  for (const line of leftOutText(args.leftOut, args.file)) terminal.log(line)
   const { keyFile } = args
   const { merged, made } = await terminal.progress.aside(
     () => 'reading the existing consumers',
@@ -139,12 +139,14 @@ async function importRows(
     keysMade: made.length,
     dryRun: isDry,
   }
-  for (const issue of sent.issues.slice(0, SAID_MAX)) {
+  for (const issue of sent.issues.slice(0, PRINTED_ISSUES_MAX)) {
     const { place, path, message } = placed(issue, args.file)
-    terminal.say([place, path, message].filter((part) => part !== '').join(': '))
+    terminal.log([place, path, message].filter((part) => part !== '').join(': '))
   }
-  if (sent.issues.length > SAID_MAX)
-    terminal.say(`… and ${sent.issues.length - SAID_MAX} more rows; -o json lists them all`)
+  if (sent.issues.length > PRINTED_ISSUES_MAX)
+    terminal.log(
+      `… and ${sent.issues.length - PRINTED_ISSUES_MAX} more rows; -o json lists them all`,
+    )
   if (args.output === 'json') {
     const leftOut = args.leftOut.length === 0 ? {} : { leftOut: args.leftOut }
     printJson(terminal, { ...report, issues: sent.issues, ...leftOut })
@@ -154,7 +156,7 @@ async function importRows(
     const refused = failed === 0 ? '' : `, ${failed} refused`
     terminal.out(`${rows.length} rows: ${counts}${refused}${isDry ? ' (dry run)' : ''}\n`)
   }
-  terminal.say(`in ${((performance.now() - startMs) / 1_000).toFixed(1)} s`)
+  terminal.log(`in ${((performance.now() - startMs) / 1_000).toFixed(1)} s`)
   const rollout = reportRollout(sent.answer?.rollout, terminal)
   return sent.issues.length > 0 ? EXIT.invalid : rollout
 }
@@ -163,7 +165,7 @@ async function importRows(
 function leftOutText(leftOut: readonly RowIssue[], file: string): readonly string[] {
   const byPath = Map.groupBy(leftOut, ({ path, message }) => `${path}: ${message}`)
   return [...byPath].map(([text, issues]) => {
-    const lines = issues.slice(0, LINES_SAID_MAX).map(({ line }) => line)
+    const lines = issues.slice(0, PRINTED_LINES_MAX).map(({ line }) => line)
     const more = issues.length - lines.length
     const users = counted(issues.length, 'user')
     const noun = lines.length === 1 ? 'line' : 'lines'

@@ -8,7 +8,7 @@ import {
   readEnd,
   readGroups,
   readPairs,
-  tellSecret,
+  printSecret,
 } from '../../consumers/options.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { printJson, printYaml } from '#shared/command/output.ts'
@@ -66,10 +66,10 @@ const CREATE = defineCommand({
       if (!hasKey) {
         return reportWrite(args, terminal, consumer, created)
       }
-      terminal.say(created)
+      terminal.log(created)
       const made = await writeAndWait(context, CONSUMERS.createKey, { params: { name } }, args)
       if (args.output === 'json') printJson(terminal, { consumer, ...made })
-      else tellSecret(terminal, made.secret ?? '', `key ${made.key?.name} of ${name}`)
+      else printSecret(terminal, made.secret ?? '', `key ${made.key?.name} of ${name}`)
       return reportRollout(made.rollout, terminal)
     })
   },
@@ -123,7 +123,7 @@ const LIST = defineCommand({
     if (args.output === 'json') printJson(terminal, found)
     else if (args.output === 'yaml') await printYaml(terminal, found.items)
     else if (found.items.length > 0) terminal.out(definitionTable('Consumer', found.items))
-    else terminal.say('there is no such consumer')
+    else terminal.log('there is no such consumer')
     return EXIT.ok
   },
 })

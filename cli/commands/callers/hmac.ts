@@ -1,6 +1,6 @@
 import { CONSUMERS } from '#shared/api/consumers.ts'
 import { defineCommand } from '#shared/command/command.ts'
-import { tellSecret } from '../../consumers/options.ts'
+import { printSecret } from '../../consumers/options.ts'
 import { printJson } from '#shared/command/output.ts'
 import { reportRollout, writeOnce, WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
 
@@ -25,7 +25,7 @@ const CREATE = defineCommand({
     const input = { params: { name: args.consumer }, body: { keyId: args['key-id'] } }
     const made = await writeOnce(args, terminal, CONSUMERS.createHmacSecret, input)
     if (args.output === 'json') printJson(terminal, made)
-    else tellSecret(terminal, made.secret ?? '', `secret for keyId ${made.hmac.keyId}`)
+    else printSecret(terminal, made.secret ?? '', `secret for keyId ${made.hmac.keyId}`)
     return reportRollout(made.rollout, terminal)
   },
 })
@@ -38,11 +38,11 @@ const REVOKE = defineCommand({
   options: WRITE_OPTIONS,
   run: async (args, terminal) => {
     const params = { name: args.consumer, keyId: args['key-id'] }
-    const answer = await writeOnce(args, terminal, CONSUMERS.revokeHmacSecret, { params })
+    const response = await writeOnce(args, terminal, CONSUMERS.revokeHmacSecret, { params })
     return reportWrite(
       args,
       terminal,
-      answer,
+      response,
       `secret ${args['key-id']} of ${args.consumer} revoked`,
     )
   },

@@ -2,7 +2,7 @@ import { type ApiKey, CONSUMERS } from '#shared/api/consumers.ts'
 import { CONTROL_OPTION, withClient } from '../../client-options.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { keyState, keyText } from '../../consumers/keys.ts'
-import { readEnd, readSeconds, tellSecret } from '../../consumers/options.ts'
+import { readEnd, readSeconds, printSecret } from '../../consumers/options.ts'
 import { findKeyUses } from '../../consumers/key-uses.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
@@ -40,13 +40,13 @@ const CREATE = defineCommand({
   },
   run: async (args, terminal) => {
     const apis = args.apis?.split(',').map((name) => name.trim())
-    const body = { name: args.name, ...(apis && { apis }), ...endOf(args) }
+    const body = { name: args.name, ...(apis && { apis }), ...parseExpiry(args) }
     const made = await writeOnce(args, terminal, CONSUMERS.createKey, {
       params: { name: args.consumer },
       body,
     })
     if (args.output === 'json') printJson(terminal, made)
-    else tellSecret(terminal, made.secret ?? '', `key ${made.key?.name} of ${args.consumer}`)
+    else printSecret(terminal, made.secret ?? '', `key ${made.key?.name} of ${args.consumer}`)
     return reportRollout(made.rollout, terminal)
   },
 })
@@ -71,15 +71,15 @@ const ROTATE = defineCommand({
   },
   run: async (args, terminal) => {
     const overlapSeconds = readSeconds('--overlap', args.overlap)
-    const body = { name: args.name, overlapSeconds, ...endOf(args) }
+    const body = { name: args.name, overlapSeconds, ...parseExpiry(args) }
     const made = await writeOnce(args, terminal, CONSUMERS.rotateKey, {
       params: { name: args.consumer, key: args.key },
       body,
     })
     if (args.output === 'json') printJson(terminal, made)
     else {
-      tellSecret(terminal, made.secret ?? '', `key ${made.key?.name} of ${args.consumer}`)
-      terminal.say(`key ${args.key} ends ${made.previous?.expiresAt ?? 'by itself'}`)
+      printSecret(terminal, made.secret ?? '', `key ${made.key?.name} of ${args.consumer}`)
+      terminal.log(`key ${args.key} ends ${made.previous?.expiresAt ?? 'by itself'}`)
     }
     return reportRollout(made.rollout, terminal)
   },
@@ -92,10 +92,10 @@ const REVOKE = defineCommand({
   positionals: KEY,
   options: WRITE_OPTIONS,
   run: async (args, terminal) => {
-    const answer = await writeOnce(args, terminal, CONSUMERS.revokeKey, {
+    const response = await writeOnce(args, terminal, CONSUMERS.revokeKey, {
       params: { name: args.consumer, key: args.key },
     })
-    return reportWrite(args, terminal, answer, `key ${args.key} of ${args.consumer} revoked`)
+    return reportWrite(args, terminal, response, `key ${args.key} of ${args.consumer} revoked`)
   },
 })
 
@@ -123,7 +123,7 @@ const LIST = defineCommand({
     }))
     if (args.output === 'json') printJson(terminal, { ...found, items })
     else if (items.length > 0) terminal.out(keyTable(items, Date.now(), uses))
-    else terminal.say(`${args.consumer} has no key`)
+    else terminal.log(`${args.consumer} has no key`)
     return EXIT.ok
   },
 })
@@ -160,7 +160,10 @@ export function keyTable(
   )
 }
 
-function endOf(args: { readonly ttl: string | undefined; readonly expires: string | undefined }): {
+function parseExpiry(args: {
+  readonly ttl: string | undefined
+  readonly expires: string | undefined
+}): {
   readonly ttlSeconds?: number
   readonly expiresAt?: string
 } {

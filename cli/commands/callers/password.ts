@@ -1,6 +1,6 @@
 import { PASSWORD_CHARS_MAX, CONSUMERS } from '#shared/api/consumers.ts'
 import { defineCommand, type Terminal } from '#shared/command/command.ts'
-import { tellSecret } from '../../consumers/options.ts'
+import { printSecret } from '../../consumers/options.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import { printJson } from '#shared/command/output.ts'
 import { reportRollout, writeOnce, WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
@@ -27,8 +27,8 @@ const SET = defineCommand({
     const input = { params: { name: consumer }, body: { username, ...given } }
     const made = await writeOnce(args, terminal, CONSUMERS.setPassword, input)
     if (args.output === 'json') printJson(terminal, made)
-    else if (made.password === undefined) terminal.say(`password of ${username} set`)
-    else tellSecret(terminal, made.password, `password of ${username}`)
+    else if (made.password === undefined) terminal.log(`password of ${username} set`)
+    else printSecret(terminal, made.password, `password of ${username}`)
     return reportRollout(made.rollout, terminal)
   },
 })
@@ -41,8 +41,8 @@ const REVOKE = defineCommand({
   options: WRITE_OPTIONS,
   run: async (args, terminal) => {
     const params = { name: args.consumer, username: args.username }
-    const answer = await writeOnce(args, terminal, CONSUMERS.revokePassword, { params })
-    return reportWrite(args, terminal, answer, `password of ${args.username} revoked`)
+    const response = await writeOnce(args, terminal, CONSUMERS.revokePassword, { params })
+    return reportWrite(args, terminal, response, `password of ${args.username} revoked`)
   },
 })
 
@@ -52,9 +52,9 @@ const REVOKE = defineCommand({
 export const PASSWORD_COMMANDS = [SET, REVOKE]
 
 async function readPassword(terminal: Terminal): Promise<string> {
-  const typed = await terminal.askSecret('Password: ')
+  const typed = await terminal.promptSecret('Password: ')
   if (typed !== null) {
-    if ((await terminal.askSecret('Again: ')) === typed) return typed
+    if ((await terminal.promptSecret('Again: ')) === typed) return typed
     throw new UsageError('the two passwords differ; nothing was changed')
   }
   let text = ''

@@ -13,7 +13,7 @@ import { onlyText, sourceText } from '../../consumers/words.ts'
 import { renderTable } from '../../render/table.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
-import { entitledOf, type Source } from '#shared/callers/entitlements.ts'
+import { mergeEntitlements, type Source } from '#shared/callers/entitlements.ts'
 
 /** `raftway usage`. */
 export const USAGE_COMMANDS = [
@@ -34,15 +34,15 @@ export const USAGE_COMMANDS = [
         const spec = consumerSpec(consumer)
         const plans = await readPlans(client, spec.plans ?? [])
         const used = await client.call(CONSUMERS.getUsage, { params: { name: args.consumer } })
-        return { found: spec, entitled: tellEntitled(spec, plans), used }
+        return { found: spec, entitled: summarizeEntitlements(spec, plans), used }
       })
       const enabled = found.enabled ?? true
       const expiresAt = found.expiresAt ?? null
       const { limits, silent, quotas } = used
       if (args.output === 'json') {
         const sourced = limits.map((limit) => ({ ...limit, from: sourceText(limit.from) }))
-        const told = { ...entitled, limits: sourced, silent, quotas }
-        printJson(terminal, { consumer: args.consumer, enabled, expiresAt, ...told })
+        const summary = { ...entitled, limits: sourced, silent, quotas }
+        printJson(terminal, { consumer: args.consumer, enabled, expiresAt, ...summary })
       } else {
         const state = enabled ? '' : ' (disabled)'
         terminal.out(`${args.consumer}${state}, expires ${expiresAt ?? 'never'}\n`)
@@ -94,7 +94,7 @@ async function readPlans(
   return plans
 }
 
-function plansText({ plans }: Told): string {
+function plansText({ plans }: EntitlementSummary): string {
   if (plans.length === 0) return '\nno plan\n'
   const rows = plans.map(({ name, priority, isMissing }) => [
     name,
@@ -104,7 +104,7 @@ function plansText({ plans }: Told): string {
   return `\n${renderTable(['PLAN', 'PRIORITY', 'STATE'], rows)}`
 }
 
-function accessText({ roles, access }: Told): string {
+function accessText({ roles, access }: EntitlementSummary): string {
   const rolesTable = renderTable(
     ['ROLE', 'FROM'],
     roles.map(({ role, from }) => [role, from]),
@@ -125,35 +125,38 @@ function accessText({ roles, access }: Told): string {
 }
 
 /** Adds the source: `consumer`, or `plan gold`. */
-type Sourced<T> = T & { readonly from: string }
+type WithSource<T> = T & { readonly from: string }
 
 /** Everything a Consumer may do, merged with its Plans, as `raftway usage` prints it. */
-export type Told = {
+export type EntitlementSummary = {
   /** In order of precedence. A plan with `isMissing` does not exist and grants nothing. */
   readonly plans: readonly {
     readonly name: string
     readonly priority: number
     readonly isMissing: boolean
   }[]
-  readonly roles: readonly Sourced<{ readonly role: string }>[]
+  readonly roles: readonly WithSource<{ readonly role: string }>[]
   /** Null: every API is allowed. */
-  readonly access: readonly Sourced<AccessRule>[] | null
+  readonly access: readonly WithSource<AccessRule>[] | null
 }
 
 /** Merges entitlements as gateways do, and names their sources. */
-export function tellEntitled(spec: ConsumerSpec, known: ReadonlyMap<string, PlanSpec>): Told {
-  const { plans, roles, access } = entitledOf(spec, known)
+export function summarizeEntitlements(
+  spec: ConsumerSpec,
+  known: ReadonlyMap<string, PlanSpec>,
+): EntitlementSummary {
+  const { plans, roles, access } = mergeEntitlements(spec, known)
   return {
     plans: plans.map(({ name, plan }) => ({
       name,
       priority: plan?.priority ?? 0,
       isMissing: plan === null,
     })),
-    roles: roles.map(({ role, from }) => ({ role, from: textOf(from) })),
-    access: access?.map(({ rule, from }) => ({ ...rule, from: textOf(from) })) ?? null,
+    roles: roles.map(({ role, from }) => ({ role, from: formatSource(from) })),
+    access: access?.map(({ rule, from }) => ({ ...rule, from: formatSource(from) })) ?? null,
   }
 }
 
-function textOf(from: Source): string {
+function formatSource(from: Source): string {
   return from.type === 'plan' ? `plan ${from.name}` : from.type
 }

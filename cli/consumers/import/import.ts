@@ -5,7 +5,7 @@ import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import type { ControlClient } from '../../client.ts'
 import { consumerSpec } from '../edit.ts'
 import type { KeyFile, MadeKey } from './key-file.ts'
-import { mergeRow, type Merged } from './merge.ts'
+import { mergeRow, type MergeResult } from './merge.ts'
 import type { Row, RowKey } from './rows.ts'
 import { WATCH_LINE_BYTES_MAX } from '#shared/limits.ts'
 import { splitLines } from '../../render/split-lines.ts'
@@ -15,7 +15,7 @@ const PREFIX_CHARS = 8
 
 /** The changes of an import, and the keys to create first. */
 export type ImportPlan = {
-  readonly merged: readonly { readonly row: Row; readonly merged: Merged }[]
+  readonly merged: readonly { readonly row: Row; readonly merged: MergeResult }[]
   readonly made: readonly MadeKey[]
 }
 

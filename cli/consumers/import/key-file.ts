@@ -44,14 +44,14 @@ export class KeyFile {
       const [consumer = '', name = '', key = '', createdAt = ''] = cells
       if (at === 0 && cells.join() !== HEAD.join())
         throw new UsageError(`--out ${path} is not a key file: specify a new file`)
-      if (at > 0) file.#keys.set(placeOf(consumer, name), { consumer, name, key, createdAt })
+      if (at > 0) file.#keys.set(formatLocation(consumer, name), { consumer, name, key, createdAt })
     }
     return file
   }
 
   /** Returns the key that was created for a Consumer under this name. */
   find(consumer: string, name: string): MadeKey | undefined {
-    return this.#keys.get(placeOf(consumer, name))
+    return this.#keys.get(formatLocation(consumer, name))
   }
 
   /** Adds keys. Resolves when they are on disk. */
@@ -72,10 +72,10 @@ export class KeyFile {
     } finally {
       await file.close()
     }
-    for (const key of keys) this.#keys.set(placeOf(key.consumer, key.name), key)
+    for (const key of keys) this.#keys.set(formatLocation(key.consumer, key.name), key)
   }
 }
 
-function placeOf(consumer: string, name: string): string {
+function formatLocation(consumer: string, name: string): string {
   return `${consumer}/${name}`
 }

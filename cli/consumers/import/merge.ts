@@ -5,7 +5,7 @@ import { consumerSpec } from '../edit.ts'
 import type { Row } from './rows.ts'
 
 /** The result of merging a row with the current Consumer. */
-export type Merged = {
+export type MergeResult = {
   readonly change: 'created' | 'changed' | 'unchanged'
   readonly labels: Readonly<Record<string, string>> | undefined
   readonly spec: ConsumerSpec
@@ -17,7 +17,7 @@ export type Merged = {
  * Merges a row into a Consumer. Fields in the row win, and all others stay. Credentials are added, or replace those
  * with the same name.
  */
-export function mergeRow(row: Row, standing: DefinitionResponse | undefined): Merged {
+export function mergeRow(row: Row, standing: DefinitionResponse | undefined): MergeResult {
   if (standing === undefined)
     return { change: 'created', labels: row.labels, spec: row.spec, ifRevision: 0 }
   const before = consumerSpec(standing)

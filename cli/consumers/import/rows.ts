@@ -11,7 +11,7 @@ import { isObject, tryParseJson } from '#shared/text/json.ts'
 /** Converts a JSON line in another gateway's format to the members of a row. */
 type RowConverter = (
   line: Readonly<Record<string, unknown>>,
-) => Omit<Given, 'line'> | { readonly issues: readonly Issue[] }
+) => Omit<RawRow, 'line'> | { readonly issues: readonly Issue[] }
 
 type RowFormat = 'csv' | 'ndjson' | RowConverter
 
@@ -44,7 +44,7 @@ export type ReadRows = {
 }
 
 /** An unchecked row: its members by name. */
-type Given = {
+type RawRow = {
   readonly line: number
   readonly members: Readonly<Record<string, unknown>>
   readonly leftOut?: readonly Issue[]
@@ -80,7 +80,7 @@ export function readRows(text: string, format: RowFormat, keys: KeyForm): ReadRo
   const lines = new Map<string, number>()
   const given = format === 'csv' ? csvRows(text, issues) : jsonRows(text, format, issues)
   for (const each of given) {
-    const row = rowOf(each, keys, issues)
+    const row = parseRow(each, keys, issues)
     if (row === null) continue
     for (const { path, message } of each.leftOut ?? []) {
       // A key that will be generated is not missing.
@@ -99,7 +99,7 @@ export function readRows(text: string, format: RowFormat, keys: KeyForm): ReadRo
   return { rows, issues, leftOut }
 }
 
-function* csvRows(text: string, issues: RowIssue[]): Generator<Given> {
+function* csvRows(text: string, issues: RowIssue[]): Generator<RawRow> {
   let head: readonly string[] | null = null
   for (const { line, cells } of csvRecords(text)) {
     if (head === null) {
@@ -125,7 +125,7 @@ function* csvRows(text: string, issues: RowIssue[]): Generator<Given> {
   }
 }
 
-function* jsonRows(text: string, format: RowFormat, issues: RowIssue[]): Generator<Given> {
+function* jsonRows(text: string, format: RowFormat, issues: RowIssue[]): Generator<RawRow> {
   for (const [at, content] of text.split('\n').entries()) {
     const line = at + 1
     if (content.trim() === '') continue
@@ -145,7 +145,7 @@ function jsonObject(text: string): Readonly<Record<string, unknown>> | null {
   return isObject(value) ? value : null
 }
 
-function rowOf({ line, members }: Given, keys: KeyForm, issues: RowIssue[]): Row | null {
+function parseRow({ line, members }: RawRow, keys: KeyForm, issues: RowIssue[]): Row | null {
   const before = issues.length
   const issue = (path: string, message: string): void => void issues.push({ line, path, message })
   for (const member of Object.keys(members)) {
@@ -153,12 +153,12 @@ function rowOf({ line, members }: Given, keys: KeyForm, issues: RowIssue[]): Row
     issue(member, unknownField(member, MEMBERS))
   }
   const { name, key } = members
-  const credentials = credentialsOf(members, keys, issue)
+  const credentials = buildCredentials(members, keys, issue)
   const input = {
     kind: members['kind'] ?? 'Consumer',
     name,
     ...optional('labels', together(members, 'label', members['labels'])),
-    spec: { ...specOf(members), ...optional('credentials', credentials) },
+    spec: { ...buildSpec(members), ...optional('credentials', credentials) },
   }
   if (issues.length > before) return null
   const parsed = parseDefinition(input)
@@ -187,16 +187,16 @@ function rowOf({ line, members }: Given, keys: KeyForm, issues: RowIssue[]): Row
 }
 
 /** Returns the spec of a row, or builds it from the row's members. */
-function specOf(members: Given['members']): Readonly<Record<string, unknown>> {
+function buildSpec(members: RawRow['members']): Readonly<Record<string, unknown>> {
   const { spec, plans, roles, groups, enabled, emailVerified, expiresAt, description } = members
   const given = spec !== null && typeof spec === 'object' ? (spec as Record<string, unknown>) : {}
   return {
     ...given,
-    ...optional('plans', listOf(plans)),
-    ...optional('roles', listOf(roles)),
-    ...optional('groups', listOf(groups)),
-    ...optional('enabled', booleanOf(enabled)),
-    ...optional('emailVerified', booleanOf(emailVerified)),
+    ...optional('plans', parseList(plans)),
+    ...optional('roles', parseList(roles)),
+    ...optional('groups', parseList(groups)),
+    ...optional('enabled', parseBoolean(enabled)),
+    ...optional('emailVerified', parseBoolean(emailVerified)),
     ...optional('expiresAt', expiresAt),
     ...optional('description', description),
     ...optional(
@@ -206,12 +206,12 @@ function specOf(members: Given['members']): Readonly<Record<string, unknown>> {
   }
 }
 
-type SayIssue = (path: string, message: string) => void
+type ReportIssue = (path: string, message: string) => void
 
-function credentialsOf(
-  members: Given['members'],
+function buildCredentials(
+  members: RawRow['members'],
   keys: KeyForm,
-  issue: SayIssue,
+  issue: ReportIssue,
 ): Readonly<Record<string, unknown>> | undefined {
   const { key, keyName = KEY_NAME, keyCreatedAt, username, passwordHash, spec } = members
   const given =
@@ -231,7 +231,7 @@ function credentialsOf(
   return Object.keys(made).length === 0 ? undefined : made
 }
 
-function storedKey(key: unknown, keys: KeyForm, issue: SayIssue): object {
+function storedKey(key: unknown, keys: KeyForm, issue: ReportIssue): object {
   if (keys === 'generate') issue('key', 'must be omitted when keys are generated')
   if (keys === 'hashed') {
     if (typeof key !== 'string' || !/^[0-9a-f]{64}$/.test(key))
@@ -251,11 +251,11 @@ export function hashedKey(key: string): { readonly hash: string; readonly lastFo
   return key.length < LAST_FOUR_CHARS_MIN ? { hash } : { hash, lastFour: key.slice(-4) }
 }
 
-function booleanOf(value: unknown): unknown {
+function parseBoolean(value: unknown): unknown {
   return value === 'true' ? true : value === 'false' ? false : value
 }
 
-function listOf(value: unknown): unknown {
+function parseList(value: unknown): unknown {
   if (typeof value !== 'string') return value
   return value
     .split(';')
@@ -264,7 +264,7 @@ function listOf(value: unknown): unknown {
 }
 
 /** Combines an object with single members such as `label.team`. */
-function together(members: Given['members'], prefix: string, whole: unknown): unknown {
+function together(members: RawRow['members'], prefix: string, whole: unknown): unknown {
   const single = Object.entries(members).flatMap(([member, value]): [string, unknown][] => {
     const [, found, below = ''] = DOTTED.exec(member) ?? []
     return found === prefix ? [[below, value]] : []

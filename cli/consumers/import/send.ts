@@ -4,7 +4,7 @@ import type { ControlClient } from '../../client.ts'
 import type { Terminal } from '#shared/command/command.ts'
 import { ApiProblem } from '#shared/command/failures.ts'
 import { writeAndWait, type WaitArguments } from '../../rollout.ts'
-import type { Merged } from './merge.ts'
+import type { MergeResult } from './merge.ts'
 import type { Row, RowIssue } from './rows.ts'
 
 /** Consumers in one transaction of an import, and roughly their bytes. */
@@ -14,12 +14,12 @@ const IMPORT_BATCH_BYTES = 4 * 1024 * 1024
 const IMPORT_BATCHES_AT_ONCE = 2
 
 /** A row to be written. */
-export type Write = { readonly row: Row; readonly merged: Merged }
+export type Write = { readonly row: Row; readonly merged: MergeResult }
 
 /** One transaction. */
 type Batch = { readonly writes: readonly Write[]; readonly operations: readonly object[] }
 
-export type Sent = {
+export type SendResult = {
   readonly issues: readonly RowIssue[]
   readonly written: readonly Write[]
   /** From the last transaction. */
@@ -43,8 +43,8 @@ export async function sendRows(
   context: { readonly client: ControlClient; readonly terminal: Terminal },
   writes: readonly Write[],
   options: SendOptions,
-): Promise<Sent> {
-  const batches = batchesOf(writes)
+): Promise<SendResult> {
+  const batches = splitIntoBatches(writes)
   const last = batches.pop()
   const issues: RowIssue[] = []
   const written: Write[] = []
@@ -61,16 +61,16 @@ export async function sendRows(
     for (const batch of queue) await carryOut(batch, withoutWait)
   }
   await Promise.all(Array.from({ length: IMPORT_BATCHES_AT_ONCE }, lane))
-  const answer = last === undefined ? null : await carryOut(last, options.args)
-  return { issues: issues.toSorted((a, b) => a.line - b.line), written, answer }
+  const response = last === undefined ? null : await carryOut(last, options.args)
+  return { issues: issues.toSorted((a, b) => a.line - b.line), written, answer: response }
 }
 
-function batchesOf(writes: readonly Write[]): Batch[] {
+function splitIntoBatches(writes: readonly Write[]): Batch[] {
   const batches: Batch[] = []
   let current: { writes: Write[]; operations: object[] } = { writes: [], operations: [] }
   let bytes = 0
   for (const write of writes) {
-    const operation = operationOf(write)
+    const operation = toOperation(write)
     const size = JSON.stringify(operation).length
     const isFull =
       current.writes.length >= IMPORT_BATCH_ROWS ||
@@ -88,7 +88,7 @@ function batchesOf(writes: readonly Write[]): Batch[] {
   return batches
 }
 
-function operationOf({ row, merged }: Write): object {
+function toOperation({ row, merged }: Write): object {
   const { labels, spec, ifRevision } = merged
   const { name } = row
   return {
@@ -106,12 +106,12 @@ async function sendBatch(
   context: { readonly client: ControlClient; readonly terminal: Terminal },
   batch: Batch,
   options: SendOptions,
-): Promise<Sent> {
+): Promise<SendResult> {
   const issues: RowIssue[] = []
   let { writes, operations } = batch
   while (writes.length > 0) {
     try {
-      const answer = await writeAndWait(
+      const response = await writeAndWait(
         context,
         CONFIG.transact,
         {
@@ -120,7 +120,7 @@ async function sendBatch(
         },
         options.args,
       )
-      return { issues, written: writes, answer }
+      return { issues, written: writes, answer: response }
     } catch (error) {
       const refused = refusedRows(error)
       if (refused.size === 0) throw error
@@ -145,8 +145,10 @@ function refusedRows(
   for (const { path, message } of error.issues) {
     const [, number, below = ''] = /^operations\.(\d+)(?:\.(.*))?$/.exec(path) ?? []
     if (number === undefined || refused.has(Number(number))) continue
-    const said = isConflict ? `${message}: it was changed concurrently, import it again` : message
-    refused.set(Number(number), { path: below, message: said })
+    const reported = isConflict
+      ? `${message}: it was changed concurrently, import it again`
+      : message
+    refused.set(Number(number), { path: below, message: reported })
   }
   return refused
 }

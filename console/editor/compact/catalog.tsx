@@ -4,12 +4,12 @@ import { Dialog } from '../../components/dialog.tsx'
 import { TextField } from '../../components/field.tsx'
 import { useForm } from '../form/form-context.ts'
 import { withCode } from '../form/with-code.tsx'
-import { formsOf, type Schema, type Schemas } from '../schema/schema.ts'
+import { listAlternatives, type Schema, type Schemas } from '../schema/schema.ts'
 import { usePlugins } from '../../shell/plugins.ts'
 
 /** The group that a plugin declares, and the first sentence of its summary. */
 export function aboutPlugin(schemas: Schemas, schema: Schema) {
-  const [form] = formsOf(schemas, schema)
+  const [form] = listAlternatives(schemas, schema)
   return {
     group: form?.['x-group'] ?? 'Other',
     summary: form?.description?.replace(/\. .*/s, '.') ?? '',

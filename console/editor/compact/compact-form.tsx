@@ -1,10 +1,10 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import { membersOf, type JsonObject } from '#shared/text/json.ts'
+import { asObject, type JsonObject } from '#shared/text/json.ts'
 import { FormProvider, useForm } from '../form/form-context.ts'
 import { AddDialog } from '../form/value-input.tsx'
 import { withCode } from '../form/with-code.tsx'
-import { formsOf, valueAt, type Path, type Schema } from '../schema/schema.ts'
+import { listAlternatives, valueAt, type Path, type Schema } from '../schema/schema.ts'
 import { firstValue } from '../schema/shape.ts'
 import type { Edit } from '../text/edit-text.ts'
 
@@ -44,8 +44,9 @@ export function CompactForm(props: CompactFormProps) {
   const { schemas, edit, Value } = useForm()
   /** Fields for which the user chose the generated form. */
   const [generated, setGenerated] = useState<readonly string[]>([])
-  const members = membersOf(value)
-  const { properties = {} } = formsOf(schemas, schema).find((form) => form.properties) ?? {}
+  const members = asObject(value)
+  const { properties = {} } =
+    listAlternatives(schemas, schema).find((form) => form.properties) ?? {}
   const fields = Object.entries(properties)
     .filter(([name]) => only?.includes(name) ?? true)
     .map(([name, each]) => ({ name, schema: each, isRequired: false }))

@@ -13,9 +13,9 @@ import {
   type Control,
   type ControlProps,
 } from './compact-form.tsx'
-import { unitOf, UNITS } from '../../components/durations.ts'
+import { selectUnit, UNITS } from '../../components/durations.ts'
 
-type Look = {
+type ControlAppearance = {
   readonly label: string
   /** What applies while the field is unset, or an example. */
   readonly placeholder?: string
@@ -24,7 +24,7 @@ type Look = {
   readonly isPartial?: boolean
 }
 
-type LabeledProps = Look & {
+type LabeledProps = ControlAppearance & {
   readonly path: Path
   readonly children: (input: InputAttributes) => ComponentChildren
 }
@@ -52,19 +52,19 @@ type InputProps = ControlProps & {
 /** A control with a label. It shows an unset field, and values that `fits` accepts. */
 export function control(
   name: string,
-  look: Look,
+  appearance: ControlAppearance,
   fits: (value: unknown) => boolean,
   Input: (props: InputProps) => ComponentChildren,
 ): Control {
   return {
     name,
-    isPartial: look.isPartial ?? false,
+    isPartial: appearance.isPartial ?? false,
     fits: (value) => value === undefined || fits(value),
     render: function Render(props) {
       const { edit } = useForm()
       const set = (value: unknown): void => edit({ path: props.path, value })
       return (
-        <Labeled {...look} path={props.path}>
+        <Labeled {...appearance} path={props.path}>
           {(input) => <Input {...props} {...{ input, set }} />}
         </Labeled>
       )
@@ -77,13 +77,13 @@ const isLine = (value: unknown): value is string =>
 const isNumber = (value: unknown): value is number => typeof value === 'number'
 
 /** One line of text. */
-export function text(name: string, look: Look): Control {
-  return control(name, look, isLine, ({ input, value, set }) => (
+export function text(name: string, appearance: ControlAppearance): Control {
+  return control(name, appearance, isLine, ({ input, value, set }) => (
     <input
       {...input}
       type="text"
       value={isLine(value) ? value : ''}
-      placeholder={look.placeholder}
+      placeholder={appearance.placeholder}
       autocomplete="off"
       spellcheck={false}
       onInput={({ currentTarget }) => set(currentTarget.value || undefined)}
@@ -92,20 +92,24 @@ export function text(name: string, look: Look): Control {
 }
 
 /** A number. */
-export function number(name: string, look: Look): Control {
-  return control(name, { size: 'small', ...look }, isNumber, ({ input, value, set }) => (
-    <Amount {...{ input, set }} value={isNumber(value) ? value : undefined} look={look} />
+export function number(name: string, appearance: ControlAppearance): Control {
+  return control(name, { size: 'small', ...appearance }, isNumber, ({ input, value, set }) => (
+    <Amount
+      {...{ input, set }}
+      value={isNumber(value) ? value : undefined}
+      appearance={appearance}
+    />
   ))
 }
 
 type AmountProps = Pick<InputProps, 'input'> & {
-  readonly look: Look
+  readonly appearance: ControlAppearance
   readonly value: number | undefined
   readonly set: (value: number | undefined) => void
 }
 
 /** Keeps what was typed, such as `1.0`, as long as it is the same number. */
-function Amount({ input, look, value, set }: AmountProps) {
+function Amount({ input, appearance, value, set }: AmountProps) {
   const [typed, setTyped] = useState('')
   return (
     <input
@@ -113,28 +117,28 @@ function Amount({ input, look, value, set }: AmountProps) {
       type="number"
       min={0}
       step="any"
-      value={numberOf(typed) === value ? typed : (value ?? '')}
-      placeholder={look.placeholder}
+      value={parseNumber(typed) === value ? typed : (value ?? '')}
+      placeholder={appearance.placeholder}
       onInput={({ currentTarget }) => {
         setTyped(currentTarget.value)
-        set(numberOf(currentTarget.value))
+        set(parseNumber(currentTarget.value))
       }}
     />
   )
 }
 
-function numberOf(typed: string): number | undefined {
+function parseNumber(typed: string): number | undefined {
   return typed === '' ? undefined : Number(typed)
 }
 
 /** An amount with a unit of time. The name of the field tells whether it is stored in seconds or milliseconds. */
-export function duration(name: string, look: Look): Control {
+export function duration(name: string, appearance: ControlAppearance): Control {
   const storedMs = name.endsWith('Seconds') ? 1_000 : 1
-  return control(name, look, isNumber, function Duration({ input, value, set }) {
+  return control(name, appearance, isNumber, function Duration({ input, value, set }) {
     const ms = isNumber(value) ? value * storedMs : undefined
     // The chosen unit applies only to the value that it was chosen for.
     const [chosen, setChosen] = useState<{ value: unknown; unit: number } | null>(null)
-    const unitMs = chosen !== null && chosen.value === value ? chosen.unit : unitOf(ms ?? 0)[1]
+    const unitMs = chosen !== null && chosen.value === value ? chosen.unit : selectUnit(ms ?? 0)[1]
     const amount = ms === undefined ? undefined : ms / unitMs
     const change = (next: number | undefined, unit: number): void => {
       const stored = next === undefined ? undefined : Math.round(next * unit) / storedMs
@@ -143,9 +147,9 @@ export function duration(name: string, look: Look): Control {
     }
     return (
       <div class="duration">
-        <Amount {...{ input, look }} value={amount} set={(next) => change(next, unitMs)} />
+        <Amount {...{ input, appearance }} value={amount} set={(next) => change(next, unitMs)} />
         <select
-          aria-label={`Unit of ${look.label}`}
+          aria-label={`Unit of ${appearance.label}`}
           value={unitMs}
           onChange={({ currentTarget }) => change(amount, Number(currentTarget.value))}
         >
@@ -163,13 +167,13 @@ export function duration(name: string, look: Look): Control {
 /** One of a few values, with their titles. The first is the default, unless the field is required. */
 export function choice(
   name: string,
-  look: Look & { readonly isRequired?: boolean },
+  appearance: ControlAppearance & { readonly isRequired?: boolean },
   titles: Readonly<Record<string, string>>,
 ): Control {
   const [first = ''] = Object.keys(titles)
   const fits = (value: unknown): value is string => isLine(value) && Object.hasOwn(titles, value)
-  const unset = look.isRequired === true ? '' : first
-  return control(name, look, fits, ({ input, value, set }) => (
+  const unset = appearance.isRequired === true ? '' : first
+  return control(name, appearance, fits, ({ input, value, set }) => (
     <select
       {...input}
       value={fits(value) ? value : unset}
@@ -190,12 +194,12 @@ const isLines = (value: unknown): value is readonly string[] =>
   Array.isArray(value) && value.every((each) => isLine(each) && each === each.trim())
 
 /** A list of texts, one per line. */
-export function lines(name: string, look: Look): Control {
-  return control(name, { size: 'large', ...look }, isLines, ({ input, path, value }) => (
+export function lines(name: string, appearance: ControlAppearance): Control {
+  return control(name, { size: 'large', ...appearance }, isLines, ({ input, path, value }) => (
     <Lines
       {...{ input, path }}
-      label={look.label}
-      placeholder={look.placeholder ?? ''}
+      label={appearance.label}
+      placeholder={appearance.placeholder ?? ''}
       elements={isLines(value) ? value : []}
       isRemovedEmpty
     />

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { canonicalJson } from '#shared/text/canonical-json.ts'
-import { isObject, membersOf } from '#shared/text/json.ts'
+import { isObject, asObject } from '#shared/text/json.ts'
 import { useForm } from '../form/form-context.ts'
 import { OtherIssues, type Control, type ControlProps } from './compact-form.tsx'
 import { AddButton, RemoveButton } from './controls.tsx'
@@ -36,11 +36,11 @@ function isRules(value: unknown): boolean {
   )
 }
 
-function rulesOf(edits: unknown): readonly Rule[] {
-  return Object.entries(membersOf(edits)).flatMap(([action, headers]) =>
+function toRules(edits: unknown): readonly Rule[] {
+  return Object.entries(asObject(edits)).flatMap(([action, headers]) =>
     Array.isArray(headers)
       ? headers.map((name) => ({ action, name: String(name), value: '' }))
-      : Object.entries(membersOf(headers)).map(([name, value]) => ({
+      : Object.entries(asObject(headers)).map(([name, value]) => ({
           action,
           name,
           value: String(value),
@@ -49,7 +49,7 @@ function rulesOf(edits: unknown): readonly Rule[] {
 }
 
 /** Omits rules without a name. Of two rules for the same header, the first counts. */
-function editsOf(rules: readonly Rule[]): object | undefined {
+function toEdits(rules: readonly Rule[]): object | undefined {
   const named = rules.filter((rule) => rule.name !== '' && !isRepeated(rule, rules))
   const entries = Object.keys(ACTIONS).flatMap((action) => {
     const own = named.filter((rule) => rule.action === action)
@@ -75,12 +75,12 @@ function HeaderRules({
 }: ControlProps & Readonly<Record<'title' | 'noun', string>>) {
   const { edit } = useForm()
   // Rows keep their position and may be incomplete, as long as they amount to the value.
-  const [typed, setTyped] = useState(() => rulesOf(value))
-  const [mine, stored] = [typed, rulesOf(value)].map((each) => canonicalJson(editsOf(each) ?? null))
-  const rules = mine === stored ? typed : rulesOf(value)
+  const [typed, setTyped] = useState(() => toRules(value))
+  const [mine, stored] = [typed, toRules(value)].map((each) => canonicalJson(toEdits(each) ?? null))
+  const rules = mine === stored ? typed : toRules(value)
   const change = (next: readonly Rule[]): void => {
     setTyped(next)
-    edit({ path, value: editsOf(next) })
+    edit({ path, value: toEdits(next) })
   }
   return (
     <div class="control-rows" role="group" aria-label={title}>

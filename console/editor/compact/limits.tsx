@@ -1,4 +1,4 @@
-import { membersOf } from '#shared/text/json.ts'
+import { asObject } from '#shared/text/json.ts'
 import type { Control } from './compact-form.tsx'
 import { choice, control, number, rows, text } from './controls.tsx'
 import { windowText } from '../../components/durations.ts'
@@ -106,7 +106,7 @@ function when(
 }
 
 function freeName(base: string, others: readonly unknown[]): string {
-  const taken = new Set(others.map((each) => membersOf(each)['name']))
+  const taken = new Set(others.map((each) => asObject(each)['name']))
   const names = Array.from({ length: others.length + 1 }, (_, at) =>
     at === 0 ? base : `${base}-${at + 1}`,
   )

@@ -1,10 +1,10 @@
 import type { PluginForm } from '#shared/plugins/form.ts'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { isObject, membersOf } from '#shared/text/json.ts'
+import { isObject, asObject } from '#shared/text/json.ts'
 import { useDefinitions } from '../../shell/definitions.ts'
 import { useForm } from '../form/form-context.ts'
 import { withCode } from '../form/with-code.tsx'
-import { formsOf, valueAt } from '../schema/schema.ts'
+import { listAlternatives, valueAt } from '../schema/schema.ts'
 import { firstValue } from '../schema/shape.ts'
 import { aboutPlugin, Catalog } from './catalog.tsx'
 import {
@@ -34,10 +34,10 @@ function Plugins({ path, schema, value }: ControlProps) {
   const { schemas, edit } = useForm()
   const [isAdding, setAdding] = useState(false)
   const [latest, setLatest] = useState<string | null>(null)
-  const { properties: all = {} } = formsOf(schemas, schema)[0] ?? {}
+  const { properties: all = {} } = listAlternatives(schemas, schema)[0] ?? {}
   const known = usePlugins()
   const find = (name: string) => known?.find((each) => each.name === name)
-  const own = membersOf(value)
+  const own = asObject(value)
   const added = Object.keys(all).filter((name) => own[name] !== undefined)
   const inherited = useInherited(path).filter(
     ({ name }) => own[name] === undefined || (own[name] !== false && find(name)?.isMerged),
@@ -104,10 +104,10 @@ function useInherited(path: ControlProps['path']) {
   const { root } = useForm()
   const [defaults] = useDefinitions<unknown>('Defaults').items
   if (valueAt(root, ['kind']) !== 'Api') return []
-  const ofApi = membersOf(path.includes('routes') ? valueAt(root, ['spec', 'plugins']) : {})
+  const ofApi = asObject(path.includes('routes') ? valueAt(root, ['spec', 'plugins']) : {})
   // Defaults do not apply to internal APIs.
   const isInternal = valueAt(root, ['spec', 'internal']) === true
-  const ofDefaults = membersOf(isInternal ? {} : valueAt(defaults, ['spec', 'plugins']))
+  const ofDefaults = asObject(isInternal ? {} : valueAt(defaults, ['spec', 'plugins']))
   return Object.entries({ ...ofDefaults, ...ofApi })
     .filter(([, options]) => options !== false)
     .map(([name, options]) => ({ name, options, from: name in ofApi ? 'the API' : 'Defaults' }))
@@ -128,7 +128,7 @@ function Plugin({
   const name = String(path.at(-1))
   const controls = isObject(value) && form ? createControls(form.fields) : undefined
   const about = value === false ? 'Disabled here.' : aboutPlugin(schemas, schema).summary
-  const options = formsOf(schemas, schema)[0] ?? schema
+  const options = listAlternatives(schemas, schema)[0] ?? schema
   return (
     <div ref={card} class="plugin" role="group" aria-label={name}>
       <div class="plugin-head">

@@ -1,6 +1,6 @@
 import { ChevronRight } from 'lucide-preact'
 import { useState } from 'preact/hooks'
-import { isObject, membersOf } from '#shared/text/json.ts'
+import { isObject, asObject } from '#shared/text/json.ts'
 import { hasIssueWithin, useForm } from '../form/form-context.ts'
 import { valueAt } from '../schema/schema.ts'
 import { CompactForm, OtherIssues, type Control, type ControlProps } from './compact-form.tsx'
@@ -111,14 +111,14 @@ function Route({ isOpen, onToggle, onRemove, ...props }: RouteProps) {
     query,
     upstream,
     split,
-  } = membersOf(props.value)
+  } = asObject(props.value)
   const label = `route ${Number(props.path.at(-1)) + 1}`
   const notes = [
     typeof match === 'string' && match !== 'prefix' ? [match] : [],
     (headers ?? query) === undefined ? [] : ['conditional'],
     upstream === undefined ? [] : ['own upstream'],
     split === undefined ? [] : ['split'],
-    Object.entries(membersOf(plugins)).map(([name, options]) =>
+    Object.entries(asObject(plugins)).map(([name, options]) =>
       [name, pluginText(options)].filter(Boolean).join(': '),
     ),
   ].flat()

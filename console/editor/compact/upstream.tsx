@@ -65,7 +65,7 @@ const INITIAL = {
 }
 type Destination = keyof typeof INITIAL
 
-function destinationOf(value: unknown): Destination {
+function parseDestination(value: unknown): Destination {
   if (typeof value === 'string') return 'shared'
   if (!isObject(value)) return 'none'
   return value['api'] === undefined ? 'targets' : 'api'
@@ -75,14 +75,14 @@ function destinationOf(value: unknown): Destination {
 export const UPSTREAM: Control = {
   name: 'upstream',
   fits: (value, { split }) =>
-    value === undefined ? split === undefined : destinationOf(value) !== 'none',
+    value === undefined ? split === undefined : parseDestination(value) !== 'none',
   render: Upstream,
 }
 
 function Upstream(props: ControlProps) {
   const { path, value } = props
   const { edit } = useForm()
-  const destination = destinationOf(value)
+  const destination = parseDestination(value)
   // Switching back restores the settings.
   const earlier = useRef<Partial<Record<string, unknown>>>({ ...INITIAL })
   const choose = (next: string): void => {

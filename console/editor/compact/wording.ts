@@ -1,11 +1,11 @@
-import { membersOf } from '#shared/text/json.ts'
+import { asObject } from '#shared/text/json.ts'
 import { durationText } from '../../components/durations.ts'
 import { limitText } from '../../consumers/limit-text.ts'
 
 /** The essence of a plugin's options in a few words. Empty if there is nothing short to say. */
 export function pluginText(options: unknown): string {
   if (options === false) return 'disabled'
-  const { limits, quotas, origins, networks, issuers, defaultSeconds } = membersOf(options)
+  const { limits, quotas, origins, networks, issuers, defaultSeconds } = asObject(options)
   const counted = limits ?? quotas
   if (Array.isArray(counted)) return counted.map((each) => limitText(Object(each))).join(', ')
   if (typeof defaultSeconds === 'number') return durationText(defaultSeconds * 1_000)

@@ -1,10 +1,10 @@
-import { formsOf, type Schema } from '../schema/schema.ts'
-import { shapeOf } from '../schema/shape.ts'
+import { listAlternatives, type Schema } from '../schema/schema.ts'
+import { classifyShape } from '../schema/shape.ts'
 import { hasSpecForm, SpecForm, type Section } from '../compact/spec-form.tsx'
 import { useForm } from './form-context.ts'
 import { ValueField } from './value-field.tsx'
 import { ValueInput } from './value-input.tsx'
-import { membersOf } from '#shared/text/json.ts'
+import { asObject } from '#shared/text/json.ts'
 
 export type DefinitionFormProps = {
   /** Schema of a whole definition. */
@@ -20,10 +20,10 @@ export type DefinitionFormProps = {
 export function DefinitionForm({ schema, value, isNew, section }: DefinitionFormProps) {
   const { schemas } = useForm()
   const { name, labels, spec } = schema.properties ?? {}
-  const members = membersOf(value)
-  const [form] = spec === undefined ? [] : formsOf(schemas, spec)
+  const members = asObject(value)
+  const [form] = spec === undefined ? [] : listAlternatives(schemas, spec)
   if (form === undefined || name === undefined || labels === undefined) return null
-  const isFixed = shapeOf(name).type === 'constant'
+  const isFixed = classifyShape(name).type === 'constant'
   const kind = String(schema.properties?.['kind']?.const)
   const specForm = (
     <SpecForm {...{ kind, section }} path={['spec']} schema={form} value={members['spec']} />

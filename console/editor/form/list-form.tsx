@@ -1,6 +1,6 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
-import { formsOf, type Path, type Schema, type Schemas } from '../schema/schema.ts'
-import { firstValue, shapeOf } from '../schema/shape.ts'
+import { listAlternatives, type Path, type Schema, type Schemas } from '../schema/schema.ts'
+import { firstValue, classifyShape } from '../schema/shape.ts'
 import { hasIssueWithin, useForm } from './form-context.ts'
 import type { InputProps } from './inputs.tsx'
 import { isObject } from '#shared/text/json.ts'
@@ -21,7 +21,9 @@ export function ListForm(props: ListFormProps) {
 
 /** Whether the elements of a list are plain texts, which one input can hold. */
 export function hasLines(schemas: Schemas, element: Schema): boolean {
-  return formsOf(schemas, element).every((form) => ['text', 'choice'].includes(shapeOf(form).type))
+  return listAlternatives(schemas, element).every((form) =>
+    ['text', 'choice'].includes(classifyShape(form).type),
+  )
 }
 
 type ElementsProps = ListFormProps & { readonly elements: readonly unknown[] }
@@ -42,14 +44,14 @@ export function Lines(props: LinesProps) {
   } = props
   const { edit } = useForm()
   const [text, setText] = useState(elements.join('\n'))
-  const isSame = linesOf(text).join('\n') === elements.join('\n')
+  const isSame = splitLines(text).join('\n') === elements.join('\n')
   // Before the next event, or it would replace what is typed meanwhile.
   useLayoutEffect(() => {
     if (!isSame) setText(elements.join('\n'))
   }, [isSame])
   const change = (next: string): void => {
     setText(next)
-    const lines = linesOf(next)
+    const lines = splitLines(next)
     edit({ path, value: lines.length === 0 && isRemovedEmpty ? undefined : lines })
   }
   return (
@@ -65,7 +67,7 @@ export function Lines(props: LinesProps) {
   )
 }
 
-function linesOf(text: string): readonly string[] {
+function splitLines(text: string): readonly string[] {
   return text
     .split('\n')
     .map((line) => line.trim())
@@ -117,7 +119,7 @@ function Part({ label, path, element, value, isOpen: isOpenAtFirst }: PartProps)
   return (
     <details open={isOpen} onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
       <summary>
-        <span class="part-title">{title}</span> <code>{summaryOf(value)}</code>
+        <span class="part-title">{title}</span> <code>{summarize(value)}</code>
         {isWrong ? <span class="badge bad">has an issue</span> : null}
       </summary>
       {isOpen ? (
@@ -151,7 +153,7 @@ function withArticle(noun: string): string {
 const SUMMARY_PARTS_MAX = 3
 
 /** The first plain values of a part: `/pets/ GET`. */
-function summaryOf(value: unknown): string {
+function summarize(value: unknown): string {
   if (!isObject(value)) return value === undefined ? '' : JSON.stringify(value)
   return Object.values(value)
     .flatMap((each) => (Array.isArray(each) ? (each as readonly unknown[]) : [each]))

@@ -1,12 +1,12 @@
 import type { ComponentChildren } from 'preact'
 import { useId } from 'preact/hooks'
-import { formsOf, type Path, type Schema, type Schemas } from '../schema/schema.ts'
+import { listAlternatives, type Path, type Schema, type Schemas } from '../schema/schema.ts'
 import {
-  alternativesOf,
+  listChoices,
   currentForm,
   firstValue,
   isStoredSecret,
-  shapeOf,
+  classifyShape,
 } from '../schema/shape.ts'
 import { RemoveButton } from '../compact/controls.tsx'
 import { TARGETS } from '../compact/upstream.tsx'
@@ -20,7 +20,7 @@ export function ValueField(props: ValueFieldProps) {
   const { label, path, schema, value, isRequired, staysShown = false, isUntitled = false } = props
   const { schemas, issues } = useForm()
   const id = useId()
-  const forms = formsOf(schemas, schema)
+  const forms = listAlternatives(schemas, schema)
   const form = currentForm(forms, value)
   if (form === null) return null
   // Streams, splits and mirrors have upstreams within the generated form.
@@ -65,7 +65,7 @@ export function ValueField(props: ValueFieldProps) {
 
 /** Whether a value has inputs of its own below it. */
 function isGroup(schemas: Schemas, form: Schema): boolean {
-  const shape = shapeOf(form)
+  const shape = classifyShape(form)
   if (shape.type === 'list') return !hasLines(schemas, shape.element)
   return shape.type === 'fields' || shape.type === 'map'
 }
@@ -152,7 +152,7 @@ type FormChoiceProps = {
 /** Chooses between several forms of a value, such as a name or a list of settings. */
 function FormChoice({ label, path, value, forms, form }: FormChoiceProps) {
   const { schemas, edit } = useForm()
-  const alternatives = alternativesOf(forms)
+  const alternatives = listChoices(forms)
   if (alternatives.length < 2) return null
   const current = alternatives.findIndex((each) => each.form === form)
   const choose = (at: number): void => {

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import { unreachable } from '#shared/assert.ts'
-import { firstValue, shapeOf, type FormField } from '../schema/shape.ts'
-import { formsOf, type Path, type Schema } from '../schema/schema.ts'
+import { firstValue, classifyShape, type FormField } from '../schema/shape.ts'
+import { listAlternatives, type Path, type Schema } from '../schema/schema.ts'
 import { Dialog } from '../../components/dialog.tsx'
 import { TextField } from '../../components/field.tsx'
 import {
@@ -15,12 +15,12 @@ import {
 import { ListForm } from './list-form.tsx'
 import { useForm } from './form-context.ts'
 import { withCode } from './with-code.tsx'
-import { membersOf } from '#shared/text/json.ts'
+import { asObject } from '#shared/text/json.ts'
 
 /** The input for a value, by its shape. */
 export function ValueInput(props: InputProps) {
   const { input, label, path, form, value } = props
-  const shape = shapeOf(form)
+  const shape = classifyShape(form)
   switch (shape.type) {
     case 'text':
       return <TextInput {...props} isLong={shape.isLong} />
@@ -56,7 +56,7 @@ type MapFormProps = {
 function MapForm({ label, path, member, value }: MapFormProps) {
   const { schemas, edit, Value } = useForm()
   const [name, setName] = useState('')
-  const members = membersOf(value)
+  const members = asObject(value)
   const isNew = name.trim() !== '' && members[name.trim()] === undefined
   const add = (): void => {
     if (!isNew) return
@@ -114,7 +114,7 @@ type FieldsFormProps = {
 function FieldsForm({ label, path, fields, value }: FieldsFormProps) {
   const { schemas, edit, Value } = useForm()
   const [isAdding, setAdding] = useState(false)
-  const members = membersOf(value)
+  const members = asObject(value)
   const order = fields.map(({ name }) => name)
   const always = ALWAYS[String(path.findLast((step) => typeof step === 'string'))] ?? []
   const isShown = ({ name, isRequired }: FormField): boolean =>
@@ -173,7 +173,7 @@ export function AddDialog({ title, fields, onAdd, onClose }: AddDialogProps) {
   const options = fields
     .map(({ name, schema }) => ({
       name,
-      about: schema.description ?? formsOf(schemas, schema)[0]?.description ?? '',
+      about: schema.description ?? listAlternatives(schemas, schema)[0]?.description ?? '',
     }))
     .filter(({ name, about }) =>
       words.every((word) => `${name} ${about}`.toLowerCase().includes(word)),

@@ -7,21 +7,21 @@ import { Dialog } from '../../components/dialog.tsx'
 import { Waiting } from '../../components/notice.tsx'
 import { useApi } from '../../shell/api.ts'
 import { mergeChanges, type Conflict } from '../merge.ts'
-import type { Stored } from './write.ts'
+import type { StoredDefinition } from './write.ts'
 
 export type ConflictDialogProps = {
   readonly kind: Kind
-  readonly stored: Stored | null
+  readonly stored: StoredDefinition | null
   readonly mine: Comparable
   /** `value` is the merged result; `stored` is the new base. */
-  readonly onMerged: (value: unknown, stored: Stored | null) => void
+  readonly onMerged: (value: unknown, stored: StoredDefinition | null) => void
   readonly onClose: () => void
 }
 
 /** Shows another user's concurrent changes next to yours, and merges them. */
 export function ConflictDialog({ kind, stored, mine, onMerged, onClose }: ConflictDialogProps) {
   const path = `v1/${KINDS[kind].plural}/${mine.name}`
-  const { data, error } = useApi<Stored>(path, { on: [kind] })
+  const { data, error } = useApi<StoredDefinition>(path, { on: [kind] })
   const isGone = error?.status === 404
   const history = useApi<History>(`v1/history?kind=${kind}&name=${mine.name}&limit=1`, {
     on: [kind],

@@ -9,10 +9,10 @@ import { Problem } from '../../components/notice.tsx'
 import { ApiError } from '../../shell/api.ts'
 import { Panels } from '../../shell/extensions.tsx'
 import { RolloutNotice } from './rollout-notice.tsx'
-import { saveDefinition, tryWrite, type Stored } from './write.ts'
+import { saveDefinition, tryWrite, type StoredDefinition } from './write.ts'
 
 export type ReviewDialogProps = {
-  readonly stored: Stored | null
+  readonly stored: StoredDefinition | null
   readonly value: Comparable
   /** New definitions that are created with it. */
   readonly others?: readonly Comparable[]

@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import { canonicalJson } from '#shared/text/canonical-json.ts'
 import { ApiError, type Issue } from '../../shell/api.ts'
-import { identityIssues, issuesOf, tryWrite } from './write.ts'
+import { identityIssues, extractIssues, tryWrite } from './write.ts'
 import type { Kind } from '#shared/definitions/kinds.ts'
 
 /** A pause in typing after which the node checks the definition, in milliseconds. */
@@ -52,6 +52,6 @@ export function useIssues(
 
 function stateAfter(error: unknown): CheckState {
   if (!(error instanceof ApiError)) throw error
-  const issues = issuesOf(error)
+  const issues = extractIssues(error)
   return issues.length > 0 ? { issues, error: null } : { issues, error }
 }

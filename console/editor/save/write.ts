@@ -3,10 +3,10 @@ import type { Kind } from '#shared/definitions/kinds.ts'
 import type { Comparable } from '#shared/text/comparable.ts'
 import { call, type ApiError, type Issue } from '../../shell/api.ts'
 import { announce } from '../../shell/live.ts'
-import { isObject, membersOf } from '#shared/text/json.ts'
+import { isObject, asObject } from '#shared/text/json.ts'
 
 /** A definition as the node has it. */
-export type Stored = Comparable & { readonly revision: number }
+export type StoredDefinition = Comparable & { readonly revision: number }
 
 export type WriteOptions = {
   /** Revision of the definition that was edited; 0 if it is new. Undefined: whatever is there is replaced. */
@@ -42,7 +42,7 @@ async function write(
   { ifRevision, message = '', others = [] }: WriteOptions,
 ): Promise<WrittenMany> {
   const operation = {
-    ...membersOf(value),
+    ...asObject(value),
     op: 'put',
     ...(ifRevision === undefined ? {} : { ifRevision }),
   }
@@ -52,7 +52,7 @@ async function write(
 }
 
 /** The call writes a list of one. Its issues are about the definition. */
-export function issuesOf(error: ApiError): readonly Issue[] {
+export function extractIssues(error: ApiError): readonly Issue[] {
   return error.issues.map(({ path, message }) => ({
     path: path.replace(/^operations\.0\.?/, ''),
     message,

@@ -4,8 +4,8 @@ import type { Edit } from '../text/edit-text.ts'
 import {
   formFor,
   formsAt,
-  formsOf,
-  memberOf,
+  listAlternatives,
+  findMemberSchema,
   valueAt,
   type Schema,
   type Schemas,
@@ -19,10 +19,10 @@ export function inDocumentedOrder(schemas: Schemas, definition: Comparable): Com
 
 function ordered(schemas: Schemas, schema: Schema, value: unknown): unknown {
   if (typeof value !== 'object') return value
-  const form = formFor(formsOf(schemas, schema), value)
+  const form = formFor(listAlternatives(schemas, schema), value)
   if (form === null) return value
   const inner = (step: string | number, member: unknown): unknown =>
-    ordered(schemas, memberOf(form, step) ?? {}, member)
+    ordered(schemas, findMemberSchema(form, step) ?? {}, member)
   if (Array.isArray(value)) return value.map((element, at) => inner(at, element))
   if (!isObject(value)) return value
   const known = Object.keys(form.properties ?? {}).filter((name) => Object.hasOwn(value, name))

@@ -37,11 +37,13 @@ function resolve(schemas: Schemas, schema: Schema): Schema {
 }
 
 /** The forms that a value may have, with references followed. Alternatives within alternatives are flat. */
-export function formsOf(schemas: Schemas, schema: Schema): readonly Schema[] {
+export function listAlternatives(schemas: Schemas, schema: Schema): readonly Schema[] {
   const resolved = resolve(schemas, schema)
   const { anyOf, ...beside } = resolved
   if (anyOf === undefined) return [resolved]
-  return anyOf.flatMap((form) => formsOf(schemas, form).map((each) => ({ ...beside, ...each })))
+  return anyOf.flatMap((form) =>
+    listAlternatives(schemas, form).map((each) => ({ ...beside, ...each })),
+  )
 }
 
 /** Returns the form that best matches a value: one of the same type that has most of its fields. */
@@ -62,12 +64,12 @@ function fit(form: Schema, value: unknown): number {
     return form.enum.includes(value) ? 3 : typeof value === 'string' ? 1 : 0
   if (form.type === undefined) return 1
   if (form.type === 'array') return Array.isArray(value) ? 2 : 0
-  if (form.type === 'object') return isObject(value) ? 2 + knownShare(form, value) : 0
+  if (form.type === 'object') return isObject(value) ? 2 + shareOfKnownFields(form, value) : 0
   if (form.type === 'number' || form.type === 'integer') return typeof value === 'number' ? 2 : 0
   return typeof value === form.type ? 2 : 0
 }
 
-function knownShare({ properties = {}, required = [] }: Schema, value: JsonObject): number {
+function shareOfKnownFields({ properties = {}, required = [] }: Schema, value: JsonObject): number {
   const names = Object.keys(value)
   const known = names.filter((name) => Object.hasOwn(properties, name)).length
   const missing = required.filter((name) => value[name] === undefined).length
@@ -83,14 +85,14 @@ export function formsAt(
   root: Schema,
   { path, value }: { readonly path: Path; readonly value: unknown },
 ): readonly Schema[] {
-  let forms = formsOf(schemas, root)
+  let forms = listAlternatives(schemas, root)
   let here = value
   for (const step of path) {
     const chosen = formFor(forms, here)
     const candidates = chosen === null ? forms : [chosen]
     forms = candidates.flatMap((form) => {
-      const inner = memberOf(form, step)
-      return inner === null ? [] : formsOf(schemas, inner)
+      const inner = findMemberSchema(form, step)
+      return inner === null ? [] : listAlternatives(schemas, inner)
     })
     here = memberValue(here, step)
   }
@@ -98,7 +100,7 @@ export function formsAt(
 }
 
 /** The schema of a field or element, or null if the form has none. */
-export function memberOf(form: Schema, step: string | number): Schema | null {
+export function findMemberSchema(form: Schema, step: string | number): Schema | null {
   if (typeof step === 'number') return form.items ?? null
   const { properties = {}, additionalProperties } = form
   if (Object.hasOwn(properties, step)) return properties[step] ?? null

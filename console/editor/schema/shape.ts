@@ -1,5 +1,5 @@
 import { unreachable } from '#shared/assert.ts'
-import { formFor, formsOf, type Schema, type Schemas } from './schema.ts'
+import { formFor, listAlternatives, type Schema, type Schemas } from './schema.ts'
 
 /** How a form shows a value. */
 export type Shape =
@@ -26,7 +26,7 @@ export type FormField = {
 const LINE_CHARS_MAX = 4_096
 
 /** Returns the shape of a schema without alternatives. */
-export function shapeOf(form: Schema): Shape {
+export function classifyShape(form: Schema): Shape {
   if (form.const !== undefined) return { type: 'constant', value: form.const }
   if (form.enum !== undefined) return { type: 'choice', values: form.enum.map(String) }
   switch (form.type) {
@@ -70,11 +70,11 @@ export type Alternative = { readonly title: string; readonly form: Schema }
 const STORED = ['sealed', 'redacted']
 
 /** The forms between which a user may choose, each with its own title. */
-export function alternativesOf(forms: readonly Schema[]): readonly Alternative[] {
+export function listChoices(forms: readonly Schema[]): readonly Alternative[] {
   const offered = forms.filter(({ required = [] }) => !STORED.includes(required[0] ?? ''))
   const seen = new Set<string>()
   return offered.flatMap((form) => {
-    const title = titleOf(form)
+    const title = formatTitle(form)
     // Strings with different patterns are presented as one choice.
     if (seen.has(title)) return []
     seen.add(title)
@@ -87,7 +87,7 @@ export function isStoredSecret(form: Schema | null): boolean {
   return STORED.includes(form?.required?.[0] ?? '')
 }
 
-function titleOf(form: Schema): string {
+function formatTitle(form: Schema): string {
   if (form.const !== undefined) return form.const === false ? 'off' : JSON.stringify(form.const)
   if (form.enum !== undefined) return 'one of a list'
   if (form.type === 'array') return 'several'
@@ -103,10 +103,10 @@ function titleOf(form: Schema): string {
 
 /** Returns an initial value for a new field: the schema's example, or the minimal valid value. Strings start empty. */
 export function firstValue(schemas: Schemas, schema: Schema): unknown {
-  const [form] = formsOf(schemas, schema)
+  const [form] = listAlternatives(schemas, schema)
   if (form === undefined) return null
   if (form.examples?.[0] !== undefined) return form.examples[0]
-  const shape = shapeOf(form)
+  const shape = classifyShape(form)
   switch (shape.type) {
     case 'constant':
       return shape.value

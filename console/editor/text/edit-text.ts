@@ -68,7 +68,7 @@ function collectEdits(
     edits.push({ path, value: after })
     return
   }
-  const [old, next] = [new Map(entriesOf(before)), new Map(entriesOf(after))]
+  const [old, next] = [new Map(listEntries(before)), new Map(listEntries(after))]
   for (const step of new Set([...old.keys(), ...next.keys()])) {
     const inner = { path: [...path, step], edits }
     if (next.has(step)) collectEdits(old.get(step), next.get(step), inner)
@@ -76,7 +76,7 @@ function collectEdits(
   }
 }
 
-function entriesOf(value: object): readonly (readonly [string | number, unknown])[] {
+function listEntries(value: object): readonly (readonly [string | number, unknown])[] {
   return Array.isArray(value) ? [...value.entries()] : Object.entries(value)
 }
 
@@ -161,17 +161,17 @@ function detach(document: Document, path: Path): void {
   for (let length = 0; length <= path.length; length++) {
     const way = path.slice(0, length)
     const node = document.getIn(way, true)
-    if (isAlias(node)) document.setIn(way, copyOf(document, node))
+    if (isAlias(node)) document.setIn(way, copyNode(document, node))
     else if (isNode(node) && 'anchor' in node && typeof node.anchor === 'string')
       anchors.add(node.anchor)
   }
   if (anchors.size === 0) return
   visit(document, {
-    Alias: (_, alias) => (anchors.has(alias.source) ? copyOf(document, alias) : undefined),
+    Alias: (_, alias) => (anchors.has(alias.source) ? copyNode(document, alias) : undefined),
   })
 }
 
-function copyOf(document: Document, alias: { resolve(document: Document): unknown }): Node {
+function copyNode(document: Document, alias: { resolve(document: Document): unknown }): Node {
   const target = alias.resolve(document)
   return document.createNode(isNode(target) ? target.toJS(document) : null) as Node
 }

@@ -2,14 +2,14 @@ import { isPair, isScalar, isSeq, visit, type Node, type Pair } from 'yaml'
 import type { Kind } from '#shared/definitions/kinds.ts'
 import {
   formsAt,
-  formsOf,
+  listAlternatives,
   valueAt,
   type Path,
   type Schema,
   type Schemas,
 } from '../schema/schema.ts'
 import { referenceAt } from '../schema/references.ts'
-import { shapeOf } from '../schema/shape.ts'
+import { classifyShape } from '../schema/shape.ts'
 import { parseText } from './draft.ts'
 import { isObject } from '#shared/text/json.ts'
 
@@ -48,18 +48,22 @@ export function suggest(
   if (place === null) return null
   const value: unknown = document.toJS({ maxAliasCount: 100 })
   const forms = formsAt(schemas, root, { path: place.path, value })
-  const indent = ' '.repeat(columnOf(text, from))
+  const indent = ' '.repeat(computeColumn(text, from))
   const isNamed = /^\s*:/.test(text.slice(wordEnd))
   const field = { schemas, indent, isNamed, isInBraces: place.isInBraces }
   if (place.isKey) {
     const there = valueAt(value, place.path)
     const taken = isObject(there) ? Object.keys(there) : []
-    return { from, items: fieldsOf(forms, { ...field, taken }), names: null }
+    return { from, items: suggestFields(forms, { ...field, taken }), names: null }
   }
   // A word alone on its line may become a field: `spec:` and the cursor below it.
   const mayBeField = place.isInBraces || /(^|\n)[ -]*$/.test(text.slice(0, from))
-  const fields = mayBeField ? fieldsOf(forms, { ...field, taken: [] }) : []
-  return { from, items: [...fields, ...valuesOf(forms)], names: referenceAt(place.path, forms) }
+  const fields = mayBeField ? suggestFields(forms, { ...field, taken: [] }) : []
+  return {
+    from,
+    items: [...fields, ...suggestValues(forms)],
+    names: referenceAt(place.path, forms),
+  }
 }
 
 type CursorPosition = { readonly path: Path; readonly isKey: boolean; readonly isInBraces: boolean }
@@ -86,7 +90,7 @@ function pathTo(nodes: readonly (Node | Pair | object)[]): Path {
   })
 }
 
-function columnOf(text: string, offset: number): number {
+function computeColumn(text: string, offset: number): number {
   return offset - (text.lastIndexOf('\n', offset - 1) + 1)
 }
 
@@ -99,13 +103,13 @@ type FieldContext = {
   readonly isInBraces: boolean
 }
 
-function fieldsOf(forms: readonly Schema[], context: FieldContext): readonly Suggestion[] {
+function suggestFields(forms: readonly Schema[], context: FieldContext): readonly Suggestion[] {
   const seen = new Set(context.taken)
   return forms.flatMap(({ properties = {}, required = [] }) =>
     Object.entries(properties).flatMap(([name, schema]) => {
       if (seen.has(name)) return []
       seen.add(name)
-      const alternatives = formsOf(context.schemas, schema)
+      const alternatives = listAlternatives(context.schemas, schema)
       return [
         {
           label: name,
@@ -120,14 +124,14 @@ function fieldsOf(forms: readonly Schema[], context: FieldContext): readonly Sug
 
 /** What follows a new field: a space, or the line on which its value begins. */
 function afterName([form]: readonly Schema[], { indent, isInBraces }: FieldContext): string {
-  const type = form === undefined || isInBraces ? 'text' : shapeOf(form).type
+  const type = form === undefined || isInBraces ? 'text' : classifyShape(form).type
   if (type === 'fields' || type === 'map') return `:\n${indent}  `
   return type === 'list' ? `:\n${indent}  - ` : ': '
 }
 
-function valuesOf(forms: readonly Schema[]): readonly Suggestion[] {
+function suggestValues(forms: readonly Schema[]): readonly Suggestion[] {
   const values = forms.flatMap((form) => {
-    const shape = shapeOf(form)
+    const shape = classifyShape(form)
     if (shape.type === 'choice') return shape.values
     if (shape.type === 'switch') return ['true', 'false']
     return shape.type === 'constant' ? [String(shape.value)] : []

@@ -78,21 +78,21 @@ export function YamlView({ kind, schemas, draft, issues, onChange }: YamlViewPro
   return <div class="yaml-view" ref={host} />
 }
 
-type Known = { readonly kind: Kind; readonly schemas: Schemas }
+type EditorSchemas = { readonly kind: Kind; readonly schemas: Schemas }
 
 async function complete(
   context: CompletionContext,
-  { kind, schemas }: Known,
+  { kind, schemas }: EditorSchemas,
 ): Promise<CompletionResult | null> {
   const text = context.state.doc.toString()
   const root = schemas[`${kind}Input`]
   const found = root === undefined ? null : suggest(schemas, root, { text, offset: context.pos })
   if (found === null || (!context.explicit && found.from === context.pos)) return null
   const names = found.names === null ? [] : await loadNames(found.names)
-  return { from: found.from, options: optionsOf(found, names), validFor: /^[\w.-]*$/ }
+  return { from: found.from, options: toCompletions(found, names), validFor: /^[\w.-]*$/ }
 }
 
-function optionsOf({ items, names: kind }: Suggestions, names: readonly string[]) {
+function toCompletions({ items, names: kind }: Suggestions, names: readonly string[]) {
   return [
     ...items.map(({ label, detail, about, insert }) => ({
       label,
@@ -105,7 +105,7 @@ function optionsOf({ items, names: kind }: Suggestions, names: readonly string[]
 }
 
 /** Colours are CSS variables, so the editor follows light and dark mode. */
-const LOOK = EditorView.theme({
+const BASE_THEME = EditorView.theme({
   '&': {
     color: 'var(--text)',
     backgroundColor: 'var(--raised)',
@@ -162,4 +162,4 @@ const COLOURS = HighlightStyle.define([
   { tag: [tags.keyword, tags.labelName, tags.typeName], color: 'var(--warning)' },
 ])
 
-const THEME: Extension = [LOOK, syntaxHighlighting(COLOURS)]
+const THEME: Extension = [BASE_THEME, syntaxHighlighting(COLOURS)]

@@ -27,7 +27,7 @@ export class BodyBudget {
   /** Registers a new body. `length`: value of Content-Length; null without one. */
   open(length: number | null): IncomingBody {
     const body = new IncomingBody(length, {
-      take: (bytes) => this.#take(bytes),
+      reserve: (bytes) => this.#reserve(bytes),
       release: (bytes) => void (this.#bytes -= bytes),
       onArrived: () => void this.#arriving.delete(body),
     })
@@ -40,7 +40,7 @@ export class BodyBudget {
     for (const body of this.#arriving) if (body.isTooSlow(nowMs)) body.fail(tooSlow())
   }
 
-  #take(bytes: number): void {
+  #reserve(bytes: number): void {
     while (this.#bytes + bytes > this.#bytesMax) {
       const slowest = this.#slowest()
       if (slowest === null) throw this.#full()
@@ -65,9 +65,9 @@ export class BodyBudget {
   }
 }
 
-/** Accounts for the memory of a body. `take` throws if there is none left. */
+/** Accounts for the memory of a body. `reserve` throws if there is none left. */
 type Share = {
-  readonly take: (bytes: number) => void
+  readonly reserve: (bytes: number) => void
   readonly release: (bytes: number) => void
   readonly onArrived: () => void
 }
@@ -97,7 +97,7 @@ export class IncomingBody {
   add(piece: Buffer): void {
     if (this.#isOver) return
     try {
-      this.#share.take(piece.length)
+      this.#share.reserve(piece.length)
     } catch (error) {
       return this.fail(error)
     }

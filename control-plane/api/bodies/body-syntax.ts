@@ -32,7 +32,7 @@ export async function parseBody(bytes: Buffer, syntax: BodySyntax): Promise<unkn
   const given = bytes.toString('utf8')
   const text = given.startsWith('\uFEFF') ? given.slice(1) : given
   if (text.trim() === '') return undefined
-  const json = syntax === 'json' ? text : await jsonOf(text)
+  const json = syntax === 'json' ? text : await convertToJson(text)
   try {
     const value = await runInSlices(parseJsonInSteps(json))
     return DOCUMENTS.test(json) ? await withJsonDocuments(value) : value
@@ -43,7 +43,7 @@ export async function parseBody(bytes: Buffer, syntax: BodySyntax): Promise<unkn
   }
 }
 
-async function jsonOf(yaml: string): Promise<string> {
+async function convertToJson(yaml: string): Promise<string> {
   const read = await readYaml(yaml, 'short')
   if ('json' in read) return read.json
   throw 'faults' in read ? malformed(read.faults) : refused(read.refusal)
@@ -92,14 +92,16 @@ async function withJsonDocuments(body: unknown): Promise<unknown> {
     if ('json' in read) {
       const part = isSchema ? await runInSlices(parseJsonInSteps(read.json)) : read.json
       value = withPart(value, path, part)
-    } else issues.push({ path: path.join('.'), message: reasonOf(read) })
+    } else issues.push({ path: path.join('.'), message: describeSyntaxError(read) })
   }
   if (issues.length === 0) return value
   const detail = 'A document in the body is neither JSON nor YAML; nothing was changed.'
   throw new RaftwayError('INVALID_DEFINITION', detail, { issues })
 }
 
-function reasonOf(read: Exclude<Awaited<ReturnType<typeof readYaml>>, { json: string }>): string {
+function describeSyntaxError(
+  read: Exclude<Awaited<ReturnType<typeof readYaml>>, { json: string }>,
+): string {
   if ('refusal' in read) return read.refusal
   const [{ line, column, message } = { line: 1, column: 1, message: 'is not well-formed' }] =
     read.faults

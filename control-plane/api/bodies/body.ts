@@ -39,7 +39,7 @@ export async function readBody(api: ApiContext, request: Request): Promise<RawBo
   const length = request.headers['content-length']
   if (Number(length ?? 0) > bytesMax) throw tooLarge(bytesMax)
   if (!hasBody(request)) return NOTHING
-  const syntax = syntaxOf(request)
+  const syntax = detectSyntax(request)
   if (isAnonymous && syntax !== 'json')
     throw new RaftwayError('UNSUPPORTED_MEDIA_TYPE', 'This endpoint accepts only application/json.')
   return { ...(await readBytes(api, request, bytesMax)), syntax }
@@ -101,7 +101,7 @@ function hasBody(request: Pick<IncomingMessage, 'headers'>): boolean {
   return headers['transfer-encoding'] !== undefined || (headers['content-length'] ?? '0') !== '0'
 }
 
-function syntaxOf(request: Pick<IncomingMessage, 'headers'>): BodySyntax {
+function detectSyntax(request: Pick<IncomingMessage, 'headers'>): BodySyntax {
   const coding = request.headers['content-encoding']
   if (coding !== undefined && coding !== 'identity') {
     throw new RaftwayError('UNSUPPORTED_MEDIA_TYPE', `Content-Encoding ${coding} is not supported.`)

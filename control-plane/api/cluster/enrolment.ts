@@ -1,18 +1,25 @@
 import { CLUSTER } from '#shared/api/cluster.ts'
-import { fingerprintOf } from '#shared/callers/certificate.ts'
+import { computeFingerprint } from '#shared/callers/certificate.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { transfersOfName } from '../../access/gateway-names.ts'
-import type { Admitted } from '../authenticator.ts'
+import type { AdmittedCaller } from '../authenticator.ts'
 import { sendResponse } from '../response.ts'
-import { type Call, type Incoming, readInput, runOnLeader, localCall, rawCall } from '../calls.ts'
+import {
+  type Call,
+  type IncomingCall,
+  readInput,
+  runOnLeader,
+  localCall,
+  rawCall,
+} from '../calls.ts'
 import type { ApiContext, CertificateService } from '../context.ts'
 import { isForwarded } from './forward.ts'
 
 /** The authority's certificate is public. Issuing a certificate needs a token or an older certificate. */
 export const ENROLMENT_CALLS: readonly Call[] = [
   localCall(CLUSTER.getAuthority, ({ api }) => {
-    const { authority } = certificateServiceOf(api)
-    return { certificate: authority.toString(), fingerprint: fingerprintOf(authority.raw) }
+    const { authority } = createCertificateService(api)
+    return { certificate: authority.toString(), fingerprint: computeFingerprint(authority.raw) }
   }),
   rawCall(CLUSTER.enrol, async (call) => {
     const { api, request, response } = call
@@ -33,7 +40,7 @@ export const ENROLMENT_CALLS: readonly Call[] = [
 ]
 
 async function enrol(
-  { api, request }: Incoming,
+  { api, request }: IncomingCall,
   body: unknown,
   leaderlessUntilMs: number | null = null,
 ) {
@@ -45,7 +52,7 @@ async function enrol(
     const detail = `Only a leader can move the name ${name} to another token, and ${api.plane.self.name} has none.`
     throw new RaftwayError('NO_LEADER', detail)
   }
-  const enrolled = await certificateServiceOf(api).enrol(body, admitted, leaderlessUntilMs)
+  const enrolled = await createCertificateService(api).enrol(body, admitted, leaderlessUntilMs)
   const transfers = isTransfer
     ? transfersOfName(api.plane.state.view('Token'), name, admitted.caller.name)
     : []
@@ -59,7 +66,7 @@ async function enrol(
  */
 function checkName(
   { authenticator }: ApiContext,
-  { caller, enrolledWith }: Admitted,
+  { caller, enrolledWith }: AdmittedCaller,
   name: string,
 ): 'own' | 'transfer' {
   const token = caller.via === 'token' ? caller.name : (enrolledWith?.name ?? null)
@@ -71,7 +78,7 @@ function checkName(
   throw taken
 }
 
-function certificateServiceOf({ certificateService, plane }: ApiContext): CertificateService {
+function createCertificateService({ certificateService, plane }: ApiContext): CertificateService {
   if (certificateService !== null) return certificateService
   const detail = `${plane.self.name} runs without TLS and has no cluster authority.`
   throw new RaftwayError('UNKNOWN_CALL', detail)

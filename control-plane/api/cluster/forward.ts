@@ -7,10 +7,10 @@ import { CALLER_HEADER, encodeCaller, type Caller } from '../../access/caller.ts
 import type { ControlPlane, NodeAddress, NodeId } from '../../ports.ts'
 import type { ResponseContent } from '../response.ts'
 import type { Metrics } from '../metrics.ts'
-import { membersOf, tryParseJson } from '#shared/text/json.ts'
+import { asObject, tryParseJson } from '#shared/text/json.ts'
 
 /** How often a refused call checks whether there is a new leader. */
-const FORWARD_LOOK_MS = 2
+const FORWARD_POLL_MS = 2
 const FORWARD_RETRY_MS_MIN = 10
 const FORWARD_RETRY_MS_MAX = 100
 
@@ -122,7 +122,7 @@ export class Forwarder {
     let deadline: number | null = null
     for (let step = 0; ; step++) {
       const attempt = await this.#attempt(call, deadline).catch((error: unknown) => {
-        throw isUncertain && leavesOpen(statusOf(error))
+        throw isUncertain && leavesOpen(statusForError(error))
           ? failure(true, describeError(error))
           : error
       })
@@ -155,7 +155,7 @@ export class Forwarder {
       const leader = plane.leader()
       const leftMs = deadline - clock.monotonic()
       if (leftMs <= 0 || (leader !== null && leader.id !== asked)) return
-      await sleep(clock, Math.min(FORWARD_LOOK_MS, leftMs))
+      await sleep(clock, Math.min(FORWARD_POLL_MS, leftMs))
     }
   }
 
@@ -191,7 +191,7 @@ export class Forwarder {
         [FORWARDED_HEADER]: plane.self.name,
       }
       const signal = under?.abort.signal ?? NEVER
-      const answer = await port.send({
+      const response = await port.send({
         origin: leader.api,
         method,
         target,
@@ -199,9 +199,9 @@ export class Forwarder {
         body,
         signal,
       })
-      const refusal = refusalOf(answer)
+      const refusal = parseRefusal(response)
       metrics.onForwarded(refusal === null ? 'answered' : 'refused')
-      if (refusal === null) return { type: 'answered', answer }
+      if (refusal === null) return { type: 'answered', answer: response }
       const isUncertain = refusal === 'WRITE_UNCERTAIN'
       return { type: 'failed', by: leader.id, isUncertain, reason: refusal }
     } catch (error) {
@@ -270,9 +270,9 @@ async function attemptHere(call: LeaderCall, by: NodeId): Promise<Attempt> {
   }
 }
 
-function refusalOf(answer: ResponseContent): Refusal | null {
-  if (answer.status !== 503 || !Buffer.isBuffer(answer.body)) return null
-  const { code } = membersOf(tryParseJson(answer.body.toString()))
+function parseRefusal(response: ResponseContent): Refusal | null {
+  if (response.status !== 503 || !Buffer.isBuffer(response.body)) return null
+  const { code } = asObject(tryParseJson(response.body.toString()))
   return REFUSALS.find((refusal) => refusal === code) ?? null
 }
 
@@ -291,7 +291,7 @@ function leavesOpen(status: number): boolean {
 
 const FAULTS_OF_REQUEST: readonly number[] = [400, 413, 415]
 
-function statusOf(error: unknown): number {
+function statusForError(error: unknown): number {
   return isRaftwayError(error) ? ERROR_CODES[error.code].status : 500
 }
 

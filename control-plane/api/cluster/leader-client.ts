@@ -1,6 +1,6 @@
 import { addAbortListener } from 'node:events'
 import { Agent, buildConnector } from 'undici'
-import { judgeCertificate, readCertificate } from '#shared/callers/certificate.ts'
+import { verifyCertificate, readCertificate } from '#shared/callers/certificate.ts'
 import { describeError, RaftwayError } from '#shared/errors.ts'
 import { FORWARD_MS_MAX } from '../../limits.ts'
 import type { ResponseContent } from '../response.ts'
@@ -108,11 +108,11 @@ function nodeConnector(
       checkServerIdentity: (_host, { raw }) => {
         const certificate = readCertificate(raw)
         if (certificate === null) return new Error('it presented no certificate')
-        const judged = judgeCertificate(certificate, credentials.authority, clock.now())
-        if (!judged.ok) return new Error(judged.reason)
-        const reason = revocations.reasonFor(judged.identity)
+        const verdict = verifyCertificate(certificate, credentials.authority, clock.now())
+        if (!verdict.ok) return new Error(verdict.reason)
+        const reason = revocations.reasonFor(verdict.identity)
         if (reason !== null) return new Error(`its certificate is revoked: ${reason}`)
-        const { nodeId, name } = judged.identity
+        const { nodeId, name } = verdict.identity
         if (nodeId === null) return new Error('it is not a node')
         // A certificate does not prove membership: it is issued before a node joins.
         const isMember = plane.state.membershipOf(nodeId) === 'member'

@@ -9,7 +9,7 @@ import {
   connectorToNodes,
   type LeaderClientOptions,
 } from './leader-client.ts'
-import { membersOf, tryParseJson } from '#shared/text/json.ts'
+import { asObject, tryParseJson } from '#shared/text/json.ts'
 
 /** Response timeout for a node from which this one receives no messages. */
 const SILENT_MS_MAX = 1_000
@@ -77,7 +77,7 @@ export class NodeCalls {
         signal: abort.signal,
       })
       if (response.statusCode < 300) return response.body
-      throw errorOf(await response.body.text())
+      throw parseError(await response.body.text())
     } finally {
       clearTimeout(timer)
     }
@@ -94,8 +94,8 @@ export class NodeCalls {
 }
 
 /** Reads the problem document of another node. */
-function errorOf(text: string): Error {
-  const { code, detail } = membersOf(tryParseJson(text))
+function parseError(text: string): Error {
+  const { code, detail } = asObject(tryParseJson(text))
   if (isErrorCode(code)) return new RaftwayError(code, String(detail))
   return new Error('the node did not respond as expected')
 }

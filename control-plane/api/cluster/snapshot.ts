@@ -1,7 +1,7 @@
 import { CLUSTER } from '#shared/api/cluster.ts'
 import { describeError, RaftwayError } from '#shared/errors.ts'
 import { yieldToEventLoop } from '#shared/process/turns.ts'
-import { type Call, type Incoming, rawCall } from '../calls.ts'
+import { type Call, type IncomingCall, rawCall } from '../calls.ts'
 import { drained } from '../response.ts'
 import type { OutgoingBackup } from '../../ports.ts'
 
@@ -37,7 +37,7 @@ export function snapshotCall(): Call {
 
 async function send(
   backup: OutgoingBackup,
-  { api, request, response }: Incoming<typeof CLUSTER.getSnapshot>,
+  { api, request, response }: IncomingCall<typeof CLUSTER.getSnapshot>,
 ): Promise<void> {
   const { clusterId, revision } = backup
   response.setHeader('Raftway-Revision', revision)

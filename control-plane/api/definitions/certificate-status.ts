@@ -8,7 +8,7 @@ import { coversHost, hostsOfCertificate } from '#shared/definitions/certificate-
 import type { CertificateSpec } from '#shared/definitions/certificate.ts'
 import { hasIssuer } from '#shared/definitions/certificate-issuers.ts'
 import { managerOf } from '#shared/definitions/managed.ts'
-import { fingerprintOf, isSealed } from '#shared/definitions/secrets/secret-values.ts'
+import { secretFingerprint, isSealed } from '#shared/definitions/secrets/secret-values.ts'
 import { sliced } from '#shared/process/slices.ts'
 import { rawCall, sendLong } from '../calls.ts'
 import { seenBy } from './shown.ts'
@@ -25,10 +25,14 @@ export const CERTIFICATE_STATUS_CALL = rawCall(CERTIFICATES.listCertificateStatu
   for await (const definition of sliced(state.view('Certificate'))) {
     if (definition.kind !== 'Certificate' || !sees(definition)) continue
     const { name, spec } = definition
-    const { isPending, ...contents } = contentsOf(spec)
+    const { isPending, ...contents } = readContents(spec)
     const { error, renewsAt } = spec.status ?? {}
     const known = { ...contents, source: managerOf(definition) ?? undefined, error, renewsAt }
-    items.push({ name, ...known, state: isPending ? 'pending' : stateOf(known, api.clock.now()) })
+    items.push({
+      name,
+      ...known,
+      state: isPending ? 'pending' : certificateState(known, api.clock.now()),
+    })
   }
   await sendLong(call, 'items', { items }, revision)
 })
@@ -44,18 +48,18 @@ export const SECRET_STATUS_CALL = rawCall(CERTIFICATES.listSecretStatus, async (
     const source = managerOf(definition)
     if (definition.kind !== 'Secret' || source === null || !sees(definition)) continue
     const { value, status } = definition.spec
-    const fingerprint = isSealed(value) ? fingerprintOf(value) : undefined
+    const fingerprint = isSealed(value) ? secretFingerprint(value) : undefined
     items.push({ name: definition.name, source, fingerprint, error: status?.error })
   }
   await sendLong(call, 'items', { items }, revision)
 })
 
-type Known = Omit<CertificateStatus, 'name' | 'state'>
-type Contents = Known & { readonly isPending: boolean }
+type CertificateFacts = Omit<CertificateStatus, 'name' | 'state'>
+type Contents = CertificateFacts & { readonly isPending: boolean }
 
 const PARSED = new WeakMap<CertificateSpec, Contents>()
 
-function contentsOf(spec: CertificateSpec): Contents {
+function readContents(spec: CertificateSpec): Contents {
   const known = PARSED.get(spec)
   if (known !== undefined) return known
   const hosts = [...hostsOfCertificate(spec)]
@@ -75,8 +79,8 @@ function contentsOf(spec: CertificateSpec): Contents {
   return contents
 }
 
-function stateOf(
-  { validFrom = '', validTo = '', renewsAt = '' }: Known,
+function certificateState(
+  { validFrom = '', validTo = '', renewsAt = '' }: CertificateFacts,
   nowMs: number,
 ): CertificateStatus['state'] {
   const [fromMs, toMs] = [Date.parse(validFrom), Date.parse(validTo)]

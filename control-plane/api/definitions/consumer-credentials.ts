@@ -17,7 +17,7 @@ import {
   type ConsumerKey,
   type NewKey,
 } from '../../access/consumer-credentials.ts'
-import { localCall, type Call, type Incoming } from '../calls.ts'
+import { localCall, type Call, type IncomingCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { Issues } from '../input.ts'
 import { writeCall, type WritePlan } from '../write.ts'
@@ -26,7 +26,7 @@ import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import { sealDefinition } from '../../access/seal-definition.ts'
-import { marksOf } from '../../access/shown-hashes.ts'
+import { createHashRedactor } from '../../access/shown-hashes.ts'
 import { findShown, redactorFor } from './shown.ts'
 import { placed, sealingFailed } from './sealing.ts'
 
@@ -67,7 +67,7 @@ export const CREDENTIAL_CALLS: readonly Call[] = [
     return planEdit(call, {
       asked: { call: 'key-revoke', key },
       change: (spec) => withoutKey(spec, key),
-      tell: () => ({ told: { key: { name: key } } }),
+      responseMembers: () => ({ told: { key: { name: key } } }),
     })
   }),
   writeCall(CONSUMERS.setPassword, planPassword),
@@ -76,7 +76,7 @@ export const CREDENTIAL_CALLS: readonly Call[] = [
     return planEdit(call, {
       asked: { call: 'password-remove', username },
       change: (spec) => withoutPassword(spec, username),
-      tell: () => ({ told: { basic: { username } } }),
+      responseMembers: () => ({ told: { basic: { username } } }),
     })
   }),
   writeCall(CONSUMERS.createHmacSecret, planSecret),
@@ -89,14 +89,14 @@ export const CREDENTIAL_CALLS: readonly Call[] = [
           ...each,
           secret: reopened(call.api, name, each.secret, path),
         })),
-      tell: () => ({ told: { hmac: { keyId } } }),
+      responseMembers: () => ({ told: { hmac: { keyId } } }),
     })
   }),
 ]
 
 type Calls = typeof CONSUMERS
 
-function planKey(call: Incoming<Calls['createKey']>, body: BodyOf<Calls['createKey']>) {
+function planKey(call: IncomingCall<Calls['createKey']>, body: BodyOf<Calls['createKey']>) {
   const nowMs = call.api.clock.now()
   const made = makeKey(body, nowMs)
   let key: ConsumerKey | null = null
@@ -109,17 +109,19 @@ function planKey(call: Incoming<Calls['createKey']>, body: BodyOf<Calls['createK
       return added.spec
     },
     stands: ({ credentials }) => holds(credentials?.keys, made.key.hash),
-    tell: () => ({ told: { key }, secret: { secret: made.secret } }),
+    responseMembers: () => ({ told: { key }, secret: { secret: made.secret } }),
   })
 }
 
-function planKeyRotation(call: Incoming<Calls['rotateKey']>, body: BodyOf<Calls['rotateKey']>) {
+function planKeyRotation(call: IncomingCall<Calls['rotateKey']>, body: BodyOf<Calls['rotateKey']>) {
   const nowMs = call.api.clock.now()
   const made = makeKey(body, nowMs)
   const { overlapSeconds } = body
   const name = call.params.key
   const untilMs = nowMs + overlapSeconds * 1_000
-  let told: { readonly key: ConsumerKey | null; readonly previous?: ConsumerKey } = { key: null }
+  let reported: { readonly key: ConsumerKey | null; readonly previous?: ConsumerKey } = {
+    key: null,
+  }
   return planEdit(call, {
     asked: { call: 'key-rotate', key: name, overlapSeconds, ...made.asked },
     change(spec) {
@@ -129,11 +131,11 @@ function planKeyRotation(call: Incoming<Calls['rotateKey']>, body: BodyOf<Calls[
         untilMs,
         nowMs,
       })
-      told = { key, previous }
+      reported = { key, previous }
       return rotated.spec
     },
     stands: ({ credentials }) => holds(credentials?.keys, made.key.hash),
-    tell: () => ({ told, secret: { secret: made.secret } }),
+    responseMembers: () => ({ told: reported, secret: { secret: made.secret } }),
   })
 }
 
@@ -174,7 +176,7 @@ function holds(list: readonly ConsumerKey[] | undefined, hash: ConsumerKey['hash
 }
 
 async function planPassword(
-  call: Incoming<Calls['setPassword']>,
+  call: IncomingCall<Calls['setPassword']>,
   { username, password: given = null }: BodyOf<Calls['setPassword']>,
 ) {
   const password = given ?? randomBytes(PASSWORD_BYTES).toString('base64url')
@@ -183,7 +185,7 @@ async function planPassword(
     asked: { call: 'password-set', username },
     change: (spec) => withPassword(spec, { username, hash }),
     stands: ({ credentials }) => credentials?.basic?.some((each) => each.hash === hash) === true,
-    tell: () => ({
+    responseMembers: () => ({
       told: { basic: { username } },
       ...(given === null ? { secret: { password } } : {}),
     }),
@@ -191,7 +193,7 @@ async function planPassword(
 }
 
 function planSecret(
-  call: Incoming<Calls['createHmacSecret']>,
+  call: IncomingCall<Calls['createHmacSecret']>,
   { keyId: askedId = null, secret: given = null }: BodyOf<Calls['createHmacSecret']>,
 ) {
   const keyId = askedId ?? `rwh_${randomBytes(KEY_ID_BYTES).toString('base64url')}`
@@ -209,7 +211,10 @@ function planSecret(
           each.keyId === keyId &&
           reopened(api, name, each.secret, `spec.credentials.hmac.${at}.secret`) === secret,
       ) === true,
-    tell: () => ({ told: { hmac: { keyId } }, ...(given === null ? { secret: { secret } } : {}) }),
+    responseMembers: () => ({
+      told: { hmac: { keyId } },
+      ...(given === null ? { secret: { secret } } : {}),
+    }),
   })
 }
 
@@ -260,7 +265,7 @@ type ConsumerEdit<Told> = {
   /** Whether the stored credentials were created by this attempt. Omitted if the call creates no secret. */
   readonly stands?: (spec: ConsumerSpec) => boolean
   /** Additional members of the response. `secret` is included only if it was stored. */
-  readonly tell: () => {
+  readonly responseMembers: () => {
     readonly told: Told
     readonly secret?: Readonly<Record<string, string>>
   }
@@ -297,9 +302,9 @@ function planEdit<Told>(
     },
     message: MESSAGES[asked.call],
     hiddenPath: 'operations.0',
-    answer({ revision }) {
-      const { told, secret } = edit.tell()
-      const about = { kind: 'Consumer' as const, name, revision, ...told }
+    buildResponse({ revision }) {
+      const { told: reported, secret } = edit.responseMembers()
+      const about = { kind: 'Consumer' as const, name, revision, ...reported }
       // A dry run stores nothing, so it returns no secret.
       if (query.dryRun) return { status, revision, body: about }
       const current = api.plane.state.get('Consumer', name)
@@ -335,7 +340,7 @@ export function editConsumer(
   const sealed = sealDefinition(parsed.value, {
     keys: api.sealKeys,
     current,
-    mark: marksOf(api.plane.state.access),
+    mark: createHashRedactor(api.plane.state.access),
   })
   if (sealed.ok) return sealed.definition
   throw sealingFailed(placed(sealed, ''), sealed.isKeyMissing)

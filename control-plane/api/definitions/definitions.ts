@@ -12,7 +12,7 @@ import { parseDefinitionInSteps } from '#shared/definitions/parse.ts'
 import { StoredDefinition } from '../../base/stored-definition.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { sendResponse } from '../response.ts'
-import { type Call, type Incoming, rawCall, sendLong } from '../calls.ts'
+import { type Call, type IncomingCall, rawCall, sendLong } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { type WritePlan, type Planner, runWrite } from '../write.ts'
 import { sealAll } from './sealing.ts'
@@ -37,7 +37,7 @@ export const DEFINITION_CALLS: readonly Call[] = KIND_NAMES.flatMap((kind) => {
   ]
 })
 
-type CallOf<Name extends keyof DefinitionContracts> = Incoming<DefinitionContracts[Name]>
+type CallOf<Name extends keyof DefinitionContracts> = IncomingCall<DefinitionContracts[Name]>
 
 /** A precondition for one definition (RFC 9110 13.1). Null: none. A number: its revision, or 0 if it must not exist. */
 type Guard = null | 'present' | number
@@ -69,12 +69,12 @@ async function planPut(
     throw new RaftwayError('INVALID_DEFINITION', detail, { issues: parsed.issues })
   }
   const [definition = parsed.value] = await sealAll(api, [parsed.value], () => '')
-  const guard = headers['If-None-Match'] === undefined ? guardOf(headers['If-Match']) : 0
-  const ifRevision = await revisionOf(api, guard, kind, name)
+  const guard = headers['If-None-Match'] === undefined ? parseGuard(headers['If-Match']) : 0
+  const ifRevision = await resolveRevisionGuard(api, guard, kind, name)
   return {
     action: { type: 'operations', operations: [{ op: 'put', definition, ifRevision }] },
     hiddenPath: 'operations.0',
-    async answer({ results: [result] }) {
+    async buildResponse({ results: [result] }) {
       if (result === undefined) throw new RaftwayError('INTERNAL', 'The write returned no result.')
       const written = await writtenAs(api, definition, result)
       const shown = redactorFor(api, request)(written.value)
@@ -104,17 +104,17 @@ function deleteDefinition(kind: Kind, call: CallOf<'delete'>): Promise<void> {
         issues: [{ path: '', message: 'a delete must not have a body' }],
       })
     }
-    const ifRevision = await revisionOf(api, guardOf(headers['If-Match']), kind, name)
+    const ifRevision = await resolveRevisionGuard(api, parseGuard(headers['If-Match']), kind, name)
     return {
       action: { type: 'operations', operations: [{ op: 'delete', kind, name, ifRevision }] },
       hiddenPath: 'operations.0',
-      answer: ({ revision }) => ({ status: 200, revision, body: { kind, name, revision } }),
+      buildResponse: ({ revision }) => ({ status: 200, revision, body: { kind, name, revision } }),
     }
   }
   return runWrite(call, plan, definitionKey(kind, name))
 }
 
-function guardOf(ifMatch: string | undefined): Guard {
+function parseGuard(ifMatch: string | undefined): Guard {
   if (ifMatch === undefined) return null
   return ifMatch === '*' ? 'present' : Number(ifMatch.slice(1, -1))
 }
@@ -200,7 +200,7 @@ function namedBody(body: unknown, kind: Kind, name: string): unknown {
  * The revision guard of the command. `present` is checked here and not at commit time: if the definition is deleted in between, the
  * write creates it again.
  */
-async function revisionOf(
+async function resolveRevisionGuard(
   api: ApiContext,
   guard: Guard,
   kind: Kind,

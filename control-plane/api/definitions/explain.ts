@@ -60,17 +60,17 @@ function withStaged(config: readonly Definition[], rollout: string | undefined) 
 
 /** Explains under the definitions of an earlier revision. Their labels at that time decide who may see them. */
 function pastConfig(definitions: readonly Definition[], isSeen: Sees) {
-  function* tableOf(group: string): Generator<undefined, RoutingTable> {
+  function* compileTable(group: string): Generator<undefined, RoutingTable> {
     const changes = definitions.map((definition) => ({ op: 'put', definition }) as const)
     const { table } = yield* adoptInSteps(EMPTY_TABLE, changes)
     return yield* tableOfGroup(table, group)
   }
   const state: Pick<ApiContext['plane']['state'], 'explain' | 'explainStream'> = {
     *explain(request, group) {
-      return yield* explainInSteps(yield* tableOf(group), request)
+      return yield* explainInSteps(yield* compileTable(group), request)
     },
     *explainStream(question, group) {
-      return explainStream(yield* tableOf(group), question)
+      return explainStream(yield* compileTable(group), question)
     },
   }
   const sees = (kind: Kind, name: string): boolean =>

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util'
-import { CONFIG, type Regained, type Revision } from '#shared/api/config.ts'
+import { CONFIG, type RegainedCredential, type Revision } from '#shared/api/config.ts'
 import type { ResponseOf } from '#shared/api/contract.ts'
 import { definitionKey } from '#shared/changes.ts'
-import { kindOf, type Definition, type Kind } from '#shared/definitions/kinds.ts'
+import { parseKind, type Definition, type Kind } from '#shared/definitions/kinds.ts'
 import { hasManager } from '#shared/definitions/managed-by.ts'
-import { rawCall, sendLong, type Call, type Incoming } from '../calls.ts'
+import { rawCall, sendLong, type Call, type IncomingCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { sliced } from '#shared/process/slices.ts'
 import { invalidParameter } from '../input.ts'
@@ -34,7 +34,7 @@ const planRollback: Planner<typeof CONFIG.rollBack> = async ({ api, query: { dry
     action: { type: 'rollback', revision, ...(hasAccess ? { access: true } : {}) },
     message,
     ifConfigRevision,
-    async answer(written) {
+    async buildResponse(written) {
       const { revision: at, results, unchanged } = written
       const about = hasAccess
         ? (expected ?? (await changedBy(api, written)))
@@ -57,10 +57,10 @@ function isThisMachine({ caller, address }: Origin): boolean {
   return caller === 'local' && (address.startsWith('127.') || address === '::1')
 }
 
-async function getHistory(call: Incoming<typeof CONFIG.getHistory>): Promise<void> {
+async function getHistory(call: IncomingCall<typeof CONFIG.getHistory>): Promise<void> {
   const { api, request, query } = call
   const { name, limit, before } = query
-  const kind = kindOf(query.kind ?? '') ?? undefined
+  const kind = parseKind(query.kind ?? '') ?? undefined
   if (name !== undefined && kind === undefined) throw invalidParameter('name', 'requires kind')
   const { revision } = api.plane.state
   const { selfService = String((name ?? query.author) !== undefined) } = query
@@ -70,7 +70,7 @@ async function getHistory(call: Incoming<typeof CONFIG.getHistory>): Promise<voi
     ...(name === undefined ? {} : { name }),
   }
   const sees = seenBy(api, request)
-  const page = await historyPage(api, { about, before, limit, sees, matches: matcherOf(query) })
+  const page = await historyPage(api, { about, before, limit, sees, matches: createMatcher(query) })
   const items = query.effects === 'true' ? page.items : page.items.map(withoutEffects)
   await sendLong(call, 'items', { ...page, items }, revision)
 }
@@ -80,7 +80,7 @@ function withoutEffects(item: Revision): Revision {
 }
 
 /** Looks only at what the caller may see of a revision. */
-function matcherOf(query: {
+function createMatcher(query: {
   readonly author?: string | undefined
   readonly search?: string | undefined
 }): (item: Revision) => boolean {
@@ -123,7 +123,7 @@ async function historyPage(
   for (let read = 0; read < READS_PER_PAGE_MAX; read++) {
     const range = { ...about, ...(at === undefined ? {} : { before: at }) }
     const size = read === 0 ? limit : Math.max(limit, FURTHER_REVISIONS)
-    const records = await api.plane.state.historyOf({ ...range, limit: size + 1 })
+    const records = await api.plane.state.readHistory({ ...range, limit: size + 1 })
     for (const record of records.slice(0, size)) {
       if (items.length === limit) return { items, cursor: at ?? null }
       at = record.revision
@@ -151,7 +151,7 @@ function withoutRolloutSteps({ plane }: ApiContext, record: HistoryRecord): Hist
   return changes.length === 0 && record.changes.length > 0 ? [] : [{ ...record, changes }]
 }
 
-async function getDiff(call: Incoming<typeof CONFIG.getDiff>): Promise<void> {
+async function getDiff(call: IncomingCall<typeof CONFIG.getDiff>): Promise<void> {
   const { api, request, query } = call
   const { revision } = api.plane.state
   const { from, to = revision } = query
@@ -177,13 +177,13 @@ function historyItem(record: HistoryRecord, sees: Sees): readonly Revision[] {
       op,
       kind,
       name,
-      effect: effectOf(op, before),
+      effect: describeEffect(op, before),
     })),
   }
   return [item]
 }
 
-function effectOf(op: 'put' | 'delete', before: Definition | null) {
+function describeEffect(op: 'put' | 'delete', before: Definition | null) {
   if (op === 'delete') return 'deleted' as const
   return before === null ? ('added' as const) : ('changed' as const)
 }
@@ -225,7 +225,10 @@ function compare(a: string, b: string): number {
 }
 
 /** Credentials that a rollback makes valid again, and credentials of Consumers that it removes. */
-type AccessChange = { readonly access: Regained[]; readonly shutOut: Regained[] }
+type AccessChange = {
+  readonly access: RegainedCredential[]
+  readonly shutOut: RegainedCredential[]
+}
 
 /** A definition before and after a rollback; null if it does not exist. */
 type Pair = { readonly before: Definition | null; readonly after: Definition | null }
@@ -278,7 +281,7 @@ function regainedFrom(
   { clock, sealKeys }: ApiContext,
   before: Definition | null,
   after: Definition | null,
-): readonly Regained[] {
+): readonly RegainedCredential[] {
   if (after === null || before?.revision === after.revision) return []
   if (after.kind !== 'Consumer' && after.kind !== 'Secret') return []
   // The same secret looks different after sealing it again or moving it.

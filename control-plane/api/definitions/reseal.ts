@@ -43,7 +43,7 @@ export const RESEAL_CALL = writeCall(CONFIG.reseal, async ({ api }, { message })
     // Only admins may reseal, and some of these kinds have no other call that writes them.
     isAllowed: true,
     message: (message ?? '') || `secrets sealed with key ${newest.id}`,
-    answer(written) {
+    buildResponse(written) {
       const { revision, results, unchanged } = written
       const body = { revision, results, unchanged, keyId: newest.id }
       return { status: 200, revision, body }

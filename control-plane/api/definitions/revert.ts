@@ -1,8 +1,13 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { CONFIG } from '#shared/api/config.ts'
 import { definitionKey } from '#shared/changes.ts'
-import { withAccessOf } from '#shared/definitions/consumers/consumer-access.ts'
-import { inputOf, isAccessKind, isLeftAlone, type Definition } from '#shared/definitions/kinds.ts'
+import { withAccessFrom } from '#shared/definitions/consumers/consumer-access.ts'
+import {
+  toDefinitionInput,
+  isAccessKind,
+  isLeftAlone,
+  type Definition,
+} from '#shared/definitions/kinds.ts'
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { underRollout } from '../../base/running-rollout.ts'
 import type { HistoryChange, Operation } from '../../ports.ts'
@@ -13,7 +18,7 @@ import { withoutManaged } from '#shared/definitions/managed.ts'
 import { hasManager } from '#shared/definitions/managed-by.ts'
 
 /** What the reverted revisions did to one definition. `revision` is the last of them that changed it. */
-type Reverted = HistoryChange & { readonly revision: number }
+type RevertedChange = HistoryChange & { readonly revision: number }
 
 /**
  * `POST /v1/revert`: undoes the changes of some revisions, and leaves later ones alone. Refused with REVISION_CONFLICT if one of the
@@ -26,7 +31,7 @@ export const planRevert: Planner<typeof CONFIG.revert> = async ({ api, request }
   // A new leader may not have applied them yet.
   await api.plane.readBarrier(api.bounds.catchUpMs)
   const given = [body.revisions ?? body.revision ?? []].flat()
-  const revisions = new Set([...given, ...(await promotionsOf(api, given, seenBy(api, request)))])
+  const revisions = new Set([...given, ...(await findPromotions(api, given, seenBy(api, request)))])
   const all = await combinedChanges(api, revisions, seenBy(api, request))
   const own = all.filter((change) => !isManaged(change))
   const managed = all.filter(isManaged).map(({ kind, name }) => definitionKey(kind, name))
@@ -40,7 +45,7 @@ export const planRevert: Planner<typeof CONFIG.revert> = async ({ api, request }
         error,
         steps.map(({ change }) => change),
       ),
-    answer(written) {
+    buildResponse(written) {
       const response = manyWritten(written)
       return {
         ...response,
@@ -63,17 +68,17 @@ export function isSame(a: Definition, b: Definition): boolean {
  * The id of a rollout is the revision that started it, but its change is written by a later one. Returns these later
  * revisions. Throws ROLLOUT_RUNNING.
  */
-async function promotionsOf(
+async function findPromotions(
   api: ApiContext,
   revisions: readonly number[],
   sees: Sees,
 ): Promise<number[]> {
   const promotions: number[] = []
   for (const revision of revisions) {
-    for (const { after } of await changesOf(api, revision)) {
+    for (const { after } of await readChanges(api, revision)) {
       if (after?.kind !== 'Rollout' || after.spec.state !== 'running' || !sees(after)) continue
       // The latest revision of an old rollout deletes it.
-      const records = await api.plane.state.historyOf({
+      const records = await api.plane.state.readHistory({
         kind: 'Rollout',
         name: after.name,
         limit: 2,
@@ -95,10 +100,10 @@ async function combinedChanges(
   api: ApiContext,
   revisions: ReadonlySet<number>,
   sees: Sees,
-): Promise<readonly Reverted[]> {
-  const changes = new Map<string, Reverted>()
+): Promise<readonly RevertedChange[]> {
+  const changes = new Map<string, RevertedChange>()
   for (const revision of [...revisions].toSorted((a, b) => a - b)) {
-    for (const change of await changesOf(api, revision)) {
+    for (const change of await readChanges(api, revision)) {
       assertSeen(change, revision, sees)
       if (change.before === null && change.after === null) continue
       const key = definitionKey(change.kind, change.name)
@@ -112,12 +117,12 @@ async function combinedChanges(
   return [...changes.values()]
 }
 
-async function changesOf(
+async function readChanges(
   { plane }: ApiContext,
   revision: number,
 ): Promise<readonly HistoryChange[]> {
   if (revision <= plane.state.compactedRevision) {
-    const [kept] = await plane.state.historyOf({ before: revision + 1, limit: 1 })
+    const [kept] = await plane.state.readHistory({ before: revision + 1, limit: 1 })
     if (kept?.revision === revision) return kept.changes
   }
   const range = { after: revision - 1, upTo: revision, limit: 1 }
@@ -142,7 +147,7 @@ function undoing({ plane }: ApiContext, change: HistoryChange): readonly Operati
   if (before === null) return after === null ? [] : [{ op: 'delete', kind, name, ifRevision }]
   const definition = restored(before, after)
   if (definition === null || isUnchanged(definition, after)) return []
-  return [{ op: 'put', definition: inputOf(definition), ifRevision }]
+  return [{ op: 'put', definition: toDefinitionInput(definition), ifRevision }]
 }
 
 /** The earlier definition with the access of the later one. Null: it is not restored. */
@@ -150,7 +155,7 @@ function restored(before: Definition, after: Definition | null): Definition | nu
   if (before.kind === 'Secret') return null
   if (before.kind !== 'Consumer') return before
   if (after?.kind !== 'Consumer') return null
-  return { ...before, spec: withAccessOf(before.spec, after.spec) }
+  return { ...before, spec: withAccessFrom(before.spec, after.spec) }
 }
 
 function isManaged({ before, after }: HistoryChange): boolean {
@@ -168,7 +173,7 @@ function isUnchanged(a: Definition | null, b: Definition | null): boolean {
 }
 
 /** The caller has sent no operations, so errors must refer to the definitions. `changes` has one item per operation. */
-function reworded(error: unknown, changes: readonly Reverted[]): unknown {
+function reworded(error: unknown, changes: readonly RevertedChange[]): unknown {
   if (!isRaftwayError(error)) return error
   const changeAt = (path: string) => changes[Number(OPERATION.exec(path)?.[1])]
   const first = changeAt(error.issues[0]?.path ?? '')
@@ -187,7 +192,7 @@ function reworded(error: unknown, changes: readonly Reverted[]): unknown {
 const OPERATION = /^operations\.(\d+)/
 
 /** `currentRevision` is that of the later change, or 0 if the definition was deleted. */
-function conflict({ kind, name, revision }: Reverted, currentRevision: number): RaftwayError {
+function conflict({ kind, name, revision }: RevertedChange, currentRevision: number): RaftwayError {
   const later =
     currentRevision === 0
       ? `was deleted since. \`raftway history ${kind} ${name}\` shows which revision to revert first`

@@ -3,15 +3,15 @@ import type { Definition } from '#shared/definitions/kinds.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { callerName } from '../../access/caller.ts'
 import { rolloutMessage } from '../../base/running-rollout.ts'
-import { progressOf, type RolloutDefinition } from '../../fleet/rollouts/progress.ts'
+import { decideProgress, type RolloutDefinition } from '../../fleet/rollouts/progress.ts'
 import type { WriteResponse } from '../../ports.ts'
-import { localCall, rawCall, type Call, type Incoming } from '../calls.ts'
+import { localCall, rawCall, type Call, type IncomingCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { assertMayWriteKinds, runWrite, writeCall, type Planner } from '../write.ts'
 import { seenBy } from './shown.ts'
 import { planTransaction } from './transactions.ts'
 
-type Ending = typeof ROLLOUTS.promoteRollout | typeof ROLLOUTS.abortRollout
+type EndRolloutContract = typeof ROLLOUTS.promoteRollout | typeof ROLLOUTS.abortRollout
 
 /** Calls for rollouts. */
 export const ROLLOUT_CALLS: readonly Call[] = [
@@ -21,27 +21,29 @@ export const ROLLOUT_CALLS: readonly Call[] = [
       .filter(seenBy(api, request))
       .filter((each) => each.kind === 'Rollout')
       .sort((a, b) => b.createdRevision - a.createdRevision)
-      .map((each) => statusOf(api, each)),
+      .map((each) => buildStatus(api, each)),
   })),
-  localCall(ROLLOUTS.getRollout, (call) => statusOf(call.api, findRollout(call, call.params.id))),
+  localCall(ROLLOUTS.getRollout, (call) =>
+    buildStatus(call.api, findRollout(call, call.params.id)),
+  ),
   writeCall(ROLLOUTS.promoteRollout, (call) => planEnd(call, 'promoted')),
   writeCall(ROLLOUTS.abortRollout, (call) => planEnd(call, 'aborted')),
 ]
 
-async function planStart(call: Incoming, body: unknown = {}) {
+async function planStart(call: IncomingCall, body: unknown = {}) {
   const { plan, head } = await planTransaction(call, body, ROLLOUTS.startRollout.body)
   const { steps, bakeMs, expect, ifUnknown } = head
   return {
     ...plan,
     rollout: { steps, bakeMs, expect, ifUnknown },
-    answer: (written: WriteResponse) => responseOf(call.api, written, String(written.revision)),
+    answer: (written: WriteResponse) => buildResponse(call.api, written, String(written.revision)),
   }
 }
 
 async function planEnd(
-  call: Incoming<Ending>,
+  call: IncomingCall<EndRolloutContract>,
   state: 'promoted' | 'aborted',
-): Promise<Awaited<ReturnType<Planner<Ending>>>> {
+): Promise<Awaited<ReturnType<Planner<EndRolloutContract>>>> {
   const { api, request } = call
   const { id } = call.params
   // An earlier leader may have started it.
@@ -58,19 +60,23 @@ async function planEnd(
     action: { type: 'end-rollout', id, state, reason: `${state} by ${callerName(caller)}` },
     message: rolloutMessage(id, state, rollout.spec.message),
     isAllowed: true,
-    answer(written) {
-      const { body, ...response } = responseOf(api, written, id)
-      return { ...response, body: { ...statusOf(api, rollout), ...body } }
+    buildResponse(written) {
+      const { body, ...response } = buildResponse(api, written, id)
+      return { ...response, body: { ...buildStatus(api, rollout), ...body } }
     },
   }
 }
 
 /** The response to a write, with the rollout that it has written. */
-function responseOf(api: ApiContext, { revision, results, unchanged }: WriteResponse, id: string) {
+function buildResponse(
+  api: ApiContext,
+  { revision, results, unchanged }: WriteResponse,
+  id: string,
+) {
   const isWritten = results.some(({ kind }) => kind === 'Rollout')
   const rollout = isWritten ? api.plane.state.get('Rollout', id) : undefined
   const body = {
-    ...(rollout?.kind === 'Rollout' && statusOf(api, rollout)),
+    ...(rollout?.kind === 'Rollout' && buildStatus(api, rollout)),
     revision,
     results: results.filter(({ kind }) => kind !== 'Rollout' && kind !== 'StagedChange'),
     unchanged,
@@ -79,13 +85,13 @@ function responseOf(api: ApiContext, { revision, results, unchanged }: WriteResp
 }
 
 /** Throws DEFINITION_NOT_FOUND if the caller may not see it. */
-function findRollout({ api, request }: Incoming, id: string): RolloutDefinition {
+function findRollout({ api, request }: IncomingCall, id: string): RolloutDefinition {
   const found = api.plane.state.get('Rollout', id)
   if (found?.kind === 'Rollout' && seenBy(api, request)(found)) return found
   throw new RaftwayError('DEFINITION_NOT_FOUND', `There is no rollout ${id}.`)
 }
 
-function statusOf(api: ApiContext, rollout: RolloutDefinition): RolloutStatus {
+function buildStatus(api: ApiContext, rollout: RolloutDefinition): RolloutStatus {
   const {
     startedAtMs,
     canaries,
@@ -99,7 +105,7 @@ function statusOf(api: ApiContext, rollout: RolloutDefinition): RolloutStatus {
   return {
     id: rollout.name,
     ...shown,
-    ...(isRunning && { reason: progressOf(rollout, api.gateways.statuses()).reason }),
+    ...(isRunning && { reason: decideProgress(rollout, api.gateways.statuses()).reason }),
     startedAt: new Date(startedAtMs).toISOString(),
     canaries: canaries.map(({ name }) => name).sort(),
     revision: rollout.revision,

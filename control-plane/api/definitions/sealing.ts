@@ -9,7 +9,7 @@ import {
   withOpenSecrets,
   type SealedDefinition,
 } from '../../access/seal-definition.ts'
-import { marksOf } from '../../access/shown-hashes.ts'
+import { createHashRedactor } from '../../access/shown-hashes.ts'
 import type { ApiContext } from '../context.ts'
 
 /**
@@ -26,7 +26,7 @@ export async function sealAll(
     await api.plane.readBarrier(api.bounds.catchUpMs)
   }
   const issues: Issue[] = []
-  const mark = marksOf(api.plane.state.access)
+  const mark = createHashRedactor(api.plane.state.access)
   let isKeyMissing = false
   const sealed = definitions.map((definition, at) => {
     if (!mayHoldSecrets(definition)) return definition

@@ -1,10 +1,10 @@
 import type { Alarm } from '#shared/alarms.ts'
-import { kindOf, type Definition, type Kind } from '#shared/definitions/kinds.ts'
+import { parseKind, type Definition, type Kind } from '#shared/definitions/kinds.ts'
 import { redact } from '../../access/redact.ts'
 import { isInScope } from '#shared/definitions/token-scope.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { mayRead, missingRight } from '../../access/rights.ts'
-import { marksOf } from '../../access/shown-hashes.ts'
+import { createHashRedactor } from '../../access/shown-hashes.ts'
 import type { ApiContext } from '../context.ts'
 import type { RequestHead } from '../request-head.ts'
 
@@ -40,7 +40,7 @@ export function alarmsSeenBy(
   const isGateway = api.authenticator.admitted(request).caller.role === 'gateway'
   return alarms.filter((alarm) => {
     const [prefix = '', name] = alarm.name.split('/')
-    const kind = kindOf(prefix)
+    const kind = parseKind(prefix)
     return name === undefined || kind === null || (!isGateway && sees(kind, name))
   })
 }
@@ -81,7 +81,7 @@ export function redactorFor(
   api: Pick<ApiContext, 'authenticator' | 'plane'>,
   request: RequestHead,
 ): <T extends Pick<Definition, 'kind' | 'spec'>>(definition: T) => T {
-  const mark = seesHashes(api, request) ? null : marksOf(api.plane.state.access)
+  const mark = seesHashes(api, request) ? null : createHashRedactor(api.plane.state.access)
   return (definition) => redact(definition, mark)
 }
 

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { CLUSTER } from '#shared/api/cluster.ts'
-import { fingerprintOf } from '#shared/callers/certificate.ts'
+import { computeFingerprint } from '#shared/callers/certificate.ts'
 import {
   formatToken,
   hashOfSecret,
@@ -9,7 +9,7 @@ import {
 } from '#shared/callers/token-text.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import { RaftwayError } from '#shared/errors.ts'
-import { revocationSpecOf } from '../../access/verify-token.ts'
+import { parseRevocationSpec } from '../../access/verify-token.ts'
 import type { ApiContext } from '../context.ts'
 import { writeCall } from '../write.ts'
 
@@ -36,13 +36,13 @@ export const TOKEN_CALL = writeCall(
         name,
         asked: { call: 'token-issue', spec: asked },
         change(current) {
-          if (current !== undefined || wasRevoked(api, name)) throw taken(name)
+          if (current !== undefined || wasRevoked(api, name)) throw nameInUse(name)
           return value
         },
       },
       message: 'new token',
       hiddenPath: 'operations.0',
-      answer({ revision }) {
+      buildResponse({ revision }) {
         const about = { kind: 'Token', name, revision } as const
         if (query.dryRun) return { status: 201, revision, body: about }
         const stored = api.plane.state.get('Token', name)
@@ -50,7 +50,7 @@ export const TOKEN_CALL = writeCall(
           const detail = `An earlier attempt of this request has created ${name}. The token was shown only once.`
           throw new RaftwayError('SECRET_SHOWN_ONCE', detail, { extra: { revision } })
         }
-        const token = textOf(api, { name, secret, role: stored.spec.role })
+        const token = formatIssuedToken(api, { name, secret, role: stored.spec.role })
         return { status: 201, revision, body: { ...about, token } }
       },
     }
@@ -59,22 +59,24 @@ export const TOKEN_CALL = writeCall(
 
 /** Revocations outlive their token. A new token of the same name would be refused without a visible reason. */
 function wasRevoked({ plane }: ApiContext, name: string): boolean {
-  return [...plane.state.view('Revocation')].some((each) => revocationSpecOf(each)?.token === name)
+  return [...plane.state.view('Revocation')].some(
+    (each) => parseRevocationSpec(each)?.token === name,
+  )
 }
 
-function taken(name: string): RaftwayError {
+function nameInUse(name: string): RaftwayError {
   const detail = `A token named ${name} already exists, or was revoked. Choose another name.`
   return new RaftwayError('REVISION_CONFLICT', detail)
 }
 
 /** With TLS, a gateway exchanges the token for its own certificate. Without TLS, it sends the token with every call. */
-function textOf(
+function formatIssuedToken(
   { certificateService }: ApiContext,
   made: { readonly name: string; readonly secret: string; readonly role: string },
 ): string {
   const { name, secret, role } = made
   const authority = certificateService?.authority ?? null
-  const fingerprint = authority === null ? '' : fingerprintOf(authority.raw)
+  const fingerprint = authority === null ? '' : computeFingerprint(authority.raw)
   const mayEnrol = role === 'node' || (role === 'gateway' && fingerprint !== '')
   const letter: TokenLetter = mayEnrol ? 'j' : 't'
   return formatToken({ letter, name, secret, fingerprint })

@@ -6,11 +6,11 @@ import { parseDefinitionInSteps } from '#shared/definitions/parse.ts'
 import { ISSUES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '#shared/limits.ts'
 import { mayHoldSecrets, withOpenSecrets } from '../../access/seal-definition.ts'
 import { runInSlices, sliced } from '#shared/process/slices.ts'
-import { rawCall, sendLong, type Call, type Incoming } from '../calls.ts'
+import { rawCall, sendLong, type Call, type IncomingCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { manyWritten, runWrite, type WritePlan } from '../write.ts'
 import { invalidParameter, Issues } from '../input.ts'
-import type { AskedOperation } from '../../ports.ts'
+import type { RequestedOperation } from '../../ports.ts'
 import { isObject } from '#shared/text/json.ts'
 import {
   credentialTerms,
@@ -53,7 +53,7 @@ export const TRANSACTION_CALLS: readonly Call[] = [
 
 /** Plans the operations in a body. `head` has its other members. Throws INVALID_DEFINITION with all issues. */
 export async function planTransaction<Head extends z.output<typeof CONFIG.transact.body>>(
-  { api, request }: Incoming,
+  { api, request }: IncomingCall,
   body: unknown,
   schema: z.ZodType<Head>,
 ): Promise<{ readonly plan: WritePlan<WrittenMany>; readonly head: Head }> {
@@ -68,11 +68,11 @@ export async function planTransaction<Head extends z.output<typeof CONFIG.transa
   }
   const { message, ifConfigRevision } = head
   const action = { type: 'operations', operations } as const
-  return { plan: { action, message, ifConfigRevision, answer: manyWritten }, head }
+  return { plan: { action, message, ifConfigRevision, buildResponse: manyWritten }, head }
 }
 
 async function planReplacement(
-  { api }: Incoming,
+  { api }: IncomingCall,
   body: unknown = {},
 ): Promise<WritePlan<WrittenMany>> {
   const { head, items } = await parseBatch(CONFIG.replaceConfig.body, body, 'definitions', parseOne)
@@ -82,7 +82,7 @@ async function planReplacement(
     action: { type: 'replace', definitions },
     message,
     ifConfigRevision,
-    answer: manyWritten,
+    buildResponse: manyWritten,
   }
 }
 
@@ -136,7 +136,7 @@ export async function parseOperation(
   issues: Issues,
   input: unknown,
   at: string,
-): Promise<AskedOperation | null> {
+): Promise<RequestedOperation | null> {
   if (!isObject(input)) {
     issues.add(at, 'must be an object with op, kind and name')
     return null
@@ -160,9 +160,9 @@ export async function parseOperation(
 /** Returns the operations with sealed secrets. */
 async function withSealed(
   api: ApiContext,
-  operations: readonly AskedOperation[],
-): Promise<readonly AskedOperation[]> {
-  const isSecret = (each: AskedOperation): boolean =>
+  operations: readonly RequestedOperation[],
+): Promise<readonly RequestedOperation[]> {
+  const isSecret = (each: RequestedOperation): boolean =>
     each.op === 'put' && mayHoldSecrets(each.definition)
   if (!operations.some(isSecret)) return operations
   const places = [...operations.keys()].filter((at) => operations[at]?.op === 'put')
@@ -188,7 +188,10 @@ type Addition = {
   readonly currentEndMs: number
 }
 
-type Changed = { readonly createdRevision: number; readonly additions: readonly Addition[] }
+type ChangedDefinition = {
+  readonly createdRevision: number
+  readonly additions: readonly Addition[]
+}
 
 /**
  * Finds credentials in a transaction that an existing Consumer once had, and that were revoked, disabled or rotated since. New
@@ -197,7 +200,7 @@ type Changed = { readonly createdRevision: number; readonly additions: readonly 
  */
 async function findRevoked(
   api: ApiContext,
-  operations: readonly AskedOperation[],
+  operations: readonly RequestedOperation[],
   sees: Sees,
 ): Promise<readonly Issue[]> {
   const changed = await changedConsumers(api, operations, sees)
@@ -213,7 +216,7 @@ async function findRevoked(
     for (const { before } of records.flatMap(({ changes }) => changes)) {
       if (before?.kind !== 'Consumer') continue
       const additions = changed.get(before.name)?.additions ?? []
-      const earlier = additions.length === 0 ? [] : termsOf(api, before)
+      const earlier = additions.length === 0 ? [] : collectTerms(api, before)
       for (const { path, secret, currentEndMs } of additions) {
         if (earlier.some((each) => each.secret === secret && each.endMs > currentEndMs))
           issues.set(path, REVOKED)
@@ -225,11 +228,11 @@ async function findRevoked(
 
 async function changedConsumers(
   api: ApiContext,
-  operations: readonly AskedOperation[],
+  operations: readonly RequestedOperation[],
   sees: Sees,
-): Promise<ReadonlyMap<string, Changed>> {
+): Promise<ReadonlyMap<string, ChangedDefinition>> {
   const { plane, bounds, clock } = api
-  const changed = new Map<string, Changed>()
+  const changed = new Map<string, ChangedDefinition>()
   let caughtUp: Promise<unknown> | null = null
   for await (const [at, operation] of sliced(operations.entries())) {
     if (operation.op !== 'put' || operation.definition.kind !== 'Consumer') continue
@@ -240,8 +243,8 @@ async function changedConsumers(
     const current = plane.state.get('Consumer', name)
     // A write to another team's Consumer is rejected later, and this check must not leak anything about it.
     if (current?.kind !== 'Consumer' || !sees(current)) continue
-    const ends = new Map(termsOf(api, current).map(({ secret, endMs }) => [secret, endMs]))
-    const additions = termsOf(api, operation.definition).flatMap(({ path, secret, endMs }) => {
+    const ends = new Map(collectTerms(api, current).map(({ secret, endMs }) => [secret, endMs]))
+    const additions = collectTerms(api, operation.definition).flatMap(({ path, secret, endMs }) => {
       const currentEndMs = Math.max(clock.now(), ends.get(secret) ?? 0)
       return endMs > currentEndMs
         ? [{ path: `operations.${at}.${path}`, secret, currentEndMs }]
@@ -253,7 +256,7 @@ async function changedConsumers(
   return changed
 }
 
-function termsOf(
+function collectTerms(
   { sealKeys }: ApiContext,
   consumer: DefinitionInput & { readonly kind: 'Consumer' },
 ): readonly CredentialTerm[] {

@@ -3,7 +3,7 @@ import { CONFIRMATION, type ConsumerRevocation, type Difference } from '#shared/
 import type { ResponseOf } from '#shared/api/contract.ts'
 import { definitionKey } from '#shared/changes.ts'
 import { consumerSpecSchema, type ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
-import { kindOf, writerOf, type Definition } from '#shared/definitions/kinds.ts'
+import { parseKind, writerOf, type Definition } from '#shared/definitions/kinds.ts'
 import { openSecret } from '#shared/definitions/secrets/seal.ts'
 import { isSealed } from '#shared/definitions/secrets/secret-values.ts'
 import { RaftwayError } from '#shared/errors.ts'
@@ -15,7 +15,7 @@ import {
   type ReportedDifference,
 } from '#shared/protocols/comparison-protocol.ts'
 import { findRestrictions, restrict } from '../../access/lost-revocations.ts'
-import type { AskedOperation, GatewayStatus } from '../../ports.ts'
+import type { RequestedOperation, GatewayStatus } from '../../ports.ts'
 import { leaderCall, localCall, type Call } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { editConsumer } from '../definitions/consumer-credentials.ts'
@@ -51,7 +51,7 @@ export const CONFIRMATION_CALLS: readonly Call[] = [
     return {
       action: { type: 'operations', operations },
       message: 'revocations repeated after a restore',
-      answer: manyWritten,
+      buildResponse: manyWritten,
     }
   }),
   localCall(CONFIRMATION.confirmGateway, async ({ api, params }) => {
@@ -105,7 +105,7 @@ async function review(
   await feeds.settled()
   for await (const each of sliced(reported)) {
     const { name, isServed } = each
-    const kind = kindOf(each.kind)
+    const kind = parseKind(each.kind)
     if (kind === null || writerOf(kind) !== null) continue
     const found = state.get(kind, name)
     const groups =
@@ -140,7 +140,7 @@ async function findRevocations(
   if (served === undefined || createdRevision > backupRevision) return []
   const history =
     revision > backupRevision
-      ? await api.plane.state.historyOf({ kind: 'Consumer', name, limit: VERSIONS_SEARCHED_MAX })
+      ? await api.plane.state.readHistory({ kind: 'Consumer', name, limit: VERSIONS_SEARCHED_MAX })
       : []
   // If the history is incomplete, the oldest known version is used. Then too much is proposed, never too little.
   const oldest = history
@@ -170,7 +170,7 @@ function revokingOperation(
   api: ApiContext,
   name: string,
   revocations: readonly ConsumerRevocation[],
-): AskedOperation {
+): RequestedOperation {
   const current = api.plane.state.get('Consumer', name)
   const definition = editConsumer(
     api,

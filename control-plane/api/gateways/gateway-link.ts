@@ -1,14 +1,14 @@
 import type { Socket } from 'node:net'
 import { RaftwayError } from '#shared/errors.ts'
 import { LINK_LINE_BYTES_MAX } from '#shared/limits.ts'
-import { yieldToEventLoop, takeTurn } from '#shared/process/turns.ts'
+import { yieldToEventLoop, runInTurn } from '#shared/process/turns.ts'
 import { isCounted, type SharedCount } from '#shared/protocols/count-sum.ts'
 import { LineSplitter } from '#shared/protocols/line-splitter.ts'
 import type { LinkLine, Progress } from '#shared/protocols/link-protocol.ts'
 import { usageReportSchema } from '#shared/protocols/usage-protocol.ts'
 import { gatewayReportSchema, type GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import type { ApiContext } from '../context.ts'
-import { logFailure, problemOf } from '../problem.ts'
+import { logFailure, toProblem } from '../problem.ts'
 import type { ResponseContent } from '../response.ts'
 import type { Watcher } from '../watch/watcher.ts'
 import type { CountSubscription } from '../../fleet/count-exchange.ts'
@@ -76,7 +76,7 @@ export class GatewayLink {
     if (waitMs === 0 && piece.length <= SMALL_BYTES_MAX && endOfStep(piece) === piece.length)
       return this.#read(piece)
     socket.pause()
-    if (waitMs === 0) takeTurn(() => this.#readInSteps(piece))
+    if (waitMs === 0) runInTurn(() => this.#readInSteps(piece))
     else this.#api.clock.after(waitMs, () => this.#readInSteps(piece))
   }
 
@@ -100,22 +100,22 @@ export class GatewayLink {
       throw new RaftwayError('BODY_TOO_LARGE', detail)
     } catch (error) {
       logFailure(this.#api.logger, 'a line of a gateway', error)
-      const { code, detail } = problemOf(error)
+      const { code, detail } = toProblem(error)
       watcher.end(code, detail)
     }
   }
 
   readonly #onLine = (line: Buffer): boolean => {
     if (lastApplied?.line.equals(line) === true) this.#applied(lastApplied.progress)
-    else this.#take(line)
+    else this.#handleLine(line)
     return this.#gateway.socket.writable
   }
 
-  #take(line: Buffer): void {
-    const { link, id, body } = Object(jsonOf(line)) as Readonly<Record<string, unknown>>
+  #handleLine(line: Buffer): void {
+    const { link, id, body } = Object(parseJson(line)) as Readonly<Record<string, unknown>>
     // `#respond` sends errors as responses.
     if (typeof id === 'number') void this.#respond(id, () => this.#call(link, body))
-    else if (link === 'counts') this.#counts.add(countsOf(body))
+    else if (link === 'counts') this.#counts.add(parseCounts(body))
     else if (link === 'applied') {
       lastApplied = { line: Buffer.from(line), progress: parseInput(progressSchema, body ?? null) }
       this.#applied(lastApplied.progress)
@@ -154,10 +154,10 @@ export class GatewayLink {
     this.#calls++
     try {
       const { status, body } = await call()
-      line = { link: 'response', id, status, body: Buffer.isBuffer(body) ? jsonOf(body) : body }
+      line = { link: 'response', id, status, body: Buffer.isBuffer(body) ? parseJson(body) : body }
     } catch (error) {
       logFailure(this.#api.logger, 'a call of a gateway', error)
-      const problem = problemOf(error)
+      const problem = toProblem(error)
       line = { link: 'response', id, status: problem.status, body: problem }
     }
     this.#calls--
@@ -184,12 +184,12 @@ function endOfStep(piece: Buffer): number {
 }
 
 /** Skips counts that this release does not support. They must not terminate the gateway's watch. */
-function countsOf(body: unknown): readonly SharedCount[] {
+function parseCounts(body: unknown): readonly SharedCount[] {
   const { counts } = Object(body) as Readonly<Record<string, unknown>>
   return Array.isArray(counts) ? counts.filter(isCounted) : []
 }
 
-function jsonOf(bytes: Buffer): unknown {
+function parseJson(bytes: Buffer): unknown {
   try {
     return JSON.parse(bytes.toString())
   } catch (error) {

@@ -5,7 +5,7 @@ import { callerName } from '../../access/caller.ts'
 import { transfersOfName } from '../../access/gateway-names.ts'
 import type { GatewayStatus } from '../../ports.ts'
 import { sendResponse } from '../response.ts'
-import { type Call, type Incoming, rawCall, runOnLeader, localCall } from '../calls.ts'
+import { type Call, type IncomingCall, rawCall, runOnLeader, localCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { alarmsSeenBy, seenByName } from '../definitions/shown.ts'
 import { DEFAULT_GROUP } from '#shared/groups.ts'
@@ -21,7 +21,7 @@ export const GATEWAY_CALLS: readonly Call[] = [
   rawCall(GATEWAYS.forgetGateway, forgetGateway),
 ]
 
-function listGateways({ api, request }: Incoming): { readonly items: readonly Gateway[] } {
+function listGateways({ api, request }: IncomingCall): { readonly items: readonly Gateway[] } {
   const sees = seenByName(api, request)
   const items = api.gateways.list().map(({ status, labels }) => ({
     ...gatewayItem(status, api.hub.groups),
@@ -31,14 +31,14 @@ function listGateways({ api, request }: Incoming): { readonly items: readonly Ga
       return kind === 'Upstream' || kind === 'Api' ? sees(kind, name) : false
     }),
     pluginLoads: (status.report?.pluginLoads ?? []).filter((load) => sees('Api', load.api)),
-    alarms: alarmsSeenBy(api, request, alarmsOf(status, api.clock.now())),
+    alarms: alarmsSeenBy(api, request, listAlarms(status, api.clock.now())),
     labels,
   }))
   return { items }
 }
 
 /** The alarms that a gateway has reported. Those of a disconnected one are out of date; being lost is its only alarm. */
-function alarmsOf(
+function listAlarms(
   { name, connected, gone, lastReportMs, report }: GatewayStatus,
   nowMs: number,
 ): readonly Alarm[] {
@@ -49,7 +49,7 @@ function alarmsOf(
 }
 
 /** Removes a gateway that is gone permanently, so that `--wait` no longer lists it, and frees its name for other tokens. */
-async function forgetGateway(call: Incoming<typeof GATEWAYS.forgetGateway>): Promise<void> {
+async function forgetGateway(call: IncomingCall<typeof GATEWAYS.forgetGateway>): Promise<void> {
   const { api, request, response } = call
   const { plane } = api
   const { name } = call.params

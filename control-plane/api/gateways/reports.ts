@@ -5,10 +5,10 @@ import { FLEET_SIZE_HEADER } from '#shared/protocols/watch-format.ts'
 import type { Caller } from '../../access/caller.ts'
 import { useOfBearer } from '../../access/gateway-names.ts'
 import { useOfToken } from '../../access/token-uses.ts'
-import { tokenSpecOf } from '../../access/verify-token.ts'
+import { parseTokenSpec } from '../../access/verify-token.ts'
 import type { ControlPlane } from '../../ports.ts'
 import type { ApiContext } from '../context.ts'
-import { type Call, readInput, leaderCall, localCall, rawCall, senderOf } from '../calls.ts'
+import { type Call, readInput, leaderCall, localCall, rawCall, resolveSender } from '../calls.ts'
 import { countBatch } from './usage-relay.ts'
 import { sendResponse, type ResponseContent } from '../response.ts'
 import type { UsageReport } from '#shared/protocols/usage-protocol.ts'
@@ -22,22 +22,22 @@ export const REPORT_CALLS: readonly Call[] = [
   localCall(GATEWAYS.reportGateway, ({ api, request, response, params }, report) => {
     recordReport(
       api,
-      senderOf(api, request, params.name),
+      resolveSender(api, request, params.name),
       reachable(report, request.socket.remoteAddress),
     )
     response.setHeader(FLEET_SIZE_HEADER, api.balance.fleetSize)
   }),
   rawCall(GATEWAYS.reportUsage, async (call) => {
     const { api, request, response, params } = call
-    const sender = senderOf(api, request, params.name)
+    const sender = resolveSender(api, request, params.name)
     sendResponse(response, await countUsage(api, sender, await readInput(call)))
   }),
   leaderCall(GATEWAYS.relayUsage, ({ api }, { reports }) => countBatch(api.plane, reports)),
   localCall(GATEWAYS.exchangeCounters, ({ api, request, params }, { counts }) =>
-    api.counts.exchange(senderOf(api, request, params.name), counts),
+    api.counts.exchange(resolveSender(api, request, params.name), counts),
   ),
   localCall(GATEWAYS.sendReadings, ({ api, params }, { ask, readings }) => {
-    api.readings.answered(ask, { gateway: params.name, readings })
+    api.readings.recordResponse(ask, { gateway: params.name, readings })
     return {}
   }),
   leaderCall(GATEWAYS.enrolGateway, async ({ api, request, params }) => {
@@ -111,7 +111,7 @@ async function enrolHere(
 ): Promise<void> {
   // Other callers are bound to their names by a certificate or their role.
   if (via === 'token' && role === 'gateway') {
-    const token = tokenSpecOf(plane.state.get('Token', name))
+    const token = parseTokenSpec(plane.state.get('Token', name))
     if (token === undefined) throw new RaftwayError('FORBIDDEN', 'the token no longer exists')
     await plane.write(useOfToken(name, useOfBearer(gateway, token)))
   }

@@ -1,5 +1,5 @@
 import { GATEWAYS, type FleetTarget } from '#shared/api/gateways.ts'
-import { kindOf } from '#shared/definitions/kinds.ts'
+import { parseKind } from '#shared/definitions/kinds.ts'
 import { DEFAULT_GROUP } from '#shared/groups.ts'
 import { sliced } from '#shared/process/slices.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
@@ -7,12 +7,12 @@ import { worstFirst } from '#shared/target-standings.ts'
 import { localCall } from '../calls.ts'
 import { seenByName } from '../definitions/shown.ts'
 
-type Reported = NonNullable<GatewayReport['targets']>[number] & { readonly gateway: string }
+type ReportedTarget = NonNullable<GatewayReport['targets']>[number] & { readonly gateway: string }
 
 /** `GET /v1/targets`: merges what the connected gateways report about their targets. */
 export const TARGETS_CALL = localCall(GATEWAYS.listTargets, async ({ api, request, query }) => {
   const sees = seenByName(api, request)
-  const byTarget = new Map<string, [Reported, ...Reported[]]>()
+  const byTarget = new Map<string, [ReportedTarget, ...ReportedTarget[]]>()
   const incomplete: string[] = []
   for await (const { status } of sliced(api.gateways.list())) {
     const { connected, group = DEFAULT_GROUP, name: gateway, report } = status
@@ -32,13 +32,13 @@ export const TARGETS_CALL = localCall(GATEWAYS.listTargets, async ({ api, reques
     .map(([, reports]) => merged(reports))
     .filter(({ upstream }) => {
       const [prefix = '', name = ''] = upstream.split('/')
-      const kind = kindOf(prefix)
+      const kind = parseKind(prefix)
       return kind !== null && sees(kind, name)
     })
   return { items: items.sort(worstFirst), incomplete }
 })
 
-function merged(reports: [Reported, ...Reported[]]): FleetTarget {
+function merged(reports: [ReportedTarget, ...ReportedTarget[]]): FleetTarget {
   const [{ upstream, url, state }] = reports.sort(worstFirst)
   let lastFailure: FleetTarget['lastFailure'] = null
   for (const { gateway, lastFailure: own } of reports) {

@@ -9,11 +9,11 @@ import {
   type TestRequestLine,
 } from '#shared/protocols/test-request-protocol.ts'
 import { encodeLine } from '#shared/protocols/watch-protocol.ts'
-import { groupsOf } from '#shared/routing/groups/references.ts'
+import { servingGroups } from '#shared/routing/groups/references.ts'
 import type { RequestView } from '#shared/routing/types.ts'
 import type { GatewayStatus } from '../../ports.ts'
-import { outsideOf, readPlaces } from '#shared/routing/served-paths.ts'
-import { localCall, type Call, type Incoming } from '../calls.ts'
+import { findUnservedParts, readPlaces } from '#shared/routing/served-paths.ts'
+import { localCall, type Call, type IncomingCall } from '../calls.ts'
 import { isForwarded } from '../cluster/forward.ts'
 import { NodeCalls } from '../cluster/node-calls.ts'
 import type { ApiContext } from '../context.ts'
@@ -33,7 +33,7 @@ const RESERVED_HEADER =
 /** The methods for which node:http adds no framing header of its own. */
 const BODILESS = ['GET', 'HEAD', 'DELETE', 'OPTIONS', 'TRACE']
 
-type TestCall = Incoming<typeof TEST_REQUESTS.sendTestRequest>
+type TestCall = IncomingCall<typeof TEST_REQUESTS.sendTestRequest>
 type TestRequest = BodyOf<typeof TEST_REQUESTS.sendTestRequest>
 
 /**
@@ -44,20 +44,23 @@ export const TEST_REQUEST_CALLS: readonly Call[] = [
   localCall(TEST_REQUESTS.sendTestRequest, async (call, asked) => {
     const { method, url, headers: header, group } = asked
     const view = readView({ method, url, header })
-    const line = lineOf(asked, view)
-    await authorize(call, viewOf(line), group)
+    const line = buildLine(asked, view)
+    await authorize(call, buildRequestView(line), group)
     const gateway = chooseGateway(call, asked)
     return gateway.node === call.api.plane.self.name
       ? sendHere(call.api, gateway.name, line)
       : sendThroughNode(call, gateway, asked)
   }),
-  localCall(TEST_REQUESTS.reportTestResult, ({ api, params }, { ask, result }) => {
-    api.testRequests.get(`${params.name} ${ask}`)?.(result)
+  localCall(TEST_REQUESTS.reportTestResult, ({ api, params }, { ask: queryId, result }) => {
+    api.testRequests.get(`${params.name} ${queryId}`)?.(result)
     return {}
   }),
 ]
 
-function lineOf({ method, url, headers, body }: TestRequest, view: RequestView): TestRequestLine {
+function buildLine(
+  { method, url, headers, body }: TestRequest,
+  view: RequestView,
+): TestRequestLine {
   const issues = new Issues()
   const pairs = headers.map((text, at) => {
     const colon = text.indexOf(':')
@@ -72,18 +75,18 @@ function lineOf({ method, url, headers, body }: TestRequest, view: RequestView):
   if (pairs.some(([name, value]) => name === 'host' && value === ''))
     issues.add('headers', 'must not have an empty Host')
   issues.finishHead()
-  const ask = randomUUID()
+  const queryId = randomUUID()
   const hasBody = body !== '' || !BODILESS.includes(method)
   return {
     type: 'test-request',
-    ask,
+    ask: queryId,
     isTls: /^https:/i.test(url),
     method,
     target: view.query === '' ? view.path : `${view.path}?${view.query}`,
     headers: [
       ...(hosts === 0 ? [['host', authority ?? 'localhost'] as const] : []),
       ...pairs,
-      ['x-request-id', ask],
+      ['x-request-id', queryId],
       ['connection', 'close'],
       ...(hasBody ? [['content-length', String(Buffer.byteLength(body))] as const] : []),
     ],
@@ -92,7 +95,7 @@ function lineOf({ method, url, headers, body }: TestRequest, view: RequestView):
 }
 
 /** Routes can match on any header, so the request that is authorized has exactly the headers that are sent. */
-function viewOf({ method, target, headers }: TestRequestLine): RequestView {
+function buildRequestView({ method, target, headers }: TestRequestLine): RequestView {
   return readView({ method, url: target, header: headers.map((pair) => pair.join(': ')) })
 }
 
@@ -112,8 +115,9 @@ async function authorize({ api, request }: TestCall, view: RequestView, group: s
     // Only the gateway knows the port of the request. Another API may match on it.
     found.spec.ports === undefined &&
     seenByName(api, request)('Api', found.name) &&
-    (groups === undefined || (groupsOf(found) ?? []).every((each) => hasGroup(groups, each))) &&
-    (scope?.hosts === undefined || outsideOf(found, readPlaces(scope.hosts)).length === 0)
+    (groups === undefined ||
+      (servingGroups(found) ?? []).every((each) => hasGroup(groups, each))) &&
+    (scope?.hosts === undefined || findUnservedParts(found, readPlaces(scope.hosts)).length === 0)
   if (mayChange) return
   const detail =
     'This token may test only the APIs that it may change, and the request matches none of them.'
@@ -171,7 +175,7 @@ async function sendHere(
   const cancel = clock.after(TEST_REQUEST_MS_MAX + HOP_MS_MAX, () =>
     resolve({ type: 'failure', reason: 'it did not report a result in time' }),
   )
-  gateways.tellOne(gateway, encodeLine(line))
+  gateways.sendTo(gateway, encodeLine(line))
   const result = await promise
   cancel()
   testRequests.delete(key)

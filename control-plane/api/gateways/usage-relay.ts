@@ -22,7 +22,7 @@ const REPORT_COUNTS = 10
 const PAUSE_MS_EACH = 10
 const PAUSE_MS_MAX = 50
 
-type Waiting = {
+type PendingReport = {
   readonly owner: string
   readonly report: UsageReport
   readonly response: PromiseWithResolvers<ResponseContent>
@@ -30,7 +30,7 @@ type Waiting = {
 
 /** Reports that wait for the next batch, by owner and oldest first. `endPause` is null if they need not wait. */
 type Queue = {
-  readonly waiting: Map<string, Waiting[]>
+  readonly waiting: Map<string, PendingReport[]>
   readonly reportsMax: number
   endPause: (() => void) | null
 }
@@ -48,7 +48,7 @@ type UsageRelayOptions = {
 export class UsageRelay {
   readonly #options: UsageRelayOptions
   /** Reports that only query totals. They do not wait for the log. */
-  readonly #asking: Queue = { waiting: new Map(), reportsMax: GATEWAYS_MAX, endPause: null }
+  readonly #querying: Queue = { waiting: new Map(), reportsMax: GATEWAYS_MAX, endPause: null }
   readonly #using: Queue = {
     waiting: new Map(),
     reportsMax: (USAGE_REPORTS_PER_SECOND_MAX * PAUSE_MS_MAX) / 1_000,
@@ -67,7 +67,7 @@ export class UsageRelay {
       return Promise.reject(new RaftwayError('OVERLOADED', detail))
     }
     this.#shares.add(owner, report.counts.length + REPORT_COUNTS)
-    const queue = report.counts.some(({ used }) => used > 0) ? this.#using : this.#asking
+    const queue = report.counts.some(({ used }) => used > 0) ? this.#using : this.#querying
     const response = Promise.withResolvers<ResponseContent>()
     getOrCreate(queue.waiting, owner, () => []).push({ owner, report, response })
     if (queue.endPause === null) this.#next(queue)
@@ -77,26 +77,26 @@ export class UsageRelay {
   /** Rejects the queued reports. Their gateways send them to another node. */
   close(): void {
     const stopping = new RaftwayError('STOPPING', 'This node is stopping.')
-    for (const { waiting, endPause } of [this.#asking, this.#using]) {
+    for (const { waiting, endPause } of [this.#querying, this.#using]) {
       endPause?.()
-      for (const { response } of takeInTurns(waiting, Infinity)) response.reject(stopping)
+      for (const { response } of dequeueRoundRobin(waiting, Infinity)) response.reject(stopping)
     }
   }
 
   #next(queue: Queue): void {
-    const due = takeInTurns(queue.waiting, queue.reportsMax)
+    const due = dequeueRoundRobin(queue.waiting, queue.reportsMax)
     const pauseMs = Math.min(PAUSE_MS_MAX, due.length * PAUSE_MS_EACH)
     queue.endPause =
       due.length === 0 ? null : this.#options.clock.after(pauseMs, () => this.#next(queue))
     // `#pass` rejects the reports with its errors.
-    for (const batch of batchesOf(due)) void this.#pass(batch)
+    for (const batch of splitIntoBatches(due)) void this.#pass(batch)
   }
 
-  async #pass(batch: readonly Waiting[]): Promise<void> {
+  async #pass(batch: readonly PendingReport[]): Promise<void> {
     const reports = batch.map(({ report }) => report)
     try {
       const answer = await this.#countOnLeader(reports)
-      const responses = answer.status === 200 ? responsesOf(answer) : []
+      const responses = answer.status === 200 ? buildResponses(answer) : []
       for (const [at, each] of batch.entries()) {
         const body = responses[at]
         each.response.resolve(body === undefined ? answer : { ...answer, body })
@@ -135,7 +135,7 @@ export async function countBatch(
   return { responses: await Promise.all(reports.map((report) => plane.usage.count(report))) }
 }
 
-function responsesOf({ body }: ResponseContent): readonly UsageResponse[] {
+function buildResponses({ body }: ResponseContent): readonly UsageResponse[] {
   // The response of `countBatch`, here or on the leader.
   const members = (Buffer.isBuffer(body) ? JSON.parse(body.toString()) : body) as {
     readonly responses: readonly UsageResponse[]
@@ -144,8 +144,8 @@ function responsesOf({ body }: ResponseContent): readonly UsageResponse[] {
 }
 
 /** Removes up to `max` reports, one of each owner at a time. */
-function takeInTurns(waiting: Queue['waiting'], max: number): Waiting[] {
-  const taken: Waiting[] = []
+function dequeueRoundRobin(waiting: Queue['waiting'], max: number): PendingReport[] {
+  const taken: PendingReport[] = []
   // An owner that is added again comes last, and the loop reaches it again.
   for (const [owner, reports] of waiting) {
     if (taken.length >= max) break
@@ -157,19 +157,19 @@ function takeInTurns(waiting: Queue['waiting'], max: number): Waiting[] {
 }
 
 /** An empty report counts towards the size too. */
-function sizeOf({ counts }: UsageReport): number {
+function measureReport({ counts }: UsageReport): number {
   return counts.length + 1
 }
 
 /** Splits reports so that no batch is larger than the largest report. */
-function batchesOf(due: readonly Waiting[]): readonly (readonly Waiting[])[] {
-  const batches: Waiting[][] = []
+function splitIntoBatches(due: readonly PendingReport[]): readonly (readonly PendingReport[])[] {
+  const batches: PendingReport[][] = []
   let size = Number.POSITIVE_INFINITY
   for (const each of due) {
-    size += sizeOf(each.report)
+    size += measureReport(each.report)
     if (size > USAGE_COUNTS_MAX) {
       batches.push([])
-      size = sizeOf(each.report)
+      size = measureReport(each.report)
     }
     batches.at(-1)?.push(each)
   }

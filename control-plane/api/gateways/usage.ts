@@ -1,10 +1,10 @@
 import { CONSUMERS } from '#shared/api/consumers.ts'
 import { RaftwayError } from '#shared/errors.ts'
-import { holderOf } from '#shared/callers/quota-count.ts'
+import { countOwner } from '#shared/callers/quota-count.ts'
 import { ALL_GROUPS, groupsOutside, groupsText } from '#shared/groups.ts'
 import { allowedGroups } from '#shared/routing/groups/credential-groups.ts'
 import { consumerUsage } from '../../fleet/consumer-usage.ts'
-import { type Call, type Incoming, leaderCall, localCall } from '../calls.ts'
+import { type Call, type IncomingCall, leaderCall, localCall } from '../calls.ts'
 import { findShown, seenBy } from '../definitions/shown.ts'
 
 /** Calls that read and change the quota usage of Consumers. */
@@ -21,13 +21,13 @@ async function adjust(
     api,
     request,
     params: { name: consumer, quota },
-  }: Omit<Incoming<typeof CONSUMERS.resetQuota>, 'contract'>,
+  }: Omit<IncomingCall<typeof CONSUMERS.resetQuota>, 'contract'>,
   amount: number | null,
 ) {
   const { spec } = findShown(api, request, { kind: 'Consumer', name: consumer })
   const { groups = [ALL_GROUPS] } = api.authenticator.admitted(request).caller
   // Consumers of any group may share a count by their labels.
-  const isShared = holderOf(consumer, quota) !== consumer
+  const isShared = countOwner(consumer, quota) !== consumer
   const owners = isShared
     ? [ALL_GROUPS]
     : allowedGroups(spec, (kind, name) => api.plane.state.get(kind, name))

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import {
   type Content,
   type Contract,
-  type Need,
+  type RequiredRight,
   methodAndPath,
   successStatus,
 } from '#shared/api/contract.ts'
@@ -140,16 +140,16 @@ class Components {
   /** A reference to the schema, under this name unless it has one. */
   refer(schema: z.ZodType, id: string): JsonSchema {
     const component = schema.meta()?.['x-component']
-    if (typeof component === 'string') return { $ref: uriOf(component) }
+    if (typeof component === 'string') return { $ref: formatUri(component) }
     // Client generators fail on nested objects in a union unless its variants have names.
     if (schema instanceof z.ZodUnion)
       schema.options.forEach((option, at) => this.refer(option as z.ZodType, `${id}${at + 1}`))
     if (!this.#registry.has(schema)) this.#registry.add(schema, { id })
-    return { $ref: uriOf(this.#registry.get(schema)?.id ?? id) }
+    return { $ref: formatUri(this.#registry.get(schema)?.id ?? id) }
   }
 
   schemas(): Readonly<Record<string, JsonSchema>> {
-    const { schemas } = z.toJSONSchema(this.#registry, { ...HOW, uri: uriOf })
+    const { schemas } = z.toJSONSchema(this.#registry, { ...HOW, uri: formatUri })
     const plain = Object.entries(schemas).map(([id, given]) => {
       const { $id: _, $schema: __, id: ___, ...schema } = given
       return [id, schema] as const
@@ -161,12 +161,12 @@ class Components {
 /** Replaces a schema that `documentedAs` has marked with a reference. */
 function resolveComponent(_name: string, value: JsonSchema | null): unknown {
   const component = value?.['x-component']
-  return typeof component === 'string' ? { $ref: uriOf(component) } : value
+  return typeof component === 'string' ? { $ref: formatUri(component) } : value
 }
 
 const HOW = { io: 'input', unrepresentable: 'any' } as const
 
-function uriOf(id: string): string {
+function formatUri(id: string): string {
   return `#/components/schemas/${id}`
 }
 
@@ -206,7 +206,7 @@ function operationObject(components: Components, contract: Contract): object {
 }
 
 /** The roles that may make a call. */
-function whoMay(need: Need): string {
+function whoMay(need: RequiredRight): string {
   if (need === 'open') return 'Needs no token.'
   const roles = ROLES.filter((role) => missingRight({ role, kinds: null }, need) === null)
   return `For tokens of role ${roles.join(', ')}.`
@@ -256,6 +256,6 @@ function errorResponses(codes: readonly ErrorCode[]): Readonly<Record<string, ob
 }
 
 function problemResponse(description: string): object {
-  const schema = { $ref: uriOf('Problem') }
+  const schema = { $ref: formatUri('Problem') }
   return { description, content: { 'application/problem+json': { schema } } }
 }

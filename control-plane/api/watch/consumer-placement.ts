@@ -1,8 +1,8 @@
-import { ConfigHash, digestOf } from '#shared/config-hash.ts'
+import { ConfigHash, digestText } from '#shared/config-hash.ts'
 import { ALL_GROUPS, hasGroup, unionOfGroups } from '#shared/groups.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import {
-  audienceKeyOf,
+  extractAudienceKey,
   parseAudience,
   type Audience,
 } from '#shared/routing/groups/credential-groups.ts'
@@ -11,7 +11,7 @@ import type { ConsumerAudiences } from '../../ports/state.ts'
 /** Consumers that are hashed in one step of `load`. */
 const HASHED_AT_ONCE = 16
 
-/** The Consumers with one key of `audienceKeyOf`, the sum of their digests, and the groups that receive them. */
+/** The Consumers with one key of `extractAudienceKey`, the sum of their digests, and the groups that receive them. */
 type Members = {
   readonly audience: Audience
   readonly sum: ConfigHash
@@ -21,8 +21,8 @@ type Members = {
 
 type HashedText = { readonly text: string; readonly digest: string }
 
-/** Consumers that did not change, but reach other groups now. `key` is that of `audienceKeyOf`. */
-export type Regrouped = {
+/** Consumers that did not change, but reach other groups now. `key` is that of `extractAudienceKey`. */
+export type RegroupedConsumers = {
   readonly key: string
   readonly before: readonly string[]
   readonly after: readonly string[]
@@ -50,7 +50,7 @@ export class ConsumerPlacement {
   ): Generator<undefined, void> {
     for (let at = 0; at < view.count; at++) {
       const text = view.textAt(at)
-      const digest = digestOf(text)
+      const digest = digestText(text)
       this.add({ text, digest })
       total.removeDigest(digest)
       if (at % HASHED_AT_ONCE === 0) yield
@@ -60,30 +60,30 @@ export class ConsumerPlacement {
 
   /** Adds a Consumer. Returns the groups that receive it. */
   add({ text, digest }: HashedText): readonly string[] {
-    return this.#count(audienceKeyOf(text), digest, 1)
+    return this.#count(extractAudienceKey(text), digest, 1)
   }
 
   /** Removes a Consumer. Returns the groups that had it. */
   remove({ text, digest }: HashedText): readonly string[] {
-    return this.#count(audienceKeyOf(text), digest, -1)
+    return this.#count(extractAudienceKey(text), digest, -1)
   }
 
   /** Computes the groups of all Consumers again, and returns the differences. */
-  regroup(): Regrouped[] {
-    const moved: Regrouped[] = []
+  regroup(): RegroupedConsumers[] {
+    const moved: RegroupedConsumers[] = []
     for (const [key, members] of this.#members) {
       const [before, after] = [members.groups, this.#groupsOf(members.audience)]
       if (before.join() === after.join()) continue
       const digest = members.sum.toDigest()
-      for (const group of before) this.#sumOf(group).removeDigest(digest)
-      for (const group of after) this.#sumOf(group).addDigest(digest)
+      for (const group of before) this.#computeHash(group).removeDigest(digest)
+      for (const group of after) this.#computeHash(group).addDigest(digest)
       members.groups = after
       moved.push({ key, before, after })
     }
     return moved
   }
 
-  /** The keys of `audienceKeyOf` whose Consumers a group receives. */
+  /** The keys of `extractAudienceKey` whose Consumers a group receives. */
   audiencesOf(group: string): string[] {
     return [...this.#members].flatMap(([key, { groups }]) => (hasGroup(groups, group) ? [key] : []))
   }
@@ -107,14 +107,14 @@ export class ConsumerPlacement {
       const audience = parseAudience(key)
       return { audience, sum: new ConfigHash(), count: 0, groups: this.#groupsOf(audience) }
     })
-    for (const sum of [members.sum, ...members.groups.map((group) => this.#sumOf(group))])
+    for (const sum of [members.sum, ...members.groups.map((group) => this.#computeHash(group))])
       sum[count > 0 ? 'addDigest' : 'removeDigest'](digest)
     members.count += count
     if (members.count === 0) this.#members.delete(key)
     return members.groups
   }
 
-  #sumOf(group: string): ConfigHash {
+  #computeHash(group: string): ConfigHash {
     return getOrCreate(this.#sums, group, () => new ConfigHash())
   }
 }

@@ -2,13 +2,13 @@ import { randomBytes } from 'node:crypto'
 import { DEFAULTS_KEY, definitionKey, type DefinitionChange } from '#shared/changes.ts'
 import { ConfigHash } from '#shared/config-hash.ts'
 import { KIND_NAMES } from '#shared/definitions/kinds.ts'
-import { sealKeyOf, type SealKey, type SealKeys } from '#shared/definitions/secrets/seal.ts'
+import { deriveSealKey, type SealKey, type SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import { ALL_GROUPS, hasGroup, DEFAULT_GROUP, unionOfGroups } from '#shared/groups.ts'
 import {
   GroupIndex,
   type HashedDefinition,
-  type Moved,
+  type MovedKey,
 } from '#shared/routing/groups/group-index.ts'
 import { CONSUMER_SECRETS, CONSUMERS } from '#shared/routing/groups/references.ts'
 import { resealText } from '#shared/definitions/secrets/opened-secret.ts'
@@ -17,7 +17,7 @@ import {
   captureConsumers,
   ConsumerPlacement,
   type CapturedConsumers,
-  type Regrouped,
+  type RegroupedConsumers,
 } from './consumer-placement.ts'
 import {
   encodeChange,
@@ -134,8 +134,11 @@ export class GroupFeeds {
   feedOf(group: string): GroupFeed {
     const known = this.#feeds.get(group)
     if (known !== undefined) return known
-    const recent = new RecentChanges(this.#pointOf(group), Infinity)
-    const config = () => ({ ...this.#pointOf(group), definitions: this.#definitionsOf(feed) })
+    const recent = new RecentChanges(this.#currentPoint(group), Infinity)
+    const config = () => ({
+      ...this.#currentPoint(group),
+      definitions: this.#listDefinitions(feed),
+    })
     const feed: GroupFeed = { group, recent, config, key: null }
     this.#feeds.set(group, feed)
     return feed
@@ -145,7 +148,7 @@ export class GroupFeeds {
   keyOf(feed: GroupFeed): NonNullable<GroupFeed['key']> {
     if (feed.key !== null) return feed.key
     const bytes = randomBytes(32)
-    return (feed.key = { bytes, seal: sealKeyOf(bytes) })
+    return (feed.key = { bytes, seal: deriveSealKey(bytes) })
   }
 
   /** The last change of a group at or before a revision, or the start of its feed. Null if unknown. */
@@ -173,7 +176,11 @@ export class GroupFeeds {
   }
 
   /** Where the watch of a gateway starts, given the hash of its config, if it has sent one. */
-  async startOf(group: string, start: WatchStart, hash: string | undefined): Promise<WatchStart> {
+  async resolveStart(
+    group: string,
+    start: WatchStart,
+    hash: string | undefined,
+  ): Promise<WatchStart> {
     await this.settled()
     if (start.type !== 'after' || hash === undefined) return start
     const { recent } = this.feedOf(group)
@@ -284,8 +291,11 @@ export class GroupFeeds {
   /** Applies the Consumers of a revision whose other definitions the index has just placed. */
   #placeConsumers(
     { changes, replaced }: Pick<AppliedChange, 'changes' | 'replaced'>,
-    moved: readonly Moved[],
-  ): { readonly consumers: readonly ConsumerChange[]; readonly regrouped: readonly Regrouped[] } {
+    moved: readonly MovedKey[],
+  ): {
+    readonly consumers: readonly ConsumerChange[]
+    readonly regrouped: readonly RegroupedConsumers[]
+  } {
     const former = replaced
       .filter(({ kind }) => kind === 'Consumer')
       .map((each) => ({ name: each.name, text: each.text, groups: this.#consumers.remove(each) }))
@@ -304,7 +314,7 @@ export class GroupFeeds {
     return { consumers, regrouped }
   }
 
-  #send(feed: GroupFeed, moved: Iterable<Moved>, consumers: readonly ConsumerChange[]): void {
+  #send(feed: GroupFeed, moved: Iterable<MovedKey>, consumers: readonly ConsumerChange[]): void {
     const { group } = feed
     const changes: DefinitionChange<HashedDefinition>[] = []
     for (const { change, before, after } of consumers) {
@@ -321,7 +331,7 @@ export class GroupFeeds {
         changes.push({ op: 'delete', kind: old.kind, name: old.name })
     }
     if (changes.length === 0) return
-    const change = encodeChange({ ...this.#pointOf(group), changes }, (text) =>
+    const change = encodeChange({ ...this.#currentPoint(group), changes }, (text) =>
       this.#resealed(feed, text),
     )
     feed.recent.push(change)
@@ -343,17 +353,17 @@ export class GroupFeeds {
   }
 
   #reset(feed: GroupFeed): void {
-    feed.recent.restart(this.#pointOf(feed.group))
+    feed.recent.restart(this.#currentPoint(feed.group))
     this.#options.onReset(feed)
   }
 
-  #pointOf(group: string): ConfigPoint {
+  #currentPoint(group: string): ConfigPoint {
     const sum = this.#index.hashOf(group)
     this.#consumers.addTo(sum, group)
     return { revision: this.revision, hash: sum.toHex() }
   }
 
-  #definitionsOf(feed: GroupFeed): ReturnType<SnapshotSource>['definitions'] {
+  #listDefinitions(feed: GroupFeed): ReturnType<SnapshotSource>['definitions'] {
     const own = this.#index.definitionsOf(feed.group)
     const audiences = this.#consumers.audiencesOf(feed.group)
     const consumers = this.#options.plane.state.consumers.viewOf(audiences)
@@ -379,8 +389,8 @@ export class GroupFeeds {
 }
 
 /** Lists the moved keys under each group that notices the difference. */
-function movedByGroup(moved: readonly Moved[]): ReadonlyMap<string, readonly Moved[]> {
-  const byGroup = new Map<string, Moved[]>()
+function movedByGroup(moved: readonly MovedKey[]): ReadonlyMap<string, readonly MovedKey[]> {
+  const byGroup = new Map<string, MovedKey[]>()
   for (const each of moved) {
     const { before, after } = each
     const [had, has] = [new Set(before.groups), new Set(after.groups)]

@@ -43,7 +43,7 @@ export function encodeChange(
     else parts.push(comma + JSON.stringify(each))
   }
   parts.push(']}\n')
-  const line = bytesOf(parts)
+  const line = encodeParts(parts)
   const isSecret = changes.some((each) => each.op === 'put' && holdsSecrets(each.definition))
   return { revision, hash, line, holdsSecrets: isSecret }
 }
@@ -65,7 +65,7 @@ export function lineInView(
 }
 
 /** The parts in UTF-8. Joining them first would copy a change of many megabytes three times, in one turn. */
-function bytesOf(parts: readonly string[]): Buffer {
+function encodeParts(parts: readonly string[]): Buffer {
   if (parts.length <= JOINED_PARTS_MAX) return detachBytes(parts.join(''))
   const bytes = Buffer.allocUnsafeSlow(
     parts.reduce((sum, part) => sum + Buffer.byteLength(part), 0),

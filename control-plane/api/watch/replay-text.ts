@@ -64,7 +64,7 @@ export class ReplayText {
   async after(revision: number, newest: ConfigPoint): Promise<ReplayLines | null> {
     for (;;) {
       const stretch = this.#rangeAfter(revision)
-      if (stretch !== undefined && stretch.text !== null) return this.#linesOf(stretch, revision)
+      if (stretch !== undefined && stretch.text !== null) return this.#sliceLines(stretch, revision)
       if (!(await this.#inTurn(() => this.#read(revision, newest)))) return null
     }
   }
@@ -75,10 +75,10 @@ export class ReplayText {
     )
   }
 
-  #linesOf(stretch: RevisionRange, revision: number): ReplayLines {
+  #sliceLines(stretch: RevisionRange, revision: number): ReplayLines {
     const { until, text } = stretch
     this.#keep(stretch)
-    const lines = (text ?? Buffer.alloc(0)).subarray(startOf(stretch, revision))
+    const lines = (text ?? Buffer.alloc(0)).subarray(findLineStart(stretch, revision))
     return { until: until.revision, text: lines }
   }
 
@@ -198,23 +198,23 @@ export class ReplayText {
 
   /** Caches the text of a range, and evicts the least recently used ones. */
   #keep(stretch: RevisionRange): void {
-    if (!this.#kept.delete(stretch)) this.#keptBytes += bytesOf(stretch)
+    if (!this.#kept.delete(stretch)) this.#keptBytes += measureBytes(stretch)
     this.#kept.add(stretch)
     for (const oldest of this.#kept) {
       if (this.#keptBytes <= this.#bounds.replayTextBytesMax || oldest === stretch) return
       this.#kept.delete(oldest)
-      this.#keptBytes -= bytesOf(oldest)
+      this.#keptBytes -= measureBytes(oldest)
       oldest.text = null
     }
   }
 }
 
-function bytesOf({ ends }: RevisionRange): number {
+function measureBytes({ ends }: RevisionRange): number {
   return ends.at(-1) ?? 0
 }
 
 /** Start position of the line after a revision. */
-function startOf({ after, ends }: RevisionRange, revision: number): number {
+function findLineStart({ after, ends }: RevisionRange, revision: number): number {
   return ends[revision - after.revision - 1] ?? 0
 }
 

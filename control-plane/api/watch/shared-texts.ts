@@ -15,9 +15,9 @@ const TEXT_KEPT_MS = 1_000
 const SECRET_KINDS = KIND_NAMES.filter((kind) => holdsSecrets({ kind }))
 
 /** A shared text. The caller must release it. */
-export type Acquired<T> = { readonly text: T; release(): void }
+export type TextLease<T> = { readonly text: T; release(): void }
 
-type Shared<T> = {
+type SharedEntry<T> = {
   readonly text: T
   readonly forget: () => void
   readers: number
@@ -33,11 +33,11 @@ export class SharedTexts {
   readonly #clock: Clock
   readonly #bounds: ReplayBounds
   /** Only the latest snapshot of each source can be shared with new watchers. */
-  readonly #snapshots = new Map<SnapshotSource, Shared<SnapshotText>>()
+  readonly #snapshots = new Map<SnapshotSource, SharedEntry<SnapshotText>>()
   /** All snapshots whose text is kept, oldest first. Older ones are kept for the watchers that still read them. */
   readonly #kept = new Map<SnapshotText, SnapshotSource>()
   #keptBytes = 0
-  readonly #replays = new Map<WatchView, Shared<ReplayText>>()
+  readonly #replays = new Map<WatchView, SharedEntry<ReplayText>>()
 
   constructor(plane: { readonly state: StateReader }, clock: Clock, bounds: ReplayBounds) {
     this.#plane = plane
@@ -55,7 +55,7 @@ export class SharedTexts {
     wanted: WatchView,
     oldest: number,
     source = this.#cluster,
-  ): Acquired<SnapshotText> {
+  ): TextLease<SnapshotText> {
     const { state } = this.#plane
     // Without secrets, all views are identical.
     const view = SECRET_KINDS.some((kind) => state.view(kind).count > 0) ? wanted : 'sealed'
@@ -74,7 +74,7 @@ export class SharedTexts {
   }
 
   /** The changes in the history. */
-  acquireReplay(view: WatchView): Acquired<ReplayText> {
+  acquireReplay(view: WatchView): TextLease<ReplayText> {
     const known = this.#replays.get(view)
     if (known !== undefined) return this.#acquire(known)
     const text = new ReplayText(this.#plane.state, view, this.#bounds)
@@ -114,7 +114,7 @@ export class SharedTexts {
     return true
   }
 
-  #acquire<T>(text: Shared<T>): Acquired<T> {
+  #acquire<T>(text: SharedEntry<T>): TextLease<T> {
     text.readers++
     return {
       text: text.text,
@@ -129,6 +129,6 @@ export class SharedTexts {
   }
 }
 
-function shared<T>(text: T, forget: () => void): Shared<T> {
+function shared<T>(text: T, forget: () => void): SharedEntry<T> {
   return { text, forget, readers: 0, endExpiry: () => {} }
 }

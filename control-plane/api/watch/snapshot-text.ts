@@ -1,7 +1,7 @@
 import { deflateRawSync } from 'node:zlib'
 import { redact, type MarkOfHash } from '../../access/redact.ts'
 import type { LinkLine } from '#shared/protocols/link-protocol.ts'
-import { marksOf } from '../../access/shown-hashes.ts'
+import { createHashRedactor } from '../../access/shown-hashes.ts'
 import type { SnapshotView, StateReader } from '../../ports.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { detachBytes } from '#shared/detach.ts'
@@ -14,7 +14,7 @@ export type WatchView = 'sealed' | 'with-hashes' | 'without-hashes'
 
 /** The function that redacts hashes in a view; null if hashes are shown. */
 export function markFor(view: WatchView, state: Pick<StateReader, 'access'>): MarkOfHash | null {
-  return view === 'without-hashes' ? marksOf(state.access) : null
+  return view === 'without-hashes' ? createHashRedactor(state.access) : null
 }
 
 /** Returns the current config of the cluster or of a group. Later writes do not affect the result. */
@@ -78,12 +78,12 @@ export class SnapshotText {
     let text = ''
     let end = start
     while (end < this.count && text.length < CHUNK_CHARS) {
-      text += lineOf(this.#textAt(end))
+      text += encodeLine(this.#textAt(end))
       end++
     }
     this.#ends[at] = end
     const isPacked = form === 'packed' && text.length >= PACKED_CHARS_MIN
-    const piece = detachBytes(isPacked ? packedLineOf(text) : text)
+    const piece = detachBytes(isPacked ? encodePackedLine(text) : text)
     this.#keep(at, form, piece)
     return piece
   }
@@ -108,11 +108,11 @@ export class SnapshotText {
 }
 
 /** Definitions are similar, so even the fastest compression level removes most of their bytes. */
-function packedLineOf(text: string): string {
+function encodePackedLine(text: string): string {
   const body = deflateRawSync(text, { level: 1 }).toString('base64')
   return `${JSON.stringify({ link: 'packed', body } satisfies LinkLine)}\n`
 }
 
-function lineOf(definition: string): string {
+function encodeLine(definition: string): string {
   return `{"type":"definition","definition":${definition}}\n`
 }

@@ -75,7 +75,7 @@ export class WatchHub implements WatchSource {
       plane.onReset(() => this.#reset()),
       // Twice as often as guaranteed, so that a late timer does not break the guarantee.
       clock.every(Math.ceil(bounds.bookmarkMs / 2), () => this.#bookmark()),
-      clock.every(STALE_CHECK_MS, () => this.#lookWhetherStale()),
+      clock.every(STALE_CHECK_MS, () => this.#checkStaleness()),
     ]
   }
 
@@ -134,7 +134,7 @@ export class WatchHub implements WatchSource {
     return watcher
   }
 
-  lineOf(change: EncodedChange, view: WatchView): Buffer {
+  encodeLine(change: EncodedChange, view: WatchView): Buffer {
     if (view === 'sealed' || !change.holdsSecrets) return change.line
     const known = this.#redacted.get(view)
     if (known?.change === change) return known.line
@@ -149,7 +149,7 @@ export class WatchHub implements WatchSource {
     this.groups.keepOnly(new Set([...groups, ...watched]))
   }
 
-  goLive(watcher: Watcher, revision: number): void {
+  startLiveDelivery(watcher: Watcher, revision: number): void {
     const { feed } = watcher
     this.#live.set(feed, (this.#live.get(feed) ?? new Set<Watcher>()).add(watcher))
     // A returning gateway holds requests until it knows that the remaining revisions do not concern it.
@@ -219,7 +219,7 @@ export class WatchHub implements WatchSource {
   }
 
   /** Notifies watchers when this node stops or resumes following the cluster. */
-  #lookWhetherStale(): void {
+  #checkStaleness(): void {
     const { plane, clock } = this.#options
     const reason = plane.notReadyReason()
     const nowMs = clock.monotonic()

@@ -13,16 +13,16 @@ import {
   WATCH_FORMAT,
   SECRETS_KEY_HEADER,
 } from '#shared/protocols/watch-format.ts'
-import { type Incoming, rawCall, senderOf } from '../calls.ts'
+import { type IncomingCall, rawCall, resolveSender } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { GatewayLink } from '../gateways/gateway-link.ts'
 import { seesHashes } from '../definitions/shown.ts'
 import type { PieceForm, WatchView } from './snapshot-text.ts'
 import type { WatchSink } from './watcher.ts'
 import { catchUpForGateway, watchStart } from '../definitions/reads.ts'
-import { parametersOf } from '../input.ts'
+import { parseQueryParameters } from '../input.ts'
 import { boundedLabels } from '../../fleet/gateway-gate.ts'
-import { addressOf } from '../authenticator.ts'
+import { resolveClientAddress } from '../authenticator.ts'
 import { isLoopbackHost } from '#shared/addresses/loopback-host.ts'
 import type { WatchStart } from './recent-changes.ts'
 
@@ -35,7 +35,7 @@ export const WATCH_CALL = rawCall(CONFIG.watch, (call) => {
 /** The requests whose connection node:http has handed over, with the data that arrived after them. */
 const UPGRADES = new WeakMap<IncomingMessage, Buffer>()
 
-type WatchCall = Incoming<typeof CONFIG.watch>
+type WatchCall = IncomingCall<typeof CONFIG.watch>
 
 /** The parameters of a valid watch request. */
 type WantedWatch = {
@@ -47,14 +47,14 @@ type WantedWatch = {
 }
 
 /** Whether a request is the watch of a gateway that offers a link. Every other upgrade is ignored. */
-export function asksForLink({ method, url = '', headers }: IncomingMessage): boolean {
+export function requestsLink({ method, url = '', headers }: IncomingMessage): boolean {
   const hasBody = 'content-length' in headers || 'transfer-encoding' in headers
   if (method !== 'GET' || hasBody || headers.upgrade !== LINK_PROTOCOL) return false
-  return url.startsWith('/v1/watch?') && parametersOf(url).has('gateway')
+  return url.startsWith('/v1/watch?') && parseQueryParameters(url).has('gateway')
 }
 
 /**
- * Takes over the connection of a request that `asksForLink`, and returns a response with which the app can serve it like any other.
+ * Takes over the connection of a request that `requestsLink`, and returns a response with which the app can serve it like any other.
  * A refusal closes the connection. `first` is the data that arrived after the request.
  */
 export function acceptUpgrade(request: IncomingMessage, first: Buffer): ServerResponse {
@@ -76,7 +76,7 @@ async function link({ api, request, response, query }: WatchCall, first: Buffer)
   reserveWatch(api, request, socket)
   response.detachSocket(socket)
   const headers = {
-    ...headersOf(api, request, wanted),
+    ...buildHeaders(api, request, wanted),
     Connection: 'Upgrade',
     Upgrade: LINK_PROTOCOL,
   }
@@ -84,20 +84,20 @@ async function link({ api, request, response, query }: WatchCall, first: Buffer)
   socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`)
   const watcher = open(api, request, socket, { ...wanted, form: 'packed' })
   new GatewayLink(api, {
-    sender: senderOf(api, request, wanted.gateway ?? ''),
+    sender: resolveSender(api, request, wanted.gateway ?? ''),
     socket,
     watcher,
   }).listen(first)
 }
 
-function viewOf(api: ApiContext, request: Request, gateway: string | undefined): WatchView {
+function buildView(api: ApiContext, request: Request, gateway: string | undefined): WatchView {
   // Gateways verify the config hash.
   if (gateway !== undefined) return 'sealed'
   return seesHashes(api, request) ? 'with-hashes' : 'without-hashes'
 }
 
 /** The key for client session affinity, the same on all nodes. While the API is open, the cluster id is public too. */
-function affinityKeyOf({ plane }: ApiContext): string {
+function deriveAffinityKey({ plane }: ApiContext): string {
   const secret = plane.state.access?.clusterSecret ?? plane.identity?.clusterId ?? ''
   return createHmac('sha256', secret).update('raftway sessions of clients').digest('base64url')
 }
@@ -107,7 +107,7 @@ async function watch({ api, request, response, query }: WatchCall): Promise<void
   if (response.destroyed) return
   reserveWatch(api, request, response)
   response.statusCode = 200
-  for (const [name, value] of Object.entries(headersOf(api, request, wanted)))
+  for (const [name, value] of Object.entries(buildHeaders(api, request, wanted)))
     response.setHeader(name, value)
   response.setHeader('Content-Type', 'application/x-ndjson; charset=utf-8')
   // Otherwise nginx buffers some kilobytes of lines.
@@ -130,25 +130,25 @@ async function wantedBy(
   if (gateway !== undefined) await catchUpForGateway(api)
   const start = await watchStart(api, from)
   if (group === null) return { gateway, labels, group, start }
-  return { gateway, labels, group, start: await api.hub.groups.startOf(group, start, hash) }
+  return { gateway, labels, group, start: await api.hub.groups.resolveStart(group, start, hash) }
 }
 
 /** Throws STOPPING or OVERLOADED. */
 function reserveWatch(api: ApiContext, request: Request, sink: WatchSink): void {
   if (api.isStopping()) throw new RaftwayError('STOPPING', 'This node is stopping.')
   api.hub.assertRoom()
-  const { token } = senderOf(api, request, '')
+  const { token } = resolveSender(api, request, '')
   if (token !== null) sink.once('close', api.gate.admitWatch(token))
 }
 
-function headersOf(
+function buildHeaders(
   api: ApiContext,
   { socket }: Request,
   { gateway, group }: WantedWatch,
 ): Record<string, string | number> {
   const { identity } = api.plane
   const { groups } = api.hub
-  const isPrivate = 'encrypted' in socket || isLoopbackHost(addressOf({ socket }))
+  const isPrivate = 'encrypted' in socket || isLoopbackHost(resolveClientAddress({ socket }))
   return {
     'Raftway-Revision': api.plane.state.revision,
     // A gateway of the same version need not validate the definitions again.
@@ -159,7 +159,7 @@ function headersOf(
         ...(isPrivate && {
           [SECRETS_KEY_HEADER]: groups.keyOf(groups.feedOf(group)).bytes.toString('base64url'),
         }),
-        [AFFINITY_KEY_HEADER]: affinityKeyOf(api),
+        [AFFINITY_KEY_HEADER]: deriveAffinityKey(api),
         [FLEET_SIZE_HEADER]: api.balance.fleetSize,
         [ANCESTORS_HEADER]: formatAncestors(api.plane.state.ancestors),
         ...(identity !== null && { [CLUSTER_ID_HEADER]: identity.clusterId }),
@@ -176,14 +176,14 @@ function open(
 ) {
   const { gateway, group, labels, start, form } = wanted
   if (gateway !== undefined) {
-    const sender = senderOf(api, request, gateway)
+    const sender = resolveSender(api, request, gateway)
     sink.once(
       'close',
       api.gateways.watchOpened(gateway, boundedLabels(labels), sender.token, sender.group),
     )
   }
   const watcher = api.hub.open(sink, start, {
-    view: viewOf(api, request, gateway),
+    view: buildView(api, request, gateway),
     feed: group === null ? null : api.hub.groups.feedOf(group),
     form,
   })

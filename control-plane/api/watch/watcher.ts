@@ -38,9 +38,9 @@ export type WatchSource = {
   readonly groups: Pick<GroupFeeds, 'pending'>
   readonly yieldToEventLoop: () => Promise<void>
   /** The line of a change in a view. */
-  lineOf(change: EncodedChange, view: WatchView): Buffer
+  encodeLine(change: EncodedChange, view: WatchView): Buffer
   /** From now on, `deliver` is called for every change, in the turn in which it is applied. */
-  goLive(watcher: Watcher, revision: number): void
+  startLiveDelivery(watcher: Watcher, revision: number): void
   onFailure(error: unknown): void
   onCutOff(watcher: Watcher): void
 }
@@ -104,7 +104,7 @@ export class Watcher {
   deliver(change: EncodedChange): void {
     if (!this.#isLive || change.revision <= this.#at) return
     this.#at = change.revision
-    this.mark(this.#source.lineOf(change, this.#needs.view))
+    this.mark(this.#source.encodeLine(change, this.#needs.view))
   }
 
   /** Sends a bookmark, unless the watcher is catching up again: a gateway would take it for the revision of its config. */
@@ -154,13 +154,13 @@ export class Watcher {
       }
       if (missing.length === 0) {
         this.#isLive = true
-        this.#source.goLive(this, this.#at)
+        this.#source.startLiveDelivery(this, this.#at)
         return
       }
       for (const change of missing) {
         if (this.#isOver || this.#mustReset) break
         this.#at = change.revision
-        await this.#send(this.#source.lineOf(change, this.#needs.view))
+        await this.#send(this.#source.encodeLine(change, this.#needs.view))
       }
     }
   }

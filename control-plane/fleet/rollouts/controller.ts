@@ -1,4 +1,4 @@
-import { inputOf } from '#shared/definitions/kinds.ts'
+import { toDefinitionInput } from '#shared/definitions/kinds.ts'
 import { describeError, isRaftwayError } from '#shared/errors.ts'
 import type { Logger } from '#shared/logger.ts'
 import { reconnectSpreadMs } from '#shared/protocols/watch-format.ts'
@@ -6,9 +6,9 @@ import type { Clock } from '../../clock.ts'
 import type { ControlPlane, GatewayStatus, WriteRequest } from '../../ports.ts'
 import { authorFault } from '../../base/rollout-author.ts'
 import { rolloutMessage, runningRollout } from '../../base/running-rollout.ts'
-import { isFleetComplete, nextStep, progressOf, type RolloutDefinition } from './progress.ts'
+import { isFleetComplete, nextStep, decideProgress, type RolloutDefinition } from './progress.ts'
 
-const LOOK_MS = 250
+const POLL_MS = 250
 /** How long a canary may be disconnected before its rollout halts. @limit Rollouts */
 const CANARY_ABSENT_MS_MAX = 10_000
 /** How long a new leader waits for the gateways of a rollout, which may be recovering from an outage of the nodes. @limit Rollouts */
@@ -37,21 +37,21 @@ export class RolloutController {
   /** The rollouts whose gateways have all been connected since this node became the leader. */
   readonly #complete = new Set<string>()
   /** Consecutive checks as the leader. */
-  #looks = 0
+  #polls = 0
   #isWriting = false
 
   constructor(options: RolloutControllerOptions) {
     this.#options = options
-    this.close = options.clock.every(LOOK_MS, () => {
-      this.#looks = options.plane.isLeader ? this.#looks + 1 : 0
-      if (this.#looks === 0 || options.plane.state.view('StagedChange').count === 0) {
+    this.close = options.clock.every(POLL_MS, () => {
+      this.#polls = options.plane.isLeader ? this.#polls + 1 : 0
+      if (this.#polls === 0 || options.plane.state.view('StagedChange').count === 0) {
         this.#absences.clear()
         this.#complete.clear()
-      } else if (!this.#isWriting) void this.#look() // It handles its own errors.
+      } else if (!this.#isWriting) void this.#evaluate() // It handles its own errors.
     })
   }
 
-  async #look(): Promise<void> {
+  async #evaluate(): Promise<void> {
     const { plane, gateways, logger } = this.#options
     this.#isWriting = true
     for (const rollout of plane.state.view('Rollout')) {
@@ -72,19 +72,19 @@ export class RolloutController {
     }
     const fault = authorFault(rollout, access, clock.now())
     if (fault !== null) return this.#end(rollout, 'halted', fault)
-    const { type, reason } = progressOf(rollout, statuses)
+    const { type, reason } = decideProgress(rollout, statuses)
     if (type !== 'absent' && isFleetComplete(rollout.spec, statuses)) this.#complete.add(id)
-    const isReturning = !this.#complete.has(id) && this.#looks * LOOK_MS < FLEET_RETURN_MS_MAX
+    const isReturning = !this.#complete.has(id) && this.#polls * POLL_MS < FLEET_RETURN_MS_MAX
     if (isReturning && type !== 'halt') return
-    const looks = type === 'absent' ? (this.#absences.get(id) ?? 0) + 1 : 0
-    this.#absences.set(id, looks)
+    const polls = type === 'absent' ? (this.#absences.get(id) ?? 0) + 1 : 0
+    this.#absences.set(id, polls)
     const patienceMs = CANARY_ABSENT_MS_MAX + reconnectSpreadMs(rollout.spec.gateways)
-    if (type === 'halt' || looks * LOOK_MS > patienceMs) return this.#end(rollout, 'halted', reason)
+    if (type === 'halt' || polls * POLL_MS > patienceMs) return this.#end(rollout, 'halted', reason)
     if (type !== 'advance') return
     const spec = nextStep(rollout, statuses)
     if (spec === null) return this.#promote(rollout, reason)
     // After a restart of the whole cluster, the gateways may not have connected yet.
-    if (spec.gateways === 0 && spec.groups.length > 0 && this.#looks * LOOK_MS < patienceMs) return
+    if (spec.gateways === 0 && spec.groups.length > 0 && this.#polls * POLL_MS < patienceMs) return
     const { step, canaries, gateways } = spec
     const message = rolloutMessage(id, `step ${step}`, `${canaries.length} of ${gateways} gateways`)
     await this.#write(rollout, message, {
@@ -95,7 +95,9 @@ export class RolloutController {
       change(found) {
         // A new leader may not have applied the last step when it made this decision.
         const current = runningRollout(id, found)
-        return inputOf(current.revision === rollout.revision ? { ...current, spec } : current)
+        return toDefinitionInput(
+          current.revision === rollout.revision ? { ...current, spec } : current,
+        )
       },
     })
   }

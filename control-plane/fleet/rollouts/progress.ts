@@ -3,7 +3,7 @@ import type { Definition } from '#shared/definitions/kinds.ts'
 import type { RolloutSpec } from '#shared/definitions/rollout.ts'
 import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
 import type { GatewayStatus } from '../../ports.ts'
-import { judge } from './verdict.ts'
+import { evaluateStep } from './verdict.ts'
 
 export type RolloutDefinition = Extract<Definition, { kind: 'Rollout' }>
 
@@ -14,7 +14,7 @@ export type Progress = {
 }
 
 /** Decides how a running rollout continues, from the statuses of all gateways. Pure. */
-export function progressOf(
+export function decideProgress(
   { name: id, spec }: RolloutDefinition,
   statuses: readonly GatewayStatus[],
 ): Progress {
@@ -28,7 +28,7 @@ export function progressOf(
   const measuredBy = ({ report }: GatewayStatus) =>
     report?.rollout?.id === id && report.rollout.step === spec.step ? report.rollout : null
   const faults = spec.canaries.flatMap(
-    (canary) => faultOf(id, canary, byName.get(canary.name)) ?? [],
+    (canary) => findFault(id, canary, byName.get(canary.name)) ?? [],
   )
   const fatal = faults.find(({ type }) => type === 'halt')
   if (fatal !== undefined) return fatal
@@ -38,7 +38,7 @@ export function progressOf(
     canaries: gateways.flatMap((each) => (names.has(each.name) && measuredBy(each)) || []),
     others: gateways.flatMap((each) => (!names.has(each.name) && measuredBy(each)) || []),
   }))
-  const verdict = judge(groups, spec)
+  const verdict = evaluateStep(groups, spec)
   if (verdict.type === 'worse') return { type: 'halt', reason: verdict.reason }
   if (faults[0] !== undefined) return faults[0]
   const baked = groups
@@ -93,7 +93,7 @@ function byGroup(gateways: readonly GatewayStatus[]): ReadonlyMap<string, Gatewa
   return Map.groupBy(gateways, ({ group = DEFAULT_GROUP }) => group)
 }
 
-function faultOf(
+function findFault(
   id: string,
   { name, instance }: RolloutSpec['canaries'][number],
   status: GatewayStatus | undefined,

@@ -3,7 +3,7 @@ import {
   COUNT,
   LATENCY_BUCKETS_MS,
   sumTraffic,
-  type Measured,
+  type MeasuredTraffic,
   type Traffic,
 } from '#shared/protocols/rollout-protocol.ts'
 import type { RolloutSpec } from '#shared/definitions/rollout.ts'
@@ -32,10 +32,10 @@ const SLOW_GROWTH_MIN = 0.2
 const VOLUME_MS_MIN = 10_000
 
 /** The gateways of one group that serve the change, and those that do not. */
-export type Sides = {
+export type RolloutCohorts = {
   readonly group: string
-  readonly canaries: readonly Measured[]
-  readonly others: readonly Measured[]
+  readonly canaries: readonly MeasuredTraffic[]
+  readonly others: readonly MeasuredTraffic[]
 }
 
 /** `unknown`: the requests so far show neither. */
@@ -55,70 +55,98 @@ type Comparison = {
 }
 
 /**
- * Judges a step of a rollout. Within each group, the canaries are compared with the other gateways over the same period. If those
+ * Evaluates a step of a rollout. Within each group, the canaries are compared with the other gateways over the same period. If those
  * have too few requests, the canaries are compared with their own past. Pure.
+ *
+ * For example, if the other gateways fail 10 of 1,000 requests:
+ *
+ *   canaries fail   verdict   because
+ *   30 of 100       worse     the difference is large, and cannot be chance
+ *   5 of 100        unknown   the difference is large, but may be chance
+ *   0 of 20         unknown   there are too few requests
+ *   2 of 200        same      the requests rule out a large growth
  */
-export function judge(groups: readonly Sides[], rules: Rules): Verdict {
-  // More groups mean more chances for a false alarm (Bonferroni).
-  const allowance = 2 * Math.log(Math.max(1, groups.length))
+export function evaluateStep(groups: readonly RolloutCohorts[], rules: Rules): Verdict {
   // New APIs have no reference, and removed routes have no requests.
   const scope = rules.isNew || rules.expect.includes(404) ? 'all' : 'affected'
-  const judged: Comparison[][] = []
-  let [requests, doubt] = [0, '']
-  for (const sides of groups) {
-    const place = groups.length === 1 ? '' : ` in the group ${sides.group}`
-    const silence = silenceOf(sides, rules)
-    if (silence !== null) return { type: 'worse', reason: silence + place }
-    for (const each of comparisonsOf(sides, rules)) {
-      const g = isLarge(each) ? gOf(each.canary, each.reference) - allowance : 0
-      if (g >= G_CERTAIN) return { type: 'worse', reason: textOf(each) + place }
-      if (g >= G_DOUBTFUL) doubt = `not conclusive yet: ${textOf(each)}${place}`
-    }
-    const unconfirmed = [
-      ...failuresOf(sides, scope, rules),
-      ...failuresOf(sides, 'all', rules),
-    ].find(
-      ({ canary, reference }) =>
-        canary.count >= FAILURES_DOUBTFUL &&
-        rateOf(canary) > rateOf(reference) + FAILURES_GROWTH_MAX,
-    )
-    if (unconfirmed !== undefined) doubt = `not conclusive yet: ${textOf(unconfirmed)}${place}`
-    requests += requestsOf(sumOf(sides.canaries, 'now')[scope])
-    judged.push(failuresOf(sides, scope, rules))
-  }
-  if (doubt !== '') return { type: 'unknown', reason: doubt }
+  // More groups mean more chances for a false alarm (Bonferroni).
+  const allowance = 2 * Math.log(Math.max(1, groups.length))
+  const findings = groups.flatMap((cohorts) => {
+    const finding = findRegression(cohorts, rules, scope, allowance)
+    const place = groups.length === 1 ? '' : ` in the group ${cohorts.group}`
+    return finding === null ? [] : [{ ...finding, reason: finding.reason + place }]
+  })
+  const worst = findings.find(({ type }) => type === 'worse') ?? findings.at(-1)
+  return worst ?? checkSampleSize(groups, rules, scope)
+}
+
+/** Returns `worse` if the canaries of a group are certainly worse, `unknown` if they may be, and otherwise null. */
+function findRegression(
+  cohorts: RolloutCohorts,
+  rules: Rules,
+  scope: Scope,
+  allowance: number,
+): Verdict | null {
+  const silence = detectSilence(cohorts, rules)
+  if (silence !== null) return { type: 'worse', reason: silence }
+  const large = buildComparisons(cohorts, rules).filter(isLarge)
+  const reaches = (g: number) => (each: Comparison) =>
+    gStatistic(each.canary, each.reference) - allowance >= g
+  const certain = large.find(reaches(G_CERTAIN))
+  if (certain !== undefined) return { type: 'worse', reason: formatComparison(certain) }
+  const failures = [scope, 'all' as const].flatMap((each) => compareFailures(cohorts, each, rules))
+  const doubtful = failures.find(hasGrownFar) ?? large.findLast(reaches(G_DOUBTFUL))
+  if (doubtful === undefined) return null
+  return { type: 'unknown', reason: `not conclusive yet: ${formatComparison(doubtful)}` }
+}
+
+/** No regression was found. Returns `same` if there were enough requests to find one. */
+function checkSampleSize(groups: readonly RolloutCohorts[], rules: Rules, scope: Scope): Verdict {
+  const canaries = groups.flatMap((cohorts) => cohorts.canaries)
+  const requests = countRequests(sumPeriod(canaries, 'now')[scope])
   if (requests < ROLLOUT_REQUESTS_MIN) {
     const reason = `too few requests to judge: ${requests}, and ${ROLLOUT_REQUESTS_MIN} are needed`
     return { type: 'unknown', reason }
   }
-  const open = judged[0]?.find((_, at) => mayHaveGrown(judged.flatMap((each) => each[at] ?? [])))
-  if (open === undefined) return { type: 'same', reason: `no worse after ${requests} requests` }
-  return { type: 'unknown', reason: `too few requests to compare how many ${open.what}` }
+  const failures = groups.flatMap((cohorts) => compareFailures(cohorts, scope, rules))
+  for (const [what, comparisons] of Map.groupBy(failures, (each) => each.what)) {
+    if (mayHaveGrown(comparisons))
+      return { type: 'unknown', reason: `too few requests to compare how many ${what}` }
+  }
+  return { type: 'same', reason: `no worse after ${requests} requests` }
 }
 
-function comparisonsOf(sides: Sides, rules: Rules): readonly Comparison[] {
+function hasGrownFar({ canary, reference }: Comparison): boolean {
+  const growth = computeRate(canary) - computeRate(reference)
+  return canary.count >= FAILURES_DOUBTFUL && growth > FAILURES_GROWTH_MAX
+}
+
+function buildComparisons(cohorts: RolloutCohorts, rules: Rules): readonly Comparison[] {
   const scopes = ['affected', 'all'] as const
-  const others = [...scopes.map((scope) => latencyOf(sides, scope)), ...vanishedOf(sides, rules)]
+  const others = [
+    ...scopes.map((scope) => compareLatency(cohorts, scope)),
+    ...detectVanishedTraffic(cohorts, rules),
+  ]
   return [
-    ...scopes.flatMap((scope) => failuresOf(sides, scope, rules)),
+    ...scopes.flatMap((scope) => compareFailures(cohorts, scope, rules)),
     ...others.filter(({ reference }) => reference.of >= REFERENCE_MIN),
   ]
 }
 
-function referenceOf({ canaries, others }: Sides, scope: Scope) {
-  const [now, past] = [sumOf(others, 'now'), sumOf(canaries, 'past')]
-  return requestsOf(now[scope]) >= Math.min(REFERENCE_MIN, requestsOf(past[scope]) + 1)
+function selectReference({ canaries, others }: RolloutCohorts, scope: Scope) {
+  const [now, past] = [sumPeriod(others, 'now'), sumPeriod(canaries, 'past')]
+  return countRequests(now[scope]) >= Math.min(REFERENCE_MIN, countRequests(past[scope]) + 1)
     ? { traffic: now, where: 'without it' }
     : { traffic: past, where: 'before it' }
 }
 
-function failuresOf(sides: Sides, scope: Scope, { expect }: Rules): Comparison[] {
-  const canary = sumOf(sides.canaries, 'now')[scope]
-  const { traffic, where } = referenceOf(sides, scope)
+function compareFailures(cohorts: RolloutCohorts, scope: Scope, { expect }: Rules): Comparison[] {
+  const canary = sumPeriod(cohorts.canaries, 'now')[scope]
+  const { traffic, where } = selectReference(cohorts, scope)
   return failureKinds(expect).map(([what, at]) => ({
     what,
-    canary: shareOf(canary, canary[at] ?? 0),
-    reference: shareOf(traffic[scope], traffic[scope][at] ?? 0),
+    canary: computeShare(canary, canary[at] ?? 0),
+    reference: computeShare(traffic[scope], traffic[scope][at] ?? 0),
     where,
     growthMin: FAILURES_GROWTH_MIN,
   }))
@@ -139,18 +167,18 @@ function describeStatus(status: (typeof COMPARED_STATUSES)[number]): string {
   return status === 400 ? '400 or a similar status' : String(status)
 }
 
-function latencyOf(sides: Sides, scope: Scope): Comparison {
-  const { traffic, where } = referenceOf(sides, scope)
+function compareLatency(cohorts: RolloutCohorts, scope: Scope): Comparison {
+  const { traffic, where } = selectReference(cohorts, scope)
   const slowIn = (counts: readonly number[], bucket: number): Share =>
-    shareOf(counts, sum(counts.slice(COUNT.latency + bucket + 1, COUNT.statuses)))
+    computeShare(counts, sum(counts.slice(COUNT.latency + bucket + 1, COUNT.statuses)))
   const usualMs =
-    LATENCY_BUCKETS_MS.find((_, at) => rateOf(slowIn(traffic[scope], at)) <= 0.1) ?? Infinity
+    LATENCY_BUCKETS_MS.find((_, at) => computeRate(slowIn(traffic[scope], at)) <= 0.1) ?? Infinity
   const slowMs = Math.max(2 * usualMs, usualMs + SLOWER_MS_MIN)
   // Past the last bucket, no request counts as slow.
   const bucket = LATENCY_BUCKETS_MS.filter((ms) => ms < slowMs).length
   return {
     what: `took longer than ${LATENCY_BUCKETS_MS[bucket]} ms`,
-    canary: slowIn(sumOf(sides.canaries, 'now')[scope], bucket),
+    canary: slowIn(sumPeriod(cohorts.canaries, 'now')[scope], bucket),
     reference: slowIn(traffic[scope], bucket),
     where,
     growthMin: SLOW_GROWTH_MIN,
@@ -158,34 +186,35 @@ function latencyOf(sides: Sides, scope: Scope): Comparison {
 }
 
 /** Finds that the affected APIs have lost half of their successful requests, for example to a route that matches everything. */
-function vanishedOf(sides: Sides, rules: Rules): readonly Comparison[] {
+function detectVanishedTraffic(cohorts: RolloutCohorts, rules: Rules): readonly Comparison[] {
   const lostIn = ({ all, affected }: Traffic): Share => {
     const failed = sum(failureKinds(rules.expect).map(([, at]) => affected[at] ?? 0))
     const notFound = COUNT.statuses + COMPARED_STATUSES.indexOf(404)
     const unrouted = (all[notFound] ?? 0) - (affected[notFound] ?? 0)
-    const served = requestsOf(affected) - failed + (rules.expect.includes(404) ? unrouted : 0)
-    return shareOf(all, requestsOf(all) - served)
+    const served = countRequests(affected) - failed + (rules.expect.includes(404) ? unrouted : 0)
+    return computeShare(all, countRequests(all) - served)
   }
-  const [now, past] = [sumOf(sides.canaries, 'now'), sumOf(sides.canaries, 'past')]
-  const { traffic, where } = referenceOf(sides, 'all')
+  const [now, past] = [sumPeriod(cohorts.canaries, 'now'), sumPeriod(cohorts.canaries, 'past')]
+  const { traffic, where } = selectReference(cohorts, 'all')
   const [canary, reference] = [lostIn(now), lostIn(traffic)]
-  const hasHalved = (before: Share): boolean => 1 - rateOf(canary) < (1 - rateOf(before)) / 2
+  const hasHalved = (before: Share): boolean =>
+    1 - computeRate(canary) < (1 - computeRate(before)) / 2
   // The canaries may always have had a different mix of requests.
-  const isAsBefore = requestsOf(past.all) >= REFERENCE_MIN && !hasHalved(lostIn(past))
+  const isAsBefore = countRequests(past.all) >= REFERENCE_MIN && !hasHalved(lostIn(past))
   if (!hasVolume(now, rules) || !hasHalved(reference) || isAsBefore) return []
   const what = 'were not served by the changed APIs'
   return [{ what, canary, reference, where, growthMin: 0 }]
 }
 
 /** Finds that requests no longer arrive, for example because TLS handshakes fail, while the other gateways still get theirs. */
-function silenceOf({ canaries, others }: Sides, rules: Rules): string | null {
-  const now = sumOf(canaries, 'now')
-  const perMs = (traffic: Traffic): number => requestsOf(traffic.all) / Math.max(1, traffic.ms)
-  const before = sumOf(others, 'past')
-  if (!hasVolume(now, rules) || requestsOf(before.all) < REFERENCE_MIN) return null
-  const trend = perMs(sumOf(others, 'now')) / perMs(before)
-  const expected = Math.round(perMs(sumOf(canaries, 'past')) * trend * now.ms)
-  const requests = requestsOf(now.all)
+function detectSilence({ canaries, others }: RolloutCohorts, rules: Rules): string | null {
+  const now = sumPeriod(canaries, 'now')
+  const perMs = (traffic: Traffic): number => countRequests(traffic.all) / Math.max(1, traffic.ms)
+  const before = sumPeriod(others, 'past')
+  if (!hasVolume(now, rules) || countRequests(before.all) < REFERENCE_MIN) return null
+  const trend = perMs(sumPeriod(others, 'now')) / perMs(before)
+  const expected = Math.round(perMs(sumPeriod(canaries, 'past')) * trend * now.ms)
+  const requests = countRequests(now.all)
   if (expected < ROLLOUT_REQUESTS_MIN || requests >= expected / 5) return null
   return `gateways with the change completed ${requests} requests instead of about ${expected}`
 }
@@ -195,7 +224,7 @@ function hasVolume({ ms }: Traffic, { bakeMs }: Rules): boolean {
 }
 
 function isLarge({ canary, reference, growthMin }: Comparison): boolean {
-  const [now, usual] = [rateOf(canary), rateOf(reference)]
+  const [now, usual] = [computeRate(canary), computeRate(reference)]
   return now - usual > growthMin && now * (1 - usual) >= ODDS_RATIO_MIN * usual * (1 - now)
 }
 
@@ -206,7 +235,7 @@ function mayHaveGrown(groups: readonly Comparison[]): boolean {
     of: sum(groups.map((each) => each.canary.of)),
   }
   const known = groups.filter(({ reference }) => reference.of >= REFERENCE_MIN)
-  const usual = sum(known.map((each) => rateOf(each.reference) * each.canary.of)) / canary.of
+  const usual = sum(known.map((each) => computeRate(each.reference) * each.canary.of)) / canary.of
   const references = sum(known.map(({ reference }) => reference.of))
   // The interval of Agresti and Coull, which stays valid without any failure.
   const rate = (canary.count + 2) / (canary.of + 4)
@@ -216,7 +245,7 @@ function mayHaveGrown(groups: readonly Comparison[]): boolean {
 }
 
 /** The G statistic of two shares: the square of the number of standard deviations between them. */
-function gOf(a: Share, b: Share): number {
+function gStatistic(a: Share, b: Share): number {
   const rate = (a.count + b.count) / (a.of + b.of)
   const term = (seen: number, expected: number): number =>
     seen === 0 ? 0 : 2 * seen * Math.log(seen / expected)
@@ -225,25 +254,25 @@ function gOf(a: Share, b: Share): number {
   )
 }
 
-function textOf({ what, canary, reference, where }: Comparison): string {
-  const percent = (share: Share): string => `${Number((100 * rateOf(share)).toPrecision(3))} %`
+function formatComparison({ what, canary, reference, where }: Comparison): string {
+  const percent = (share: Share): string => `${Number((100 * computeRate(share)).toPrecision(3))} %`
   const usual = reference.of === 0 ? 'no request to compare with' : `${percent(reference)} ${where}`
   return `${canary.count} of ${canary.of} requests ${what}: ${percent(canary)} with the change, ${usual}`
 }
 
-function sumOf(gateways: readonly Measured[], period: keyof Measured): Traffic {
+function sumPeriod(gateways: readonly MeasuredTraffic[], period: keyof MeasuredTraffic): Traffic {
   return sumTraffic(gateways.map((each) => each[period]))
 }
 
-function shareOf(counts: readonly number[], count: number): Share {
-  return { count, of: requestsOf(counts) }
+function computeShare(counts: readonly number[], count: number): Share {
+  return { count, of: countRequests(counts) }
 }
 
-function requestsOf(counts: readonly number[]): number {
+function countRequests(counts: readonly number[]): number {
   return counts[COUNT.requests] ?? 0
 }
 
-function rateOf({ count, of }: Share): number {
+function computeRate({ count, of }: Share): number {
   return of === 0 ? 0 : count / of
 }
 

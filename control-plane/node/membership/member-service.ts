@@ -30,9 +30,9 @@ export type MemberServiceOptions = {
   readonly admission?: Admission
   readonly state: () => ReplicatedState
   /** The members with their latest known addresses. */
-  readonly known: () => readonly NodeAddress[]
+  readonly knownMembers: () => readonly NodeAddress[]
   /** Responds to other members' requests about this node's gateways. */
-  readonly gateways: Pick<GatewayExchange, 'onAsked' | 'onCountersAsked' | 'onRelayed'>
+  readonly gateways: Pick<GatewayExchange, 'onRequest' | 'onCountersRequest' | 'onRelayed'>
   readonly readBarrier: (timeoutMs: number) => Promise<void>
   /** The cluster has removed this node. */
   readonly onRemoved: () => void
@@ -65,7 +65,7 @@ export class MemberService {
         `the node at ${peer} (${from.name}) belongs to ${which}`,
       )
     }
-    const address = addressOf(from)
+    const address = toAddress(from)
     this.#checkAdmission(from, { address, replaces: null })
     const members = await membership.admit(address)
     const invite = { type: 'invite', body: this.#invitation(address, members) }
@@ -131,10 +131,10 @@ export class MemberService {
         return this.#isMember(from)
       case 'gateways':
         await this.#assertMember(from)
-        return this.#options.gateways.onAsked()
+        return this.#options.gateways.onRequest()
       case 'read-counters':
         await this.#assertMember(from)
-        return this.#options.gateways.onCountersAsked(call.body)
+        return this.#options.gateways.onCountersRequest(call.body)
       case 'gateway-line':
         await this.#assertMember(from)
         return this.#options.gateways.onRelayed(call.body)
@@ -151,8 +151,8 @@ export class MemberService {
   #onHello(from: PeerIdentity): unknown {
     if (from.clusterId !== this.#options.identity.clusterId) return { members: [] }
     // A member that sends `hello` may have a new address.
-    this.#options.transport.learn(addressOf(from))
-    return { members: this.#options.known() }
+    this.#options.transport.updateAddress(toAddress(from))
+    return { members: this.#options.knownMembers() }
   }
 
   /** Records a member's new address, after checking that the member answers there. */
@@ -162,19 +162,19 @@ export class MemberService {
     if (from.clusterId !== identity.clusterId || !this.#options.state().members.has(from.id)) {
       throw new RaftwayError('MEMBER_NOT_FOUND', `${from.name} is not a member of this cluster`)
     }
-    const answer = await transport.call(
+    const response = await transport.call(
       from.peer,
       { type: 'hello', body: null },
       MEMBER_CALL_MS_MAX,
     )
-    if (answer.from.id !== from.id) {
+    if (response.from.id !== from.id) {
       throw new RaftwayError(
         'MEMBERSHIP_REFUSED',
-        `the node at ${from.peer} is ${answer.from.name}, not ${from.name}: check --advertise-peer`,
+        `the node at ${from.peer} is ${response.from.name}, not ${from.name}: check --advertise-peer`,
       )
     }
     leadership.assertLeading()
-    membership.move(addressOf(from), { isPeerProven: true })
+    membership.move(toAddress(from), { isPeerProven: true })
     return null
   }
 
@@ -203,7 +203,7 @@ export class MemberService {
     if (join === null)
       throw new RaftwayError('INVALID_REQUEST', 'a join must carry id, name, api and peer')
     const { address, replaces } = join
-    this.#assertMayAsk(from, address)
+    this.#assertMayRequest(from, address)
     if (!leadership.isLeading) {
       const leader = leadership.leader()
       // The joining node contacts the leader directly.
@@ -212,7 +212,7 @@ export class MemberService {
         throw new RaftwayError('NO_LEADER', 'no leader is known: try again')
       // The node was admitted before, but the response was lost. The cluster may need its vote to elect a leader.
       this.#checkAdmission(from, join)
-      return this.#invitation(address, this.#options.known())
+      return this.#invitation(address, this.#options.knownMembers())
     }
     await leadership.untilWritable(4 * electionMs)
     this.#checkAdmission(from, join)
@@ -224,7 +224,7 @@ export class MemberService {
    * Checks that a node makes the request on its own behalf. Removed members may not rejoin with their old data. Throws PEER_REFUSED or
    * MEMBER_REMOVED.
    */
-  #assertMayAsk(from: PeerIdentity, { id, name }: NodeAddress): void {
+  #assertMayRequest(from: PeerIdentity, { id, name }: NodeAddress): void {
     if (from.id !== id || from.name !== name) {
       throw new RaftwayError('PEER_REFUSED', `${from.name} cannot request the admission of ${name}`)
     }
@@ -267,6 +267,6 @@ export class MemberService {
   }
 }
 
-function addressOf({ id, name, api, peer, release }: PeerIdentity): NodeAddress {
+function toAddress({ id, name, api, peer, release }: PeerIdentity): NodeAddress {
   return { id, name, api, peer, ...(release && { release }) }
 }

@@ -3,7 +3,7 @@ import { MEMBER_CALL_MS_MAX } from '../../limits.ts'
 import type { Auth, FleetCommand, FleetEventState, NodeAddress, NodeId } from '../../ports.ts'
 import type { RawNode } from '../../raft/raw-node.ts'
 import { encodeCommand } from '../../state-machine/command.ts'
-import { membersOf, type Applier } from '../applier.ts'
+import { listMembers, type Applier } from '../applier.ts'
 import { ClusterView } from '../cluster-view.ts'
 import { DeadMembers } from './dead-members.ts'
 import { DiskGuard } from '../disk-guard.ts'
@@ -59,7 +59,7 @@ export class Members {
     options.store.keepLogFrom(() => neededFrom(raw))
     const shared = { ...options, state: () => applier.state, membership: this.changes }
     this.#discovery = new PeerDiscovery(shared)
-    const known = () => this.#discovery.known()
+    const known = () => this.#discovery.knownMembers()
     this.gate = new FeatureGate(options, applier, () => [...known(), ...this.changes.newcomers])
     this.gateways = options.gateways ?? new GatewayExchange()
     this.gateways.connect({
@@ -70,7 +70,7 @@ export class Members {
     this.service = new MemberService({
       ...shared,
       gate: this.gate,
-      known,
+      knownMembers: known,
       gateways: this.gateways,
     })
     this.digests = new ConfigDigestGossip({
@@ -89,7 +89,7 @@ export class Members {
       clock.every(LEARNER_CHECK_MS, () => {
         if (leadership.isLeading) this.changes.checkLearners((id) => this.digests.wantsToVote(id))
       }),
-      clock.every(PROGRESS_NOTE_MS, () => this.#tell()),
+      clock.every(PROGRESS_NOTE_MS, () => this.#notifyListeners()),
     ]
   }
 
@@ -105,7 +105,7 @@ export class Members {
   address(id: NodeId): NodeAddress | null {
     const { transport, applier, hints } = this.#options
     return (
-      transport.learned(id) ??
+      transport.reportedAddress(id) ??
       applier.state.members.get(id) ??
       hints.find((hint) => hint.id === id) ??
       null
@@ -121,9 +121,9 @@ export class Members {
   notReadyReason(): string | null {
     const { applier, leadership, raw, self, space } = this.#options
     if (leadership.leader() === null) return 'no leader is known'
-    const isMember = membersOf(applier.confState).has(self.id)
+    const isMember = listMembers(applier.confState).has(self.id)
     if (isMember && applier.isCaughtUp(raw.commit) && !this.digests.isLate) return null
-    return space.look() === 'none'
+    return space.level() === 'none'
       ? 'the disk is full, so the state cannot catch up with the leader'
       : 'the state is catching up with the leader'
   }
@@ -135,7 +135,7 @@ export class Members {
     if (raw.role !== 'leader' || applier.term !== raw.term) return false
     const command: FleetCommand = { type: 'fleet', memory }
     if (raw.propose([encodeCommand(command)]) !== 'ok') return false
-    this.gate.taken(command)
+    this.gate.markProposed(command)
     wake()
     return true
   }
@@ -164,15 +164,15 @@ export class Members {
   /** Stops this node after a short delay if it is no longer a member. */
   endIfRemoved(): void {
     const { applier, self, clock, electionMs, onRemoved } = this.#options
-    const members = membersOf(applier.confState)
+    const members = listMembers(applier.confState)
     if (members.size === 0 || members.has(self.id)) return
     // The others must receive the commit of this node's removal before it stops.
     this.#stops.push(clock.after(2 * electionMs, onRemoved))
   }
 
-  #tell(): void {
+  #notifyListeners(): void {
     const { transport, self } = this.#options
-    this.digests.tell()
+    this.digests.broadcast()
     const body = this.view.progressNote()
     for (const { id } of body?.members ?? []) {
       if (id !== self.id) transport.sendNote(id, { type: 'progress', body })

@@ -65,10 +65,10 @@ export class PeerDiscovery {
   }
 
   /** The members with their latest known addresses. An address that a member reported itself takes precedence over the log. */
-  known(): readonly NodeAddress[] {
+  knownMembers(): readonly NodeAddress[] {
     const { state, transport, self } = this.#options
     return [...state().members.values()].map((member) =>
-      member.id === self.id ? self : (transport.learned(member.id) ?? member),
+      member.id === self.id ? self : (transport.reportedAddress(member.id) ?? member),
     )
   }
 
@@ -76,7 +76,7 @@ export class PeerDiscovery {
     if (this.#isBusy || this.#isStopped) return
     const { clock, electionMs, leadership, logger } = this.#options
     const nowMs = clock.monotonic()
-    if (leadership.hearsLeader) this.#leaderlessMs = null
+    if (leadership.hasActiveLeader) this.#leaderlessMs = null
     else this.#leaderlessMs ??= nowMs
     const isLost = this.#leaderlessMs !== null && nowMs - this.#leaderlessMs >= 2 * electionMs
     const own = this.#options.state().members.get(this.#options.self.id)
@@ -115,24 +115,28 @@ export class PeerDiscovery {
   async #contactMembers(): Promise<void> {
     const { self } = this.#options
     const seeds = await this.#options.seeds()
-    const addresses = new Set([...this.known().map(({ peer }) => peer), ...seeds])
+    const addresses = new Set([...this.knownMembers().map(({ peer }) => peer), ...seeds])
     addresses.delete(self.peer)
-    const asked = [...addresses].slice(0, FORM_CONTACTS_MAX)
-    const answers = await Promise.all(asked.map((peer) => this.#hello(peer)))
-    const met = answers.filter((answer) => answer !== null)
+    const requested = [...addresses].slice(0, FORM_CONTACTS_MAX)
+    const responses = await Promise.all(requested.map((peer) => this.#hello(peer)))
+    const met = responses.filter((answer) => answer !== null)
     if (this.#isStopped) return
-    for (const { from } of met) this.#options.transport.learn(from)
+    for (const { from } of met) this.#options.transport.updateAddress(from)
     // A reported address is used only if the member itself did not respond.
     const speaking = new Set(met.map(({ from }) => from.id))
     for (const { members } of met) {
       for (const member of members) {
         if (!speaking.has(member.id) && this.#isSilent(member.id)) {
-          this.#options.transport.learn(member)
+          this.#options.transport.updateAddress(member)
         }
       }
     }
-    if (met.length > 0) await this.#askWhetherMember(met.map(({ from }) => from))
-    else this.#log({ asked }, 'no member responds at its last known address or in the join list')
+    if (met.length > 0) await this.#verifyMembership(met.map(({ from }) => from))
+    else
+      this.#log(
+        { asked: requested },
+        'no member responds at its last known address or in the join list',
+      )
   }
 
   async #hello(peer: string): Promise<Contact | null> {
@@ -152,10 +156,10 @@ export class PeerDiscovery {
     }
   }
 
-  async #askWhetherMember(members: readonly NodeAddress[]): Promise<void> {
+  async #verifyMembership(members: readonly NodeAddress[]): Promise<void> {
     const { transport, onRemoved } = this.#options
     const note = { type: 'am-i-member', body: null }
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       members.map(({ peer }) =>
         transport.call(peer, note, MEMBER_CALL_MS_MAX).then(
           ({ body }) => body,
@@ -164,7 +168,7 @@ export class PeerDiscovery {
         ),
       ),
     )
-    if (!this.#isStopped && answers.includes(false)) onRemoved()
+    if (!this.#isStopped && responses.includes(false)) onRemoved()
   }
 
   #isSilent(id: NodeId): boolean {

@@ -45,15 +45,15 @@ export class Succession {
     if (raw.role !== 'follower' || raw.leader !== id) return
     raw.forgetLeader()
     this.#wake()
-    this.#takeTurns(id)
+    this.#campaignInTurn(id)
   }
 
   /** This node has just started. The founders of a cluster have no earlier leader to wait for. */
   onBegin(): void {
-    if (this.#raw.status().vote === NO_NODE) this.#takeTurns(NO_NODE)
+    if (this.#raw.status().vote === NO_NODE) this.#campaignInTurn(NO_NODE)
   }
 
-  #takeTurns(gone: NodeId): void {
+  #campaignInTurn(gone: NodeId): void {
     const { id: own, term, lastIndex, confState } = this.#raw.status()
     const heirs = confState.voters.filter((voter) => voter !== gone).toSorted((a, b) => a - b)
     const place = heirs.indexOf(own)

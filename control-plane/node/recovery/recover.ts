@@ -4,7 +4,7 @@ import type { AppliedBatch, Identity, NodeAddress } from '../../ports.ts'
 import type { Entry } from '../../raft/messages.ts'
 import type { NodeStore } from '../../storage/node-store.ts'
 import { openStoreIn } from '../../storage/open-store.ts'
-import type { Refounding } from '../../storage/backup/refounding.ts'
+import type { RefoundPlan } from '../../storage/backup/refounding.ts'
 import type { Clock } from '../../clock.ts'
 import { Applier } from '../applier.ts'
 
@@ -38,10 +38,10 @@ export type Survivor = {
 export async function refoundAlone(
   dataDir: string,
   shell: { readonly logger: Logger; readonly clock: Clock },
-  decide: (survivor: Survivor) => Promise<Refounding | null>,
+  decide: (survivor: Survivor) => Promise<RefoundPlan | null>,
 ): Promise<{
   readonly survivor: Survivor
-  readonly refounding: Refounding | null
+  readonly refounding: RefoundPlan | null
   readonly aborted: readonly string[]
 }> {
   const store = await openStoreIn(dataDir, shell.logger)

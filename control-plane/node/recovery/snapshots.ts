@@ -15,9 +15,9 @@ import type { NodeStore } from '../../storage/node-store.ts'
 import { assertRoom } from '../../storage/disk-space.ts'
 
 /** A snapshot that was received completely. */
-export type Staged = { readonly meta: SnapshotMeta; readonly incoming: IncomingSnapshot }
+export type StagedSnapshot = { readonly meta: SnapshotMeta; readonly incoming: IncomingSnapshot }
 
-type Expected = { readonly from: NodeId; staged: Staged | null }
+type ExpectedSnapshot = { readonly from: NodeId; staged: StagedSnapshot | null }
 
 /**
  * Sends snapshots to followers that are too far behind, and receives them from the leader. The Raft message carries only the metadata.
@@ -33,9 +33,9 @@ export class Snapshots {
   readonly #onFatal: (error: unknown) => void
   readonly #id: NodeId
   readonly #sending = new Set<NodeId>()
-  #expected: Expected | null = null
+  #expected: ExpectedSnapshot | null = null
   /** By index: a newer snapshot may arrive while an older one waits to be installed. */
-  readonly #staged = new Map<number, Staged>()
+  readonly #staged = new Map<number, StagedSnapshot>()
 
   constructor(options: {
     readonly self: { readonly id: NodeId }
@@ -58,7 +58,7 @@ export class Snapshots {
   }
 
   /** Sends the state to a member that requested it, outside of Raft. Never rejects. */
-  async give(to: NodeId, term: number): Promise<void> {
+  async sendRequested(to: NodeId, term: number): Promise<void> {
     if (this.#sending.has(to)) return
     this.#sending.add(to)
     try {
@@ -71,8 +71,8 @@ export class Snapshots {
   }
 
   /** The next snapshot from this member is a requested copy, not one for Raft. The caller must call `end`. */
-  expectFrom(from: NodeId): { staged(): Staged | null; end(): Promise<void> } {
-    const expected: Expected = { from, staged: null }
+  expectFrom(from: NodeId): { staged(): StagedSnapshot | null; end(): Promise<void> } {
+    const expected: ExpectedSnapshot = { from, staged: null }
     this.#expected = expected
     return {
       staged: () => expected.staged,

@@ -2,7 +2,7 @@ import { ConfigHash } from '#shared/config-hash.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import type { NodeAddress } from '../../ports.ts'
 import { BackupDecoder, type BackupHeader } from './backup-format.ts'
-import { kindOf, numberOf, SECTION } from '../keys.ts'
+import { parseKind, parseKeyNumber, SECTION } from '../keys.ts'
 import { isWhole, SEAL_BYTES } from '../seal.ts'
 import { SnapshotDecoder, type SnapshotRecord } from '../snapshots/snapshot-stream.ts'
 
@@ -45,7 +45,7 @@ export class BackupCheck {
     if (header === null) return chunks
     this.#snapshot ??= new SnapshotDecoder(header)
     for (const chunk of chunks) {
-      for (const record of this.#decode(this.#snapshot, chunk)) this.#take(record)
+      for (const record of this.#decode(this.#snapshot, chunk)) this.#consumeFrame(record)
     }
     return chunks
   }
@@ -78,14 +78,14 @@ export class BackupCheck {
     }
   }
 
-  #take({ name, value }: SnapshotRecord): void {
+  #consumeFrame({ name, value }: SnapshotRecord): void {
     if (!isWhole(name, value)) {
       throw damaged(`${name.toString('latin1')}, before byte ${this.#bytes}, is damaged`)
     }
     const payload = value.subarray(SEAL_BYTES)
     switch (name[0]) {
       case SECTION.definitions: {
-        const kind = kindOf(name)
+        const kind = parseKind(name)
         this.#hash.add(payload)
         this.#definitions.set(kind, (this.#definitions.get(kind) ?? 0) + 1)
         break
@@ -102,7 +102,7 @@ export class BackupCheck {
         // The checksum proves that this program wrote it.
         this.#members.push({
           ...(JSON.parse(payload.toString()) as NodeAddress),
-          id: numberOf(name),
+          id: parseKeyNumber(name),
         })
         break
       default:

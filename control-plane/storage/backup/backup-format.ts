@@ -58,7 +58,7 @@ export class BackupDecoder {
   push(piece: Uint8Array): readonly Uint8Array[] {
     this.#bytes += piece.length
     const chunks: Uint8Array[] = []
-    for (const { type, payload } of this.#framesOf(piece)) {
+    for (const { type, payload } of this.#decodeFrames(piece)) {
       if (type === FRAME.header && this.#header === null) this.#readHeader(payload)
       else if (type === FRAME.chunk && this.#header !== null) chunks.push(payload)
       else throw this.#damaged('has a part of an unexpected type')
@@ -74,7 +74,7 @@ export class BackupDecoder {
     return this.#header
   }
 
-  #framesOf(piece: Uint8Array): readonly Frame[] {
+  #decodeFrames(piece: Uint8Array): readonly Frame[] {
     try {
       return this.#frames.push(piece)
     } catch (error) {

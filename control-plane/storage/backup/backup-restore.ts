@@ -9,7 +9,7 @@ import type { NodeStore } from '../node-store.ts'
 import { openStoreIn } from '../open-store.ts'
 import { BackupCheck, type BackupContents } from './backup-contents.ts'
 import { BackupDecoder } from './backup-format.ts'
-import { votersOnly, type Refounding } from './refounding.ts'
+import { votersOnly, type RefoundPlan } from './refounding.ts'
 import { isS3Address, readS3Address } from './s3-address.ts'
 import { openS3 } from './s3-client.ts'
 
@@ -35,11 +35,11 @@ export async function restoreBackup(options: {
   readonly file: string
   readonly dataDir: string
   /** Returns the new cluster for the contents of the backup. */
-  readonly refound: (contents: BackupContents) => Refounding
+  readonly refound: (contents: BackupContents) => RefoundPlan
   readonly logger: Logger
 }): Promise<{
   readonly contents: BackupContents
-  readonly refounding: Refounding
+  readonly refounding: RefoundPlan
   readonly aborted: readonly string[]
 }> {
   const { file, logger } = options
@@ -71,7 +71,7 @@ export async function restoreBackup(options: {
 async function fill(
   store: NodeStore,
   file: string,
-  refounding: Refounding,
+  refounding: RefoundPlan,
 ): Promise<readonly string[]> {
   const backup = new BackupDecoder()
   let incoming: Awaited<ReturnType<NodeStore['receiveState']>> | null = null

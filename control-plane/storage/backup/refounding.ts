@@ -25,7 +25,7 @@ import {
 const ANCESTORS_MAX = 8
 
 /** How an existing state becomes the start of a new cluster. */
-export type Refounding = {
+export type RefoundPlan = {
   /** Identity in the new cluster. */
   readonly identity: Identity
   /** The old cluster, and the revision of the state. */
@@ -64,7 +64,7 @@ export function refoundingWrites(
     /** At least all Rollouts and StagedChanges. */
     readonly definitions: readonly Definition[]
   },
-  refounding: Refounding,
+  refounding: RefoundPlan,
 ): {
   readonly mark: AppliedMark
   readonly writes: readonly Write[]
@@ -109,7 +109,7 @@ export function refoundingWrites(
 /** The old cluster may have halted or aborted a rollout later, so none may continue. The result is the same on every founder. */
 function abortRollouts(
   definitions: readonly Definition[],
-  { revision, atMs, message }: Refounding,
+  { revision, atMs, message }: RefoundPlan,
 ): readonly StoredChange[] {
   const byKind = Map.groupBy(definitions, ({ kind }) => kind)
   const listOf = (kind: Kind) => byKind.get(kind) ?? []

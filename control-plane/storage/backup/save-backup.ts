@@ -13,7 +13,7 @@ export async function saveBackup(
   check: BackupCheck,
 ): Promise<BackupContents> {
   const target = resolve(path)
-  const temporary = partialOf(target)
+  const temporary = partialPath(target)
   const file = await open(temporary, 'wx', 0o600)
   try {
     let contents: BackupContents
@@ -36,7 +36,7 @@ export async function saveBackup(
   }
 }
 
-function partialOf(target: string): string {
+function partialPath(target: string): string {
   return join(dirname(target), `.${basename(target)}.${process.pid}.partial`)
 }
 

@@ -15,8 +15,8 @@ const BUNDLES = 4_096
 const NAMES_AT_ONCE = 20_000
 
 /** Name of the shared file for a definition. */
-export function bundleOf(name: string): string {
-  return fileName(numberOf(name))
+export function bundleName(name: string): string {
+  return fileName(bundleNumber(name))
 }
 
 /** The text of a shared file; null if it has no definitions. `texts` is by name. */
@@ -51,11 +51,11 @@ export function yieldToEventLoop(): Promise<void> {
 }
 
 /** Distributes the definitions of a kind over shared files. Lets other work run in between. */
-export async function bundlesOf(view: SnapshotView): Promise<readonly Bundle[]> {
+export async function buildBundles(view: SnapshotView): Promise<readonly Bundle[]> {
   const numbers = new Uint16Array(view.count)
   const ends = new Uint32Array(BUNDLES)
   for (let place = 0; place < view.count; place++) {
-    const number = numberOf(view.nameAt(place))
+    const number = bundleNumber(view.nameAt(place))
     numbers[place] = number
     ends[number] = (ends[number] ?? 0) + 1
     if (place % NAMES_AT_ONCE === 0) await yieldToEventLoop()
@@ -76,11 +76,11 @@ export async function bundlesOf(view: SnapshotView): Promise<readonly Bundle[]> 
 }
 
 /** The texts of a shared file by name. */
-export function textsOf(view: SnapshotView, { places }: Bundle): ReadonlyMap<string, string> {
+export function readTexts(view: SnapshotView, { places }: Bundle): ReadonlyMap<string, string> {
   return new Map(Array.from(places, (place) => [view.nameAt(place), view.textAt(place)]))
 }
 
-function numberOf(name: string): number {
+function bundleNumber(name: string): number {
   return crc32(name) % BUNDLES
 }
 

@@ -9,12 +9,12 @@ import type { DefinitionChange } from '#shared/changes.ts'
 import { KIND_NAMES, type Definition, type Kind } from '#shared/definitions/kinds.ts'
 import type { SnapshotView } from '../../ports.ts'
 import {
-  bundleOf,
-  bundlesOf,
+  bundleName,
+  buildBundles,
   bundleText,
   yieldToEventLoop,
   readBundle,
-  textsOf,
+  readTexts,
 } from './definition-bundles.ts'
 
 /** Returns the wanted text of a file when it is written; null deletes the file. */
@@ -36,11 +36,11 @@ export const CHANGES_A_TURN = 2_048
 /** Contains the revision that the files show. */
 const REVISION_FILE = 'REVISION'
 const TEMPORARY = /^\..*\.tmp$/
-const FOLDERS = KIND_NAMES.map(folderOf)
+const FOLDERS = KIND_NAMES.map(folderName)
 
 /** Path of a definition's file below the directory: `api/petstore.json`. */
-function pathOf({ kind, name }: Pick<Definition, 'kind' | 'name'>): string {
-  return join(folderOf(kind), `${name}.json`)
+function definitionPath({ kind, name }: Pick<Definition, 'kind' | 'name'>): string {
+  return join(folderName(kind), `${name}.json`)
 }
 
 /** The text of a definition's file. Identical on all nodes. */
@@ -49,7 +49,7 @@ function fileText(definition: Definition): string {
 }
 
 /** The current contents of a state. Up to `ownFilesMax` definitions of a kind get separate files. */
-export function contentsOf(
+export function collectContents(
   state: { view(kind: Kind): SnapshotView },
   ownFilesMax: number,
 ): Contents {
@@ -83,17 +83,17 @@ export async function compareDirectory(
 
 function* ownFiles(kind: Kind, view: SnapshotView): Generator<[string, () => string]> {
   for (let place = 0; place < view.count; place++)
-    yield [pathOf({ kind, name: view.nameAt(place) }), () => fileText(view.at(place))]
+    yield [definitionPath({ kind, name: view.nameAt(place) }), () => fileText(view.at(place))]
 }
 
 async function sharedFiles(
   kind: Kind,
   view: SnapshotView,
 ): Promise<[string, () => string | null][]> {
-  const bundles = await bundlesOf(view)
+  const bundles = await buildBundles(view)
   return bundles.map((bundle) => [
-    join(folderOf(kind), bundle.file),
-    () => bundleText(textsOf(view, bundle)),
+    join(folderName(kind), bundle.file),
+    () => bundleText(readTexts(view, bundle)),
   ])
 }
 
@@ -111,10 +111,10 @@ export async function changedFiles(
     const definition = change.op === 'put' ? change.definition : null
     const { kind, name } = change.op === 'put' ? change.definition : change
     if (!shared.includes(kind)) {
-      files.set(pathOf({ kind, name }), () => definition && fileText(definition.value))
+      files.set(definitionPath({ kind, name }), () => definition && fileText(definition.value))
       continue
     }
-    const path = join(folderOf(kind), bundleOf(name))
+    const path = join(folderName(kind), bundleName(name))
     const texts = bundles.get(path) ?? new Map<string, string | null>()
     bundles.set(path, texts.set(name, definition && definition.text))
   }
@@ -190,7 +190,7 @@ function isOurs(name: string): boolean {
   return !name.startsWith('.') || TEMPORARY.test(name)
 }
 
-function folderOf(kind: string): string {
+function folderName(kind: string): string {
   return kind.toLowerCase()
 }
 

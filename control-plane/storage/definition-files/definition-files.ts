@@ -12,7 +12,7 @@ import {
   changedFiles,
   CHANGES_A_TURN,
   compareDirectory,
-  contentsOf,
+  collectContents,
   writeFiles,
   writeRevision,
 } from './definition-directory.ts'
@@ -33,14 +33,14 @@ const DEFINITION_FILES_RETRY_MS_MIN = 100
 const DEFINITION_FILES_RETRY_MS_MAX = 10_000
 
 /** The source of the definitions. */
-export type Followed = Pick<ControlPlane, 'onApplied' | 'onReset'> & {
+export type DefinitionFeed = Pick<ControlPlane, 'onApplied' | 'onReset'> & {
   readonly state: { readonly revision: number; view(kind: Kind): SnapshotView }
 }
 
 /** Limits for the number of files, and for the time on shutdown. Tests use lower ones. */
 type FilesBounds = { readonly ownFilesMax?: number; readonly closeMs?: number }
 
-type Waiting = { readonly revision: number; readonly resolve: () => void }
+type PendingFlush = { readonly revision: number; readonly resolve: () => void }
 
 /**
  * Writes the applied definitions to files, for operators, git, and gateways without a control plane:
@@ -60,7 +60,7 @@ export class DefinitionFiles {
   #pending = new Map<string, DefinitionChange<StoredDefinition>>()
   /** Changes that were not sorted yet. A large change has already blocked the event loop long enough. */
   readonly #applied: DefinitionChange<StoredDefinition>[] = []
-  #state: Followed['state'] | null = null
+  #state: DefinitionFeed['state'] | null = null
   /** Up to this number, the definitions of a kind get separate files. */
   readonly #ownFilesMax: number
   readonly #closeMs: number
@@ -78,7 +78,7 @@ export class DefinitionFiles {
   /** Closed, and out of time for pending changes. */
   #isLate = false
   #stops: readonly (() => void)[] = []
-  #waiting: Waiting[] = []
+  #waiting: PendingFlush[] = []
   /** Functions that end a pause early. */
   readonly #pauses = new Set<() => void>()
 
@@ -99,7 +99,7 @@ export class DefinitionFiles {
   /**
    * Updates the directory to the current state, and keeps it up to date. Does not rewrite identical files. Call once.
    */
-  follow(plane: Followed): void {
+  follow(plane: DefinitionFeed): void {
     const startOver = () => {
       this.#state = plane.state
       this.#mustCompare = true
@@ -189,11 +189,11 @@ export class DefinitionFiles {
   }
 
   /** Writes all pending changes. Returns the time for the final sync. */
-  async #writeOnce(state: Followed['state']): Promise<number> {
+  async #writeOnce(state: DefinitionFeed['state']): Promise<number> {
     const pending = this.#pending
     // State and revision are read in the same turn, and include all pending changes.
     const { revision } = state
-    const contents = contentsOf(state, this.#ownFilesMax)
+    const contents = collectContents(state, this.#ownFilesMax)
     const shared = contents.shared.join()
     const isWhole = this.#mustCompare || shared !== this.#shared
     this.#pending = new Map()

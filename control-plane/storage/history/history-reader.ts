@@ -3,10 +3,10 @@ import { nextTurn, type Clock } from '../../clock.ts'
 import type { HistoryRecord } from '../../ports.ts'
 import type { Disk } from '../disk.ts'
 import {
-  forgottenOf,
+  resolveForgottenRevision,
   readConfigAt,
   readHistory,
-  readHistoryOf,
+  readDefinitionHistory,
   readOldest,
   readOperatorRevision,
   readSurplus,
@@ -44,8 +44,8 @@ export class HistoryReader {
   }
 
   /** Revisions, newest first, optionally only those of a kind or a definition. */
-  historyOf(filter: HistoryFilter): Promise<HistoryRecord[]> {
-    return this.#inHistory((place) => readHistoryOf(place, filter))
+  readHistory(filter: HistoryFilter): Promise<HistoryRecord[]> {
+    return this.#inHistory((place) => readDefinitionHistory(place, filter))
   }
 
   /**
@@ -89,7 +89,7 @@ export class HistoryReader {
     await this.#disk.settled()
     const { mark, generation } = this.#state
     const { revision, compactedRevision } = mark
-    const range = { revision, compactedRevision, forgottenRevision: forgottenOf(mark) }
+    const range = { revision, compactedRevision, forgottenRevision: resolveForgottenRevision(mark) }
     const snapshot = this.#disk.snapshot()
     try {
       return await read({ disk: this.#disk, snapshot, generation, ...range })

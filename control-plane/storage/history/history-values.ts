@@ -51,7 +51,7 @@ export function historyPart(at: number, stored: string): HistoryPart {
   const lines = stored.split('\n')
   const changes: HistoryChange[] = []
   for (let i = 1; i < lines.length; i += 2)
-    changes.push(changeOf(lines[i] ?? '', lines[i + 1] ?? ''))
+    changes.push(toChange(lines[i] ?? '', lines[i + 1] ?? ''))
   return { head: at > 0 ? null : (JSON.parse(lines[0] ?? '') as HistoryHead), changes }
 }
 
@@ -66,7 +66,7 @@ export function isShortLived(head: HistoryHead): boolean {
   return isSelfService(head) && head.count === 1
 }
 
-function changeOf(now: string, then: string): HistoryChange {
+function toChange(now: string, then: string): HistoryChange {
   const after = now === '' ? null : (JSON.parse(now) as Definition)
   const text =
     then === '' || then.startsWith('{') || after === null ? then : previousText(then, now, after)

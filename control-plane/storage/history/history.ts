@@ -11,7 +11,7 @@ import {
   type HistoryHead,
   type HistoryPart,
 } from './history-values.ts'
-import { historyLocationOf, historyRange, suffixOf } from '../keys.ts'
+import { parseHistoryLocation, historyRange, keySuffix } from '../keys.ts'
 import type { HistoryCut } from './retention.ts'
 import { isWhole, unseal } from '../seal.ts'
 
@@ -32,7 +32,7 @@ export type HistoryLocation = {
 }
 
 /** The `forgottenRevision` of a mark, which omits it if it equals `compactedRevision`. */
-export function forgottenOf(mark: {
+export function resolveForgottenRevision(mark: {
   readonly compactedRevision: number
   readonly forgottenRevision?: number | undefined
 }): number {
@@ -70,7 +70,7 @@ export async function readHistory(
 }
 
 /** At most `limit` revisions, newest first. Optionally only those that changed a kind or a definition. */
-export async function readHistoryOf(
+export async function readDefinitionHistory(
   place: HistoryLocation,
   filter: HistoryFilter,
 ): Promise<HistoryRecord[]> {
@@ -149,7 +149,7 @@ export async function readOldest(
     { snapshot },
   )) {
     for (const [key, sealed] of page) {
-      if (historyLocationOf(key).at > 0) continue
+      if (parseHistoryLocation(key).at > 0) continue
       const { revision, atMs } = historyHead(unsealed(key, sealed, disk.path))
       if (oldest.push({ revision, atMs }) >= limit) return oldest
     }
@@ -169,7 +169,7 @@ export async function readOperatorRevision(
   for await (const page of disk.pages(range, { snapshot, reverse: true })) {
     for (const [key, sealed] of page) {
       if (isShortLivedValue(key, sealed, disk.path)) continue
-      const location = historyLocationOf(key)
+      const location = parseHistoryLocation(key)
       if (location.at === 0 && found++ === later) return location.revision
     }
   }
@@ -189,7 +189,7 @@ export async function readSurplus(
   let [upTo, bytes] = [0, 0]
   for await (const page of disk.pages(range, { snapshot, reverse: true })) {
     for (const [key, sealed] of page) {
-      const { revision } = historyLocationOf(key)
+      const { revision } = parseHistoryLocation(key)
       if (upTo === 0 && bytes + sealed.length > bytesMax / 2) upTo = revision
       if (upTo === 0 || !isShortLivedValue(key, sealed, disk.path)) bytes += sealed.length
       if (bytes > bytesMax) return { upTo, forgetUpTo: revision }
@@ -200,7 +200,7 @@ export async function readSurplus(
 
 /** Whether a stored value is a revision that `isShortLived`. False if it is damaged: its readers report that. */
 export function isShortLivedValue(key: Buffer, sealed: Buffer, path: string): boolean {
-  if (historyLocationOf(key).at > 0 || !isWhole(suffixOf(key), sealed)) return false
+  if (parseHistoryLocation(key).at > 0 || !isWhole(keySuffix(key), sealed)) return false
   return isShortLived(historyHead(unsealed(key, sealed, path)))
 }
 
@@ -218,7 +218,7 @@ async function* ascending(
     }
     for (const change of part.changes) changes.push(change)
     if (head?.revision !== revision) throw gap(revision, place)
-    if (changes.length === head.count) yield recordOf(head, changes)
+    if (changes.length === head.count) yield toRecord(head, changes)
   }
 }
 
@@ -236,7 +236,7 @@ async function* descending(
     const changes = later.toReversed().flat()
     if (part.head.revision !== revision || part.head.count !== changes.length)
       throw gap(revision, place)
-    yield recordOf(part.head, changes)
+    yield toRecord(part.head, changes)
     later = []
   }
 }
@@ -252,18 +252,18 @@ async function* parts(
     reverse,
   })) {
     for (const [key, sealed] of page) {
-      const { revision, at } = historyLocationOf(key)
+      const { revision, at } = parseHistoryLocation(key)
       yield { revision, part: historyPart(at, unsealed(key, sealed, disk.path).toString()) }
     }
   }
 }
 
 function unsealed(key: Buffer, sealed: Buffer, path: string): Buffer {
-  const { revision } = historyLocationOf(key)
-  return unseal(suffixOf(key), sealed, `revision ${revision} of the history in ${path}`)
+  const { revision } = parseHistoryLocation(key)
+  return unseal(keySuffix(key), sealed, `revision ${revision} of the history in ${path}`)
 }
 
-function recordOf(head: HistoryHead, changes: readonly HistoryChange[]): HistoryRecord {
+function toRecord(head: HistoryHead, changes: readonly HistoryChange[]): HistoryRecord {
   const { revision, atMs, author, origin, message } = head
   const who = origin === undefined ? { author } : { author, origin }
   return { revision, atMs, ...who, message, changes }

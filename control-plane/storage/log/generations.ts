@@ -1,5 +1,5 @@
 import type { Disk } from '../disk.ts'
-import { generationOf, generationRanges } from '../keys.ts'
+import { parseGeneration, generationRanges } from '../keys.ts'
 
 /** Deletes a state that is no longer read. After a crash, parts of it may remain. */
 export async function clearGeneration(disk: Disk, generation: number): Promise<void> {
@@ -13,7 +13,7 @@ export async function clearOtherGenerations(disk: Disk, inForce: number): Promis
     const keys = await Promise.all(
       generationRanges(low, Infinity).map((range) => disk.firstKey(range)),
     )
-    const found = keys.flatMap((key) => (key === null ? [] : [generationOf(key)]))
+    const found = keys.flatMap((key) => (key === null ? [] : [parseGeneration(key)]))
     if (found.length === 0) return
     const generation = Math.min(...found)
     if (generation !== inForce) await clearGeneration(disk, generation)

@@ -22,7 +22,7 @@ export type SegmentOptions = {
 type OnRecord = (record: LogRecord, place: RecordLocation) => void
 
 /** A segment with records. */
-type Begun = {
+type StartedSegment = {
   readonly file: SegmentFile
   /** Position of the next record. */
   end: number
@@ -44,10 +44,10 @@ export class LogSegments {
   readonly #files: SegmentFiles
   readonly #options: SegmentOptions
   /** In ascending order without gaps. */
-  #begun: Begun[] = []
+  #begun: StartedSegment[] = []
   /** The next segment, which may not be fully created yet. Null if it has to wait. Never rejects. */
   #next: Promise<SegmentFile | null> = Promise.resolve(null)
-  #isNextAsked = false
+  #isNextRequested = false
   #removals: Promise<void> = Promise.resolve()
   #nextNumber: number
   #failure: RaftwayError | null = null
@@ -111,7 +111,7 @@ export class LogSegments {
 
   /** Like `append`, at the start of a new segment. */
   async appendToNewSegment(record: LogRecord): Promise<RecordLocation> {
-    const begun = { file: await this.#orFail(() => this.#takeNext()), end: 0, lastIndex: 0 }
+    const begun = { file: await this.#orFail(() => this.#openNext()), end: 0, lastIndex: 0 }
     const place = await this.#write(record, begun)
     // Must come after the write: earlier segments may be deleted once this one contains the hard state.
     this.#begun.push(begun)
@@ -134,7 +134,7 @@ export class LogSegments {
 
   /** Returns the number of a durable segment without records, where the log can restart. */
   async emptySegment(): Promise<number> {
-    const file = await this.#orFail(() => this.#takeNext())
+    const file = await this.#orFail(() => this.#openNext())
     this.#offer(file)
     return file.number
   }
@@ -173,7 +173,7 @@ export class LogSegments {
     await next?.close()
   }
 
-  async #write(record: LogRecord, to: Begun): Promise<RecordLocation> {
+  async #write(record: LogRecord, to: StartedSegment): Promise<RecordLocation> {
     const { file, end } = to
     const place = { segment: file.number, at: end }
     const bytes = encodeRecord(record, place)
@@ -212,7 +212,7 @@ export class LogSegments {
       null
     for (const number of numbers) {
       const file = await this.#files.open(number)
-      const begun: Begun = { file, end: 0, lastIndex: 0 }
+      const begun: StartedSegment = { file, end: 0, lastIndex: 0 }
       this.#begun.push(begun)
       const segment = await file.read().catch((error: unknown) => {
         const detail = `segment ${number} of the log in ${this.#files.path} cannot be read`
@@ -249,7 +249,7 @@ export class LogSegments {
     else this.#offer(last.file)
   }
 
-  async #remove(segments: readonly Begun[]): Promise<void> {
+  async #remove(segments: readonly StartedSegment[]): Promise<void> {
     for (const { file } of segments) {
       await file.close()
       await this.#files.remove(file.number)
@@ -259,25 +259,25 @@ export class LogSegments {
   /** Uses this file for the next record. */
   #offer(file: SegmentFile): void {
     this.#next = Promise.resolve(file)
-    this.#isNextAsked = true
+    this.#isNextRequested = true
     this.#nextNumber = file.number
   }
 
   #makeNext(): void {
-    if (this.#isNextAsked || !this.#options.hasRoom()) return
-    this.#isNextAsked = true
+    if (this.#isNextRequested || !this.#options.hasRoom()) return
+    this.#isNextRequested = true
     // The next append that needs the segment tries again and gets the error.
     this.#next = this.#files
       .make(this.#nextNumber, this.#options.segmentBytes)
       .catch((): null => null)
   }
 
-  async #takeNext(): Promise<SegmentFile> {
+  async #openNext(): Promise<SegmentFile> {
     const made = await this.#next
     const bytes = this.#options.hasRoom() ? this.#options.segmentBytes : 0
     const file = made ?? (await this.#files.make(this.#nextNumber, bytes))
     this.#next = Promise.resolve(null)
-    this.#isNextAsked = false
+    this.#isNextRequested = false
     this.#nextNumber = file.number + 1
     return file
   }

@@ -11,13 +11,13 @@ const STORE_FORMAT = 1
 type Writer = { readonly version: string; readonly format: number }
 
 /** The version that last opened this store for writing; null if none has. Rejects with STORAGE_CORRUPT. */
-export async function writerOf(disk: Disk): Promise<Writer | null> {
+export async function readWriter(disk: Disk): Promise<Writer | null> {
   return (await getMeta(disk, WRITTEN_BY)) as Writer | null // The checksum proves that this program wrote it.
 }
 
 /** Throws VERSION_TOO_OLD if the store has the format of a later version. Call it before anything else is read. */
 export async function assertReadable(disk: Disk, release: Release): Promise<void> {
-  const writer = await writerOf(disk)
+  const writer = await readWriter(disk)
   if (writer === null || writer.format === STORE_FORMAT) return
   const detail =
     `${disk.path} was written by raftway ${writer.version} in format ${writer.format}, this is raftway ` +
@@ -42,7 +42,7 @@ export function assertKnown(
 
 /** Records that this version writes to the store from now on. */
 export async function noteWriter(disk: Disk, { version }: Release): Promise<void> {
-  const known = await writerOf(disk)
+  const known = await readWriter(disk)
   if (known?.version === version) return
   const writer: Writer = { version, format: STORE_FORMAT }
   await disk.write({ sync: true, batch: () => [putMeta(WRITTEN_BY, writer)] })

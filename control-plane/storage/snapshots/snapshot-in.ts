@@ -69,7 +69,7 @@ export class StagedSnapshot implements IncomingSnapshot {
   }
 
   /** Returns the staged state to the installer. Can be called once, after `finish`. */
-  takeRestored(): RestoredState {
+  releaseRestored(): RestoredState {
     const restored = this.#restored
     assert(
       restored !== null && !this.#isDiscarded,

@@ -4,14 +4,14 @@ import type { Disk, DiskSnapshot } from '../disk.ts'
 import {
   APPLIED_SUFFIX,
   historyRange,
-  kindOf,
+  parseKind,
   SECTION,
   sectionRange,
-  suffixOf,
+  keySuffix,
   type KeyRange,
 } from '../keys.ts'
 import {
-  forgottenOf,
+  resolveForgottenRevision,
   isShortLivedValue,
   readOperatorRevision,
   readSurplus,
@@ -73,7 +73,13 @@ async function boundedMark(
 ): Promise<AppliedMark> {
   const mark = await loadMark(disk, generation, snapshot)
   const { revision } = mark
-  const place = { disk, snapshot, generation, revision, forgottenRevision: forgottenOf(mark) }
+  const place = {
+    disk,
+    snapshot,
+    generation,
+    revision,
+    forgottenRevision: resolveForgottenRevision(mark),
+  }
   const forgetUpTo = await readOperatorRevision(place, historyRevisions)
   const surplus = bytesMax === Infinity ? NO_CUT : await readSurplus(place, bytesMax)
   const upTo = Math.max(revision - historyRevisions, surplus.upTo)
@@ -85,7 +91,7 @@ async function countByKind({ disk, generation, view }: Source): Promise<Record<s
   const range = sectionRange(generation, SECTION.definitions)
   for await (const page of disk.pages(range, { snapshot: view })) {
     for (const [key] of page) {
-      const kind = kindOf(suffixOf(key))
+      const kind = parseKind(keySuffix(key))
       counts[kind] = (counts[kind] ?? 0) + 1
     }
   }
@@ -101,7 +107,7 @@ async function* records(
   yield* walk(source, sectionRange(generation, SECTION.definitions))
   yield* walk(
     source,
-    historyRange(generation, forgottenOf(mark) + 1, mark.compactedRevision + 1),
+    historyRange(generation, resolveForgottenRevision(mark) + 1, mark.compactedRevision + 1),
     (key, value) => isShortLivedValue(key, value, source.disk.path),
   )
   yield* walk(source, historyRange(generation, mark.compactedRevision + 1, mark.revision + 1))
@@ -119,7 +125,7 @@ async function* walk(
     yield page
       .filter(([key, value]) => !isSkipped(key, value))
       .map(([key, value]) => {
-        const name = suffixOf(key)
+        const name = keySuffix(key)
         // Never send damaged records: the receiver would reject the stream again and again.
         if (!isWhole(name, value)) {
           throw new RaftwayError(

@@ -30,7 +30,7 @@ type Header = {
   /** Version that created the snapshot, for messages. */
   readonly by?: string
 }
-type End = { readonly records: number; readonly crc: number }
+type StreamTrailer = { readonly records: number; readonly crc: number }
 
 /** Encodes a snapshot. Produces data only as fast as the consumer sends it. */
 export async function* encodeSnapshot(
@@ -51,13 +51,13 @@ export async function* encodeSnapshot(
     for (const record of page) {
       cutter.add(record)
       count++
-      yield* cutter.takeFull()
+      yield* cutter.flushFull()
     }
   }
-  const end: End = { records: count, crc: cutter.crcOfAll() }
+  const end: StreamTrailer = { records: count, crc: cutter.crcOfAll() }
   cutter.add({ name: END, value: Buffer.from(JSON.stringify(end)) })
-  yield* cutter.takeFull()
-  const last = cutter.takeRest()
+  yield* cutter.flushFull()
+  const last = cutter.flushRest()
   if (last !== null) yield last
 }
 
@@ -86,7 +86,7 @@ class ChunkCutter {
     return crc32(Buffer.concat(this.#pieces), this.#crc)
   }
 
-  *takeFull(): Generator<Uint8Array> {
+  *flushFull(): Generator<Uint8Array> {
     const room = this.#room
     if (this.#bytes < room) return
     const all = Buffer.concat(this.#pieces)
@@ -94,15 +94,15 @@ class ChunkCutter {
     this.#crc = crc32(all.subarray(0, taken), this.#crc)
     this.#pieces = [all.subarray(taken)]
     this.#bytes = all.length - taken
-    for (let at = 0; at < taken; at += room) yield chunkOf(all.subarray(at, at + room))
+    for (let at = 0; at < taken; at += room) yield encodeChunk(all.subarray(at, at + room))
   }
 
-  takeRest(): Uint8Array | null {
-    return this.#bytes === 0 ? null : chunkOf(Buffer.concat(this.#pieces))
+  flushRest(): Uint8Array | null {
+    return this.#bytes === 0 ? null : encodeChunk(Buffer.concat(this.#pieces))
   }
 }
 
-function chunkOf(piece: Buffer): Uint8Array {
+function encodeChunk(piece: Buffer): Uint8Array {
   const chunk = Buffer.allocUnsafe(CRC_BYTES + piece.length)
   chunk.writeUInt32BE(crc32(piece), 0)
   chunk.set(piece, CRC_BYTES)
@@ -161,7 +161,7 @@ export class SnapshotDecoder {
       const record = all.subarray(at, at + recordBytes)
       at += recordBytes
       const name = record.subarray(LENGTHS_BYTES, LENGTHS_BYTES + nameBytes)
-      this.#take({ name, value: record.subarray(LENGTHS_BYTES + nameBytes) }, records)
+      this.#consumeRecord({ name, value: record.subarray(LENGTHS_BYTES + nameBytes) }, records)
       if (!this.#isComplete) this.#crc = crc32(record, this.#crc)
     }
     const rest = all.subarray(at)
@@ -171,12 +171,12 @@ export class SnapshotDecoder {
     return records
   }
 
-  #take(record: SnapshotRecord, records: SnapshotRecord[]): void {
+  #consumeRecord(record: SnapshotRecord, records: SnapshotRecord[]): void {
     if (!this.#hasHeader) {
       this.#checkHeader(record)
       this.#hasHeader = true
     } else if (record.name.equals(END)) {
-      const { records, crc } = JSON.parse(record.value.toString()) as End
+      const { records, crc } = JSON.parse(record.value.toString()) as StreamTrailer
       if (records !== this.#records || crc !== this.#crc) throw damaged('is incomplete')
       this.#isComplete = true
     } else {

@@ -50,14 +50,14 @@ function grafana(name: string, { title, about, variables, rows }: Dashboard): ob
     templating: {
       list: [
         { name: 'datasource', label: 'Data source', type: 'datasource', query: 'prometheus' },
-        ...variables.map((variable) => variableOf(variable)),
+        ...variables.map((variable) => buildVariable(variable)),
       ],
     },
-    panels: panelsOf(rows),
+    panels: layOutPanels(rows),
   }
 }
 
-function variableOf({ name, metric }: Variable): object {
+function buildVariable({ name, metric }: Variable): object {
   const query = `label_values(${metric}, ${LABEL_OF[name] ?? name})`
   return {
     name,
@@ -74,7 +74,7 @@ function variableOf({ name, metric }: Variable): object {
 }
 
 /** Lays the panels out in rows of 24 columns. */
-function panelsOf(rows: Dashboard['rows']): readonly object[] {
+function layOutPanels(rows: Dashboard['rows']): readonly object[] {
   const panels: object[] = []
   let y = 0
   for (const [title, row] of Object.entries(rows)) {
@@ -97,7 +97,7 @@ function panelsOf(rows: Dashboard['rows']): readonly object[] {
         y += height
       }
       height = h
-      panels.push({ id: panels.length + 1, ...panelOf(panel), gridPos: { x, y, w, h } })
+      panels.push({ id: panels.length + 1, ...buildPanel(panel), gridPos: { x, y, w, h } })
       x += w
     }
     y += height
@@ -105,7 +105,7 @@ function panelsOf(rows: Dashboard['rows']): readonly object[] {
   return panels
 }
 
-function panelOf({ title, about, unit = 'short', isNumber, alarm, queries }: Panel): object {
+function buildPanel({ title, about, unit = 'short', isNumber, alarm, queries }: Panel): object {
   const targets = Object.entries(queries).map(([legend, expr], at) => ({
     refId: String.fromCharCode('A'.charCodeAt(0) + at),
     datasource: SOURCE,
@@ -123,7 +123,7 @@ function panelOf({ title, about, unit = 'short', isNumber, alarm, queries }: Pan
       defaults: {
         unit,
         min: 0,
-        ...(alarm === undefined ? {} : { thresholds: thresholdsOf(alarm) }),
+        ...(alarm === undefined ? {} : { thresholds: buildThresholds(alarm) }),
         ...(isNumber ? {} : { custom: { fillOpacity: 8, lineWidth: 1, showPoints: 'never' } }),
       },
       overrides: [],
@@ -141,7 +141,7 @@ function panelOf({ title, about, unit = 'short', isNumber, alarm, queries }: Pan
   }
 }
 
-function thresholdsOf(alarm: NonNullable<Panel['alarm']>): object {
+function buildThresholds(alarm: NonNullable<Panel['alarm']>): object {
   const [first, value, then] =
     'from' in alarm ? ['green', alarm.from, 'red'] : ['red', alarm.below, 'green']
   const steps = [

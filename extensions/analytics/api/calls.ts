@@ -12,11 +12,17 @@ import {
   type TotalsQuery,
 } from '../store/traffic-query.ts'
 import { runInSlices } from '#shared/process/slices.ts'
-import { type Call, type Incoming, sendLong, localCall, rawCall } from '#control-plane/api/calls.ts'
+import {
+  type Call,
+  type IncomingCall,
+  sendLong,
+  localCall,
+  rawCall,
+} from '#control-plane/api/calls.ts'
 import { isForwarded } from '#control-plane/api/cluster/forward.ts'
 import { streamResponse } from '#control-plane/api/response.ts'
 import { sameFor, visibleApis } from './scope.ts'
-import { momentOf, selectionOf } from './selection.ts'
+import { parseMoment, buildSelection } from './selection.ts'
 import { trafficOf } from './traffic.ts'
 import { ANALYTICS, ROWS_MAX, type RecordFields, type TotalsRow } from '../contracts.ts'
 import { invalidParameter } from '#control-plane/api/input.ts'
@@ -25,11 +31,11 @@ import { invalidParameter } from '#control-plane/api/input.ts'
 export const ANALYTICS_CALLS: readonly Call[] = [
   rawCall(ANALYTICS.getAnalytics, showTotals),
   rawCall(ANALYTICS.getPartialAnalytics, async (call) => {
-    trafficOf(call.api).checkAsked(call.request)
+    trafficOf(call.api).checkRequest(call.request)
     await sendLong(
       call,
       'rows',
-      await trafficOf(call.api).store.ask('totals', readTotalsQuery(call)),
+      await trafficOf(call.api).store.call('totals', readTotalsQuery(call)),
     )
   }),
   rawCall(ANALYTICS.listRequests, showRecords),
@@ -37,13 +43,13 @@ export const ANALYTICS_CALLS: readonly Call[] = [
   localCall(
     ANALYTICS.forgetConsumer,
     async ({ api, request, params: { name: consumer }, query }) => {
-      const untilMs = momentOf(query.until, api.clock.now()) ?? api.clock.now()
+      const untilMs = parseMoment(query.until, api.clock.now()) ?? api.clock.now()
       const traffic = trafficOf(api)
       if (traffic.hasStore && !traffic.sharesWithSender(request))
-        await traffic.store.ask('forget', { consumer, untilMs })
+        await traffic.store.call('forget', { consumer, untilMs })
       const later = isForwarded(request)
         ? []
-        : await traffic.forgetting.tellAll({ consumer, untilMs })
+        : await traffic.forgetting.notifyAll({ consumer, untilMs })
       return { consumer, until: new Date(untilMs).toISOString(), later }
     },
   ),
@@ -51,15 +57,15 @@ export const ANALYTICS_CALLS: readonly Call[] = [
 
 const SECOND_MS = 1_000
 
-type TotalsCall = Incoming<typeof ANALYTICS.getAnalytics>
-type RecordsCall = Incoming<typeof ANALYTICS.listRequests>
+type TotalsCall = IncomingCall<typeof ANALYTICS.getAnalytics>
+type RecordsCall = IncomingCall<typeof ANALYTICS.listRequests>
 
 async function showTotals(call: TotalsCall): Promise<void> {
   const { api, request } = call
   const query = readTotalsQuery(call)
   const { caller } = api.authenticator.admitted(request)
   const { parts, missing } = await trafficOf(api).gather<PartialTotals>(
-    () => trafficOf(api).store.ask('totals', query),
+    () => trafficOf(api).store.call('totals', query),
     { target: `/v1/analytics/partial?${sameFor(request, query)}`, caller },
   )
   const { rows, hasMore } = await runInSlices(mergeTotals(parts, query))
@@ -77,11 +83,11 @@ async function showRecords(call: RecordsCall): Promise<void> {
   const query = readRecordsQuery(call)
   const { caller } = api.authenticator.admitted(request)
   const here = async (): Promise<{ readonly items: readonly ShownRecord[] }> => ({
-    items: await trafficOf(api).store.ask('records', query),
+    items: await trafficOf(api).store.call('records', query),
   })
   const { revision } = api.plane.state
   if (isForwarded(request)) {
-    trafficOf(api).checkAsked(request)
+    trafficOf(api).checkRequest(request)
     const { items } = await here()
     await streamResponse(response, { revision, head: {}, member: 'items', items })
     return
@@ -121,7 +127,7 @@ function shownRange({ fromMs, toMs }: Selection): { readonly from: string; reado
 }
 
 function readTotalsQuery({ api, request, query }: Omit<TotalsCall, 'contract'>): TotalsQuery {
-  const selection = selectionOf(query, api.clock.now())
+  const selection = buildSelection(query, api.clock.now())
   const { by = [], every } = query
   const everyMs = every === undefined ? null : every * SECOND_MS
   const spanMs = Math.max(0, selection.toMs - selection.fromMs)
@@ -138,7 +144,7 @@ function readTotalsQuery({ api, request, query }: Omit<TotalsCall, 'contract'>):
 }
 
 function readRecordsQuery({ api, request, query }: RecordsCall): RecordsQuery {
-  const selection = selectionOf(query, api.clock.now())
+  const selection = buildSelection(query, api.clock.now())
   const [, time, requestId = ''] = /^(\d+)~(.*)$/s.exec(query.cursor ?? '') ?? []
   const before = time === undefined ? null : { timeMs: Number(time), requestId }
   return { ...selection, apis: visibleApis(api, request), limit: query.limit, before }

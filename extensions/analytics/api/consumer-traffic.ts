@@ -32,12 +32,12 @@ export async function consumerTraffic(
   const query = `from=${from}&to=${to}&filter=consumer:${consumer}`
   const caller = localCaller('')
   const [days, errors] = await Promise.all([
-    traffic.gather<PartialTotals>(() => traffic.store.ask('totals', totals), {
+    traffic.gather<PartialTotals>(() => traffic.store.call('totals', totals), {
       target: `/v1/analytics/partial?${query}&every=${DAY_MS / 1_000}`,
       caller,
     }),
     traffic.gather<{ readonly items: readonly ShownRecord[] }>(
-      async () => ({ items: await traffic.store.ask('records', records) }),
+      async () => ({ items: await traffic.store.call('records', records) }),
       {
         target: `/v1/analytics/requests?${query}&filter=!outcome:ok&limit=${ERRORS_MAX}`,
         caller,

@@ -10,13 +10,13 @@ import { findShown, seenBy } from '#control-plane/api/definitions/shown.ts'
 import { parseBatch, parseOperation } from '#control-plane/api/definitions/transactions.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { runInSlices, sliced } from '#shared/process/slices.ts'
-import { membersOf } from '#shared/text/json.ts'
-import { ANALYTICS, UNUSED_MAX, type Unused } from '../contracts.ts'
+import { asObject } from '#shared/text/json.ts'
+import { ANALYTICS, UNUSED_MAX, type UnusedItems } from '../contracts.ts'
 import { findImpact, findKeys, findUsedRoutes, type Finding } from '../impact/findings.ts'
 import { propose, type Proposal } from '../impact/proposal.ts'
 import { Tally } from '../impact/tally.ts'
 import { visibleApis } from './scope.ts'
-import { selectionOf } from './selection.ts'
+import { buildSelection } from './selection.ts'
 import { trafficOf } from './traffic.ts'
 
 /** Calls that a node examines its records for at once. */
@@ -24,17 +24,20 @@ const SEARCHES_MAX = 4
 /** How long another node may take for its first finding. */
 const FINDINGS_MS_MAX = 120_000
 
-type Incoming = { readonly api: ApiContext; readonly request: Request }
-type Question = Omit<z.output<typeof ANALYTICS.listFindings.body>, 'operations'>
+type IncomingCall = { readonly api: ApiContext; readonly request: Request }
+type FindingsQuery = Omit<z.output<typeof ANALYTICS.listFindings.body>, 'operations'>
 
 /** A question with its operations, as they were sent and as a proposal. */
-type Search = Question & { readonly operations?: readonly unknown[]; readonly proposal?: Proposal }
+type Search = FindingsQuery & {
+  readonly operations?: readonly unknown[]
+  readonly proposal?: Proposal
+}
 
 /** Calls that compare the recorded requests with a config. */
 export const IMPACT_CALLS: readonly Call[] = [
   rawCall(ANALYTICS.previewImpact, async (call) => {
     const { head, ...proposed } = await readProposal(call, ANALYTICS.previewImpact.body)
-    const range = rangeOf(call, head.from ?? '-24h')
+    const range = scanRange(call, head.from ?? '-24h')
     const tally = new Tally()
     const search = { ...range, ...proposed, about: 'impact' } as const
     const missing = await gather(call, search, (finding) => tally.add(finding))
@@ -44,7 +47,7 @@ export const IMPACT_CALLS: readonly Call[] = [
   localCall(ANALYTICS.listUnused, (call) => findUnused(call, call.query.from ?? '-30d')),
   localCall(ANALYTICS.listKeyUses, async (call) => {
     const { name } = findShown(call.api, call.request, { kind: 'Consumer', name: call.params.name })
-    const search = { ...rangeOf(call, '1970-01-01'), about: 'keys', consumer: name } as const
+    const search = { ...scanRange(call, '1970-01-01'), about: 'keys', consumer: name } as const
     const uses = new Map<string, number>()
     const missing = await gather(call, search, (each) => {
       if (each.type === 'key') uses.set(each.key, Math.max(each.lastMs, uses.get(each.key) ?? 0))
@@ -54,7 +57,7 @@ export const IMPACT_CALLS: readonly Call[] = [
   }),
   rawCall(ANALYTICS.listFindings, async (call) => {
     const { api, request, response } = call
-    trafficOf(api).checkAsked(request)
+    trafficOf(api).checkRequest(request)
     await api.plane.waitForRevision(call.query.revision, api.bounds.catchUpMs)
     const { head, proposal } = await readProposal(call, ANALYTICS.listFindings.body)
     // Findings contain the limits of Plans, which such a caller may not see.
@@ -73,7 +76,7 @@ export const IMPACT_CALLS: readonly Call[] = [
   }),
 ]
 
-async function readProposal<Head>({ api, request }: Incoming, schema: z.ZodType<Head>) {
+async function readProposal<Head>({ api, request }: IncomingCall, schema: z.ZodType<Head>) {
   using body = await readBody(api, request)
   const json = await parseBody(body.bytes, body.syntax)
   const { head, items } = await parseBatch(schema, json ?? {}, 'operations', parseOperation)
@@ -83,22 +86,22 @@ async function readProposal<Head>({ api, request }: Incoming, schema: z.ZodType<
     nowMs: api.clock.now(),
   }
   const proposal = await runInSlices(propose(api.plane.state, items, viewer))
-  return { head, proposal, operations: [membersOf(json)['operations']].flat() }
+  return { head, proposal, operations: [asObject(json)['operations']].flat() }
 }
 
 /** Whether there may be definitions that the caller does not see. */
-function isLimited({ api, request }: Incoming): boolean {
+function isLimited({ api, request }: IncomingCall): boolean {
   const { scope, role, kinds } = api.authenticator.admitted(request).caller
   return scope !== undefined || (role === 'viewer' && kinds !== null)
 }
 
-function rangeOf({ api }: Incoming, from: string): { from: string; to: string } {
-  const { fromMs, toMs } = selectionOf({ from, filter: [] }, api.clock.now())
+function scanRange({ api }: IncomingCall, from: string): { from: string; to: string } {
+  const { fromMs, toMs } = buildSelection({ from, filter: [] }, api.clock.now())
   return { from: new Date(fromMs).toISOString(), to: new Date(toMs).toISOString() }
 }
 
 async function* findHere(
-  { api, request }: Incoming,
+  { api, request }: IncomingCall,
   { about, from, to, consumer, proposal }: Search,
 ): AsyncGenerator<readonly Finding[]> {
   const traffic = trafficOf(api)
@@ -107,7 +110,7 @@ async function* findHere(
     consumer === undefined
       ? []
       : [{ field: 'consumer', isNot: false, type: 'equals', value: consumer } as const]
-  const range = selectionOf({ from, to, filter }, api.clock.now())
+  const range = buildSelection({ from, to, filter }, api.clock.now())
   const records = { store, hasAddresses, selection: { ...range, apis: visibleApis(api, request) } }
   if (about === 'keys') {
     yield* findKeys(records)
@@ -129,7 +132,7 @@ async function* findHere(
 
 /** Passes on the findings of all nodes. Returns the names of the nodes whose findings are missing or incomplete. */
 async function gather(
-  call: Incoming,
+  call: IncomingCall,
   search: Search,
   take: (finding: Finding) => void,
 ): Promise<string[]> {
@@ -165,9 +168,9 @@ async function gather(
   return [...missing]
 }
 
-async function findUnused(call: Incoming, from: string): Promise<Unused> {
+async function findUnused(call: IncomingCall, from: string): Promise<UnusedItems> {
   const { api, request } = call
-  const range = rangeOf(call, from)
+  const range = scanRange(call, from)
   const used = new Set<string>()
   let requests = 0
   const missing = await gather(call, { ...range, about: 'use' }, (each) => {
@@ -176,8 +179,8 @@ async function findUnused(call: Incoming, from: string): Promise<Unused> {
     if (each.type === 'key') used.add(`${each.consumer}/${each.key}`)
   })
   const sees = seenBy(api, request)
-  const routes: Unused['routes'][number][] = []
-  const keys: Unused['keys'][number][] = []
+  const routes: UnusedItems['routes'][number][] = []
+  const keys: UnusedItems['keys'][number][] = []
   for await (const each of sliced(api.plane.state.view('Api'))) {
     // Only other APIs call an internal one.
     if (each.kind !== 'Api' || each.spec.internal === true || !sees(each)) continue

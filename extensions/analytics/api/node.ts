@@ -6,14 +6,20 @@ import { pipeline } from 'node:stream/promises'
 import { Counter, Gauge, type Registry } from 'prom-client'
 import type { Request } from 'express'
 import type { NodeHost } from '#control-plane/api/extensions.ts'
-import { clickhouseOf } from '../options.ts'
+import { parseClickhouseSettings } from '../options.ts'
 import type { Sender } from '#control-plane/fleet/rate-budget.ts'
 import type { BatchScope } from '../store/record-references.ts'
 import type { StoreClient } from '../store/store-client.ts'
 import { HOST_CHARS_MAX } from '#shared/limits.ts'
 import { decodeRecords, RECORDS_BODY_BYTES_MAX } from '#shared/records/codec.ts'
 import { readBytes } from '#control-plane/api/bodies/body.ts'
-import { localCall, rawCall, senderOf, type Call, type Incoming } from '#control-plane/api/calls.ts'
+import {
+  localCall,
+  rawCall,
+  resolveSender,
+  type Call,
+  type IncomingCall,
+} from '#control-plane/api/calls.ts'
 import { sendProblem } from '#control-plane/api/problem.ts'
 import { ANALYTICS } from '../contracts.ts'
 import { RaftwayError } from '#shared/errors.ts'
@@ -25,7 +31,7 @@ import { consumerTraffic } from './consumer-traffic.ts'
 import { IMPACT_CALLS } from './impact.ts'
 import { startTraffic, trafficOf } from './traffic.ts'
 import { sameFor, visibleApis } from './scope.ts'
-import { selectionOf } from './selection.ts'
+import { buildSelection } from './selection.ts'
 
 /** Maximum number of concurrent exports. Each uses disk space. */
 const EXPORTS_MAX = 2
@@ -41,7 +47,7 @@ const FORMATS = {
 /** `GET /v1/analytics/export`: all records of a selection in one file. */
 const EXPORT_CALL = rawCall(ANALYTICS.exportRequests, async (call) => {
   const traffic = trafficOf(call.api)
-  traffic.checkAsked(call.request)
+  traffic.checkRequest(call.request)
   if (traffic.exports >= EXPORTS_MAX) {
     const detail = `This node is already writing ${EXPORTS_MAX} exports (EXPORTS_MAX).`
     throw new RaftwayError('OVERLOADED', detail)
@@ -52,12 +58,12 @@ const EXPORT_CALL = rawCall(ANALYTICS.exportRequests, async (call) => {
 
 /** Gateways send access records. Nodes ask each other whether they have a batch. */
 const RECORDS_CALLS: readonly Call[] = [
-  rawCall(ANALYTICS.sendRecords, takeBatch),
+  rawCall(ANALYTICS.sendRecords, receiveBatch),
   localCall(ANALYTICS.claimBatch, async ({ api, request, params }) => ({
     // A shared store recognizes a repeat itself.
     has:
       !trafficOf(api).sharesWithSender(request) &&
-      (await trafficOf(api).store.ask('claim', params.batch)),
+      (await trafficOf(api).store.call('claim', params.batch)),
   })),
 ]
 
@@ -101,7 +107,7 @@ export async function start({
     shortensAddresses,
     omits,
     countriesFile,
-    clickhouse: clickhouseOf(own),
+    clickhouse: parseClickhouseSettings(own),
   }
   const dir = join(options.dataDir, 'analytics')
   const freeBytesMin = RESERVES * options.diskReserveBytes
@@ -168,13 +174,13 @@ function addAnalyticsMetrics(registers: Registry[], read: () => AnalyticsSource 
   }
 }
 
-async function takeBatch({
+async function receiveBatch({
   api,
   request,
   response,
   params,
   headers,
-}: Incoming<typeof ANALYTICS.sendRecords>): Promise<void> {
+}: IncomingCall<typeof ANALYTICS.sendRecords>): Promise<void> {
   const gateway = params.name
   const { name, api: url } = api.plane.self
   response.setHeader('Raftway-Node', name)
@@ -191,11 +197,11 @@ async function takeBatch({
     const doubt =
       others.length === 0 || doubts === null
         ? null
-        : await doubts.ask(id, { gateway, nodes: others }, caller)
+        : await doubts.query(id, { gateway, nodes: others }, caller)
     try {
       if (doubt !== 'known') {
-        const scope = await checkScope(api, senderOf(api, request, gateway), bytes)
-        await store.ask('add', { id, gateway, scope, bytes, isRepeat, doubt })
+        const scope = await checkScope(api, resolveSender(api, request, gateway), bytes)
+        await store.call('add', { id, gateway, scope, bytes, isRepeat, doubt })
       }
     } catch (error) {
       if (!store.hasFault) throw error
@@ -211,7 +217,7 @@ async function takeBatch({
 async function checkScope(api: ApiContext, sender: Sender, bytes: Uint8Array): Promise<BatchScope> {
   const { gate } = api
   const { store } = trafficOf(api)
-  const { keys, count } = await store.ask('references', { bytes })
+  const { keys, count } = await store.call('references', { bytes })
   gate.chargeCall(
     sender,
     ANALYTICS.sendRecords.route,
@@ -220,7 +226,7 @@ async function checkScope(api: ApiContext, sender: Sender, bytes: Uint8Array): P
   const foreign = await gate.findForeign(keys, (key) => gate.isKeyInScope(sender, key))
   const scope = { group: sender.group, foreignKeys: [...foreign] }
   if (foreign.size > 0)
-    gate.countDropped('records', count - (await store.ask('references', { bytes, scope })).count)
+    gate.countDropped('records', count - (await store.call('references', { bytes, scope })).count)
   return scope
 }
 
@@ -238,8 +244,8 @@ async function sendExport({
   request,
   response,
   query,
-}: Incoming<typeof ANALYTICS.exportRequests>): Promise<void> {
-  const range = selectionOf(query, api.clock.now())
+}: IncomingCall<typeof ANALYTICS.exportRequests>): Promise<void> {
+  const range = buildSelection(query, api.clock.now())
   const { format } = query
   const selection = { ...range, apis: visibleApis(api, request) }
   const { file, missing } = await writeExport(api, request, { ...selection, format })
@@ -274,7 +280,7 @@ async function writeExport(
     const target = `/v1/analytics/export?${sameFor(request, query)}`
     const missing = isPart ? [] : await fetchParts(api, request, { target, file: path, parts })
     const format = isPart ? 'partial' : query.format
-    await store.ask('export', { ...query, format, path, parts })
+    await store.call('export', { ...query, format, path, parts })
     return { file: await open(path), missing }
   } finally {
     await Promise.all([path, ...parts].map((each) => rm(each, { force: true })))
@@ -293,7 +299,7 @@ async function fetchParts(
 ): Promise<readonly string[]> {
   const { caller } = api.authenticator.admitted(request)
   const traffic = trafficOf(api)
-  const { missing } = await traffic.askOthers(async (node, headers) => {
+  const { missing } = await traffic.queryOthers(async (node, headers) => {
     const path = `${file}-${node.name}`
     try {
       const call = { method: 'GET', target, caller, headers, timeoutMs: PART_MS_MAX } as const

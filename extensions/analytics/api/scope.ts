@@ -12,7 +12,7 @@ export function visibleApis(api: ApiContext, request: Request): readonly Visible
   const sees = seenBy(api, request)
   return [...api.plane.state.view('Api')]
     .filter(sees)
-    .map(({ name }) => ({ name, sinceMs: trafficOf(api).beginningOf(name) }))
+    .map(({ name }) => ({ name, sinceMs: trafficOf(api).creationTime(name) }))
 }
 
 /** The query of a call for other nodes. Their clocks may differ, so they get the times that this node has read. */

@@ -47,12 +47,12 @@ export const groupsSchema = z.string().transform((text, context) => {
 })
 
 /** Converts what `momentSchema` has accepted to milliseconds since 1970. Null if it was not given. */
-export function momentOf(text: string | undefined, nowMs: number): number | null {
+export function parseMoment(text: string | undefined, nowMs: number): number | null {
   return text === undefined ? null : parseTime(text.trim(), nowMs)
 }
 
 /** Returns which records a call is about. Without a time, the last hour. Throws INVALID_REQUEST. */
-export function selectionOf(
+export function buildSelection(
   query: {
     readonly from?: string | undefined
     readonly to?: string | undefined
@@ -60,8 +60,8 @@ export function selectionOf(
   },
   nowMs: number,
 ): Omit<Selection, 'apis'> {
-  const toMs = momentOf(query.to, nowMs) ?? nowMs
-  const fromMs = momentOf(query.from, nowMs) ?? toMs - HOUR_MS
+  const toMs = parseMoment(query.to, nowMs) ?? nowMs
+  const fromMs = parseMoment(query.from, nowMs) ?? toMs - HOUR_MS
   if (fromMs < toMs) return { fromMs, toMs, filters: query.filter }
   const issues = [{ path: 'from', message: 'must be before `to`' }]
   throw new RaftwayError('INVALID_REQUEST', 'The request is not valid: from must be before `to`.', {

@@ -13,7 +13,7 @@ import type { ApiContext } from '#control-plane/api/context.ts'
 import type { Clock } from '#control-plane/clock.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import type { ControlPlane, MemberStatus } from '#control-plane/ports.ts'
-import { Forgetting } from './forgetting.ts'
+import { RecordDeletion } from './record-deletion.ts'
 
 /** How long another node may take for a query. Then it counts as missing. */
 const NODE_MS_MAX = 10_000
@@ -30,10 +30,10 @@ const SHARED_HEADER = 'raftway-shared-store'
 type Headers = Readonly<Record<string, string>>
 
 /** Queries another node. It must send the headers. */
-type Ask<T> = (node: MemberStatus, headers: Headers) => Promise<T>
+type NodeQuery<T> = (node: MemberStatus, headers: Headers) => Promise<T>
 
 /** What all nodes answered. `missing`: names of the nodes that did not. */
-type Gathered<T> = { readonly parts: readonly T[]; readonly missing: readonly string[] }
+type GatheredResults<T> = { readonly parts: readonly T[]; readonly missing: readonly string[] }
 
 type TrafficOptions = NodeCallsOptions & {
   readonly logger: Logger
@@ -68,7 +68,7 @@ export function trafficOf(api: ApiContext): Traffic {
 class Traffic {
   /** The other nodes. */
   readonly nodes: NodeCalls
-  readonly forgetting: Forgetting
+  readonly forgetting: RecordDeletion
   /** Number of exports in progress. */
   exports = 0
   /** Number of previews in progress. */
@@ -114,7 +114,7 @@ class Traffic {
     this.#stopSharing =
       store?.isShared === true ? clock.every(SHARE_MS, () => void this.#share()) : null
     const file = dir === null ? null : join(dir, 'to-forget.json')
-    this.forgetting = new Forgetting({ nodes: this.nodes, headers, clock, logger, file })
+    this.forgetting = new RecordDeletion({ nodes: this.nodes, headers, clock, logger, file })
     this.#beginnings =
       dir === null ? null : new ApiDeletions({ ...options, file: join(dir, 'ended-apis.json') })
   }
@@ -130,7 +130,7 @@ class Traffic {
     if (this.#isSharing) return
     this.#isSharing = true
     const sharing = { node: this.#self, deletions: this.#beginnings?.list ?? [] }
-    this.#sharers = await this.store.ask('share', sharing).catch(() => this.#sharers)
+    this.#sharers = await this.store.call('share', sharing).catch(() => this.#sharers)
     this.#isSharing = false
   }
 
@@ -146,7 +146,7 @@ class Traffic {
   }
 
   /** Throws ANALYTICS_OFF if another node asks for this node's own records, and it only has the shared store. */
-  checkAsked(request: Request): void {
+  checkRequest(request: Request): void {
     if (this.store.isShared && isForwarded(request) && request.headers[SHARED_HEADER] !== 'read')
       throw new RaftwayError('ANALYTICS_OFF', 'This node has no records of its own.')
   }
@@ -172,7 +172,7 @@ class Traffic {
   gather<T>(
     here: () => Promise<T>,
     { target, caller }: { readonly target: string; readonly caller: Caller },
-  ): Promise<Gathered<T>> {
+  ): Promise<GatheredResults<T>> {
     const call = { method: 'GET', target, caller, timeoutMs: NODE_MS_MAX } as const
     // The same code has written the response.
     return this.gatherWith(
@@ -182,9 +182,9 @@ class Traffic {
   }
 
   /** Like `gather`, with a function that queries another node. */
-  async gatherWith<T>(here: () => Promise<T>, there: Ask<T>): Promise<Gathered<T>> {
+  async gatherWith<T>(here: () => Promise<T>, there: NodeQuery<T>): Promise<GatheredResults<T>> {
     let failure: unknown = null
-    const askHere = async (): Promise<readonly T[]> => {
+    const queryLocal = async (): Promise<readonly T[]> => {
       try {
         return this.#store === null ? [] : [await here()]
       } catch (error) {
@@ -192,7 +192,7 @@ class Traffic {
         return []
       }
     }
-    const [own, others] = await Promise.all([askHere(), this.askOthers(there)])
+    const [own, others] = await Promise.all([queryLocal(), this.queryOthers(there)])
     const parts = [...own, ...others.parts]
     const missing = failure === null ? others.missing : [this.#self, ...others.missing]
     if (parts.length === 0 && failure !== null) throw failure
@@ -204,7 +204,7 @@ class Traffic {
   }
 
   /** Queries the stores besides this node's, each one once: those of other nodes, and the shared one. */
-  async askOthers<T>(there: Ask<T>): Promise<Gathered<T>> {
+  async queryOthers<T>(there: NodeQuery<T>): Promise<GatheredResults<T>> {
     const parts: T[] = []
     const missing: string[] = []
     const ask = async (
@@ -238,7 +238,7 @@ class Traffic {
   }
 
   /** Earlier records of an API belong to another one that had its name. In milliseconds since 1970. */
-  beginningOf(api: string): number {
+  creationTime(api: string): number {
     // A shared store knows the deletions that this node has missed.
     return Math.max(
       this.#beginnings?.of(api) ?? 0,
@@ -279,26 +279,26 @@ type DeduplicationOptions = {
 class BatchDeduplication {
   readonly #options: DeduplicationOptions
   readonly #stop: () => void
-  #isAsking = false
+  #isQuerying = false
 
   constructor(options: DeduplicationOptions) {
     this.#options = options
-    this.#stop = options.clock.every(RETRY_MS, () => void this.#askAgain())
+    this.#stop = options.clock.every(RETRY_MS, () => void this.#retryQueries())
   }
 
   /**
    * Asks the nodes that may have a batch. `known`: one has it. Null: none has it. Otherwise, some could not be asked.
    */
-  async ask(
+  async query(
     id: string,
     { gateway, nodes }: Doubt,
     caller: Caller,
   ): Promise<'known' | Doubt | null> {
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       nodes.map(async (name) => ({ name, has: await this.#claim(name, { id, gateway }, caller) })),
     )
-    if (answers.some(({ has }) => has === true)) return 'known'
-    const silent = answers.filter(({ has }) => has === null).map(({ name }) => name)
+    if (responses.some(({ has }) => has === true)) return 'known'
+    const silent = responses.filter(({ has }) => has === null).map(({ name }) => name)
     return silent.length === 0 ? null : { gateway, nodes: silent }
   }
 
@@ -326,20 +326,20 @@ class BatchDeduplication {
   }
 
   /** Never rejects: failed queries are retried. */
-  async #askAgain(): Promise<void> {
+  async #retryQueries(): Promise<void> {
     const { store } = this.#options
-    if (this.#isAsking || !store.isRunning) return
-    this.#isAsking = true
+    if (this.#isQuerying || !store.isRunning) return
+    this.#isQuerying = true
     try {
-      for (const { id, ...doubt } of await store.ask('doubts')) {
-        const answer = await this.ask(id, doubt, localCaller(''))
-        if (answer === null || answer === 'known')
-          await store.ask('settle', { id, keeps: answer === null })
+      for (const { id, ...doubt } of await store.call('doubts')) {
+        const response = await this.query(id, doubt, localCaller(''))
+        if (response === null || response === 'known')
+          await store.call('settle', { id, keeps: response === null })
       }
     } catch {
       // The store has ended, or starts again.
     }
-    this.#isAsking = false
+    this.#isQuerying = false
   }
 }
 
@@ -356,12 +356,12 @@ type ApiBeginningsOptions = {
   readonly logger: Logger
 }
 
-type End = { readonly name: string; readonly atMs: number }
+type ApiDeletion = { readonly name: string; readonly atMs: number }
 
 /** Remembers when APIs were deleted. A new API of the same name may belong to someone else, who must not see the records of the old one. */
 class ApiDeletions {
   readonly #ends = new Map<string, number>()
-  readonly #kept: KeptList<End>
+  readonly #kept: KeptList<ApiDeletion>
   readonly #stops: readonly (() => void)[]
   #floorMs = 0
   /** After the first state, a reset means that a snapshot replaced it. The changes in between are unknown. */
@@ -404,7 +404,7 @@ class ApiDeletions {
     return this.#floorMs
   }
 
-  get list(): readonly End[] {
+  get list(): readonly ApiDeletion[] {
     return [...this.#ends].map(([name, atMs]) => ({ name, atMs }))
   }
 
@@ -439,7 +439,7 @@ class ApiDeletions {
 
   /** A crash may have lost the latest deletions. They are in the history. */
   async #readHistory({ state }: ControlPlane): Promise<void> {
-    const records = await state.historyOf({ kind: 'Api', limit: HISTORY_READ })
+    const records = await state.readHistory({ kind: 'Api', limit: HISTORY_READ })
     for (const { atMs, changes } of records.toReversed()) {
       for (const { op, kind, name, before } of changes) {
         if (op === 'delete' && kind === 'Api') this.#note(name, atMs)

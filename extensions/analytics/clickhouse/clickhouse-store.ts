@@ -6,7 +6,7 @@ import { decodeRecords } from '#shared/records/codec.ts'
 import {
   CLOCK_SKEW_MS,
   type IncomingBatch,
-  type Sharing,
+  type SharedStoreClient,
   type Store,
   type StoreOptions,
   type StoreReport,
@@ -14,7 +14,7 @@ import {
 import { RecordFilter } from '../store/record-filter.ts'
 import type { Scan } from '../store/scans.ts'
 import type { ExportQuery, RecordsQuery, Selection, TotalsQuery } from '../store/traffic-query.ts'
-import { Connection, errorTypeOf, reasonOf } from './connection.ts'
+import { Connection, extractErrorType, describeConnectionError } from './connection.ts'
 import { Inserter, RESPONSE_MS_MAX } from './inserter.ts'
 import { exportRecords, forgetConsumer, selectRecords } from './records.ts'
 import { selectTotals } from './rollups.ts'
@@ -95,7 +95,7 @@ export class ClickhouseStore implements Store {
       await this.#inserter.repair().catch(() => {})
     } catch (error) {
       // The server may have come back without its data.
-      if (/^UNKNOWN_(TABLE|DATABASE)$/.test(errorTypeOf(error) ?? '')) this.#isPrepared = false
+      if (/^UNKNOWN_(TABLE|DATABASE)$/.test(extractErrorType(error) ?? '')) this.#isPrepared = false
       this.#faults.set('server', this.#describe(error))
       for (const reject of this.#waiting)
         reject(new RaftwayError('OVERLOADED', this.#describe(error)))
@@ -133,7 +133,7 @@ export class ClickhouseStore implements Store {
     return Promise.resolve(null)
   }
 
-  share({ node, deletions }: Sharing): Promise<readonly string[]> {
+  share({ node, deletions }: SharedStoreClient): Promise<readonly string[]> {
     return this.#call(async () => {
       const known = new Set(this.#marks.map((mark) => mark.join()))
       const ends = deletions.map(({ name, atMs }): Mark => ['deleted', name, atMs])
@@ -223,8 +223,8 @@ export class ClickhouseStore implements Store {
 
   #describe(error: unknown): string {
     const { url } = this.#options.clickhouse
-    return errorTypeOf(error) === null
-      ? `ClickHouse at ${url} is unavailable: ${reasonOf(error)}. Gateways keep their records on disk until it is back.`
-      : `ClickHouse at ${url} reports an error: ${reasonOf(error)}.`
+    return extractErrorType(error) === null
+      ? `ClickHouse at ${url} is unavailable: ${describeConnectionError(error)}. Gateways keep their records on disk until it is back.`
+      : `ClickHouse at ${url} reports an error: ${describeConnectionError(error)}.`
   }
 }

@@ -1,4 +1,4 @@
-import { expressionOf, type SqlValues } from '../store/conditions.ts'
+import { toRe2Expression, type SqlValues } from '../store/conditions.ts'
 import type { Filter, Selection } from '../store/traffic-query.ts'
 
 /** The time of a row in milliseconds since 1970. */
@@ -75,7 +75,7 @@ export class Conditions {
           ? `ifNull(toString(${column}), '') = ''`
           : `${column} = ${this.bind(filter.value)}`
       case 'matches':
-        return `match(${column}, ${this.bind(`(?is)^${expressionOf(filter.pattern)}$`)})`
+        return `match(${column}, ${this.bind(`(?is)^${toRe2Expression(filter.pattern)}$`)})`
       case 'between':
         return `${column} BETWEEN ${this.bind(filter.from ?? 0)} AND ${this.bind(filter.to ?? Number.MAX_VALUE)}`
       case 'within': {

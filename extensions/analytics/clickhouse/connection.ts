@@ -32,9 +32,13 @@ const SETTINGS: ClickHouseSettings = {
 }
 
 /** `values` are the query parameters. `token` makes an insert count once, however often it is sent. */
-type Sending = { readonly values?: SqlValues; readonly token?: string; readonly timeoutMs?: number }
+type QueryOptions = {
+  readonly values?: SqlValues
+  readonly token?: string
+  readonly timeoutMs?: number
+}
 
-/** The HTTP interface of ClickHouse. All methods reject with the server's error or that of the connection: see `reasonOf`. */
+/** The HTTP interface of ClickHouse. All methods reject with the server's error or that of the connection: see `describeConnectionError`. */
 export class Connection {
   readonly database: string
   readonly #client: ClickHouseClient
@@ -62,34 +66,37 @@ export class Connection {
   }
 
   /** Runs a statement without a result. */
-  async run(query: string, sending: Sending = {}): Promise<void> {
-    await this.#client.command({ query, ...requestOf(sending) })
+  async run(query: string, sending: QueryOptions = {}): Promise<void> {
+    await this.#client.command({ query, ...buildRequest(sending) })
   }
 
   /** Returns the rows of a query. `Row` lists the types of its columns. */
-  async rows<Row extends readonly unknown[]>(query: string, sending: Sending = {}): Promise<Row[]> {
+  async rows<Row extends readonly unknown[]>(
+    query: string,
+    sending: QueryOptions = {},
+  ): Promise<Row[]> {
     const format = 'JSONCompactEachRow'
-    return (await this.#client.query({ query, format, ...requestOf(sending) })).json<Row>()
+    return (await this.#client.query({ query, format, ...buildRequest(sending) })).json<Row>()
   }
 
   /** Like `rows`, for a result of any size. */
   async *eachRow(query: string, values: SqlValues): AsyncGenerator<unknown[]> {
-    const request = requestOf({ values, timeoutMs: LONG_MS_MAX })
+    const request = buildRequest({ values, timeoutMs: LONG_MS_MAX })
     const result = await this.#client.query({ query, format: 'JSONCompactEachRow', ...request })
     for await (const rows of result.stream()) for (const row of rows) yield row.json<unknown[]>()
   }
 
   /** Returns the response to a query that ends with a FORMAT clause. The client can only send these parameters in the URL. */
   async stream(query: string, values: SqlValues): Promise<Readable> {
-    const request = requestOf({ values, timeoutMs: LONG_MS_MAX })
+    const request = buildRequest({ values, timeoutMs: LONG_MS_MAX })
     return (await this.#client.exec({ query, ...request })).stream
   }
 
   /** Inserts JSON lines into one of our tables. */
-  async insert(table: string, lines: Iterable<string>, sending: Sending = {}): Promise<void> {
+  async insert(table: string, lines: Iterable<string>, sending: QueryOptions = {}): Promise<void> {
     const query = `INSERT INTO ${this.table(table)} FORMAT JSONEachRow`
     const values = Readable.from(lines, { objectMode: false })
-    const { stream } = await this.#client.exec({ query, values, ...requestOf(sending) })
+    const { stream } = await this.#client.exec({ query, values, ...buildRequest(sending) })
     await stream.toArray()
   }
 
@@ -99,7 +106,7 @@ export class Connection {
 }
 
 /** The client escapes the parameters, which the server reads like fields of a TSV file. */
-function requestOf({ values = {}, token, timeoutMs = QUERY_MS_MAX }: Sending) {
+function buildRequest({ values = {}, token, timeoutMs = QUERY_MS_MAX }: QueryOptions) {
   const clickhouse_settings: ClickHouseSettings = {
     max_execution_time: Math.ceil(timeoutMs / 1_000),
     ...(token !== undefined && { insert_deduplication_token: token }),
@@ -108,16 +115,17 @@ function requestOf({ values = {}, token, timeoutMs = QUERY_MS_MAX }: Sending) {
 }
 
 /** The name of the server's error, such as `UNKNOWN_TABLE`. Null: the server did not report one. */
-export function errorTypeOf(error: unknown): string | null {
+export function extractErrorType(error: unknown): string | null {
   return error instanceof ClickHouseError ? (error.type ?? null) : null
 }
 
 /** Describes an error of a connection in one line, without a full stop. */
-export function reasonOf(error: unknown): string {
+export function describeConnectionError(error: unknown): string {
   // A host name with several addresses fails with an error for each.
   const first: unknown = error instanceof AggregateError ? error.errors[0] : error
   const text = describeError(first).replaceAll(/\s+/g, ' ')
-  if (errorTypeOf(error) === null && /aborted|timeout/i.test(text)) return 'it does not respond'
+  if (extractErrorType(error) === null && /aborted|timeout/i.test(text))
+    return 'it does not respond'
   if (text.includes('is for clickhouse-client')) return 'use the HTTP port, such as 8123'
   return text.slice(0, REASON_CHARS_MAX).replace(/[. ]+$/, '')
 }

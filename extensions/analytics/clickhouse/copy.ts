@@ -24,12 +24,15 @@ export async function* copyRecords(dir: string, access: ClickhouseAccess): Async
   stack.defer(() => store.close())
   const connection = stack.adopt(new Connection(access), (each) => each.close())
   const path = stack.adopt(join(dir, 'export-copy'), (each) => rm(each, { force: true }))
-  const batch = `copy/${await idOf(dir)}`
+  const batch = `copy/${await readId(dir)}`
   const [[copied, newestMs] = [0, 0]] = await connection.rows<[number, number]>(
     `SELECT count(), max(${TIME_MS_SQL}) FROM ${connection.table('records')} WHERE batch = {batch:String}`,
     { values: { batch }, timeoutMs: LONG_MS_MAX },
   )
-  for await (const { records, ...slice } of slicesOf(store, copied === 0 ? 0 : newestMs + 1)) {
+  for await (const { records, ...slice } of splitIntoSlices(
+    store,
+    copied === 0 ? 0 : newestMs + 1,
+  )) {
     await store.export({ ...slice, format: 'jsonl', path, parts: [] })
     const lines = (await readFile(path, 'utf8')).replaceAll(/(?<=^|\n)\{/g, `{"batch":"${batch}",`)
     // The last insert of an interrupted run may still be in progress. It has the same token.
@@ -39,7 +42,7 @@ export async function* copyRecords(dir: string, access: ClickhouseAccess): Async
   }
 }
 
-async function idOf(dir: string): Promise<string> {
+async function readId(dir: string): Promise<string> {
   const file = join(dir, 'store-id')
   const known = await ifExists(readFile(file, 'utf8'))
   const id = known ?? randomUUID()
@@ -48,7 +51,7 @@ async function idOf(dir: string): Promise<string> {
 }
 
 /** Divides the records from a time on into inserts. The ends are whole seconds, and the same in every run. */
-async function* slicesOf(
+async function* splitIntoSlices(
   store: RecordStore,
   startMs: number,
 ): AsyncGenerator<Selection & { readonly records: number }> {

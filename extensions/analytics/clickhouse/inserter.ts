@@ -5,7 +5,7 @@ import { RaftwayError } from '#shared/errors.ts'
 import type { IncomingBatch } from '../store/protocol.ts'
 import { shortenedText, type StoredColumns } from '../store/record-filter.ts'
 import { Conditions, TIME_MS_MAX } from './conditions.ts'
-import { errorTypeOf, type Connection } from './connection.ts'
+import { extractErrorType, type Connection } from './connection.ts'
 
 /** Less than the 10 s that a gateway waits for its node. */
 export const RESPONSE_MS_MAX = 8_000
@@ -119,7 +119,7 @@ export class Inserter {
     for (let [oldest] = this.#queue; oldest !== undefined; [oldest] = this.#queue) {
       const dueMs = Math.min(this.#pausedUntilMs, oldest.sinceMs + PAUSE_MS_MAX)
       await delay(Math.max(0, dueMs - performance.now()))
-      const group = this.#takeGroup()
+      const group = this.#dequeueGroup()
       try {
         const [first = oldest] = group.keys()
         await this.#insert([...group.values()], first.sinceMs + DEADLINE_MS)
@@ -132,7 +132,7 @@ export class Inserter {
   }
 
   /** Removes the batches of the next insert from the queue, and rejects those that are invalid or overdue. */
-  #takeGroup(): ReadonlyMap<QueuedBatch, Rows> {
+  #dequeueGroup(): ReadonlyMap<QueuedBatch, Rows> {
     const group = new Map<QueuedBatch, Rows>()
     let bytes = 0
     for (
@@ -172,7 +172,7 @@ export class Inserter {
     if (leftMs <= 0) throw tooSlow()
     await this.#send(token, group, leftMs).catch((error: unknown) => {
       this.#failed.set(token, { group, atMs: performance.now() })
-      if (/PARSE|INCORRECT|OUT_OF|VIOLATED|TOO_LARGE/.test(errorTypeOf(error) ?? ''))
+      if (/PARSE|INCORRECT|OUT_OF|VIOLATED|TOO_LARGE/.test(extractErrorType(error) ?? ''))
         for (const { id } of group) this.#isolated.set(id, true)
       throw error
     })

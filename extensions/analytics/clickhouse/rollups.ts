@@ -106,7 +106,7 @@ export function rollUpSql({ slotMs, keys }: Rollup, records: string, sign: 1 | -
 type Source = { readonly table: string; readonly ranges: readonly Range[] }
 
 /** Divides the range of a query among rollups. The last source is `records`, for the ends that fill no slot. */
-export function sourcesOf(query: Omit<TotalsQuery, 'groupsMax'>): readonly Source[] {
+export function selectSources(query: Omit<TotalsQuery, 'groupsMax'>): readonly Source[] {
   const { by, everyMs, filters, apis, fromMs, toMs } = query
   const needed = [...by, ...filters.map(({ field }) => field), ...(apis === null ? [] : ['api'])]
   const family = FAMILIES.find((all) =>
@@ -154,7 +154,7 @@ export async function selectTotals(
   const matching = conditions.matching(query)
   const groups = by.map((field) => `"${field}"`)
   const keys = [...groups, 'slot'].join()
-  const cells = sourcesOf(query).map(({ table, ranges }) => {
+  const cells = selectSources(query).map(({ table, ranges }) => {
     const head = `SELECT ${[...groups, slotSql(everyMs)].join()}`
     const from = `FROM ${connection.table(table)} WHERE ${conditions.during(ranges)} AND ${matching}`
     if (table === 'records') return `${head}, ${COUNTS_SQL} ${from} GROUP BY ${keys}`
@@ -173,12 +173,12 @@ export async function selectTotals(
     conditions,
   )
   return {
-    rows: found.flatMap(([all, ...group]) => all.map((slot) => rowOf(group, slot, query))),
+    rows: found.flatMap(([all, ...group]) => all.map((slot) => toRow(group, slot, query))),
     hasMore: found.length > groupsMax,
   }
 }
 
-function rowOf(group: readonly GroupValue[], slot: Slot, { everyMs }: TotalsQuery): PartialRow {
+function toRow(group: readonly GroupValue[], slot: Slot, { everyMs }: TotalsQuery): PartialRow {
   const [timeMs, requests, errors, requestBytes, responseBytes, histogram, [names, amounts]] = slot
   const entries = new Map(names.map((name, at) => [name, amounts[at] ?? 0]))
   const covered = TOTAL_FIELDS.filter(({ name }) => (entries.get(`#${name}`) ?? 0) > 0)

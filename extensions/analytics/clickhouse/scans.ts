@@ -1,10 +1,10 @@
 import { appendFile, open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { RaftwayError } from '#shared/errors.ts'
-import { IS_ROUTED, PAGE_ROWS, ROUTED_BY, type Scan, type Scanned } from '../store/scans.ts'
+import { IS_ROUTED, PAGE_ROWS, ROUTED_BY, type Scan, type ScanSummary } from '../store/scans.ts'
 import { Conditions, TIME_MS_SQL } from './conditions.ts'
 import type { Connection } from './connection.ts'
-import { sourcesOf } from './rollups.ts'
+import { selectSources } from './rollups.ts'
 
 /** Distinct requests that one query for their callers lists. */
 const KEYS_PER_QUERY = 20_000
@@ -36,7 +36,7 @@ export class Scans {
     this.#dir = dir
   }
 
-  async create(scan: Scan): Promise<Scanned> {
+  async create(scan: Scan): Promise<ScanSummary> {
     const id = ++this.#lastId
     const result: Result = { pages: new Map(), keys: [] }
     this.#results.set(id, result)
@@ -46,7 +46,7 @@ export class Scans {
         if (scan.type === 'paths')
           result.keys.push(Float64Array.from(page, (row) => Number(row.pop())))
         const bytes = Buffer.from(JSON.stringify(page))
-        await appendFile(this.#pathOf(id), bytes, { mode: 0o600 })
+        await appendFile(this.#pathQuery(id), bytes, { mode: 0o600 })
         result.pages.set(rows, [position, bytes.length])
         position += bytes.length
         rows += page.length
@@ -60,22 +60,22 @@ export class Scans {
   }
 
   async read({ id, from }: { readonly id: number; readonly from: number }): Promise<string> {
-    const [position, bytes] = this.#resultOf(id).pages.get(from) ?? [0, 0]
+    const [position, bytes] = this.#buildResult(id).pages.get(from) ?? [0, 0]
     if (bytes === 0) return '[]'
-    await using file = await open(this.#pathOf(id))
+    await using file = await open(this.#pathQuery(id))
     return (await file.read({ buffer: Buffer.alloc(bytes), position })).buffer.toString()
   }
 
   async drop(id: number): Promise<void> {
     this.#results.delete(id)
-    await rm(this.#pathOf(id), { force: true })
+    await rm(this.#pathQuery(id), { force: true })
   }
 
-  #pathOf(id: number): string {
+  #pathQuery(id: number): string {
     return join(this.#dir, `scan-${id}`)
   }
 
-  #resultOf(id: number): Result {
+  #buildResult(id: number): Result {
     const result = this.#results.get(id)
     if (result !== undefined) return result
     throw new RaftwayError('OVERLOADED', 'The analytics process was restarted during the query.')
@@ -103,7 +103,7 @@ export class Scans {
       return { sql, conditions }
     }
     const matching = conditions.matching(scan)
-    const uses = sourcesOf({ ...scan, by: ['consumer', 'credential'], everyMs: null }).map(
+    const uses = selectSources({ ...scan, by: ['consumer', 'credential'], everyMs: null }).map(
       ({
         table,
         ranges,
@@ -119,19 +119,19 @@ export class Scans {
   *#callers(scan: Scan & { readonly type: 'callers' }): Generator<Query> {
     let wanted = new Map<number, number>()
     let row = 0
-    for (const page of this.#resultOf(scan.paths).keys) {
+    for (const page of this.#buildResult(scan.paths).keys) {
       for (const key of page) {
         const index = scan.classes[row++] ?? -1
         if (index >= 0) wanted.set(key, index)
       }
       if (wanted.size < KEYS_PER_QUERY) continue
-      yield this.#callersOf(scan, wanted)
+      yield this.#callersQuery(scan, wanted)
       wanted = new Map()
     }
-    if (wanted.size > 0) yield this.#callersOf(scan, wanted)
+    if (wanted.size > 0) yield this.#callersQuery(scan, wanted)
   }
 
-  #callersOf(
+  #callersQuery(
     scan: Scan & { readonly type: 'callers' },
     wanted: ReadonlyMap<number, number>,
   ): Query {

@@ -3,7 +3,7 @@ import type { RecordField } from '#shared/records/access-record.ts'
 import type { StoreOptions } from '../store/protocol.ts'
 import { STORED_FIELDS, TEXT_CHARS_MAX, TOTAL_FIELDS } from '../store/traffic-query.ts'
 import { TIME_MS_SQL } from './conditions.ts'
-import { errorTypeOf, type Connection } from './connection.ts'
+import { extractErrorType, type Connection } from './connection.ts'
 import { COUNT_COLUMNS_SQL, ROLLUPS, rollUpSql } from './rollups.ts'
 import type { ClickhouseSettings } from './settings.ts'
 
@@ -71,14 +71,15 @@ export async function prepareTables(connection: Connection, options: SchemaOptio
     ENGINE = ${engine.replace('MergeTree', 'ReplacingMergeTree')} ORDER BY (kind, name, time_ms)`
   await connection.run(createMarks).catch(async (error: unknown) => {
     // Only the operator knows which servers a replicated database spans.
-    if (errorTypeOf(error) !== 'UNKNOWN_DATABASE' || engine.startsWith('Replicated')) throw error
+    if (extractErrorType(error) !== 'UNKNOWN_DATABASE' || engine.startsWith('Replicated'))
+      throw error
     await connection.run(`CREATE DATABASE IF NOT EXISTS "${connection.database}"`)
     await connection.run(createMarks)
   })
   const marks = await readMarks(connection, ['schema', 'total'])
   const totals = TOTAL_FIELDS.map(({ name }): Mark => ['total', name, 0])
   const isNew = ([kind, name]: Mark) => !marks.some((mark) => mark[0] === kind && mark[1] === name)
-  const { creations, changes, newTotals } = statementsOf(connection, options)
+  const { creations, changes, newTotals } = buildStatements(connection, options)
   const fingerprint = hash('sha256', [...changes, ...newTotals].join())
   const isChanged = marks.findLast(([kind]) => kind === 'schema')?.[1] !== fingerprint
   // A node that lacks a plugin must not remove its totals from the views.
@@ -113,7 +114,7 @@ async function isCurrentView(connection: Connection, statement: string): Promise
   return (await connection.rows(sql, { values })).length > 0
 }
 
-function statementsOf(connection: Connection, options: SchemaOptions) {
+function buildStatements(connection: Connection, options: SchemaOptions) {
   const { engine } = options.clickhouse
   const [incoming, records] = [connection.table('incoming'), connection.table('records')]
   const ttl = (slotMs: number): string =>

@@ -75,7 +75,7 @@ export function parseAddress(text: string, expected = URL_FORM): ClickhouseAddre
 }
 
 /** Combines an address with the values of ACCESS_OPTIONS. The password from the file wins. */
-export function accessOf(
+export function buildAccess(
   address: ClickhouseAddress,
   { password, ca }: { readonly password: string | null; readonly ca: string | null },
 ): ClickhouseAccess {

@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { flagsOf, readFlags, refuseOptions } from '#cli/start/option-values.ts'
+import { toFlags, readFlags, refuseOptions } from '#cli/start/option-values.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import { RaftwayError, type Issue } from '#shared/errors.ts'
 import { readOptions, type OptionTable } from '#shared/process/options.ts'
-import { ACCESS_OPTIONS, accessOf, parseAddress, URL_FORM } from '../clickhouse/settings.ts'
+import { ACCESS_OPTIONS, buildAccess, parseAddress, URL_FORM } from '../clickhouse/settings.ts'
 
 /** The same flags and variables as those of the node. */
 const OPTIONS = {
@@ -27,7 +27,7 @@ export const COPY = defineCommand({
     ],
   ],
   positionals: {},
-  options: flagsOf(OPTIONS),
+  options: toFlags(OPTIONS),
   run: async (args, terminal) => {
     const issues: Issue[] = []
     const { dataDir, analytics, ...files } = readOptions(OPTIONS, readFlags(OPTIONS, args), issues)
@@ -38,19 +38,20 @@ export const COPY = defineCommand({
     if (!existsSync(join(dir, 'live.duckdb')))
       throw new UsageError(`${dir} has no access records: use the --data-dir of the node`)
     const { copyRecords } = await import('../clickhouse/copy.ts')
-    const { reasonOf } = await import('../clickhouse/connection.ts')
+    const { describeConnectionError } = await import('../clickhouse/connection.ts')
     let copied = 0
     const text = (): string => `${copied.toLocaleString('en')} records copied`
     try {
       await terminal.progress.aside(text, async () => {
-        for await (const records of copyRecords(dir, accessOf(analytics, files))) copied += records
+        for await (const records of copyRecords(dir, buildAccess(analytics, files)))
+          copied += records
       })
     } catch (error) {
-      const reason = reasonOf(error)
+      const reason = describeConnectionError(error)
       const remedy = /set lock on file|Unknown table|Database .* does not exist/.test(reason)
         ? 'Restart the node with the same --analytics first.'
         : 'Run the command again to continue.'
-      terminal.say(`copying to ${analytics.url} failed after ${text()}: ${reason}.\n${remedy}`)
+      terminal.log(`copying to ${analytics.url} failed after ${text()}: ${reason}.\n${remedy}`)
       return EXIT.error
     }
     terminal.out(`${text()}; none are left\n`)

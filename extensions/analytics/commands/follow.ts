@@ -10,7 +10,7 @@ import { missingNote } from './selection.ts'
 /** An access record, as the API returns it. */
 export type ListedRecord = ResponseOf<typeof ANALYTICS.listRequests>['items'][number]
 
-type Following = {
+type FollowOptions = {
   readonly from: string
   readonly filter: readonly string[] | undefined
   /** How many of the existing records to show first. */
@@ -34,10 +34,10 @@ const WINDOWS = [
 /** Shows each new record once, oldest first, until the command is stopped. An outage of the nodes does not end it. */
 export async function followRequests(
   client: ControlClient,
-  { from, filter = [], limit, show }: Following,
+  { from, filter = [], limit, show }: FollowOptions,
   terminal: Terminal,
 ): Promise<void> {
-  const stop = terminal.takeStop()
+  const stop = terminal.captureStop()
   const seen = new BoundedMap<string, true>(SEEN_MAX)
   const list = (start: string, more: readonly string[], most: number) =>
     client.call(ANALYTICS.listRequests, {
@@ -65,7 +65,7 @@ export async function followRequests(
   const { items } = await list(from, [], limit)
   unseen(items)
   show(items.toReversed())
-  let said: string | null = null
+  let reported: string | null = null
   for (;;) {
     await pause(POLL_MS, undefined, { signal: stop }).catch(() => {})
     if (stop.aborted) return
@@ -74,7 +74,7 @@ export async function followRequests(
       note: `${describeError(error)}; trying again`,
     }))
     show(records)
-    if (note !== null && note !== said) terminal.say(note)
-    said = note
+    if (note !== null && note !== reported) terminal.log(note)
+    reported = note
   }
 }

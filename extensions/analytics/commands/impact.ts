@@ -102,10 +102,10 @@ export const UNUSED_COMMANDS = [
       ]
       terminal.out(tables.join('\n'))
       const counts = `${amount(routes.length, 'route')} and ${amount(keys.length, 'key')}`
-      terminal.say(`${counts} unused in ${amount(found.requests, 'recorded request')}`)
-      if (found.more === true) terminal.say(`only the first ${UNUSED_MAX} of each are listed`)
+      terminal.log(`${counts} unused in ${amount(found.requests, 'recorded request')}`)
+      if (found.more === true) terminal.log(`only the first ${UNUSED_MAX} of each are listed`)
       const note = missingNote(found.missing)
-      if (note !== null) terminal.say(note)
+      if (note !== null) terminal.log(note)
       return EXIT.ok
     },
   }),

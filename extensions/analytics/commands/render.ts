@@ -17,7 +17,7 @@ export function renderTotals(
   const more = totals.filter(({ name }) => rows.some((row) => name in row))
   const head = [
     ...(hasTime ? ['TIME'] : []),
-    ...by.map((field) => wordsOf(field).toUpperCase()),
+    ...by.map((field) => splitCamelCase(field).toUpperCase()),
     seconds === null ? 'REQUESTS' : 'PER SEC',
     'ERRORS',
     'P50 MS',
@@ -59,7 +59,7 @@ function groupText(value: unknown): string | null {
 }
 
 /** `userAgent` → `user Agent` */
-function wordsOf(field: string): string {
+function splitCamelCase(field: string): string {
   return field.replaceAll(/[A-Z]/g, ' $&')
 }
 

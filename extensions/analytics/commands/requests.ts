@@ -37,23 +37,23 @@ const SAVE = defineCommand({
       terminal.progress.aside(
         () => `saving ${file}`,
         async () => {
-          const answer = await client.openStream(ANALYTICS.exportRequests, {
+          const response = await client.openStream(ANALYTICS.exportRequests, {
             query,
             waitMs: EXPORT_MS_MAX,
           })
-          await pipeline(answer, createWriteStream(part)).catch(async (error: unknown) => {
+          await pipeline(response, createWriteStream(part)).catch(async (error: unknown) => {
             await rm(part, { force: true })
             throw error
           })
           await rename(part, file)
           // Names of nodes, or nothing.
-          return [answer.headers['raftway-missing'] ?? []].flat()
+          return [response.headers['raftway-missing'] ?? []].flat()
         },
       ),
     )
-    terminal.say(`${file} saved`)
+    terminal.log(`${file} saved`)
     const note = missingNote(missing)
-    if (note !== null) terminal.say(note)
+    if (note !== null) terminal.log(note)
     return EXIT.ok
   },
 })
@@ -71,7 +71,7 @@ const FORGET = defineCommand({
     const { later } = forgotten
     if (args.output === 'json') printJson(terminal, forgotten)
     else terminal.out(`the records of ${args.consumer} are deleted\n`)
-    if (later.length > 0) terminal.say(`${later.join(' and ')} will delete them after reconnecting`)
+    if (later.length > 0) terminal.log(`${later.join(' and ')} will delete them after reconnecting`)
     return EXIT.ok
   },
 })
@@ -105,7 +105,9 @@ const LIST = defineCommand({
     if (args.follow === true) {
       if (args.until !== undefined) throw new UsageError('--follow has no end: omit --until')
       const lineOf = (item: ListedRecord): string =>
-        args.output === 'json' ? JSON.stringify(item) : printable(rowOf(item, terminal).join('  '))
+        args.output === 'json'
+          ? JSON.stringify(item)
+          : printable(formatRow(item, terminal).join('  '))
       const show = (items: readonly ListedRecord[]): void => {
         for (const item of items) terminal.out(`${lineOf(item)}\n`)
       }
@@ -120,9 +122,9 @@ const LIST = defineCommand({
       return EXIT.ok
     }
     const note = missingNote(found.missing)
-    if (note !== null) terminal.say(note)
-    const rows = found.items.map((item) => rowOf(item, terminal))
-    if (rows.length === 0) terminal.say('no requests in this period')
+    if (note !== null) terminal.log(note)
+    const rows = found.items.map((item) => formatRow(item, terminal))
+    if (rows.length === 0) terminal.log('no requests in this period')
     // An id or a reason is useless if it is cut off at the edge of the terminal.
     else terminal.out(renderTable(HEAD, rows, Infinity))
     return EXIT.ok
@@ -136,7 +138,7 @@ function codeText(code: unknown, wouldRefuse: unknown): string | null {
 
 const HEAD = ['TIME', 'STATUS', 'METHOD', 'PATH', 'MS', 'API', 'CONSUMER', 'CODE', 'ID', 'REASON']
 
-function rowOf(item: ListedRecord, terminal: Terminal): readonly (string | number)[] {
+function formatRow(item: ListedRecord, terminal: Terminal): readonly (string | number)[] {
   const { red, yellow } = colours(terminal)
   const { time, outcome, method, path, durationMs, api, consumer, code, requestId, reason } = item
   const status = formatStatus(item)

@@ -54,12 +54,12 @@ export const STATS_COMMANDS = [
         return EXIT.ok
       }
       const note = missingNote(totals.missing)
-      if (note !== null) terminal.say(note)
+      if (note !== null) terminal.log(note)
       const fields = by.split(',').filter((field) => field !== '')
       const options = { hasColour: terminal.hasColour, seconds: null, totals: known.totals }
-      if (totals.rows.length === 0) terminal.say('no requests in this period')
+      if (totals.rows.length === 0) terminal.log('no requests in this period')
       else terminal.out(renderTotals(totals, fields, options))
-      if (totals.more === true) terminal.say(`there are more; show them with --limit`)
+      if (totals.more === true) terminal.log(`there are more; show them with --limit`)
       return EXIT.ok
     },
   }),

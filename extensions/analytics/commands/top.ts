@@ -68,7 +68,7 @@ export const TOP_COMMANDS = [
       try {
         await withClient(
           args,
-          screen === null ? terminal : { env: terminal.env, say: () => {} },
+          screen === null ? terminal : { env: terminal.env, log: () => {} },
           async (client) => {
             if (screen === null) terminal.out(await readPage(client, page, plainScreen(terminal)))
             else await follow(client, page, { screen, terminal, stop: ended.signal })

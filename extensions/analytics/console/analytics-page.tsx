@@ -6,11 +6,11 @@ import { Breakdown } from './breakdown.tsx'
 import { AnalyticsOff, Charts } from './charts.tsx'
 import { Filters, setTimes } from './filters.tsx'
 import { useIsOff } from './use-traffic.ts'
-import { viewOf } from './view.ts'
+import { parseView } from './view.ts'
 
 /** Traffic by caller, route and error. The URL holds the whole view. */
 export function AnalyticsPage({ query }: PageProps) {
-  const view = viewOf(query, useApi<RecordFields>('v1/analytics/fields').data)
+  const view = parseView(query, useApi<RecordFields>('v1/analytics/fields').data)
   const isOff = useIsOff()
   return (
     <>

@@ -6,7 +6,7 @@ import { Table, type Column } from '#console/components/table.tsx'
 import { useApi } from '#console/shell/api.ts'
 import { setQuery } from '#console/shell/router.ts'
 import { setFilters } from './filters.tsx'
-import { callQuery, titleOf, type View } from './view.ts'
+import { callQuery, fieldLabel, type View } from './view.ts'
 import type { RecordFields, Totals, TotalsRow } from '../contracts.ts'
 
 const GROUPS_MAX = 500
@@ -18,7 +18,7 @@ export function Breakdown({ view }: { readonly view: View }) {
   const path = `v1/analytics?${callQuery(view)}&by=${by}&limit=${GROUPS_MAX}`
   const { data, error } = useApi<Totals>(path, { everyMs: REFRESH_MS })
   const columns = useMemo(
-    () => columnsOf(view, (filter) => setFilters([...filters, filter]), data?.rows ?? []),
+    () => buildColumns(view, (filter) => setFilters([...filters, filter]), data?.rows ?? []),
     [by, filters.join(), data, view.fields],
   )
   return (
@@ -54,7 +54,7 @@ export function Breakdown({ view }: { readonly view: View }) {
   )
 }
 
-function columnsOf(
+function buildColumns(
   view: View,
   filter: (text: string) => void,
   rows: readonly TotalsRow[],
@@ -64,7 +64,7 @@ function columnsOf(
   return [
     {
       id: 'group',
-      title: titleOf(by, view),
+      title: fieldLabel(by, view),
       cell: (row) => {
         const value = row[by] ?? ''
         return (

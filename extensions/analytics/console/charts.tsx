@@ -8,7 +8,7 @@ import { useApi } from '#console/shell/api.ts'
 import { href } from '#console/shell/router.ts'
 import type { Totals } from '../contracts.ts'
 import './analytics.css'
-import { callQuery, stepsOf, type View } from './view.ts'
+import { callQuery, listSteps, type View } from './view.ts'
 
 const REFRESH_MS = 5_000
 /** More lines would hide the chart. */
@@ -62,12 +62,12 @@ export function Charts({ view, onSelect }: ChartsProps) {
 }
 
 /** An open-ended view ends at the node's time, which may differ from the browser's. */
-function nowOf({ to }: Totals, view: View): number {
+function viewEnd({ to }: Totals, view: View): number {
   return view.to === '' ? Date.parse(to) : Date.now()
 }
 
 function outcomeChart(totals: Totals, view: View): ChartProps {
-  const steps = stepsOf(totals, view.everySeconds, nowOf(totals, view))
+  const steps = listSteps(totals, view.everySeconds, viewEnd(totals, view))
   const series = OUTCOMES.map(({ outcome, label, colour }) => ({
     label,
     colour,
@@ -86,7 +86,7 @@ function outcomeChart(totals: Totals, view: View): ChartProps {
 }
 
 function latencyChart(totals: Totals, view: View): ChartProps {
-  const steps = stepsOf(totals, view.everySeconds, nowOf(totals, view))
+  const steps = listSteps(totals, view.everySeconds, viewEnd(totals, view))
   const line = (label: 'p50' | 'p95', colour: 'muted' | 'accent') => ({
     label,
     colour,

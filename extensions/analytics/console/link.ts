@@ -10,7 +10,7 @@ export function filteredHref(
 }
 
 /** Returns the filters of such an address. */
-export function filtersOf({ filter = '' }: Readonly<Record<string, string>>): readonly string[] {
+export function parseFilters({ filter = '' }: Readonly<Record<string, string>>): readonly string[] {
   return filter
     .split(',')
     .filter((each) => each !== '')

@@ -9,7 +9,7 @@ import type { TotalsRow } from '../contracts.ts'
 import { AnalyticsOff, Charts } from './charts.tsx'
 import { filteredHref } from './link.ts'
 import { useIsOff, useTraffic } from './use-traffic.ts'
-import { viewOf } from './view.ts'
+import { parseView } from './view.ts'
 
 type Props = { readonly name: string }
 
@@ -92,7 +92,7 @@ function TrafficPanel({ filters, range, children }: TrafficPanelProps) {
           <a href={filteredHref('analytics', filters, { range })}>Open in Analytics</a>
         </span>
       </div>
-      <Charts view={{ ...viewOf({ range }, null), filters }} />
+      <Charts view={{ ...parseView({ range }, null), filters }} />
     </section>
   )
 }

@@ -7,7 +7,7 @@ import type { ListedRecord } from './view.ts'
 export function whatHappened(record: ListedRecord): string {
   const { reason, wouldRefuse } = record
   return [
-    outcomeOf(record),
+    describeOutcome(record),
     reason ? `Reason: ${String(reason).replace(/\.$/, '')}.` : '',
     wouldRefuse ? `A check that is not enforced would have rejected it with ${wouldRefuse}.` : '',
   ]
@@ -15,7 +15,7 @@ export function whatHappened(record: ListedRecord): string {
     .join(' ')
 }
 
-function outcomeOf(record: ListedRecord): string {
+function describeOutcome(record: ListedRecord): string {
   const { api, code, target, cache, stream, upstreamMs, attempts } = record
   const [status, took] = [Number(record['status']), formatMs(Number(record['durationMs']))]
   if (stream) return `The connection to Stream ${stream} lasted ${took}.`
@@ -82,17 +82,17 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 }
 
 /** These appear in the title and in `whatHappened`. */
-const TOLD = ['method', 'path', 'reason', 'wouldRefuse']
+const SUMMARIZED = ['method', 'path', 'reason', 'wouldRefuse']
 
 /** A field of a record that has something to say. */
 export type ShownField = { readonly name: string; readonly title: string; readonly text: string }
 
 /** Returns the fields that apply to a request, by section. */
-export function fieldsOf(
+export function listFields(
   record: ListedRecord,
 ): readonly (readonly [section: string, fields: readonly ShownField[]])[] {
   const listed = new Set([
-    ...TOLD,
+    ...SUMMARIZED,
     ...Object.values(SECTIONS).flatMap((titles) => Object.keys(titles)),
   ])
   const others = Object.keys(record).filter((name) => !listed.has(name))
@@ -111,14 +111,14 @@ export function fieldsOf(
           value === '' ||
           (value === 0 && name !== 'durationMs' && name !== 'grpcStatus') ||
           (name === 'attempts' && value === 1)
-        return isDefault ? [] : { name, title, text: textOf(name, value) }
+        return isDefault ? [] : { name, title, text: formatValue(name, value) }
       })
       return [section, fields] as const
     })
     .filter(([, fields]) => fields.length > 0)
 }
 
-function textOf(name: string, value: string | number): string {
+function formatValue(name: string, value: string | number): string {
   if (typeof value === 'string') return value
   if (name === 'grpcStatus') return `${GRPC_STATUSES[value]?.name} (${value})`
   if (name.endsWith('Ms')) return formatMs(value)

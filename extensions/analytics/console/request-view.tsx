@@ -9,7 +9,7 @@ import { upstreamHref } from '#console/definitions/targets.ts'
 import { useApi } from '#console/shell/api.ts'
 import { href } from '#console/shell/router.ts'
 import { filteredHref } from './link.ts'
-import { fieldsOf, whatHappened, type ShownField } from './request-text.ts'
+import { listFields, whatHappened, type ShownField } from './request-text.ts'
 import type { ListedRecord, RecordPage } from './view.ts'
 
 const RETRY_MS = 2_000
@@ -74,7 +74,7 @@ function Record({ record }: { readonly record: ListedRecord }) {
         <StatusBadge record={record} /> {whatHappened(record)}
       </p>
       <div class="records">
-        {fieldsOf(record).map(([section, fields]) => (
+        {listFields(record).map(([section, fields]) => (
           <section key={section} class="panel">
             <h2>{section}</h2>
             <dl class="record">

@@ -14,7 +14,7 @@ import { AnalyticsOff, Missing } from './charts.tsx'
 import { Filters } from './filters.tsx'
 import { RequestView, StatusBadge } from './request-view.tsx'
 import { useIsOff } from './use-traffic.ts'
-import { callQuery, viewOf, type ListedRecord, type RecordPage, type View } from './view.ts'
+import { callQuery, parseView, type ListedRecord, type RecordPage, type View } from './view.ts'
 
 const PAGE_ITEMS = 50
 const LIVE_MS = 1_000
@@ -63,7 +63,7 @@ function FindById() {
 /** `filters` apply in addition to those in the URL. */
 function Requests({ filters }: Pick<View, 'filters'>) {
   const { query } = useRoute()
-  const shown = viewOf(query, useApi<RecordFields>('v1/analytics/fields').data)
+  const shown = parseView(query, useApi<RecordFields>('v1/analytics/fields').data)
   const selection = callQuery({ ...shown, filters: [...filters, ...shown.filters] })
   const isLive = query['live'] === 'on' && shown.to === ''
   const [isExporting, setExporting] = useState(false)

@@ -48,7 +48,7 @@ export function useProblems(): readonly Problem[] | null {
         count,
         severity,
         title: `API ${api} ${verb} ${formatShare(count, requests)} of its requests`,
-        detail: `${formatCount(count)} of ${formatCount(requests)} in the last 5 minutes. ${reasonOf(worst)}`,
+        detail: `${formatCount(count)} of ${formatCount(requests)} in the last 5 minutes. ${describeReason(worst)}`,
         href: filteredHref('requests', [`api:${api}`, `outcome:${outcome}`]),
       }
     }),
@@ -56,7 +56,7 @@ export function useProblems(): readonly Problem[] | null {
   return found.sort((a, b) => b.count - a.count)
 }
 
-function reasonOf({ status, reason }: TotalsRow): string {
+function describeReason({ status, reason }: TotalsRow): string {
   const text = String(reason ?? 'the target responds with an error')
   return formatSentence(Number(status) < 400 ? text : `Status ${status}: ${text}`)
 }

@@ -1,4 +1,4 @@
-import { filtersOf } from './link.ts'
+import { parseFilters } from './link.ts'
 import type { ResponseOf } from '#shared/api/contract.ts'
 import type { ANALYTICS, RecordFields, Totals, TotalsRow } from '../contracts.ts'
 
@@ -37,7 +37,10 @@ const POINTS_MAX = 120
 const ARRIVAL_MS = 2_000
 
 /** Parses the URL. Missing or invalid parameters get their defaults. */
-export function viewOf(query: Readonly<Record<string, string>>, fields: RecordFields | null): View {
+export function parseView(
+  query: Readonly<Record<string, string>>,
+  fields: RecordFields | null,
+): View {
   const { from = '', to = '', range = '', by = '' } = query
   const span = { from: Date.parse(from), to: to === '' ? Date.now() : Date.parse(to) }
   const isFixed = span.from < span.to
@@ -47,7 +50,7 @@ export function viewOf(query: Readonly<Record<string, string>>, fields: RecordFi
     from: isFixed ? from : `-${chosen.id}`,
     to: isFixed ? to : '',
     everySeconds: STEPS.find((step) => seconds / step <= POINTS_MAX) ?? 86_400,
-    filters: filtersOf(query),
+    filters: parseFilters(query),
     by: (fields?.groups.some(({ name }) => name === by) ?? by !== '') ? by : 'api',
     fields: fields ?? { groups: [], totals: [] },
   }
@@ -72,7 +75,7 @@ export type Step = {
 }
 
 /** Returns every step, including those without requests. Omits the first and the last if too little of them is covered. */
-export function stepsOf(
+export function listSteps(
   { from, to, rows }: Totals,
   everySeconds: number,
   nowMs: number,
@@ -94,11 +97,11 @@ export function stepsOf(
 export function filterText(filter: string, view: View): string {
   const isNot = filter.startsWith('!')
   const [name = '', value = ''] = filter.slice(isNot ? 1 : 0).split(/:(.*)/s)
-  const title = titleOf(name, view)
+  const title = fieldLabel(name, view)
   return `${title} ${isNot ? 'is not' : 'is'} ${value === '' ? 'empty' : value}`
 }
 
 /** The label of a field. */
-export function titleOf(field: string, { fields }: View): string {
+export function fieldLabel(field: string, { fields }: View): string {
   return fields.groups.find(({ name }) => name === field)?.title ?? field
 }

@@ -1,19 +1,19 @@
 import type { DefinitionRules } from '#shared/plugins/definition.ts'
 import { isAmong } from '#gateway/callers/consumers/grants.ts'
-import { catalog, enforcedRest, refusalOf } from '#shared/plugins/catalog.ts'
+import { catalog, enforcedRest, findRefusingOptions } from '#shared/plugins/catalog.ts'
 import { findLoginRules, optionsOf, listPluginRules } from '#shared/plugins/sections.ts'
 import { Networks } from '#shared/addresses/networks.ts'
-import { entitledOf, type Entitled } from '#shared/callers/entitlements.ts'
+import { mergeEntitlements, type MergedEntitlements } from '#shared/callers/entitlements.ts'
 import { certificateName } from '#shared/callers/quota-count.ts'
 import { lostCredentials } from '#shared/definitions/consumers/consumer-access.ts'
 import { isEnforced } from '#shared/plugins/enforce.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
-import { fixedResponseOf } from '#shared/routing/compile/plugin-rules.ts'
+import { findFixedResponse } from '#shared/routing/compile/plugin-rules.ts'
 import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
-import { pluginsOf } from '#shared/routing/table.ts'
+import { effectivePlugins } from '#shared/routing/table.ts'
 import type { Effect } from '../contracts.ts'
-import type { Consumer, Proposal, Side } from './proposal.ts'
+import type { Consumer, Proposal, ConfigSide } from './proposal.ts'
 
 /** What would happen to some requests. `detail` continues the sentence "17 requests …". */
 export type Verdict = Pick<Effect, 'effect' | 'detail'>
@@ -38,7 +38,7 @@ export type Visit = {
   readonly plugins: PluginSet
   readonly isIdentified: boolean
   readonly consumer: Consumer | undefined
-  readonly entitled: Entitled
+  readonly entitled: MergedEntitlements
 }
 
 /** Returns the plugins whose rules for the preview pass a test. */
@@ -68,8 +68,8 @@ const LOGIN = [catalog().authentication, ...catalog().authenticators].filter(
 )
 
 /** The plugins that act on the requests of a route. */
-export function enforcedOn({ table }: Side, route: RouteEntry): PluginSet {
-  const all = pluginsOf(table.defaults, route) ?? NO_PLUGINS
+export function enforcedOn({ table }: ConfigSide, route: RouteEntry): PluginSet {
+  const all = effectivePlugins(table.defaults, route) ?? NO_PLUGINS
   const known = ENFORCED.get(all)
   if (known !== undefined) return known
   const enforced = Object.entries(all).flatMap(([name, options]) => {
@@ -92,7 +92,7 @@ export function hasLogin(
     catalog()
       .rules.get(name)
       ?.impact?.identifies?.(optionsOf(plugins, name) as never) ?? true
-  return ways.some((name) => refusalOf(plugins, name) !== undefined && identifies(name))
+  return ways.some((name) => findRefusingOptions(plugins, name) !== undefined && identifies(name))
 }
 
 function needsLogin(plugins: PluginSet): boolean {
@@ -101,7 +101,7 @@ function needsLogin(plugins: PluginSet): boolean {
 }
 
 /** Returns how both configs see a sender. */
-export function visitsOf(
+export function resolveVisits(
   proposal: Proposal,
   { from, to }: { readonly from: RouteEntry; readonly to: RouteEntry },
   { consumer: name, credential }: Sender,
@@ -110,11 +110,11 @@ export function visitsOf(
   const isNamed = name !== null && name !== findLoginRules(was)?.anonymous
   // A token need not belong to a Consumer.
   const hasProof = isNamed || credential !== null || (needsLogin(was) && hasLogin(was, WITH_CLAIMS))
-  const visit = (side: Side, route: RouteEntry): Visit => {
+  const visit = (side: ConfigSide, route: RouteEntry): Visit => {
     const plugins = enforcedOn(side, route)
     const isIdentified = hasProof && hasLogin(plugins)
     const consumer = side.consumer((isIdentified ? name : findLoginRules(plugins)?.anonymous) ?? '')
-    const entitled = entitledOf(consumer?.spec ?? null, side.table.plans)
+    const entitled = mergeEntitlements(consumer?.spec ?? null, side.table.plans)
     return { route, plugins, isIdentified, consumer, entitled }
   }
   return [visit(proposal.before, from), visit(proposal.after, to)]
@@ -123,10 +123,14 @@ export function visitsOf(
 /** Returns the checks that a route has and its successor lacks. */
 export function lostChecks([before, after]: readonly [Visit, Visit]): readonly Verdict[] {
   const isLost = (name: string): boolean =>
-    refusalOf(before.plugins, name) !== undefined && refusalOf(after.plugins, name) === undefined
+    findRefusingOptions(before.plugins, name) !== undefined &&
+    findRefusingOptions(after.plugins, name) === undefined
   const lost = catalog().refusing.filter((name) => {
     if (!LOGIN.includes(name)) return !NOT_CHECKS.includes(name) && isLost(name)
-    if (name === catalog().authentication || refusalOf(before.plugins, name) === undefined)
+    if (
+      name === catalog().authentication ||
+      findRefusingOptions(before.plugins, name) === undefined
+    )
       return false
     if (!needsLogin(before.plugins)) return !hasLogin(after.plugins)
     const neededAll = findLoginRules(before.plugins)?.require === 'all'
@@ -144,17 +148,19 @@ export function newRefusal(
   sender: Sender,
 ): Verdict | null {
   const differs = (name: string): boolean =>
-    !sameJson(refusalOf(before.plugins, name), refusalOf(after.plugins, name))
+    !sameJson(findRefusingOptions(before.plugins, name), findRefusingOptions(after.plugins, name))
   // The result would reveal the labels and roles of another team's Consumer.
   const isHidden = after.consumer !== undefined && !proposal.sees(after.consumer)
-  const probing = BY_CONSUMER.find((name) => differs(name) && refusalOf(after.plugins, name))
+  const probing = BY_CONSUMER.find(
+    (name) => differs(name) && findRefusingOptions(after.plugins, name),
+  )
   if (isHidden && probing !== undefined)
     return unknown(`${probing} depends on a Consumer that this token cannot read`)
   const refusal = lostLogin(proposal, [before, after], sender) ?? refusalAt(after, sender, proposal)
   if (refusal?.effect === 'refused') return refusal
   const changed = catalog().refusing.find(
     (name) =>
-      refusalOf(after.plugins, name) !== undefined &&
+      findRefusingOptions(after.plugins, name) !== undefined &&
       differs(name) &&
       !PREDICTED.includes(name) &&
       !LOGIN.includes(name),
@@ -169,12 +175,12 @@ export function newRefusal(
   const isOld =
     refusal !== null &&
     sameJson(refusal, refusalAt(before, sender, proposal)) &&
-    sameJson(groundsOf(before), groundsOf(after))
+    sameJson(refusalInputs(before), refusalInputs(after))
   return isOld ? null : refusal
 }
 
 /** What the doubts of `refusalAt` depend on. */
-function groundsOf({ plugins, consumer, entitled: { roles, access }, route }: Visit): unknown {
+function refusalInputs({ plugins, consumer, entitled: { roles, access }, route }: Visit): unknown {
   const lists = [...BY_ADDRESS, ...BY_ROLES].map((name) => optionsOf(plugins, name))
   const place = access === null ? null : [route.api, route.path]
   return [lists, consumer?.spec.allow, roles, access, place, route.traits.bodyBytesMax]
@@ -187,8 +193,8 @@ export function loosenedCheck(
   sender: Sender,
 ): readonly Verdict[] {
   const name = catalog().refusing.find((each) => {
-    const was = NOT_CHECKS.includes(each) ? undefined : refusalOf(before.plugins, each)
-    return was !== undefined && !sameJson(was, refusalOf(after.plugins, each))
+    const was = NOT_CHECKS.includes(each) ? undefined : findRefusingOptions(before.plugins, each)
+    return was !== undefined && !sameJson(was, findRefusingOptions(after.plugins, each))
   })
   if (name === undefined) return []
   const isHidden = after.consumer !== undefined && !proposal.sees(after.consumer)
@@ -226,7 +232,11 @@ function lostLogin(
   const isAll = ({ plugins }: Visit): boolean => findLoginRules(plugins)?.require === 'all'
   const compared = isAll(after) ? LOGIN : ways
   const changed = compared.find(
-    (name) => !sameJson(refusalOf(before.plugins, name), refusalOf(after.plugins, name)),
+    (name) =>
+      !sameJson(
+        findRefusingOptions(before.plugins, name),
+        findRefusingOptions(after.plugins, name),
+      ),
   )
   return changed === undefined ? null : unknown(`the options of ${changed} would change`)
 }
@@ -269,7 +279,7 @@ export function refusalAt(visit: Visit, sender: Sender, { nowMs }: Proposal): Ve
         : `403 from ${byRoles.name}`,
     )
   }
-  const { plugin, status = 0 } = fixedResponseOf(plugins, nowMs) ?? {}
+  const { plugin, status = 0 } = findFixedResponse(plugins, nowMs) ?? {}
   if (status >= 400) return refused(`${status} from ${plugin}`)
   const mayBeLarge = sender.bytesMax > (bodyBytesMax ?? Infinity)
   return mayBeLarge ? unknown('some of their bodies would be too large') : address

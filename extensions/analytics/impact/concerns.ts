@@ -43,7 +43,9 @@ export function* findConcerns(
   const ofCallers = detailOfCallers(proposal)
   let detail = COARSE
   for (const each of classes) {
-    const details = each.moves.flatMap((move) => detailOf(proposal, move, joined, ofCallers) ?? [])
+    const details = each.moves.flatMap(
+      (move) => buildDetail(proposal, move, joined, ofCallers) ?? [],
+    )
     yield
     if (details.length === 0 && each.doubt === null) continue
     detail = details.reduce(finer, detail)
@@ -54,7 +56,7 @@ export function* findConcerns(
 }
 
 /** Null: the change does not concern these requests. */
-function detailOf(
+function buildDetail(
   proposal: Proposal,
   move: Move,
   joined: ReadonlySet<string>,
@@ -71,7 +73,8 @@ function detailOf(
   const limits = listRateLimits(now)
   const hasOwn = [from, to].some(({ ownPlugins }) => ownPlugins.route !== undefined)
   const isMoved = joined.has(to.api) || to.path !== from.path || hasOwn
-  const isRecounted = isMoved || given !== null || !sameJson(countingOf(was), countingOf(now))
+  const isRecounted =
+    isMoved || given !== null || !sameJson(countingInputs(was), countingInputs(now))
   const isCounted =
     isRecounted && (limits.length > 0 || listPluginRules(now).some(({ rules }) => rules.quotas))
   // Clients without credentials are counted by address.
@@ -81,7 +84,7 @@ function detailOf(
   return [given ?? COARSE, isCounted ? detailOfLimits(limits) : COARSE].reduce(finer, own)
 }
 
-function countingOf(plugins: PluginSet): unknown {
+function countingInputs(plugins: PluginSet): unknown {
   return [...catalog().withCallers.map((name) => optionsOf(plugins, name)), hasLogin(plugins)]
 }
 

@@ -1,13 +1,13 @@
-import { apiOf, upstreamAt } from '#shared/routing/compile/draft.ts'
+import { findApi, upstreamAt } from '#shared/routing/compile/draft.ts'
 import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
 import { enforcedOn, unknown, type Verdict } from './checks.ts'
-import type { Proposal, Side } from './proposal.ts'
+import type { Proposal, ConfigSide } from './proposal.ts'
 import type { Move } from './request-classes.ts'
 
 /** Whether the caller may see the API of a route. */
-export function isShown({ sees }: Proposal, { table }: Side, { api }: RouteEntry): boolean {
-  return sees(apiOf(table, api)?.definition ?? { kind: 'Api' })
+export function isShown({ sees }: Proposal, { table }: ConfigSide, { api }: RouteEntry): boolean {
+  return sees(findApi(table, api)?.definition ?? { kind: 'Api' })
 }
 
 /** Returns where requests would go instead, or null if they stay. */
@@ -22,11 +22,14 @@ export function newDestination(proposal: Proposal, move: Move): Verdict | null {
   if (reply !== undefined && (reply.status ?? 200) < 400 && !sameJson(replied, reply))
     return rerouted('get the response of the plugin reply')
   if (reply !== undefined) return null
-  if (replied !== undefined || !sameJson(destinationOf(before, from), destinationOf(after, to))) {
-    const [was, now] = [from, to].map((route) => keysOf(route).map(nameOf).join(', '))
+  if (
+    replied !== undefined ||
+    !sameJson(resolveDestination(before, from), resolveDestination(after, to))
+  ) {
+    const [was, now] = [from, to].map((route) => listKeys(route).map(upstreamName).join(', '))
     return rerouted(was === now ? `go to other targets of ${now}` : `go to ${now}`)
   }
-  if (isRewritten || !sameJson(rewriteOf(before, from), rewriteOf(after, to)))
+  if (isRewritten || !sameJson(resolveRewrite(before, from), resolveRewrite(after, to)))
     return rerouted('reach their target with another path or query')
   return callsChanged(proposal, to, new Set())
     ? unknown('they pass through an internal API that the change concerns')
@@ -37,44 +40,44 @@ function rerouted(what: string): Verdict {
   return { effect: 'rerouted', detail: `would ${what}` }
 }
 
-function keysOf({ traits: { split }, upstreamKey }: RouteEntry): readonly string[] {
+function listKeys({ traits: { split }, upstreamKey }: RouteEntry): readonly string[] {
   return split?.branches.map((branch) => branch.upstreamKey) ?? [upstreamKey]
 }
 
 /** The key of an inline upstream contains the position of its route, which does not matter. */
-function nameOf(key: string): string {
+function upstreamName(key: string): string {
   return key.split('/', 2).join('/')
 }
 
-function destinationOf(side: Side, route: RouteEntry): unknown {
-  const upstreams = keysOf(route).map((key) => {
+function resolveDestination(side: ConfigSide, route: RouteEntry): unknown {
+  const upstreams = listKeys(route).map((key) => {
     const { targets, discovery, spec } = upstreamAt(side.table, key) ?? {}
     const origins = targets?.map(({ origin }) => origin).toSorted()
-    return [nameOf(key), origins ?? null, discovery ?? null, spec?.api ?? null]
+    return [upstreamName(key), origins ?? null, discovery ?? null, spec?.api ?? null]
   })
-  return [upstreams, route.traits.split === null ? null : specOf(side, route)?.split]
+  return [upstreams, route.traits.split === null ? null : resolveSpec(side, route)?.split]
 }
 
-function specOf({ table }: Side, { api, at }: RouteEntry) {
-  return apiOf(table, api)?.definition.spec.routes[at]
+function resolveSpec({ table }: ConfigSide, { api, at }: RouteEntry) {
+  return findApi(table, api)?.definition.spec.routes[at]
 }
 
-function rewriteOf(side: Side, route: RouteEntry): unknown {
-  return route.traits.rewrite === null ? null : [route.path, specOf(side, route)?.rewrite]
+function resolveRewrite(side: ConfigSide, route: RouteEntry): unknown {
+  return route.traits.rewrite === null ? null : [route.path, resolveSpec(side, route)?.rewrite]
 }
 
 /** Whether the change concerns an internal API that a route calls, directly or not. Records do not show what happens in there. */
 function callsChanged(proposal: Proposal, route: RouteEntry, seen: Set<string>): boolean {
   const { before, after, changesCallers } = proposal
-  return keysOf(route).some((key) => {
+  return listKeys(route).some((key) => {
     const name = upstreamAt(after.table, key)?.spec.api
     if (name === undefined || seen.has(name)) return false
     seen.add(name)
-    const [was, now] = [apiOf(before.table, name), apiOf(after.table, name)]
+    const [was, now] = [findApi(before.table, name), findApi(after.table, name)]
     if (changesCallers || !sameJson(was?.definition.spec, now?.definition.spec)) return true
     return (now?.routes ?? []).some(
       (inner) =>
-        !sameJson(destinationOf(before, inner), destinationOf(after, inner)) ||
+        !sameJson(resolveDestination(before, inner), resolveDestination(after, inner)) ||
         callsChanged(proposal, inner, seen),
     )
   })

@@ -2,7 +2,7 @@ import { BoundedMap } from '#shared/bounded-map.ts'
 import { runInSlices } from '#shared/process/slices.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
 import type { RoutingTable } from '#shared/routing/table.ts'
-import type { Scan, Scanned, ScanRows } from '../store/scans.ts'
+import type { Scan, ScanSummary, ScanRows } from '../store/scans.ts'
 import type { StoreClient } from '../store/store-client.ts'
 import type { Selection } from '../store/traffic-query.ts'
 import {
@@ -11,20 +11,20 @@ import {
   newRefusal,
   refusalAt,
   unknown,
-  visitsOf,
+  resolveVisits,
   type Sender,
   type Verdict,
   type Visit,
 } from './checks.ts'
 import { findConcerns } from './concerns.ts'
 import { isShown, newDestination } from './destinations.ts'
-import { chargesOf, isCovered, type Burst, type Charge } from './limits.ts'
+import { listCharges, isCovered, type Burst, type Charge } from './limits.ts'
 import type { Proposal } from './proposal.ts'
 import {
   GroupTables,
   RequestClasses,
-  routesOf,
-  viewOf,
+  matchRoutes,
+  buildRequestView,
   type Move,
   type RequestClass,
 } from './request-classes.ts'
@@ -32,7 +32,7 @@ import {
 /** Rows of one scan that a node reads. The effect on further requests is unknown. */
 const ROWS_MAX = 2_000_000
 /** Judgements that are kept, because a sender has a row for each time slot. */
-const JUDGED_MAX = 50_000
+const EVALUATIONS_MAX = 50_000
 
 /** The requests that a finding is about. */
 export type Subject = Pick<RequestClass, 'api' | 'pattern' | 'examples'> & {
@@ -115,11 +115,11 @@ export async function* findImpact(
       byClient: how.byClient && hasAddresses,
       classes: await runInSlices(only(indexes, concerned)),
     })
-    const judge = new Judge(proposal, classes.list, how.slotMs)
+    const evaluator = new Evaluator(proposal, classes.list, how.slotMs)
     unread += callers.requests
     for await (const rows of callers.pages()) {
       for (const [requests] of rows) unread -= requests
-      yield await runInSlices(judge.findings(rows))
+      yield await runInSlices(evaluator.findings(rows))
     }
   }
   yield [{ type: 'total', requests: paths.requests }]
@@ -138,7 +138,7 @@ export async function* findUsedRoutes(
   function* find(rows: readonly ScanRows['paths'][]): Generator<undefined, readonly Finding[]> {
     const found: Finding[] = []
     for (const row of rows) {
-      for (const route of routesOf(yield* tables.of(row[1]), viewOf(row))) {
+      for (const route of matchRoutes(yield* tables.of(row[1]), buildRequestView(row))) {
         if (route === null || seen.has(route)) continue
         seen.add(route)
         found.push({ type: 'route', api: route.api, at: route.at })
@@ -162,22 +162,22 @@ async function openScan<T extends keyof ScanRows>(
   store: StoreClient,
   scan: Scan & { readonly type: T },
   rowsMax = ROWS_MAX,
-): Promise<Scanned & AsyncDisposable & { pages(): AsyncGenerator<readonly ScanRows[T][]> }> {
-  const scanned = await store.ask('scan', scan)
+): Promise<ScanSummary & AsyncDisposable & { pages(): AsyncGenerator<readonly ScanRows[T][]> }> {
+  const scanned = await store.call('scan', scan)
   const { id } = scanned
   return {
     ...scanned,
     async *pages() {
       for (let from = 0; from < Math.min(scanned.rows, rowsMax);) {
         // The store has written the columns of this type of scan.
-        const rows = JSON.parse(await store.ask('readScan', { id, from })) as ScanRows[T][]
+        const rows = JSON.parse(await store.call('readScan', { id, from })) as ScanRows[T][]
         if (rows.length === 0) return
         from += rows.length
         yield rows
       }
     },
     // A store that has restarted has no temporary tables.
-    [Symbol.asyncDispose]: async () => void (await store.ask('dropScan', id).catch(() => {})),
+    [Symbol.asyncDispose]: async () => void (await store.call('dropScan', id).catch(() => {})),
   }
 }
 
@@ -195,11 +195,11 @@ type Judgement = {
 }
 
 /** Turns the senders of each class into findings. */
-class Judge {
+class Evaluator {
   readonly #proposal: Proposal
   readonly #classes: readonly RequestClass[]
   readonly #slotMs: number
-  readonly #judged = new BoundedMap<string, Judgement>(JUDGED_MAX)
+  readonly #verdict = new BoundedMap<string, Judgement>(EVALUATIONS_MAX)
 
   constructor(proposal: Proposal, classes: readonly RequestClass[], slotMs: number | null) {
     this.#proposal = proposal
@@ -229,8 +229,8 @@ class Judge {
       }
       const isSized = moves.some(({ to }) => to !== null && to.traits.bodyBytesMax !== null)
       const key = `${index} ${consumer} ${credential} ${scheme} ${wasRefused} ${client} ${isSized && [bytesMin, bytesMax].join()}`
-      const judgement = this.#judged.get(key) ?? this.#judge(ofClass, sender)
-      this.#judged.set(key, judgement)
+      const judgement = this.#verdict.get(key) ?? this.#evaluate(ofClass, sender)
+      this.#verdict.set(key, judgement)
       const subject = { api, group, consumer, pattern, examples }
       for (const verdict of judgement.verdicts)
         found.push({ type: 'effect', requests, verdict, subject })
@@ -252,9 +252,9 @@ class Judge {
     return found
   }
 
-  #judge({ moves, doubt }: RequestClass, sender: Sender): Judgement {
+  #evaluate({ moves, doubt }: RequestClass, sender: Sender): Judgement {
     if (doubt !== null) return { verdicts: [unknown(doubt)], charges: [] }
-    const [first, ...others] = moves.map((move) => this.#judgeMove(move, sender))
+    const [first, ...others] = moves.map((move) => this.#evaluateMove(move, sender))
     if (first !== undefined && others.every((other) => sameJson(other, first))) return first
     const isHarmless = ({ verdicts, charges }: Judgement): boolean =>
       verdicts.length === 0 && !charges.some(({ isNew }) => isNew)
@@ -263,7 +263,7 @@ class Judge {
     return { verdicts, charges: [] }
   }
 
-  #judgeMove(move: Move, sender: Sender): Judgement {
+  #evaluateMove(move: Move, sender: Sender): Judgement {
     const proposal = this.#proposal
     const { from, to } = move
     if (!isShown(proposal, proposal.before, from)) return { verdicts: [], charges: [] }
@@ -271,7 +271,7 @@ class Judge {
     const moved = destination === null ? [] : [destination]
     if (to === null || !isShown(proposal, proposal.after, to))
       return { verdicts: moved, charges: [] }
-    const visits = visitsOf(proposal, { from, to }, sender)
+    const visits = resolveVisits(proposal, { from, to }, sender)
     const [before, after] = visits
     const lost = lostChecks(visits)
     if (sender.wasRefused || refusalAt(before, sender, proposal)?.effect === 'refused')
@@ -283,9 +283,9 @@ class Judge {
     if (refusal?.effect === 'refused') return { verdicts: [refusal], charges: [] }
     const verdicts = [...moved, ...lost, ...(refusal === null ? [] : [refusal])]
     if (proposal.hasNewSecret(to.api)) verdicts.push(unknown('their API uses a changed Secret'))
-    const current = chargesOf(before, sender)
+    const current = listCharges(before, sender)
     const charges: Judgement['charges'][number][] = []
-    for (const charge of chargesOf(after, sender)) {
+    for (const charge of listCharges(after, sender)) {
       const isNew = !isCovered(charge, current)
       const isHidden = charge.isGiven && !seesGrants(proposal, after)
       const title = isHidden ? 'limit or quota of their Consumer' : charge.title

@@ -11,7 +11,7 @@ import {
 import { networkText } from '#gateway/request/limits/compiled-limit.ts'
 import { mergeLimits } from '#shared/callers/merge-limits.ts'
 import { countsQueryCost, isForModels } from '#shared/callers/model-counts.ts'
-import { holderOf, sharedName } from '#shared/callers/quota-count.ts'
+import { countOwner, sharedName } from '#shared/callers/quota-count.ts'
 import { calendarStart, periodEnd } from '#shared/callers/quota-period.ts'
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
@@ -22,7 +22,7 @@ import { isWithin, type Sender, type Visit } from './checks.ts'
 const STEP_REQUESTS = 10_000
 
 /** How a counter counts. */
-export type Counting = { readonly cost: number } & (
+export type CountingRule = { readonly cost: number } & (
   | { readonly rule: CounterRule }
   | { readonly quota: Pick<QuotaSpec, 'limit' | 'period' | 'utcOffsetMinutes' | 'everyMs'> }
 )
@@ -36,16 +36,16 @@ export type Charge = {
   /** Null: it counts by something that the records do not have. */
   readonly key: string | null
   readonly isPerGateway: boolean
-  readonly counting: Counting
+  readonly counting: CountingRule
 }
 
 /** Requests in one counter and time slot. */
 export type Burst = { requests: number; firstMs: number; lastMs: number }
 
 /** Returns the limits and quotas that apply to a sender. */
-export function chargesOf(visit: Visit, sender: Sender): readonly Charge[] {
+export function listCharges(visit: Visit, sender: Sender): readonly Charge[] {
   if (listPluginRules(visit.plugins).some(({ rules }) => rules.exemptsFromLimits)) return []
-  return [...limitsOf(visit, sender), ...quotasOf(visit, sender)]
+  return [...listLimitCharges(visit, sender), ...listQuotaCharges(visit, sender)]
 }
 
 /** Whether the current config has the same counter, and allows no more in it. */
@@ -68,7 +68,7 @@ function isFor({ only }: Pick<QuotaSpec, 'only'>, { route }: Visit, { method }: 
   return only === undefined || isAmong(only, route, method)
 }
 
-function limitsOf(visit: Visit, sender: Sender): readonly Charge[] {
+function listLimitCharges(visit: Visit, sender: Sender): readonly Charge[] {
   const { route, plugins, entitled } = visit
   const own = listRateLimits(plugins)
   const limits = new Map(entitled.limits.map(({ limit }) => [limit.name, limit]))
@@ -80,7 +80,7 @@ function limitsOf(visit: Visit, sender: Sender): readonly Charge[] {
     const isTaken = takenBy !== null && isFor(takenBy, visit, sender)
     if (spec.unlimited || isTaken || !isFor(spec, visit, sender)) return []
     if (isExempt(spec, visit, sender)) return []
-    const parts = [spec.by ?? 'consumer'].flat().map((part) => partOf(part, visit, sender))
+    const parts = [spec.by ?? 'consumer'].flat().map((part) => resolveKeyPart(part, visit, sender))
     if (spec.absent === 'skip' && parts.includes(null)) return []
     const address = sender.client === null ? undefined : networkText(sender.client)
     const values = parts.map((part) => (part === null ? address : part))
@@ -115,7 +115,7 @@ function isExempt({ authenticated, exempt }: RateLimitSpec, visit: Visit, sender
 }
 
 /** Returns one part of a limit's key. Null: the request has none. Undefined: the records do not tell. */
-function partOf(
+function resolveKeyPart(
   part: Exclude<NonNullable<RateLimitSpec['by']>, readonly unknown[]>,
   { route, consumer, isIdentified }: Visit,
   { credential, client }: Sender,
@@ -129,7 +129,7 @@ function partOf(
   return undefined
 }
 
-function quotasOf(visit: Visit, sender: Sender): readonly Charge[] {
+function listQuotaCharges(visit: Visit, sender: Sender): readonly Charge[] {
   const { route, plugins, consumer, entitled } = visit
   const quotas = listQuotas(plugins)
   const [cost = 1] = listPluginRules(plugins).flatMap(
@@ -151,7 +151,7 @@ function quotasOf(visit: Visit, sender: Sender): readonly Charge[] {
       key:
         isForModels(spec) || countsQueryCost(spec)
           ? null
-          : `${holderOf(consumer.name, counted)} ${counted}`,
+          : `${countOwner(consumer.name, counted)} ${counted}`,
       isPerGateway: false,
       counting: { quota: { limit, period, utcOffsetMinutes, everyMs }, cost },
     }
@@ -163,7 +163,7 @@ function quotasOf(visit: Visit, sender: Sender): readonly Charge[] {
  * which requests are refused.
  */
 export function* replay(
-  counting: Counting,
+  counting: CountingRule,
   bursts: readonly Burst[],
 ): Generator<undefined, { readonly refused: number; readonly occasions: number }> {
   const refusingWindow = 'rule' in counting ? limiter(counting) : meter(counting)
@@ -184,7 +184,7 @@ export function* replay(
 /** Counts one request. Returns the window that refuses it, or null. */
 type Counter = (atMs: number) => number | null
 
-function limiter(charge: Extract<Counting, { rule: CounterRule }>): Counter {
+function limiter(charge: Extract<CountingRule, { rule: CounterRule }>): Counter {
   const counter = new Float64Array(NUMBERS_PER_COUNTER)
   return (atMs) => {
     if (waitMs(charge, counter, 0, atMs) > 0) return Math.floor(atMs / charge.rule.windowMs)
@@ -193,7 +193,7 @@ function limiter(charge: Extract<Counting, { rule: CounterRule }>): Counter {
   }
 }
 
-function meter({ quota, cost }: Exclude<Counting, { rule: CounterRule }>): Counter {
+function meter({ quota, cost }: Exclude<CountingRule, { rule: CounterRule }>): Counter {
   let [endMs, used] = [0, 0]
   return (atMs) => {
     if (atMs >= endMs) [endMs, used] = [periodEnd(quota, calendarStart(quota, atMs) ?? atMs), 0]

@@ -1,6 +1,6 @@
 import type { Sees } from '#control-plane/api/definitions/shown.ts'
 import { Issues } from '#control-plane/api/input.ts'
-import type { AskedOperation, StateReader } from '#control-plane/ports.ts'
+import type { RequestedOperation, StateReader } from '#control-plane/ports.ts'
 import { definitionKey, type DefinitionChange } from '#shared/changes.ts'
 import { withStoredAccess } from '#shared/definitions/consumers/consumer-access.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
@@ -12,7 +12,7 @@ import { referencedKeys } from '#shared/routing/groups/references.ts'
 export type Consumer = Extract<Definition, { kind: 'Consumer' }>
 
 /** A config, as far as it decides what happens to a request. */
-export type Side = {
+export type ConfigSide = {
   /** The table of all groups. */
   readonly table: RoutingTable
   consumer(name: string): Consumer | undefined
@@ -20,8 +20,8 @@ export type Side = {
 
 /** The current config, and the config after some operations. */
 export type Proposal = {
-  readonly before: Side
-  readonly after: Side
+  readonly before: ConfigSide
+  readonly after: ConfigSide
   /** The Consumers that are written. Undefined: deleted. */
   readonly consumers: ReadonlyMap<string, Consumer | undefined>
   /** Whether Consumers or Plans are written. */
@@ -41,14 +41,14 @@ const HIDDEN_ISSUE = 'does not fit the other definitions: `raftway apply --dry-r
 /** Applies operations to a copy of the config. Throws FORBIDDEN, DEFINITION_NOT_FOUND or INVALID_DEFINITION. */
 export function* propose(
   state: StateReader,
-  operations: readonly AskedOperation[],
+  operations: readonly RequestedOperation[],
   { sees, isLimited, nowMs }: Viewer,
 ): Generator<undefined, Proposal> {
   const changes: DefinitionChange[] = []
   const places = new Map<string, string>()
   const consumers = new Map<string, Consumer | undefined>()
   for (const [at, operation] of operations.entries()) {
-    const change = changeOf(state, operation, sees)
+    const change = toChange(state, operation, sees)
     const { kind, name } = change.op === 'put' ? change.definition : change
     changes.push(change)
     places.set(definitionKey(kind, name), `operations.${at}`)
@@ -67,7 +67,7 @@ export function* propose(
   }
   issues.finishBody('INVALID_DEFINITION')
   const consumer = (name: string) => asConsumer(state.get('Consumer', name))
-  const after: Side = {
+  const after: ConfigSide = {
     table: applied.ok ? applied.table : table,
     consumer: (name) => (consumers.has(name) ? consumers.get(name) : consumer(name)),
   }
@@ -84,7 +84,7 @@ export function* propose(
   return { before, after, consumers, changesCallers, hasNewSecret, nowMs, sees, seesPlan }
 }
 
-function changeOf(state: StateReader, operation: AskedOperation, sees: Sees): DefinitionChange {
+function toChange(state: StateReader, operation: RequestedOperation, sees: Sees): DefinitionChange {
   const { kind, name } = operation.op === 'put' ? operation.definition : operation
   const current = state.get(kind, name)
   if (operation.op === 'delete') {

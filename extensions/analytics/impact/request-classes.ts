@@ -69,16 +69,16 @@ export class RequestClasses {
     const [, group, recorded, host, method, path] = row
     const before = yield* this.#before.of(group)
     const after = yield* this.#after.of(group)
-    const request = viewOf(row)
+    const request = buildRequestView(row)
     const hasHosts = before.hosts.named !== null || after.hosts.named !== null
     const isLost = path === null || (host === null && hasHosts)
-    const moves = isLost ? [] : movesOf(request, { before, after }, recorded)
+    const moves = isLost ? [] : findMoves(request, { before, after }, recorded)
     const [first] = moves
     if (first === undefined && !isLost) return -1
     const doubt = isLost
       ? 'their path or host is not stored'
-      : doubtOf(request, moves, before, after)
-    const pattern = `${method} ${patternOf(request.path, first)}`
+      : findDoubt(request, moves, before, after)
+    const pattern = `${method} ${formatPattern(request.path, first)}`
     const api = first?.from.api ?? recorded
     let key = `${group} ${api} ${doubt} ${pattern}`
     for (const { from, to, isRewritten } of moves)
@@ -98,12 +98,12 @@ export class RequestClasses {
 }
 
 /** The request of a row, without headers and query: records do not have their values. */
-export function viewOf([, , , host, method, path]: ScanRows['paths']): RequestView {
+export function buildRequestView([, , , host, method, path]: ScanRows['paths']): RequestView {
   return { method, host: host ?? '', path: path ?? '', query: '', header: () => undefined }
 }
 
 /** Returns the routes that a request may match, in order. More than one: a header or the query decides. */
-export function routesOf(
+export function matchRoutes(
   table: RoutingTable,
   request: RequestView,
 ): readonly (RouteEntry | null)[] {
@@ -140,22 +140,22 @@ class Probe implements RequestView {
   }
 }
 
-function movesOf(
+function findMoves(
   request: RequestView,
   { before, after }: { readonly before: RoutingTable; readonly after: RoutingTable },
   recorded: string | null,
 ): readonly Move[] {
-  const froms = routesOf(before, request)
-  const tos = routesOf(after, request)
+  const froms = matchRoutes(before, request)
+  const tos = matchRoutes(after, request)
   // With the same conditions in the same order, a request takes the same place in both lists.
   const isParallel =
     froms.length === tos.length &&
     froms.slice(0, -1).every((from, at) => from?.conditions === tos[at]?.conditions)
   const isRecorded = (from: RouteEntry | null): boolean => (from?.api ?? null) === recorded
-  const isTold = froms.some(isRecorded)
+  const isReported = froms.some(isRecorded)
   const moves: Move[] = []
   for (const [at, from] of froms.entries()) {
-    if (from === null || (isTold && !isRecorded(from)) || moves.length > MOVES_MAX) continue
+    if (from === null || (isReported && !isRecorded(from)) || moves.length > MOVES_MAX) continue
     for (const to of isParallel ? tos.slice(at, at + 1) : tos) {
       const isRewritten =
         to !== null && to.traits.rewritePath(request.path) !== from.traits.rewritePath(request.path)
@@ -165,7 +165,7 @@ function movesOf(
   return moves
 }
 
-function doubtOf(
+function findDoubt(
   request: RequestView,
   moves: readonly Move[],
   before: RoutingTable,
@@ -181,7 +181,7 @@ function doubtOf(
 }
 
 /** The path of the more specific route, with `{…}` for what follows a prefix. */
-function patternOf(path: string, move: Move | undefined): string {
+function formatPattern(path: string, move: Move | undefined): string {
   if (move === undefined) return '{…}'
   const { from, to } = move
   const route = to !== null && to.text.length > from.text.length ? to : from

@@ -24,11 +24,11 @@ type Sum = Verdict &
     readonly examples: Set<string>
   }
 
-type Charged = Extract<Finding, { type: 'charge' }>
+type ChargeFinding = Extract<Finding, { type: 'charge' }>
 
 type Counter = {
   /** A finding that shows what the counter is. One with a new charge, if there is any. */
-  first: Charged
+  first: ChargeFinding
   /** By the start of their slot. */
   readonly bursts: Map<number, Burst>
   requests: number
@@ -88,7 +88,7 @@ export class Tally {
     return sum
   }
 
-  #charge(finding: Charged): void {
+  #charge(finding: ChargeFinding): void {
     const { key, charge, requests, firstMs, lastMs, slotMs } = finding
     if (this.#bursts >= BURSTS_MAX) {
       if (charge.isNew) this.#count(TOO_MANY, finding.subject, requests)

@@ -6,18 +6,18 @@ import { describeError } from '#shared/errors.ts'
 import { replaceFile, syncDirectory } from '#shared/process/files.ts'
 import { CLOCK_SKEW_MS, type StoreOptions, type StoreReport } from './protocol.ts'
 import { withAllColumns } from './record-table.ts'
-import { Retention, sumOf, type Instant } from './retention.ts'
+import { Retention, sumField, type Instant } from './retention.ts'
 import { rollUp, ROLLUP_TABLES } from './rollup.ts'
 import {
-  checksumOf,
-  filesOf,
-  nameOf,
+  computeChecksum,
+  findFiles,
+  archiveName,
   parquetSql,
   quoted,
   Sources,
   type ClosedFile,
 } from './sources.ts'
-import { columnsOf, createTable, createTables } from './tables.ts'
+import { readColumns, createTable, createTables } from './tables.ts'
 
 const HOUR_MS = 3_600_000
 /** Maximum number of records in the live table. Beyond that, it is closed before its hour ends. */
@@ -102,7 +102,7 @@ export class Archive {
     for (const name of names) if (name.startsWith('export-')) await rm(this.#path(name))
     this.#hasForgotten = (await this.#rows('SELECT 1 FROM forgotten LIMIT 1')).length > 0
     const [[count, latest] = []] = await this.#rows('SELECT count(*), max("time") FROM live')
-    this.#live = { count: Number(count), hour: hourOf(Number(latest ?? 0)) }
+    this.#live = { count: Number(count), hour: floorToHour(Number(latest ?? 0)) }
     const saved = Number(await readFile(this.#path(CLOCK_FILE), 'utf8').catch(() => ''))
     // A store that ran for a few seconds only has not saved its time.
     const [[firstBatch] = []] = await this.#rows('SELECT min("time") FROM batches')
@@ -120,7 +120,7 @@ export class Archive {
   async #readable(names: readonly string[]): Promise<readonly number[]> {
     const ids: number[] = []
     for (const id of names.flatMap((name) => FILE_NAME.exec(name)?.[1] ?? []).map(Number)) {
-      const reason = await this.#decodingErrorOf(id).catch(describeError)
+      const reason = await this.#findDecodingError(id).catch(describeError)
       if (reason === null) ids.push(id)
       else await this.#setAside(id, `its records are lost: ${reason}`)
     }
@@ -128,9 +128,11 @@ export class Archive {
   }
 
   /** Reads a whole file. Returns why DuckDB cannot decode it, or null. Throws other errors, such as too little memory. */
-  async #decodingErrorOf(id: number): Promise<string | null> {
+  async #findDecodingError(id: number): Promise<string | null> {
     try {
-      await this.#rows(`SELECT bit_xor(hash(r)) FROM ${parquetSql([this.sources.pathOf(id)])} r`)
+      await this.#rows(
+        `SELECT bit_xor(hash(r)) FROM ${parquetSql([this.sources.archivePath(id)])} r`,
+      )
       return null
     } catch (error) {
       const reason = describeError(error)
@@ -141,7 +143,7 @@ export class Archive {
 
   /** Deletes the Parquet files that are not in `files`. */
   async #deleteStrays(): Promise<void> {
-    const kept = new Set((await this.#files()).map(({ id }) => nameOf(id)))
+    const kept = new Set((await this.#files()).map(({ id }) => archiveName(id)))
     for (const name of await readdir(this.#options.dir)) {
       const isStray = /^records-\d+\.parquet(\.part)?$/.test(name) && !kept.has(name)
       if (isStray) await rm(this.#path(name), { force: true, recursive: true })
@@ -153,8 +155,8 @@ export class Archive {
     const { count, hour } = this.#live
     const liveMs = count === 0 ? null : hour * HOUR_MS
     return {
-      records: sumOf(this.#closed, 'records') + count,
-      bytes: sumOf(this.#closed, 'bytes'),
+      records: sumField(this.#closed, 'records') + count,
+      bytes: sumField(this.#closed, 'bytes'),
       oldestMs: this.#closed[0]?.fromMs ?? liveMs,
       stored: this.#stored,
       deletedEarly: this.#deletedEarly,
@@ -165,7 +167,7 @@ export class Archive {
 
   /** Counts new records of the live table. Call it after their transaction. */
   added(count: number, nowMs: number): void {
-    if (this.#live.count === 0) this.#live.hour = hourOf(nowMs)
+    if (this.#live.count === 0) this.#live.hour = floorToHour(nowMs)
     this.#live.count += count
     this.#stored += count
   }
@@ -173,7 +175,7 @@ export class Archive {
   /** Closes the live table if its hour is over or if it is full. Call it when no other write runs. */
   async closeIfDue(nowMs: number): Promise<void> {
     const { count, hour } = this.#live
-    if (count === 0 || (hour === hourOf(nowMs) && count < LIVE_RECORDS_MAX)) return
+    if (count === 0 || (hour === floorToHour(nowMs) && count < LIVE_RECORDS_MAX)) return
     await this.#close(nowMs)
   }
 
@@ -196,7 +198,7 @@ export class Archive {
   async #deleteEarly(files: readonly ClosedFile[], cause: string): Promise<void> {
     if (files.length === 0) return
     await this.#delete(files)
-    const records = sumOf(files, 'records')
+    const records = sumField(files, 'records')
     this.#deletedEarly += records
     this.#warn(`The oldest ${records} records were deleted before they expired, because ${cause}.`)
   }
@@ -204,7 +206,7 @@ export class Archive {
   async #delete(files: readonly ClosedFile[]): Promise<void> {
     for (const { id } of files) {
       // Delete the file first: on a full disk, the transaction needs its space.
-      await rm(this.sources.pathOf(id), { force: true })
+      await rm(this.sources.archivePath(id), { force: true })
       await inTransaction(this.#connection, () => this.#remove(id))
       this.#closed = this.#closed.filter((file) => file.id !== id)
     }
@@ -239,7 +241,7 @@ export class Archive {
   /** Verifies the next file, so that damage is also found in files that no query reads. Call it when no other write runs. */
   async scrub(): Promise<void> {
     const file = this.#closed[this.#scrubbed++ % this.#closed.length]
-    if (file !== undefined && (await this.sources.damageOf(file)) !== null)
+    if (file !== undefined && (await this.sources.findDamage(file)) !== null)
       await this.isGone(file.id)
   }
 
@@ -296,7 +298,7 @@ export class Archive {
           this.#retention.trustedMs - BATCH_IDS_MS,
         ])
     })
-    this.#live = { count: 0, hour: hourOf(nowMs) }
+    this.#live = { count: 0, hour: floorToHour(nowMs) }
     // Frees the space of the closed table. DuckDB refuses while a query runs, and the next attempt then does it.
     await this.#connection.run('CHECKPOINT').catch(() => {})
   }
@@ -315,7 +317,7 @@ export class Archive {
   async #write(select: string): Promise<void> {
     const [[next] = []] = await this.#rows("SELECT nextval('file_ids')")
     const id = Number(next)
-    const path = this.sources.pathOf(id)
+    const path = this.sources.archivePath(id)
     const part = `${path}.part`
     await this.#connection.run(`COPY (${select}) TO ${quoted(part)} (${CLOSED_FILE_SQL})`)
     const file = await open(part, 'r+')
@@ -331,9 +333,12 @@ export class Archive {
 
   /** Registers a file's records as of the end of the transaction. */
   async #count(file: number): Promise<void> {
-    const path = this.sources.pathOf(file)
-    const checksum = await checksumOf(this.sources.pathOf(file))
-    const columns = await columnsOf(this.#connection, parquetSql([this.sources.pathOf(file)]))
+    const path = this.sources.archivePath(file)
+    const checksum = await computeChecksum(this.sources.archivePath(file))
+    const columns = await readColumns(
+      this.#connection,
+      parquetSql([this.sources.archivePath(file)]),
+    )
     const source = withAllColumns(parquetSql([path]), columns)
     const [[count] = []] = await this.#rows(`SELECT count(*) FROM ${source}`)
     const records = Number(count)
@@ -356,7 +361,7 @@ export class Archive {
     const file = (await this.#files()).find((each) => each.id === id)
     // It was replaced or deleted after the query had begun.
     if (file === undefined) return true
-    const reason = (await this.sources.damageOf(file)) ?? (await this.#decodingErrorOf(id))
+    const reason = (await this.sources.findDamage(file)) ?? (await this.#findDecodingError(id))
     if (reason === null) return false
     await inTransaction(this.#connection, () => this.#remove(id))
     this.#deletedEarly += file.records
@@ -367,7 +372,7 @@ export class Archive {
   }
 
   async #setAside(id: number, loss: string): Promise<void> {
-    const path = this.sources.pathOf(id)
+    const path = this.sources.archivePath(id)
     this.#warn(`${path} is damaged, and ${loss}`)
     // If the file is missing, an empty one keeps the alarm raised.
     await rename(path, `${path}.damaged`).catch(() => writeFile(`${path}.damaged`, ''))
@@ -389,7 +394,7 @@ export class Archive {
 
   /** Oldest first. */
   async #files(): Promise<readonly ClosedFile[]> {
-    const files = await filesOf(this.#connection)
+    const files = await findFiles(this.#connection)
     this.#closed = files.toSorted((a, b) => a.expiresFromMs - b.expiresFromMs || a.id - b.id)
     return this.#closed
   }
@@ -412,6 +417,6 @@ function inline(condition: string, consumer: string, untilMs: number): string {
   )
 }
 
-function hourOf(ms: number): number {
+function floorToHour(ms: number): number {
   return Math.floor(ms / HOUR_MS)
 }

@@ -5,9 +5,9 @@ import { decodeRecords } from '#shared/records/codec.ts'
 import { inTransaction, type Archive } from './archive.ts'
 import type { IncomingBatch, StoreOptions } from './protocol.ts'
 import { RecordFilter, type StoredColumns } from './record-filter.ts'
-import { chunksOf } from './record-table.ts'
+import { toChunks } from './record-table.ts'
 
-type Waiting = {
+type PendingBatch = {
   readonly batch: IncomingBatch
   readonly resolve: (result: null) => void
   readonly reject: (reason: unknown) => void
@@ -26,7 +26,7 @@ export class BatchWriter {
   readonly #connection: DuckDBConnection
   readonly #archive: Archive
   readonly #filter: RecordFilter
-  #waiting: Waiting[] = []
+  #waiting: PendingBatch[] = []
   /** Ids of the latest batches, the oldest first. */
   readonly #recent = new BoundedMap<string, true>(RECENT_MAX)
 
@@ -56,7 +56,7 @@ export class BatchWriter {
   }
 
   /** If the store rejects a group, one batch may be the cause, so each is then stored separately. */
-  async #storeAll(batches: readonly Waiting[], nowMs: number): Promise<void> {
+  async #storeAll(batches: readonly PendingBatch[], nowMs: number): Promise<void> {
     try {
       await this.#store(batches, nowMs)
       for (const { resolve } of batches) resolve(null)
@@ -69,7 +69,7 @@ export class BatchWriter {
     }
   }
 
-  async #store(batches: readonly Waiting[], nowMs: number): Promise<void> {
+  async #store(batches: readonly PendingBatch[], nowMs: number): Promise<void> {
     const { fault } = await this.#archive.checkDisk()
     if (fault !== null) throw new RaftwayError('OVERLOADED', fault)
     const stored = new Set<string>()
@@ -97,7 +97,7 @@ export class BatchWriter {
   /** Rejects a damaged batch, and returns null. The others are stored. */
   #decode(
     { bytes, gateway, scope }: IncomingBatch,
-    reject: Waiting['reject'],
+    reject: PendingBatch['reject'],
   ): StoredColumns | null {
     try {
       return this.#filter.apply(decodeRecords(bytes), gateway, scope)
@@ -144,7 +144,7 @@ export class BatchWriter {
     if (doubt !== null) await this.#connection.run(sql, values)
     const appender = await this.#connection.createAppender(doubt === null ? 'live' : 'doubtful')
     try {
-      for (const chunk of chunksOf(records, doubt === null ? null : id)) {
+      for (const chunk of toChunks(records, doubt === null ? null : id)) {
         appender.appendDataChunk(chunk)
         // Otherwise it keeps everything in memory until the end, and texts may be long.
         appender.flushSync()

@@ -26,7 +26,7 @@ export function coveredSql({ name, totalWhere = name }: RecordField): string {
 export const HAS_TOTALS_SQL = `(${[...new Set(TOTAL_FIELDS.map(coveredSql))].join(' OR ') || 'FALSE'})`
 
 /** The condition for the records of a selection. */
-export function conditionOf({ fromMs, toMs, filters, apis }: Selection): SqlCondition {
+export function buildCondition({ fromMs, toMs, filters, apis }: Selection): SqlCondition {
   const values: SqlValues = {}
   const bind = (value: string | number): string => {
     const name = `v${Object.keys(values).length}`
@@ -63,7 +63,7 @@ function filterSql(filter: Filter, bind: Bind): string {
         : `${column} = ${bind(filter.value)}`
     case 'matches':
       // ILIKE backtracks for each `*`: four of them take minutes for one long path.
-      return `regexp_full_match(${column}, ${bind(expressionOf(filter.pattern))}, 'is')`
+      return `regexp_full_match(${column}, ${bind(toRe2Expression(filter.pattern))}, 'is')`
     case 'between': {
       const ends = [
         ...(filter.from === null ? [] : [`${column} >= ${bind(filter.from)}`]),
@@ -79,7 +79,7 @@ function filterSql(filter: Filter, bind: Bind): string {
 }
 
 /** A regular expression for RE2. `*` matches any characters, and all others are literal. */
-export function expressionOf(pattern: string): string {
+export function toRe2Expression(pattern: string): string {
   return pattern.replace(/[\\^$.|?+()[\]{}]/g, '\\$&').replace(/\*+/g, '.*')
 }
 

@@ -7,11 +7,11 @@ const LOG_GROWTH = Math.log(GROWTH)
 const SHORTEST_MS = 0.001
 
 /** Returns the number of the bucket that a duration belongs to. Histograms with these buckets can be merged. */
-export function bucketOf(durationMs: number): number {
+export function durationToBucket(durationMs: number): number {
   return Math.ceil(Math.log(Math.max(durationMs, SHORTEST_MS)) / LOG_GROWTH)
 }
 
-/** `bucketOf` a column, as SQL for both stores. Null for null. ClickHouse only approximates `ln`. */
+/** `durationToBucket` a column, as SQL for both stores. Null for null. ClickHouse only approximates `ln`. */
 export function bucketSql(column: string): string {
   const bucket = `ceil(log2(greatest(${column}, ${SHORTEST_MS})) / ${Math.log2(GROWTH)})::INTEGER`
   return `CASE WHEN ${column} IS NOT NULL THEN ${bucket} END`
@@ -43,14 +43,14 @@ export function percentiles(histogram: Histogram, shares: readonly number[]): re
     let seen = 0
     for (const [bucket, count] of buckets) {
       seen += count
-      if (seen >= rank) return durationOf(bucket)
+      if (seen >= rank) return bucketToDuration(bucket)
     }
     return 0
   })
 }
 
 /** The value whose relative distance to both ends of the bucket is the same. */
-function durationOf(bucket: number): number {
+function bucketToDuration(bucket: number): number {
   const ms = (2 * GROWTH ** bucket) / (GROWTH + 1)
   return Number(ms.toPrecision(4))
 }

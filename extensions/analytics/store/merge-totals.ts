@@ -45,7 +45,7 @@ export function* mergeTotals(
   const rows: TotalsRow[] = []
   for (const sum of sums.toSorted((a, b) => (a.timeMs ?? 0) - (b.timeMs ?? 0))) {
     yield
-    rows.push(rowOf(sum, by))
+    rows.push(toRow(sum, by))
   }
   return { rows, hasMore: largest.length > groupsMax || parts.some(({ hasMore }) => hasMore) }
 }
@@ -83,7 +83,7 @@ function* grouped(
   return groups
 }
 
-function rowOf(sum: Sum, by: TotalsQuery['by']): TotalsRow {
+function toRow(sum: Sum, by: TotalsQuery['by']): TotalsRow {
   const { timeMs, group, requests, errors, requestBytes, responseBytes, histograms } = sum
   const durations = percentiles(readHistogram(histograms), [0.5, 0.95, 0.99])
   const [p50Ms = 0, p95Ms = 0, p99Ms = 0] = durations

@@ -2,7 +2,7 @@ import type { ErrorCode } from '#shared/errors.ts'
 import type { ClickhouseSettings } from '../clickhouse/settings.ts'
 import type { FilterOptions } from './record-filter.ts'
 import type { BatchScope, References } from './record-references.ts'
-import type { Scan, Scanned } from './scans.ts'
+import type { Scan, ScanSummary } from './scans.ts'
 import type {
   ExportQuery,
   PartialTotals,
@@ -91,7 +91,7 @@ export type FromStore =
     }
 
 /** What a node tells a shared store: its name, and the deletions of APIs that it has seen. */
-export type Sharing = {
+export type SharedStoreClient = {
   readonly node: string
   readonly deletions: readonly { readonly name: string; readonly atMs: number }[]
 }
@@ -112,13 +112,13 @@ export type StoreCalls = {
   /** Keeps the records of such a batch, or deletes them. */
   settle(outcome: { id: string; keeps: boolean }): Promise<null>
   /** Returns the names of the nodes that have ever shared this store. */
-  share(sharing: Sharing): Promise<readonly string[]>
+  share(sharing: SharedStoreClient): Promise<readonly string[]>
   /** Deletes the records of a consumer before a time, including those that arrive later. */
   forget(records: { consumer: string; untilMs: number }): Promise<null>
   totals(query: TotalsQuery): Promise<PartialTotals>
   records(query: RecordsQuery): Promise<readonly ShownRecord[]>
   export(query: ExportQuery): Promise<null>
-  scan(scan: Scan): Promise<Scanned>
+  scan(scan: Scan): Promise<ScanSummary>
   /** Returns the next rows of a scan as a JSON array. `from` is the number of rows that were read so far. */
   readScan(page: { readonly id: number; readonly from: number }): Promise<string>
   dropScan(id: number): Promise<null>

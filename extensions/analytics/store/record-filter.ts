@@ -26,12 +26,12 @@ export type StoredColumns = {
 /** Addresses whose country and short form are remembered. */
 const ADDRESSES_MAX = 10_000
 
-type Known = { readonly country: string | null; readonly shown: string }
+type ClientInfo = { readonly country: string | null; readonly shown: string }
 
 /** Decides what is stored of each record: adds the country, shortens addresses, and leaves fields out. */
 export class RecordFilter {
   readonly #options: FilterOptions
-  readonly #addresses = new BoundedMap<string, Known>(ADDRESSES_MAX)
+  readonly #addresses = new BoundedMap<string, ClientInfo>(ADDRESSES_MAX)
   #countries: Reader<CountryResponse> | null = null
   #readAtMs = 0
 
@@ -55,7 +55,7 @@ export class RecordFilter {
     const { count, columns } = withoutReferences(records, scope?.foreignKeys ?? [])
     const { omits, shortensAddresses } = this.#options
     const needsAddresses = shortensAddresses || this.#countries !== null
-    const known = needsAddresses ? columns.client.map((client) => this.#know(client)) : []
+    const known = needsAddresses ? columns.client.map((client) => this.#describeClient(client)) : []
     const omitted = Object.fromEntries(omits.map((field) => [field, null]))
     const added = {
       gateway: Array.from({ length: count }, () => gateway),
@@ -66,19 +66,19 @@ export class RecordFilter {
     return { count, columns: { ...columns, ...added, ...omitted } }
   }
 
-  #know(client: string): Known {
+  #describeClient(client: string): ClientInfo {
     const found = this.#addresses.get(client)
     if (found !== undefined) return found
     const address = parseAddress(client)
     const known = {
-      country: address === null ? null : this.#countryOf(client, address),
+      country: address === null ? null : this.#lookUpCountry(client, address),
       shown: address === null ? client : shortened(address),
     }
     this.#addresses.set(client, known)
     return known
   }
 
-  #countryOf(client: string, { length }: Uint8Array): string | null {
+  #lookUpCountry(client: string, { length }: Uint8Array): string | null {
     const countries = this.#countries
     // An IPv4 database would mistake the start of a longer address for an IPv4 address.
     if (countries === null || (length !== 4 && countries.metadata.ipVersion === 4)) return null

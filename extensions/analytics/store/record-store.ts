@@ -21,7 +21,7 @@ import type {
   StoreReport,
   UnconfirmedBatch,
 } from './protocol.ts'
-import { createScan, readScan, type Scan, type Scanned } from './scans.ts'
+import { createScan, readScan, type Scan, type ScanSummary } from './scans.ts'
 import { selectTotals } from './select-totals.ts'
 import {
   STORED_FIELDS,
@@ -31,11 +31,11 @@ import {
   type ShownRecord,
   type TotalsQuery,
 } from './traffic-query.ts'
-import { conditionOf, FORMULA_PATTERN, type SqlValues } from './conditions.ts'
+import { buildCondition, FORMULA_PATTERN, type SqlValues } from './conditions.ts'
 import { mergeRecords } from './merge-records.ts'
 import { FIELDS_SQL, withAllColumns } from './record-table.ts'
-import { filesOf, parquetSql, quoted, type Sources } from './sources.ts'
-import { columnsOf } from './tables.ts'
+import { findFiles, parquetSql, quoted, type Sources } from './sources.ts'
+import { readColumns } from './tables.ts'
 
 /** Memory of DuckDB. It uses the disk for what does not fit. */
 const MEMORY_MIB = 80
@@ -231,7 +231,7 @@ export class RecordStore implements Store {
   }
 
   /** Runs a query whose result stays here. Read it with `readScan`, and then call `dropScan`. */
-  scan(scan: Scan): Promise<Scanned> {
+  scan(scan: Scan): Promise<ScanSummary> {
     const query = { ...scan, id: ++this.#lastScan }
     return this.#read(
       () => createScan(this.#reader, this.#archive.sources, query),
@@ -336,7 +336,7 @@ async function selectRecords(
   query: RecordsQuery,
 ): Promise<readonly ShownRecord[]> {
   const { before, limit } = query
-  const { time, rest, values } = conditionOf(query)
+  const { time, rest, values } = buildCondition(query)
   const place =
     before === null
       ? ''
@@ -344,9 +344,9 @@ async function selectRecords(
   const read = async (source: string): Promise<readonly ShownRecord[]> => {
     const sql = `SELECT ${FIELDS_SQL} FROM ${source} WHERE ${time} AND ${rest}${place}
       ORDER BY "time" DESC, coalesce("requestId", '') DESC LIMIT ${limit}`
-    return (await connection.runAndReadAll(sql, { ...values, ...before })).getRows().map(recordOf)
+    return (await connection.runAndReadAll(sql, { ...values, ...before })).getRows().map(toRecord)
   }
-  const files = await filesOf(connection, query)
+  const files = await findFiles(connection, query)
   let found = await read('recent')
   for (const file of files) {
     const last = found[limit - 1]
@@ -356,7 +356,7 @@ async function selectRecords(
   return found
 }
 
-function recordOf(row: readonly DuckDBValue[]): ShownRecord {
+function toRecord(row: readonly DuckDBValue[]): ShownRecord {
   const values = STORED_FIELDS.map(({ name }, at) => [name, shown(row[at] ?? null)] as const)
   return Object.fromEntries(values) as ShownRecord // STORED_FIELDS has every field.
 }
@@ -392,8 +392,8 @@ async function exportRecords(
   query: ExportQuery,
 ): Promise<void> {
   const { format, path, parts } = query
-  const { time, rest, values } = conditionOf(query)
-  const files = await filesOf(connection, query)
+  const { time, rest, values } = buildCondition(query)
+  const files = await findFiles(connection, query)
   const sources = ['recent']
   for (const file of files) sources.push(await closed.sql([file]))
   const own = sources.map(
@@ -403,7 +403,7 @@ async function exportRecords(
   for (const part of parts.map((each) => parquetSql([each]))) {
     // During an upgrade, the other node may have other columns.
     others.push(
-      `SELECT ${FIELDS_SQL} FROM ${withAllColumns(part, await columnsOf(connection, part))}`,
+      `SELECT ${FIELDS_SQL} FROM ${withAllColumns(part, await readColumns(connection, part))}`,
     )
   }
   const shown = STORED_FIELDS.map((field) => `${cellSql(field, format)} AS "${field.name}"`)

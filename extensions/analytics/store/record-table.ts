@@ -8,7 +8,7 @@ import {
   type DuckDBValue,
 } from '@duckdb/node-api'
 import { FIELDS_BY_NAME, type FieldType } from '#shared/records/access-record.ts'
-import { bucketOf } from './histogram.ts'
+import { durationToBucket } from './histogram.ts'
 import { shortenedText, type StoredColumns } from './record-filter.ts'
 import { STORED_FIELDS } from './traffic-query.ts'
 
@@ -40,7 +40,7 @@ export const RECORD_COLUMNS: Readonly<Record<string, string>> = Object.fromEntri
 )
 
 /** The SQL value of a column in rows that were stored before it existed. It matches records from an older gateway. */
-export function defaultOf(column: string): string {
+export function sqlDefault(column: string): string {
   const unset = FIELDS_BY_NAME.get(column)?.unset ?? null
   if (unset === null) return 'NULL'
   return unset === '' ? "''" : '0'
@@ -50,7 +50,7 @@ export function defaultOf(column: string): string {
 export function withAllColumns(source: string, found: readonly string[]): string {
   if (found.join() === Object.keys(RECORD_COLUMNS).join()) return source
   const values = Object.entries(RECORD_COLUMNS).map(([name, type]) =>
-    found.includes(name) ? `"${name}"` : `${defaultOf(name)}::${type} AS "${name}"`,
+    found.includes(name) ? `"${name}"` : `${sqlDefault(name)}::${type} AS "${name}"`,
   )
   return `(SELECT ${values.join(', ')} FROM ${source})`
 }
@@ -62,7 +62,7 @@ export const FIELDS_SQL = STORED_FIELDS.map(({ name }) => `"${name}"`).join(', '
  * Converts records for DuckDB, column by column. This takes half as long as row by row. `batch` is one more column, if it is
  * not null.
  */
-export function* chunksOf(
+export function* toChunks(
   records: StoredColumns,
   batch: string | null,
 ): Generator<DuckDBDataChunk> {
@@ -74,7 +74,7 @@ export function* chunksOf(
     chunk.reset()
     chunk.rowCount = rows
     for (const [at, [name, type]] of COLUMNS.entries())
-      chunk.setColumnValues(at, valuesOf(records, { name, type, from, rows }))
+      chunk.setColumnValues(at, toValues(records, { name, type, from, rows }))
     if (batch !== null)
       chunk.setColumnValues(
         COLUMNS.length,
@@ -91,11 +91,11 @@ type Slice = {
   readonly rows: number
 }
 
-function valuesOf(records: StoredColumns, { name, type, from, rows }: Slice): DuckDBValue[] {
+function toValues(records: StoredColumns, { name, type, from, rows }: Slice): DuckDBValue[] {
   const column = records.columns[name === 'bucket' ? 'durationMs' : name]
   if (column === null || column === undefined) return Array.from({ length: rows }, () => null)
   const values = column.slice(from, from + rows)
-  if (name === 'bucket') return values.map((value) => bucketOf(Number(value)))
+  if (name === 'bucket') return values.map((value) => durationToBucket(Number(value)))
   if (type === VARCHAR)
     return values.map((value) => (typeof value === 'string' ? shortenedText(value) : value))
   if (type !== BIGINT) return values

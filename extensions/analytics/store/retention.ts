@@ -63,8 +63,8 @@ export class Retention {
     const expired = files.filter(({ expiresFromMs }) => expiresFromMs < cutoffMs)
     const current = files.slice(expired.length)
     this.#warnOfJump(current, now.wallMs)
-    const overSize = oldest(current, sumOf(current, 'bytes') - bytesMax)
-    const free = freeBytes + sumOf([...expired, ...overSize], 'bytes')
+    const overSize = oldest(current, sumField(current, 'bytes') - bytesMax)
+    const free = freeBytes + sumField([...expired, ...overSize], 'bytes')
     const diskFull = this.#forSpace(current.slice(overSize.length), free, now.monotonicMs)
     return { expired, overSize, diskFull }
   }
@@ -77,7 +77,7 @@ export class Retention {
     if (isHeld && !this.#hasWarned) {
       const [from, to] = [this.#trustedMs, wallMs].map((ms) => new Date(ms).toISOString())
       this.#warn(
-        `The clock has moved from ${from} to ${to}, which expires ${sumOf(atRisk, 'records')} records. ` +
+        `The clock has moved from ${from} to ${to}, which expires ${sumField(atRisk, 'records')} records. ` +
           'They are kept for at least another hour. If the clock is wrong, correct it.',
       )
     }
@@ -90,14 +90,14 @@ export class Retention {
     if (this.#fullSinceMs === null || nowMs - this.#fullSinceMs < FULL_HOLD_MS) return []
     const neededBytes = HEADROOM * freeBytesMin - free
     // Something else fills the disk, and deleting every record would not change that.
-    if (neededBytes > sumOf(files, 'bytes')) return []
+    if (neededBytes > sumField(files, 'bytes')) return []
     this.#fullSinceMs = null
     return oldest(files, neededBytes)
   }
 }
 
 /** Adds up the records or bytes of files. */
-export function sumOf(files: readonly ClosedFile[], field: 'records' | 'bytes'): number {
+export function sumField(files: readonly ClosedFile[], field: 'records' | 'bytes'): number {
   return files.reduce((sum, file) => sum + file[field], 0)
 }
 

@@ -53,10 +53,10 @@ export function rollupName(cube: number): string {
  */
 export const ROLLUP_TABLES = CUBES.map((cube, at) => ({
   name: rollupName(at),
-  columns: columnsOf(cube),
+  columns: buildColumns(cube),
 }))
 
-function columnsOf({ fields }: Cube): Readonly<Record<string, string>> {
+function buildColumns({ fields }: Cube): Readonly<Record<string, string>> {
   return {
     file: 'INTEGER',
     time: 'BIGINT',
@@ -91,7 +91,7 @@ export async function rollUp(
   let rows = 0
   for (const [at, cube] of CUBES.entries()) {
     const name = rollupName(at)
-    const columns = Object.keys(columnsOf(cube)).map((column) => `"${column}"`)
+    const columns = Object.keys(buildColumns(cube)).map((column) => `"${column}"`)
     const { rowsChanged } = await connection.run(
       `INSERT INTO ${name} (${columns.join(', ')}) ${selectSql(cube, file, source)}`,
     )

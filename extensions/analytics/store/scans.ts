@@ -1,6 +1,6 @@
 import type { DuckDBConnection } from '@duckdb/node-api'
 import type { SqlValues } from './conditions.ts'
-import { sourcesOf } from './select-totals.ts'
+import { selectSources } from './select-totals.ts'
 import { quoted, type Sources } from './sources.ts'
 import type { Selection } from './traffic-query.ts'
 
@@ -60,7 +60,7 @@ export type Scan = Selection &
   )
 
 /** The size of a scan's result. */
-export type Scanned = { readonly id: number; readonly rows: number; readonly requests: number }
+export type ScanSummary = { readonly id: number; readonly rows: number; readonly requests: number }
 
 /** The columns by which a scan of `paths` tells requests apart. */
 export const ROUTED_BY = '"group", "api", "host", "method", "path"'
@@ -72,10 +72,10 @@ export async function createScan(
   connection: DuckDBConnection,
   closed: Sources,
   { id, ...scan }: Scan & { readonly id: number },
-): Promise<Scanned> {
+): Promise<ScanSummary> {
   const by = scan.type === 'keys' ? ['consumer', 'credential'] : ['host', 'path']
   const query = { ...scan, by, everyMs: KEY_SLOT_MS, groupsMax: 0 }
-  const { sources, values } = await sourcesOf(connection, closed, query)
+  const { sources, values } = await selectSources(connection, closed, query)
   const records = (columns: string, condition: string): string =>
     sources
       .map(({ from, where }) => `SELECT ${columns} FROM ${from} WHERE ${where} AND ${condition}`)

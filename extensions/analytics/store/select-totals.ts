@@ -1,6 +1,6 @@
 import type { DuckDBConnection, DuckDBValue } from '@duckdb/node-api'
 import {
-  conditionOf,
+  buildCondition,
   coveredSql,
   HAS_TOTALS_SQL,
   IS_ERROR_SQL,
@@ -8,7 +8,7 @@ import {
 } from './conditions.ts'
 import { bucketSql } from './histogram.ts'
 import { cubeFor, rollupName } from './rollup.ts'
-import { filesOf, type ClosedFile, type Sources } from './sources.ts'
+import { findFiles, type ClosedFile, type Sources } from './sources.ts'
 import {
   TOTAL_FIELDS,
   type GroupValue,
@@ -30,19 +30,19 @@ export async function selectTotals(
   query: TotalsQuery,
 ): Promise<PartialTotals> {
   const { by, groupsMax } = query
-  const { sources, covered, values } = await sourcesOf(connection, closed, query)
+  const { sources, covered, values } = await selectSources(connection, closed, query)
   const groups = by.map((field) => `"${field}"`)
   const totals = groups.length === 0 ? totalSql(sources, query) : groupsSql(sources, groups, query)
   const sql = withPluginTotalsSql(totals, covered, groups, query)
   const rows = (await connection.runAndReadAll(sql, values)).getRows()
   return {
-    rows: rows.map((row) => rowOf(row, by.length)),
+    rows: rows.map((row) => toRow(row, by.length)),
     hasMore: Number(rows[0]?.[by.length + GROUP_COUNT_AT] ?? 0) > groupsMax,
   }
 }
 
 /** Returns the tables and files that have the records of a query, or their counts. */
-export async function sourcesOf(
+export async function selectSources(
   connection: DuckDBConnection,
   closed: Sources,
   query: TotalsQuery,
@@ -54,13 +54,13 @@ export async function sourcesOf(
 }> {
   const { fromMs, toMs } = query
   const cube = cubeFor(query)
-  const files = await filesOf(connection, query)
+  const files = await findFiles(connection, query)
   const isWhole = (file: ClosedFile): boolean => file.fromMs >= fromMs && file.toMs < toMs
   const rolledUp = cube === null ? new Set() : await rolledUpFiles(connection, cube)
   const inRollup = files.filter((file) => isWhole(file) && rolledUp.has(file.id))
   const whole = files.filter((file) => isWhole(file) && !rolledUp.has(file.id))
   const partly = files.filter((file) => !isWhole(file))
-  const { time, rest, values } = conditionOf(query)
+  const { time, rest, values } = buildCondition(query)
   const where = `${time} AND ${rest}`
   const sources: Source[] = [{ from: 'recent', where, isRolledUp: false }]
   if (partly.length > 0) sources.push({ from: await closed.sql(partly), where, isRolledUp: false })
@@ -193,7 +193,7 @@ function groupsSql(
 /** Where a row has the number of groups, after the values of its group. The totals of plugins' fields follow. */
 const GROUP_COUNT_AT = 6
 
-function rowOf(row: readonly DuckDBValue[], groups: number): PartialRow {
+function toRow(row: readonly DuckDBValue[], groups: number): PartialRow {
   const [timeMs, requests, errors, sent, received, histogram] = row.slice(groups)
   const totals = TOTAL_FIELDS.flatMap(({ name }, at) => {
     const total = groupValue(row[groups + GROUP_COUNT_AT + 1 + at] ?? null)

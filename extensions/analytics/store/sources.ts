@@ -40,35 +40,36 @@ export class Sources {
     this.#dir = dir
   }
 
-  pathOf(id: number): string {
-    return join(this.#dir, nameOf(id))
+  archivePath(id: number): string {
+    return join(this.#dir, archiveName(id))
   }
 
   /** The records of at least one file, as SQL. Throws an error that names the file if one is damaged. */
   async sql(files: readonly ClosedFile[]): Promise<string> {
     for (const file of files) {
-      const damage = await this.damageOf(file)
-      if (damage !== null) throw new Error(`${nameOf(file.id)} is damaged: ${damage}`)
+      const damage = await this.findDamage(file)
+      if (damage !== null) throw new Error(`${archiveName(file.id)} is damaged: ${damage}`)
     }
     const parts = [...Map.groupBy(files, ({ columns }) => columns)].map(([columns, group]) =>
-      withAllColumns(parquetSql(group.map(({ id }) => this.pathOf(id))), columns.split(',')),
+      withAllColumns(parquetSql(group.map(({ id }) => this.archivePath(id))), columns.split(',')),
     )
     if (parts.length === 1) return parts.join('')
     return `(${parts.map((part) => `SELECT * FROM ${part}`).join(' UNION ALL BY NAME ')})`
   }
 
   /** Returns how a file is damaged, or null. Throws errors that say nothing about its content, such as EMFILE. */
-  async damageOf({ id, checksum }: ClosedFile): Promise<string | null> {
+  async findDamage({ id, checksum }: ClosedFile): Promise<string | null> {
     const nowMs = performance.now()
     for (const [each, { untilMs }] of this.#verified) {
       if (untilMs > nowMs) break
       this.#verified.delete(each)
     }
     try {
-      const { ctimeMs } = await stat(this.pathOf(id))
+      const { ctimeMs } = await stat(this.archivePath(id))
       if (this.#verified.get(id)?.changedMs === ctimeMs) return null
       this.#verified.delete(id)
-      if ((await checksumOf(this.pathOf(id))) !== checksum) return 'its checksum does not match'
+      if ((await computeChecksum(this.archivePath(id))) !== checksum)
+        return 'its checksum does not match'
       this.#verified.set(id, { changedMs: ctimeMs, untilMs: nowMs + VERIFIED_MS })
       return null
     } catch (error) {
@@ -79,7 +80,7 @@ export class Sources {
 }
 
 /** The files with records of a range, the newest first. Without a range: all files. */
-export async function filesOf(
+export async function findFiles(
   connection: DuckDBConnection,
   range: Pick<Selection, 'fromMs' | 'toMs'> = { fromMs: -(2 ** 62), toMs: 2 ** 62 },
 ): Promise<readonly ClosedFile[]> {
@@ -100,7 +101,7 @@ export async function filesOf(
 }
 
 /** CRC-32 of a file. Throws the system's error. */
-export async function checksumOf(path: string): Promise<number> {
+export async function computeChecksum(path: string): Promise<number> {
   let sum = 0
   const pieces: AsyncIterable<Buffer> = createReadStream(path, { highWaterMark: READ_BYTES })
   for await (const piece of pieces) sum = crc32(piece, sum)
@@ -113,7 +114,7 @@ export function parquetSql(paths: readonly string[]): string {
 }
 
 /** The name of a file in the directory of the store. */
-export function nameOf(id: number): string {
+export function archiveName(id: number): string {
   return `records-${id}.parquet`
 }
 

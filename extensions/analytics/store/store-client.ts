@@ -54,7 +54,7 @@ export function openStoreClient(
   }
 }
 
-type Pending = {
+type PendingCall = {
   readonly bytes: number
   readonly resolve: (result: unknown) => void
   readonly reject: (reason: unknown) => void
@@ -68,7 +68,7 @@ export class StoreClient {
   readonly #options: StoreOptions
   readonly #logger: Logger
   readonly #alarms: Alarms
-  readonly #pending = new Map<number, Pending>()
+  readonly #pending = new Map<number, PendingCall>()
   #process: ChildProcess | null = null
   #lastId = 0
   #waitingBytes = 0
@@ -130,11 +130,11 @@ export class StoreClient {
    * Calls the store. Rejects with its error, or with OVERLOADED if too much is queued or the process is down, in which case the call
    * may be retried. If the process exits or freezes while it has a batch, rejects with INTERNAL: the batch may have been stored.
    */
-  async ask<C extends StoreCall>(
+  async call<C extends StoreCall>(
     call: C,
     ...[ask]: Parameters<StoreCalls[C]>
   ): Promise<Awaited<ReturnType<StoreCalls[C]>>> {
-    const bytes = sizeOf(ask)
+    const bytes = measureCall(ask)
     this.#checkRoom(bytes)
     const running = (this.#process ??= this.#start())
     const id = ++this.#lastId
@@ -178,7 +178,7 @@ export class StoreClient {
       execArgv: [`--max-old-space-size=${HEAP_MIB}`, `--max-semi-space-size=${YOUNG_MIB}`],
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     })
-    started.on('message', (message: FromStore) => this.#hear(message))
+    started.on('message', (message: FromStore) => this.#handleMessage(message))
     started.on('error', () => {}) // Either the process is about to exit, or a message was not sent because it has.
     // A process that could not be spawned emits no `exit`.
     started.once(
@@ -201,7 +201,7 @@ export class StoreClient {
     )
   }
 
-  #hear(message: FromStore): void {
+  #handleMessage(message: FromStore): void {
     // Messages may still arrive after the process has ended.
     if (this.#process !== null && !this.#hasFailed) {
       this.#silentSeconds = 0
@@ -270,7 +270,7 @@ export class StoreClient {
   }
 }
 
-function sizeOf(ask: unknown): number {
+function measureCall(ask: unknown): number {
   const isBatch = ask !== null && typeof ask === 'object' && 'bytes' in ask
   return isBatch && ask.bytes instanceof Uint8Array ? ask.bytes.length : 0
 }

@@ -92,7 +92,7 @@ async function respond(message: ToStore): Promise<void> {
     if (message.call === 'add') sendReport()
   } catch (error) {
     if (message.call === 'add') sendReport()
-    send({ type: 'error', id, code: codeOf(error), detail: describeError(error) })
+    send({ type: 'error', id, code: errorCode(error), detail: describeError(error) })
     if (FATAL.test(describeError(error))) process.exit(1)
   }
 }
@@ -101,7 +101,7 @@ function readReferences({ bytes, scope }: IncomingBatch): References {
   return listReferences(withoutReferences(decodeRecords(bytes), scope?.foreignKeys ?? []))
 }
 
-function codeOf(error: unknown): ErrorCode {
+function errorCode(error: unknown): ErrorCode {
   if (isRaftwayError(error)) return error.code
   return /No space left|disk is full/i.test(describeError(error)) ? 'STORAGE_FULL' : 'INTERNAL'
 }

@@ -1,5 +1,5 @@
 import type { DuckDBConnection } from '@duckdb/node-api'
-import { defaultOf, RECORD_COLUMNS } from './record-table.ts'
+import { sqlDefault, RECORD_COLUMNS } from './record-table.ts'
 import { ROLLUP_TABLES } from './rollup.ts'
 
 /** SQL types by column name, in the order of the columns. */
@@ -38,10 +38,10 @@ export async function createTables(connection: DuckDBConnection): Promise<void> 
   for (const [table, columns] of Object.entries(TABLES)) {
     const names = Object.keys(columns)
     await createTable(connection, table)
-    const found = await columnsOf(connection, table)
+    const found = await readColumns(connection, table)
     if (found.join() === names.join()) continue
     const values = names.map(
-      (name) => `${found.includes(name) ? `"${name}"` : defaultOf(name)} AS "${name}"`,
+      (name) => `${found.includes(name) ? `"${name}"` : sqlDefault(name)} AS "${name}"`,
     )
     await connection.run(`CREATE TABLE former AS SELECT * FROM ${table}; DROP TABLE ${table}`)
     await createTable(connection, table)
@@ -60,7 +60,7 @@ export async function createTable(connection: DuckDBConnection, table: string): 
 }
 
 /** The column names of a table or of another source in SQL. */
-export async function columnsOf(
+export async function readColumns(
   connection: DuckDBConnection,
   source: string,
 ): Promise<readonly string[]> {

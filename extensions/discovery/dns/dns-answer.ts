@@ -58,11 +58,11 @@ export function readResponse(
   if (rcode !== NO_ERROR && rcode !== NO_NAME) {
     return { type: 'failed', reason: RCODES[rcode] ?? `rcode ${rcode}` }
   }
-  const answers = message.answers ?? []
+  const responses = message.answers ?? []
   let name = asked.name.toLowerCase()
   let ttl = Number.POSITIVE_INFINITY
   for (let step = 0; step < DNS_CHAIN_MAX; step++) {
-    const here = answers.filter((record) => record.name.toLowerCase() === name)
+    const here = responses.filter((record) => record.name.toLowerCase() === name)
     const found = here.filter(({ type }) => type === asked.type)
     if (found.length > 0) {
       for (const record of found) ttl = Math.min(ttl, record.ttl ?? 0)

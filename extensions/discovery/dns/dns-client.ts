@@ -18,7 +18,7 @@ const MAYBE_CUT_RECORDS_MIN = 3
 /** How long to wait for TCP when a usable response is at hand. Some firewalls drop DNS over TCP. */
 const OPTIONAL_TCP_MS = 1_000
 
-type Question = { readonly name: string; readonly type: DnsType }
+type DnsQuestion = { readonly name: string; readonly type: DnsType }
 
 /**
  * Queries DNS servers one after the other until one responds: over UDP, or over TCP if the response may not fit.
@@ -40,13 +40,13 @@ export class DnsClient {
   }
 
   /** Never rejects: a server that does not respond is a `failed` outcome. */
-  async ask(question: Question, signal: AbortSignal): Promise<DnsOutcome<unknown>> {
+  async query(question: DnsQuestion, signal: AbortSignal): Promise<DnsOutcome<unknown>> {
     let last: DnsOutcome<unknown> = { type: 'failed', reason: 'no DNS server responds' }
     for (let attempt = 0; attempt < this.#attempts; attempt++) {
       for (const server of this.#servers) {
         if (signal.aborted) return last
         const limit = AbortSignal.any([signal, AbortSignal.timeout(this.#timeoutMs)])
-        last = await askServer(question, server, limit)
+        last = await queryServer(question, server, limit)
         if (last.type !== 'failed') return last
       }
     }
@@ -54,18 +54,19 @@ export class DnsClient {
   }
 }
 
-async function askServer(
-  question: Question,
+async function queryServer(
+  question: DnsQuestion,
   server: DnsServer,
   limit: AbortSignal,
 ): Promise<DnsOutcome<unknown>> {
   try {
-    const short = await askOverUdp(question, server, limit)
-    if (isTruncated(short)) return readResponse(await askOverTcp(question, server, limit), question)
+    const short = await queryOverUdp(question, server, limit)
+    if (isTruncated(short))
+      return readResponse(await queryOverTcp(question, server, limit), question)
     const outcome = readResponse(short, question)
     if (outcome.type !== 'found' || outcome.found.length < MAYBE_CUT_RECORDS_MIN) return outcome
     const soon = AbortSignal.any([limit, AbortSignal.timeout(OPTIONAL_TCP_MS)])
-    const whole = await askOverTcp(question, server, soon).then(
+    const whole = await queryOverTcp(question, server, soon).then(
       (message) => readResponse(message, question),
       () => null,
     )
@@ -76,8 +77,8 @@ async function askServer(
 }
 
 /** Each query has its own port and a random id. A response that does not match both is ignored as foreign. */
-function askOverUdp(
-  question: Question,
+function queryOverUdp(
+  question: DnsQuestion,
   server: DnsServer,
   limit: AbortSignal,
 ): Promise<DnsMessage> {
@@ -88,7 +89,7 @@ function askOverUdp(
   limit.addEventListener('abort', stop)
   socket.on('error', reject)
   socket.on('message', (data) => {
-    const message = decodeAnswer(data, id, question)
+    const message = decodeResponse(data, id, question)
     if (message !== null) resolve(message)
   })
   // A connected socket only receives from its server, and reports a closed port. A `connect` callback would get
@@ -101,8 +102,8 @@ function askOverUdp(
   })
 }
 
-function askOverTcp(
-  question: Question,
+function queryOverTcp(
+  question: DnsQuestion,
   server: DnsServer,
   limit: AbortSignal,
 ): Promise<DnsMessage> {
@@ -118,14 +119,14 @@ function askOverTcp(
   socket.on('data', (data: Buffer) => {
     received = Buffer.concat([received, data])
     if (received.length < 2 || received.length < 2 + received.readUInt16BE(0)) return
-    const message = decodeAnswer(received.subarray(2, 2 + received.readUInt16BE(0)), id, question)
+    const message = decodeResponse(received.subarray(2, 2 + received.readUInt16BE(0)), id, question)
     if (message === null) reject(new Error('the DNS response does not match the query'))
     else resolve(message)
   })
   return promise.finally(() => socket.destroy())
 }
 
-function encodeQuery({ name, type }: Question): { readonly id: number; readonly bytes: Buffer } {
+function encodeQuery({ name, type }: DnsQuestion): { readonly id: number; readonly bytes: Buffer } {
   const id = randomInt(0x1_0000)
   const bytes = encode({
     type: 'query',
@@ -149,7 +150,7 @@ function encodeQuery({ name, type }: Question): { readonly id: number; readonly 
 }
 
 /** Returns null unless the data is the response to this query. */
-function decodeAnswer(data: Buffer, id: number, question: Question): DecodedPacket | null {
+function decodeResponse(data: Buffer, id: number, question: DnsQuestion): DecodedPacket | null {
   let packet: DecodedPacket
   try {
     packet = decode(data)

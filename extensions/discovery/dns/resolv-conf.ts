@@ -46,17 +46,22 @@ export function parseResolvConf(text: string): ResolvConf {
   return {
     servers,
     search: search.filter((domain) => domain !== ''),
-    ndots: numberOf(options, 'ndots', { default: 1, min: 0, max: DNS_NDOTS_MAX }),
+    ndots: parseNumericOption(options, 'ndots', { default: 1, min: 0, max: DNS_NDOTS_MAX }),
     timeoutMs:
-      1_000 * numberOf(options, 'timeout', { default: 5, min: 1, max: DNS_TIMEOUT_SECONDS_MAX }),
-    attempts: numberOf(options, 'attempts', { default: 2, min: 1, max: DNS_ATTEMPTS_MAX }),
+      1_000 *
+      parseNumericOption(options, 'timeout', { default: 5, min: 1, max: DNS_TIMEOUT_SECONDS_MAX }),
+    attempts: parseNumericOption(options, 'attempts', {
+      default: 2,
+      min: 1,
+      max: DNS_ATTEMPTS_MAX,
+    }),
   }
 }
 
 /**
  * The names to query, in order. A name that ends in a dot is absolute. For a short name the search domains come first.
  */
-export function namesToAsk(name: string, { search, ndots }: ResolvConf): readonly string[] {
+export function searchNames(name: string, { search, ndots }: ResolvConf): readonly string[] {
   if (name.endsWith('.')) return [withoutEndDot(name)]
   const within = search.map((domain) => `${name}.${domain}`)
   const dots = name.split('.').length - 1
@@ -71,7 +76,7 @@ function withoutEndDot(name: string): string {
   return name.replace(/\.$/, '')
 }
 
-function numberOf(
+function parseNumericOption(
   options: readonly string[],
   name: string,
   bounds: { readonly default: number; readonly min: number; readonly max: number },

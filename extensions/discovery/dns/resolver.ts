@@ -8,7 +8,7 @@ import {
   type DnsService,
   type DnsType,
 } from './dns-answer.ts'
-import { namesToAsk, parseResolvConf, type DnsServer, type ResolvConf } from './resolv-conf.ts'
+import { searchNames, parseResolvConf, type DnsServer, type ResolvConf } from './resolv-conf.ts'
 
 /** How long the hosts file is cached. */
 const HOSTS_FILE_MS = 5_000
@@ -42,25 +42,27 @@ export class Resolver {
   /** Returns every address of a host. Never rejects. */
   async addresses(name: string, family: Family, signal: AbortSignal): Promise<DnsOutcome<string>> {
     if (isIP(name) !== 0) return { type: 'found', found: [name], ttlMs: HOSTS_FILE_MS }
-    const known = parseHosts(await textOf(this.#hosts)).get(name.toLowerCase().replace(/\.$/, ''))
+    const known = parseHosts(await readOptionalFile(this.#hosts)).get(
+      name.toLowerCase().replace(/\.$/, ''),
+    )
     const fitting = known?.filter((address) => fits(address, family)) ?? []
     if (fitting.length > 0) return { type: 'found', found: fitting, ttlMs: HOSTS_FILE_MS }
     const types: readonly DnsType[] =
       family === 'any' ? ['A', 'AAAA'] : family === 'ipv4' ? ['A'] : ['AAAA']
-    return this.#askInOrder(name, async (client, whole) => {
-      const asked = types.map((type) => client.ask({ name: whole, type }, signal))
+    return this.#queryInOrder(name, async (client, whole) => {
+      const requested = types.map((type) => client.query({ name: whole, type }, signal))
       // A and AAAA records are addresses as text.
-      return joinOutcomes((await Promise.all(asked)) as DnsOutcome<string>[])
+      return joinOutcomes((await Promise.all(requested)) as DnsOutcome<string>[])
     })
   }
 
   /** Returns the SRV services of a name with the best priority. Never rejects. */
   async services(name: string, signal: AbortSignal): Promise<DnsOutcome<DnsService>> {
-    const outcome = await this.#askInOrder(
+    const outcome = await this.#queryInOrder(
       name,
       // The decoder gives every SRV record this shape.
       async (client, whole) =>
-        (await client.ask({ name: whole, type: 'SRV' }, signal)) as DnsOutcome<DnsService>,
+        (await client.query({ name: whole, type: 'SRV' }, signal)) as DnsOutcome<DnsService>,
     )
     if (outcome.type !== 'found') return outcome
     const best = bestServices(outcome.found)
@@ -72,15 +74,15 @@ export class Resolver {
    * Returns the first result that is not empty. A failed server ends the search: the next name might give a wrong
    * result.
    */
-  async #askInOrder<T>(
+  async #queryInOrder<T>(
     name: string,
     ask: (client: DnsClient, whole: string) => Promise<DnsOutcome<T>>,
   ): Promise<DnsOutcome<T>> {
-    const conf: ResolvConf = parseResolvConf(await textOf(this.#resolvConf))
+    const conf: ResolvConf = parseResolvConf(await readOptionalFile(this.#resolvConf))
     const servers = this.#server === null ? conf.servers : [this.#server]
     const client = new DnsClient({ ...conf, servers })
     let last: DnsOutcome<T> = { type: 'failed', reason: 'no name to resolve' }
-    for (const whole of namesToAsk(name, conf)) {
+    for (const whole of searchNames(name, conf)) {
       last = await ask(client, whole)
       if (last.type !== 'nothing') return last
     }
@@ -93,7 +95,7 @@ function fits(address: string, family: Family): boolean {
 }
 
 /** Returns an empty text if the file does not exist. */
-async function textOf(path: string): Promise<string> {
+async function readOptionalFile(path: string): Promise<string> {
   try {
     return await readFile(path, 'utf8')
   } catch {

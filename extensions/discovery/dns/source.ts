@@ -1,4 +1,4 @@
-import type { Endpoint, Finding } from '#gateway/upstream/discovery/known-endpoints.ts'
+import type { Endpoint, LookupResult } from '#gateway/upstream/discovery/known-endpoints.ts'
 import type { PolledSource } from '#gateway/upstream/discovery/target-source.ts'
 import type { DiscoveryProviders } from '#shared/definitions/upstreams/discovery-providers.ts'
 import { TARGETS_PER_UPSTREAM_MAX } from '#shared/limits.ts'
@@ -50,7 +50,7 @@ async function findAddresses(
   resolver: Resolver,
   { name, family, portDefault }: DnsOptions,
   signal: AbortSignal,
-): Promise<Finding> {
+): Promise<LookupResult> {
   const outcome = await resolver.addresses(name, family, signal)
   if (outcome.type !== 'found') return outcome
   const whole = withoutEndDot(name)
@@ -68,12 +68,12 @@ async function findServices(
   resolver: Resolver,
   { name, family }: DnsOptions,
   signal: AbortSignal,
-): Promise<Finding> {
+): Promise<LookupResult> {
   const services = await resolver.services(name, signal)
   if (services.type !== 'found') return services
   const { found } = services
-  const asked = found.map(({ target }) => resolver.addresses(target, family, signal))
-  const outcomes = await Promise.all(asked)
+  const requested = found.map(({ target }) => resolver.addresses(target, family, signal))
+  const outcomes = await Promise.all(requested)
   const failed = outcomes.find((outcome) => outcome.type === 'failed')
   if (failed !== undefined) return failed
   const ttlMs = Math.min(services.ttlMs, ...outcomes.map(ttlOf))
@@ -81,12 +81,12 @@ async function findServices(
   const endpoints = outcomes.flatMap((outcome, at) => {
     const service = found[at]
     if (outcome.type !== 'found' || service === undefined) return []
-    return outcome.found.map((host) => endpointOf(service, host, areEqual))
+    return outcome.found.map((host) => toEndpoint(service, host, areEqual))
   })
   return endpoints.length === 0 ? { type: 'nothing', ttlMs } : bounded(endpoints, ttlMs)
 }
 
-function endpointOf(
+function toEndpoint(
   { target, port, weight }: DnsService,
   host: string,
   areEqual: boolean,
@@ -103,7 +103,7 @@ function withoutEndDot(name: string): string {
   return name.replace(/\.$/, '')
 }
 
-function bounded(endpoints: readonly Endpoint[], ttlMs: number): Finding {
+function bounded(endpoints: readonly Endpoint[], ttlMs: number): LookupResult {
   if (endpoints.length <= TARGETS_PER_UPSTREAM_MAX) return { type: 'found', endpoints, ttlMs }
   const reason = `more than ${TARGETS_PER_UPSTREAM_MAX} addresses (TARGETS_PER_UPSTREAM_MAX)`
   return { type: 'failed', reason }

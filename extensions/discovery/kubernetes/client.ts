@@ -6,7 +6,7 @@ import { dirname, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { Agent, request, type Dispatcher } from 'undici'
 import { describeFileError } from '#shared/errors.ts'
-import { membersOf, tryParseJson } from '#shared/text/json.ts'
+import { asObject, tryParseJson } from '#shared/text/json.ts'
 
 const ACCOUNT_FOLDER = '/var/run/secrets/kubernetes.io/serviceaccount'
 const CALL_MS_MAX = 60_000
@@ -106,7 +106,7 @@ export class KubernetesClient {
     })
     if (response.statusCode < 300) return response.body
     if (response.statusCode === 401) this.#token = null
-    const { message } = membersOf(tryParseJson(await response.body.text()))
+    const { message } = asObject(tryParseJson(await response.body.text()))
     const reason = typeof message === 'string' ? message : `status ${response.statusCode}`
     throw new KubernetesError(response.statusCode, `${method} ${path.split('?', 1)[0]}: ${reason}`)
   }
@@ -147,13 +147,13 @@ export async function readConnection(
 
 async function readKubeconfig(file: string): Promise<Connection> {
   const { parse } = await import('yaml')
-  const config = membersOf(parse(await read(file)))
+  const config = asObject(parse(await read(file)))
   const named = (member: string, name: unknown) => {
     const found = [config[`${member}s`]]
       .flat()
-      .map(membersOf)
+      .map(asObject)
       .find((each) => each['name'] === name)
-    return membersOf(found?.[member])
+    return asObject(found?.[member])
   }
   const context = named('context', config['current-context'])
   const fields = {
@@ -189,7 +189,7 @@ async function readKubeconfig(file: string): Promise<Connection> {
     },
     readToken: async () =>
       fields['exec']
-        ? runPlugin(membersOf(fields['exec']))
+        ? runPlugin(asObject(fields['exec']))
         : ((await fileOf('tokenFile'))?.trim() ?? text('token') ?? null),
   }
 }
@@ -203,7 +203,7 @@ async function runPlugin({
 }: Readonly<Record<string, unknown>>): Promise<string> {
   const added = [env ?? []]
     .flat()
-    .map(membersOf)
+    .map(asObject)
     .map(({ name, value }) => [name, value])
   const KUBERNETES_EXEC_INFO = JSON.stringify({
     apiVersion,
@@ -219,7 +219,7 @@ async function runPlugin({
     [args ?? []].flat().map(String),
     options,
   )
-  const { token } = membersOf(membersOf(tryParseJson(stdout))['status'])
+  const { token } = asObject(asObject(tryParseJson(stdout))['status'])
   if (typeof token !== 'string')
     throw new Error(`the credential plugin ${String(command)} printed no token`)
   return token

@@ -39,7 +39,7 @@ export function joinSlices(
 ): { readonly endpoints: readonly Endpoint[]; readonly fault: string | null } {
   // Like kube-proxy, we ignore the deprecated type FQDN. A pod with both families counts once, with its IPv4 address.
   const slices = ['IPv4', 'IPv6'].flatMap((type) => all.filter((each) => each.addressType === type))
-  const names = [...new Set(slices.flatMap(portsOf).map(({ name = '' }) => name))].sort()
+  const names = [...new Set(slices.flatMap(listPorts).map(({ name = '' }) => name))].sort()
   const wanted = port ?? (names.length === 1 ? names[0] : '') ?? ''
   const place = `the Service ${namespace}/${service}`
   if (slices.length === 0) return { endpoints: [], fault: `${place} has no EndpointSlices` }
@@ -51,7 +51,7 @@ export function joinSlices(
   const [ready, terminating] = [new Map<string, Endpoint>(), new Map<string, Endpoint>()]
   for (const slice of slices) {
     // A named `targetPort` can have another number in each slice.
-    const number = portsOf(slice).find((each) => (each.name ?? '') === wanted)?.port
+    const number = listPorts(slice).find((each) => (each.name ?? '') === wanted)?.port
     for (const { addresses, conditions = {}, targetRef } of slice.endpoints ?? []) {
       const [host] = addresses
       // With `publishNotReadyAddresses`, a terminating pod stays ready.
@@ -68,6 +68,6 @@ export function joinSlices(
   return { endpoints: endpoints.slice(0, TARGETS_PER_UPSTREAM_MAX), fault: null }
 }
 
-function portsOf({ ports }: EndpointSlice) {
+function listPorts({ ports }: EndpointSlice) {
   return (ports ?? []).filter(({ protocol = 'TCP' }) => protocol === 'TCP')
 }

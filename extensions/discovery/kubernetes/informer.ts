@@ -55,13 +55,13 @@ type WatchEvent<T> = {
 }
 
 /** The key of an object in `Informer.objects`: `NAMESPACE/NAME`, with an empty namespace if it has none. */
-export function keyOf({ metadata: { namespace = '', name } }: KubeObject): string {
+export function objectKey({ metadata: { namespace = '', name } }: KubeObject): string {
   return `${namespace}/${name}`
 }
 
 /** Keeps a copy of a collection, by a list and then a watch. It lists again after anything that may have lost a change. */
 export class Informer<T extends KubeObject> {
-  /** By `keyOf`. An object is replaced when it changes, never modified. */
+  /** By `objectKey`. An object is replaced when it changes, never modified. */
   readonly objects = new Map<string, T>()
   /** Whether the first list is complete. */
   isSynced = false
@@ -116,7 +116,7 @@ export class Informer<T extends KubeObject> {
         signal: this.#stop.signal,
         isFresh: true,
       })
-      for (const item of items ?? []) found.set(keyOf(item), item)
+      for (const item of items ?? []) found.set(objectKey(item), item)
       next = metadata.continue ?? ''
       if (next !== '') continue
       this.#replace(found)
@@ -155,7 +155,7 @@ export class Informer<T extends KubeObject> {
     let version = from
     try {
       body = await this.#client.open('GET', this.#pathWith(query), { signal, isFresh: true })
-      for await (const line of linesOf(body)) {
+      for await (const line of readLines(body)) {
         const { type, object } = JSON.parse(line) as WatchEvent<T> // The API server has validated it.
         if (type === 'ERROR')
           throw new KubernetesError(
@@ -163,7 +163,8 @@ export class Informer<T extends KubeObject> {
             `watch ${this.#options.path}: ${object.message}`,
           )
         version = object.metadata.resourceVersion ?? version
-        if (type !== 'BOOKMARK') this.#set(keyOf(object), type === 'DELETED' ? undefined : object)
+        if (type !== 'BOOKMARK')
+          this.#set(objectKey(object), type === 'DELETED' ? undefined : object)
       }
     } finally {
       clearTimeout(timer)
@@ -188,7 +189,7 @@ export class Informer<T extends KubeObject> {
 }
 
 /** Not `readline`: it emits the error of a destroyed input again, when nothing listens any more. */
-async function* linesOf(body: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+async function* readLines(body: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
   const decoder = new TextDecoder()
   let rest = ''
   for await (const piece of body) {

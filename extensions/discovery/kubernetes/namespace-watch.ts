@@ -2,11 +2,11 @@
 import { describeError } from '#shared/errors.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import { KubernetesClient, readConnection } from './client.ts'
-import { Informer, keyOf } from './informer.ts'
+import { Informer, objectKey } from './informer.ts'
 import type { DiscoveryProviders } from '#shared/definitions/upstreams/discovery-providers.ts'
 import type { WatchedSource } from '#gateway/upstream/discovery/target-source.ts'
 import { joinSlices, type EndpointSlice, type ServiceOptions } from './endpoint-slices.ts'
-import type { Finding } from '#gateway/upstream/discovery/known-endpoints.ts'
+import type { LookupResult } from '#gateway/upstream/discovery/known-endpoints.ts'
 
 const SERVICE_LABEL = 'kubernetes.io/service-name'
 /** An unused watch stays open this long, so that an Upstream that replaces another one starts with its endpoints. */
@@ -15,7 +15,10 @@ const CREDENTIALS_RETRY_MS = 5_000
 /** Shorter than the default, because a silent connection hides the changes of pods. */
 const WATCH_SECONDS = 20
 
-type Watcher = { readonly options: ServiceOptions; readonly onFinding: (finding: Finding) => void }
+type Watcher = {
+  readonly options: ServiceOptions
+  readonly onFinding: (finding: LookupResult) => void
+}
 
 /** The watches of this thread, by namespace and kubeconfig file. */
 const WATCHES = new Map<string, NamespaceWatch>()
@@ -100,8 +103,8 @@ class NamespaceWatch {
       if (slice === undefined) continue
       const service = slice.metadata.labels?.[SERVICE_LABEL] ?? ''
       const slices = getOrCreate(this.#slices, service, () => new Map<string, EndpointSlice>())
-      if (slice === after) slices.set(keyOf(slice), slice)
-      else if (slices.delete(keyOf(slice)) && slices.size === 0) this.#slices.delete(service)
+      if (slice === after) slices.set(objectKey(slice), slice)
+      else if (slices.delete(objectKey(slice)) && slices.size === 0) this.#slices.delete(service)
       this.#changed.add(service)
     }
   }

@@ -42,7 +42,7 @@ export function readEndpointList(text: string, options: ListOptions): ReadList {
   }
   const endpoints: Endpoint[] = []
   for (const [at, item] of list.entries()) {
-    const endpoint = endpointOf(item, options)
+    const endpoint = parseEndpoint(item, options)
     if (endpoint === null) return { ok: false, reason: `item ${at} has no host and port` }
     endpoints.push(endpoint)
   }
@@ -55,24 +55,24 @@ export function compileList(
   portDefault: number,
 ): ListOptions {
   return {
-    list: namesOf(spec.list ?? ''),
-    host: namesOf(spec.hostField ?? 'host'),
-    port: namesOf(spec.portField ?? 'port'),
-    weight: namesOf(spec.weightField ?? 'weight'),
+    list: splitPath(spec.list ?? ''),
+    host: splitPath(spec.hostField ?? 'host'),
+    port: splitPath(spec.portField ?? 'port'),
+    weight: splitPath(spec.weightField ?? 'weight'),
     portDefault,
   }
 }
 
-function namesOf(path: string): readonly string[] {
+function splitPath(path: string): readonly string[] {
   return path === '' ? [] : path.split('.')
 }
 
-function endpointOf(item: unknown, options: ListOptions): Endpoint | null {
+function parseEndpoint(item: unknown, options: ListOptions): Endpoint | null {
   if (typeof item === 'string') return endpointOfText(item, 1, options.portDefault)
   const own = valueAt(item, options.host)
   const fallback = own === '' ? NODE_ADDRESS_FIELDS.get(options.host.join('.')) : undefined
   const host = fallback === undefined ? own : valueAt(item, fallback)
-  const weight = weightOf(valueAt(item, options.weight))
+  const weight = parseWeight(valueAt(item, options.weight))
   if (typeof host !== 'string' || host === '' || weight === null) return null
   const port = valueAt(item, options.port)
   if (port === undefined || port === null) return endpointOfText(host, weight, options.portDefault)
@@ -94,7 +94,7 @@ function endpointOfText(text: string, weight: number, portDefault: number | null
   return /^[a-z0-9._:-]+$/.test(host) ? { host, port, weight, name: null } : null
 }
 
-function weightOf(value: unknown): number | null {
+function parseWeight(value: unknown): number | null {
   if (value === undefined || value === null) return 1
   const number = typeof value === 'string' ? Number(value) : value
   if (typeof number !== 'number' || !Number.isFinite(number) || number < 0) return null

@@ -4,7 +4,7 @@ import { httpRequest } from '#shared/net/http-client.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { describeError } from '#shared/errors.ts'
 import type { DiscoveryProviders } from '#shared/definitions/upstreams/discovery-providers.ts'
-import type { Finding } from '#gateway/upstream/discovery/known-endpoints.ts'
+import type { LookupResult } from '#gateway/upstream/discovery/known-endpoints.ts'
 import type { PolledSource } from '#gateway/upstream/discovery/target-source.ts'
 import { compileList, readEndpointList, type ListOptions } from './endpoint-list.ts'
 
@@ -52,7 +52,7 @@ async function findOverHttp(
   }: { readonly url: string; readonly timeoutMs: number; readonly list: ListOptions },
   guard: TargetGuard,
   signal: AbortSignal,
-): Promise<Finding> {
+): Promise<LookupResult> {
   try {
     const { status, text } = await httpRequest({
       url,
@@ -67,7 +67,7 @@ async function findOverHttp(
       responseBytesMax: DISCOVERY_BYTES_MAX,
     })
     if (status !== 200) return { type: 'failed', reason: `status ${status}` }
-    return findingOf(text, list)
+    return parseListing(text, list)
   } catch (error) {
     return { type: 'failed', reason: describeError(error) }
   }
@@ -79,20 +79,24 @@ function credentialsIn(url: string): { readonly Authorization?: string } {
   return auth ? { Authorization: `Basic ${Buffer.from(auth).toString('base64')}` } : {}
 }
 
-async function findInFile(named: string, list: ListOptions, guard: TargetGuard): Promise<Finding> {
+async function findInFile(
+  named: string,
+  list: ListOptions,
+  guard: TargetGuard,
+): Promise<LookupResult> {
   try {
     const path = guard.filePath(named)
     const found = await stat(path)
     // A pipe would block one of the few threads that read files, and a device may never end.
     if (!found.isFile()) return { type: 'failed', reason: 'not a file' }
     if (found.size > DISCOVERY_BYTES_MAX) return { type: 'failed', reason: 'the file is too large' }
-    return findingOf(await readFile(path, 'utf8'), list)
+    return parseListing(await readFile(path, 'utf8'), list)
   } catch (error) {
     return { type: 'failed', reason: describeError(error) }
   }
 }
 
-function findingOf(text: string, list: ListOptions): Finding {
+function parseListing(text: string, list: ListOptions): LookupResult {
   const read = readEndpointList(text, list)
   if (!read.ok) return { type: 'failed', reason: read.reason }
   const { endpoints } = read

@@ -2,29 +2,29 @@ import type { Remarks } from '../parts/remarks.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import { reachableRoutes } from '../parts/reachable-routes.ts'
 import { refusal } from '../parts/refusal.ts'
-import type { Backend, Placed } from './documents.ts'
+import type { Backend, Located } from './documents.ts'
 import {
   differences,
   mayShareHeaders,
-  pluginsOf,
+  buildPlugins,
   type PluginParts,
   type Plugins,
 } from './plugins.ts'
 import type { ReadBackend } from './read-backend.ts'
 import { planRewrites } from './rewrites.ts'
-import { routesOf, type FullRoute, type Prefix } from './routes.ts'
+import { buildRoutes, type FullRoute, type Prefix } from './routes.ts'
 import { planRules } from './rules.ts'
 
 type RoutesAndPlugins = Required<Pick<ApiSpec, 'routes' | 'plugins'>>
 
 /** Returns the routes and plugins of an API that serves some of a backend's prefixes. */
-export function apiOf(
-  { value, place }: Placed<Backend>,
+export function buildApi(
+  { value, place }: Located<Backend>,
   read: ReadBackend,
   prefixes: readonly Prefix[],
   { parts, remarks }: { readonly parts: PluginParts; readonly remarks: Remarks },
 ): RoutesAndPlugins {
-  const base = pluginsOf(read.protection, read.settings, parts)
+  const base = buildPlugins(read.protection, read.settings, parts)
   if (read.unknown !== null) {
     const routes = prefixes.map(({ frontend, isExact }): RouteSpec => ({
       path: frontend,
@@ -41,7 +41,7 @@ export function apiOf(
     for (const at of rewrites.lost) {
       remarks.lost(`${place}.rewrites.${at}`, LOST_REWRITE)
     }
-    const own = routesOf({ prefix, plan, read, parts, base }, rewrites.routes)
+    const own = buildRoutes({ prefix, plan, read, parts, base }, rewrites.routes)
     for (const { stricterRewrite: at } of own) {
       if (at !== undefined) remarks.changed(`${place}.rewrites.${at}`, STRICTER)
     }

@@ -53,7 +53,7 @@ const websiteSchema = z.looseObject({
 })
 
 /** The admin API wraps lists, and the configuration file does not. */
-function listOf<T extends z.ZodType>(schema: T) {
+function listSchema<T extends z.ZodType>(schema: T) {
   return z.union([z.array(schema), z.looseObject({ data: z.array(schema) })]).nullish()
 }
 
@@ -61,9 +61,9 @@ const memberSchema = z.record(z.string(), z.unknown())
 
 /** `export.json`, or `api-umbrella.yml`. */
 const documentSchema = z.looseObject({
-  apis: listOf(backendSchema),
-  website_backends: listOf(websiteSchema),
-  users: listOf(memberSchema),
+  apis: listSchema(backendSchema),
+  website_backends: listSchema(websiteSchema),
+  users: listSchema(memberSchema),
   default_api_backend_settings: settingsSchema.nullish(),
   hosts: z
     .array(
@@ -94,7 +94,7 @@ const documentSchema = z.looseObject({
 })
 
 /** A part of the source config, with its location. */
-export type Placed<T> = { readonly place: string; readonly value: T }
+export type Located<T> = { readonly place: string; readonly value: T }
 
 export type Backend = Readonly<z.infer<typeof backendSchema>>
 export type Website = Readonly<z.infer<typeof websiteSchema>>
@@ -104,25 +104,25 @@ type Document = z.infer<typeof documentSchema>
 
 /** The combined contents of all input files. */
 export type Original = {
-  readonly backends: readonly Placed<Backend>[]
-  readonly websites: readonly Placed<Website>[]
-  readonly users: readonly Placed<Readonly<Record<string, unknown>>>[]
-  readonly hosts: readonly Placed<HostOptions>[]
+  readonly backends: readonly Located<Backend>[]
+  readonly websites: readonly Located<Website>[]
+  readonly users: readonly Located<Readonly<Record<string, unknown>>>[]
+  readonly hosts: readonly Located<HostOptions>[]
   /** The last one counts, as the configuration file is read after the defaults. */
   readonly defaults: Settings | null
-  readonly options: readonly Placed<Document>[]
+  readonly options: readonly Located<Document>[]
 }
 
 /** Reads the files. Throws ImportFault for the first mistake. */
 export function readOriginal({ files }: Pick<ImportInput, 'files'>): Original {
   const options = files.map(({ name, text }) => {
     const place = files.length === 1 ? '' : `${name}#`
-    return { place, value: documentOf(name, text) }
+    return { place, value: parseDocument(name, text) }
   })
   const all = <T>(
     member: string,
     read: (document: Document) => readonly T[] | { readonly data: readonly T[] } | null | undefined,
-  ): readonly Placed<T>[] =>
+  ): readonly Located<T>[] =>
     options.flatMap(({ place, value }) => {
       const list = read(value) ?? []
       const [items, path] = 'data' in list ? [list.data, `${member}.data`] : [list, member]
@@ -143,11 +143,11 @@ export function readOriginal({ files }: Pick<ImportInput, 'files'>): Original {
   }
 }
 
-function isThere({ value }: Placed<{ readonly deleted_at?: string | null | undefined }>): boolean {
+function isThere({ value }: Located<{ readonly deleted_at?: string | null | undefined }>): boolean {
   return (value.deleted_at ?? '') === ''
 }
 
-function documentOf(name: string, text: string): Document {
+function parseDocument(name: string, text: string): Document {
   const checked = check(documentSchema, parsed(name, text))
   if (checked.ok) return checked.value
   const [{ path, message } = { path: '', message: 'cannot be read' }] = checked.issues

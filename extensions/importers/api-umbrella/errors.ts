@@ -3,7 +3,7 @@ import { findXmlError } from '#shared/text/xml-fault.ts'
 import type { ApiErrors } from '#shared/definitions/api-errors.ts'
 import type { ErrorCode } from '#shared/errors.ts'
 import { ERROR_VARIABLES, errorTemplateFault } from '#shared/text/error-template.ts'
-import { says, type Settings } from './settings.ts'
+import { isSet, type Settings } from './settings.ts'
 
 /** API Umbrella's errors: the matching Raftway codes, and the default responses. */
 const ERRORS: Readonly<
@@ -81,22 +81,22 @@ const ERRORS: Readonly<
  * Returns the `errors` of an API, and the members of `error_data` and `error_templates` that cannot be converted. `keepErrors`: also
  * include the default errors and the statuses.
  */
-export function errorsOf(
+export function convertErrors(
   settings: Settings,
   keepErrors: boolean,
 ): { readonly errors: ApiErrors; readonly lost: readonly string[] } {
   const lost: string[] = []
   const given = (settings.error_data ?? {}) as Readonly<Record<string, JsonObject | undefined>>
-  const common = textsOf(given['common'])
+  const common = extractTexts(given['common'])
   const known = new Set([...ERROR_VARIABLES, ...Object.keys(common)])
-  const checked = (place: string, text: string, escaping: Escaping): string | undefined => {
+  const checked = (place: string, text: string, escaping: EscapeMode): string | undefined => {
     const plain = plainTemplate(text)
     if (errorTemplateFault(plain, escaping, known, findXmlError) === null) return plain
     lost.push(place)
     return undefined
   }
   const data = mapped(common, (text, name) => checked(`error_data.common.${name}`, text, 'text'))
-  const templates = mapped(textsOf(settings.error_templates), (text, format) =>
+  const templates = mapped(extractTexts(settings.error_templates), (text, format) =>
     isFormat(format) ? checked(`error_templates.${format}`, text, format) : undefined,
   )
   const messages: Record<string, string> = {}
@@ -116,18 +116,18 @@ export function errorsOf(
     }
   }
   const all = { data, templates, messages, codes, statuses }
-  const errors = Object.fromEntries(Object.entries(all).filter(([, members]) => says(members)))
+  const errors = Object.fromEntries(Object.entries(all).filter(([, members]) => isSet(members)))
   // Browser scripts need this header to read errors such as 429.
   return { errors: { headers: { 'Access-Control-Allow-Origin': '*' }, ...errors }, lost }
 }
 
-type Escaping = Parameters<typeof errorTemplateFault>[1]
+type EscapeMode = Parameters<typeof errorTemplateFault>[1]
 
 function isFormat(name: string): name is 'json' | 'xml' | 'csv' | 'html' {
   return ['json', 'xml', 'csv', 'html'].includes(name)
 }
 
-function textsOf(members: JsonObject | null | undefined): Readonly<Record<string, string>> {
+function extractTexts(members: JsonObject | null | undefined): Readonly<Record<string, string>> {
   const texts = Object.entries(members ?? {}).flatMap(([name, value]): [string, string][] =>
     typeof value === 'string' && value !== '' ? [[name, value]] : [],
   )

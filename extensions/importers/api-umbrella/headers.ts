@@ -1,5 +1,5 @@
 import { schema, type HeaderEdits, type HeadersOptions } from '#plugins/headers/options.ts'
-import { says, type Settings } from './settings.ts'
+import { isSet, type Settings } from './settings.ts'
 import { withoutEmpty } from '../parts/values.ts'
 
 type Header = { readonly key: string; readonly value?: string | null | undefined }
@@ -22,7 +22,7 @@ const LISTS = {
 export function lostHeaders(settings: Settings): readonly string[] {
   return Object.entries(LISTS).flatMap(([list, edit]) =>
     (settings[list as keyof typeof LISTS] ?? []).flatMap((header, at) =>
-      says(header.value) && edit(header) === null ? [`${list}.${at}`] : [],
+      isSet(header.value) && edit(header) === null ? [`${list}.${at}`] : [],
     ),
   )
 }
@@ -44,16 +44,16 @@ export function headersOptions(
   const credentials: readonly Edit[] =
     authorization === null ? [] : [{ type: 'set', name: 'Authorization', value: authorization }]
   const options = withoutEmpty({
-    request: editsOf([...edits('headers'), ...credentials]),
-    response: editsOf([
+    request: convertEdits([...edits('headers'), ...credentials]),
+    response: convertEdits([
       ...edits('default_response_headers'),
       ...edits('override_response_headers'),
     ]),
   })
-  return says(options) ? options : null
+  return isSet(options) ? options : null
 }
 
-function editsOf(edits: readonly Edit[]): HeaderEdits {
+function convertEdits(edits: readonly Edit[]): HeaderEdits {
   // The last entry for a name wins.
   const last = [...new Map(edits.map((edit) => [edit.name.toLowerCase(), edit])).values()]
   const valuesOf = (wanted: Edit['type']): Record<string, string> =>
@@ -86,14 +86,14 @@ function requestEdit({ key: name, value }: Header): Edit | null {
   )
   if (section !== undefined)
     return others.every((each) => each === section) ? sectionEdit(name, text, section) : null
-  const template = templateOf(text)
+  const template = convertTemplate(text)
   if (!isTaken(name, template)) return null
   return template === ''
     ? { type: 'remove', name, value: '' }
     : { type: 'set', name, value: template }
 }
 
-function templateOf(text: string): string {
+function convertTemplate(text: string): string {
   return text.replaceAll(
     VARIABLE,
     (_, plain?: string, escaped?: string) => `{{header.${(plain ?? escaped ?? '').toLowerCase()}}}`,
@@ -104,7 +104,7 @@ function templateOf(text: string): string {
 function sectionEdit(name: string, text: string, header: string): Edit | null {
   const variable = `{{header.${header}}}`
   const rendered = (kept: '#' | '^'): string =>
-    templateOf(
+    convertTemplate(
       text.replaceAll(SECTION, (_, type: string, __, body: string) =>
         type === kept ? body.replaceAll(OWN_VALUE, `{{headers.${header}}}`) : '',
       ),

@@ -7,7 +7,7 @@ import type { Names } from '../parts/names.ts'
 import { refusal } from '../parts/refusal.ts'
 import { PLACE, type ImportedDefinition } from '../source.ts'
 import type { Original } from './documents.ts'
-import { hostOf, servedHosts, takesHost, type Entry } from './hosts.ts'
+import { normalizeHost, servedHosts, coversHost, type Entry } from './hosts.ts'
 
 type Parts = {
   readonly original: Original
@@ -27,11 +27,11 @@ export function withHostRewrites(
   { original, entries, names, remarks }: Parts,
 ): readonly ImportedDefinition[] {
   const lost = new Map<string, Set<string>>()
-  const backendHosts = original.backends.map(({ value }) => hostOf(value.frontend_host))
+  const backendHosts = original.backends.map(({ value }) => normalizeHost(value.frontend_host))
   const redirects = original.hosts.flatMap(({ place, value }) => {
-    const host = hostOf(value.hostname)
-    const prefixes = entries.flatMap((entry) => (takesHost(entry.host, host) ? entry.prefix : []))
-    const all = (value.rewrites ?? []).map((line) => redirectOf(String(line), host))
+    const host = normalizeHost(value.hostname)
+    const prefixes = entries.flatMap((entry) => (coversHost(entry.host, host) ? entry.prefix : []))
+    const all = (value.rewrites ?? []).map((line) => parseRedirect(String(line), host))
     const routes = all.flatMap((each, at) => {
       // In nginx the first rewrite wins, even over backends. In Raftway a longer path would win.
       const others = [...prefixes, ...all.slice(at + 1).flatMap((later) => later?.literal ?? [])]
@@ -54,7 +54,7 @@ export function withHostRewrites(
     const spec = { ...(host !== '*' && { hosts: [host] }), routes }
     return {
       kind: 'Api',
-      name: names.take(`redirects-${host}`, 'redirects'),
+      name: names.allocate(`redirects-${host}`, 'redirects'),
       spec,
       [PLACE]: `${place}.rewrites`,
     }
@@ -62,7 +62,7 @@ export function withHostRewrites(
   const closed = Array.from(lost, ([host, paths]): ImportedDefinition => {
     const routes = Array.from(paths, (path) => ({ path, match: 'regex' }))
     const spec = { ...(host !== '*' && { hosts: [host] }), routes, plugins: CLOSED }
-    return { kind: 'Api', name: names.take(`rewrites-${host}`, 'rewrites'), spec }
+    return { kind: 'Api', name: names.allocate(`rewrites-${host}`, 'rewrites'), spec }
   })
   return [...apis.map((api) => withoutBypass(api, lost)), ...redirects, ...closed]
 }
@@ -88,7 +88,7 @@ function withoutBypass(
 }
 
 /** Reads `^/old/(.*) https://$host/new/$1 permanent`. Null: it is not a redirect, or has other variables. */
-function redirectOf(line: string, host: string): Redirect | null {
+function parseRedirect(line: string, host: string): Redirect | null {
   const [, path = '', origin = '', to = '', flag] =
     /^(\^\S+)\s+((?:https?|\$scheme):\/\/[^/\s]+)?(\/\S*)\s+(permanent|redirect);?$/.exec(
       line.trim(),

@@ -8,7 +8,7 @@ export type Entry = {
 }
 
 /** Normalizes a host: lower case, without port. `*` is any host. */
-export function hostOf(host: string | null | undefined): string {
+export function normalizeHost(host: string | null | undefined): string {
   const text = (host ?? '*')
     .toLowerCase()
     .replace(/:\d+$/, '')
@@ -27,12 +27,12 @@ export function servedHosts(
 ): readonly { readonly host: string; readonly delay: number }[] {
   if (host !== defaultHost || host === '*') return [{ host, delay: 0 }]
   const any = { host: '*', delay: 2 ** 40 }
-  const hasRivals = all.some((other) => other !== host && takesHost(other, host))
+  const hasRivals = all.some((other) => other !== host && coversHost(other, host))
   return hasRivals ? [{ host, delay: 0 }, any] : [any]
 }
 
 /** Whether a host pattern matches every host that another one matches. */
-export function takesHost(wide: string, narrow: string): boolean {
+export function coversHost(wide: string, narrow: string): boolean {
   if (wide === '*' || wide === narrow) return true
   const [name, other] = [wide, narrow].map((host) => host.replace(/^\*?\./, ''))
   if (name === wide || narrow === '*') return false
@@ -44,7 +44,7 @@ export function takesHost(wide: string, narrow: string): boolean {
  * most specific host first, where a shorter prefix or a website would shadow longer prefixes of wider hosts. `websites`: hosts with a
  * website. An entry without hosts is unreachable.
  */
-export function placesOf<E extends Entry>(
+export function assignHosts<E extends Entry>(
   entries: readonly E[],
   websites: readonly string[],
 ): ReadonlyMap<E, readonly string[]> {
@@ -52,7 +52,7 @@ export function placesOf<E extends Entry>(
   for (const host of new Set([...entries.map((entry) => entry.host), ...websites])) {
     const winners = new Map<string, E>()
     for (const entry of entries) {
-      if (!takesHost(entry.host, host)) continue
+      if (!coversHost(entry.host, host)) continue
       const key = `${entry.isExact} ${entry.prefix}`
       const other = winners.get(key)
       if (other === undefined || entry.order < other.order) winners.set(key, entry)

@@ -14,20 +14,20 @@ import {
 } from '../source.ts'
 import { readRows } from '#cli/consumers/import/rows.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
-import { apiOf } from './backend.ts'
+import { buildApi } from './backend.ts'
 import { readBackend } from './read-backend.ts'
 import type { Prefix } from './routes.ts'
 import {
   readOriginal,
   type Backend,
   type Original,
-  type Placed,
+  type Located,
   type Website,
 } from './documents.ts'
-import { errorsOf } from './errors.ts'
+import { convertErrors } from './errors.ts'
 import { withHostRewrites } from './host-redirects.ts'
-import { hostOf, placesOf, servedHosts, takesHost, type Entry } from './hosts.ts'
-import { keyLocationsOf, timeoutsOf } from './options.ts'
+import { normalizeHost, assignHosts, servedHosts, coversHost, type Entry } from './hosts.ts'
+import { convertKeyLocations, convertTimeouts } from './options.ts'
 import type { PluginParts } from './plugins.ts'
 import { DEFAULT_SETTINGS, inherit } from './settings.ts'
 import { umbrellaUser } from './user-rows.ts'
@@ -40,27 +40,27 @@ export function importApiUmbrella(input: ImportInput): ImportOutput {
   const names = new Names()
   const secrets = new Extras()
   const parts: PluginParts = {
-    keyLocations: keyLocationsOf(original, remarks),
+    keyLocations: convertKeyLocations(original, remarks),
     secretFor: (value) =>
       secrets.add('Secret', `${value.split(':', 1)[0]}-basic-auth`, {
         value: Buffer.from(value).toString('base64'),
       }),
   }
-  const context: Context = { original, input, names, parts, remarks, ...placedOf(original) }
-  const certificates = certificatesOf(original, input, remarks)
+  const context: Context = { original, input, names, parts, remarks, ...placeEntries(original) }
+  const certificates = convertCertificates(original, input, remarks)
   const apis = shareUpstreams(
     withHostRewrites([...backendApis(context), ...websiteApis(context)], context).map((api) =>
       withHostOptions(api, original),
     ),
   )
-  const users = consumersOf(original.users, remarks)
+  const users = convertConsumers(original.users, remarks)
   const comments = [{ path: ['spec', 'value'], text: 'USER:PASSWORD in base64.' }]
   const credentials = secrets.definitions.map((secret) => ({ ...secret, comments }))
   const definitions = [...certificates, ...credentials, ...apis, ...users]
   return {
     definitions: input.options.defaults ? liftDefaults(definitions) : definitions,
     losses: remarks.losses,
-    notes: [...remarks.notes, ...notesOf(original)],
+    notes: [...remarks.notes, ...collectNotes(original)],
   }
 }
 
@@ -76,19 +76,23 @@ type Context = {
 
 /** A backend prefix and its location. `at` is its index in `url_matches`. */
 type BackendEntry = Entry & {
-  readonly backend: Placed<Backend>
+  readonly backend: Located<Backend>
   readonly target: string
   readonly at: number
 }
 
 /** A website on one host. */
-type Site = Placed<Website> & { readonly host: string }
+type Site = Located<Website> & { readonly host: string }
 
-function placedOf({ backends, hosts, websites }: Original): Pick<Context, 'entries' | 'sites'> {
+function placeEntries({ backends, hosts, websites }: Original): Pick<Context, 'entries' | 'sites'> {
   const usual = hosts.find(({ value }) => value.default === true)?.value.hostname
-  const all = [...backends, ...websites].map(({ value }) => hostOf(value.frontend_host))
+  const all = [...backends, ...websites].map(({ value }) => normalizeHost(value.frontend_host))
   const hostsOf = (value: Backend | Website): ReturnType<typeof servedHosts> =>
-    servedHosts(hostOf(value.frontend_host), usual === undefined ? null : hostOf(usual), all)
+    servedHosts(
+      normalizeHost(value.frontend_host),
+      usual === undefined ? null : normalizeHost(usual),
+      all,
+    )
   const entries = backends.flatMap((backend, index) => {
     const { value } = backend
     return hostsOf(value).flatMap(({ host, delay }) =>
@@ -111,7 +115,7 @@ function placedOf({ backends, hosts, websites }: Original): Pick<Context, 'entri
 
 function backendApis(context: Context): readonly ImportedDefinition[] {
   const { entries, original, remarks, sites } = context
-  const places = placesOf(
+  const places = assignHosts(
     entries,
     sites.map(({ host }) => host),
   )
@@ -139,7 +143,7 @@ function backendApis(context: Context): readonly ImportedDefinition[] {
 
 /** An API for any host has no host list, so named hosts need a separate API. */
 function apisOnHosts(
-  backend: Placed<Backend>,
+  backend: Located<Backend>,
   entries: readonly BackendEntry[],
   hosts: readonly string[],
   context: Context,
@@ -153,18 +157,18 @@ function apisOnHosts(
     isExact: entry.isExact,
     isShared: isShared(entry, context),
   }))
-  const { routes, plugins } = apiOf(backend, read, prefixes, { parts, remarks })
-  const { errors, lost } = errorsOf(read.settings, input.options.keepErrors)
+  const { routes, plugins } = buildApi(backend, read, prefixes, { parts, remarks })
+  const { errors, lost } = convertErrors(read.settings, input.options.keepErrors)
   for (const member of lost) {
     const place = `${backend.place}.settings.${member}`
     remarks.lost(place, 'is not a supported template; clients get the default message')
   }
-  const upstream = upstreamOf(backend, timeoutsOf(original), remarks)
+  const upstream = buildUpstream(backend, convertTimeouts(original), remarks)
   const named = hosts.filter((host) => host !== '*')
   const lists = [...(hosts.includes('*') ? [null] : []), ...(named.length === 0 ? [] : [named])]
   return lists.map((list): ImportedDefinition => {
     const spec: ApiSpec = { ...(list && { hosts: list }), routes, upstream, plugins, errors }
-    const name = names.take(backend.value.name ?? '', 'api')
+    const name = names.allocate(backend.value.name ?? '', 'api')
     return { kind: 'Api', name, spec, comments: commentsOn(routes), [PLACE]: backend.place }
   })
 }
@@ -184,7 +188,7 @@ function commentsOn(routes: ApiSpec['routes']): readonly ImportedComment[] {
  */
 function isShared({ backend, host, prefix }: BackendEntry, { entries, sites }: Context): boolean {
   const takers = [
-    ...entries.map((entry) => ({ ...entry, servers: serversOf(entry.backend.value) })),
+    ...entries.map((entry) => ({ ...entry, servers: listServers(entry.backend.value) })),
     ...sites.map((site) => ({
       ...site,
       prefix: '/',
@@ -194,16 +198,16 @@ function isShared({ backend, host, prefix }: BackendEntry, { entries, sites }: C
     (other) =>
       prefix.endsWith('/') &&
       prefix.slice(0, -1).startsWith(other.prefix) &&
-      (takesHost(other.host, host) || takesHost(host, other.host)),
+      (coversHost(other.host, host) || coversHost(host, other.host)),
   )
-  const own = serversOf(backend.value)
+  const own = listServers(backend.value)
   return (
     takers.length > 0 &&
     !takers.some(({ servers }) => servers.some((server) => own.includes(server)))
   )
 }
 
-function serversOf({ servers }: Backend): readonly string[] {
+function listServers({ servers }: Backend): readonly string[] {
   return (servers ?? []).map(({ host, port }) => `${host}:${port}`)
 }
 
@@ -221,10 +225,10 @@ function websiteApis({
   return sites.flatMap(({ host, place, value }, at) => {
     // The longest prefix wins. On a tie, the first one wins.
     const isHidden =
-      wholeHosts.some((wide) => takesHost(wide, host)) ||
+      wholeHosts.some((wide) => coversHost(wide, host)) ||
       sites.some(
         ({ host: other }, by) =>
-          takesHost(other, host) && (other.length > host.length || (other === host && by < at)),
+          coversHost(other, host) && (other.length > host.length || (other === host && by < at)),
       )
     if (isHidden) {
       remarks.note(`${place}: a backend or another website receives all of its requests`)
@@ -235,7 +239,7 @@ function websiteApis({
       routes: [{ path: '/' }],
       upstream: {
         targets: [{ url: targetUrl(value.backend_protocol, value.server_host, value.server_port) }],
-        timeouts: timeoutsOf(original),
+        timeouts: convertTimeouts(original),
       },
       plugins: {
         'require-https': { action: 'redirect' },
@@ -248,11 +252,11 @@ function websiteApis({
         cache: { perCaller: false },
       },
     }
-    return [{ kind: 'Api', name: names.take(`website-${host}`, 'website'), spec }]
+    return [{ kind: 'Api', name: names.allocate(`website-${host}`, 'website'), spec }]
   })
 }
 
-function notesOf({ backends, options, websites, users }: Original): readonly string[] {
+function collectNotes({ backends, options, websites, users }: Original): readonly string[] {
   const proxies = options.flatMap(({ value }) => value.router?.trusted_proxies ?? [])
   const isTls = backends.filter(({ value }) => value.backend_protocol === 'https')
   return [
@@ -280,8 +284,8 @@ const BALANCES: Readonly<Record<string, UpstreamSpec['balance']>> = {
 }
 
 /** `timeouts` are those of the old gateway, which waits longer than this one does by default. */
-function upstreamOf(
-  { value, place }: Placed<Backend>,
+function buildUpstream(
+  { value, place }: Located<Backend>,
   timeouts: UpstreamSpec['timeouts'],
   remarks: Remarks,
 ): UpstreamSpec {
@@ -305,8 +309,8 @@ function upstreamOf(
 }
 
 /** Turns users into Consumers, with the code of `raftway consumer import`. */
-function consumersOf(
-  users: readonly Placed<Readonly<Record<string, unknown>>>[],
+function convertConsumers(
+  users: readonly Located<Readonly<Record<string, unknown>>>[],
   remarks: Remarks,
 ): readonly ImportedDefinition[] {
   const text = users.map(({ value }) => JSON.stringify(value)).join('\n')
@@ -336,7 +340,7 @@ function consumersOf(
 // Converts the host-level and global settings of `api-umbrella.yml`.
 
 /** Returns the Certificates of `hosts`. */
-function certificatesOf(
+function convertCertificates(
   { hosts }: Original,
   input: Pick<ImportInput, 'read'>,
   remarks: Remarks,
@@ -355,7 +359,7 @@ function certificatesOf(
     if (known.has(certificate)) return []
     known.add(certificate)
     const spec = { certificate, key, ...(value.default === true && { default: true }) }
-    return [{ kind: 'Certificate', name: names.take(value.hostname, 'default'), spec }]
+    return [{ kind: 'Certificate', name: names.allocate(value.hostname, 'default'), spec }]
   })
 }
 
@@ -363,26 +367,26 @@ function certificatesOf(
 function withHostOptions(api: ImportedDefinition, original: Original): ImportedDefinition {
   const spec = api.spec as ApiSpec
   const headers = spec.plugins?.headers || {}
-  const hsts = hstsOf(spec.hosts, original)
+  const hsts = convertHsts(spec.hosts, original)
   const set = hsts === null ? null : { 'Strict-Transport-Security': hsts, ...headers.response?.set }
   const plugins = {
-    ...bansOf(original),
+    ...convertBans(original),
     ...spec.plugins,
     ...(set !== null && { headers: { ...headers, response: { ...headers.response, set } } }),
   }
   return { ...api, spec: { ...spec, plugins } }
 }
 
-function hstsOf(served: readonly string[] | undefined, { hosts }: Original): string | null {
+function convertHsts(served: readonly string[] | undefined, { hosts }: Original): string | null {
   const own = hosts.find(({ value }) =>
     served === undefined
       ? value.default === true || value.hostname === '*'
-      : served.some((host) => takesHost(hostOf(value.hostname), host)),
+      : served.some((host) => coversHost(normalizeHost(value.hostname), host)),
   )
   return own?.value.http_strict_transport_security || null
 }
 
-function bansOf({ options }: Original): PluginSet {
+function convertBans({ options }: Original): PluginSet {
   const networks = options.flatMap(({ value }) => value.ban?.ips ?? [])
   // These are keys of an nginx `map`: `~` starts a regex, and `~*` a case-insensitive one.
   const deny = options

@@ -24,7 +24,7 @@ export type UmbrellaLimit = z.infer<typeof limitSchema>
 const DISTRIBUTED_FROM_MS = 10_000
 
 /** Converts a limit. Limits with the same name share a counter, like those with the same window and `limit_by` in API Umbrella. */
-function limitOf({ duration, ...limit }: UmbrellaLimit): RateLimitSpec {
+function convertLimit({ duration, ...limit }: UmbrellaLimit): RateLimitSpec {
   const isByAddress = limit.limit_by === 'ip'
   return {
     name: `${isByAddress ? 'ip' : 'key'}-${duration / 1_000}s`,
@@ -37,9 +37,9 @@ function limitOf({ duration, ...limit }: UmbrellaLimit): RateLimitSpec {
 }
 
 /** Converts a list. If two limits count the same thing, the lower one is kept. */
-export function limitsOf(limits: readonly UmbrellaLimit[]): readonly RateLimitSpec[] {
+export function convertLimits(limits: readonly UmbrellaLimit[]): readonly RateLimitSpec[] {
   const byName = new Map<string, RateLimitSpec>()
-  for (const limit of limits.map(limitOf)) {
+  for (const limit of limits.map(convertLimit)) {
     const other = byName.get(limit.name)
     if (other === undefined || (limit.limit ?? 0) < (other.limit ?? 0)) {
       byName.set(limit.name, limit)

@@ -8,7 +8,7 @@ const CONNECT_SECONDS = 30
 const READ_SECONDS = 60
 
 /** Timeouts of the old gateway. They are set explicitly, because our defaults are shorter. */
-export function timeoutsOf({ options }: Original): UpstreamSpec['timeouts'] {
+export function convertTimeouts({ options }: Original): UpstreamSpec['timeouts'] {
   const nginx = options.findLast(({ value }) => value.nginx)?.value.nginx
   const readMs = (nginx?.proxy_read_timeout ?? READ_SECONDS) * 1_000
   const connectMs = (nginx?.proxy_connect_timeout ?? CONNECT_SECONDS) * 1_000
@@ -16,7 +16,7 @@ export function timeoutsOf({ options }: Original): UpstreamSpec['timeouts'] {
 }
 
 /** Where clients may send a key. */
-export function keyLocationsOf({ options }: Original, remarks: Remarks): KeyLocations {
+export function convertKeyLocations({ options }: Original, remarks: Remarks): KeyLocations {
   const given = options.findLast(({ value }) => value.gatekeeper?.api_key_methods)
   const methods = given?.value.gatekeeper?.api_key_methods ?? [
     'header',

@@ -1,4 +1,9 @@
-import { allTerms, characterOf, parseRegex, type RegexTerm } from '#shared/text/regex-syntax.ts'
+import {
+  allTerms,
+  literalCharacter,
+  parseRegex,
+  type RegexTerm,
+} from '#shared/text/regex-syntax.ts'
 import { parseExpression } from '../parts/expression.ts'
 import type { Pattern } from '../parts/regex-language.ts'
 
@@ -16,7 +21,7 @@ export function parsePattern(
   let before = ''
   for (const term of anchor?.source === '^' && others.length === 0 ? terms : []) {
     const isRepeated = term.type === 'repeat' && term.source.endsWith('+') && term.min > 0
-    const character = characterOf(isRepeated ? term.of : term)
+    const character = literalCharacter(isRepeated ? term.of : term)
     before += character ?? ''
     if (character === null || isRepeated) break
   }

@@ -17,7 +17,7 @@ export type PluginParts = {
 }
 
 /** The plugins of a route with this protection. Everything else follows from the settings. */
-export function pluginsOf(
+export function buildPlugins(
   { needsKey, ...protection }: Protection,
   settings: Settings,
   { keyLocations, secretFor }: PluginParts,

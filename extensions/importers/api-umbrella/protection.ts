@@ -1,6 +1,6 @@
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import { allowedName } from '../parts/names.ts'
-import { limitsOf } from './limits.ts'
+import { convertLimits } from './limits.ts'
 import type { Settings } from './settings.ts'
 
 /** The checks that may reject a request. Times are milliseconds since 1970. */
@@ -20,7 +20,7 @@ export type Protection = {
 }
 
 /** Reads the protection from settings with everything that they inherit. */
-export function protectionOf(settings: Settings, frontendHost: string): Protection {
+export function readProtection(settings: Settings, frontendHost: string): Protection {
   const httpsFromMs = httpsFrom(settings)
   return {
     needsKey: settings.disable_api_key !== true,
@@ -38,25 +38,25 @@ function httpsFrom(settings: Settings): number {
   if (settings.redirect_https === true) return -Infinity
   if (settings.require_https === 'optional') return Infinity
   const isTransition = settings.require_https?.startsWith('transition') === true
-  return isTransition ? momentOf(settings.require_https_transition_start_at) : -Infinity
+  return isTransition ? parseMoment(settings.require_https_transition_start_at) : -Infinity
 }
 
 function verifiedFrom(settings: Settings): number {
   const level = settings.api_key_verification_level ?? 'none'
   if (level === 'none') return Infinity
   if (level !== 'transition_email') return -Infinity
-  return momentOf(settings.api_key_verification_transition_start_at)
+  return parseMoment(settings.api_key_verification_transition_start_at)
 }
 
 /** A transition without a time counts as complete. */
-function momentOf(text: string | null | undefined): number {
+function parseMoment(text: string | null | undefined): number {
   const ms = Date.parse(text ?? '')
   return Number.isNaN(ms) ? -Infinity : ms
 }
 
 function ownLimits(settings: Settings, frontendHost: string): readonly RateLimitSpec[] {
   const bucket = allowedName(settings.rate_limit_bucket_name ?? frontendHost) || 'all-hosts'
-  return limitsOf(settings.rate_limits ?? []).map((limit) => ({
+  return convertLimits(settings.rate_limits ?? []).map((limit) => ({
     ...limit,
     bucket,
     ...(limit.by === undefined && settings.anonymous_rate_limit_behavior === 'ip_only'
@@ -80,7 +80,7 @@ export function roleName(role: string): string {
  * Returns a protection that rejects whatever either one rejects. Null: no plugin can express it, because both have address lists or
  * referer lists.
  */
-export function bothOf(a: Protection, b: Protection): Protection | null {
+export function combineProtections(a: Protection, b: Protection): Protection | null {
   const networks = bothLists(a.networks, b.networks)
   const referers = bothLists(a.referers, b.referers)
   if (networks === undefined || referers === undefined) return null
@@ -127,12 +127,12 @@ function bothLimits(
 
 /** Whether `strict` refuses everything that `other` refuses. */
 export function covers(strict: Protection, other: Protection): boolean {
-  const both = bothOf(strict, other)
-  return both !== null && textOf(both) === textOf(strict)
+  const both = combineProtections(strict, other)
+  return both !== null && serializeProtection(both) === serializeProtection(strict)
 }
 
 /** Redirects also block requests. The limit shown to clients, and its scope, are not protection. */
-function textOf({ limits, roles, ...others }: Protection): string {
+function serializeProtection({ limits, roles, ...others }: Protection): string {
   const counted = limits.map(({ name, limit, absent, authenticated }) =>
     JSON.stringify([name, limit, absent, authenticated]),
   )

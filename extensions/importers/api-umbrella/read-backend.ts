@@ -1,10 +1,10 @@
 import type { Remarks } from '../parts/remarks.ts'
-import type { Backend, Placed } from './documents.ts'
+import type { Backend, Located } from './documents.ts'
 import { lostHeaders } from './headers.ts'
-import { protectionOf, type Protection } from './protection.ts'
+import { readProtection, type Protection } from './protection.ts'
 import { queryEdits } from './query.ts'
 import type { Rule } from './rules.ts'
-import { inherit, says, unknownMembers, type Settings } from './settings.ts'
+import { inherit, isSet, unknownMembers, type Settings } from './settings.ts'
 
 /** A parsed backend, shared by all of its APIs. */
 export type ReadBackend = {
@@ -17,7 +17,7 @@ export type ReadBackend = {
 
 /** Resolves what the settings of a backend and its rules inherit. */
 export function readBackend(
-  { place, value }: Placed<Backend>,
+  { place, value }: Located<Backend>,
   defaults: Settings,
   remarks: Remarks,
 ): ReadBackend {
@@ -27,7 +27,7 @@ export function readBackend(
   const rules = (value.sub_settings ?? []).map((rule, at): Rule => {
     reportLost(`${place}.sub_settings.${at}.settings`, rule.settings, remarks)
     for (const member of ['error_data', 'error_templates'] as const) {
-      if (!says(rule.settings?.[member])) continue
+      if (!isSet(rule.settings?.[member])) continue
       const text = 'errors are the same for all paths of an API'
       remarks.lost(`${place}.sub_settings.${at}.settings.${member}`, text)
     }
@@ -37,7 +37,7 @@ export function readBackend(
       method: method === 'ANY' ? null : method,
       expression: rule.regex ?? '',
       settings: own,
-      protection: protectionOf(own, host),
+      protection: readProtection(own, host),
     }
   })
   const unknown = [
@@ -46,7 +46,7 @@ export function readBackend(
   ].flatMap(unknownMembers)
   return {
     settings,
-    protection: protectionOf(settings, host),
+    protection: readProtection(settings, host),
     rules,
     unknown: unknown.length === 0 ? null : unknown.join(', '),
   }

@@ -1,14 +1,14 @@
 import {
   ANYTHING,
-  choiceOf,
+  choice,
   derivative,
   EMPTY,
   END,
   isNullable,
   NEVER,
   printPattern,
-  repeatOf,
-  sequenceOf,
+  repetition,
+  sequence,
   withoutLeaves,
   withoutStart,
   type Pattern,
@@ -29,9 +29,9 @@ export function fitBelow(pattern: Pattern, prefix: string): Fit {
   const whole = behind(pattern, prefix)
   const plain = withoutQuery(whole)
   const formsFor = (isSure: boolean): ReadonlySet<string> =>
-    formsOf(shortened(choiceOf([withoutEnd(plain), crossing(whole, EMPTY, isSure)])))
+    expandAlternatives(shortened(choice([withoutEnd(plain), crossing(whole, EMPTY, isSure)])))
   const rest = shortened(plain)
-  const forms = formsOf(rest)
+  const forms = expandAlternatives(rest)
   return {
     rest,
     isSure: forms.isSubsetOf(formsFor(true)),
@@ -42,7 +42,7 @@ export function fitBelow(pattern: Pattern, prefix: string): Fit {
 const FORMS_MAX = 64
 
 /** Expands the alternatives of a pattern: `a(b|c)` becomes `ab` and `ac`. */
-function formsOf(pattern: Pattern): ReadonlySet<string> {
+function expandAlternatives(pattern: Pattern): ReadonlySet<string> {
   const forms = waysThrough(pattern).map((way) => printPattern(shortened(way)))
   return new Set(forms)
 }
@@ -58,7 +58,7 @@ function waysThrough(pattern: Pattern): readonly Pattern[] {
   for (const part of pattern.parts) {
     const further = waysThrough(part)
     if (ways.length * further.length > FORMS_MAX) return [pattern]
-    ways = ways.flatMap((way) => further.map((more) => sequenceOf([way, more])))
+    ways = ways.flatMap((way) => further.map((more) => sequence([way, more])))
   }
   return ways
 }
@@ -70,15 +70,15 @@ function behind(pattern: Pattern, prefix: string): Pattern {
   for (const [at, character] of Array.from(prefix).entries()) {
     if (isNullable(current, at === 0)) return EMPTY
     const next = derivative(current, character, at === 0)
-    current = choiceOf([next, later])
+    current = choice([next, later])
   }
   if (isNullable(current, false)) return EMPTY
   if (later.type === 'never') return current
   const options = current.type === 'choice' ? current.options : [current]
   const restarted = new Set((later.type === 'choice' ? later.options : [later]).map(printPattern))
-  return choiceOf([
+  return choice([
     ...options.filter((each) => !restarted.has(printPattern(each))),
-    sequenceOf([ANYTHING, later]),
+    sequence([ANYTHING, later]),
   ])
 }
 
@@ -102,21 +102,21 @@ function withoutQuery(pattern: Pattern): Pattern {
 function crossing(pattern: Pattern, then: Pattern, isSure: boolean): Pattern {
   switch (pattern.type) {
     case 'set':
-      return pattern.has('?') && (!isSure || takesAnything(then)) ? END : NEVER
+      return pattern.has('?') && (!isSure || matchesAnything(then)) ? END : NEVER
     case 'choice':
-      return choiceOf(pattern.options.map((each) => crossing(each, then, isSure)))
+      return choice(pattern.options.map((each) => crossing(each, then, isSure)))
     case 'repeat': {
       const { of, max } = pattern
-      const others = repeatOf(of, 0, max - 1)
-      const inOne = crossing(of, sequenceOf([others, then]), isSure)
-      return sequenceOf([withoutQuery(others), inOne])
+      const others = repetition(of, 0, max - 1)
+      const inOne = crossing(of, sequence([others, then]), isSure)
+      return sequence([withoutQuery(others), inOne])
     }
     case 'sequence':
-      return choiceOf(
+      return choice(
         pattern.parts.map((part, at) =>
-          sequenceOf([
-            withoutQuery(sequenceOf(pattern.parts.slice(0, at))),
-            crossing(part, sequenceOf([...pattern.parts.slice(at + 1), then]), isSure),
+          sequence([
+            withoutQuery(sequence(pattern.parts.slice(0, at))),
+            crossing(part, sequence([...pattern.parts.slice(at + 1), then]), isSure),
           ]),
         ),
       )
@@ -126,7 +126,7 @@ function crossing(pattern: Pattern, then: Pattern, isSure: boolean): Pattern {
 }
 
 /** Whether a pattern matches at the start of every text. */
-function takesAnything(pattern: Pattern): boolean {
+function matchesAnything(pattern: Pattern): boolean {
   if (isNullable(pattern, false)) return true
   const parts = pattern.type === 'sequence' ? pattern.parts : [pattern]
   const isAtEnd = parts.at(-1)?.type === 'end'
@@ -142,7 +142,7 @@ function isWild(part: Pattern): boolean {
 
 /** Drops parts that do not affect a prefix match: `a.*` becomes `a`. */
 function shortened(pattern: Pattern): Pattern {
-  if (pattern.type === 'choice') return choiceOf(pattern.options.map(shortened))
+  if (pattern.type === 'choice') return choice(pattern.options.map(shortened))
   if (isNullable(pattern, false)) return EMPTY
   if (pattern.type !== 'sequence') return pattern
   const parts = [...pattern.parts]
@@ -152,6 +152,6 @@ function shortened(pattern: Pattern): Pattern {
     const before = parts.at(-2)
     if (last.type === 'end' && before !== undefined && isWild(before)) parts.splice(-2)
     else if (isNullable(last, false)) parts.pop()
-    else return sequenceOf(parts)
+    else return sequence(parts)
   }
 }

@@ -2,7 +2,7 @@ import type { RouteSpec } from '#shared/definitions/api.ts'
 import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
 import { REWRITE_REGEX_SIZE_MAX } from '#shared/limits.ts'
 import type { Rewrite } from './documents.ts'
-import { printPattern, sequenceOf, type Pattern } from '../parts/regex-language.ts'
+import { printPattern, sequence, type Pattern } from '../parts/regex-language.ts'
 import { parsePattern } from './pattern.ts'
 import { fitBelow } from './rest-of-path.ts'
 
@@ -24,7 +24,7 @@ export function planRewrites(
   rewrites: readonly Rewrite[],
   prefixes: Prefixes,
 ): { readonly routes: readonly RewriteRoute[]; readonly lost: readonly number[] } {
-  const read = rewrites.map((rewrite, at) => routeOf(rewrite, at, prefixes))
+  const read = rewrites.map((rewrite, at) => convertRewrite(rewrite, at, prefixes))
   const lost = read.flatMap((route, at) => (route === 'lost' ? [at] : []))
   const routes = read.filter((route) => route !== 'lost' && route !== 'idle')
   const touching = routes.filter((route) =>
@@ -66,7 +66,11 @@ function fitAlike(a: string, b: string): boolean {
   })
 }
 
-function routeOf(rewrite: Rewrite, at: number, prefixes: Prefixes): RewriteRoute | 'lost' | 'idle' {
+function convertRewrite(
+  rewrite: Rewrite,
+  at: number,
+  prefixes: Prefixes,
+): RewriteRoute | 'lost' | 'idle' {
   const method = (rewrite.http_method ?? 'any').toUpperCase()
   const methods = method === 'ANY' ? {} : { methods: [method] }
   const read =
@@ -79,9 +83,9 @@ function routeOf(rewrite: Rewrite, at: number, prefixes: Prefixes): RewriteRoute
   return { at, head: read.head, route: { ...read.route, ...methods } }
 }
 
-type Read = Omit<RewriteRoute, 'at'> | 'lost' | 'idle'
+type ParsedRewrite = Omit<RewriteRoute, 'at'> | 'lost' | 'idle'
 
-function byExpression(rewrite: Rewrite, prefixes: Prefixes): Read {
+function byExpression(rewrite: Rewrite, prefixes: Prefixes): ParsedRewrite {
   const { frontend, backend } = prefixes
   const { frontend_matcher: source, backend_replacement: replacement } = rewrite
   const parsed = parsePattern(source)
@@ -119,7 +123,7 @@ function anywhere(
   const [front = '', back = ''] = [frontend, backend].map((text) =>
     text.slice(0, text.length - shared),
   )
-  const atStart = sequenceOf([{ type: 'start' }, pattern])
+  const atStart = sequence([{ type: 'start' }, pattern])
   const isInPrefix = Array.from(back).some(
     (_, at) => fitBelow(atStart, backend.slice(at)).rest.type !== 'never',
   )
@@ -156,7 +160,7 @@ function behindPrefix(source: string, text: string): string | null {
 const PARAMETER = /:(\w+)/g
 
 /** `/users/:id/*rest?lang=:lang` */
-function byTemplate(rewrite: Rewrite, { frontend, backend }: Prefixes): Read {
+function byTemplate(rewrite: Rewrite, { frontend, backend }: Prefixes): ParsedRewrite {
   const [matcher = '', conditions] = rewrite.frontend_matcher.split('?', 2)
   const literal = /^[^:*]*/.exec(matcher)?.[0] ?? ''
   if (!matcher.startsWith(backend)) {
@@ -165,7 +169,7 @@ function byTemplate(rewrite: Rewrite, { frontend, backend }: Prefixes): Read {
   const below = matcher.slice(backend.length).replace(/(?<=.)\/$/, '')
   const rest = below.replaceAll(PARAMETER, '{$1}').replace(/\*(\w+)$/, '{$1*}')
   if (rest.includes('*') && !rest.endsWith('*}')) return 'lost'
-  const query = conditionsOf(conditions)
+  const query = parseConditions(conditions)
   const names = new Map(
     [...rest.matchAll(/\{(\w+)\*?\}/g)].map(([, name = '']) => [name, `path.${name}`]),
   )
@@ -187,7 +191,7 @@ function byTemplate(rewrite: Rewrite, { frontend, backend }: Prefixes): Read {
 }
 
 /** `lang=:lang&v=2` */
-function conditionsOf(text: string | undefined): {
+function parseConditions(text: string | undefined): {
   readonly conditions: RouteSpec['query'] | null
   readonly names: ReadonlyMap<string, string>
 } {

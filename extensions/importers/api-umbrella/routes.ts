@@ -2,11 +2,11 @@ import type { RouteSpec } from '#shared/definitions/api.ts'
 import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
 import { refusal } from '../parts/refusal.ts'
 import type { ReadBackend } from './read-backend.ts'
-import { pluginsOf, type PluginParts, type Plugins } from './plugins.ts'
-import { bothOf, covers, type Protection } from './protection.ts'
+import { buildPlugins, type PluginParts, type Plugins } from './plugins.ts'
+import { combineProtections, covers, type Protection } from './protection.ts'
 import { safeQueryEdits } from './query.ts'
 import type { RewriteRoute } from './rewrites.ts'
-import { areApart, headOf, type PlannedRule, type RulePlan } from './rules.ts'
+import { areApart, literalPrefix, type PlannedRule, type RulePlan } from './rules.ts'
 import type { Settings } from './settings.ts'
 
 /** A backend prefix: the path that clients call, and its replacement for the target. */
@@ -35,7 +35,7 @@ export type PrefixContext = {
 }
 
 /** Returns the routes of one prefix: for everything below it, for its rules, and for its rewrites. */
-export function routesOf(
+export function buildRoutes(
   context: PrefixContext,
   rewrites: readonly RewriteRoute[],
 ): readonly FullRoute[] {
@@ -53,13 +53,13 @@ function baseRoute({ prefix, plan, read, base }: PrefixContext): FullRoute {
     path: frontend,
     ...(match === 'text-prefix' && frontend === '/' ? {} : { match }),
     ...(prefix.isShared && { ambiguousPaths: 'count' }),
-    ...rewriteOf(prefix, read.settings, 'prefix'),
+    ...buildRewrite(prefix, read.settings, 'prefix'),
   }
-  return { route, plugins: { ...base, ...guardOf(plan, read, Infinity, prefix) } }
+  return { route, plugins: { ...base, ...buildGuardScript(plan, read, Infinity, prefix) } }
 }
 
 /** How a route changes the address: `prefix` for routes that match the prefix alone. */
-function rewriteOf(
+function buildRewrite(
   { frontend, backend }: Prefix,
   settings: Settings,
   by: 'prefix' | 'regex',
@@ -77,7 +77,7 @@ function rewriteOf(
 
 function ruleRoutes(context: PrefixContext): readonly FullRoute[] {
   const { plan, prefix } = context
-  const paths = plan.routes.map(({ rest }) => pathOf(prefix.frontend, rest))
+  const paths = plan.routes.map(({ rest }) => joinExpression(prefix.frontend, rest))
   const isOrdered = plan.routes.every((rule, at) =>
     plan.routes.slice(at + 1).every((later, by) => {
       const isLess = (paths[at] ?? '') < (paths[at + 1 + by] ?? '')
@@ -102,7 +102,7 @@ function ruleRoutes(context: PrefixContext): readonly FullRoute[] {
         ...(prefix.isExact ? { path: prefix.frontend, match: 'exact' } : { path, match: 'regex' }),
         ...variant,
         ...order,
-        ...rewriteOf(prefix, rule.settings, 'regex'),
+        ...buildRewrite(prefix, rule.settings, 'regex'),
       },
       plugins: pluginsOfRule(rule, context),
     }))
@@ -113,15 +113,15 @@ function pluginsOfRule(
   { at, protection, settings }: Pick<PlannedRule, 'at' | 'protection' | 'settings'>,
   { plan, read, parts, prefix }: PrefixContext,
 ): Plugins {
-  const plugins = pluginsOf(protection ?? read.protection, settings, parts)
+  const plugins = buildPlugins(protection ?? read.protection, settings, parts)
   const closed = protection === null ? refusal('the rules for single paths') : {}
-  return { ...plugins, ...guardOf(plan, read, at, prefix), ...closed }
+  return { ...plugins, ...buildGuardScript(plan, read, at, prefix), ...closed }
 }
 
 /**
  * An expression below a prefix. Its literal part must end with the prefix, because a longer literal would take precedence over other rules.
  */
-function pathOf(frontend: string, rest: string): string {
+function joinExpression(frontend: string, rest: string): string {
   const start = `^${quoteRegex(frontend)}`
   if (rest === '') return start
   const path = `${start}(?i:${rest})`
@@ -135,7 +135,7 @@ function rewriteRoutes(rewrite: RewriteRoute, context: PrefixContext): readonly 
   const { head, route } = rewrite
   const text = head.toLowerCase()
   const rules = context.plan.routes.filter(
-    ({ rest }) => headOf(rest).startsWith(text) || text.startsWith(headOf(rest)),
+    ({ rest }) => literalPrefix(rest).startsWith(text) || text.startsWith(literalPrefix(rest)),
   )
   const methods = route.methods ?? [...new Set([...rules.map(({ method }) => method), null])]
   // A rule's expression has the same literal prefix as a rewrite's.
@@ -157,12 +157,13 @@ function rewriteRoute(
   const base = { at: Infinity, ...context.read }
   const last = rules.findIndex(
     ({ rest }) =>
-      headOf(rest) === rest.toLowerCase() && head.toLowerCase().startsWith(headOf(rest)),
+      literalPrefix(rest) === rest.toLowerCase() &&
+      head.toLowerCase().startsWith(literalPrefix(rest)),
   )
   const candidates = last < 0 ? [...rules, base] : rules.slice(0, last + 1)
   const [first = base] = candidates
   const protection = candidates.reduce<Protection | null>(
-    (all, each) => all && each.protection && bothOf(all, each.protection),
+    (all, each) => all && each.protection && combineProtections(all, each.protection),
     first.protection,
   )
   const isSame = candidates.every(
@@ -184,7 +185,7 @@ function rewriteRoute(
  * A script for routes that follow rules which may protect a request based on its query. It rejects such requests, because no route can
  * match them.
  */
-function guardOf(
+function buildGuardScript(
   { byQuery }: RulePlan,
   { rules }: ReadBackend,
   before: number,

@@ -1,7 +1,7 @@
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { printPattern } from '../parts/regex-language.ts'
 import { parsePattern } from './pattern.ts'
-import { bothOf, covers, type Protection } from './protection.ts'
+import { combineProtections, covers, type Protection } from './protection.ts'
 import { fitBelow } from './rest-of-path.ts'
 import type { Settings } from './settings.ts'
 
@@ -50,7 +50,7 @@ export function planRules(
   const losses: RulePlan['losses'][number][] = []
   // Iterate backwards, so that each rule knows which later rules its requests would fall through to.
   for (const [at, rule] of [...rules.entries()].reverse()) {
-    const fit = fitOf(rule.expression, backendPrefix)
+    const fit = classifyFit(rule.expression, backendPrefix)
     if (fit.rest === null && fit.isTight) continue
     const { rest } = fit
     const others = routes.filter((other) => rest === null || !areApart(other, { ...rule, rest }))
@@ -68,7 +68,7 @@ export function planRules(
       losses.push({ at, kind: 'lost', text: fit.isParsed ? LOST_END : LOST_LOOKAHEAD })
     } else {
       const protection = behind.reduce<Protection | null>(
-        (all, other) => all && other && bothOf(all, other),
+        (all, other) => all && other && combineProtections(all, other),
         rule.protection,
       )
       routes.unshift({ at, method, settings, rest: fit.rest, protection })
@@ -93,12 +93,12 @@ type RuleShape = Pick<PlannedRule, 'method' | 'rest'>
 /** Whether no request can match both rules. */
 export function areApart(a: RuleShape, b: RuleShape): boolean {
   if (a.method !== null && b.method !== null && a.method !== b.method) return true
-  const [ours, theirs] = [headOf(a.rest), headOf(b.rest)]
+  const [ours, theirs] = [literalPrefix(a.rest), literalPrefix(b.rest)]
   return !ours.startsWith(theirs) && !theirs.startsWith(ours)
 }
 
 /** The literal prefix of an expression, in lower case. */
-export function headOf(rest: string): string {
+export function literalPrefix(rest: string): string {
   if (rest.includes('|')) return ''
   return (/^(?:[^\\()[\]{}.*+?^$|](?![*+?{]))*/.exec(rest)?.[0] ?? '').toLowerCase()
 }
@@ -112,7 +112,7 @@ type RuleFit = {
   readonly isParsed: boolean
 }
 
-function fitOf(expression: string, prefix: string): RuleFit {
+function classifyFit(expression: string, prefix: string): RuleFit {
   const parsed = parsePattern(expression)
   if (parsed.pattern === null) {
     const { before } = parsed

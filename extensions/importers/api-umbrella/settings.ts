@@ -63,13 +63,13 @@ const HARMLESS =
 export function unknownMembers(settings: Settings | null | undefined): readonly string[] {
   return Object.entries(settings ?? {})
     .filter(
-      ([name, value]) => !(name in settingsSchema.shape) && !HARMLESS.test(name) && says(value),
+      ([name, value]) => !(name in settingsSchema.shape) && !HARMLESS.test(name) && isSet(value),
     )
     .map(([name]) => name)
 }
 
 /** Whether a member sets anything. */
-export function says(value: unknown): boolean {
+export function isSet(value: unknown): boolean {
   if (value === null || value === undefined || value === false || value === '') return false
   return typeof value !== 'object' || Object.keys(value).length > 0
 }
@@ -78,7 +78,7 @@ export function says(value: unknown): boolean {
 export function inherit(parent: Settings, own: Settings | null | undefined): Settings {
   const set = Object.entries(own ?? {}).filter(
     // `false` is a value: four members are never null, so they always override the parent's.
-    ([, value]) => value === false || says(value),
+    ([, value]) => value === false || isSet(value),
   )
   const merged: Settings = { ...parent, ...Object.fromEntries(set) }
   const roles =

@@ -4,7 +4,7 @@ import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import { check } from '#shared/definitions/issues.ts'
 import type { Issue } from '#shared/errors.ts'
 import { DESCRIPTION_CHARS_MAX } from '#shared/limits.ts'
-import { limitSchema, limitsOf } from './limits.ts'
+import { limitSchema, convertLimits } from './limits.ts'
 import { roleName } from './protection.ts'
 import { withoutEmpty } from '../parts/values.ts'
 
@@ -50,12 +50,12 @@ export function umbrellaUser(
   if (!checked.ok) return { issues: checked.issues }
   const user = checked.value
   const key = withoutEmpty({ key: user.api_key, keyCreatedAt: user.created_at })
-  const members = { name: user.id.toLowerCase(), ...key, spec: withoutEmpty(specOf(user)) }
-  return { members, leftOut: leftOutOf(user) }
+  const members = { name: user.id.toLowerCase(), ...key, spec: withoutEmpty(buildSpec(user)) }
+  return { members, leftOut: listUnsupportedFields(user) }
 }
 
 /** Lists the fields of a user that have no equivalent here. */
-function leftOutOf(user: User): readonly Issue[] {
+function listUnsupportedFields(user: User): readonly Issue[] {
   const leftOut: Issue[] = []
   if ((user.api_key ?? '') === '')
     leftOut.push({
@@ -81,7 +81,7 @@ function hasOwnLimits({ settings }: User): boolean {
   return settings?.rate_limit_mode !== 'unlimited' && (settings?.rate_limits ?? []).length > 0
 }
 
-function specOf(user: User): { readonly [Member in keyof ConsumerSpec]: unknown } {
+function buildSpec(user: User): { readonly [Member in keyof ConsumerSpec]: unknown } {
   const { settings, use_description: use } = user
   const { allowed_ips: ips, allowed_referers: referers } = settings ?? {}
   return {
@@ -91,18 +91,18 @@ function specOf(user: User): { readonly [Member in keyof ConsumerSpec]: unknown 
     plans: settings?.rate_limit_mode === 'unlimited' ? ['unlimited'] : undefined,
     ...(hasOwnLimits(user) ? { limits: ownLimits(user), replaceLimits: true } : {}),
     allow: withoutEmpty({ ips, referers }),
-    metadata: metadataOf(user),
+    metadata: buildMetadata(user),
     description: use === '' ? undefined : use?.slice(0, DESCRIPTION_CHARS_MAX),
   }
 }
 
 /** `throttle_by_ip` counts limits by key for each address. */
 function ownLimits({ settings, throttle_by_ip: isByAddress }: User): ConsumerSpec['limits'] {
-  const limits = limitsOf(settings?.rate_limits ?? [])
+  const limits = convertLimits(settings?.rate_limits ?? [])
   return limits.map((limit) => (isByAddress === true ? { ...limit, by: 'ip' } : limit))
 }
 
-function metadataOf(user: User): JsonObject {
+function buildMetadata(user: User): JsonObject {
   const own = Object.entries(user.metadata ?? {}).map(([name, value]): [string, string] => [
     name,
     typeof value === 'string' ? value : JSON.stringify(value),

@@ -4,7 +4,7 @@ import { request as httpsRequest } from 'node:https'
 import { isIP } from 'node:net'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { describeError } from '#shared/errors.ts'
-import { requestsFor, type CheckRequest, type Uncompared } from './requests.ts'
+import { requestsFor, type CheckRequest, type SkippedCheck } from './requests.ts'
 
 /** The parts of a response that are compared. */
 export type CheckResponse = {
@@ -23,7 +23,7 @@ type Change = {
 }
 
 /** A response, and the address that the gateway saw the request come from. */
-type Sent = CheckResponse & { readonly from: string }
+type ObservedResponse = CheckResponse & { readonly from: string }
 
 /** A difference in behavior between the old gateway and the new one. */
 type Difference = Change & { readonly api: string; readonly request: string }
@@ -32,7 +32,7 @@ export type CheckResult = {
   /** How many requests both gateways have answered. */
   readonly compared: number
   readonly differences: readonly Difference[]
-  readonly uncompared: readonly Uncompared[]
+  readonly uncompared: readonly SkippedCheck[]
 }
 
 type Gateways = {
@@ -56,7 +56,7 @@ export async function compareGateways(
   options: { readonly hasErrors: boolean; readonly group?: string },
 ): Promise<CheckResult> {
   const { requests, uncompared } = requestsFor(definitions, options.group)
-  const left: Uncompared[] = [...uncompared]
+  const left: SkippedCheck[] = [...uncompared]
   const differences: Difference[] = []
   const endsAt = performance.now() + CHECK_MS_MAX
   let compared = 0
@@ -69,11 +69,11 @@ export async function compareGateways(
     const [found] = await Promise.all([compareOne(request, gateways, options), wait(INTERVAL_MS)])
     if (typeof found === 'string') {
       if (compared === 0) throw new Error(found)
-      left.push({ what: nameOf(request, gateways.old), why: found })
+      left.push({ what: formatName(request, gateways.old), why: found })
       continue
     }
     compared++
-    const more = { api: request.api, request: nameOf(request, gateways.old) }
+    const more = { api: request.api, request: formatName(request, gateways.old) }
     differences.push(...found.map((change) => ({ ...more, ...change })))
   }
   return { compared, differences, uncompared: left }
@@ -85,7 +85,10 @@ async function compareOne(
   { old, trial }: Gateways,
   options: { readonly hasErrors: boolean },
 ): Promise<readonly Change[] | string> {
-  const ask = async (): Promise<{ readonly before: Sent; readonly now: Sent }> => {
+  const query = async (): Promise<{
+    readonly before: ObservedResponse
+    readonly now: ObservedResponse
+  }> => {
     const before = await sendCheck(old, request)
     const forwarded = {
       'X-Forwarded-For': before.from.replace(/^::ffff:/, ''),
@@ -99,11 +102,11 @@ async function compareOne(
     }
   }
   try {
-    const first = await ask()
+    const first = await query()
     const changes = changesBetween(first.before, first.now, options)
     if (changes.length === 0) return changes
     // Ignore values that already differ between two responses of the same gateway.
-    const second = await ask()
+    const second = await query()
     const restless = new Set(
       [
         ...changesBetween(first.before, second.before, options),
@@ -116,7 +119,7 @@ async function compareOne(
   }
 }
 
-function nameOf({ host, method, path }: CheckRequest, old: URL): string {
+function formatName({ host, method, path }: CheckRequest, old: URL): string {
   return `${method} ${old.protocol}//${host ?? old.host}${path}`
 }
 
@@ -127,8 +130,8 @@ const BODY_BYTES_MAX = 64 * 1024
 function sendCheck(
   gateway: URL,
   { host, method, path, headers }: Pick<CheckRequest, 'host' | 'method' | 'path' | 'headers'>,
-): Promise<Sent> {
-  const { promise, resolve, reject } = Promise.withResolvers<Sent>()
+): Promise<ObservedResponse> {
+  const { promise, resolve, reject } = Promise.withResolvers<ObservedResponse>()
   const hostname = gateway.hostname.replaceAll(/[[\]]/g, '')
   const called = host ?? hostname
   const send = gateway.protocol === 'https:' ? httpsRequest : httpRequest
@@ -151,7 +154,10 @@ function sendCheck(
     },
     (response) => {
       const from = response.socket.localAddress ?? ''
-      void errorBody(response).then((body) => resolve({ ...headOf(response), body, from }), reject)
+      void errorBody(response).then(
+        (body) => resolve({ ...extractHead(response), body, from }),
+        reject,
+      )
     },
   )
   request.on('error', reject)
@@ -159,7 +165,10 @@ function sendCheck(
   return promise
 }
 
-function headOf({ statusCode = 0, headersDistinct }: IncomingMessage): Omit<CheckResponse, 'body'> {
+function extractHead({
+  statusCode = 0,
+  headersDistinct,
+}: IncomingMessage): Omit<CheckResponse, 'body'> {
   const headers = Object.entries(headersDistinct).map(([name, values = []]) => [name, values])
   return { status: statusCode, headers: Object.fromEntries(headers) as CheckResponse['headers'] }
 }

@@ -7,7 +7,7 @@ import { CommandFailure, UsageError } from '#shared/command/failures.ts'
 import { counted } from '#shared/command/output.ts'
 import type { ImportedDefinition } from '../source.ts'
 import type { CheckResult } from './check.ts'
-import type { Uncompared } from './requests.ts'
+import type { SkippedCheck } from './requests.ts'
 
 /** Maximum number of items listed for each reason that they were not compared. */
 const NAMED_MAX = 5
@@ -34,7 +34,7 @@ export async function checkAgainst(
     /** Only the APIs of this gateway group are compared. */
     readonly group: string
   },
-  terminal: Pick<Terminal, 'say' | 'progress'>,
+  terminal: Pick<Terminal, 'log' | 'progress'>,
 ): Promise<CheckResult> {
   if (!GROUP_NAME.test(imported.group))
     throw new UsageError('--check-group must be 1 to 63 characters of a-z, 0-9, "." and "-"')
@@ -53,11 +53,11 @@ export async function checkAgainst(
       ),
   )
   for (const { request, what, before, now } of result.differences) {
-    terminal.say(`${request}: ${what}: before ${shown(before)}, now ${shown(now)}`)
+    terminal.log(`${request}: ${what}: before ${shown(before)}, now ${shown(now)}`)
   }
-  for (const line of notCompared(result.uncompared)) terminal.say(`not compared: ${line}`)
+  for (const line of notCompared(result.uncompared)) terminal.log(`not compared: ${line}`)
   const count = counted(result.differences.length, 'difference')
-  terminal.say(`${counted(result.compared, 'request')} sent to both gateways: ${count}`)
+  terminal.log(`${counted(result.compared, 'request')} sent to both gateways: ${count}`)
   return result
 }
 
@@ -66,7 +66,7 @@ function shown(value: string | null): string {
 }
 
 /** One line for each reason. */
-function notCompared(uncompared: readonly Uncompared[]): readonly string[] {
+function notCompared(uncompared: readonly SkippedCheck[]): readonly string[] {
   const reasons = Map.groupBy(uncompared, ({ why }) => why)
   return [...reasons].map(([why, all]) => {
     const named = all.slice(0, NAMED_MAX).map(({ what }) => what)

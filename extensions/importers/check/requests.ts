@@ -18,11 +18,11 @@ export type CheckRequest = {
 }
 
 /** What cannot be compared by such requests, and why. */
-export type Uncompared = { readonly what: string; readonly why: string }
+export type SkippedCheck = { readonly what: string; readonly why: string }
 
-type Planned = {
+type CheckPlan = {
   readonly requests: readonly CheckRequest[]
-  readonly uncompared: readonly Uncompared[]
+  readonly uncompared: readonly SkippedCheck[]
 }
 
 const SAFE = ['GET', 'HEAD', 'OPTIONS']
@@ -37,11 +37,11 @@ const UNKNOWN_PATH = '/raftway-check'
 export function requestsFor(
   definitions: readonly DefinitionInput[],
   group = DEFAULT_GROUP,
-): Planned {
+): CheckPlan {
   const defaults = definitions.flatMap((definition) =>
     definition.kind === 'Defaults' ? [definition.spec.plugins ?? {}] : [],
   )
-  const planned = definitions.flatMap((definition): readonly Planned[] => {
+  const planned = definitions.flatMap((definition): readonly CheckPlan[] => {
     if (definition.kind === 'Stream') {
       return [
         { requests: [], uncompared: [{ what: definition.name, why: 'streams are not HTTP' }] },
@@ -55,7 +55,7 @@ export function requestsFor(
     return [requestsForApi(definition.name, definition.spec, defaults[0] ?? {})]
   })
   const requests = new Map(
-    takenInTurn(planned.map((each) => each.requests)).map((request) => [
+    interleave(planned.map((each) => each.requests)).map((request) => [
       JSON.stringify({ ...request, api: '' }),
       request,
     ]),
@@ -67,16 +67,16 @@ export function requestsFor(
 }
 
 /** Round-robin, so that every API is covered if the list is truncated. */
-function takenInTurn<T>(lists: readonly (readonly T[])[]): readonly T[] {
+function interleave<T>(lists: readonly (readonly T[])[]): readonly T[] {
   const longest = Math.max(0, ...lists.map(({ length }) => length))
   return Array.from({ length: longest }, (_, at) =>
     lists.flatMap((list) => list.slice(at, at + 1)),
   ).flat()
 }
 
-function requestsForApi(api: string, spec: ApiSpec, defaults: JsonObject): Planned {
-  const host = hostOf(spec)
-  const uncompared: Uncompared[] = []
+function requestsForApi(api: string, spec: ApiSpec, defaults: JsonObject): CheckPlan {
+  const host = selectHost(spec)
+  const uncompared: SkippedCheck[] = []
   const found = spec.routes.flatMap((route): readonly (readonly [CheckRequest, RouteSpec])[] => {
     const request = requestFor(route, spec)
     if (typeof request !== 'string') return [[{ api, host, ...request }, route]]
@@ -110,7 +110,7 @@ function requestsForApi(api: string, spec: ApiSpec, defaults: JsonObject): Plann
   }
 }
 
-function hostOf({ hosts: [host] = [] }: ApiSpec): string | null {
+function selectHost({ hosts: [host] = [] }: ApiSpec): string | null {
   if (host === undefined) return null
   return host.replace(/^\*\./, 'raftway-check.').replace(/^\./, '')
 }
@@ -189,12 +189,12 @@ const REPETITIONS_MAX = 100
 export function pathFor(source: string): string | null {
   const compiled = compileRegex(source)
   if (!compiled.ok) return null
-  const path = exampleOf(parseRegex(source)).replace(/^\/?/, '/')
+  const path = generateExample(parseRegex(source)).replace(/^\/?/, '/')
   return !/[\s?#]/.test(path) && compiled.regex.test(path) ? path : null
 }
 
 /** Chooses the first alternative and the fewest repetitions everywhere. */
-function exampleOf([terms = []]: Alternatives): string {
+function generateExample([terms = []]: Alternatives): string {
   return terms.map(exampleOfTerm).join('')
 }
 
@@ -202,7 +202,7 @@ function exampleOfTerm(term: RegexTerm): string {
   const { source } = term
   switch (term.type) {
     case 'group':
-      return exampleOf(term.alternatives)
+      return generateExample(term.alternatives)
     case 'repeat':
       return exampleOfTerm(term.of).repeat(Math.min(term.min, REPETITIONS_MAX))
     case 'escape':

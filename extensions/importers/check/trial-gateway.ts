@@ -10,7 +10,7 @@ import { importedYaml } from '../yaml.ts'
 /** These kinds would send data to other systems, or open ports. */
 const LEFT_OUT = ['Listener', 'Sink', 'Stream', 'Webhook']
 const START_MS_MAX = 30_000
-const LOOK_MS = 20
+const POLL_MS = 20
 
 /** Starts a gateway with the definitions on a free port of loopback, and stops it after `work`. */
 export async function withTrialGateway<T>(
@@ -22,10 +22,10 @@ export async function withTrialGateway<T>(
 ): Promise<T> {
   const dataDir = await mkdtemp(join(tmpdir(), 'raftway-import-'))
   try {
-    const definitionsDir = join(dataDir, 'definitions')
-    await mkdir(definitionsDir)
+    const definitionSource = join(dataDir, 'definitions')
+    await mkdir(definitionSource)
     const served = definitions.filter(({ kind }) => !LEFT_OUT.includes(kind))
-    await writeFile(join(definitionsDir, 'imported.yaml'), importedYaml(served), { mode: 0o600 })
+    await writeFile(join(definitionSource, 'imported.yaml'), importedYaml(served), { mode: 0o600 })
     const { startGateway } = await import('#gateway/main.ts')
     const ports = { http: '127.0.0.1:0', status: '127.0.0.1:0' }
     // The check acts as a proxy, and reports whether its client uses TLS.
@@ -39,7 +39,7 @@ export async function withTrialGateway<T>(
         drainMs: 1,
         ...ports,
         dataDir,
-        definitionsDir,
+        definitionSource,
         network,
       },
       SILENT,
@@ -57,7 +57,7 @@ export async function withTrialGateway<T>(
 
 async function untilReady(statusPort: number): Promise<void> {
   const url = `http://127.0.0.1:${statusPort}/readyz`
-  for (const signal = AbortSignal.timeout(START_MS_MAX); ; await wait(LOOK_MS)) {
+  for (const signal = AbortSignal.timeout(START_MS_MAX); ; await wait(POLL_MS)) {
     const { status } = await httpRequest({ url, guard: null, timeoutMs: START_MS_MAX, signal })
     if (status === 200) return
   }

@@ -9,7 +9,7 @@ import { ReviewDialog } from '#console/editor/save/review-dialog.tsx'
 import { savedText } from '#console/editor/save/rollout-notice.tsx'
 import { call } from '#console/shell/api.ts'
 import { go } from '#console/shell/router.ts'
-import { membersOf } from '#shared/text/json.ts'
+import { asObject } from '#shared/text/json.ts'
 import type { Conversion } from '../contracts.ts'
 
 /** Below the size limit of an admin call, with room for JSON escapes. */
@@ -77,9 +77,9 @@ function Converted(conversion: Conversion) {
   const listed = hosts.split(/[\s,]+/).filter((host) => host !== '')
   const withHosts = (api: typeof first) =>
     api.kind === 'Api' && listed.length > 0
-      ? { ...api, spec: { ...membersOf(api.spec), hosts: listed } }
+      ? { ...api, spec: { ...asObject(api.spec), hosts: listed } }
       : api
-  const routes = apis.flatMap(({ spec }) => membersOf(spec)['routes']).length
+  const routes = apis.flatMap(({ spec }) => asObject(spec)['routes']).length
   const review = (event: Event): void => {
     event.preventDefault()
     setStep('review')

@@ -10,7 +10,7 @@ import { textAt } from './read/fields.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
 import { headerEdits, queryEdits } from './draft.ts'
 import type { Entry } from './order.ts'
-import { ANY_PATH, rewriteOf, rewriteTo } from './paths.ts'
+import { ANY_PATH, convertRewrite, rewriteTo } from './paths.ts'
 import type { RoutePlan } from './routes.ts'
 import { withoutEmpty, same } from '../parts/values.ts'
 
@@ -26,15 +26,15 @@ export type ApiDraft = {
 const PREFIX_FIELD = 'X-Forwarded-Prefix'
 
 /** Writes an API for each service, and one more where its routes have other hosts. */
-export function apisOf(entries: readonly Entry[], names: Names): readonly ApiDraft[] {
+export function buildApis(entries: readonly Entry[], names: Names): readonly ApiDraft[] {
   const services = Map.groupBy(entries, ({ plan: { route } }) => (route.service ?? route).place)
   return [...services.values()].flatMap((ofService) => {
     const routes = Map.groupBy(ofService, (entry) => routeKey(entry))
     const apis = Map.groupBy([...routes.values()], (alike) => JSON.stringify(hostsInOrder(alike)))
     return Array.from(apis, ([hosts, groups], at) => {
       const first = groups.flatMap(([entry]) => entry ?? [])
-      const name = names.take(titleOf(first, apis.size > 1 && at > 0), 'api')
-      return apiOf(name, JSON.parse(hosts) as string[], first)
+      const name = names.allocate(formatTitle(first, apis.size > 1 && at > 0), 'api')
+      return buildApi(name, JSON.parse(hosts) as string[], first)
     })
   })
 }
@@ -60,7 +60,7 @@ function hostsInOrder(alike: readonly Entry[]): readonly string[] {
   return hosts.toSorted((a, b) => order.indexOf(a) - order.indexOf(b))
 }
 
-function titleOf(entries: readonly Entry[], isFurther: boolean): string {
+function formatTitle(entries: readonly Entry[], isFurther: boolean): string {
   const [first] = entries
   if (first === undefined) return ''
   const { service, value } = first.plan.route
@@ -69,13 +69,13 @@ function titleOf(entries: readonly Entry[], isFurther: boolean): string {
   return isFurther ? ofRoute || ofService : ofService || ofRoute
 }
 
-function apiOf(name: string, hosts: readonly string[], entries: readonly Entry[]): ApiDraft {
-  const sets = entries.map((entry) => pluginsOf(entry))
+function buildApi(name: string, hosts: readonly string[], entries: readonly Entry[]): ApiDraft {
+  const sets = entries.map((entry) => buildPlugins(entry))
   const shared = sharePlugins(sets)
-  const upstreams = entries.map(({ plan }) => upstreamOf(plan))
+  const upstreams = entries.map(({ plan }) => buildUpstream(plan))
   const upstream = upstreams.find((each) => each !== undefined)
   const routes = entries.map((entry, at) => ({
-    ...routeOf(entry),
+    ...buildRoute(entry),
     ...withoutEmpty({
       plugins: shared.routes[at],
       upstream: same(upstreams[at], upstream) ? null : upstreams[at],
@@ -87,7 +87,7 @@ function apiOf(name: string, hosts: readonly string[], entries: readonly Entry[]
     routes,
     ...withoutEmpty({ upstream, plugins: shared.api }),
   }
-  const comments = commentsOf(entries)
+  const comments = buildComments(entries)
   const route = entries[0]?.plan.route
   const definition = {
     kind: 'Api',
@@ -99,13 +99,13 @@ function apiOf(name: string, hosts: readonly string[], entries: readonly Entry[]
   return { definition, plans: entries.map(({ plan }) => plan) }
 }
 
-function routeOf({ own, place, plan, methods, headers, priority, origin }: Entry): RouteSpec {
+function buildRoute({ own, place, plan, methods, headers, priority, origin }: Entry): RouteSpec {
   const { draft } = plan
   const isClosed = draft.closedBy !== null || draft.plugins.reply !== undefined
   const ofUri = draft.uri === null ? undefined : rewriteTo(draft.uri, own, place)
   const path =
     draft.internal === null
-      ? (ofUri ?? rewriteOf(own, { place, origin }, plan.rule))
+      ? (ofUri ?? convertRewrite(own, { place, origin }, plan.rule))
       : { to: draft.internal.path }
   const rewrite = {
     ...path,
@@ -120,7 +120,7 @@ function routeOf({ own, place, plan, methods, headers, priority, origin }: Entry
   }
 }
 
-function pluginsOf({ plan, own }: Entry): PluginSet {
+function buildPlugins({ plan, own }: Entry): PluginSet {
   const { draft, rule } = plan
   // Emit only the rejection, because earlier checks would respond instead of it.
   if (draft.closedBy !== null) return refusal(draft.closedBy)
@@ -144,7 +144,7 @@ function pluginsOf({ plan, own }: Entry): PluginSet {
 }
 
 /** Returns the upstream of a route with the Host that its targets get. Undefined: no target is called. */
-export function upstreamOf({ target, draft, keepsHost }: RoutePlan): UpstreamSpec | undefined {
+export function buildUpstream({ target, draft, keepsHost }: RoutePlan): UpstreamSpec | undefined {
   if (draft.internal !== null) return { api: draft.internal.api }
   if (target === null) return undefined
   const { upstream, hostHeader } = target
@@ -153,7 +153,7 @@ export function upstreamOf({ target, draft, keepsHost }: RoutePlan): UpstreamSpe
 }
 
 /** Comments for closed routes that explain how to reopen them. */
-function commentsOf(entries: readonly Entry[]): readonly ImportedComment[] {
+function buildComments(entries: readonly Entry[]): readonly ImportedComment[] {
   return entries.flatMap(({ plan: { draft } }, at) => {
     if (draft.closedBy === null || draft === entries[at - 1]?.plan.draft) return []
     const plugins =
@@ -187,7 +187,7 @@ function sharePlugins(sets: readonly PluginSet[]): SharedPlugins {
   for (const name of names) {
     if (name === 'headers') continue
     const values = sets.map((set): unknown => set[name])
-    const common = majorityOf(values)
+    const common = findMajority(values)
     if (common !== undefined) api[name] = common
     for (const [at, value] of values.entries()) {
       const route = routes[at]
@@ -198,22 +198,22 @@ function sharePlugins(sets: readonly PluginSet[]): SharedPlugins {
     }
   }
   // Request headers are harmless on routes that call no target.
-  const edits = sets.map((set) => (set.reply && !set.headers ? null : editsOf(set.headers)))
+  const edits = sets.map((set) => (set.reply && !set.headers ? null : groupEdits(set.headers)))
   const common = new Map(
     [...(edits.find((each) => each !== null) ?? [])].filter(([key, edit]) =>
       edits.every((other) => other === null || same(other.get(key), edit)),
     ),
   )
-  if (common.size > 0) api['headers'] = headersOf([...common])
+  if (common.size > 0) api['headers'] = buildHeaders([...common])
   for (const [at, route] of routes.entries()) {
     const own = [...(edits[at] ?? [])].filter(([key]) => !common.has(key))
-    if (own.length > 0) route['headers'] = headersOf(own)
+    if (own.length > 0) route['headers'] = buildHeaders(own)
   }
   return { api, routes }
 }
 
 /** Returns the value of more than half of the routes. Undefined: there is none, or they have no such plugin. */
-function majorityOf(values: readonly unknown[]): unknown {
+function findMajority(values: readonly unknown[]): unknown {
   return values.find(
     (value) =>
       value !== undefined &&
@@ -225,7 +225,7 @@ function majorityOf(values: readonly unknown[]): unknown {
 type Edit = readonly [side: string, kind: string, name: string, value: unknown]
 
 /** Groups edits by their side and header. The case of names is ignored. */
-function editsOf(headers: PluginSet['headers']): ReadonlyMap<string, readonly Edit[]> {
+function groupEdits(headers: PluginSet['headers']): ReadonlyMap<string, readonly Edit[]> {
   const all = (['request', 'response'] as const).flatMap((side) =>
     Object.entries(headers?.[side] ?? {}).flatMap(([kind, values]): Edit[] =>
       Array.isArray(values)
@@ -239,7 +239,7 @@ function editsOf(headers: PluginSet['headers']): ReadonlyMap<string, readonly Ed
   return Map.groupBy(unique.values(), keyOf)
 }
 
-function headersOf(groups: readonly (readonly [string, readonly Edit[]])[]): object {
+function buildHeaders(groups: readonly (readonly [string, readonly Edit[]])[]): object {
   const sides: Record<string, Record<string, object>> = {}
   for (const [side, kind, name, value] of groups.flatMap(([, edits]) => edits)) {
     const lists = (sides[side] ??= {})

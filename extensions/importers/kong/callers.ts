@@ -3,7 +3,7 @@ import type { PluginSet } from '#shared/plugins/schema.ts'
 import { METADATA_CHARS_MAX, ROLE_CHARS_MAX } from '#shared/limits.ts'
 import { Names } from '../parts/names.ts'
 import { Fields, textAt } from './read/fields.ts'
-import type { KongConfig, KongConsumer, Owned } from './read/entities.ts'
+import type { KongConfig, KongConsumer, WithOwner } from './read/entities.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import type { ImportedDefinition } from '../source.ts'
 
@@ -38,7 +38,7 @@ export class Callers {
     this.#ended = ended
     const names = new Names()
     for (const consumer of config.consumers) {
-      this.#names.set(consumer.place, names.take(titleOf(consumer), 'consumer'))
+      this.#names.set(consumer.place, names.allocate(formatTitle(consumer), 'consumer'))
     }
     for (const { owner, value } of config.credentials.get('acls') ?? []) {
       const group = textAt(value, 'group') || textAt(value, 'name')
@@ -49,7 +49,7 @@ export class Callers {
     this.#keepsNames = consumers.every((each) => this.nameOf(each) === each.value['username'])
     // Kong writes a space between groups.
     this.#keepsGroups = [...this.#groupsOf.values()].every(
-      (groups) => groups.length < 2 && groups.every((group) => this.roleOf(group) === group),
+      (groups) => groups.length < 2 && groups.every((group) => this.roleForGroup(group) === group),
     )
     this.#hasIds = consumers.some(({ value }) => textAt(value, 'id') !== '')
     this.#hasCustomIds = consumers.some(({ value }) => textAt(value, 'custom_id') !== '')
@@ -93,7 +93,7 @@ export class Callers {
   }
 
   /** Returns the role that represents a group. Two groups never share one. */
-  roleOf(group: string): string {
+  roleForGroup(group: string): string {
     const known = this.#roles.get(group)
     if (known !== undefined) return known
     const taken = new Set(this.#roles.values())
@@ -109,15 +109,15 @@ export class Callers {
   }
 
   /** Returns the label that members of a group get, so that a route can refuse them. */
-  deniedLabelOf(group: string): string {
+  deniedLabelForGroup(group: string): string {
     this.#denied.add(group)
-    return `${GROUP_LABEL}${this.roleOf(group)}`.slice(0, 63).replace(/[^A-Za-z0-9]+$/, '')
+    return `${GROUP_LABEL}${this.roleForGroup(group)}`.slice(0, 63).replace(/[^A-Za-z0-9]+$/, '')
   }
 
-  /** Labels for the groups that `deniedLabelOf` was asked about. */
-  labelsOf(consumer: KongConsumer): Readonly<Record<string, string>> {
+  /** Labels for the groups that `deniedLabelForGroup` was asked about. */
+  buildLabels(consumer: KongConsumer): Readonly<Record<string, string>> {
     const groups = this.groupsOf(consumer).filter((group) => this.#denied.has(group))
-    return Object.fromEntries(groups.map((group) => [this.deniedLabelOf(group), 'member']))
+    return Object.fromEntries(groups.map((group) => [this.deniedLabelForGroup(group), 'member']))
   }
 
   /** The identity headers for targets. Programs rely on Kong's names for them. */
@@ -140,7 +140,7 @@ export class Callers {
   }
 
   /** The values for `headersFor`. */
-  metadataOf(consumer: KongConsumer): Readonly<Record<string, string>> {
+  buildMetadata(consumer: KongConsumer): Readonly<Record<string, string>> {
     const metadata = {
       username: this.#keepsNames ? '' : textAt(consumer.value, 'username'),
       id: textAt(consumer.value, 'id'),
@@ -155,7 +155,7 @@ export class Callers {
   }
 }
 
-function titleOf({ value }: KongConsumer): string {
+function formatTitle({ value }: KongConsumer): string {
   return textAt(value, 'username') || textAt(value, 'custom_id') || textAt(value, 'id')
 }
 
@@ -163,7 +163,7 @@ type Key = NonNullable<NonNullable<PluginSet['jwt']>['keys']>[number]
 
 /** The keys with which consumers sign tokens, and the Secrets for them. */
 class TokenKeys {
-  readonly #credentials: readonly Owned<KongConsumer>[]
+  readonly #credentials: readonly WithOwner<KongConsumer>[]
   readonly #callers: Callers
   readonly #remarks: Remarks
   readonly #names = new Names()
@@ -191,7 +191,7 @@ class TokenKeys {
     return this.#credentials.flatMap((credential) => {
       const fields = new Fields(credential)
       const name = fields.text('key')
-      const found = this.#keyOf(credential, fields, isBase64)
+      const found = this.#convertKey(credential, fields, isBase64)
       const [missing] = fields.missing
       if (name === undefined || name === '' || found === null || missing !== undefined) {
         const reason = missing === undefined ? 'cannot be read' : `lacks ${missing}`
@@ -203,7 +203,7 @@ class TokenKeys {
     })
   }
 
-  #keyOf(credential: Owned<KongConsumer>, fields: Fields, isBase64: boolean): Key | null {
+  #convertKey(credential: WithOwner<KongConsumer>, fields: Fields, isBase64: boolean): Key | null {
     const algorithm = fields.text('algorithm') ?? 'HS256'
     if (!algorithm.startsWith('HS')) {
       const pem = fields.text('rsa_public_key')?.replaceAll('\\n', '\n').trim()
@@ -219,7 +219,7 @@ class TokenKeys {
         `${place}: the secret of ${consumer} has only ${bytes} bytes, so it can be guessed: give it a new one`,
       )
     }
-    const name = this.#secrets.get(place)?.name ?? this.#names.take(`jwt-${consumer}`, 'jwt')
+    const name = this.#secrets.get(place)?.name ?? this.#names.allocate(`jwt-${consumer}`, 'jwt')
     this.#secrets.set(place, { kind: 'Secret', name, spec: { value: text, hosts: [] } })
     return { secret: name, ...(isBase64 && { encoding: 'base64' as const }) }
   }

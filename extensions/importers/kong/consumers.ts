@@ -10,10 +10,10 @@ import { hashedPassword } from '../parts/password.ts'
 import type { ImportedDefinition } from '../source.ts'
 import type { Callers } from './callers.ts'
 import { Fields, textAt } from './read/fields.ts'
-import { isLimiter, limitsOf } from './limits.ts'
-import { addressListsOf } from './plugins/access.ts'
+import { isLimiter, convertLimits } from './limits.ts'
+import { readAddressLists } from './plugins/access.ts'
 import { isHarmless } from './plugins.ts'
-import type { KongConfig, KongConsumer, KongPlugin, Owned } from './read/entities.ts'
+import type { KongConfig, KongConsumer, KongPlugin, WithOwner } from './read/entities.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { withoutEmpty } from '../parts/values.ts'
 
@@ -37,7 +37,7 @@ export function endedConsumers(config: KongConfig, remarks: Remarks): ReadonlySe
         : [consumer]
     const isSimple = consumer !== null && OF_CONSUMERS.includes(name) && !hasPlace(plugin)
     const fields = new Fields({ place, value: plugin.config })
-    const { allow, deny } = addressListsOf(fields)
+    const { allow, deny } = readAddressLists(fields)
     const isDenied = name === 'ip-restriction' && (deny.length > 0 || !allow.every(isNetwork))
     if (isLimiter(name) || (isSimple && !isDenied && name !== 'request-termination')) continue
     if (isHarmless(plugin)) {
@@ -75,7 +75,7 @@ export function consumerDefinitions(
   const plans = new Map(
     config.groups.map(({ place, value }) => [
       place,
-      planNames.take(textAt(value, 'name'), 'group'),
+      planNames.allocate(textAt(value, 'name'), 'group'),
     ]),
   )
   const plugins = Map.groupBy(
@@ -84,7 +84,7 @@ export function consumerDefinitions(
   )
   const general = (plugins.get('') ?? []).filter(({ name }) => isLimiter(name))
   const ofGroups = Array.from(plans, ([place, name]) => {
-    const spec = allowanceOf(plugins.get(place) ?? [], general, parts)
+    const spec = convertAllowance(plugins.get(place) ?? [], general, parts)
     return { kind: 'Plan', name, spec }
   })
   const members = Map.groupBy(config.members, ({ owner }) => owner.place)
@@ -96,15 +96,18 @@ export function consumerDefinitions(
   const consumers = config.consumers.map((consumer): ImportedDefinition => {
     const own = plugins.get(consumer.place) ?? []
     const names = (members.get(consumer.place) ?? []).flatMap(({ place }) => plans.get(place) ?? [])
-    const credentials = credentialsOf(owned.get(consumer.place) ?? [], config, { known, remarks })
-    const roles = callers.groupsOf(consumer).map((group) => callers.roleOf(group))
-    const metadata = callers.metadataOf(consumer)
-    const labels = callers.labelsOf(consumer)
-    const ips = networksOf(own)
+    const credentials = convertCredentials(owned.get(consumer.place) ?? [], config, {
+      known,
+      remarks,
+    })
+    const roles = callers.groupsOf(consumer).map((group) => callers.roleForGroup(group))
+    const metadata = callers.buildMetadata(consumer)
+    const labels = callers.buildLabels(consumer)
+    const ips = convertNetworks(own)
     const spec: ConsumerSpec = {
       ...(callers.isEnded(consumer) && { enabled: false }),
       ...withoutEmpty({ plans: [...new Set(names)], roles: [...new Set(roles)], metadata }),
-      ...allowanceOf(own, general, parts),
+      ...convertAllowance(own, general, parts),
       ...(ips.length > 0 && { allow: { ips: [...ips] } }),
       ...(Object.keys(credentials).length > 0 && { credentials }),
     }
@@ -115,16 +118,16 @@ export function consumerDefinitions(
 }
 
 /** Returns the names of the limits that plugins have. */
-function limitNamesOf(plugins: readonly KongPlugin[]): ReadonlySet<string> {
+function collectLimitNames(plugins: readonly KongPlugin[]): ReadonlySet<string> {
   const silent = { bucket: undefined, onChanged: () => {} }
   const limits = plugins.flatMap(({ name, place, config: value }) =>
-    isLimiter(name) ? limitsOf(name, new Fields({ place, value }), silent).limits : [],
+    isLimiter(name) ? convertLimits(name, new Fields({ place, value }), silent).limits : [],
   )
   return new Set(limits.map(({ name }) => name))
 }
 
 /** Returns the limits of a consumer or a group. `general` are the plugins that limit all callers. */
-function allowanceOf(
+function convertAllowance(
   plugins: readonly KongPlugin[],
   general: readonly KongPlugin[],
   { buckets, remarks, rulesOf }: Parts,
@@ -138,15 +141,15 @@ function allowanceOf(
     if (only?.length === 0) continue
     const onChanged = (text: string): void => remarks.changed(place, text)
     const fields = new Fields({ place, value: plugin.config })
-    const own = limitsOf(plugin.name, fields, { bucket: buckets.get(place), onChanged })
+    const own = convertLimits(plugin.name, fields, { bucket: buckets.get(place), onChanged })
     for (const what of fields.missing) remarks.lost(place, `${what} is not set`)
     const others = [...general, ...limiters].filter(
       (each) => each !== plugin && meets(each, plugin),
     )
     const placed = <T extends { readonly name: string }>(limit: T): T => {
       // Only a limit of the same name replaces another, and a Consumer has each name once.
-      const name = names.take(limit.name, '')
-      if (name !== limit.name && limitNamesOf(others).has(limit.name)) {
+      const name = names.allocate(limit.name, '')
+      if (name !== limit.name && collectLimitNames(others).has(limit.name)) {
         onChanged(
           `this limit applies in addition to the other one for a ${limit.name}, not instead of it`,
         )
@@ -159,7 +162,7 @@ function allowanceOf(
   // A consumer's plugin replaces the service's plugin entirely, including limits for other periods.
   const leavesOthers =
     limits.length > 0 &&
-    [...limitNamesOf(general)].some((name) => limits.every((limit) => limit.name !== name))
+    [...collectLimitNames(general)].some((name) => limits.every((limit) => limit.name !== name))
   return {
     ...(limits.length > 0 && { limits }),
     ...(leavesOthers && limits.some(({ only }) => only === undefined) && { replaceLimits: true }),
@@ -174,24 +177,24 @@ function meets(a: KongPlugin, b: KongPlugin): boolean {
   return (a.service ?? a.route?.service)?.place === (b.service ?? b.route?.service)?.place
 }
 
-function networksOf(plugins: readonly KongPlugin[]): readonly string[] {
+function convertNetworks(plugins: readonly KongPlugin[]): readonly string[] {
   return plugins
     .filter(({ name }) => name === 'ip-restriction')
-    .flatMap(({ place, config: value }) => addressListsOf(new Fields({ place, value })).allow)
+    .flatMap(({ place, config: value }) => readAddressLists(new Fields({ place, value })).allow)
     .filter(isNetwork)
 }
 
-function credentialsOf(
-  owned: readonly (Owned<KongConsumer> & { readonly list: string })[],
+function convertCredentials(
+  owned: readonly (WithOwner<KongConsumer> & { readonly list: string })[],
   { hasPlainPasswords, isDeck }: KongConfig,
   { known, remarks }: { readonly known: Set<string>; readonly remarks: Remarks },
 ): Credentials {
-  const own = (list: string): readonly Owned<KongConsumer>[] =>
+  const own = (list: string): readonly WithOwner<KongConsumer>[] =>
     owned.filter((item) => item.list === list)
   const keys = own('keyauth_credentials').flatMap((credential, at) => {
     const fields = new Fields(credential)
     const key = fields.text('key') ?? ''
-    const fault = faultOf(fields, key, API_KEY_CHARS_MAX)
+    const fault = findFault(fields, key, API_KEY_CHARS_MAX)
     const isRepeated = known.has(key)
     const reason = fault ?? (isRepeated ? 'another consumer has the same key' : null)
     if (reason === null && (fields.number('ttl') ?? 0) === 0) {
@@ -208,7 +211,7 @@ function credentialsOf(
     const fields = new Fields(credential)
     const [username, password] = [fields.text('username') ?? '', fields.text('password') ?? '']
     const fault =
-      faultOf(fields, username, USERNAME_CHARS_MAX) ?? (password === '' ? 'it is empty' : null)
+      findFault(fields, username, USERNAME_CHARS_MAX) ?? (password === '' ? 'it is empty' : null)
     // A decK dump contains hashes without marking them as such.
     const isPlain = hasPlainPasswords && !(isDeck && /^[\da-f]{40}$/.test(password))
     if (fault === null && isPlain && !username.includes(':')) {
@@ -229,7 +232,7 @@ function credentialsOf(
 }
 
 /** Why a credential cannot be used. Null: it can. */
-function faultOf(fields: Fields, text: string, charsMax: number): string | null {
+function findFault(fields: Fields, text: string, charsMax: number): string | null {
   const [missing] = fields.missing
   if (missing !== undefined) return `${missing} is not set`
   if (text === '') return 'it is empty'

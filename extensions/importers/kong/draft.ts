@@ -27,7 +27,7 @@ export type Login = {
 }
 
 /** JavaScript for the value of a header or parameter. Undefined: it stays as it is. */
-export type Computed = {
+export type ComputedValue = {
   readonly field: 'headers' | 'querystring'
   readonly name: string
   readonly ifPresent: string | undefined
@@ -50,7 +50,7 @@ export type RouteDraft = {
   /** The new path, with `$(uri_captures.NAME)`. */
   uri: { readonly text: string; readonly place: string } | null
   /** Headers and parameters whose values need a script. */
-  readonly computed: Computed[]
+  readonly computed: ComputedValue[]
   /** Headers that are removed if they are blank. */
   readonly blank: string[]
   /** An internal API that receives the requests instead of the service, and the path within it. */

@@ -10,20 +10,20 @@ import { Fields, textAt } from './read/fields.ts'
 import { readKong, type KongConfig, type KongPlugin, type KongRoute } from './read/entities.ts'
 import { Remarks } from '../parts/remarks.ts'
 import { Names } from '../parts/names.ts'
-import { isKeyOf } from '#shared/definitions/certificate-checks.ts'
-import { apisOf, upstreamOf, type ApiDraft } from './apis.ts'
+import { keyMatchesCertificate } from '#shared/definitions/certificate-checks.ts'
+import { buildApis, buildUpstream, type ApiDraft } from './apis.ts'
 import { Callers } from './callers.ts'
 import { consumerDefinitions, endedConsumers } from './consumers.ts'
 import { Extras } from '../parts/extras.ts'
-import { bucketsOf } from './limits.ts'
+import { nameBuckets } from './limits.ts'
 import { orderedEntries } from './order.ts'
 import { planRoute, type RoutePlan } from './routes.ts'
-import { pluginsOf, runsForStreams } from './scopes.ts'
-import { targetOf, SERVICE_FIELDS } from './targets.ts'
+import { resolvePlugins, runsForStreams } from './scopes.ts'
+import { convertTarget, SERVICE_FIELDS } from './targets.ts'
 import { isHarmless } from './plugins.ts'
-import { urlOf } from './upstreams.ts'
+import { formatUrl } from './upstreams.ts'
 import { withoutEmpty } from '../parts/values.ts'
-import { memberOf } from '#shared/text/json.ts'
+import { getOwnMember } from '#shared/text/json.ts'
 
 /** Turns Kong's declarative configuration into definitions. */
 export const importKong: ImportSource = (input) => {
@@ -32,24 +32,24 @@ export const importKong: ImportSource = (input) => {
   const config = readKong(input, remarks)
   const callers = new Callers(config, endedConsumers(config, remarks), remarks)
   const extras = new Extras()
-  const buckets = bucketsOf(config)
-  const plans = routesOf(config).flatMap((route) => {
-    const target = route.service === null ? null : targetOf(route.service, config, remarks)
+  const buckets = nameBuckets(config)
+  const plans = listRoutes(config).flatMap((route) => {
+    const target = route.service === null ? null : convertTarget(route.service, config, remarks)
     return planRoute(route, target, { config, callers, extras, buckets, remarks })
   })
-  const apis = apisOf(orderedEntries(plans, remarks), extras.apiNames)
+  const apis = buildApis(orderedEntries(plans, remarks), extras.apiNames)
   const named = namedUpstreams(plans)
   for (const service of config.services) new Fields(service).reportUnknown(SERVICE_FIELDS, remarks)
   const consumers = consumerDefinitions(config, {
     callers,
     remarks,
     buckets,
-    rulesOf: (plugin) => rulesOf(plugin, apis),
+    rulesOf: (plugin) => buildAccessRules(plugin, apis),
   })
   const written = apis.map(({ definition, plans: own }) => {
     if (!options.keepErrors) return definition
     // Messages may belong to a route, but errors belong to an API.
-    const errors = kongErrors(own.flatMap(({ route }) => pluginsOf(route, config)))
+    const errors = kongErrors(own.flatMap(({ route }) => resolvePlugins(route, config)))
     return { ...definition, spec: { ...definition.spec, errors } }
   })
   const lifted = options.defaults ? liftDefaults(written) : written
@@ -82,7 +82,7 @@ function withUsualErrors(
   return [{ kind: 'Defaults', name: 'default', spec: { errors, ...defaults?.spec } }, ...others]
 }
 
-function routesOf(config: KongConfig): KongConfig['routes'] {
+function listRoutes(config: KongConfig): KongConfig['routes'] {
   return config.routes.filter(
     (route) =>
       isForRequests(route) &&
@@ -94,13 +94,15 @@ function routesOf(config: KongConfig): KongConfig['routes'] {
 function namedUpstreams(plans: readonly RoutePlan[]): ReadonlyMap<string, string> {
   return new Map(
     plans.flatMap((plan) =>
-      plan.target?.isNamed === true ? [[JSON.stringify(upstreamOf(plan)), plan.target.name]] : [],
+      plan.target?.isNamed === true
+        ? [[JSON.stringify(buildUpstream(plan)), plan.target.name]]
+        : [],
     ),
   )
 }
 
 /** Lists the APIs that a consumer's plugin applies to. Undefined: all. */
-function rulesOf(
+function buildAccessRules(
   { service, route }: KongPlugin,
   apis: readonly ApiDraft[],
 ): readonly AccessRule[] | undefined {
@@ -169,19 +171,19 @@ function certificateDefinitions(
     const fields = new Fields(item)
     const snis = config.snis.filter(({ owner }) => owner.place === item.place)
     const hosts = snis.map(({ value }) => String(value['name']).toLowerCase())
-    const [certificate, key] = [pemOf(fields, 'cert'), pemOf(fields, 'key')]
+    const [certificate, key] = [readPem(fields, 'cert'), readPem(fields, 'key')]
     if (fields.text('cert_alt') !== undefined) {
       remarks.lost(`${item.place}.cert_alt`, 'a host can have only one certificate')
     }
     const [missing] = fields.missing
-    if (missing !== undefined || !isKeyOf(certificate, key)) {
+    if (missing !== undefined || !keyMatchesCertificate(certificate, key)) {
       const reason =
         missing === undefined ? 'it cannot be read with its key' : `${missing} is not set`
       remarks.lost(item.place, `the certificate for ${hosts.join(', ') || 'no host'}: ${reason}`)
       return []
     }
     const own = hosts.filter((host) => /^(\*\.)?[a-z0-9_.-]+$/.test(host))
-    const name = names.take(own[0]?.replace(/^\*\./, '') ?? '', 'certificate')
+    const name = names.allocate(own[0]?.replace(/^\*\./, '') ?? '', 'certificate')
     const spec = { ...withoutEmpty({ hosts: own }), certificate, key }
     return [
       { kind: 'Certificate', name, spec: hosts.includes('*') ? { ...spec, default: true } : spec },
@@ -190,7 +192,7 @@ function certificateDefinitions(
 }
 
 /** Variables often have `\n` in place of line ends. */
-function pemOf(fields: Fields, name: string): string {
+function readPem(fields: Fields, name: string): string {
   return `${(fields.text(name) ?? '').replaceAll('\\n', '\n').trim()}\n`
 }
 
@@ -219,11 +221,13 @@ function streamDefinitions(config: KongConfig, remarks: Remarks): readonly Impor
     const { sources } = route.value
     if (Array.isArray(sources) && sources.length > 0)
       return lose('a stream cannot be restricted to certain clients')
-    const refusing = pluginsOf(route, config, runsForStreams).find((plugin) => !isHarmless(plugin))
+    const refusing = resolvePlugins(route, config, runsForStreams).find(
+      (plugin) => !isHarmless(plugin),
+    )
     if (refusing !== undefined) return lose(`streams have no plugins, such as ${refusing.name}`)
     const { destinations } = route.value
     const ports = (Array.isArray(destinations) ? destinations : [])
-      .flatMap((each: unknown) => memberOf(each, 'port') ?? [])
+      .flatMap((each: unknown) => getOwnMember(each, 'port') ?? [])
       .map(Number)
     if (ports.length === 0) return lose('`destinations` specifies no port')
     const service = new Fields(route.service ?? { place: route.place, value: {} })
@@ -235,7 +239,7 @@ function streamDefinitions(config: KongConfig, remarks: Remarks): readonly Impor
     const name = textAt(route.value, 'name') || (service.text('name') ?? '')
     return [...new Set(ports)].map((port) => ({
       kind: 'Stream',
-      name: names.take(name, 'stream'),
+      name: names.allocate(name, 'stream'),
       spec: { port, ...(sni.length > 0 && { sni }), upstream },
     }))
   })
@@ -251,7 +255,7 @@ function tcpTargets(service: Fields, config: KongConfig): string | object | null
     named === undefined ? [`${host}:${port}`] : own.map(({ value }) => String(value['target']))
   const urls = addresses.flatMap((address) => {
     const [, name = '', number = '8000'] = /^(.*?)(?::(\d+))?$/.exec(address) ?? []
-    return urlOf('http', name, Number(number)) === null ? [] : `tcp://${name}:${number}`
+    return formatUrl('http', name, Number(number)) === null ? [] : `tcp://${name}:${number}`
   })
   const [first] = urls
   if (first === undefined) return null

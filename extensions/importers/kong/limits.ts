@@ -32,20 +32,20 @@ export function isLimiter(name: string): boolean {
  * Names the bucket of each rate-limiting plugin, by its location. Kong has one counter per plugin across all its paths. Without a
  * bucket, each route would count separately.
  */
-export function bucketsOf({ plugins }: KongConfig): ReadonlyMap<string, string> {
+export function nameBuckets({ plugins }: KongConfig): ReadonlyMap<string, string> {
   const names = new Names()
-  const all = names.take('all', '')
+  const all = names.allocate('all', '')
   const limiters = plugins.filter(({ name }) => isLimiter(name))
   return new Map(
     limiters.map(({ place, route, service }) => {
       const owner = route ?? service
-      return [place, owner === null ? all : names.take(textAt(owner.value, 'name'), 'route')]
+      return [place, owner === null ? all : names.allocate(textAt(owner.value, 'name'), 'route')]
     }),
   )
 }
 
 /** Reads the options of a plugin that limits requests. */
-export function limitsOf(
+export function convertLimits(
   plugin: string,
   config: Fields,
   given: { readonly bucket: string | undefined; readonly onChanged: (text: string) => void },
@@ -54,12 +54,12 @@ export function limitsOf(
   const isAdvanced = plugin !== 'rate-limiting'
   const policy = config.text(isAdvanced ? 'strategy' : 'policy') ?? 'local'
   const rest = {
-    ...keyOf(config, onChanged),
+    ...convertKey(config, onChanged),
     ...(bucket !== undefined && { bucket }),
     ...(policy !== 'local' && { scope: 'cluster' as const }),
     ...(config.flag('fault_tolerant') === false && { onFailure: 'closed' as const }),
   }
-  const limits = (isAdvanced ? windowsOf(config) : periodsOf(config)).map((limit) => ({
+  const limits = (isAdvanced ? convertWindows(config) : convertPeriods(config)).map((limit) => ({
     ...limit,
     ...rest,
   }))
@@ -70,7 +70,7 @@ export function limitsOf(
   return { limits, quotas, isHidden: config.flag('hide_client_headers') === true }
 }
 
-function periodsOf(config: Fields): readonly RateLimitSpec[] {
+function convertPeriods(config: Fields): readonly RateLimitSpec[] {
   return Object.entries(PERIODS_MS).flatMap(([name, windowMs]): RateLimitSpec[] => {
     const limit = config.number(name)
     if (limit === undefined) return []
@@ -78,7 +78,7 @@ function periodsOf(config: Fields): readonly RateLimitSpec[] {
   })
 }
 
-function windowsOf(config: Fields): readonly RateLimitSpec[] {
+function convertWindows(config: Fields): readonly RateLimitSpec[] {
   const windows = config.texts('window_size').map(Number)
   const isFixed = config.text('window_type') === 'fixed'
   return config.texts('limit').flatMap((limit, at): RateLimitSpec[] => {
@@ -90,7 +90,7 @@ function windowsOf(config: Fields): readonly RateLimitSpec[] {
 }
 
 /** Kong counts by consumer, and callers without one by address. So do we. */
-function keyOf(config: Fields, onChanged: (text: string) => void): Pick<RateLimitSpec, 'by'> {
+function convertKey(config: Fields, onChanged: (text: string) => void): Pick<RateLimitSpec, 'by'> {
   const by = config.text('limit_by') ?? config.text('identifier') ?? 'consumer'
   const header = config.text('header_name')
   config.ignore('path')

@@ -33,13 +33,13 @@ export function finishLogins(draft: RouteDraft, callers: Callers, remarks: Remar
     // A login with an anonymous consumer adds nothing where another one is required.
     for (const login of usable) if (login.anonymous !== null) leaveOut(login, plugins, remarks)
   }
-  const guest = strict.length === 0 ? guestOf(logins, callers) : {}
+  const guest = strict.length === 0 ? convertAnonymous(logins, callers) : {}
   const hasGroups = groups !== null && !groups.isHidden
   const headers = callers.headersFor({ hasGroups, hasGuest: guest.anonymous !== undefined })
   plugins.authentication = { ...(strict.length > 1 && { require: 'all' }), ...guest, headers }
   readCallerHeaders(draft, headers.consumer !== undefined, remarks)
-  const told = Object.values(headers.metadata ?? {})
-  for (const name of CALLER_HEADERS) if (!told.includes(name)) draft.request.remove.add(name)
+  const forwarded = Object.values(headers.metadata ?? {})
+  for (const name of CALLER_HEADERS) if (!forwarded.includes(name)) draft.request.remove.add(name)
   addGroups(draft, callers)
 }
 
@@ -87,10 +87,12 @@ function readCallerHeaders(draft: RouteDraft, hasNames: boolean, remarks: Remark
 function addGroups({ groups, plugins }: RouteDraft, callers: Callers): void {
   if (groups === null) return
   if (groups.allow.length > 0) {
-    plugins.roles = { any: groups.allow.map((group) => callers.roleOf(group)) }
+    plugins.roles = { any: groups.allow.map((group) => callers.roleForGroup(group)) }
   }
   if (groups.deny.length > 0) {
-    plugins.acl = { deny: groups.deny.map((group) => ({ label: callers.deniedLabelOf(group) })) }
+    plugins.acl = {
+      deny: groups.deny.map((group) => ({ label: callers.deniedLabelForGroup(group) })),
+    }
   }
 }
 
@@ -119,7 +121,10 @@ function leaveOut({ place, plugin }: Login, plugins: PluginSet, remarks: Remarks
  * An anonymous consumer with `request-termination` means that any one method is enough, but one is required. Kong's documentation
  * recommends this pattern.
  */
-function guestOf(logins: readonly Login[], callers: Callers): Pick<Authentication, 'anonymous'> {
+function convertAnonymous(
+  logins: readonly Login[],
+  callers: Callers,
+): Pick<Authentication, 'anonymous'> {
   const guest = logins.findLast(({ anonymous }) => anonymous !== null)?.anonymous ?? null
   return guest === null || callers.isEnded(guest) ? {} : { anonymous: callers.nameOf(guest) }
 }

@@ -1,6 +1,12 @@
 import { compileRegex } from '#shared/routing/compile/regex.ts'
 import { below, parseExpression, type Expression } from '../parts/expression.ts'
-import { literalOf, placesOf, takesWhole, type KongPath, type RoutePath } from './paths.ts'
+import {
+  commonPrefix,
+  convertPath,
+  matchesWholePath,
+  type KongPath,
+  type RoutePath,
+} from './paths.ts'
 import type { RoutePlan } from './routes.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
@@ -39,8 +45,8 @@ const MATCHES = ['exact', 'template', 'regex', 'prefix', 'text-prefix'] as const
 export function orderedEntries(plans: readonly RoutePlan[], remarks: Remarks): readonly Entry[] {
   const paths = plans.flatMap((plan) =>
     plan.paths.map((own): Path => {
-      const literal = own.isExpression ? literalOf(regexOf(own)) : own.text
-      return { plan, own, rank: rankOf(plan, own), literal }
+      const literal = own.isExpression ? commonPrefix(toRegex(own)) : own.text
+      return { plan, own, rank: computeRank(plan, own), literal }
     }),
   )
   // On a tie, the first in the file wins.
@@ -48,12 +54,13 @@ export function orderedEntries(plans: readonly RoutePlan[], remarks: Remarks): r
   const entries = new Map<string, Entry>()
   const hide = (hidden: Entry, by: Entry): void => {
     // For all other routes Kong's order is well defined, so dropping them loses nothing.
-    const isEqual = compareRanks(rankOf(hidden.plan, hidden.own), rankOf(by.plan, by.own)) === 0
+    const isEqual =
+      compareRanks(computeRank(hidden.plan, hidden.own), computeRank(by.plan, by.own)) === 0
     if (isEqual && hidden.plan !== by.plan && !hidden.isCopy)
       reportHidden(hidden.plan, by.plan, remarks)
   }
   const put = (entry: Entry): void => {
-    const key = keyOf(entry)
+    const key = comparisonKey(entry)
     const known = entries.get(key)
     if (known !== undefined) hide(known, entry)
     entries.delete(key)
@@ -92,19 +99,19 @@ function reportClosed({ route }: RoutePlan, other: RoutePlan, remarks: Remarks):
   remarks.lost(route, `it shares requests with ${other.route.place}; ${outcome}`)
 }
 
-function regexOf({ text }: KongPath): RoutePath {
+function toRegex({ text }: KongPath): RoutePath {
   return { path: `^${text}`, match: 'regex' }
 }
 
 /** Returns the places of a path. Templates come before expressions here, so one that lost in Kong stays an expression. */
 function placesBehind(path: Path, better: readonly Path[], remarks: Remarks): readonly RoutePath[] {
   const { plan, own } = path
-  const places = placesOf(own, plan.rule) ?? []
+  const places = convertPath(own, plan.rule) ?? []
   const [template] = places
   if (template?.match !== 'template') return places
   const winner = better.find((each) => each.own.isExpression && mayMeet(each, path, template))
   if (winner === undefined) return places
-  if (!hasParameters(plan)) return [regexOf(own)]
+  if (!hasParameters(plan)) return [toRegex(own)]
   // It must remain a template, and would capture the winner's requests.
   reportClosed(plan, winner.plan, remarks)
   plan.draft.closedBy ??= ORDER
@@ -122,12 +129,12 @@ function hasParameters({ draft: { request, query } }: RoutePlan): boolean {
 function checkedCopy(copy: Entry, other: Entry, remarks: Remarks): Entry {
   const { own, origin, place, plan } = copy
   if (!own.isExpression || place === origin) return copy
-  if (!hasParameters(plan) && expressionOf(regexOf(own)).isExact) return copy
+  if (!hasParameters(plan) && toExpression(toRegex(own)).isExact) return copy
   reportClosed(plan, other.plan, remarks)
   return { ...copy, plan: { ...plan, draft: { ...plan.draft, closedBy: ORDER } } }
 }
 
-function expressionOf({ path }: RoutePath): Expression {
+function toExpression({ path }: RoutePath): Expression {
   return parseExpression(path.replace(/^\^\(\?i\)/, '(?i)^'), false)
 }
 
@@ -136,8 +143,8 @@ function mayMeet({ plan, own, literal }: Path, path: Path, template: RoutePath):
   // A longer literal prefix wins anyway.
   if (!path.literal.startsWith(literal)) return false
   if (bothMethods(plan.methods, path.plan.methods) === null) return false
-  const [place] = placesOf(own, plan.rule) ?? []
-  if (place?.match !== 'template') return narrowedTo(regexOf(own), template).length > 0
+  const [place] = convertPath(own, plan.rule) ?? []
+  if (place?.match !== 'template') return narrowedTo(toRegex(own), template).length > 0
   const [ours, theirs] = [place.path.split('/'), template.path.split('/')]
   const fits = (segment: string, at: number): boolean =>
     segment === theirs[at] || `${segment}${theirs[at]}`.includes('{')
@@ -148,7 +155,15 @@ function ownEntries(path: Path, places: readonly RoutePath[]): readonly Entry[] 
   const { plan, own } = path
   const { hosts, methods, headers } = plan
   return places.flatMap((place) => {
-    const entry = { plan, own, place, origin: place, literal: literalOf(place), methods, headers }
+    const entry = {
+      plan,
+      own,
+      place,
+      origin: place,
+      literal: commonPrefix(place),
+      methods,
+      headers,
+    }
     return hosts.map((host) => ({ ...entry, host, isCopy: false, priority: 0 }))
   })
 }
@@ -163,7 +178,7 @@ function copiesOver(path: Path, own: readonly Entry[], other: Entry): readonly E
   const here = own.filter((entry) => entry.host === host)
   if (
     host === other.host &&
-    here.some((entry) => takesAllOf(entry, other) && beats(entry, other)) &&
+    here.some((entry) => coversAllPaths(entry, other) && beats(entry, other)) &&
     (!path.own.isExpression || here.every((entry) => beats(entry, other)))
   ) {
     return []
@@ -173,7 +188,7 @@ function copiesOver(path: Path, own: readonly Entry[], other: Entry): readonly E
   return here.flatMap((entry) => {
     const places = isBelow ? placesFor(entry, other) : [entry.place]
     const copy = { ...entry, host: other.host, methods, headers, isCopy: true }
-    return places.map((place) => ({ ...copy, place, literal: literalOf(place) }))
+    return places.map((place) => ({ ...copy, place, literal: commonPrefix(place) }))
   })
 }
 
@@ -188,7 +203,7 @@ function placesFor({ own, place, literal, plan }: Entry, other: Entry): readonly
     return [other.place, ...alone]
   }
   if (isBeside && other.place.match !== 'exact') return [place]
-  return narrowedTo(place.match === 'template' ? regexOf(own) : place, other.place)
+  return narrowedTo(place.match === 'template' ? toRegex(own) : place, other.place)
 }
 
 /** Returns a place for the paths of an expression that begin like another place. None if there are no such paths. */
@@ -197,13 +212,13 @@ function narrowedTo(place: RoutePath, other: RoutePath): readonly RoutePath[] {
     const compiled = compileRegex(place.path)
     return compiled.ok && compiled.regex.test(other.path) ? [other] : []
   }
-  const found = below(expressionOf(place), literalOf(other))
+  const found = below(toExpression(place), commonPrefix(other))
   if (found.takes === 'some') return [{ path: found.source, match: 'regex' }]
   return found.takes === 'all' ? [other] : []
 }
 
 /** Whether an entry matches all paths of another entry that its route matches. */
-function takesAllOf(entry: Entry, other: Entry): boolean {
+function coversAllPaths(entry: Entry, other: Entry): boolean {
   if (entry.place.match === 'exact') return entry.own.isExact
   const isWhole = entry.place.match === 'prefix' && entry.place.path !== '/'
   return !isWhole || other.place.match !== 'text-prefix'
@@ -214,10 +229,10 @@ function beats(a: Entry, b: Entry): boolean {
   if (a.literal.length !== b.literal.length) return a.literal.length > b.literal.length
   const [matchOfA, matchOfB] = [MATCHES.indexOf(a.place.match), MATCHES.indexOf(b.place.match)]
   if (matchOfA !== matchOfB) return matchOfA < matchOfB
-  return conditionsOf(a) >= conditionsOf(b)
+  return countConditions(a) >= countConditions(b)
 }
 
-function conditionsOf({ methods, headers }: Pick<Entry, 'methods' | 'headers'>): number {
+function countConditions({ methods, headers }: Pick<Entry, 'methods' | 'headers'>): number {
   return (methods.length > 0 ? 1 : 0) + Object.keys(headers).length
 }
 
@@ -235,7 +250,10 @@ function covers(wide: string, narrow: string): boolean {
 }
 
 /** Kong's order: attributes, hosts, headers, expressions before prefixes, their priority, then the longer path. */
-function rankOf({ rank, route }: RoutePlan, { text, isExpression }: KongPath): readonly number[] {
+function computeRank(
+  { rank, route }: RoutePlan,
+  { text, isExpression }: KongPath,
+): readonly number[] {
   const priority = isExpression ? Number(route.value['regex_priority']) || 0 : 0
   return [...rank, isExpression ? 1 : 0, priority, text.length]
 }
@@ -248,7 +266,7 @@ function compareRanks(a: readonly number[], b: readonly number[]): number {
   return 0
 }
 
-function keyOf({ host, place, methods, headers }: Entry): string {
+function comparisonKey({ host, place, methods, headers }: Entry): string {
   return JSON.stringify([host, place, methods.toSorted(), headers])
 }
 
@@ -260,12 +278,12 @@ function withPriorities(entries: readonly Entry[]): readonly Entry[] {
   const groups = Map.groupBy(entries, (entry) => {
     const { match, path } = entry.place
     const text = match === 'regex' ? entry.literal : path.replaceAll(/\{\w+\}/g, '{}')
-    return JSON.stringify([entry.host, match, text, conditionsOf(entry)])
+    return JSON.stringify([entry.host, match, text, countConditions(entry)])
   })
   // A stripped expression has one position for the exact path, and one for all longer paths.
   const orderOf = ({ plan, own, origin }: Entry): readonly number[] => [
-    ...rankOf(plan, own),
-    takesWhole(origin) ? 1 : 0,
+    ...computeRank(plan, own),
+    matchesWholePath(origin) ? 1 : 0,
   ]
   const priorities = new Map<Entry, number>()
   for (const group of groups.values()) {
@@ -283,19 +301,19 @@ function withoutHidden(
   const groups = Map.groupBy(entries, ({ host, place }) => JSON.stringify([host, place]))
   return [...groups.values()].flatMap((group) =>
     group.filter((entry) => {
-      const by = group.find((other) => comesBefore(other, entry) && asksForLess(other, entry))
+      const by = group.find((other) => precedes(other, entry) && hasFewerConditions(other, entry))
       if (by !== undefined) onHidden(entry, by)
       return by === undefined
     }),
   )
 }
 
-function comesBefore(a: Entry, b: Entry): boolean {
-  const more = conditionsOf(a) - conditionsOf(b)
+function precedes(a: Entry, b: Entry): boolean {
+  const more = countConditions(a) - countConditions(b)
   return more > 0 || (more === 0 && a.priority > b.priority)
 }
 
-function asksForLess(wide: Entry, narrow: Entry): boolean {
+function hasFewerConditions(wide: Entry, narrow: Entry): boolean {
   const takesMethods =
     wide.methods.length === 0 ||
     (narrow.methods.length > 0 && narrow.methods.every((method) => wide.methods.includes(method)))

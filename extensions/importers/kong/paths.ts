@@ -49,10 +49,10 @@ export function readPath(text: string, isBefore3: boolean): KongPath {
  * Returns the positions that match the same requests as a Kong path, which is a string prefix. Null: it is an expression that RE2 does
  * not support.
  */
-export function placesOf(path: KongPath, rule: PathRule): readonly RoutePath[] | null {
+export function convertPath(path: KongPath, rule: PathRule): readonly RoutePath[] | null {
   const { text, isExact, isExpression } = path
   if (isExpression) {
-    const template = templateOf(path)
+    const template = toTemplate(path)
     if (template !== null) return [{ path: template, match: 'template' }]
     const source = `^${text}`
     const compiled = compileRegex(source)
@@ -77,7 +77,7 @@ export function placesOf(path: KongPath, rule: PathRule): readonly RoutePath[] |
 }
 
 /** Returns the literal text that all paths of a place begin with. */
-export function literalOf({ path, match }: RoutePath): string {
+export function commonPrefix({ path, match }: RoutePath): string {
   if (match === 'regex') return literalPrefix(path) ?? literalBefore(path.replace(/^\^/, ''))
   if (match === 'template') return path.split('{', 1)[0] ?? ''
   return match === 'prefix' ? path.replace(/\/$/, '') : path
@@ -93,12 +93,12 @@ export function literalBefore(expression: string): string {
 }
 
 /** Whether the expression of a place matches up to the end of the path. */
-export function takesWhole({ path, match }: RoutePath): boolean {
+export function matchesWholePath({ path, match }: RoutePath): boolean {
   return match === 'template' || (match === 'regex' && path.endsWith('$'))
 }
 
 /** Returns how a Kong route rewrites requests to a position, which may be below the route's own position, `origin`. */
-export function rewriteOf(
+export function convertRewrite(
   own: KongPath,
   { place, origin }: { readonly place: RoutePath; readonly origin: RoutePath },
   { base, hasFinalSlash, isStripped }: PathRule,
@@ -106,7 +106,7 @@ export function rewriteOf(
   const { path, match } = place
   if (own.isExpression) {
     if (!isStripped) return base === '' ? undefined : { regex: '^', to: base }
-    if (takesWhole(origin)) return { to: base || '/' }
+    if (matchesWholePath(origin)) return { to: base || '/' }
     return place === origin ? { prefix: `${base}/` } : { regex: origin.path, to: `${base}/` }
   }
   if (match === 'regex' || match === 'template') {
@@ -151,12 +151,12 @@ export function rewriteTo(
 
 /** Names of the parameters that templates can use. */
 export function parameterNames(path: KongPath): ReadonlySet<string> {
-  const template = templateOf(path) ?? ''
+  const template = toTemplate(path) ?? ''
   return new Set(Array.from(template.matchAll(/\{(\w+)\}/g), ([, name = '']) => name))
 }
 
 /** `/users/(?<id>[^/]+)$` is the template `/users/{id}`. Null: the expression is not a template. */
-function templateOf({ text, isExpression }: KongPath): string | null {
+function toTemplate({ text, isExpression }: KongPath): string | null {
   const segment = String.raw`\/(?:(?:[\w~-]|\\\.)+|\(\?P?<[A-Za-z_]\w*>\[\^\/\]\+\))`
   if (!isExpression || !new RegExp(`^(?:${segment})+\\$$`).test(text)) return null
   const template = text

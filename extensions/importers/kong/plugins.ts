@@ -2,7 +2,7 @@ import { isObject } from '#shared/text/json.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { pluginIssue } from '../parts/plugin-issue.ts'
 import type { RouteDraft } from './draft.ts'
-import { Fields, words } from './read/fields.ts'
+import { Fields, splitNames } from './read/fields.ts'
 import {
   readAcl,
   readBasicAuth,
@@ -68,7 +68,7 @@ const READERS: Readonly<Record<string, PluginReader>> = {
 
 /** Plugins without an equivalent that refuse no request. Routes work without them. */
 const WITHOUT = new Set(
-  words(`
+  splitNames(`
     http-log tcp-log udp-log syslog loggly kafka-log statsd statsd-advanced datadog
     standard-webhooks-log proxy-cache-advanced upstream-timeout
     acme
@@ -77,7 +77,7 @@ const WITHOUT = new Set(
 
 /** Plugins that only modify requests and responses. */
 const CHANGES = new Set(
-  words(`
+  splitNames(`
     proxy-cache correlation-id cors grpc-web prometheus file-log opentelemetry zipkin
   `),
 )
@@ -106,14 +106,14 @@ export function readPlugin(draft: RouteDraft, site: PluginSite): void {
   const { name, place } = plugin
   const reader = Object.hasOwn(READERS, name) ? READERS[name] : undefined
   if (reader === undefined) {
-    remarks.lost(place, lossOf(plugin))
+    remarks.lost(place, describeLoss(plugin))
     if (!isHarmless(plugin)) draft.closedBy ??= `the plugin ${name}`
     return
   }
   const config = new Fields({ place: `${place}.config`, value: plugin.config })
   const before = { ...draft.plugins }
   reader(config, draft, site)
-  const fault = faultOf(name, config) ?? dropInvalid(draft.plugins, before)
+  const fault = findFault(name, config) ?? dropInvalid(draft.plugins, before)
   if (fault === null) return
   // A transformer has closed the route itself where a missing value would reveal something.
   const isHandled = isTransformer(name) && config.unknown.length === 0
@@ -122,7 +122,10 @@ export function readPlugin(draft: RouteDraft, site: PluginSite): void {
   draft.closedBy ??= `a part of the plugin ${name}`
 }
 
-function faultOf(name: string, { missing: [missing], unknown: [unknown] }: Fields): string | null {
+function findFault(
+  name: string,
+  { missing: [missing], unknown: [unknown] }: Fields,
+): string | null {
   if (missing !== undefined) return `${name} needs ${missing}, which is not set`
   if (unknown === undefined) return null
   return `${name} has the field "${unknown}", which the importer does not support`
@@ -141,7 +144,7 @@ function dropInvalid(plugins: PluginSet, before: PluginSet): string | null {
   return null
 }
 
-function lossOf(plugin: KongPlugin): string {
+function describeLoss(plugin: KongPlugin): string {
   const { name } = plugin
   if (isHarmless(plugin)) return `${name} has no counterpart; requests pass without it`
   return `${name} has no counterpart, and may have refused requests or hidden data: the paths respond with 503 until you decide`

@@ -4,16 +4,16 @@ import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
 import type { Callers } from './callers.ts'
 import type { Extras } from '../parts/extras.ts'
 import { collectedBodies } from '../parts/collected-bodies.ts'
-import { redirectOf } from '../parts/redirect.ts'
+import { toRedirect } from '../parts/redirect.ts'
 import { newDraft, queryEdits, scriptFor, type RouteDraft } from './draft.ts'
 import { readExpression } from './read/expression.ts'
-import { Fields, words } from './read/fields.ts'
+import { Fields, splitNames } from './read/fields.ts'
 import { finishLogins, withoutLogin } from './login.ts'
 import {
   ANY_PATH,
   literalBefore,
   parameterNames,
-  placesOf,
+  convertPath,
   readPath,
   rewriteTo,
   type KongPath,
@@ -24,7 +24,7 @@ import { readPlugin } from './plugins.ts'
 import { keepsWholePath } from './plugins/traffic.ts'
 import type { KongConfig, KongRoute } from './read/entities.ts'
 import type { Remarks } from '../parts/remarks.ts'
-import { pluginsOf } from './scopes.ts'
+import { resolvePlugins } from './scopes.ts'
 import type { ServiceTarget } from './targets.ts'
 
 /** A converted Kong route: its precedence and its behavior. */
@@ -68,9 +68,9 @@ export function planRoute(
     remarks.lost(route.service?.place ?? route.place, `the service has no target: ${target.fault}`)
     draft.closedBy = 'the target of the service'
   }
-  const read = pathsOf(fields, config, draft, remarks)
+  const read = convertPaths(fields, config, draft, remarks)
   const usable = isFaulty ? null : target
-  const plugins = pluginsOf(route, config)
+  const plugins = resolvePlugins(route, config)
   const given = {
     isStripped: fields.flag('strip_path') !== false && !plugins.some(keepsWholePath),
     base: usable?.base ?? '',
@@ -90,7 +90,7 @@ export function planRoute(
     if (!isFaulty) remarks.lost(route.place, 'the route has no service')
     draft.closedBy ??= 'the service of the route'
   }
-  const { lost, ...conditions } = conditionsOf(fields, draft, remarks)
+  const { lost, ...conditions } = convertConditions(fields, draft, remarks)
   const [missing] = fields.missing
   if (missing !== undefined) {
     remarks.lost(route.place, `${missing} is not set; the route responds with 503`)
@@ -129,7 +129,7 @@ function finishEdits(
     )
     draft.closedBy ??= 'the query for the target'
   }
-  const redirect = redirectOf(plugins.reply?.status ?? 0, {
+  const redirect = toRedirect(plugins.reply?.status ?? 0, {
     ...response.add,
     ...response.default,
     ...response.set,
@@ -156,20 +156,28 @@ function finishEdits(
 
 type Conditions = Pick<RoutePlan, 'hosts' | 'methods' | 'headers' | 'rank'>
 
-function conditionsOf(
+function convertConditions(
   fields: Fields,
   draft: RouteDraft,
   remarks: Remarks,
 ): Conditions & { readonly lost: readonly string[] } {
-  const methods = [...new Set(known(fields.texts('methods')).map((each) => each.toUpperCase()))]
-  const headers = headersOf(fields, draft, remarks)
-  const { hosts, lost } = hostsOf(fields, remarks)
+  const methods = [
+    ...new Set(withoutUnsetVariables(fields.texts('methods')).map((each) => each.toUpperCase())),
+  ]
+  const headers = convertHeaders(fields, draft, remarks)
+  const { hosts, lost } = convertHosts(fields, remarks)
   const names = Object.keys(headers)
-  const asked = [methods, [...hosts, ...lost], names, fields.texts('paths'), fields.texts('snis')]
+  const requested = [
+    methods,
+    [...hosts, ...lost],
+    names,
+    fields.texts('paths'),
+    fields.texts('snis'),
+  ]
   const isExpression = fields.text('expression') !== undefined
   const rank = [
     isExpression ? 1 + (fields.number('priority') ?? 0) : 0,
-    asked.filter(({ length }) => length > 0).length,
+    requested.filter(({ length }) => length > 0).length,
     hosts.length > 0 && hosts.every((host) => !host.includes('*')) ? 1 : 0,
     names.length,
   ]
@@ -193,7 +201,7 @@ function closedHost(plan: RoutePlan, regex: string): RoutePlan {
 }
 
 /** An unreadable path closes everything that it may have matched. */
-function pathsOf(
+function convertPaths(
   fields: Fields,
   config: KongConfig,
   draft: RouteDraft,
@@ -224,7 +232,7 @@ function closedUnlessKnown(
   place: string,
   remarks: Remarks,
 ): KongPath {
-  if (placesOf(path, rule) !== null) return path
+  if (convertPath(path, rule) !== null) return path
   const text = literalBefore(path.text) || '/'
   remarks.lost(
     place,
@@ -235,7 +243,7 @@ function closedUnlessKnown(
 }
 
 /** One of the values must match, ignoring case. `~*` begins an expression. */
-function headersOf(
+function convertHeaders(
   fields: Fields,
   draft: RouteDraft,
   remarks: Remarks,
@@ -261,18 +269,18 @@ function headersOf(
  * Returns the strings, or none if one has an unset variable. The route then loses the condition, and is closed for everything that it
  * may have matched.
  */
-function known(texts: readonly string[]): readonly string[] {
+function withoutUnsetVariables(texts: readonly string[]): readonly string[] {
   return texts.some((text) => missingIn(text).length > 0) ? [] : texts
 }
 
 /** `lost` are expressions for hosts such as `shop.*`, which `hosts` cannot express. */
-function hostsOf(
+function convertHosts(
   fields: Fields,
   remarks: Remarks,
 ): { readonly hosts: readonly string[]; readonly lost: readonly string[] } {
   const lost: string[] = []
-  const snis = known(fields.texts('snis'))
-  const given = known(fields.texts('hosts'))
+  const snis = withoutUnsetVariables(fields.texts('snis'))
+  const given = withoutUnsetVariables(fields.texts('hosts'))
   if (snis.length > 0) {
     remarks.note(`${fields.place}: \`snis\` are now compared with the Host of requests`)
   }
@@ -304,7 +312,7 @@ function requireHttps(fields: Fields, draft: RouteDraft, remarks: Remarks): void
 }
 
 /** Fields of routes that are read elsewhere, or have no effect. */
-const OTHER_FIELDS = words(`
+const OTHER_FIELDS = splitNames(`
   id name service plugins filter_chains tags created_at updated_at ws_id
   path_handling priority regex_priority response_buffering sources destinations
 `)

@@ -3,14 +3,14 @@ import { isOnlyForHttp } from './plugins.ts'
 import type { KongConfig, KongPlugin, KongRoute } from './read/entities.ts'
 
 /** Returns the plugins that run for a route, regardless of the caller. For each name, only the most specific one runs. */
-export function pluginsOf(
+export function resolvePlugins(
   route: KongRoute,
   config: KongConfig,
   runs = runsForRequests,
 ): readonly KongPlugin[] {
   const closest = new Map<string, { readonly plugin: KongPlugin; readonly closeness: number }>()
   for (const plugin of config.plugins) {
-    const closeness = closenessOf(plugin, route)
+    const closeness = scopePrecedence(plugin, route)
     if (closeness === null || !isOn(plugin) || !runs(plugin)) continue
     const known = closest.get(plugin.name)
     if (known === undefined || closeness > known.closeness) {
@@ -21,7 +21,7 @@ export function pluginsOf(
 }
 
 /** Null: the plugin does not run for the route, or only for some consumers. */
-function closenessOf(
+function scopePrecedence(
   { service, route, consumer, group }: KongPlugin,
   given: KongRoute,
 ): number | null {

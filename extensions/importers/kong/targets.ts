@@ -1,9 +1,9 @@
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { RETRIES_MAX, TIMEOUT_MS_MAX } from '#shared/limits.ts'
-import { Fields, textAt, words } from './read/fields.ts'
+import { Fields, textAt, splitNames } from './read/fields.ts'
 import type { KongConfig, KongService } from './read/entities.ts'
 import type { Remarks } from '../parts/remarks.ts'
-import { upstreamFields, urlOf } from './upstreams.ts'
+import { upstreamFields, formatUrl } from './upstreams.ts'
 
 /** Where the requests of a service go. */
 export type ServiceTarget = {
@@ -29,13 +29,13 @@ const KONG_RETRIES = 5
 const [OUR_CONNECT_MS, OUR_FIRST_BYTE_MS, OUR_IDLE_MS, OUR_RETRIES] = [3_000, 30_000, 60_000, 1]
 
 /** Returns where a service sends its requests, or why that cannot be expressed. */
-export function targetOf(
+export function convertTarget(
   service: KongService,
   config: KongConfig,
   remarks: Remarks,
 ): ServiceTarget | { readonly fault: string } {
   const fields = new Fields(service)
-  const address = addressOf(fields, config.isDeck)
+  const address = readAddress(fields, config.isDeck)
   const scheme = SECURE.test(address.protocol) ? 'https' : 'http'
   const common = commonFields(fields, address, config, remarks)
   const [missing] = fields.missing
@@ -52,7 +52,7 @@ export function targetOf(
     const name = String(named.value['name'])
     return { upstream: { ...rest, ...common }, hostHeader, name, isNamed: true, ...place }
   }
-  const url = urlOf(scheme, address.host, address.port)
+  const url = formatUrl(scheme, address.host, address.port)
   if (url === null) return { fault: `"${address.host}:${address.port}" is not a valid address` }
   const upstream = { targets: [{ url }], ...common }
   return { upstream, hostHeader: 'target', name: address.host, isNamed: false, ...place }
@@ -66,7 +66,7 @@ type Address = {
 }
 
 /** In Kong, `url` wins over the single fields. In decK, they win over `url`. Neither takes a query from it. */
-function addressOf(fields: Fields, isDeck: boolean): Address {
+function readAddress(fields: Fields, isDeck: boolean): Address {
   const text = fields.text('url')
   const url = text === undefined ? null : URL.parse(text)
   const single = {
@@ -102,10 +102,10 @@ function commonFields(
   const retries = fields.number('retries') ?? KONG_RETRIES
   if (retries > RETRIES_MAX) remarks.note(`${place}: at most ${RETRIES_MAX} retries are supported`)
   const attempts = Math.min(retries, RETRIES_MAX)
-  const tls = SECURE.test(address.protocol) ? tlsOf(fields, config, remarks) : {}
+  const tls = SECURE.test(address.protocol) ? convertTls(fields, config, remarks) : {}
   return {
     ...(address.protocol.startsWith('grpc') && { protocol: 'http2' as const }),
-    ...timeoutsOf(fields),
+    ...convertTimeouts(fields),
     ...(attempts !== OUR_RETRIES && { retries: { attempts } }),
     ...tls,
     // Kong passes `Location` on as the target sent it.
@@ -113,7 +113,7 @@ function commonFields(
   }
 }
 
-function timeoutsOf(fields: Fields): Pick<UpstreamSpec, 'timeouts'> {
+function convertTimeouts(fields: Fields): Pick<UpstreamSpec, 'timeouts'> {
   const ms = (name: string): number =>
     Math.min(Math.max(fields.number(name) ?? KONG_MS, 1), TIMEOUT_MS_MAX)
   const [connectMs, readMs, writeMs] = [
@@ -131,7 +131,11 @@ function timeoutsOf(fields: Fields): Pick<UpstreamSpec, 'timeouts'> {
 }
 
 /** By default Kong does not verify certificates. Raftway does. */
-function tlsOf(fields: Fields, config: KongConfig, remarks: Remarks): Pick<UpstreamSpec, 'tls'> {
+function convertTls(
+  fields: Fields,
+  config: KongConfig,
+  remarks: Remarks,
+): Pick<UpstreamSpec, 'tls'> {
   fields.ignore('tls_verify_depth', 'tls_sans')
   if (fields.flag('tls_verify') !== true) {
     remarks.note(
@@ -154,7 +158,7 @@ function tlsOf(fields: Fields, config: KongConfig, remarks: Remarks): Pick<Upstr
 }
 
 /** The fields of a service that the importer supports. */
-export const SERVICE_FIELDS = words(`
+export const SERVICE_FIELDS = splitNames(`
   id name url protocol host port path retries enabled tags routes plugins filter_chains created_at updated_at ws_id
   connect_timeout read_timeout write_timeout tls_verify tls_verify_depth tls_sans client_certificate ca_certificates
 `)

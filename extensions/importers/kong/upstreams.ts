@@ -22,7 +22,7 @@ export function upstreamFields(
   const fields = new Fields(upstream)
   const weights = new Map<string, number>()
   for (const item of config.targets.filter(({ owner }) => owner.place === upstream.place)) {
-    const target = targetOf(new Fields(item), scheme)
+    const target = convertTarget(new Fields(item), scheme)
     if (target === null) remarks.lost(item.place, 'this target lacks a host or a port')
     else weights.set(target.url, target.weight)
   }
@@ -36,9 +36,9 @@ export function upstreamFields(
   const isEven = targets.every(({ weight }) => weight === first.weight)
   const spec = {
     targets: isEven ? targets.map(({ url }) => ({ url })) : targets,
-    ...balanceOf(fields, remarks),
-    ...healthOf(fields, remarks),
-    hostHeader: hostOf(fields.text('host_header'), first.url),
+    ...convertBalance(fields, remarks),
+    ...convertHealth(fields, remarks),
+    hostHeader: formatHost(fields.text('host_header'), first.url),
   }
   fields.ignore('id', 'name', 'targets', 'tags', 'slots', 'created_at', 'updated_at', 'ws_id')
   fields.ignore('hash_fallback', 'hash_fallback_header', 'hash_fallback_query_arg', 'use_srv_name')
@@ -54,27 +54,27 @@ export function upstreamFields(
 }
 
 /** Returns the URL of a target, without the default port. Null: it is invalid. */
-export function urlOf(scheme: 'http' | 'https', host: string, port: number): string | null {
+export function formatUrl(scheme: 'http' | 'https', host: string, port: number): string | null {
   const text = targetUrl(scheme, host, port === USUAL_PORTS[scheme] ? null : port)
   return host !== '' && /^[\w.[\]:-]+$/.test(host) && URL.canParse(text) ? text : null
 }
 
-function targetOf(fields: Fields, scheme: 'http' | 'https'): Target | null {
+function convertTarget(fields: Fields, scheme: 'http' | 'https'): Target | null {
   const [, host = '', port = String(KONG_PORT)] =
     /^(\[[^\]]+\]|[^:]+|[^:]*:[^:]*:.*?)(?::(\d+))?$/.exec(fields.text('target') ?? '') ?? []
-  const url = urlOf(scheme, host, Number(port))
+  const url = formatUrl(scheme, host, Number(port))
   const weight = fields.number('weight') ?? KONG_WEIGHT
   return url === null || fields.missing.length > 0 ? null : { url, weight }
 }
 
 /** The target's port follows the name, unless it is the default port. */
-function hostOf(name: string | undefined, url: string): string {
+function formatHost(name: string | undefined, url: string): string {
   if (name === undefined) return 'target'
   const { port } = new URL(url)
   return port === '' || name.includes(':') ? name : `${name}:${port}`
 }
 
-function balanceOf(
+function convertBalance(
   fields: Fields,
   remarks: Remarks,
 ): Pick<UpstreamSpec, 'balance' | 'hashOn' | 'sticky'> {
@@ -105,11 +105,11 @@ function balanceOf(
 }
 
 /** Checks are off while an interval or a threshold is 0, which is the default. */
-function healthOf(fields: Fields, remarks: Remarks): Pick<UpstreamSpec, 'health'> {
+function convertHealth(fields: Fields, remarks: Remarks): Pick<UpstreamSpec, 'health'> {
   const checks = fields.group('healthchecks')
   const threshold = checks.number('threshold') ?? 0
-  const active = activeOf(checks.group('active'), remarks)
-  const passive = passiveOf(checks.group('passive'))
+  const active = convertActiveCheck(checks.group('active'), remarks)
+  const passive = convertPassiveCheck(checks.group('passive'))
   if (active === undefined && passive === undefined) return {}
   return {
     health: {
@@ -122,11 +122,11 @@ function healthOf(fields: Fields, remarks: Remarks): Pick<UpstreamSpec, 'health'
 
 const CHECKS = ['http_failures', 'tcp_failures', 'timeouts'] as const
 
-function activeOf(fields: Fields, remarks: Remarks): HealthSpec['active'] {
+function convertActiveCheck(fields: Fields, remarks: Remarks): HealthSpec['active'] {
   const [healthy, unhealthy] = [fields.group('healthy'), fields.group('unhealthy')]
   const intervals = [healthy.number('interval'), unhealthy.number('interval')]
-  const intervalMs = 1_000 * leastOf(intervals)
-  const failures = leastOf(CHECKS.map((name) => unhealthy.number(name)))
+  const intervalMs = 1_000 * smallestPositive(intervals)
+  const failures = smallestPositive(CHECKS.map((name) => unhealthy.number(name)))
   const successes = healthy.number('successes') ?? 0
   if (intervalMs === 0 || failures === 0) return undefined
   const type = fields.text('type') ?? 'http'
@@ -149,14 +149,14 @@ function activeOf(fields: Fields, remarks: Remarks): HealthSpec['active'] {
   }
 }
 
-function passiveOf(fields: Fields): HealthSpec['passive'] {
+function convertPassiveCheck(fields: Fields): HealthSpec['passive'] {
   const unhealthy = fields.group('unhealthy')
-  const failuresInRow = leastOf(CHECKS.map((name) => unhealthy.number(name)))
+  const failuresInRow = smallestPositive(CHECKS.map((name) => unhealthy.number(name)))
   return failuresInRow === 0 ? undefined : { failuresInRow }
 }
 
 /** Returns the smallest number above 0, or 0. */
-function leastOf(numbers: readonly (number | undefined)[]): number {
+function smallestPositive(numbers: readonly (number | undefined)[]): number {
   const set = numbers.filter((number) => number !== undefined && number > 0) as readonly number[]
   return set.length === 0 ? 0 : Math.min(...set)
 }

@@ -1,8 +1,8 @@
 import type { RouteSpec } from '#shared/definitions/api.ts'
-import { Unsupported } from './conditions.ts'
+import { UnsupportedError } from './conditions.ts'
 import type { Expression } from '../parts/expression.ts'
-import { templateOf } from './headers.ts'
-import { textOf, type Known, type Value } from './values.ts'
+import { toTemplate } from './headers.ts'
+import { constantText, type RequestFacts, type Value } from './values.ts'
 
 /** A new address. `from` captured the groups in it. Null: it has none. */
 export type Address = {
@@ -19,9 +19,9 @@ type Rewrite = NonNullable<RouteSpec['rewrite']>
 const OWN_PATH = /^(?:request_uri|uri|document_uri)$/
 
 /** Returns the `rewrite` of a route that gives targets a new address. Undefined: the address stays. */
-export function rewriteOf(
+export function buildRewrite(
   { from, path, query, keepsQuery }: Address,
-  known: Known,
+  known: RequestFacts,
   place: string,
 ): Rewrite | undefined {
   const names = from?.groups ?? []
@@ -37,9 +37,9 @@ export function rewriteOf(
         const group = /^\d$/.test(variable) ? Number(variable) : names.indexOf(variable) + 1
         if (from !== null && group > 0 && group <= names.length) return `$${group}`
         const text = /^(?:http|arg)_/.test(variable)
-          ? templateOf([part], known)
-          : textOf([part], known)
-        if (text === null) throw new Unsupported(place, `needs $${variable} in an address`)
+          ? toTemplate([part], known)
+          : constantText([part], known)
+        if (text === null) throw new UnsupportedError(place, `needs $${variable} in an address`)
         return text
       })
       .join('')
@@ -48,7 +48,7 @@ export function rewriteOf(
   if (typeof last === 'object' && OWN_PATH.test(last.variable)) {
     const to = `${write(path.slice(0, -1))}/${parameters}`
     if (/\$\d/.test(to))
-      throw new Unsupported(place, `needs $${last.variable} together with a group`)
+      throw new UnsupportedError(place, `needs $${last.variable} together with a group`)
     const rewrite = {
       ...(to !== '/' && { regex: '^/', to }),
       ...(!keepsQuery && last.variable !== 'request_uri' && { query: { remove: ['*'] } }),
@@ -61,14 +61,14 @@ export function rewriteOf(
   const hasGroups = /\$\d/.test(to)
   return {
     // Without groups, the whole path is replaced anyway.
-    ...(from !== null && (hasGroups || !takesAll(from)) && { regex: wholePath(from) }),
+    ...(from !== null && (hasGroups || !matchesAll(from)) && { regex: wholePath(from) }),
     to,
     ...(!keepsQuery && { query: { remove: ['*'] } }),
   }
 }
 
 /** Whether the expression matches every path of the route. The caller selected the route by that expression. */
-function takesAll({ source }: Expression): boolean {
+function matchesAll({ source }: Expression): boolean {
   return /^\^?(?:\.\*|\(\.\*\))?\$?$/.test(source)
 }
 
@@ -97,17 +97,17 @@ export function splitOrigin(text: string): { readonly origin: string; readonly r
   return { origin, rest: text.slice(origin.length) }
 }
 
-type Site = { readonly known: Known; readonly place: string }
+type Site = { readonly known: RequestFacts; readonly place: string }
 
 /** Reads the address of `return 301 ADDRESS`. `captured` are the groups that it may reference. Null: it is not a valid address. */
 export function redirectTo(value: Value, captured: Expression | null, site: Site): Redirect | null {
   const { origin, rest } = splitOrigin(writtenValue(value))
   if (origin === '' && !rest.startsWith('/') && !/^\$(?:request_)?uri/.test(rest)) return null
   const isSame = /^\$(?:request_uri|uri(?:\$is_args\$args)?)$/.test(rest)
-  if (isSame && originOf(origin, site) === 'https') return { type: 'https' }
+  if (isSame && resolveOrigin(origin, site) === 'https') return { type: 'https' }
   const filled = rest.replaceAll(
     /\$(?:scheme|(?:http_)?host|server_name)\b/g,
-    (name) => textOf([{ variable: name.slice(1) }], site.known) ?? name,
+    (name) => constantText([{ variable: name.slice(1) }], site.known) ?? name,
   )
   const [, start, uri] = /^([^$]*)(\$(?:request_uri|uri(?:\$is_args\$args)?))?$/.exec(filled) ?? []
   if (start === undefined)
@@ -126,9 +126,9 @@ export function redirectToAddress(origin: string, address: Address, site: Site):
   const isOwnPath = front !== '' && rest === '' && OWN_PATH.test(writtenValue(others).slice(1))
   const path = rest === '' ? (isOwnPath ? others : address.path) : [rest, ...others]
   if (writtenValue([...path, ...address.query]).includes('#'))
-    throw new Unsupported(site.place, 'redirects to a fragment that depends on the request')
-  const rewrite = rewriteOf({ ...address, path }, site.known, site.place)
-  if (rewrite === undefined && front === '' && originOf(origin, site) === 'https')
+    throw new UnsupportedError(site.place, 'redirects to a fragment that depends on the request')
+  const rewrite = buildRewrite({ ...address, path }, site.known, site.place)
+  if (rewrite === undefined && front === '' && resolveOrigin(origin, site) === 'https')
     return { type: 'https' }
   return { type: 'to', redirect: `${fixedOrigin(origin, site)}${front}{{request.uri}}`, rewrite }
 }
@@ -142,19 +142,19 @@ export function beginning([first]: Value): string {
 function namedHost({ known: { host, isUnknownHost, serverName }, place }: Site): string {
   if (host !== null) return host
   if (isUnknownHost && /^[a-z\d][a-z\d.-]*$/i.test(serverName)) return serverName
-  throw new Unsupported(
+  throw new UnsupportedError(
     place,
     'builds a redirect from any host that the client calls. List the hosts in server_name',
   )
 }
 
 function fixedOrigin(origin: string, site: Site): string {
-  const found = originOf(origin, site)
+  const found = resolveOrigin(origin, site)
   return found === 'https' ? `https://${namedHost(site)}` : found
 }
 
 /** `https`: the host that the client called, over TLS. */
-function originOf(origin: string, site: Site): string {
+function resolveOrigin(origin: string, site: Site): string {
   const { known, place } = site
   const called = '{{request.origin}}'
   if (origin === '') return called
@@ -174,7 +174,7 @@ function originOf(origin: string, site: Site): string {
   const variables = known.isUnknownHost ? /\$(?:http_)?host\b|^\$\d$/g : /\$(?:http_)?host\b/g
   const named = authority.replaceAll(variables, () => namedHost(site))
   if (named.includes('$'))
-    throw new Unsupported(place, `leads to a host that depends on the request: ${authority}`)
+    throw new UnsupportedError(place, `leads to a host that depends on the request: ${authority}`)
   return `${isTls ? 'https' : 'http'}://${named}`
 }
 

@@ -4,7 +4,7 @@ import type { Names } from '../parts/names.ts'
 import { PLACE, type WithLocation } from '../source.ts'
 import type { Piece } from './piece.ts'
 import { covers, type HostKey } from './read/listeners.ts'
-import type { Placed } from './paths/placement.ts'
+import type { Placement } from './paths/placement.ts'
 import type { Site } from './sites.ts'
 import type { NamedUpstream } from './upstreams.ts'
 import { same } from '../parts/values.ts'
@@ -28,7 +28,7 @@ export type DraftRoute = Omit<RouteSpec, 'upstream' | 'plugins'> &
 type Group = { readonly keys: readonly HostKey[]; readonly site: Site }
 
 /** Converts sites to APIs, one for each set of hosts with identical behavior. `file` provides the name of an API without a host. */
-export function apisOf(sites: readonly Site[], file: string, names: Names): readonly DraftApi[] {
+export function buildApis(sites: readonly Site[], file: string, names: Names): readonly DraftApi[] {
   const groups: Group[] = []
   for (const site of sites) {
     const at = groups.findIndex(({ site: other }) => isAlike(site, other))
@@ -41,25 +41,25 @@ export function apisOf(sites: readonly Site[], file: string, names: Names): read
   const parts = new Parts(names)
   const apis = groups.flatMap((group) => {
     const { keys, site } = group
-    const name = names.take(nameOf(group, file), 'site')
+    const name = names.allocate(deriveName(group, file), 'site')
     const others = groups.filter((other) => other !== group).flatMap((other) => other.keys)
     const context = { names, parts, others, isInner: false }
     const isWide = site.body.length > 1
     if (group === fallback && patterned.some((other) => other !== group) && isWide) {
       // Its longer paths would win over shorter ones of hosts that are matched only by a header condition.
-      const inner = names.take(`${name}-paths`, 'paths')
+      const inner = names.allocate(`${name}-paths`, 'paths')
       const { isHttpsOnly } = site
       const paths = { keys, site: { ...site, isHttpsOnly: false } }
       return [
         ...apisFor(paths, inner, { ...context, isInner: true }),
-        { name, hosts: null, isInternal: false, isHttpsOnly, routes: [callOf(inner)] },
+        { name, hosts: null, isInternal: false, isHttpsOnly, routes: [buildCall(inner)] },
       ]
     }
     // A single API matches every host anyway.
     const isOnly = group === fallback && groups.length === 1
     const patterns = keys.length > 1 && !isOnly ? keys.filter(isPattern) : []
     const ofPatterns = patterns.flatMap((key) =>
-      apisFor({ keys: [key], site }, names.take(`${name}-${key.text}`, 'site'), context),
+      apisFor({ keys: [key], site }, names.allocate(`${name}-${key.text}`, 'site'), context),
     )
     const rest = keys.length > 1 ? keys.filter((key) => !isPattern(key)) : keys
     return [...apisFor({ keys: rest, site }, name, context), ...ofPatterns]
@@ -80,7 +80,7 @@ function isPattern({ type }: HostKey): boolean {
   return type === 'prefix'
 }
 
-function nameOf({ keys, site }: Group, file: string): string {
+function deriveName({ keys, site }: Group, file: string): string {
   const [first] = keys.filter(({ type }) => type !== 'any')
   return (
     first?.text.replace(/^\*?\./, '') ?? (site.server.names[0]?.text.replace(/^\*?\./, '') || file)
@@ -98,14 +98,14 @@ class Parts {
   }
 
   /** Returns the name of the API with these routes. */
-  take(routes: readonly Placed<Piece>[], owner: string): string {
+  register(routes: readonly Placement<Piece>[], owner: string): string {
     const key = JSON.stringify(routes)
     const known = this.#known.get(key)
     if (known !== undefined) return known
-    const name = this.#names.take(`${owner}-paths`, 'paths')
+    const name = this.#names.allocate(`${owner}-paths`, 'paths')
     this.#known.set(key, name)
     const own = withoutIdle(routes, true).map((route) =>
-      routeOf(route, null, { name: owner, parts: this }),
+      buildRoute(route, null, { name: owner, parts: this }),
     )
     this.drafts.push({ name, hosts: null, isInternal: true, isHttpsOnly: false, routes: own })
     return name
@@ -134,8 +134,8 @@ function apisFor(
   const isAlone = !others.some(
     (other) => other.type === 'any' || keys.some((key) => covers(other, key)),
   )
-  const routesOf = (placed: readonly Placed<Piece>[]): readonly DraftRoute[] =>
-    withoutIdle(placed, isAlone).map((route) => routeOf(route, header, { name, parts }))
+  const routesOf = (placed: readonly Placement<Piece>[]): readonly DraftRoute[] =>
+    withoutIdle(placed, isAlone).map((route) => buildRoute(route, header, { name, parts }))
   const named = needed.map(({ text }) => text)
   const hosts = isInner || isAny || header !== null ? null : named
   const main = { name, hosts, isInternal: isInner, isHttpsOnly, routes: routesOf(body) }
@@ -144,7 +144,7 @@ function apisFor(
       ? [
           {
             ...main,
-            name: names.take(`${name}-named`, 'named'),
+            name: names.allocate(`${name}-named`, 'named'),
             hosts: named,
             routes: routesOf(body),
           },
@@ -152,10 +152,14 @@ function apisFor(
       : []
   const free = plain.filter(({ value }) => value.special !== 'missing')
   if (free.length === 0) return [main, ...rest]
-  const routes = free.map((route) => routeOf(route, header, { name, parts }))
+  const routes = free.map((route) => buildRoute(route, header, { name, parts }))
   const left = main.routes.filter((route) => !routes.some((other) => isSameSpot(route, other)))
   const open = { hosts, isInternal: false, isHttpsOnly: false, routes }
-  return [{ ...main, routes: left }, ...rest, { ...open, name: names.take(`${name}-http`, 'http') }]
+  return [
+    { ...main, routes: left },
+    ...rest,
+    { ...open, name: names.allocate(`${name}-http`, 'http') },
+  ]
 }
 
 function isSameSpot(a: DraftRoute, b: DraftRoute): boolean {
@@ -166,15 +170,18 @@ function isSameSpot(a: DraftRoute, b: DraftRoute): boolean {
 }
 
 /** Without a broader API, unmatched requests get 404 anyway. Other 404 routes stop requests from reaching broader routes. */
-function withoutIdle(placed: readonly Placed<Piece>[], isAlone: boolean): readonly Placed<Piece>[] {
+function withoutIdle(
+  placed: readonly Placement<Piece>[],
+  isAlone: boolean,
+): readonly Placement<Piece>[] {
   const busy = placed.filter(
     ({ spot, value }) => value.special !== 'missing' || !same(spot, { path: '/' }),
   )
   return isAlone && busy.length > 0 ? busy : placed
 }
 
-function routeOf(
-  { spot, value }: Placed<Piece>,
+function buildRoute(
+  { spot, value }: Placement<Piece>,
   header: DraftRoute['headers'] | null,
   { name, parts }: { readonly name: string; readonly parts: Parts },
 ): DraftRoute {
@@ -192,11 +199,11 @@ function routeOf(
     }),
     ...(plugins && { plugins }),
     ...(upstream && { upstream }),
-    ...(nested && { upstream: callOf(parts.take(nested, name)).upstream }),
+    ...(nested && { upstream: buildCall(parts.register(nested, name)).upstream }),
     [PLACE]: value[PLACE],
   }
 }
 
-function callOf(api: string): DraftRoute & { readonly upstream: NamedUpstream } {
+function buildCall(api: string): DraftRoute & { readonly upstream: NamedUpstream } {
   return { path: '/', upstream: { name: '', spec: { api } } }
 }

@@ -3,15 +3,15 @@ import type { PluginSet } from '#shared/plugins/schema.ts'
 import { isEditable } from '../parts/editable.ts'
 import { pluginIssue } from '../parts/plugin-issue.ts'
 import { withoutEmpty } from '../parts/values.ts'
-import { Unsupported } from './conditions.ts'
+import { UnsupportedError } from './conditions.ts'
 import { triedFiles } from './files.ts'
-import { templateOf } from './headers.ts'
+import { toTemplate } from './headers.ts'
 import type { Location } from './paths/locations.ts'
 import type { Context } from './protection.ts'
-import { meaningOf } from './read/directives.ts'
+import { classifyDirective } from './read/directives.ts'
 import type { Directive } from './read/parse.ts'
 import { closest, holding, milliseconds, setting, type Scope } from './read/scope.ts'
-import { expand, textOf, type Run } from './values.ts'
+import { expand, constantText, type Evaluation } from './values.ts'
 
 type Options = NonNullable<PluginSet['forward-auth']>
 
@@ -35,7 +35,7 @@ const SENT_ANYWAY: Readonly<Record<string, RegExp>> = {
  */
 export function authRequest(
   scope: Scope,
-  run: Run,
+  run: Evaluation,
   context: Context,
   find: FindLocation,
 ): Pick<PluginSet, 'forward-auth'> {
@@ -45,36 +45,36 @@ export function authRequest(
   const hasLogin = (setting(scope, 'auth_basic') ?? 'off') !== 'off'
   if (satisfy?.args[0] === 'any' && (hasLogin || closest(scope, 'allow', 'deny').length > 0))
     context.remarks.changed(satisfy.place, 'callers must pass auth_request and all other checks')
-  const service = serviceOf(directive, run, context, find)
+  const service = readService(directive, run, context, find)
   const copyHeaders = copiedHeaders(scope, run, find)
-  const loginUrl = loginUrlOf(scope, run, find)
+  const loginUrl = convertLoginUrl(scope, run, find)
   const options = { ...service, ...withoutEmpty({ copyHeaders, loginUrl }) }
   const issue = pluginIssue('forward-auth', options)
-  if (issue !== null) throw new Unsupported(directive.place, issue)
+  if (issue !== null) throw new UnsupportedError(directive.place, issue)
   return { 'forward-auth': options }
 }
 
 /** Reads the location that `auth_request` calls. */
-function serviceOf(
+function readService(
   { args: [uri = ''], place }: Directive,
-  outer: Run,
+  outer: Evaluation,
   context: Context,
   find: FindLocation,
 ): Options {
   const location = /^\/[\w./~-]*$/.test(uri) ? find(uri) : undefined
   const pass = location?.scope.directives.find(({ name }) => name === 'proxy_pass')
   if (location === undefined || pass === undefined)
-    throw new Unsupported(place, `auth_request needs a location with proxy_pass for ${uri}`)
+    throw new UnsupportedError(place, `auth_request needs a location with proxy_pass for ${uri}`)
   const { scope } = location
   const run = { ...outer, variables: new Map(outer.variables) }
   const other = [...holding(scope)].find(
     (each) =>
-      (each.args[0] !== 'off' && meaningOf(each.name) === 'unknown') ||
+      (each.args[0] !== 'off' && classifyDirective(each.name) === 'unknown') ||
       (each.name === 'proxy_method' && each.args[0] !== 'GET') ||
       (/^(?:if|return|rewrite|try_files)$/.test(each.name) && scope.directives.includes(each)),
   )
   if (other !== undefined)
-    throw new Unsupported(other.place, `${other.name} is not supported for auth_request`)
+    throw new UnsupportedError(other.place, `${other.name} is not supported for auth_request`)
   for (const {
     args: [variable = '', text = ''],
     name,
@@ -82,7 +82,7 @@ function serviceOf(
   } of scope.directives) {
     if (name === 'set') run.variables.set(variable.slice(1), expand(text, run, at))
   }
-  const url = urlOf(pass, { uri, location }, run, context)
+  const url = buildUrl(pass, { uri, location }, run, context)
   const timeoutMs = milliseconds(setting(scope, 'proxy_read_timeout') ?? '') ?? TIMEOUT_MS_MAX
   return {
     url,
@@ -92,20 +92,23 @@ function serviceOf(
   }
 }
 
-function urlOf(
+function buildUrl(
   { args: [given = ''], place }: Directive,
   { uri, location }: { readonly uri: string; readonly location: Location },
-  run: Run,
+  run: Evaluation,
   { blocks, remarks }: Context,
 ): string {
-  const text = textOf(expand(given, run, place), run.known) ?? ''
+  const text = constantText(expand(given, run, place), run.known) ?? ''
   const [, scheme, host = '', path = ''] = /^(https?):\/\/(?!unix:)([^/?]+)(.*)$/.exec(text) ?? []
-  if (scheme === undefined) throw new Unsupported(place, 'needs a fixed URL for auth_request')
+  if (scheme === undefined) throw new UnsupportedError(place, 'needs a fixed URL for auth_request')
   const [first, ...others] = (blocks.get(host)?.block ?? []).filter(
     ({ args, name }) => name === 'server' && !args.includes('down') && !args.includes('backup'),
   )
   if (first?.args[0]?.startsWith('unix:') === true)
-    throw new Unsupported(place, 'asks a Unix socket, but forward-auth needs a host and a port')
+    throw new UnsupportedError(
+      place,
+      'asks a Unix socket, but forward-auth needs a host and a port',
+    )
   if (others.length > 0)
     remarks.changed(place, `forward-auth has one URL, so only ${first?.args[0]} is asked`)
   if (scheme === 'https')
@@ -114,7 +117,7 @@ function urlOf(
   return `${scheme}://${first?.args[0] ?? host}${path === '' ? uri : path + rest}`
 }
 
-function serviceHeaders(scope: Scope, run: Run): Record<string, string> {
+function serviceHeaders(scope: Scope, run: Evaluation): Record<string, string> {
   const headers: Record<string, string> = {}
   for (const {
     args: [name = '', text = ''],
@@ -124,16 +127,19 @@ function serviceHeaders(scope: Scope, run: Run): Record<string, string> {
     if (SENT_ANYWAY[lower]?.test(text) === true || (lower !== 'host' && !isEditable(name))) continue
     const value = expand(text, run, place)
     // In a subrequest, `$uri` is the path of the subrequest.
-    const template = /\$\{?(?:document_)?uri\b/.test(text) ? null : templateOf(value, run.known)
+    const template = /\$\{?(?:document_)?uri\b/.test(text) ? null : toTemplate(value, run.known)
     if (template === null)
-      throw new Unsupported(place, `sends ${text} to the service, which Raftway cannot compute`)
+      throw new UnsupportedError(
+        place,
+        `sends ${text} to the service, which Raftway cannot compute`,
+      )
     headers[name] = template
   }
   return headers
 }
 
 /** Returns the service's headers that targets get. Later plugins read them like headers of the request. */
-function copiedHeaders(scope: Scope, run: Run, find: FindLocation): string[] {
+function copiedHeaders(scope: Scope, run: Evaluation, find: FindLocation): string[] {
   // The variables keep their values in the location that `try_files` jumps to.
   const last = triedFiles(scope)?.args.at(-1) ?? ''
   const next = last.startsWith('@') ? find(last)?.scope : undefined
@@ -161,7 +167,7 @@ function copiedHeaders(scope: Scope, run: Run, find: FindLocation): string[] {
 }
 
 /** Converts `error_page 401` if it redirects, or shows the sign-in page of oauth2-proxy. */
-function loginUrlOf(scope: Scope, run: Run, find: FindLocation): string | null {
+function convertLoginUrl(scope: Scope, run: Evaluation, find: FindLocation): string | null {
   const page = closest(scope, 'error_page').find(({ args }) => args.includes('401'))
   const to = page?.args.at(-1) ?? ''
   if (page === undefined) return null
@@ -172,7 +178,7 @@ function loginUrlOf(scope: Scope, run: Run, find: FindLocation): string | null {
   const direct = /^(?:https?|\$scheme):\/\//.test(to) ? to : undefined
   const url = isRedirect && others.length === 0 ? only.args[1] : direct
   if (url === undefined) return null
-  const template = templateOf(expand(url, run, page.place), run.known)
+  const template = toTemplate(expand(url, run, page.place), run.known)
   // The plugin encodes values, so the address of the request can only be in the query.
   if (template === null || /^[^?]*\{\{request\.(?:uri|path)/.test(template)) return null
   return template.replace(/^\{\{request\.scheme\}\}/, run.known.isTls ? 'https' : 'http')

@@ -2,8 +2,8 @@ import type { PluginSet } from '#shared/plugins/schema.ts'
 import type { CertificateSpec } from '#shared/definitions/certificate.ts'
 import { Names } from '../parts/names.ts'
 import { PLACE, type ImportedDefinition } from '../source.ts'
-import { Unsupported } from './conditions.ts'
-import { ANY, defaultOf, type HostKey, type ServerBlock } from './read/listeners.ts'
+import { UnsupportedError } from './conditions.ts'
+import { ANY, findDefaultServer, type HostKey, type ServerBlock } from './read/listeners.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { closest, type Scope } from './read/scope.ts'
 
@@ -14,7 +14,7 @@ type Certificates = {
 }
 
 /** Reads the certificates of servers with TLS, and which client certificates they request. */
-export function certificatesOf(
+export function readCertificates(
   servers: readonly ServerBlock[],
   read: (name: string) => string | undefined,
   remarks: Remarks,
@@ -22,14 +22,14 @@ export function certificatesOf(
   const names = new Names()
   const found = new Map<string, ImportedDefinition | null>()
   const unverified = new Set<string>()
-  const hasClients = servers.some((server) => clientsOf(server, read) !== null)
+  const hasClients = servers.some((server) => readClientCertificates(server, read) !== null)
   for (const server of servers) {
     const tls = server.ports.find(({ isTls }) => isTls)
     const [file] = closest(server.scope, 'ssl_certificate')
     if (tls === undefined || file === undefined) continue
-    const clients = clientsOf(server, read)
+    const clients = readClientCertificates(server, read)
     // Client certificates belong to the names of the server, whichever names its certificate has.
-    const listed = hasClients ? server.names.flatMap(hostsOf) : []
+    const listed = hasClients ? server.names.flatMap(listHosts) : []
     const own = {
       ...(listed.length > 0 && { hosts: listed }),
       ...(clients && { clients }),
@@ -38,12 +38,12 @@ export function certificatesOf(
     const key = JSON.stringify([file.args[0], own])
     if (!found.has(key)) {
       const spec = readCertificate(server, read)
-      const isDefault = defaultOf(tls.port, servers) === server && servers.length > 1
+      const isDefault = findDefaultServer(tls.port, servers) === server && servers.length > 1
       const name =
         server.names.find(({ type }) => type !== ANY.type)?.text.replace(/^\*?\./, '') ?? ''
       const definition = spec && {
         kind: 'Certificate',
-        name: names.take(name, 'default'),
+        name: names.allocate(name, 'default'),
         spec: { ...spec, ...own, ...(isDefault && { default: true }) },
         [PLACE]: file.place,
       }
@@ -56,8 +56,8 @@ export function certificatesOf(
       )
     }
     const [verify] = closest(server.scope, 'ssl_verify_client')
-    const isAsked = verify !== undefined && verify.args[0] !== 'off'
-    if (!isAsked || (clients !== null && found.get(key) !== null)) continue
+    const isRequested = verify !== undefined && verify.args[0] !== 'off'
+    if (!isRequested || (clients !== null && found.get(key) !== null)) continue
     unverified.add(verify.place)
     remarks.lost(
       verify.place,
@@ -67,7 +67,7 @@ export function certificatesOf(
   return { definitions: [...found.values()].filter((each) => each !== null), unverified }
 }
 
-function hostsOf({ text, type }: HostKey): readonly string[] {
+function listHosts({ text, type }: HostKey): readonly string[] {
   if (type === 'suffix') return [text.slice(1), `*${text}`]
   return type === 'exact' || type === 'below' ? [text] : []
 }
@@ -85,9 +85,9 @@ export function certificateCheck(
   read: (name: string) => string | undefined,
   place: string,
 ): PluginSet {
-  const authorities = clientsOf({ scope }, read)?.authorities
+  const authorities = readClientCertificates({ scope }, read)?.authorities
   if (authorities === undefined)
-    throw new Unsupported(
+    throw new UnsupportedError(
       place,
       'requires a client certificate, but ssl_client_certificate cannot be read',
     )
@@ -114,7 +114,7 @@ function readCertificate(
 }
 
 /** Null: none are requested, or the CA file cannot be read. */
-function clientsOf(
+function readClientCertificates(
   { scope }: Pick<ServerBlock, 'scope'>,
   read: (name: string) => string | undefined,
 ): CertificateSpec['clients'] | null {

@@ -25,8 +25,8 @@ export type Case<T> = { readonly conditions: Conditions; readonly value: T }
 export type Choose = (question: string, options: readonly Conditions[]) => number
 
 /** Something that Raftway cannot express. `place` is the location of the directive. */
-export class Unsupported extends Error {
-  override readonly name = 'Untold'
+export class UnsupportedError extends Error {
+  override readonly name = 'UnsupportedError'
   readonly place: string
 
   constructor(place: string, message: string) {
@@ -41,32 +41,39 @@ const CASES_MAX = 200
  * Runs a decision for every kind of request: each time that `decide` chooses, all answers are tried. Returns the results in the
  * order in which they must be compared with a request.
  */
-export function casesOf<T>(place: string, decide: (choose: Choose) => T): readonly Case<T>[] {
+export function enumerateCases<T>(
+  place: string,
+  decide: (choose: Choose) => T,
+): readonly Case<T>[] {
   const cases: Case<T>[] = []
   /** The answers to give, in order. Further questions get the first one. */
-  let answers: readonly number[] = []
+  let responses: readonly number[] = []
   for (let run = 0; run < CASES_MAX; run++) {
-    const asked: { readonly question: string; readonly count: number; readonly answer: number }[] =
-      []
+    const requested: {
+      readonly question: string
+      readonly count: number
+      readonly answer: number
+    }[] = []
     let conditions: Conditions | null = {}
     const choose: Choose = (question, options) => {
-      const known = asked.find((each) => each.question === question)
+      const known = requested.find((each) => each.question === question)
       if (known !== undefined) return known.answer
-      const answer = answers[asked.length] ?? 0
-      asked.push({ question, count: options.length, answer })
-      conditions = conditions === null ? null : both(conditions, options[answer] ?? {}, place)
-      return answer
+      const response = responses[requested.length] ?? 0
+      requested.push({ question, count: options.length, answer: response })
+      conditions = conditions === null ? null : both(conditions, options[response] ?? {}, place)
+      return response
     }
     const value = decide(choose)
     // Changed by `choose`, which the compiler does not see.
     const met = conditions as Conditions | null
     if (met !== null) cases.push({ conditions: met, value })
-    while (asked.length > 0 && (asked.at(-1)?.answer ?? 0) + 1 === asked.at(-1)?.count) asked.pop()
-    const last = asked.at(-1)
+    while (requested.length > 0 && (requested.at(-1)?.answer ?? 0) + 1 === requested.at(-1)?.count)
+      requested.pop()
+    const last = requested.at(-1)
     if (last === undefined) return withoutIdle(cases)
-    answers = [...asked.slice(0, -1).map(({ answer }) => answer), last.answer + 1]
+    responses = [...requested.slice(0, -1).map(({ answer: response }) => response), last.answer + 1]
   }
-  throw new Unsupported(place, `has more than ${CASES_MAX} combinations of conditions`)
+  throw new UnsupportedError(place, `has more than ${CASES_MAX} combinations of conditions`)
 }
 
 /** Drops cases that have the same result as the last one. */
@@ -87,7 +94,7 @@ export function both(a: Conditions, b: Conditions, place: string): Conditions | 
   const query = merged(a.query, b.query, place)
   if (headers === null || query === null) return null
   if (a.path !== undefined && b.path !== undefined && a.path.source !== b.path.source) {
-    throw new Unsupported(place, 'compares the path with several expressions')
+    throw new UnsupportedError(place, 'compares the path with several expressions')
   }
   const path = a.path ?? b.path
   return withoutEmpty({ methods, headers, query, path })
@@ -104,7 +111,7 @@ function merged(
     const known = all[name]
     const narrow = known === undefined ? pattern : narrower(known, pattern)
     if (narrow === null) return null
-    if (narrow === undefined) throw new Unsupported(place, `compares ${name} in several ways`)
+    if (narrow === undefined) throw new UnsupportedError(place, `compares ${name} in several ways`)
     all[name] = narrow
   }
   return all
@@ -135,7 +142,7 @@ function valueFits(pattern: Pattern, other: Pattern): boolean | undefined {
 }
 
 /** How many conditions count when Raftway compares two routes. */
-export function weightOf({ methods, headers, query }: Conditions): number {
+export function countConditions({ methods, headers, query }: Conditions): number {
   return (
     (methods === undefined ? 0 : 1) +
     Object.keys(headers ?? {}).length +

@@ -3,7 +3,7 @@ import type { RouteSpec } from '#shared/definitions/api.ts'
 import { unreachable } from '#shared/assert.ts'
 import { refusal } from '../parts/refusal.ts'
 import { PLACE } from '../source.ts'
-import { meaningOf } from './read/directives.ts'
+import { classifyDirective } from './read/directives.ts'
 import type { Piece, Server } from './piece.ts'
 import type { Directive } from './read/parse.ts'
 import { closest, holding, ofLocation, setting, type Scope } from './read/scope.ts'
@@ -13,18 +13,18 @@ import {
   beginning,
   redirectTo,
   redirectToAddress,
-  rewriteOf,
+  buildRewrite,
   writtenValue,
   type Address,
 } from './address.ts'
 import { authRequest } from './auth-request.ts'
-import { Unsupported } from './conditions.ts'
+import { UnsupportedError } from './conditions.ts'
 import { filesPiece, triedFiles } from './files.ts'
-import { responseHeaders, savings, templateOf, type ForTarget } from './headers.ts'
-import { protectionOf, requestBuffer, sizeLimit, type Context } from './protection.ts'
+import { responseHeaders, savings, toTemplate, type ForTarget } from './headers.ts'
+import { convertProtection, requestBuffer, sizeLimit, type Context } from './protection.ts'
 import type { Decision, Region } from './script.ts'
 import { refuseUnset, upstreamFor, type NamedUpstream } from './upstreams.ts'
-import { expand, textOf, type Run, type Value } from './values.ts'
+import { expand, constantText, type Evaluation, type Value } from './values.ts'
 import { withoutEmpty } from '../parts/values.ts'
 
 /** The replacement for a path that could not be converted. */
@@ -33,7 +33,12 @@ export function closed(what: string): Piece {
 }
 
 /** Turns what the directives of a location have decided into a route. */
-export function pieceOf(decision: Decision, region: Region, run: Run, server: Server): Piece {
+export function buildPiece(
+  decision: Decision,
+  region: Region,
+  run: Evaluation,
+  server: Server,
+): Piece {
   switch (decision.type) {
     case 'search':
       return server.search.again(decision.address, decision.place)
@@ -50,7 +55,7 @@ export function pieceOf(decision: Decision, region: Region, run: Run, server: Se
 
 function redirectPiece(
   { address, origin, place, scope, status }: Extract<Decision, { type: 'redirect' }>,
-  run: Run,
+  run: Evaluation,
   server: Server,
 ): Piece {
   const to = redirectToAddress(writtenValue(origin), address, { known: run.known, place })
@@ -64,7 +69,7 @@ type Reply = NonNullable<PluginSet['reply']>
 function reply(
   options: Reply,
   scope: Scope,
-  run: Run,
+  run: Evaluation,
   { remarks }: Context,
   rewrite?: RouteSpec['rewrite'],
 ): Piece {
@@ -89,7 +94,7 @@ const REDIRECTS = [301, 302, 303, 307, 308]
 
 function returnedPiece(
   { captured, place, scope, status, text }: Extract<Decision, { type: 'return' }>,
-  run: Run,
+  run: Evaluation,
   server: Server,
 ): Piece {
   const page = text === null ? errorPage(status, scope) : undefined
@@ -99,12 +104,12 @@ function returnedPiece(
     isRedirect && text !== null ? redirectTo(text, captured, { known: run.known, place }) : null
   if (to?.type === 'https') return { special: 'https' }
   if (to !== null) return reply({ redirect: to.redirect, status }, scope, run, server, to.rewrite)
-  if (isRedirect) throw new Unsupported(place, 'redirects to an empty address')
+  if (isRedirect) throw new UnsupportedError(place, 'redirects to an empty address')
   // nginx closes the connection without a response.
   if (status === 444) return reply({ status: 404 }, scope, run, server)
   if (status < 200 || status > 599)
-    throw new Unsupported(place, `has the status ${status}, which no reply may have`)
-  return reply({ status, ...bodyOf(text, status, scope, run, place) }, scope, run, server)
+    throw new UnsupportedError(place, `has the status ${status}, which no reply may have`)
+  return reply({ status, ...buildBody(text, status, scope, run, place) }, scope, run, server)
 }
 
 /** Returns the `@location` that `error_page` names for a status. */
@@ -114,11 +119,11 @@ function errorPage(status: number, scope: Scope): string | undefined {
   return to?.startsWith('@') === true ? to : undefined
 }
 
-function bodyOf(
+function buildBody(
   text: Value | null,
   status: number,
   scope: Scope,
-  run: Run,
+  run: Evaluation,
   place: string,
 ): Pick<Reply, 'body' | 'headers'> {
   if (text === null || text.length === 0 || status === 204) return {}
@@ -126,9 +131,9 @@ function bodyOf(
     ({ args }) => args[0]?.toLowerCase() === 'content-type',
   )
   const type = given?.args[1] ?? setting(scope, 'default_type') ?? 'text/plain'
-  const body = templateOf(text, run.known)
+  const body = toTemplate(text, run.known)
   if (body === null)
-    throw new Unsupported(place, 'has a variable in its text that Raftway does not support')
+    throw new UnsupportedError(place, 'has a variable in its text that Raftway does not support')
   const isJsonType = /[/+]json\b/.test(type)
   const isBroken = isJsonType && !isJson(body)
   const start = body.trimStart()
@@ -150,16 +155,16 @@ const HANDLERS =
 function servedPiece(
   decision: Extract<Decision, { type: 'serve' }>,
   region: Region,
-  run: Run,
+  run: Evaluation,
   server: Server,
 ): Piece {
   const { scope } = decision
   const unknown = unknownIn(scope, server)
   if (unknown !== null) return closed(unknown)
-  const checks = protectionOf(scope, server)
-  const asked = authRequest(scope, run, server, server.search.find)
-  const protection = checks === 'nobody' ? checks : { ...checks, ...asked }
-  sayErrorPages(scope, protection, server)
+  const checks = convertProtection(scope, server)
+  const requested = authRequest(scope, run, server, server.search.find)
+  const protection = checks === 'nobody' ? checks : { ...checks, ...requested }
+  reportErrorPages(scope, protection, server)
   if (protection === 'nobody') return reply({ status: 403 }, scope, run, server)
   const handler = ofLocation(scope, (name) => HANDLERS.test(name))
   const isProxied = /^(?:proxy|grpc)_pass$/.test(handler?.name ?? '')
@@ -170,7 +175,7 @@ function servedPiece(
     return { ...closed(handler.name), isUnserved: true }
   }
   const { rewrite: address, upstream, request } = proxied(handler, decision, region, run, server)
-  const method = methodOf(scope, server)
+  const method = readMethod(scope, server)
   const rewrite = method === null ? address : { ...address, method }
   const headers = { ...withoutEmpty({ request }), ...responseHeaders(scope, run, server.remarks) }
   return {
@@ -187,7 +192,11 @@ function servedPiece(
 }
 
 /** `error_page 403 = @app` sends refused requests elsewhere. */
-function sayErrorPages(scope: Scope, protection: PluginSet | 'nobody', { remarks }: Server): void {
+function reportErrorPages(
+  scope: Scope,
+  protection: PluginSet | 'nobody',
+  { remarks }: Server,
+): void {
   const canRefuse = protection === 'nobody' || Object.keys(protection).length > 0
   const hasLogin = protection !== 'nobody' && protection['forward-auth']?.loginUrl !== undefined
   for (const { args, place } of canRefuse ? closest(scope, 'error_page') : []) {
@@ -198,12 +207,12 @@ function sayErrorPages(scope: Scope, protection: PluginSet | 'nobody', { remarks
 }
 
 /** Returns the method that `proxy_method` names. Throws Unsupported for the other changes of requests, which have no equivalent. */
-function methodOf(scope: Scope, { search }: Server): string | null {
+function readMethod(scope: Scope, { search }: Server): string | null {
   for (const part of ['headers', 'body']) {
     const [passed] = closest(scope, `proxy_pass_request_${part}`)
     // A service of `auth_request` ignores bodies.
     if (passed?.args[0] === 'off' && !(part === 'body' && search.isAuthService(scope)))
-      throw new Unsupported(
+      throw new UnsupportedError(
         passed.place,
         `hides the ${part} of requests from targets, which no route can do`,
       )
@@ -212,7 +221,7 @@ function methodOf(scope: Scope, { search }: Server): string | null {
   const method = given?.args[0] ?? '$request_method'
   if (given === undefined || method === '$request_method') return null
   if (/^(?!(?:CONNECT|HEAD|TRACE)$)[A-Z]+$/.test(method)) return method
-  throw new Unsupported(given.place, `sends the method ${method}, which no route can do`)
+  throw new UnsupportedError(given.place, `sends the method ${method}, which no route can do`)
 }
 
 /** Returns the first unsupported directive that may have restricted access. */
@@ -224,7 +233,7 @@ function unknownIn(scope: Scope, { remarks, unverified }: Server): string | null
       first ??= name === 'missing_file' ? 'a missing file' : 'client certificates'
       continue
     }
-    const meaning = args[0] === 'off' ? 'known' : meaningOf(name)
+    const meaning = args[0] === 'off' ? 'known' : classifyDirective(name)
     if (meaning === 'known') continue
     remarks.lost(
       place,
@@ -242,12 +251,12 @@ function proxied(
   { args: [url = ''], place }: Directive,
   decision: Extract<Decision, { type: 'serve' }>,
   region: Region,
-  run: Run,
+  run: Evaluation,
   server: Server,
 ): Pick<Piece, 'rewrite'> & Pick<ForTarget, 'request'> & { readonly upstream: NamedUpstream } {
-  const { scheme, host, path } = targetOf(expand(url, run, place), decision.captured, run, place)
+  const { scheme, host, path } = parseTarget(expand(url, run, place), decision.captured, run, place)
   if (server.isRewritten && url.includes('$request_uri'))
-    throw new Unsupported(place, 'needs the address from before a rewrite')
+    throw new UnsupportedError(place, 'needs the address from before a rewrite')
   const isVariable = url.includes('$')
   const rewrite = pathFor({ path, isVariable, place }, decision, region, run)
   const prefix =
@@ -260,13 +269,13 @@ function proxied(
 }
 
 /** Parses the value of `proxy_pass`. `path` is empty if it has none. */
-function targetOf(
+function parseTarget(
   value: Value,
   captured: Address['from'],
-  run: Run,
+  run: Evaluation,
   place: string,
 ): { readonly scheme: string; readonly host: string; readonly path: Value } {
-  const whole = textOf(value, run.known)
+  const whole = constantText(value, run.known)
   const start = whole ?? beginning(value)
   const [, scheme = 'http', host = '', path = ''] =
     /^(?:(https?|grpcs?):\/\/)?(unix:[^:]*|[^/?]+):?([^]*)$/.exec(start) ?? []
@@ -278,7 +287,7 @@ function targetOf(
   const isPath = isGroup ? hasSlash : /^(?:request_uri|uri|document_uri)$/.test(variable)
   refuseUnset(writtenValue(value), place)
   if (host === '' || (whole === null && path === '' && !isPath)) {
-    throw new Unsupported(place, 'has a target that depends on the request')
+    throw new UnsupportedError(place, 'has a target that depends on the request')
   }
   const fixed = path === '' ? [] : [path]
   return { scheme, host, path: whole === null ? [...fixed, ...value.slice(1)] : fixed }
@@ -292,16 +301,16 @@ function pathFor(
   { path, isVariable, place }: PassedPath,
   { address, captured, isFound }: Extract<Decision, { type: 'serve' }>,
   region: Region,
-  run: Run,
+  run: Evaluation,
 ): RouteSpec['rewrite'] {
   const written = writtenValue(path)
   // With variables, a path in `proxy_pass` replaces a rewritten one too, unless it is `$uri`.
   const isOwn = isVariable && written !== '' && !/^\$uri\b/.test(written)
   if (address !== null && !isOwn && (!isFound || path.length === 0 || isVariable)) {
-    return rewriteOf(address, run.known, place)
+    return buildRewrite(address, run.known, place)
   }
   if (address !== null && isOwn && /\$uri\b/.test(written))
-    throw new Unsupported(place, 'changes a path that was rewritten before')
+    throw new UnsupportedError(place, 'changes a path that was rewritten before')
   if (path.length === 0) return undefined
   // The address stays as it is.
   if (/^\$(?:request_uri|uri(?:\$is_args\$args)?)$/.test(written)) return undefined
@@ -309,7 +318,7 @@ function pathFor(
     const [first, ...rest] = address.path
     const length = region.type === 'matching' ? 0 : (region.location ?? '').length || 1
     const left = typeof first === 'string' ? first.slice(length) : ''
-    return rewriteOf({ ...address, path: [...path, left, ...rest] }, run.known, place)
+    return buildRewrite({ ...address, path: [...path, left, ...rest] }, run.known, place)
   }
   const isPrefix = region.type !== 'matching' && !isVariable
   if (isPrefix && !written.includes('?')) {
@@ -318,5 +327,5 @@ function pathFor(
     const isRoot = region.type === 'below' && region.text === ''
     return isRoot && !written.endsWith('/') ? { regex: '^/', to: written } : { prefix: written }
   }
-  return rewriteOf(addressIn(written, captured, !isVariable), run.known, place)
+  return buildRewrite(addressIn(written, captured, !isVariable), run.known, place)
 }

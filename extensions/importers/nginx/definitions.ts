@@ -10,7 +10,7 @@ import type { NamedUpstream } from './upstreams.ts'
 import { same, mostCommon } from '../parts/values.ts'
 
 /** Writes APIs as a person would: settings common to all routes go in the API, and shared targets become Upstreams. */
-export function definitionsOf(
+export function buildDefinitions(
   drafts: readonly DraftApi[],
   errors: ApiSpec['errors'] | null,
 ): readonly ImportedDefinition[] {
@@ -41,7 +41,7 @@ function sharedUpstreams(drafts: readonly DraftApi[]): readonly NamedUpstream[] 
       const users = all.filter((list) => list.some((other) => same(other.spec, spec)))
       return spec.api === undefined && (users.length > 1 || users.some((list) => list.length > 1))
     })
-    .map((upstream) => ({ ...upstream, name: names.take(upstream.name, 'target') }))
+    .map((upstream) => ({ ...upstream, name: names.allocate(upstream.name, 'target') }))
 }
 
 /** If only some routes replace a prefix, their redirect handling works for all routes. */

@@ -24,7 +24,7 @@ export function withErrors(spec: ApiSpec, errors: ApiSpec['errors']): ApiSpec {
 }
 
 /** Errors in nginx's format: its statuses, reasons and pages. */
-export function errorsOf(http: Scope, servers: readonly ServerBlock[]): ApiSpec['errors'] {
+export function convertErrors(http: Scope, servers: readonly ServerBlock[]): ApiSpec['errors'] {
   const scope =
     servers.find(({ scope: each }) => setting(each, 'limit_req_status') !== undefined)?.scope ??
     http

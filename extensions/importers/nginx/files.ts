@@ -3,21 +3,21 @@ import { posix } from 'node:path'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { same, withoutEmpty } from '../parts/values.ts'
-import { addressIn, rewriteOf, writtenValue } from './address.ts'
-import { Unsupported } from './conditions.ts'
+import { addressIn, buildRewrite, writtenValue } from './address.ts'
+import { UnsupportedError } from './conditions.ts'
 import type { Piece, Server } from './piece.ts'
 import { responseHeaders, savings } from './headers.ts'
 import { bothProtections, sizeLimit } from './protection.ts'
 import type { Directive } from './read/parse.ts'
 import { closest, ofLocation, setting, type Scope } from './read/scope.ts'
 import type { Decision, Region } from './script.ts'
-import { expand, textOf, type Run } from './values.ts'
+import { expand, constantText, type Evaluation } from './values.ts'
 import type { HeadersOptions } from '#plugins/headers/options.ts'
 
 /** A location without a content handler, or with `try_files` before its handler. */
-type Serving = Extract<Decision, { type: 'serve' }> & {
+type ServeDecision = Extract<Decision, { type: 'serve' }> & {
   readonly region: Region
-  readonly run: Run
+  readonly run: Evaluation
   readonly server: Server
   readonly protection: PluginSet
   readonly hasHandler: boolean
@@ -32,7 +32,7 @@ type FilesPiece = Piece & { readonly plugins: PluginSet & { readonly files: File
 const NO_FILE = /^\/?(?:dev\/null|_*|none|non[_-]?exist[ae]nt|(?:does[_-]?)?not[_-]?exists?)$/i
 
 /** The runs that follow an internal redirect to one file. That file is assumed to exist, which ends the chain. */
-const REDIRECTED = new WeakSet<Run>()
+const REDIRECTED = new WeakSet<Evaluation>()
 
 /** The blocks of `if` and `limit_except` do not inherit `try_files`. */
 export function triedFiles(scope: Scope): Directive | undefined {
@@ -41,7 +41,7 @@ export function triedFiles(scope: Scope): Directive | undefined {
 }
 
 /** Converts `root`, `alias`, `index` and `try_files`. */
-export function filesPiece(serving: Serving): Piece {
+export function filesPiece(serving: ServeDecision): Piece {
   const { address, hasHandler, run, scope, server } = serving
   const tried = triedFiles(scope)
   const page = closest(scope, 'error_page').find(
@@ -57,23 +57,23 @@ export function filesPiece(serving: Serving): Piece {
     base === undefined || hasHandler || names.length === 0 ? null : existing(serving, base, names)
   if (own !== null && (last.startsWith('=') || REDIRECTED.has(run))) return own
   if (last.startsWith('@')) {
-    if (own === null && names.length > 0) sayForwarded(serving, place, last)
+    if (own === null && names.length > 0) reportForwarded(serving, place, last)
     return followedBy(own, server.search.location(last, address, place), serving, place)
   }
   if (hasHandler)
-    throw new Unsupported(
+    throw new UnsupportedError(
       place,
       'lets only requests for existing files reach the target, which no route can do',
     )
   if (own === null && (names.length > 0 || last.startsWith('='))) return { special: 'missing' }
   const next = redirected(serving, last, place)
-  const fallback = own === null ? null : fileOf(next, own, serving, place)
+  const fallback = own === null ? null : findSingleFile(next, own, serving, place)
   if (own === null || fallback === null) return followedBy(own, next, serving, place)
   return { ...own, plugins: { ...own.plugins, files: { ...own.plugins.files, fallback } } }
 }
 
 /** `names`: the files that `try_files` looks for. */
-function existing(serving: Serving, base: Directive, names: readonly string[]): FilesPiece {
+function existing(serving: ServeDecision, base: Directive, names: readonly string[]): FilesPiece {
   const { protection, run, scope, server } = serving
   const { remarks } = server
   const place = triedFiles(scope)?.place ?? base.place
@@ -89,11 +89,11 @@ function existing(serving: Serving, base: Directive, names: readonly string[]): 
     place,
   )
   if (fixed !== undefined && base.name === 'alias')
-    throw new Unsupported(place, `looks for ${fixed} below an alias. Use root`)
+    throw new UnsupportedError(place, `looks for ${fixed} below an alias. Use root`)
   const { dir: top, rewrite } =
-    base.name === 'root' ? rootOf(serving, base) : aliasOf(serving, base)
+    base.name === 'root' ? convertRoot(serving, base) : convertAlias(serving, base)
   const dir = folder === '' ? top : posix.join(top, folder)
-  const root = nameOf(dir)
+  const root = folderName(dir)
   remarks.note(
     `start gateways with --files ${root}=${dir.replace(/(?<=.)\/$/, '')}; files whose names begin with a dot are not served`,
   )
@@ -131,7 +131,7 @@ function readNames(
 ): { readonly extensions: string[]; readonly index: string[]; readonly fixed: string | undefined } {
   const list = names.map((name) => `${name.replace('${uri}', '$uri')} `).join('')
   if (!/^(?:\$uri (?:\$uri(?:\.\w+|\/|\/\w[\w.-]*) )*)?(?:\/\w[\w./-]* )?$/.test(list))
-    throw new Unsupported(
+    throw new UnsupportedError(
       place,
       'looks for files other than $uri, $uri.EXTENSION, $uri/ and one fixed file',
     )
@@ -147,7 +147,12 @@ function readNames(
 }
 
 /** nginx looks for another location for an index. If that one runs index.php, we must not serve its source. */
-function isStaticIndex(name: string, own: FilesPiece, serving: Serving, place: string): boolean {
+function isStaticIndex(
+  name: string,
+  own: FilesPiece,
+  serving: ServeDecision,
+  place: string,
+): boolean {
   const { region, run, scope, server } = serving
   const at = closest(scope, 'index')[0]?.place ?? place
   const folder = region.type === 'matching' ? null : region.text.replace(/\/?$/, '/')
@@ -168,7 +173,8 @@ function isStaticIndex(name: string, own: FilesPiece, serving: Serving, place: s
     return false
   }
   const next = isName ? redirected(serving, folder + name, at) : {}
-  if (next.plugins?.files !== undefined && fileOf(next, own, serving, at) !== null) return true
+  if (next.plugins?.files !== undefined && findSingleFile(next, own, serving, at) !== null)
+    return true
   server.remarks.lost(at, `another location handles the index ${name}, so folders do not get it`)
   return false
 }
@@ -188,7 +194,7 @@ function guardedIndex(folder: string, name: string, { search }: Server): string 
 }
 
 /** Follows an internal redirect. */
-function redirected({ captured, run, server }: Serving, uri: string, place: string): Piece {
+function redirected({ captured, run, server }: ServeDecision, uri: string, place: string): Piece {
   const isOutermost = !REDIRECTED.has(run)
   REDIRECTED.add(run)
   try {
@@ -199,7 +205,12 @@ function redirected({ captured, run, server }: Serving, uri: string, place: stri
 }
 
 /** Returns the one file that `next` serves, if the route `own` can serve it just as well. */
-function fileOf(next: Piece, own: FilesPiece, { server }: Serving, place: string): string | null {
+function findSingleFile(
+  next: Piece,
+  own: FilesPiece,
+  { server }: ServeDecision,
+  place: string,
+): string | null {
   const { files, headers } = next.plugins ?? {}
   const path = next.rewrite?.to
   if (!files || files.root !== own.plugins.files.root || path === undefined) return null
@@ -222,7 +233,12 @@ function addsChecks(next: Piece, own: FilesPiece): boolean {
 }
 
 /** Combines the files that exist with the location that gets all other requests. */
-function followedBy(own: FilesPiece | null, next: Piece, serving: Serving, place: string): Piece {
+function followedBy(
+  own: FilesPiece | null,
+  next: Piece,
+  serving: ServeDecision,
+  place: string,
+): Piece {
   const { protection, scope, server } = serving
   if (next.special === 'missing') return own ?? next
   if (next.special !== undefined) return next
@@ -234,7 +250,7 @@ function followedBy(own: FilesPiece | null, next: Piece, serving: Serving, place
   const isSameRoute =
     next.upstream !== undefined && same(next.rewrite, own.rewrite) && !addsChecks(next, own)
   if (!isSameRoute && own.rewrite !== undefined) {
-    sayForwarded(serving, place, 'the next location')
+    reportForwarded(serving, place, 'the next location')
     return { ...next, plugins }
   }
   // The headers of files, such as `expires 1y`, must not reach the responses of the application, nor the other way round.
@@ -258,7 +274,7 @@ function followedBy(own: FilesPiece | null, next: Piece, serving: Serving, place
 /** Returns the added headers that do not depend on the request, and reports the others. */
 function fixedHeaders(
   { response, success }: HeadersOptions,
-  { server }: Serving,
+  { server }: ServeDecision,
   place: string,
 ): Record<string, string> {
   const fixed: Record<string, string> = {}
@@ -271,7 +287,7 @@ function fixedHeaders(
   return fixed
 }
 
-function sayForwarded({ server }: Serving, place: string, to: string): void {
+function reportForwarded({ server }: ServeDecision, place: string, to: string): void {
   server.remarks.changed(
     place,
     `these files cannot be served, so ${to} also gets the requests for files that exist`,
@@ -279,21 +295,27 @@ function sayForwarded({ server }: Serving, place: string, to: string): void {
 }
 
 /** The folder to serve, and the rewrite that turns a request's path into one below it. */
-type Mapping = { readonly dir: string; readonly rewrite: Piece['rewrite'] }
+type FolderMapping = { readonly dir: string; readonly rewrite: Piece['rewrite'] }
 
-function rootOf({ address, run }: Serving, { args: [text = ''], place }: Directive): Mapping {
-  const dir = textOf(expand(text, run, place), run.known)
-  if (dir === null) throw new Unsupported(place, 'has a folder that depends on the request')
+function convertRoot(
+  { address, run }: ServeDecision,
+  { args: [text = ''], place }: Directive,
+): FolderMapping {
+  const dir = constantText(expand(text, run, place), run.known)
+  if (dir === null) throw new UnsupportedError(place, 'has a folder that depends on the request')
   // Files ignore the query.
   const path = address === null ? null : { ...address, query: [], keepsQuery: true }
-  return { dir, rewrite: path === null ? undefined : rewriteOf(path, run.known, place) }
+  return { dir, rewrite: path === null ? undefined : buildRewrite(path, run.known, place) }
 }
 
 /** An alias replaces the path of its location. In a regular expression's location, it is the whole path of the file. */
-function aliasOf({ address, captured, region, run, scope }: Serving, alias: Directive): Mapping {
+function convertAlias(
+  { address, captured, region, run, scope }: ServeDecision,
+  alias: Directive,
+): FolderMapping {
   const { place } = alias
   const value = expand(alias.args[0] ?? '', run, place)
-  const text = textOf(value, run.known) ?? writtenValue(value)
+  const text = constantText(value, run.known) ?? writtenValue(value)
   const [, parent = '', name = ''] = /^([^$]*\/)(.*)$/.exec(text) ?? []
   const { args = [] } = locationWith(alias, scope) ?? {}
   const start = args.at(-1)?.replace(/^(?:=|\^~)/, '') ?? ''
@@ -301,10 +323,10 @@ function aliasOf({ address, captured, region, run, scope }: Serving, alias: Dire
   if (isExpression && parent !== '' && address === null)
     return {
       dir: parent,
-      rewrite: rewriteOf(addressIn(`/${name}`, captured, true), run.known, place),
+      rewrite: buildRewrite(addressIn(`/${name}`, captured, true), run.known, place),
     }
   if (text.includes('$') || !start.startsWith('/') || parent === '')
-    throw new Unsupported(place, 'has a folder that depends on the request')
+    throw new UnsupportedError(place, 'has a folder that depends on the request')
   const isFile =
     !start.endsWith('/') &&
     name !== '' &&
@@ -316,9 +338,9 @@ function aliasOf({ address, captured, region, run, scope }: Serving, alias: Dire
         ? region.type === 'exact'
           ? region.text
           : null
-        : textOf(address.path, run.known)
+        : constantText(address.path, run.known)
     if (path?.startsWith(start) !== true)
-      throw new Unsupported(place, 'follows a rewrite. Use root')
+      throw new UnsupportedError(place, 'follows a rewrite. Use root')
     return { dir, rewrite: { to: posix.join(to, path.slice(start.length)) } }
   }
   if (region.type === 'below' && region.text === start && start.endsWith('/'))
@@ -338,7 +360,7 @@ function locationWith(alias: Directive, scope: Scope | null): Directive | undefi
 }
 
 /** `/var/www/shop` becomes `var-www-shop`. A hash separates folders that could get the same name. */
-function nameOf(dir: string): string {
+function folderName(dir: string): string {
   const path = dir.replace(/\/+$/, '')
   const name = path.replaceAll(/[^\w.]+/g, '-').replace(/^[-_.]+/, '')
   if (/^(?:\/[a-z\d][\w.]*)+$/i.test(path) && name.length <= 63) return name

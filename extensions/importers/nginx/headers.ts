@@ -2,10 +2,10 @@ import { STATUS_CODES } from 'node:http'
 import type { HeadersOptions } from '#plugins/headers/options.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { isEditable } from '../parts/editable.ts'
-import { Unsupported } from './conditions.ts'
+import { UnsupportedError } from './conditions.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { bytes, closest, milliseconds, setting, type Scope } from './read/scope.ts'
-import { expand, textOf, type Known, type Run, type Value } from './values.ts'
+import { expand, constantText, type RequestFacts, type Evaluation, type Value } from './values.ts'
 import { withoutEmpty } from '../parts/values.ts'
 
 type Edits = NonNullable<HeadersOptions['request']>
@@ -27,7 +27,7 @@ const VARIABLES: Readonly<Record<string, string>> = {
 }
 
 /** Writes a value as a template of Raftway. Null: it has a variable without an equivalent. */
-export function templateOf(value: Value, known: Known): string | null {
+export function toTemplate(value: Value, known: RequestFacts): string | null {
   const pieces = value.map((part) => {
     if (typeof part === 'string') return part.includes('{{') ? null : part
     const { variable } = part
@@ -36,7 +36,7 @@ export function templateOf(value: Value, known: Known): string | null {
     if (own !== undefined) return `{{${own}}}`
     if (kind === 'http') return `{{header.${name.replaceAll('_', '-')}}}`
     if (kind === 'arg') return `{{query.${name}}}`
-    return textOf([part], known)
+    return constantText([part], known)
   })
   if (pieces.includes(null)) return null
   return pieces
@@ -71,7 +71,7 @@ export type ForTarget = {
   readonly request: Edits
 }
 
-export function requestHeaders(scope: Scope, run: Run, remarks: Remarks): ForTarget {
+export function requestHeaders(scope: Scope, run: Evaluation, remarks: Remarks): ForTarget {
   const set: Record<string, string> = {}
   const remove: string[] = []
   let host: string | undefined
@@ -81,7 +81,7 @@ export function requestHeaders(scope: Scope, run: Run, remarks: Remarks): ForTar
     const value = expand(text.replace(/^\$host:\$server_port$/, '$host'), run, place)
     const [first, second] = value
     if (name.toLowerCase() === 'host') {
-      host = hostOf(value, run.known)
+      host = convertHost(value, run.known)
       if (host === null || host === undefined) {
         const isOwn = typeof first === 'object' && first.variable === 'proxy_host'
         if (!isOwn) remarks.changed(place, 'targets get the Host of the client')
@@ -92,7 +92,7 @@ export function requestHeaders(scope: Scope, run: Run, remarks: Remarks): ForTar
     const isOnly = typeof first === 'object' && second === undefined
     const isOwn = isOnly && OWN[name.toLowerCase()]?.includes(first.variable) === true
     if (isOwn || !isEditable(name)) continue
-    const template = templateOf(value, run.known)
+    const template = toTemplate(value, run.known)
     // The client's header is forwarded anyway.
     if (template === `{{header.${name.toLowerCase()}}}`) continue
     if (template === null) {
@@ -106,7 +106,7 @@ export function requestHeaders(scope: Scope, run: Run, remarks: Remarks): ForTar
   return { host, request: withoutEmpty({ set, remove }) }
 }
 
-function hostOf(value: Value, known: Known): string | undefined {
+function convertHost(value: Value, known: RequestFacts): string | undefined {
   const [first, ...others] = value
   const isClients = typeof first === 'object' && ['host', 'http_host'].includes(first.variable)
   if (isClients && others.every((part) => typeof part === 'object' || /^:\d*$/.test(part)))
@@ -114,7 +114,7 @@ function hostOf(value: Value, known: Known): string | undefined {
   const text = value.every(
     (part) => typeof part === 'string' || !/^(?:http_)?host$/.test(part.variable),
   )
-    ? textOf(value, known)
+    ? constantText(value, known)
     : null
   return text === null || text === '' ? undefined : hostNamedLike(text)
 }
@@ -127,7 +127,7 @@ export function hostNamedLike(name: string): string {
 /** The response headers for clients. `always` also applies to errors. `without`: lower-case names to omit. */
 export function responseHeaders(
   scope: Scope,
-  run: Run,
+  run: Evaluation,
   remarks: Remarks,
   without: readonly string[] = [],
 ): HeadersOptions {
@@ -139,7 +139,7 @@ export function responseHeaders(
     if (template === '' || !isEditable(name) || without.includes(name.toLowerCase())) continue
     if (template === null) {
       const remark = `clients no longer get ${name}, because Raftway cannot compute ${text}`
-      if (PROTECTIVE.test(name)) throw new Unsupported(place, `${remark}. Write a fixed value`)
+      if (PROTECTIVE.test(name)) throw new UnsupportedError(place, `${remark}. Write a fixed value`)
       if (FOR_STATISTICS.test(text)) remarks.note(`${place}: ${remark}`)
       else remarks.lost(place, remark)
       continue
@@ -154,7 +154,7 @@ export function responseHeaders(
   const hidden = closest(scope, 'proxy_hide_header', 'grpc_hide_header')
     .map(({ args }) => args[0] ?? '')
     .filter(isEditable)
-  const age = expiryOf(scope, run, remarks)
+  const age = convertExpiry(scope, run, remarks)
   return withoutEmpty({
     response: withoutEmpty({ add: response, remove: hidden }),
     success: withoutEmpty({ set: age === null ? null : { 'Cache-Control': age }, add: success }),
@@ -162,16 +162,16 @@ export function responseHeaders(
 }
 
 /** Null: the value depends on something that no route knows, such as a header of the response. */
-function responseValue(text: string, run: Run, place: string): string | null {
+function responseValue(text: string, run: Evaluation, place: string): string | null {
   try {
-    return templateOf(expand(text, run, place), run.known)
+    return toTemplate(expand(text, run, place), run.known)
   } catch (error) {
-    if (error instanceof Unsupported) return null
+    if (error instanceof UnsupportedError) return null
     throw error
   }
 }
 
-function expiryOf(scope: Scope, run: Run, remarks: Remarks): string | null {
+function convertExpiry(scope: Scope, run: Evaluation, remarks: Remarks): string | null {
   const directive = closest(scope, 'expires').at(-1)
   if (directive === undefined) return null
   const text = responseValue(directive.args.at(-1) ?? '', run, directive.place)
@@ -189,11 +189,11 @@ function expiryOf(scope: Scope, run: Run, remarks: Remarks): string | null {
 }
 
 /** `gzip` and `proxy_cache`. */
-export function savings(scope: Scope, run: Run, remarks: Remarks): PluginSet {
+export function savings(scope: Scope, run: Evaluation, remarks: Remarks): PluginSet {
   const types = closest(scope, 'gzip_types').flatMap(({ args }) => args)
   const listed = [...new Set(['text/html', ...types])]
   const smallest = bytes(setting(scope, 'gzip_min_length') ?? '') ?? 20
-  const cache = cacheOf(scope, run, remarks)
+  const cache = convertCache(scope, run, remarks)
   return {
     ...(setting(scope, 'gzip') === 'on' && {
       compress: { types: types.includes('*') ? ['*/*'] : listed, bytesMin: Math.max(1, smallest) },
@@ -202,7 +202,7 @@ export function savings(scope: Scope, run: Run, remarks: Remarks): PluginSet {
   }
 }
 
-function cacheOf(scope: Scope, run: Run, remarks: Remarks): PluginSet['cache'] | null {
+function convertCache(scope: Scope, run: Evaluation, remarks: Remarks): PluginSet['cache'] | null {
   const [zone] = closest(scope, 'proxy_cache')
   if (zone === undefined || zone.args[0] === 'off') return null
   const unless = closest(scope, 'proxy_no_cache', 'proxy_cache_bypass').find(({ args }) =>
@@ -216,7 +216,9 @@ function cacheOf(scope: Scope, run: Run, remarks: Remarks): PluginSet['cache'] |
   }
   const [keyed] = closest(scope, 'proxy_cache_key')
   const key =
-    keyed === undefined ? [] : keyOf(expand(keyed.args[0] ?? '', run, keyed.place), run.known)
+    keyed === undefined
+      ? []
+      : convertCacheKey(expand(keyed.args[0] ?? '', run, keyed.place), run.known)
   if (key === null) {
     remarks.note(
       `${keyed?.place}: responses are not cached, because Raftway lacks a part of this key`,
@@ -226,7 +228,7 @@ function cacheOf(scope: Scope, run: Run, remarks: Remarks): PluginSet['cache'] |
   const stale = setting(scope, 'proxy_cache_use_stale')
   const isStaleUsed = stale !== undefined && stale !== 'off'
   return {
-    ...validityOf(scope, remarks),
+    ...convertValidity(scope, remarks),
     ...(key.length > 0 && { key }),
     // nginx evicts entries that were not requested for ten minutes.
     ...(isStaleUsed && { staleIfErrorSeconds: 600 }),
@@ -239,7 +241,7 @@ const ANY_STATUS = Object.keys(STATUS_CODES)
   .filter((status) => status >= 200 && status !== 206 && status !== 304)
 
 /** Our cache has one lifetime for all statuses, taken from status 200. Statuses with a shorter lifetime are not cached. */
-function validityOf(
+function convertValidity(
   scope: Scope,
   remarks: Remarks,
 ): { readonly defaultSeconds?: number; readonly statuses?: number[] } {
@@ -273,9 +275,9 @@ const IN_EVERY_KEY =
   /^(?:scheme|request_method|(?:http_|proxy_)?host|server_name|(?:request_)?uri|is_args|args|query_string|arg_\w+)$/
 
 /** Returns the other parts of a `proxy_cache_key` as templates. Null: one has no equivalent. */
-function keyOf(value: Value, known: Known): string[] | null {
+function convertCacheKey(value: Value, known: RequestFacts): string[] | null {
   const parts = value
     .filter((part) => typeof part === 'object' && !IN_EVERY_KEY.test(part.variable))
-    .map((part) => templateOf([part], known))
+    .map((part) => toTemplate([part], known))
   return parts.includes(null) ? null : parts.filter((part) => part !== null)
 }

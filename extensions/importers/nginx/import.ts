@@ -1,18 +1,18 @@
 import { liftDefaults } from '../parts/lift-defaults.ts'
 import { Names } from '../parts/names.ts'
 import { ImportFault, type ImportInput, type ImportOutput } from '../source.ts'
-import { apisOf } from './apis.ts'
-import { CERTIFIED_CLIENTS, certificatesOf } from './certificates.ts'
+import { buildApis } from './apis.ts'
+import { CERTIFIED_CLIENTS, readCertificates } from './certificates.ts'
 import { readConfig } from './read/config.ts'
-import { definitionsOf } from './definitions.ts'
-import { errorsOf } from './errors.ts'
+import { buildDefinitions } from './definitions.ts'
+import { convertErrors } from './errors.ts'
 import { readServer } from './read/listeners.ts'
 import type { Directive } from './read/parse.ts'
 import { readZone } from './protection.ts'
 import { Remarks } from '../parts/remarks.ts'
-import type { Shared } from './routes.ts'
+import type { SharedSettings } from './routes.ts'
 import { within } from './read/scope.ts'
-import { sitesOf } from './sites.ts'
+import { buildSites } from './sites.ts'
 import { readMap } from './values.ts'
 
 /** Turns a configuration of nginx into definitions. */
@@ -21,8 +21,8 @@ export function importNginx(input: ImportInput): ImportOutput {
   const top = readConfig(input, remarks)
   const http = top.find(({ name }) => name === 'http')
   const directives = http?.block ?? top
-  sayOthers(top, remarks)
-  sayOptions(directives, remarks)
+  reportOtherProtocols(top, remarks)
+  reportOptions(directives, remarks)
   const outer = within(
     null,
     directives.filter(({ name }) => name !== 'server'),
@@ -32,16 +32,19 @@ export function importNginx(input: ImportInput): ImportOutput {
     .map((directive) => readServer(directive, outer))
   if (servers.length === 0) throw new ImportFault(input.files[0]?.name ?? '', 'has no `server`')
   const read = (name: string): string | undefined => input.read(name)
-  const certificates = certificatesOf(servers, read, remarks)
-  const shared = { ...sharedOf(directives, read, remarks), unverified: certificates.unverified }
+  const certificates = readCertificates(servers, read, remarks)
+  const shared = {
+    ...readSharedSettings(directives, read, remarks),
+    unverified: certificates.unverified,
+  }
   const file = (input.files[0]?.name ?? 'nginx').replace(/^.*\//, '').replace(/\.\w+$/, '')
-  const drafts = apisOf(sitesOf(servers, shared), file, new Names())
-  const errors = input.options.keepErrors ? errorsOf(outer, servers) : null
+  const drafts = buildApis(buildSites(servers, shared), file, new Names())
+  const errors = input.options.keepErrors ? convertErrors(outer, servers) : null
   const hasMtls = drafts.some(({ routes }) => routes.some(({ plugins }) => plugins?.mtls))
   const definitions = [
     ...certificates.definitions,
     ...(hasMtls ? [CERTIFIED_CLIENTS] : []),
-    ...definitionsOf(drafts, errors),
+    ...buildDefinitions(drafts, errors),
   ]
   return {
     definitions: input.options.defaults ? liftDefaults(definitions) : definitions,
@@ -50,11 +53,11 @@ export function importNginx(input: ImportInput): ImportOutput {
   }
 }
 
-function sharedOf(
+function readSharedSettings(
   directives: readonly Directive[],
-  read: Shared['read'],
+  read: SharedSettings['read'],
   remarks: Remarks,
-): Omit<Shared, 'unverified'> {
+): Omit<SharedSettings, 'unverified'> {
   const named = (wanted: string): readonly Directive[] =>
     directives.filter(({ name }) => name === wanted)
   const maps = new Map(named('map').map(readMap))
@@ -77,7 +80,7 @@ function* variablesIn(directives: readonly Directive[]): Generator<string> {
 }
 
 /** Reports global settings that no definition can express. */
-function sayOptions(directives: readonly Directive[], remarks: Remarks): void {
+function reportOptions(directives: readonly Directive[], remarks: Remarks): void {
   for (const { args, block, name, place } of directives) {
     if (name === 'set_real_ip_from') {
       remarks.note(
@@ -87,12 +90,12 @@ function sayOptions(directives: readonly Directive[], remarks: Remarks): void {
     if (name === 'error_page')
       remarks.note('errors of the gateway do not use `error_page`; see `errors` of an API')
     if (name === 'geo') remarks.lost(place, 'geo has no counterpart. Use ip-allow or ip-deny')
-    if (name === 'server' || name === 'location') sayOptions(block ?? [], remarks)
+    if (name === 'server' || name === 'location') reportOptions(block ?? [], remarks)
   }
 }
 
 /** `stream` and `mail` are for other protocols. */
-function sayOthers(top: readonly Directive[], remarks: Remarks): void {
+function reportOtherProtocols(top: readonly Directive[], remarks: Remarks): void {
   for (const { block, name, place } of top) {
     if (!/^(?:stream|mail)$/.test(name) || (block ?? []).length === 0) continue
     remarks.lost(

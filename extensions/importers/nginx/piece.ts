@@ -2,7 +2,7 @@ import type { RouteSpec } from '#shared/definitions/api.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import type { WithLocation } from '../source.ts'
 import type { Address } from './address.ts'
-import type { Placed } from './paths/placement.ts'
+import type { Placement } from './paths/placement.ts'
 import type { Context } from './protection.ts'
 import type { NamedUpstream } from './upstreams.ts'
 import type { Location } from './paths/locations.ts'
@@ -18,7 +18,7 @@ export type Piece = WithLocation & {
   /** The location is dropped, because its content handler has no equivalent. */
   readonly isUnserved?: true
   /** Routes for a second routing step, applied to the URL that `rewrite` produces. */
-  readonly nested?: readonly Placed<Piece>[]
+  readonly nested?: readonly Placement<Piece>[]
 }
 
 /** Returns the location of a path, or of a name with `@`. */

@@ -1,8 +1,8 @@
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { collectedBodies } from '../parts/collected-bodies.ts'
 import { allowedName } from '../parts/names.ts'
-import { Unsupported } from './conditions.ts'
-import { accessOf } from './read/networks.ts'
+import { UnsupportedError } from './conditions.ts'
+import { convertAccessRules } from './read/networks.ts'
 import type { Directive } from './read/parse.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { bytes, closest, setting, type Scope } from './read/scope.ts'
@@ -37,14 +37,14 @@ export type Context = {
 }
 
 /** The plugins that may refuse requests of a path. `nobody`: all are refused. */
-export function protectionOf(scope: Scope, context: Context): PluginSet | 'nobody' {
+export function convertProtection(scope: Scope, context: Context): PluginSet | 'nobody' {
   const rules = closest(scope, 'allow', 'deny')
-  const access = accessOf(rules)
+  const access = convertAccessRules(rules)
   if (access === null)
-    throw new Unsupported(rules[0]?.place ?? '', 'has an address that cannot be read')
+    throw new UnsupportedError(rules[0]?.place ?? '', 'has an address that cannot be read')
   const satisfy = closest(scope, 'satisfy').at(-1)
   if (access.type === 'nobody' && satisfy?.args[0] !== 'any') return 'nobody'
-  const login = loginOf(scope, context)
+  const login = convertBasicAuth(scope, context)
   const limits = [...rates(scope, context), ...connections(scope, context)]
   const limited = limits.length > 0 && { 'rate-limit': { limits } }
   if (access.type === 'nobody')
@@ -64,11 +64,11 @@ export function protectionOf(scope: Scope, context: Context): PluginSet | 'nobod
 export function bothProtections(first: PluginSet, second: PluginSet, place: string): PluginSet {
   const [allowed, others] = [first['ip-allow'], second['ip-allow']]
   if (allowed !== undefined && others !== undefined && !same(allowed, others)) {
-    throw new Unsupported(place, 'leads to a location with another list of allowed addresses')
+    throw new UnsupportedError(place, 'leads to a location with another list of allowed addresses')
   }
   const [asked, later] = [first['forward-auth'], second['forward-auth']]
   if (asked && later && !same([asked.url, asked.setHeaders], [later.url, later.setHeaders])) {
-    throw new Unsupported(place, 'leads to a location with another auth_request')
+    throw new UnsupportedError(place, 'leads to a location with another auth_request')
   }
   const copyHeaders = [...new Set([asked, later].flatMap((each) => each?.copyHeaders ?? []))]
   const denied = [first, second].flatMap((plugins) => plugins['ip-deny']?.networks ?? [])
@@ -94,7 +94,10 @@ export function requestBuffer(scope: Scope, remarks: Remarks): PluginSet {
   return collectedBodies(remarks)
 }
 
-function loginOf(scope: Scope, { read, remarks }: Context): PluginSet['basic-auth'] | null {
+function convertBasicAuth(
+  scope: Scope,
+  { read, remarks }: Context,
+): PluginSet['basic-auth'] | null {
   const realm = setting(scope, 'auth_basic')
   if (realm === undefined || realm === 'off') return null
   const file = closest(scope, 'auth_basic_user_file').at(-1)
@@ -121,15 +124,19 @@ export function readZone(
   const rate = args.find((arg) => arg.startsWith('rate='))?.slice('rate='.length) ?? ''
   const [key = ''] = args
   const map = maps.get(key.replaceAll(/[${}]/g, ''))
-  if (map === undefined) return [name, { by: keyOf(key), rate, hasExceptions: false, place }]
+  if (map === undefined)
+    return [name, { by: convertLimitKey(key), rate, hasExceptions: false, place }]
   const values = new Set([map.other, ...map.lines.map(({ value }) => value)])
   const hasExceptions = values.delete('')
   const [only = ''] = values
-  return [name, { by: values.size === 1 ? keyOf(only) : null, rate, hasExceptions, place }]
+  return [
+    name,
+    { by: values.size === 1 ? convertLimitKey(only) : null, rate, hasExceptions, place },
+  ]
 }
 
 /** Null: Raftway limits cannot count by this key. */
-function keyOf(text: string): Limit['by'] | null {
+function convertLimitKey(text: string): Limit['by'] | null {
   if (!text.includes('$')) return 'api'
   const parts = text.match(/\$\{?\w+\}?|[^$]+/g) ?? []
   const keys = parts
@@ -188,7 +195,8 @@ function connections(scope: Scope, { zones, remarks }: Context): readonly Limit[
 
 /** Returns what a limit counts by. Throws Unsupported without a usable zone. */
 function keyFor(zone: Zone | null | undefined, place: string, remarks: Remarks): Partial<Limit> {
-  if (!zone?.by) throw new Unsupported(place, 'counts by a key that Raftway limits do not support')
+  if (!zone?.by)
+    throw new UnsupportedError(place, 'counts by a key that Raftway limits do not support')
   if (zone.hasExceptions) remarks.changed(place, EVERYBODY)
   return { by: zone.by, ...(typeof zone.by === 'object' && { absent: 'skip' }) }
 }

@@ -1,29 +1,29 @@
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { PLACE } from '../source.ts'
-import { beginning, rewriteOf, wholePath, type Address } from './address.ts'
+import { beginning, buildRewrite, wholePath, type Address } from './address.ts'
 import { certificateCheck } from './certificates.ts'
-import { casesOf, Unsupported, type Case } from './conditions.ts'
-import { closed, pieceOf } from './content.ts'
+import { enumerateCases, UnsupportedError, type Case } from './conditions.ts'
+import { closed, buildPiece } from './content.ts'
 import type { Piece, Search, Server } from './piece.ts'
 import {
   expressionsFor,
   isIncomplete,
   locate,
-  locationsOf,
+  readLocations,
   longestPrefix,
   type Location,
 } from './paths/locations.ts'
 import type { Directive } from './read/parse.ts'
-import { place, placeExact, type Item, type Placed } from './paths/placement.ts'
+import { place, placeExact, type Item, type Placement } from './paths/placement.ts'
 import { sizeLimit, type Context } from './protection.ts'
-import { closest, holding, partOf, setting, type Scope } from './read/scope.ts'
+import { closest, holding, nestScope, setting, type Scope } from './read/scope.ts'
 import { forgetGroups, runScript, type Decision, type Region } from './script.ts'
-import { textOf, type Known, type MapBlock, type Run } from './values.ts'
+import { constantText, type RequestFacts, type MapBlock, type Evaluation } from './values.ts'
 import { same } from '../parts/values.ts'
 import { reportTargetRedirects } from './read/internal-locations.ts'
 
 /** What all servers of a configuration share. */
-export type Shared = Context & {
+export type SharedSettings = Context & {
   readonly maps: ReadonlyMap<string, MapBlock>
   /** Variables that some `set` assigns. */
   readonly declared: ReadonlySet<string>
@@ -37,19 +37,19 @@ const NESTED_MAX = 3
 /** The routes of one server, for the requests that `known` describes. */
 export class ServerRoutes {
   readonly #scope: Scope
-  readonly #known: Known
-  readonly #shared: Shared
+  readonly #known: RequestFacts
+  readonly #shared: SharedSettings
   readonly #locations: readonly Location[]
   readonly #pages: ReadonlySet<string>
   #depth = 0
   /** The variables that requests had when they were rewritten. Null: they were not. */
-  #inherited: Run['variables'] | null = null
+  #inherited: Evaluation['variables'] | null = null
 
-  constructor(scope: Scope, known: Known, shared: Shared) {
+  constructor(scope: Scope, known: RequestFacts, shared: SharedSettings) {
     this.#scope = scope
     this.#known = known
     this.#shared = shared
-    this.#locations = locationsOf(scope, shared.remarks)
+    this.#locations = readLocations(scope, shared.remarks)
     reportTargetRedirects(scope.directives, shared.remarks)
     this.#pages = new Set(errorPagesIn(scope.directives))
   }
@@ -64,17 +64,20 @@ export class ServerRoutes {
       run.variables.clear()
       const decision = runScript(this.#scope, region, run)
       if (decision.type !== 'serve' && decision.type !== 'search') {
-        return pieceOf(decision, region, run, server)
+        return buildPiece(decision, region, run, server)
       }
       const { address } = decision
       const at = this.#scope.directives[0]?.place ?? ''
       if (address === null) return { nested: this.locations() }
-      return { rewrite: rewriteOf(address, run.known, at), nested: this.#after(address, run, at) }
+      return {
+        rewrite: buildRewrite(address, run.known, at),
+        nested: this.#after(address, run, at),
+      }
     })
   }
 
   /** The routes of all locations. `start`: only those for paths that begin with it. */
-  locations(start = ''): readonly Placed<Piece>[] {
+  locations(start = ''): readonly Placement<Piece>[] {
     return this.#locations.flatMap((location) => {
       const { kind, text } = location
       const isMet = text.startsWith(start) || (kind === 'prefix' && start.startsWith(text))
@@ -85,22 +88,22 @@ export class ServerRoutes {
   }
 
   /** The routes for a new address. */
-  #after(address: Address, run: Run, at: string): readonly Placed<Piece>[] {
+  #after(address: Address, run: Evaluation, at: string): readonly Placement<Piece>[] {
     if (this.#depth >= NESTED_MAX)
-      throw new Unsupported(at, 'leads to an endless chain of locations')
+      throw new UnsupportedError(at, 'leads to an endless chain of locations')
     const outer = this.#inherited
     this.#inherited = new Map(run.variables)
     forgetGroups(this.#inherited)
     this.#depth++
     try {
-      return this.locations(textOf(address.path, run.known) ?? beginning(address.path))
+      return this.locations(constantText(address.path, run.known) ?? beginning(address.path))
     } finally {
       this.#depth--
       this.#inherited = outer
     }
   }
 
-  #below(location: Location): readonly Placed<Piece>[] {
+  #below(location: Location): readonly Placement<Piece>[] {
     const items = [...expressionsFor(location, this.#locations), location].flatMap((each) =>
       this.#items(each),
     )
@@ -112,7 +115,7 @@ export class ServerRoutes {
   }
 
   /** `/x` leads to `/x/` where a target serves `/x/`. */
-  #withSlash(location: Location): readonly Placed<Piece>[] {
+  #withSlash(location: Location): readonly Placement<Piece>[] {
     const { outer, scope, text } = location
     const short = text.slice(0, -1)
     const isProxied = scope.directives.some(({ name }) =>
@@ -173,7 +176,7 @@ export class ServerRoutes {
   #serve(
     location: Location,
     { region, address }: { readonly region: Region; readonly address: Address | null },
-    run: Run,
+    run: Evaluation,
     server: Server,
   ): Piece {
     if (isIncomplete(location)) return closed('a missing file')
@@ -183,7 +186,7 @@ export class ServerRoutes {
       except === null
         ? runScript(location.scope, region, run, address)
         : { type: 'serve', address, isFound: address !== null, captured: null, scope: except }
-    const { isUnserved, ...piece } = pieceOf(decision, region, run, server)
+    const { isUnserved, ...piece } = buildPiece(decision, region, run, server)
     if (isUnserved === true && location.directive !== null) {
       server.remarks.lost(
         location.directive.place,
@@ -211,10 +214,10 @@ export class ServerRoutes {
     return closed('files')
   }
 
-  #cases(at: string, decide: (run: Run, server: Server) => Piece): readonly Case<Piece>[] {
+  #cases(at: string, decide: (run: Evaluation, server: Server) => Piece): readonly Case<Piece>[] {
     try {
-      return casesOf<Piece>(at, (choose) => {
-        const run: Run = {
+      return enumerateCases<Piece>(at, (choose) => {
+        const run: Evaluation = {
           choose,
           known: this.#known,
           maps: this.#shared.maps,
@@ -226,7 +229,7 @@ export class ServerRoutes {
         }
         try {
           const sets = this.#inherited === null ? onlySets(this.#scope.directives) : []
-          runScript(partOf(this.#scope, sets), { type: 'below', text: '' }, run)
+          runScript(nestScope(this.#scope, sets), { type: 'below', text: '' }, run)
           const piece = decide(run, this.#server(this.#search(run)))
           return { ...this.#withCertificate(piece, run, at), [PLACE]: at }
         } catch (error) {
@@ -238,7 +241,7 @@ export class ServerRoutes {
     }
   }
 
-  #withCertificate(piece: Piece, { known, needsCertificate }: Run, at: string): Piece {
+  #withCertificate(piece: Piece, { known, needsCertificate }: Evaluation, at: string): Piece {
     // A Certificate covers one label of a wildcard, and a server of nginx any number.
     const isUncovered = known.requiresCertificate && known.host === null && !known.isUnknownHost
     if ((!needsCertificate && !isUncovered) || piece.special !== undefined) return piece
@@ -254,12 +257,12 @@ export class ServerRoutes {
   }
 
   #lost(error: unknown): Piece {
-    if (!(error instanceof Unsupported)) throw error
+    if (!(error instanceof UnsupportedError)) throw error
     this.#shared.remarks.lost(error.place, error.message)
     return { ...closed('a part of this path'), [PLACE]: error.place }
   }
 
-  #search(run: Run): Search {
+  #search(run: Evaluation): Search {
     let searches = 0
     const go = (
       location: Location | undefined,
@@ -268,7 +271,7 @@ export class ServerRoutes {
       at: string,
     ): Piece => {
       if (location === undefined || ++searches > SEARCHES_MAX) {
-        throw new Unsupported(at, 'leads to no location, or into a loop')
+        throw new UnsupportedError(at, 'leads to no location, or into a loop')
       }
       return this.#serve(location, { region, address }, run, this.#server(search))
     }
@@ -285,7 +288,7 @@ export class ServerRoutes {
         ),
       location: (name, address, at) => go(find(name), { type: 'below', text: '' }, address, at),
       again: (address, at) => {
-        const path = textOf(address.path, run.known)
+        const path = constantText(address.path, run.known)
         const start = path ?? beginning(address.path)
         const location = locate(start, path !== null, this.#locations)
         if (
@@ -293,7 +296,7 @@ export class ServerRoutes {
           (location !== undefined && readsAddress(location, address, path))
         ) {
           const nested = this.#after(address, run, at)
-          return { rewrite: rewriteOf(address, run.known, at), nested }
+          return { rewrite: buildRewrite(address, run.known, at), nested }
         }
         const type = path === null ? 'below' : 'exact'
         return go(location, { type, text: start, location: location?.text ?? '' }, address, at)
@@ -329,12 +332,12 @@ function readsAddress(
 }
 
 /** Requests with methods other than those of `limit_except` get the contents of its block. Null: all others. */
-function exceptionFor({ scope }: Location, run: Run): Scope | null {
+function exceptionFor({ scope }: Location, run: Evaluation): Scope | null {
   const except = scope.directives.find(({ name }) => name === 'limit_except')
   if (except === undefined) return null
   const methods = except.args.map((method) => method.toUpperCase())
   const isFree = run.choose(`except ${except.place}`, [{ methods }, {}]) === 0
-  return isFree ? null : partOf(scope, except.block)
+  return isFree ? null : nestScope(scope, except.block)
 }
 
 /**

@@ -1,10 +1,17 @@
 import { below, parseExpression, type Expression } from '../parts/expression.ts'
 import type { Directive } from './read/parse.ts'
-import { closest, partOf, type Scope } from './read/scope.ts'
+import { closest, nestScope, type Scope } from './read/scope.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { beginning, splitOrigin, type Address } from './address.ts'
-import { Unsupported } from './conditions.ts'
-import { expand, isEqual, scriptPattern, textOf, type Run, type Value } from './values.ts'
+import { UnsupportedError } from './conditions.ts'
+import {
+  expand,
+  isEqual,
+  scriptPattern,
+  constantText,
+  type Evaluation,
+  type Value,
+} from './values.ts'
 
 /** The paths for which some directives run. */
 export type Region =
@@ -48,7 +55,7 @@ export type Decision =
     }
 
 type State = {
-  readonly run: Run
+  readonly run: Evaluation
   readonly region: Region
   address: Address | null
   captured: Expression | null
@@ -56,13 +63,13 @@ type State = {
 }
 
 /** `break` in a script, or what it decided. */
-type Ended = Decision | 'break'
+type ScriptResult = Decision | 'break'
 
 /** Runs `set`, `if`, `rewrite`, `return` and `break` of a block, as nginx does before it checks access. */
 export function runScript(
   scope: Scope,
   region: Region,
-  run: Run,
+  run: Evaluation,
   before: Address | null = null,
 ): Decision {
   const captured = region.type === 'matching' ? region.expression : null
@@ -81,7 +88,7 @@ export function runScript(
   return { type: 'serve', address, isFound, captured: state.captured, scope: state.scope }
 }
 
-function runBlock(directives: readonly Directive[], state: State): Ended | null {
+function runBlock(directives: readonly Directive[], state: State): ScriptResult | null {
   for (const directive of directives) {
     const ended = runOne(directive, state)
     if (ended !== null) return ended
@@ -89,7 +96,7 @@ function runBlock(directives: readonly Directive[], state: State): Ended | null 
   return null
 }
 
-function runOne(directive: Directive, state: State): Ended | null {
+function runOne(directive: Directive, state: State): ScriptResult | null {
   const { args, block, name, place } = directive
   const { run } = state
   switch (name) {
@@ -105,7 +112,7 @@ function runOne(directive: Directive, state: State): Ended | null {
     case 'if':
       reportQueryCheck(directive, state.run)
       if (!isMet(directive, state)) return null
-      state.scope = partOf(state.scope, block)
+      state.scope = nestScope(state.scope, block)
       return runBlock(block ?? [], state)
     default:
       return null
@@ -113,7 +120,7 @@ function runOne(directive: Directive, state: State): Ended | null {
 }
 
 /** Routes cannot compare query parameters exactly as nginx does, which matters where the result is a refusal. */
-function reportQueryCheck({ args, block, place }: Directive, { remarks }: Run): void {
+function reportQueryCheck({ args, block, place }: Directive, { remarks }: Evaluation): void {
   const refuses = block?.some((each) => each.name === 'return' && Number(each.args[0]) >= 400)
   if (refuses !== true || !args.join().includes('$arg_')) return
   remarks.changed(
@@ -127,7 +134,7 @@ function returned({ args, place }: Directive, { address, captured, run, scope }:
   const isStatus = /^\d+$/.test(first)
   const body = isStatus ? text : first
   if (address !== null && /\$\{?(?:(?:document_)?uri|args|query_string)\b/.test(body ?? ''))
-    throw new Unsupported(
+    throw new UnsupportedError(
       place,
       'uses an address that was rewritten before. Redirect with the rewrite itself',
     )
@@ -141,10 +148,10 @@ function returned({ args, place }: Directive, { address, captured, run, scope }:
   }
 }
 
-function rewritten({ args, place }: Directive, state: State): Ended | null {
+function rewritten({ args, place }: Directive, state: State): ScriptResult | null {
   const [source = '', to = '', flag] = args
   const expression = parseExpression(source, false)
-  if (!takes(expression, state, place)) return null
+  if (!matchesPath(expression, state, place)) return null
   const { address: before, region, run, scope } = state
   for (const name of run.variables.keys()) if (/^\d$/.test(name)) run.variables.delete(name)
   // A replacement without groups of its own may use those of the location, by name or through `set`.
@@ -161,7 +168,7 @@ function rewritten({ args, place }: Directive, state: State): Ended | null {
   const isRedirect =
     /^(?:https?|\$scheme):\/\//.test(to) || flag === 'redirect' || flag === 'permanent'
   if (before !== null && /\$(?:document_)?uri\b/.test(to)) {
-    throw new Unsupported(place, 'rewrites a path that was rewritten before')
+    throw new UnsupportedError(place, 'rewrites a path that was rewritten before')
   }
   const written = isRedirect && !isKnown ? withOwnPath(source, to) : to
   const target = isKnown ? filledIn(written, expression, state, place) : written
@@ -202,7 +209,7 @@ function capture(expression: Expression, state: State): void {
 }
 
 /** Variables that `set` has filled with `$1` become unknown, so that they never get the group of a later expression. */
-export function forgetGroups(variables: Run['variables']): void {
+export function forgetGroups(variables: Evaluation['variables']): void {
   for (const [variable, value] of variables) {
     if (value.some((part) => typeof part === 'object' && /^\d$/.test(part.variable)))
       variables.set(variable, [{ variable }])
@@ -223,9 +230,10 @@ function filledIn(to: string, expression: Expression, state: State, place: strin
       ? region.type === 'exact'
         ? region.text
         : null
-      : textOf(address.path, run.known)
+      : constantText(address.path, run.known)
   if (path === null) {
-    if (/\$\d/.test(to)) throw new Unsupported(place, 'rewrites a path that was rewritten before')
+    if (/\$\d/.test(to))
+      throw new UnsupportedError(place, 'rewrites a path that was rewritten before')
     return to
   }
   const groups = scriptPattern(expression, place).exec(path) ?? []
@@ -233,14 +241,19 @@ function filledIn(to: string, expression: Expression, state: State, place: strin
 }
 
 /** Whether an expression matches the current path. Branches if that depends on the request. */
-function takes(expression: Expression, { address, region, run }: State, place: string): boolean {
+function matchesPath(
+  expression: Expression,
+  { address, region, run }: State,
+  place: string,
+): boolean {
   if (!expression.isExact)
-    throw new Unsupported(place, 'has an expression that RE2 does not support')
+    throw new UnsupportedError(place, 'has an expression that RE2 does not support')
   if (address !== null) {
-    const path = textOf(address.path, run.known)
+    const path = constantText(address.path, run.known)
     if (path !== null) return scriptPattern(expression, place).test(path)
     const found = below(expression, beginning(address.path)).takes
-    if (found === 'some') throw new Unsupported(place, 'compares a path that was rewritten before')
+    if (found === 'some')
+      throw new UnsupportedError(place, 'compares a path that was rewritten before')
     return found === 'all'
   }
   if (region.type === 'exact') return scriptPattern(expression, place).test(region.text)
@@ -272,7 +285,7 @@ function isMet({ args, block, place }: Directive, state: State): boolean {
   const value = expand(subject, run, place)
   const isCertificateCheck =
     subject === '$ssl_client_verify' && operator === '!=' && text === 'SUCCESS' && isRefusal(block)
-  if (isCertificateCheck && textOf(value, run.known) === null) {
+  if (isCertificateCheck && constantText(value, run.known) === null) {
     run.needsCertificate = true
     run.variables.set('ssl_client_verify', ['SUCCESS'])
     return false
@@ -280,8 +293,8 @@ function isMet({ args, block, place }: Directive, state: State): boolean {
   if (operator === undefined) return isEqual(value, { type: 'true' }, run, place)
   const isNot = operator.startsWith('!')
   if (operator === '=' || operator === '!=') {
-    const wanted = textOf(expand(text, run, place), run.known)
-    if (wanted === null) throw new Unsupported(place, 'compares two values of a request')
+    const wanted = constantText(expand(text, run, place), run.known)
+    if (wanted === null) throw new UnsupportedError(place, 'compares two values of a request')
     return isEqual(value, { type: 'is', text: wanted, ignoresCase: false }, run, place) !== isNot
   }
   const expression = parseExpression(text, operator.endsWith('*'))
@@ -290,11 +303,11 @@ function isMet({ args, block, place }: Directive, state: State): boolean {
     typeof value[0] === 'object' &&
     ['uri', 'document_uri'].includes(value[0].variable)
   if (isPath) {
-    const isTaken = takes(expression, state, place)
+    const isTaken = matchesPath(expression, state, place)
     if (isTaken && expression.groups.length > 0) capture(expression, state)
     return isTaken !== isNot
   }
-  const known = textOf(value, run.known)
+  const known = constantText(value, run.known)
   if (known !== null) keepGroups(scriptPattern(expression, place).exec(known), run)
   return isEqual(value, { type: 'matches', expression }, run, place) !== isNot
 }
@@ -304,7 +317,7 @@ function isRefusal(block: Directive['block']): boolean {
 }
 
 /** The groups of a match in a known text are variables, until the next `rewrite` matches. */
-function keepGroups(found: RegExpExecArray | null, { variables }: Run): void {
+function keepGroups(found: RegExpExecArray | null, { variables }: Evaluation): void {
   for (const [at, text] of found?.entries() ?? []) variables.set(String(at), text ? [text] : [])
   for (const [name, text] of Object.entries(found?.groups ?? {}))
     variables.set(name, text ? [text] : [])
@@ -316,7 +329,7 @@ const SCHEME = '^(?i:https?)://'
  * Returns the value of `$invalid_referer`. It becomes conditions on the header: the plugin `referer-allow` also accepts `Origin`,
  * and has no equivalent of `blocked`.
  */
-function isInvalidReferer(scope: Scope, run: Run): boolean {
+function isInvalidReferer(scope: Scope, run: Evaluation): boolean {
   const directives = closest(scope, 'valid_referers')
   const [first] = directives
   if (first === undefined) return false
@@ -327,26 +340,26 @@ function isInvalidReferer(scope: Scope, run: Run): boolean {
     )
   const patterns = names
     .filter((name) => name !== 'none' && name !== 'blocked')
-    .map((name) => patternOf(name, first.place))
+    .map((name) => buildPattern(name, first.place))
   const listed = patterns.length === 0 ? [] : [{ regex: `${SCHEME}(?:${patterns.join('|')})` }]
-  const answers = [
+  const responses = [
     ...listed.map((referer) => ({ referer, isValid: true })),
     { referer: { regex: SCHEME }, isValid: false },
     { referer: { present: true }, isValid: names.includes('blocked') },
   ]
-  const options = answers.map(({ referer }) => ({ headers: { referer } }))
-  const answer = answers[run.choose(`referer ${first.place}`, [...options, {}])]
-  return !(answer?.isValid ?? names.includes('none'))
+  const options = responses.map(({ referer }) => ({ headers: { referer } }))
+  const response = responses[run.choose(`referer ${first.place}`, [...options, {}])]
+  return !(response?.isValid ?? names.includes('none'))
 }
 
 /** Returns an expression for what follows the scheme. */
-function patternOf(name: string, place: string): string {
+function buildPattern(name: string, place: string): string {
   if (name.startsWith('~')) {
     const { isExact, source } = parseExpression(name.slice(1), false)
     const isAnchored = source.startsWith('^')
     const rest = isAnchored ? source.slice(1) : source
     if (!isExact || /(?<!\[)\^/.test(rest) || (isAnchored && rest.includes('|')))
-      throw new Unsupported(
+      throw new UnsupportedError(
         place,
         `has the expression ${name}, which no route can use. List the hosts`,
       )

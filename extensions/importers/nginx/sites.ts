@@ -1,12 +1,12 @@
-import { Unsupported, type Case } from './conditions.ts'
+import { UnsupportedError, type Case } from './conditions.ts'
 import { closed } from './content.ts'
 import type { Piece } from './piece.ts'
 import {
   ANY,
   covers,
-  defaultOf,
+  findDefaultServer,
   isSameKey,
-  reachOf,
+  classifyReach,
   serverFor,
   type HostKey,
   type Reach,
@@ -15,9 +15,9 @@ import {
 import type { Directive } from './read/parse.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { setting } from './read/scope.ts'
-import { place, type Placed } from './paths/placement.ts'
-import { asItem, ServerRoutes, withFixedPrefix, type Shared } from './routes.ts'
-import type { Known } from './values.ts'
+import { place, type Placement } from './paths/placement.ts'
+import { asItem, ServerRoutes, withFixedPrefix, type SharedSettings } from './routes.ts'
+import type { RequestFacts } from './values.ts'
 import { same } from '../parts/values.ts'
 
 /** What happens to the requests of one host. */
@@ -28,13 +28,16 @@ export type Site = {
   readonly isHttpsOnly: boolean
   readonly body: Body
   /** Paths that have no redirect to https, though all others have. */
-  readonly plain: readonly Placed<Piece>[]
+  readonly plain: readonly Placement<Piece>[]
 }
 
-type Body = readonly Placed<Piece>[]
+type Body = readonly Placement<Piece>[]
 
 /** Returns a site for each host that a server names, and one for all other hosts. */
-export function sitesOf(servers: readonly ServerBlock[], shared: Shared): readonly Site[] {
+export function buildSites(
+  servers: readonly ServerBlock[],
+  shared: SharedSettings,
+): readonly Site[] {
   const keys: HostKey[] = []
   for (const { names } of servers) {
     for (const name of names) if (!keys.some((key) => isSameKey(key, name))) keys.push(name)
@@ -42,31 +45,35 @@ export function sitesOf(servers: readonly ServerBlock[], shared: Shared): readon
   const named = keys.filter(({ type }) => type !== 'expression')
   const used = new Set<ServerBlock>()
   const sites = [...named, ANY]
-    .flatMap((key) => siteOf(key, servers, { shared, named, used }))
+    .flatMap((key) => buildHostSites(key, servers, { shared, named, used }))
     // Unknown hosts get 404 anyway.
     .filter(
       ({ key, body }, _, { length }) => length === 1 || key.type !== 'any' || !isError(body, 404),
     )
-  for (const server of servers) sayUnused(server, servers, used, shared)
-  sayPorts([...used], shared.remarks)
+  for (const server of servers) reportUnused(server, servers, used, shared)
+  reportPorts([...used], shared.remarks)
   return sites
 }
 
 type Among = {
-  readonly shared: Shared
+  readonly shared: SharedSettings
   readonly named: readonly HostKey[]
   readonly used: Set<ServerBlock>
 }
 
-type Chosen = { readonly server: ServerBlock; readonly port: number }
+type ServerChoice = { readonly server: ServerBlock; readonly port: number }
 
-function siteOf(key: HostKey, servers: readonly ServerBlock[], among: Among): readonly Site[] {
+function buildHostSites(
+  key: HostKey,
+  servers: readonly ServerBlock[],
+  among: Among,
+): readonly Site[] {
   const [plain, tls] = [false, true].map((isTls) => chosen(key, isTls, servers))
   const main = tls ?? plain
   if (main === undefined) return []
-  const bodyOf = (found: Chosen, isTls: boolean): Body => {
+  const bodyOf = (found: ServerChoice, isTls: boolean): Body => {
     among.used.add(found.server)
-    const known = knownOf(key, { ...found, isTls }, among.named, servers)
+    const known = buildRequestFacts(key, { ...found, isTls }, among.named, servers)
     const body = bodyFor(
       new ServerRoutes(found.server.scope, known, among.shared),
       among.shared.remarks,
@@ -78,7 +85,7 @@ function siteOf(key: HostKey, servers: readonly ServerBlock[], among: Among): re
   if (plain === undefined) return [{ ...site, isHttpsOnly: true, body: bodyOf(main, true) }]
   const given = bodyOf(plain, false)
   // Behind a proxy that terminates TLS, one port receives both kinds of requests.
-  const isBehind = tls === undefined && asksForProto(plain.server)
+  const isBehind = tls === undefined && checksForwardedProto(plain.server)
   if (tls === undefined && !isBehind) return withoutTls(site, given)
   const body = bodyOf(main, true)
   if (isAlikeButForScheme(given, body)) return [{ ...site, body }]
@@ -109,12 +116,12 @@ function siteOf(key: HostKey, servers: readonly ServerBlock[], among: Among): re
   return [{ ...site, isHttpsOnly: true, body }]
 }
 
-function knownOf(
+function buildRequestFacts(
   key: HostKey,
-  { server, port, isTls }: Chosen & { readonly isTls: boolean },
+  { server, port, isTls }: ServerChoice & { readonly isTls: boolean },
   named: readonly HostKey[],
   servers: readonly ServerBlock[],
-): Known {
+): RequestFacts {
   const isExact = key.type === 'exact'
   const otherHosts = isExact
     ? []
@@ -156,7 +163,9 @@ function onlyFrom(reach: Reach, body: Body): Body {
   return body.map(({ spot, value }) => {
     if (value.special !== undefined) return { spot, value }
     const allowed = value.plugins?.['ip-allow']?.networks ?? [...LOOPBACK, ...PRIVATE]
-    const networks = allowed.filter((network) => [reach, 'loopback'].includes(reachOf(network)))
+    const networks = allowed.filter((network) =>
+      [reach, 'loopback'].includes(classifyReach(network)),
+    )
     if (networks.length === 0) return { spot, value: { plugins: { reply: { status: 403 } } } }
     return { spot, value: { ...value, plugins: { ...value.plugins, 'ip-allow': { networks } } } }
   })
@@ -173,7 +182,11 @@ function isAlikeButForScheme(plain: Body, tls: Body): boolean {
 /** A redirect to https on another host is treated as one to the same host, because no route can match on the scheme. */
 function withOwnRedirects(
   before: Body,
-  { key, plain, main }: { readonly key: HostKey; readonly plain: Chosen; readonly main: Chosen },
+  {
+    key,
+    plain,
+    main,
+  }: { readonly key: HostKey; readonly plain: ServerChoice; readonly main: ServerChoice },
   remarks: Remarks,
 ): Body {
   if (key.type !== 'any' && !isMeantFor(key, main.server)) return before
@@ -200,7 +213,7 @@ function withOwnRedirects(
 }
 
 /** Returns the routes that stay open without TLS. A route above a redirect would capture its requests, so it is dropped. */
-function withoutRedirect(before: Body, { server }: Chosen, remarks: Remarks): Body {
+function withoutRedirect(before: Body, { server }: ServerChoice, remarks: Remarks): Body {
   const redirects = before.filter(({ value }) => isToHttps(value))
   const rest = before.filter(({ value }) => !isToHttps(value))
   const open = rest.filter(
@@ -234,7 +247,7 @@ function withoutTls(site: Omit<Site, 'body'>, before: Body): readonly Site[] {
 function withRedirects(before: Body, after: Body): Body | null {
   const isSameShape = before.length === after.length
   if (!isSameShape || after.length === 1) return null
-  const routes = after.map((route): Placed<Piece> | null => {
+  const routes = after.map((route): Placement<Piece> | null => {
     const other = before.find(({ spot }) => same(spot, route.spot))
     if (other === undefined) return null
     if (same(other.value, route.value)) return route
@@ -260,7 +273,7 @@ function isError(routes: Body, only?: number): boolean {
 }
 
 /** Whether a server distinguishes requests that a proxy in front of it received with and without TLS. */
-function asksForProto({ scope }: ServerBlock): boolean {
+function checksForwardedProto({ scope }: ServerBlock): boolean {
   const asks = ({ args, block, name }: Directive): boolean =>
     !/^(?:proxy_set_header|add_header|log_format)$/.test(name) &&
     (args.some((arg) => arg.includes('$http_x_forwarded_proto')) || (block ?? []).some(asks))
@@ -268,7 +281,11 @@ function asksForProto({ scope }: ServerBlock): boolean {
 }
 
 /** Selects the server for a host, with or without TLS: one that names the host, on the default port if there are several. */
-function chosen(key: HostKey, isTls: boolean, servers: readonly ServerBlock[]): Chosen | undefined {
+function chosen(
+  key: HostKey,
+  isTls: boolean,
+  servers: readonly ServerBlock[],
+): ServerChoice | undefined {
   const ports = servers.flatMap((server) => server.ports).filter((port) => port.isTls === isTls)
   const usual = isTls ? 443 : 80
   const ordered = [...new Set(ports.map(({ port }) => port))].toSorted(
@@ -283,12 +300,13 @@ function chosen(key: HostKey, isTls: boolean, servers: readonly ServerBlock[]): 
   const [main] = ordered
   if (own?.server !== undefined) return { server: own.server, port: own.port }
   if (main === undefined) return undefined
-  const server = key.type === 'any' ? defaultOf(main, servers) : serverFor(key, main, servers)
+  const server =
+    key.type === 'any' ? findDefaultServer(main, servers) : serverFor(key, main, servers)
   return server === undefined ? undefined : { server, port: main }
 }
 
 /** A firewall may have kept clients away from some ports. A gateway serves all APIs on the same ones. */
-function sayPorts(servers: readonly ServerBlock[], remarks: Remarks): void {
+function reportPorts(servers: readonly ServerBlock[], remarks: Remarks): void {
   const reach = widestReach(servers)
   if (reach !== 'public') {
     remarks.note(
@@ -306,11 +324,11 @@ function sayPorts(servers: readonly ServerBlock[], remarks: Remarks): void {
   }
 }
 
-function sayUnused(
+function reportUnused(
   server: ServerBlock,
   servers: readonly ServerBlock[],
   used: ReadonlySet<ServerBlock>,
-  { remarks }: Shared,
+  { remarks }: SharedSettings,
 ): void {
   const { directive, names, ports } = server
   for (const { text, type } of names) {
@@ -329,7 +347,7 @@ function sayUnused(
   if (unset !== undefined)
     remarks.lost(unset.place, 'has a placeholder. Set the variable, and pass it with --env')
   if (used.has(server)) return
-  const isReached = ports.some(({ port }) => defaultOf(port, servers) === server)
+  const isReached = ports.some(({ port }) => findDefaultServer(port, servers) === server)
   if (names.length > 0 && names.every(({ type }) => type === 'expression')) return
   // nginx ignores a name that an earlier server of the same port has.
   const isNamed = names.some((name) =>
@@ -353,7 +371,7 @@ function bodyFor(server: ServerRoutes, remarks: Remarks): Body {
       ? nested
       : place('', withFixedPrefix(fronts.map(inlined), '').map(asItem), () => true)
   } catch (error) {
-    if (!(error instanceof Unsupported)) throw error
+    if (!(error instanceof UnsupportedError)) throw error
     remarks.lost(error.place, error.message)
     return [{ spot: { path: '/' }, value: closed('the conditions of this server') }]
   }

@@ -1,14 +1,14 @@
 import { basename, dirname } from 'node:path'
-import { SOCKET_URL_FORM, socketPathOf } from '#shared/addresses/socket-url.ts'
+import { SOCKET_URL_FORM, parseSocketPath } from '#shared/addresses/socket-url.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import type { WithLocation } from '../source.ts'
 import type { Directive } from './read/parse.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { closest, milliseconds, setting, type Scope } from './read/scope.ts'
-import { Unsupported } from './conditions.ts'
+import { UnsupportedError } from './conditions.ts'
 import { hostNamedLike, requestHeaders, type ForTarget } from './headers.ts'
 import type { Context } from './protection.ts'
-import type { Run } from './values.ts'
+import type { Evaluation } from './values.ts'
 
 /** The prefix of a location, and the path in `proxy_pass` that replaces it. */
 type ReplacedPrefix = { readonly from: string; readonly to: string }
@@ -25,7 +25,7 @@ const TIMEOUT_MS_DEFAULT = 60_000
 export function upstreamFor(
   { scheme, host, place, prefix: replaced }: Origin,
   scope: Scope,
-  run: Run,
+  run: Evaluation,
   { blocks, read, remarks }: Context,
 ): NamedUpstream & Pick<ForTarget, 'request'> {
   const isGrpc = scheme.startsWith('grpc')
@@ -37,7 +37,7 @@ export function upstreamFor(
   const pool =
     block === undefined
       ? { targets: [{ url: isSocket ? socketUrl(host, url, place, remarks) : `${url}://${host}` }] }
-      : poolOf(block, url, remarks)
+      : convertPool(block, url, remarks)
   const own = isSocket ? 'localhost' : host.replace(isTls ? /:443$/ : /:80$/, '')
   const isTarget = block === undefined && (named === undefined || named === own)
   const hostHeader = isTarget ? 'target' : (named ?? hostNamedLike(own))
@@ -46,8 +46,8 @@ export function upstreamFor(
     const ms = milliseconds(setting(scope, `${prefix}_${name}_timeout`) ?? '') ?? TIMEOUT_MS_DEFAULT
     return Math.min(3_600_000, Math.max(1, ms))
   }
-  const redirects = redirectsOf(scope, replaced, remarks)
-  sayIntercepted(scope, remarks)
+  const redirects = convertRedirects(scope, replaced, remarks)
+  reportIntercepted(scope, remarks)
   return {
     // A bare address is not a useful name.
     name: isSocket
@@ -61,16 +61,16 @@ export function upstreamFor(
       ...(isGrpc && { protocol: 'http2' }),
       ...(hostHeader !== 'client' && { hostHeader }),
       ...(redirects !== null && { redirects }),
-      ...cookiesOf(scope, { host, prefix: replaced }, remarks),
+      ...convertCookieFlags(scope, { host, prefix: replaced }, remarks),
       timeouts: { connectMs: time('connect'), firstByteMs: time('read'), idleMs: time('read') },
-      ...retriesOf(scope),
-      ...(isTls && { tls: tlsOf(scope, { read, remarks }, place) }),
+      ...convertRetries(scope),
+      ...(isTls && { tls: convertTls(scope, { read, remarks }, place) }),
     },
   }
 }
 
 /** nginx translates only absolute URLs, and none with `off` or with a variable in `proxy_pass`. */
-function redirectsOf(
+function convertRedirects(
   scope: Scope,
   prefix: ReplacedPrefix | null,
   remarks: Remarks,
@@ -91,7 +91,7 @@ function redirectsOf(
 }
 
 /** With `proxy_intercept_errors`, another location may take requests that the target refuses. */
-function sayIntercepted(scope: Scope, remarks: Remarks): void {
+function reportIntercepted(scope: Scope, remarks: Remarks): void {
   if (setting(scope, 'proxy_intercept_errors') !== 'on') return
   for (const { args, place } of closest(scope, 'error_page')) {
     const text = 'clients get the errors of the target unchanged'
@@ -104,20 +104,20 @@ function sayIntercepted(scope: Scope, remarks: Remarks): void {
 export function refuseUnset(address: string, place: string): void {
   const name = /\$\{?([A-Z][A-Z\d_]*)\b/.exec(address)?.[1]
   if (name !== undefined)
-    throw new Unsupported(place, `needs $${name}. Set it, and add --env ${name}`)
+    throw new UnsupportedError(place, `needs $${name}. Set it, and add --env ${name}`)
 }
 
 /** Returns the URL of a target on a Unix socket. Throws Unsupported if there is none. */
 function socketUrl(address: string, scheme: string, place: string, remarks: Remarks): string {
-  const path = socketPathOf(address.replaceAll(/\/+/g, '/'))
-  if (path === null) throw new Unsupported(place, `has a socket that ${SOCKET_URL_FORM}`)
+  const path = parseSocketPath(address.replaceAll(/\/+/g, '/'))
+  if (path === null) throw new UnsupportedError(place, `has a socket that ${SOCKET_URL_FORM}`)
   if (scheme === 'https')
-    throw new Unsupported(place, 'uses TLS on a Unix socket, which Raftway does not support')
+    throw new UnsupportedError(place, 'uses TLS on a Unix socket, which Raftway does not support')
   remarks.note(`${place}: start gateways with --allow-sockets ${dirname(path)}`)
   return `unix:${path}`
 }
 
-function tlsOf(
+function convertTls(
   scope: Scope,
   { read, remarks }: Pick<Context, 'read' | 'remarks'>,
   place: string,
@@ -138,7 +138,7 @@ function tlsOf(
     )
   }
   return {
-    ...(isVerified ? authoritiesOf(scope, read) : { verify: false }),
+    ...(isVerified ? convertAuthorities(scope, read) : { verify: false }),
     ...(serverName !== undefined && !serverName.includes('$') && { serverName }),
     ...(certFile !== undefined &&
       keyFile !== undefined && { clientCertificate: { certFile, keyFile } }),
@@ -146,21 +146,21 @@ function tlsOf(
 }
 
 /** Gateways trust the system's authorities unless the upstream specifies others. */
-function authoritiesOf(scope: Scope, read: Context['read']): UpstreamSpec['tls'] {
+function convertAuthorities(scope: Scope, read: Context['read']): UpstreamSpec['tls'] {
   const [file] = closest(scope, 'proxy_ssl_trusted_certificate')
   const path = file?.args[0] ?? ''
   if (file === undefined || /\/(?:ca-certificates\.crt|ca-bundle\.crt|ssl\/cert\.pem)$/.test(path))
     return {}
   const authorities = read(path)
   if (authorities === undefined)
-    throw new Unsupported(
+    throw new UnsupportedError(
       file.place,
       `${path} cannot be read, so targets cannot be verified. Allow it with --allow-files`,
     )
   return { ca: authorities }
 }
 
-function retriesOf(scope: Scope): Pick<UpstreamSpec, 'retries'> {
+function convertRetries(scope: Scope): Pick<UpstreamSpec, 'retries'> {
   const causes = closest(scope, 'proxy_next_upstream').at(-1)?.args
   const tries = Number(setting(scope, 'proxy_next_upstream_tries') ?? 0)
   if (causes === undefined && tries === 0) return {}
@@ -173,7 +173,7 @@ function retriesOf(scope: Scope): Pick<UpstreamSpec, 'retries'> {
 }
 
 /** Reads an `upstream` block. */
-function poolOf(
+function convertPool(
   { block, args: [name], place }: Directive,
   scheme: string,
   remarks: Remarks,
@@ -187,7 +187,7 @@ function poolOf(
       remarks.note(`${at}: ${args[0]} is left out: Raftway has no backup targets`)
     }
   }
-  if (used.length === 0) throw new Unsupported(place, `has no server that accepts requests`)
+  if (used.length === 0) throw new UnsupportedError(place, `has no server that accepts requests`)
   const targets = used.map(({ args: [address = '', ...options], place: at }) => {
     refuseUnset(address, at)
     const weight = Number(parameter(options, 'weight') ?? 1)
@@ -198,14 +198,18 @@ function poolOf(
       : `${scheme}://${hasPort || scheme === 'http' ? address : `${address}:80`}`
     return { url, ...(weight !== 1 && { weight }) }
   })
-  return { targets, ...balanceOf(block ?? [], `upstream ${name}`, remarks), ...healthOf(used) }
+  return {
+    targets,
+    ...convertBalance(block ?? [], `upstream ${name}`, remarks),
+    ...convertHealth(used),
+  }
 }
 
 function parameter(options: readonly string[], name: string): string | undefined {
   return options.find((option) => option.startsWith(`${name}=`))?.slice(name.length + 1)
 }
 
-function balanceOf(
+function convertBalance(
   block: readonly Directive[],
   who: string,
   remarks: Remarks,
@@ -235,7 +239,7 @@ function balanceOf(
  * nginx ejects a server for 10 seconds after one failure, unless it is the only one. It does not count 5xx responses as failures, but
  * Raftway does. So a single failure ejects a target only if the configuration sets that explicitly.
  */
-function healthOf(servers: readonly Directive[]): Pick<UpstreamSpec, 'health'> {
+function convertHealth(servers: readonly Directive[]): Pick<UpstreamSpec, 'health'> {
   if (servers.length < 2) return {}
   const numbers = servers.map(({ args }) => ({
     fails: Number(parameter(args, 'max_fails') ?? 3),
@@ -264,7 +268,7 @@ const LAX_TO_STRICT = [undefined, 'none', 'lax', 'strict']
  * Reads `proxy_cookie_flags`, and the flags that users append to the replacement of `proxy_cookie_path` or `proxy_cookie_domain`.
  * Throws Unsupported for a flag that is only known at run time.
  */
-function cookiesOf(
+function convertCookieFlags(
   scope: Scope,
   target: Target,
   remarks: Remarks,
@@ -289,7 +293,10 @@ function cookiesOf(
       .map((each) => each.trim().toLowerCase())
       .filter((each) => each !== '')) {
       if (word.includes('$'))
-        throw new Unsupported(place, `has the cookie flag ${word}. Write it without a variable`)
+        throw new UnsupportedError(
+          place,
+          `has the cookie flag ${word}. Write it without a variable`,
+        )
       const flag = FLAGS.get(word)
       if (flag === undefined) remarks.lost(place, `cookies do not get ${word}`)
       const isLaxer =

@@ -1,7 +1,7 @@
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
-import { Unsupported, type Choose, type Conditions } from './conditions.ts'
+import { UnsupportedError, type Choose, type Conditions } from './conditions.ts'
 import { asRegExp, parseExpression, type Expression } from '../parts/expression.ts'
-import { wordsOf } from '../parts/regex-language.ts'
+import { listMatches } from '../parts/regex-language.ts'
 import type { Directive } from './read/parse.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { splitKey } from './read/joined-test.ts'
@@ -21,7 +21,7 @@ export type MapBlock = {
 }
 
 /** What is known of the requests that a decision is for. */
-export type Known = {
+export type RequestFacts = {
   /** Null: several. */
   readonly host: string | null
   /** If `host` is null: the hosts that are excluded. */
@@ -38,9 +38,9 @@ export type Known = {
 }
 
 /** One evaluation of the directives for a request. */
-export type Run = {
+export type Evaluation = {
   readonly choose: Choose
-  readonly known: Known
+  readonly known: RequestFacts
   readonly maps: ReadonlyMap<string, MapBlock>
   /** Variables that some `set` assigns. They are empty until then. */
   readonly declared: ReadonlySet<string>
@@ -98,12 +98,15 @@ function hostPattern(key: string): string {
 }
 
 /** Fills in variables of `set` and `map`, and leaves those that differ from request to request. */
-export function expand(text: string, run: Run, place: string): Value {
+export function expand(text: string, run: Evaluation, place: string): Value {
   const parts: (string | { readonly variable: string })[] = []
   const pattern = /\$(?:\{(\w+)\}|(\d|\w+))/g
   let at = 0
   for (const found of text.matchAll(pattern)) {
-    parts.push(text.slice(at, found.index), ...valueOf(found[1] ?? found[2] ?? '', run, place))
+    parts.push(
+      text.slice(at, found.index),
+      ...evaluateVariable(found[1] ?? found[2] ?? '', run, place),
+    )
     at = found.index + found[0].length
   }
   parts.push(text.slice(at))
@@ -121,7 +124,7 @@ function joined(parts: Value): Value {
   return all
 }
 
-function valueOf(variable: string, run: Run, place: string): Value {
+function evaluateVariable(variable: string, run: Evaluation, place: string): Value {
   const set = run.variables.get(variable)
   if (set !== undefined) return set
   // An internal API only sees the rewritten address. This name is deliberately undefined.
@@ -130,7 +133,7 @@ function valueOf(variable: string, run: Run, place: string): Value {
   const map = run.maps.get(variable)
   if (map === undefined) return run.declared.has(variable) ? [] : [{ variable }]
   if (map.isIncomplete)
-    throw new Unsupported(map.place, 'includes a missing file, so its value is unknown')
+    throw new UnsupportedError(map.place, 'includes a missing file, so its value is unknown')
   // Only WebSocket needs it, and Raftway handles that automatically.
   if (map.source === '$http_upgrade') return [{ variable: 'http_connection' }]
   const source = expand(map.source, run, place)
@@ -139,19 +142,19 @@ function valueOf(variable: string, run: Run, place: string): Value {
 }
 
 /** Returns the string if it does not depend on the request. */
-export function textOf(value: Value, known: Known): string | null {
+export function constantText(value: Value, known: RequestFacts): string | null {
   let text = ''
   for (const part of value) {
-    const piece = typeof part === 'string' ? part : knownText(part.variable, known)
+    const piece = typeof part === 'string' ? part : constantVariable(part.variable, known)
     if (piece === null) return null
     text += piece
   }
   return text
 }
 
-function knownText(
+function constantVariable(
   variable: string,
-  { host, isTls, port, requiresCertificate, serverName }: Known,
+  { host, isTls, port, requiresCertificate, serverName }: RequestFacts,
 ): string | null {
   switch (variable) {
     case 'host':
@@ -191,8 +194,8 @@ function keyTest(key: string): Test {
 }
 
 /** Whether a value passes a test. Asks `run.choose` if that depends on the request. */
-export function isEqual(value: Value, test: Test, run: Run, place: string): boolean {
-  const text = textOf(value, run.known)
+export function isEqual(value: Value, test: Test, run: Evaluation, place: string): boolean {
+  const text = constantText(value, run.known)
   if (text !== null) return passes(text, test, place)
   const [part, ...others] = value
   if (part === undefined || typeof part === 'string' || others.length > 0)
@@ -202,7 +205,7 @@ export function isEqual(value: Value, test: Test, run: Run, place: string): bool
     return false
   const kind = part.variable.replace(/^document_/, '').replace(/^arg_.*/, 'arg')
   if ([...run.stale].some((stale) => stale === kind))
-    throw new Unsupported(
+    throw new UnsupportedError(
       place,
       `compares $${part.variable} after a rewrite, which no route can do`,
     )
@@ -213,13 +216,13 @@ export function isEqual(value: Value, test: Test, run: Run, place: string): bool
     ({ methods }) => methods?.includes('GET') === true && !methods.includes('HEAD'),
   )
   const before: readonly Conditions[] = isGetOnly ? [{ methods: ['HEAD'] }] : []
-  const answer = run.choose(question, [...before, ...fitting, {}])
-  return answer >= before.length && answer < before.length + fitting.length
+  const response = run.choose(question, [...before, ...fitting, {}])
+  return response >= before.length && response < before.length + fitting.length
 }
 
 /** Compares a text with several variables, one at a time. */
-function isJoinedEqual(value: Value, test: Test, run: Run, place: string): boolean {
-  const unsupported = new Unsupported(place, 'compares a text with several variables')
+function isJoinedEqual(value: Value, test: Test, run: Evaluation, place: string): boolean {
+  const unsupported = new UnsupportedError(place, 'compares a text with several variables')
   if (test.type === 'true') throw unsupported
   const isText = test.type === 'is'
   const { ignoresCase } = isText ? test : test.expression
@@ -251,14 +254,15 @@ function passes(text: string, test: Test, place: string): boolean {
 /** The expression for matching strings that are known at import time. */
 export function scriptPattern(expression: Expression, place: string): RegExp {
   const pattern = asRegExp(expression)
-  if (pattern === null) throw new Unsupported(place, 'has an expression that RE2 does not support')
+  if (pattern === null)
+    throw new UnsupportedError(place, 'has an expression that RE2 does not support')
   return pattern
 }
 
 /** The conditions under which a request's variable passes the test. Matching any one of them is enough. */
 function conditionsFor(variable: string, test: Test, place: string): readonly Conditions[] {
   if (test.type === 'matches' && !test.expression.isExact) {
-    throw new Unsupported(place, 'has an expression that RE2 does not support')
+    throw new UnsupportedError(place, 'has an expression that RE2 does not support')
   }
   if (variable === 'request_method') return [{ methods: methodsFor(test) }]
   const [, kind = '', name = ''] = /^(http|arg|cookie)_(\w+)$/.exec(variable) ?? []
@@ -282,7 +286,7 @@ function conditionsFor(variable: string, test: Test, place: string): readonly Co
   }
   if (variable === 'request_uri' && test.type === 'matches' && isAboutPath(test.expression))
     return [{ path: test.expression }]
-  throw new Unsupported(place, `compares $${variable}, which no route can do`)
+  throw new UnsupportedError(place, `compares $${variable}, which no route can do`)
 }
 
 /** Whether an expression only matches the beginning of an address, and cannot reach its query: `^/(admin|staff)/`. */
@@ -297,7 +301,7 @@ function methodsFor(test: Test): string[] {
   if (test.type === 'is') return [test.text.toUpperCase()]
   const { expression } = test
   const words = isWhole(expression.source)
-    ? wordsOf(parseExpression(inner(expression.source), false).pattern)
+    ? listMatches(parseExpression(inner(expression.source), false).pattern)
     : null
   const candidates = new Set([
     ...METHODS,

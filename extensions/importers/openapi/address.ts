@@ -21,7 +21,7 @@ const SCHEMES: Readonly<Record<string, string>> = {
 }
 
 /** Reads an absolute address. Null: it is invalid, or still a placeholder such as `https://{{My URL}}`. */
-export function addressOf(text: string): Address | null {
+export function parseAddress(text: string): Address | null {
   const scheme = /^([a-z][a-z0-9+.-]*:)\/\//i.exec(text)?.[1]?.toLowerCase() ?? ''
   const web = SCHEMES[scheme]
   if (web === undefined || /[\s{}<>$\\]/.test(text)) return null
@@ -41,7 +41,7 @@ export function withoutFinalSlash(path: string): string {
 }
 
 /** The Upstream for an address. Most targets route by Host, so they get their own name. */
-export function upstreamOf(
+export function buildUpstream(
   { origin, isHttp2 }: Address,
   more: { readonly timeouts?: object } = {},
 ): object {

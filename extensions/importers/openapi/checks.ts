@@ -1,5 +1,5 @@
 import { isObject, type JsonObject } from '#shared/text/json.ts'
-import { listOf } from './servers.ts'
+import { toList } from './servers.ts'
 import type { ApiDocument, Operation } from './document.ts'
 
 /** A security scheme that the old gateway checked. */
@@ -33,20 +33,20 @@ type Item = readonly Scheme[]
  * Converts `security` to plugins: one item must be satisfied, with all of its schemes. An item that cannot be checked is omitted if
  * another one remains, which admits fewer clients, never more.
  */
-export function checksOf(
+export function convertSecurity(
   { root, placeOf }: ApiDocument,
   operation: Operation,
   schemeOf: (name: string) => Scheme,
 ): Checks {
   const own = operation.value['security']
   const place = own === undefined ? placeOf('security') : `${operation.place}.security`
-  const given = listOf(own ?? root['security']).map((item) =>
+  const given = toList(own ?? root['security']).map((item) =>
     Object.keys(isObject(item) ? item : {}),
   )
   const items = given
     .filter((names) => names.length > 0)
     // An item that requires a key and a token is redundant if a key alone is enough.
-    .filter((names) => !given.some((other) => isPartOf(other, names)))
+    .filter((names) => !given.some((other) => isSubset(other, names)))
     .map((names) => names.map(schemeOf))
   const isOptional = given.some((names) => names.length === 0)
   const faults = items.flat().flatMap((scheme) => (scheme.type === 'unknown' ? [scheme] : []))
@@ -54,19 +54,19 @@ export function checksOf(
   if (usable.length === 0) {
     return faults.length === 0 ? { ok: true, plugins: {}, faults } : { ok: false, faults }
   }
-  const plugins = pluginsOf(usable, isOptional)
+  const plugins = buildPlugins(usable, isOptional)
   if (plugins !== null) return { ok: true, plugins, faults }
   const text = 'no plugin can require these credentials together'
   return { ok: false, faults: [...faults, { place, text }] }
 }
 
-function isPartOf(names: readonly string[], others: readonly string[]): boolean {
+function isSubset(names: readonly string[], others: readonly string[]): boolean {
   const isSmaller = names.length > 0 && names.length < others.length
   return isSmaller && names.every((name) => others.includes(name))
 }
 
 /** Null: no combination of plugins is as strict as these items. */
-function pluginsOf(items: readonly Item[], isOptional: boolean): Plugins | null {
+function buildPlugins(items: readonly Item[], isOptional: boolean): Plugins | null {
   const keys = unique(items.flat().flatMap((scheme) => (scheme.type === 'key' ? [scheme] : [])))
   const tokens = unique(
     items.flat().flatMap((scheme) => (scheme.type === 'token' ? [scheme.token] : [])),

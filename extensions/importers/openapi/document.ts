@@ -1,6 +1,6 @@
 import { LineCounter, parseDocument } from 'yaml'
 import { describeError } from '#shared/errors.ts'
-import { isObject, memberOf, resolvePointer, type JsonObject } from '#shared/text/json.ts'
+import { isObject, getOwnMember, resolvePointer, type JsonObject } from '#shared/text/json.ts'
 import { withoutSource, yamlFaults } from '#shared/text/yaml-message.ts'
 import { ImportFault, type ImportInput } from '../source.ts'
 
@@ -69,7 +69,7 @@ export function documentsIn(files: ImportInput['files']): readonly ApiDocument[]
     const placeOf = (place: string): string => (hasOne ? place : `${name}#${place}`)
     if (!isObject(root))
       throw new ImportFault(name, 'is not an OpenAPI document: it must be an object')
-    return [{ name, root, placeOf, version: versionOf(root, placeOf) }]
+    return [{ name, root, placeOf, version: detectVersion(root, placeOf) }]
   })
   if (documents.length === 0) {
     throw new ImportFault(files[0]?.name ?? '.', 'contains no document with `openapi` or `swagger`')
@@ -77,7 +77,7 @@ export function documentsIn(files: ImportInput['files']): readonly ApiDocument[]
   return documents
 }
 
-function versionOf(root: JsonObject, placeOf: ApiDocument['placeOf']): ApiDocument['version'] {
+function detectVersion(root: JsonObject, placeOf: ApiDocument['placeOf']): ApiDocument['version'] {
   if ('x-tyk-api-gateway' in root) {
     const cure = 'is a Tyk definition: use `raftway import tyk`'
     throw new ImportFault(placeOf('x-tyk-api-gateway'), cure)
@@ -132,13 +132,13 @@ export function schemeAt(
 ): { readonly scheme: JsonObject; readonly place: string } {
   const isOld = version === '2.0'
   const list = isOld ? 'securityDefinitions' : 'components.securitySchemes'
-  const schemes = isOld ? root[list] : memberOf(root['components'], 'securitySchemes')
-  const scheme = memberOf(schemes, name)
+  const schemes = isOld ? root[list] : getOwnMember(root['components'], 'securitySchemes')
+  const scheme = getOwnMember(schemes, name)
   return { scheme: isObject(scheme) ? scheme : {}, place: placeOf(`${list}.${name}`) }
 }
 
 /** Returns the operations below a path, in the order of the document. `item` is the object of the path. */
-export function operationsOf(
+export function listOperations(
   path: string,
   item: JsonObject,
   { placeOf, version }: ApiDocument,
@@ -151,7 +151,7 @@ export function operationsOf(
     const method = isAny ? null : name.toUpperCase()
     return [{ path, item, value, method, place: placeOf(`${place}.${name}`) }]
   })
-  const more = version === '3.2' ? memberOf(item, 'additionalOperations') : undefined
+  const more = version === '3.2' ? getOwnMember(item, 'additionalOperations') : undefined
   const others = Object.entries(isObject(more) ? more : {}).flatMap(([method, value]) =>
     isObject(value)
       ? [{ path, item, value, method, place: placeOf(`${place}.additionalOperations.${method}`) }]

@@ -1,6 +1,6 @@
 import { Remarks } from '../parts/remarks.ts'
 import { methodSchema } from '#shared/definitions/common.ts'
-import { isObject, memberOf, membersOf, type JsonObject } from '#shared/text/json.ts'
+import { isObject, getOwnMember, asObject, type JsonObject } from '#shared/text/json.ts'
 import { liftDefaults } from '../parts/lift-defaults.ts'
 import { Names } from '../parts/names.ts'
 import { shareUpstreams } from '../parts/share-upstreams.ts'
@@ -19,14 +19,14 @@ import type { Fault, Plugins } from './checks.ts'
 import {
   documentsIn,
   followed,
-  operationsOf,
+  listOperations,
   type ApiDocument,
   type Operation,
 } from './document.ts'
-import type { Reading, Served } from './served.ts'
+import type { DocumentReader, ConvertedOperation } from './served.ts'
 import { routePath } from './route-path.ts'
-import { listOf, otherServers, serverOf, textOf } from './servers.ts'
-import { upstreamOf } from './address.ts'
+import { toList, otherServers, resolveServer, toText } from './servers.ts'
+import { buildUpstream } from './address.ts'
 import { mostCommon, same, withoutEmpty } from '../parts/values.ts'
 
 /**
@@ -46,14 +46,14 @@ export function importOpenapi(input: ImportInput): ImportOutput {
         'has no operation, so there is nothing to serve',
       )
     }
-    const title = textOf(membersOf(document.root['info'])['title'])
+    const title = toText(asObject(document.root['info'])['title'])
     const whole = read(document, operations, { input, api: title })
     // A single API needs no host to distinguish it from others.
     const reading = documents.length === 1 ? { ...whole, hosts: undefined } : whole
     const { clashes, served } = withoutClashes(document, reading, routes)
     for (const fault of [...faults, ...reading.losses, ...clashes]) remarks.lost(fault, fault.text)
     for (const note of reading.notes) remarks.note(note)
-    return served.length === 0 ? [] : apisOf(title, { ...reading, served }, names)
+    return served.length === 0 ? [] : buildApis(title, { ...reading, served }, names)
   })
   const definitions = shareUpstreams(apis)
   return {
@@ -67,7 +67,7 @@ function read(
   document: ApiDocument,
   operations: readonly Operation[],
   { input, api }: { readonly input: ImportInput; readonly api: string },
-): Reading {
+): DocumentReader {
   const { root } = document
   if (isForGoogle(root, operations)) return readGoogle(document, operations, { input, api })
   if (isForAmazon(root, operations)) return readAmazon(document, operations, input)
@@ -77,9 +77,9 @@ function read(
 /** Leaves out routes that an earlier document has. `known` has the name of the document for each route. */
 function withoutClashes(
   { name, placeOf }: ApiDocument,
-  { hosts = [], served }: Reading,
+  { hosts = [], served }: DocumentReader,
   known: Map<string, string>,
-): { readonly served: Reading['served']; readonly clashes: readonly Fault[] } {
+): { readonly served: DocumentReader['served']; readonly clashes: readonly Fault[] } {
   const clashes: Fault[] = []
   const left = served.filter(({ method, path }) => {
     const key = JSON.stringify([hosts, method, path.shape])
@@ -100,7 +100,7 @@ function listedOperations(
 ): { readonly operations: readonly Operation[]; readonly faults: readonly Fault[] } {
   const faults: Fault[] = []
   const shapes = new Map<string, string>()
-  const paths = Object.entries(membersOf(document.root['paths']))
+  const paths = Object.entries(asObject(document.root['paths']))
   const operations = paths.flatMap(([path, value]): readonly Operation[] => {
     if (!path.startsWith('/')) return []
     const place = document.placeOf(`paths.${path}`)
@@ -112,12 +112,12 @@ function listedOperations(
       routePath('', path) === null
         ? 'the braces in this path do not match'
         : item === null
-          ? `${textOf(memberOf(value, '$ref')) || 'it'} leads to no path`
+          ? `${toText(getOwnMember(value, '$ref')) || 'it'} leads to no path`
           : other === undefined
             ? null
             : `its requests cannot be distinguished from those to ${other}`
     if (text === null && item !== null) {
-      return operationsOf(path, item, document).filter((operation) => {
+      return listOperations(path, item, document).filter((operation) => {
         const isValid = methodSchema.safeParse(operation.method ?? 'GET').success
         if (!isValid)
           faults.push({ place: operation.place, text: 'routes support only upper-case methods' })
@@ -135,16 +135,16 @@ function readPlain(
   document: ApiDocument,
   operations: readonly Operation[],
   { options }: Pick<ImportInput, 'options'>,
-): Reading {
+): DocumentReader {
   const losses: Fault[] = []
-  const served = operations.flatMap((operation): Served[] => {
+  const served = operations.flatMap((operation): ConvertedOperation[] => {
     if (operation.isLost === true) return []
-    const { address, fault, path: base } = serverOf(document, operation, options)
+    const { address, fault, path: base } = resolveServer(document, operation, options)
     const path = routePath(base, operation.path)
     if (path === null) return []
     const ofKong = kongPlugins(document, operation)
     losses.push(...(fault === null ? [] : [fault]), ...ofKong)
-    const upstream = address === null ? null : upstreamOf(address)
+    const upstream = address === null ? null : buildUpstream(address)
     const refusedFor = fault?.place ?? ofKong[0]?.place
     return [{ path, method: operation.method, upstream, plugins: {}, refusedFor }]
   })
@@ -172,7 +172,7 @@ function notesOn(document: ApiDocument, operations: readonly Operation[]): reado
   const others = otherServers(document)
   const lists = [document.root, ...operations.map(({ value }) => value)]
   const schemes = lists.flatMap(({ security }) =>
-    listOf(security).flatMap((item) => Object.keys(isObject(item) ? item : {})),
+    toList(security).flatMap((item) => Object.keys(isObject(item) ? item : {})),
   )
   const names = [...new Set(schemes)].join(', ')
   return [
@@ -194,22 +194,22 @@ type Route = {
 }
 
 /** Builds APIs from the routes. Settings that most routes share are written once, in the API. An API with too many routes is split. */
-function apisOf(
+function buildApis(
   name: string,
-  { hosts, served, plugins: common, errors }: Reading,
+  { hosts, served, plugins: common, errors }: DocumentReader,
   names: Names,
 ): readonly ImportedDefinition[] {
   const open = served.filter((route) => route.upstream !== null && route.refusedFor === undefined)
   const upstream = mostCommon(open.flatMap((route) => route.upstream ?? []))
   const usual = usualPlugins(open)
-  const routes = merged(served).map((route) => routeOf(route, { upstream, usual }))
+  const routes = merged(served).map((route) => buildRoute(route, { upstream, usual }))
   const plugins = { ...common, ...usual }
   const parts = Array.from({ length: Math.ceil(routes.length / ROUTES_PER_API_MAX) }, (_, at) =>
     routes.slice(at * ROUTES_PER_API_MAX, (at + 1) * ROUTES_PER_API_MAX),
   )
   return parts.map((part) => ({
     kind: 'Api',
-    name: names.take(name, 'api'),
+    name: names.allocate(name, 'api'),
     spec: {
       ...withoutEmpty({ hosts, upstream, plugins, errors }),
       routes: part.map(({ spec }) => spec),
@@ -225,7 +225,7 @@ function commentOn({ refusedFor }: Route, at: number): readonly ImportedComment[
 }
 
 /** Plugins that half of the routes have, or more. */
-function usualPlugins(served: readonly Served[]): Plugins {
+function usualPlugins(served: readonly ConvertedOperation[]): Plugins {
   const names = new Set(served.flatMap(({ plugins }) => Object.keys(plugins)))
   return Object.fromEntries(
     [...names].flatMap((name) => {
@@ -237,11 +237,13 @@ function usualPlugins(served: readonly Served[]): Plugins {
   )
 }
 
-type Merged = Omit<Served, 'method'> & { readonly methods: readonly string[] | null }
+type MergedOperation = Omit<ConvertedOperation, 'method'> & {
+  readonly methods: readonly string[] | null
+}
 
 /** Merges operations that differ only in their method into one route. */
-function merged(served: readonly Served[]): readonly Merged[] {
-  const routes = new Map<string, Merged>()
+function merged(served: readonly ConvertedOperation[]): readonly MergedOperation[] {
+  const routes = new Map<string, MergedOperation>()
   for (const { method, ...rest } of served) {
     const key = JSON.stringify([method === null, rest])
     const before = routes.get(key)?.methods ?? []
@@ -250,8 +252,8 @@ function merged(served: readonly Served[]): readonly Merged[] {
   return [...routes.values()]
 }
 
-function routeOf(
-  { path, methods, upstream, rewrite, plugins, refusedFor }: Merged,
+function buildRoute(
+  { path, methods, upstream, rewrite, plugins, refusedFor }: MergedOperation,
   above: { readonly upstream: object | undefined; readonly usual: Plugins },
 ): Route {
   const own = {

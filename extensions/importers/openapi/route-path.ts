@@ -18,9 +18,9 @@ type Piece = { readonly text: string } | { readonly name: string; readonly isRes
 export function routePath(base: string, template: string): RoutePath | null {
   // Some documents tell operations apart by a fragment, which no request has.
   const [path = '', ...query] = template.replace(/#.*/, '').split('?')
-  const pieces = piecesOf(base, path)
+  const pieces = splitPath(base, path)
   if (pieces === null) return null
-  const conditions = queryOf(query.join('?'))
+  const conditions = parseQuery(query.join('?'))
   const shape = pieces.map((piece) => ('text' in piece ? piece.text : '{}')).join('')
   const more = {
     shape: `${shape}?${JSON.stringify(conditions)}`,
@@ -30,7 +30,7 @@ export function routePath(base: string, template: string): RoutePath | null {
   if (parameters.length === 0) {
     return { path: shape, match: 'exact', parameters, ...more }
   }
-  if (!isTemplate(pieces)) return { path: regexOf(pieces), match: 'regex', parameters, ...more }
+  if (!isTemplate(pieces)) return { path: toRegex(pieces), match: 'regex', parameters, ...more }
   let at = 0
   const written = pieces.map((piece) =>
     'text' in piece ? piece.text : `{${parameters[at++]?.as ?? ''}${piece.isRest ? '*' : ''}}`,
@@ -38,7 +38,7 @@ export function routePath(base: string, template: string): RoutePath | null {
   return { path: written.join(''), match: 'template', parameters, ...more }
 }
 
-function piecesOf(base: string, path: string): readonly Piece[] | null {
+function splitPath(base: string, path: string): readonly Piece[] | null {
   // Every second part was in braces.
   const parts = path.split(/\{([^{}]*)\}/)
   const isClean = parts.every((text, at) => at % 2 === 1 || !/[{}]/.test(text))
@@ -74,7 +74,7 @@ function isTemplate(pieces: readonly Piece[]): boolean {
   })
 }
 
-function regexOf(pieces: readonly Piece[]): string {
+function toRegex(pieces: readonly Piece[]): string {
   const parts = pieces.map((piece) => {
     if ('text' in piece) return piece.text.replaceAll(/[\\.+*?()|[\]{}^$]/g, String.raw`\$&`)
     return piece.isRest ? '.*' : '[^/]+'
@@ -82,7 +82,7 @@ function regexOf(pieces: readonly Piece[]): string {
   return `^${parts.join('')}$`
 }
 
-function queryOf(query: string): Readonly<Record<string, string>> | undefined {
+function parseQuery(query: string): Readonly<Record<string, string>> | undefined {
   const pairs = query.split('&').flatMap((pair) => {
     const value = pair.slice(pair.indexOf('=') + 1)
     // A value that is a parameter does not constrain the request.

@@ -3,7 +3,7 @@ import type { Fault, Plugins } from './checks.ts'
 import type { RoutePath } from './route-path.ts'
 
 /** A converted operation. */
-export type Served = {
+export type ConvertedOperation = {
   readonly path: RoutePath
   /** Null: every method that no other route has. */
   readonly method: string | null
@@ -16,10 +16,10 @@ export type Served = {
 }
 
 /** How a document is read: a plain one, or one that configures a gateway. */
-export type Reading = {
+export type DocumentReader = {
   /** The host names of the old gateway. Undefined: any host. */
   readonly hosts?: readonly string[] | undefined
-  readonly served: readonly Served[]
+  readonly served: readonly ConvertedOperation[]
   /** Plugins of all routes. */
   readonly plugins: Plugins
   readonly errors?: object | undefined

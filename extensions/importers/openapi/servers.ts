@@ -1,6 +1,6 @@
-import { memberOf, type JsonObject } from '#shared/text/json.ts'
+import { getOwnMember, type JsonObject } from '#shared/text/json.ts'
 import type { ImportInput } from '../source.ts'
-import { addressOf, withoutFinalSlash, type Address } from './address.ts'
+import { parseAddress, withoutFinalSlash, type Address } from './address.ts'
 import type { ApiDocument, Operation } from './document.ts'
 
 /** The server of an operation, from `servers`. */
@@ -13,30 +13,31 @@ export type Server = {
   readonly fault: { readonly place: string; readonly text: string } | null
 }
 
-type Given = { readonly url: string; readonly place: string }
+type ServerAddress = { readonly url: string; readonly place: string }
 
 /** Returns the server of an operation: its own, that of its path, or that of the document. The first one is used. */
-export function serverOf(
+export function resolveServer(
   document: ApiDocument,
   operation: Pick<Operation, 'item' | 'path' | 'place' | 'value'>,
   options: ImportInput['options'],
 ): Server {
   const { root, version } = document
-  if (version === '2.0') return resolved(givenByHost(document, operation.value), document, options)
+  if (version === '2.0')
+    return resolved(readSwaggerAddress(document, operation.value), document, options)
   const holders: readonly [JsonObject, string][] = [
     [operation.value, `${operation.place}.servers`],
     [operation.item, document.placeOf(`paths.${operation.path}.servers`)],
     [root, document.placeOf('servers')],
   ]
   for (const [holder, place] of holders) {
-    const servers = listOf(holder['servers'])
+    const servers = toList(holder['servers'])
     // A relative URL listed before an absolute one is meant for the API's own pages.
     const at = Math.max(
       0,
-      servers.findIndex((server) => !isRelative(urlOf(server))),
+      servers.findIndex((server) => !isRelative(expandUrl(server))),
     )
     if (servers.length > 0) {
-      const given = { url: urlOf(servers[at]), place: `${place}.${at}.url` }
+      const given = { url: expandUrl(servers[at]), place: `${place}.${at}.url` }
       return resolved(given, document, options)
     }
   }
@@ -46,40 +47,40 @@ export function serverOf(
 /** The servers listed after the one that is used. */
 export function otherServers({ root, version }: ApiDocument): readonly string[] {
   if (version === '2.0') return []
-  const urls = listOf(root['servers']).map(urlOf)
+  const urls = toList(root['servers']).map(expandUrl)
   const used = urls.find((url) => !isRelative(url)) ?? urls[0]
   return urls.filter((url) => url !== used && !isRelative(url))
 }
 
 /** The base path, if the first server is the old gateway itself. */
 export function pathOfServer({ root, version }: ApiDocument): string {
-  const url = version === '2.0' ? textOf(root['basePath']) : urlOf(listOf(root['servers'])[0])
+  const url = version === '2.0' ? toText(root['basePath']) : expandUrl(toList(root['servers'])[0])
   const { pathname } = URL.parse(url, 'http://unknown/') ?? { pathname: '' }
   return withoutFinalSlash(pathname)
 }
 
 /** The address of 2.0: `schemes`, `host` and `basePath`. */
-function givenByHost({ root, placeOf }: ApiDocument, operation: JsonObject): Given {
-  const basePath = textOf(root['basePath'])
+function readSwaggerAddress({ root, placeOf }: ApiDocument, operation: JsonObject): ServerAddress {
+  const basePath = toText(root['basePath'])
   const path = basePath === '' || basePath.startsWith('/') ? basePath : `/${basePath}`
-  const host = textOf(root['host'])
+  const host = toText(root['host'])
   if (host === '') return { url: path === '' ? '/' : path, place: placeOf('host') }
   // Some documents have a full URL here.
   if (host.includes('://')) return { url: host + path, place: placeOf('host') }
-  const [scheme] = [...listOf(operation['schemes']), ...listOf(root['schemes'])]
-  const start = scheme === undefined ? '' : `${textOf(scheme)}:`
+  const [scheme] = [...toList(operation['schemes']), ...toList(root['schemes'])]
+  const start = scheme === undefined ? '' : `${toText(scheme)}:`
   return { url: `${start}//${host}${path}`, place: placeOf('host') }
 }
 
 function resolved(
-  { url, place }: Given,
+  { url, place }: ServerAddress,
   { name }: ApiDocument,
   { target }: ImportInput['options'],
 ): Server {
   if (!isRelative(url)) {
     // Without a scheme, use the one that the document was fetched with. A file has none.
     const scheme = /^https?:/.exec(name)?.[0] ?? 'http:'
-    const address = addressOf(url.startsWith('//') ? scheme + url : url)
+    const address = parseAddress(url.startsWith('//') ? scheme + url : url)
     if (address !== null) return { path: address.path, address, fault: null }
     const text = `${url} is not a usable target address. Write the real one into the document`
     return { path: '', address, fault: { place, text } }
@@ -87,7 +88,7 @@ function resolved(
   const base = [name, target].find((text) => /^https?:\/\//.test(text ?? ''))
   // Without a server, all paths are below the target.
   const whole = base === target && url === '/' ? base : URL.parse(url, base)?.href
-  const address = whole === undefined ? null : addressOf(whole)
+  const address = whole === undefined ? null : parseAddress(whole)
   if (address !== null) return { path: address.path, address, fault: null }
   const text = 'the document specifies no target. Specify the address of the API with --target URL'
   const path = withoutFinalSlash(URL.parse(url, 'http://unknown')?.pathname ?? '')
@@ -95,14 +96,14 @@ function resolved(
 }
 
 /** With its variables filled in. */
-export function urlOf(server: unknown): string {
-  const variables = memberOf(server, 'variables')
-  const url = textOf(memberOf(server, 'url'))
+export function expandUrl(server: unknown): string {
+  const variables = getOwnMember(server, 'variables')
+  const url = toText(getOwnMember(server, 'url'))
   // Some documents have `localhost:8080/v1`.
   const whole = /^[\w.-]+:\d+(\/|$)/.test(url) ? `//${url}` : url
   const filled = whole.replaceAll(/\{([^{}]+)\}/g, (variable, name: string) => {
-    const usual = memberOf(memberOf(variables, name), 'default')
-    return usual === undefined ? variable : textOf(usual)
+    const usual = getOwnMember(getOwnMember(variables, name), 'default')
+    return usual === undefined ? variable : toText(usual)
   })
   // Amazon exports `/{basePath}` with the default `/prod`.
   return filled.replaceAll(/(?<=[^:/])\/\/+/g, '/')
@@ -112,11 +113,11 @@ function isRelative(url: string): boolean {
   return !/^([a-z][a-z0-9+.-]*:)?\/\//i.test(url) && !/^[^/]*[{}]/.test(url)
 }
 
-export function listOf(value: unknown): readonly unknown[] {
+export function toList(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : []
 }
 
 /** A text, or a number that was written without quotation marks. */
-export function textOf(value: unknown): string {
+export function toText(value: unknown): string {
   return typeof value === 'string' || typeof value === 'number' ? `${value}` : ''
 }

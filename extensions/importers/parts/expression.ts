@@ -9,7 +9,7 @@ import {
 import {
   ANY,
   ANYTHING,
-  choiceOf,
+  choice,
   derivative,
   EMPTY,
   END,
@@ -17,9 +17,9 @@ import {
   isNullable,
   notBeginningWith,
   printPattern,
-  repeatOf,
-  sequenceOf,
-  wordsOf,
+  repetition,
+  sequence,
+  listMatches,
   type Pattern,
 } from './regex-language.ts'
 
@@ -60,7 +60,7 @@ export type Below =
 
 /** Returns which of the paths that start with `text` an expression matches. */
 export function below(expression: Expression, text: string): Below {
-  let pattern = sequenceOf([ANYTHING, expression.pattern, ANYTHING])
+  let pattern = sequence([ANYTHING, expression.pattern, ANYTHING])
   for (const [at, character] of Array.from(text).entries())
     pattern = derivative(pattern, character, at === 0)
   // Whatever follows a match does not matter.
@@ -76,16 +76,16 @@ export function below(expression: Expression, text: string): Below {
 
 /** Drops `.*` and `.*$` at the end. */
 function withoutRest(pattern: Pattern): Pattern {
-  if (pattern.type === 'choice') return choiceOf(pattern.options.map(withoutRest))
+  if (pattern.type === 'choice') return choice(pattern.options.map(withoutRest))
   if (pattern.type !== 'sequence') return printPattern(pattern) === '.*' ? EMPTY : pattern
   return pattern.parts.reduceRight((rest, part) => {
     if (isEmpty(rest)) return withoutRest(part)
-    return rest.type === 'end' && isEmpty(withoutRest(part)) ? EMPTY : sequenceOf([part, rest])
+    return rest.type === 'end' && isEmpty(withoutRest(part)) ? EMPTY : sequence([part, rest])
   }, EMPTY)
 }
 
 /** A part of an expression, and its text in RE2 syntax. */
-type Translated = { readonly pattern: Pattern; readonly text: string }
+type TranslatedPart = { readonly pattern: Pattern; readonly text: string }
 
 /** Translates a syntax tree from PCRE to RE2. */
 class Translator {
@@ -98,34 +98,34 @@ class Translator {
     this.ignoresCase = ignoresCase
   }
 
-  alternatives(alternatives: Alternatives): Translated {
+  alternatives(alternatives: Alternatives): TranslatedPart {
     const options = alternatives.map((terms, at) =>
       this.#sequence(terms, at === alternatives.length - 1 ? 'last' : 'inner'),
     )
     return {
-      pattern: choiceOf(options.map(({ pattern }) => pattern)),
+      pattern: choice(options.map(({ pattern }) => pattern)),
       text: options.map(({ text }) => text).join('|'),
     }
   }
 
-  #sequence(terms: readonly RegexTerm[], position: 'last' | 'inner'): Translated {
+  #sequence(terms: readonly RegexTerm[], position: 'last' | 'inner'): TranslatedPart {
     // A negative lookahead has an equivalent if nothing but `.*` follows it.
     const at = terms.findLastIndex((term) => term.type === 'group' && term.opener === '(?!')
     const [lookahead, rest] = [terms[at], formatRegex(terms.slice(at + 1))]
     const isFinal = position === 'last' && /^(?:(?:\.\*|\(\.\*\))\$?)?$/.test(rest)
     const inner = isFinal && lookahead?.type === 'group' ? lookahead.alternatives : null
-    const words = inner && wordsOf(new Translator(false).alternatives(inner).pattern)
+    const words = inner && listMatches(new Translator(false).alternatives(inner).pattern)
     const parts = (words === null ? terms : terms.slice(0, at + 1)).map((term) =>
       this.#term(term, term === lookahead && !rest.includes('(') ? words : null),
     )
     return {
-      pattern: sequenceOf(parts.map(({ pattern }) => pattern)),
+      pattern: sequence(parts.map(({ pattern }) => pattern)),
       text: parts.map(({ text }) => text).join(''),
     }
   }
 
   /** `excluded`: the words of a negative lookahead that has an equivalent. */
-  #term(term: RegexTerm, excluded: readonly string[] | null = null): Translated {
+  #term(term: RegexTerm, excluded: readonly string[] | null = null): TranslatedPart {
     const { source: text } = term
     switch (term.type) {
       case 'group':
@@ -135,7 +135,7 @@ class Translator {
         // A possessive repetition matches fewer texts than a greedy one.
         if (term.isPossessive) this.isExact = false
         const quantifier = text.slice(term.of.source.length)
-        return { pattern: repeatOf(of.pattern, term.min, term.max), text: of.text + quantifier }
+        return { pattern: repetition(of.pattern, term.min, term.max), text: of.text + quantifier }
       }
       case 'escape':
         return this.#escape(text)
@@ -156,7 +156,7 @@ class Translator {
   #group(
     { opener, name, alternatives, isClosed }: Group,
     excluded: readonly string[] | null,
-  ): Translated {
+  ): TranslatedPart {
     if (name !== null) this.groups.push(name || null)
     const inner = this.alternatives(alternatives)
     if (!isClosed) this.isExact = false
@@ -171,7 +171,7 @@ class Translator {
     return this.#approximated(/[=!#]$/.test(opener) ? EMPTY : ANYTHING)
   }
 
-  #escape(text: string): Translated {
+  #escape(text: string): TranslatedPart {
     const letter = text.slice(1)
     if (letter === 'A') return { pattern: { type: 'start' }, text }
     if (letter === 'z' || letter === 'Z') return { pattern: END, text: '$' }
@@ -195,7 +195,7 @@ class Translator {
     }
   }
 
-  #approximated(pattern: Pattern): Translated {
+  #approximated(pattern: Pattern): TranslatedPart {
     this.isExact = false
     return { pattern, text: '' }
   }
@@ -217,7 +217,7 @@ export function expressionWords(source: string): readonly string[] | null {
   const whole = /^\^([^]*)\$$/.exec(source)?.[1]
   if (whole === undefined) return null
   const { isExact, pattern } = parseExpression(whole, false)
-  return isExact ? wordsOf(pattern) : null
+  return isExact ? listMatches(pattern) : null
 }
 
 /** Converts the expression to a JavaScript RegExp, for strings known at import time. Null: it has no exact equivalent. */

@@ -16,7 +16,11 @@ export class Extras {
   add(kind: 'Api' | 'Secret', wanted: string, spec: object): string {
     const key = JSON.stringify(spec)
     const names = kind === 'Api' ? this.apiNames : this.#secretNames
-    const definition = this.#bySpec.get(key) ?? { kind, name: names.take(wanted, 'extra'), spec }
+    const definition = this.#bySpec.get(key) ?? {
+      kind,
+      name: names.allocate(wanted, 'extra'),
+      spec,
+    }
     this.#bySpec.set(key, definition)
     return definition.name
   }

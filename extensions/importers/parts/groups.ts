@@ -1,6 +1,6 @@
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { DEFAULT_GROUP, unionOfGroups } from '#shared/groups.ts'
-import { groupsOf } from '#shared/routing/groups/references.ts'
+import { servingGroups } from '#shared/routing/groups/references.ts'
 import { findGroupsNeedingSecrets } from '#shared/routing/groups/withheld-secrets.ts'
 import type { ImportedDefinition } from '../source.ts'
 
@@ -17,7 +17,7 @@ export function withCredentialGroups(
   definitions: readonly ImportedDefinition[],
   parsed: readonly Definition[],
 ): readonly ImportedDefinition[] {
-  const all = unionOfGroups(parsed.flatMap((each) => groupsOf(each) ?? [])).toSorted()
+  const all = unionOfGroups(parsed.flatMap((each) => servingGroups(each) ?? [])).toSorted()
   if (all.every((group) => group === DEFAULT_GROUP)) return definitions
   const needing = findGroupsNeedingSecrets(parsed)
   const plans = new Set(parsed.flatMap(({ kind, name }) => (kind === 'Plan' ? name : [])))

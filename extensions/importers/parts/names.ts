@@ -10,7 +10,7 @@ export class Names {
    * Returns `wanted` in lower case, with `-` for characters that names cannot have. A name that is taken gets a number.
    * `fallback` is for texts without any letter or digit.
    */
-  take(wanted: string, fallback: string): string {
+  allocate(wanted: string, fallback: string): string {
     const base = allowedName(wanted) || fallback
     let name = base
     for (let count = this.#counts.get(base) ?? 2; this.#taken.has(name); count++) {

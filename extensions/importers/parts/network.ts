@@ -2,7 +2,7 @@ import { formatAddress, parseAddress } from '#shared/addresses/ip-address.ts'
 import { isNetwork } from '#shared/addresses/networks.ts'
 
 /** Returns an address or network as definitions accept it. Other gateways read `10.0.0.5/8` as `10.0.0.0/8`. Null: it is invalid. */
-export function networkOf(given: string): string | null {
+export function normalizeNetwork(given: string): string | null {
   const text = given.trim()
   if (isNetwork(text)) return text
   const [, address = '', prefix] = /^(.+)\/(\d+)$/.exec(text) ?? []

@@ -1,7 +1,7 @@
 import type { RouteSpec } from '#shared/definitions/api.ts'
 import { compileApi } from '#shared/routing/compile/compile-api.ts'
 import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
-import { takesAllOf } from '#shared/routing/match/routes.ts'
+import { shadows } from '#shared/routing/match/routes.ts'
 import { runToEnd } from '#shared/steps.ts'
 
 type RouteMatch = Pick<RouteSpec, 'path' | 'match' | 'methods' | 'headers' | 'query' | 'priority'>
@@ -27,7 +27,7 @@ export function reachableRoutes<Route extends RouteMatch>(routes: readonly Route
   const entries = runToEnd(compileApi(definition, undefined)).api.routes
   const alike = Map.groupBy(entries, ({ path, traits }) => `${traits.match} ${path}`)
   const isHidden = (route: RouteEntry, others: readonly RouteEntry[]): boolean =>
-    others.some((other) => other !== route && takesAllOf(other, route))
+    others.some((other) => other !== route && shadows(other, route))
   const hidden = new Set(
     [...alike.values()].flatMap((group) =>
       group.filter((route) => isHidden(route, group)).map(({ at }) => at),

@@ -1,7 +1,7 @@
 import type { ReplyOptions } from '#plugins/reply/options.ts'
 
 /** Returns a fixed response as the options of a redirect. Null: it has no redirect status, or no `Location`. */
-export function redirectOf(
+export function toRedirect(
   status: number,
   headers: Readonly<Record<string, string>>,
 ): ReplyOptions | null {

@@ -28,7 +28,7 @@ export function isEmpty(pattern: Pattern): boolean {
 }
 
 /** Concatenates patterns. */
-export function sequenceOf(parts: readonly Pattern[]): Pattern {
+export function sequence(parts: readonly Pattern[]): Pattern {
   const flat = parts.flatMap((part) => (part.type === 'sequence' ? part.parts : [part]))
   if (flat.some(({ type }) => type === 'never')) return NEVER
   const [only] = flat
@@ -36,7 +36,7 @@ export function sequenceOf(parts: readonly Pattern[]): Pattern {
 }
 
 /** Returns the union of patterns, without duplicates. */
-export function choiceOf(options: readonly Pattern[]): Pattern {
+export function choice(options: readonly Pattern[]): Pattern {
   const flat = options.flatMap((each) => (each.type === 'choice' ? each.options : [each]))
   const byText = new Map(
     flat.filter(({ type }) => type !== 'never').map((each) => [printPattern(each), each]),
@@ -46,7 +46,7 @@ export function choiceOf(options: readonly Pattern[]): Pattern {
 }
 
 /** Repeats a pattern. */
-export function repeatOf(of: Pattern, min: number, max: number): Pattern {
+export function repetition(of: Pattern, min: number, max: number): Pattern {
   if (max === 0) return EMPTY
   if (of.type === 'never') return min === 0 ? EMPTY : NEVER
   return min === 1 && max === 1 ? of : { type: 'repeat', of, min, max }
@@ -55,19 +55,22 @@ export function repeatOf(of: Pattern, min: number, max: number): Pattern {
 /** Returns what must follow a character in the texts that begin with it. `isStart`: it is the first character of the text. */
 export function derivative(pattern: Pattern, character: string, isStart: boolean): Pattern {
   const after = (part: Pattern, rest: Pattern): Pattern =>
-    sequenceOf([derivative(part, character, isStart), withoutStart(rest)])
+    sequence([derivative(part, character, isStart), withoutStart(rest)])
   switch (pattern.type) {
     case 'set':
       return pattern.has(character) ? EMPTY : NEVER
     case 'choice':
-      return choiceOf(pattern.options.map((each) => after(each, EMPTY)))
+      return choice(pattern.options.map((each) => after(each, EMPTY)))
     case 'repeat':
-      return after(pattern.of, repeatOf(pattern.of, Math.max(0, pattern.min - 1), pattern.max - 1))
+      return after(
+        pattern.of,
+        repetition(pattern.of, Math.max(0, pattern.min - 1), pattern.max - 1),
+      )
     case 'sequence': {
       const [first = NEVER, ...others] = pattern.parts
-      const consumed = after(first, sequenceOf(others))
+      const consumed = after(first, sequence(others))
       if (!isNullable(first, isStart)) return consumed
-      return choiceOf([consumed, after(sequenceOf(others), EMPTY)])
+      return choice([consumed, after(sequence(others), EMPTY)])
     }
     default:
       return NEVER
@@ -93,11 +96,11 @@ export function withoutLeaves(pattern: Pattern, isRemoved: (leaf: Pattern) => bo
   const within = (part: Pattern): Pattern => withoutLeaves(part, isRemoved)
   switch (pattern.type) {
     case 'sequence':
-      return sequenceOf(pattern.parts.map(within))
+      return sequence(pattern.parts.map(within))
     case 'choice':
-      return choiceOf(pattern.options.map(within))
+      return choice(pattern.options.map(within))
     case 'repeat':
-      return repeatOf(within(pattern.of), pattern.min, pattern.max)
+      return repetition(within(pattern.of), pattern.min, pattern.max)
     default:
       return isRemoved(pattern) ? NEVER : pattern
   }
@@ -146,7 +149,7 @@ function times({ min, max }: { readonly min: number; readonly max: number }): st
 }
 
 /** Lists the texts that a pattern such as `api|admin` matches. Null if there are more than WORDS_MAX. */
-export function wordsOf(pattern: Pattern): readonly string[] | null {
+export function listMatches(pattern: Pattern): readonly string[] | null {
   const bounded = (words: readonly string[]): readonly string[] | null =>
     words.length <= WORDS_MAX ? words : null
   switch (pattern.type) {
@@ -155,16 +158,16 @@ export function wordsOf(pattern: Pattern): readonly string[] | null {
       return plain.length === 1 ? [plain] : null
     }
     case 'choice': {
-      const all = pattern.options.map(wordsOf)
+      const all = pattern.options.map(listMatches)
       return all.every((words) => words !== null) ? bounded(all.flat()) : null
     }
     case 'repeat': {
-      const words = pattern.max > 1 ? null : wordsOf(pattern.of)
+      const words = pattern.max > 1 ? null : listMatches(pattern.of)
       return words && ['', ...words]
     }
     case 'sequence':
       return pattern.parts
-        .map(wordsOf)
+        .map(listMatches)
         .reduce(
           (starts, ends) =>
             starts && ends && bounded(starts.flatMap((start) => ends.map((end) => start + end))),
@@ -182,10 +185,10 @@ export function notBeginningWith(words: readonly string[]): Pattern {
   const list = [...byFirst.keys()].join('').replaceAll(/[\]\\^-]/g, '\\$&')
   const other: Pattern = { type: 'set', source: `[^${list}]`, has: (each) => !byFirst.has(each) }
   const longer = [...byFirst].map(([first, group]) =>
-    sequenceOf([
+    sequence([
       { type: 'set', source: quoteRegex(first), has: (each) => each === first },
       notBeginningWith(group.map((word) => word.slice(1))),
     ]),
   )
-  return choiceOf([END, other, ...longer])
+  return choice([END, other, ...longer])
 }

@@ -1,7 +1,7 @@
 import type { Loss } from '../source.ts'
 
 /** A location in the source config, or something that has one. */
-type Located = string | { readonly place: string }
+type SourceLocation = string | { readonly place: string }
 
 /** Collects what an import reports. Repeated remarks are reported once. */
 export class Remarks {
@@ -9,16 +9,16 @@ export class Remarks {
   readonly #notes = new Set<string>()
 
   /** Reports a setting that has no equivalent. */
-  lost(at: Located, text: string): void {
+  lost(at: SourceLocation, text: string): void {
     this.add('lost', at, text)
   }
 
   /** Reports a setting that behaves differently after the import. */
-  changed(at: Located, text: string): void {
+  changed(at: SourceLocation, text: string): void {
     this.add('changed', at, text)
   }
 
-  add(kind: Loss['kind'], at: Located, text: string): void {
+  add(kind: Loss['kind'], at: SourceLocation, text: string): void {
     const place = typeof at === 'string' ? at : at.place
     this.#losses.set(`${place} ${text}`, { place, kind, text })
   }

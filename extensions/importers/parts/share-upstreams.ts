@@ -28,7 +28,7 @@ export function shareUpstreams(
     const own = nameOf(spec)
     if (own === null && count < 2) return []
     const host = new URL(spec.targets?.[0]?.url ?? 'http://upstream').hostname
-    const name = names.take(own ?? host, 'upstream')
+    const name = names.allocate(own ?? host, 'upstream')
     shared.set(key, name)
     return [{ kind: 'Upstream', name, spec }]
   })

@@ -1,12 +1,12 @@
-type Present<T> = { [Name in keyof T]?: NonNullable<T[Name]> }
+type WithoutNulls<T> = { [Name in keyof T]?: NonNullable<T[Name]> }
 
 /** Omits members that are null, undefined, or an empty list or object. Definitions are written without them. */
-export function withoutEmpty<T extends object>(members: T): Present<T> {
+export function withoutEmpty<T extends object>(members: T): WithoutNulls<T> {
   const isEmpty = (value: unknown): boolean =>
     value === undefined || (typeof value === 'object' && Object.keys(value ?? {}).length === 0)
   return Object.fromEntries(
     Object.entries(members).filter(([, value]) => !isEmpty(value)),
-  ) as Present<T>
+  ) as WithoutNulls<T>
 }
 
 /** Whether two values have the same JSON, including the order of their members. */

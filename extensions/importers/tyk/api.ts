@@ -10,7 +10,7 @@ import type { Login, Plugins, TykApi, TykVersion, VersionChoice } from './model.
 import { listenRegion } from './routes/region.ts'
 import { withPlugins } from './routes/route-settings.ts'
 import { REFUSE } from './common-plugins.ts'
-import { routesOf, type PlacedRoute } from './routes/routes.ts'
+import { buildRoutes, type PlacedRoute } from './routes/routes.ts'
 import { withoutEmpty } from '../parts/values.ts'
 
 /** A Raftway API, converted from one version of a Tyk API. */
@@ -54,13 +54,13 @@ export function makeApi(unit: Unit): MadeApi {
   const routes = placed.map(({ route }) =>
     inOrder(withoutVersion(withOwnText(route, unit), choice)),
   )
-  const plugins = { ...withVersionHeader(common, choice), ...endingOf(version, unit.nowMs) }
+  const plugins = { ...withVersionHeader(common, choice), ...convertExpiry(version, unit.nowMs) }
   const spec: ApiSpec = {
     ...groupsField(api.groups),
-    ...hostsOf(api),
+    ...convertHosts(api),
     routes,
     upstream: target.upstream,
-    ...versionOf(version, choice),
+    ...convertVersion(version, choice),
     ...withoutEmpty({ plugins, errors }),
   }
   const comments = placed.flatMap(({ comment }, at): ImportedComment[] =>
@@ -79,7 +79,7 @@ export function closedApi(api: TykApi, name: string, isStrict: boolean): Importe
   const route = wholeRoute(api, isStrict)
   const spec: ApiSpec = {
     ...groupsField(api.groups),
-    ...hostsOf(api),
+    ...convertHosts(api),
     routes: [route],
     plugins: refusal([...new Set(api.refusals)].join(', ')) satisfies { reply: object },
   }
@@ -99,7 +99,7 @@ export function unknownVersions(
     : {}
   const spec: ApiSpec = {
     ...groupsField(api.groups),
-    ...hostsOf(api),
+    ...convertHosts(api),
     routes: [{ ...route, ...condition, priority: -1 }],
     upstream: api.target.upstream,
     plugins: REFUSE,
@@ -110,8 +110,8 @@ export function unknownVersions(
 }
 
 function wholeRoute(api: TykApi, isStrict: boolean): RouteSpec {
-  const [first] = routesOf({
-    listen: listenOf(api, isStrict),
+  const [first] = buildRoutes({
+    listen: convertListenPath(api, isStrict),
     listenPath: api.listenPath,
     target: { path: '', strips: false },
     upstream: {},
@@ -124,7 +124,7 @@ function wholeRoute(api: TykApi, isStrict: boolean): RouteSpec {
 }
 
 /** If the path is not stripped, Tyk matches it as a string prefix. */
-function listenOf(api: TykApi, isStrict: boolean): ReturnType<typeof listenRegion> {
+function convertListenPath(api: TykApi, isStrict: boolean): ReturnType<typeof listenRegion> {
   const isText = !api.stripsListenPath && !api.listenPath.endsWith('/') && !isStrict
   return listenRegion(api.listenPath, isText)
 }
@@ -136,8 +136,8 @@ function servedRoutes({ api, version, choice, ruled, isStrict }: Unit): readonly
     ? `${api.listenPath.replace(/\/$/, '')}/${version.name}/`
     : api.listenPath
   const front = isInPath && !choice.isStripped ? `/${version.name}` : ''
-  return routesOf({
-    listen: listenOf({ ...api, listenPath }, isStrict),
+  return buildRoutes({
+    listen: convertListenPath({ ...api, listenPath }, isStrict),
     listenPath,
     target: isInPath
       ? {
@@ -154,7 +154,7 @@ function servedRoutes({ api, version, choice, ruled, isStrict }: Unit): readonly
 }
 
 /** Returns the host names of an API. Empty: every host, which is also the fallback if Raftway cannot express them. */
-export function hostsOf({ host }: Pick<TykApi, 'host'>): Pick<ApiSpec, 'hosts'> {
+export function convertHosts({ host }: Pick<TykApi, 'host'>): Pick<ApiSpec, 'hosts'> {
   // A parameter that spans a whole label matches any name.
   const name = host
     .toLowerCase()
@@ -163,7 +163,10 @@ export function hostsOf({ host }: Pick<TykApi, 'host'>): Pick<ApiSpec, 'hosts'> 
   return hostSchema.safeParse(name).success ? { hosts: [name] } : {}
 }
 
-function versionOf({ name }: TykVersion, choice: VersionChoice | null): Pick<ApiSpec, 'version'> {
+function convertVersion(
+  { name }: TykVersion,
+  choice: VersionChoice | null,
+): Pick<ApiSpec, 'version'> {
   if (choice === null || choice.location === 'path' || choice.key === '') return {}
   const isDefault = name === choice.defaultVersion
   // Requests for unknown versions match no other Api, and so get the one without a condition.
@@ -173,7 +176,7 @@ function versionOf({ name }: TykVersion, choice: VersionChoice | null): Pick<Api
 }
 
 /** An expired version rejects every request. */
-function endingOf({ endsAt }: TykVersion, nowMs: number): Plugins {
+function convertExpiry({ endsAt }: TykVersion, nowMs: number): Plugins {
   if (endsAt === null) return {}
   return Date.parse(endsAt) <= nowMs ? REFUSE : { deprecation: { sunset: endsAt, refuse: true } }
 }

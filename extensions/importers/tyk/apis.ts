@@ -2,7 +2,14 @@ import type { ApiErrors } from '#shared/definitions/api-errors.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import { DEFAULT_GROUP, shareGroup } from '#shared/groups.ts'
 import { PLACE, type ImportedDefinition } from '../source.ts'
-import { closedApi, hostsOf, makeApi, unknownVersions, type MadeApi, type Unit } from './api.ts'
+import {
+  closedApi,
+  convertHosts,
+  makeApi,
+  unknownVersions,
+  type MadeApi,
+  type Unit,
+} from './api.ts'
 import { classicApi } from './classic/classic.ts'
 import type { Context } from './context.ts'
 import { isGuard } from './routes/routes.ts'
@@ -12,7 +19,7 @@ import type { Field } from './field.ts'
 import { missingVariables, type TykFiles } from './files.ts'
 import type { Endpoint, TykApi } from './model.ts'
 import { oasApi, oasVersions, type VersionIds } from './oas/oas.ts'
-import { idOf } from './callers/policies.ts'
+import { resolveApiId } from './callers/policies.ts'
 import { Remarks } from '../parts/remarks.ts'
 
 /** The Apis of an import. */
@@ -28,12 +35,12 @@ export type ReadApis = {
 type Draft = Pick<Unit, 'api' | 'version' | 'choice'>
 
 /** Turns the definitions of Tyk into Apis. */
-export function apisOf(files: TykFiles, context: Context): ReadApis {
+export function convertApis(files: TykFiles, context: Context): ReadApis {
   const { names } = context.loops
   const made: MadeApi[] = []
   const definitions: ImportedDefinition[] = []
   const all = files.definitions.map((field) => ({ field, api: readApi(field, context) }))
-  const served = servedOf(all, context)
+  const served = selectServed(all, context)
   const { isStrict } = context.settings
   if (served.length > 0) context.remarks.note(BY_ID)
   for (const { field, api } of served) {
@@ -41,17 +48,17 @@ export function apisOf(files: TykFiles, context: Context): ReadApis {
     const nested = served.filter((other) => isWithin(other.api, api))
     reportUncovered(api, nested, context)
     if (api.refusals.length > 0) {
-      definitions.push(closedApi(api, names.take(api.name, 'api'), isStrict))
+      definitions.push(closedApi(api, names.allocate(api.name, 'api'), isStrict))
       continue
     }
     const choice = versions?.choice ?? api.choice
     const drafts =
-      versions === null ? draftsOf(api) : otherDrafts({ field, api }, versions, files, context)
-    const name = choice === null ? '' : names.take(api.name, 'api')
+      versions === null ? buildDrafts(api) : otherDrafts({ field, api }, versions, files, context)
+    const name = choice === null ? '' : names.allocate(api.name, 'api')
     const parts = drafts.flatMap((draft) => splitByGroups(draft, nested, { files, context }))
     for (const { draft, inner } of parts) {
       const wanted = choice === null ? api.name : `${name}-${draft.version.name}`
-      const one = apiOf(draft, names.take(wanted, 'api'), { files, context, inner })
+      const one = buildApi(draft, names.allocate(wanted, 'api'), { files, context, inner })
       made.push(one)
       definitions.push({ ...one.definition, [PLACE]: field.place || undefined })
     }
@@ -69,12 +76,16 @@ export function apisOf(files: TykFiles, context: Context): ReadApis {
   for (const { field, api } of all) {
     // Tyk serves inactive APIs, so the enclosing API never received these requests.
     const isHiding =
-      stateOf(field).at('active').value === false &&
-      !stateOf(field).at('internal').isOn &&
+      readState(field).at('active').value === false &&
+      !readState(field).at('internal').isOn &&
       served.some((outer) => isWithin(api, outer.api) && shareGroup(api.groups, outer.api.groups))
     if (isHiding)
       definitions.push(
-        closedApi({ ...api, refusals: ['an inactive API'] }, names.take(api.name, 'api'), isStrict),
+        closedApi(
+          { ...api, refusals: ['an inactive API'] },
+          names.allocate(api.name, 'api'),
+          isStrict,
+        ),
       )
   }
   return { read: all.map(({ api }) => api), made, definitions }
@@ -86,15 +97,15 @@ export function apisOf(files: TykFiles, context: Context): ReadApis {
  */
 function splitByGroups(
   draft: Draft,
-  nested: readonly Read[],
-  shared: Omit<Shared, 'inner'>,
+  nested: readonly ParsedApi[],
+  shared: Omit<SharedInputs, 'inner'>,
 ): readonly { readonly draft: Draft; readonly inner: readonly string[] }[] {
   const { groups } = draft.api
   const innerOf = (group = ''): readonly string[] =>
     nested.flatMap(({ api }) => (api.groups.includes(group) ? api.listenPath : []))
   const isUniform = new Set(groups.map((group) => innerOf(group).join())).size === 1
   const specOf = (group: string): string =>
-    JSON.stringify(apiOf(draft, '', { ...shared, inner: innerOf(group) }).definition.spec)
+    JSON.stringify(buildApi(draft, '', { ...shared, inner: innerOf(group) }).definition.spec)
   return Array.from(Map.groupBy(groups, isUniform ? () => '' : specOf).values(), (same) => ({
     draft: { ...draft, api: { ...draft.api, groups: same } },
     inner: innerOf(same[0]),
@@ -102,19 +113,19 @@ function splitByGroups(
 }
 
 /** Without `tyk.conf`, tags may have been labels. Then a nested API protected its paths on every gateway. */
-function reportUncovered(api: TykApi, nested: readonly Read[], context: Context): void {
+function reportUncovered(api: TykApi, nested: readonly ParsedApi[], context: Context): void {
   for (const { field, api: inner } of context.settings.gatewayTags === null ? nested : []) {
     const others = api.groups.filter((group) => !inner.groups.includes(group))
     if (others.length === 0) continue
     context.remarks.changed(
-      listenPathOf(field),
+      readListenPath(field),
       `${api.name} gets these requests on gateways with --group ${others.join(' or ')}. If tags were only labels, import tyk.conf too`,
     )
   }
 }
 
 /** Returns an API as `tyk://` addresses reach it: on any host, and with its internal endpoints. */
-function internalApi(given: TykApi, name: string, shared: Shared): MadeApi {
+function internalApi(given: TykApi, name: string, shared: SharedInputs): MadeApi {
   // Without groups, it is served wherever its callers are.
   const api = { ...given, host: '', groups: [DEFAULT_GROUP] }
   const [version] = api.versions
@@ -139,20 +150,20 @@ function internalApi(given: TykApi, name: string, shared: Shared): MadeApi {
       effect.rewrites.some(({ upstream }) => typeof upstream === 'object' && upstream.api === name)
     return [isCircle ? { ...each, effect: { type: 'block', cause: 'lost' } } : each]
   })
-  const made = apiOf({ api, version: { ...version, endpoints }, choice: null }, name, shared)
+  const made = buildApi({ api, version: { ...version, endpoints }, choice: null }, name, shared)
   return { ...made, definition: internal(made.definition) }
 }
 
-function stateOf(field: Field): Field {
+function readState(field: Field): Field {
   return isOas(field) ? field.at('x-tyk-api-gateway', 'info', 'state') : field
 }
 
 const BY_ID = 'Tyk also serves each API below /API_ID/. Here it has only its listen path'
 
-type Read = { readonly field: Field; readonly api: TykApi }
+type ParsedApi = { readonly field: Field; readonly api: TykApi }
 
 /** Omits and reports the APIs that would receive no requests. */
-function servedOf(all: readonly Read[], context: Context): readonly Read[] {
+function selectServed(all: readonly ParsedApi[], context: Context): readonly ParsedApi[] {
   const versionIds = new Set(
     all.flatMap(({ field }) => oasVersions(field)?.versions.map(([, id]) => id) ?? []),
   )
@@ -161,19 +172,19 @@ function servedOf(all: readonly Read[], context: Context): readonly Read[] {
     const isOnlyVersion = oasVersions(field) === null && versionIds.has(api.id)
     if (!isServed(field, isOnlyVersion, context)) return []
     const groups = api.groups.filter((group) => {
-      const key = `${group} ${String(hostsOf(api).hosts)} ${api.listenPath.replace(/\/$/, '')}`
+      const key = `${group} ${String(convertHosts(api).hosts)} ${api.listenPath.replace(/\/$/, '')}`
       const first = taken.get(key)
       if (first === undefined) return Boolean(taken.set(key, api))
       const where = api.groups.length > 1 ? ` of the group ${group}` : ''
       const text = `the API is left out${where}: ${first.name} has the same listen path`
-      context.remarks.lost(listenPathOf(field), text)
+      context.remarks.lost(readListenPath(field), text)
       return false
     })
     return groups.length === 0 ? [] : { field, api: { ...api, groups } }
   })
 }
 
-function listenPathOf(field: Field): Field {
+function readListenPath(field: Field): Field {
   return isOas(field)
     ? field.at('x-tyk-api-gateway', 'server', 'listenPath')
     : field.at('proxy', 'listen_path')
@@ -200,7 +211,7 @@ function readApi(field: Field, context: Context): TykApi {
       `the environment variable ${name} is not set, or not passed with --env. The API responds with 503`,
     )
   }
-  if (missing.length === 0 && api.host !== '' && hostsOf(api).hosts === undefined) {
+  if (missing.length === 0 && api.host !== '' && convertHosts(api).hosts === undefined) {
     const domain = isOas(field)
       ? field.at('x-tyk-api-gateway', 'server', 'customDomain', 'name')
       : field.at('domain')
@@ -227,7 +238,7 @@ function readApi(field: Field, context: Context): TykApi {
 
 /** Reports definitions that are left out. */
 function isServed(field: Field, isOnlyVersion: boolean, { loops, remarks }: Context): boolean {
-  const state = stateOf(field)
+  const state = readState(field)
   if (state.at('active').value === false) {
     remarks.changed(
       state.at('active'),
@@ -248,7 +259,7 @@ function isServed(field: Field, isOnlyVersion: boolean, { loops, remarks }: Cont
   return false
 }
 
-function draftsOf(api: TykApi): readonly Draft[] {
+function buildDrafts(api: TykApi): readonly Draft[] {
   const { choice, versions } = api
   // Without a name for the version, no request can choose one.
   const isChosen = choice !== null && (choice.key !== '' || choice.location === 'path')
@@ -261,7 +272,7 @@ function draftsOf(api: TykApi): readonly Draft[] {
 
 /** Returns the versions that are definitions of their own. They share the listen path of the first one. */
 function otherDrafts(
-  { field: base, api: { groups: ofBase } }: Read,
+  { field: base, api: { groups: ofBase } }: ParsedApi,
   versions: VersionIds,
   files: TykFiles,
   context: Context,
@@ -289,9 +300,9 @@ function otherDrafts(
   })
 }
 
-type Shared = Pick<Unit, 'inner'> & { readonly files: TykFiles; readonly context: Context }
+type SharedInputs = Pick<Unit, 'inner'> & { readonly files: TykFiles; readonly context: Context }
 
-function apiOf(draft: Draft, name: string, { files, context, inner }: Shared): MadeApi {
+function buildApi(draft: Draft, name: string, { files, context, inner }: SharedInputs): MadeApi {
   const { api, version } = draft
   const { reading, isStrict } = context.settings
   const ruled = ruledPaths(api, files).map(
@@ -322,7 +333,7 @@ function apiOf(draft: Draft, name: string, { files, context, inner }: Shared): M
     )
   }
   if (!context.input.options.keepErrors) return made
-  return makeApi({ ...unit, errors: errorsOf(made, version.endsAt, context.nowMs) })
+  return makeApi({ ...unit, errors: buildErrors(made, version.endsAt, context.nowMs) })
 }
 
 /** A check whose path may begin within a segment cannot always be combined with the expressions of other paths. */
@@ -349,7 +360,7 @@ const SETTINGS =
 const ALLOWED =
   'Allowed paths are the endpoint and the paths below it. Tyk also allows other paths that contain the text'
 
-function errorsOf({ definition }: MadeApi, endsAt: string | null, nowMs: number): ApiErrors {
+function buildErrors({ definition }: MadeApi, endsAt: string | null, nowMs: number): ApiErrors {
   if (endsAt !== null && Date.parse(endsAt) <= nowMs) return refusedWith(EXPIRED_VERSION)
   const { plugins, routes } = definition.spec as ApiSpec
   return errorsFor(
@@ -367,7 +378,7 @@ function ruledPaths({ id }: TykApi, { policies, sessions }: TykFiles): readonly 
     holder
       .at('access_rights')
       .members.flatMap(([key, right]) =>
-        idOf(key, right) === id
+        resolveApiId(key, right) === id
           ? right.at('allowed_urls').items.map((each) => each.at('url').text)
           : [],
       ),

@@ -1,6 +1,6 @@
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
-import { networkOf } from '../parts/network.ts'
+import { normalizeNetwork } from '../parts/network.ts'
 import { refusal } from '../parts/refusal.ts'
 import type { Field } from './field.ts'
 import type { Plugins } from './model.ts'
@@ -19,10 +19,10 @@ const SIMPLE_METHODS = ['GET', 'POST', 'HEAD']
 const SIMPLE_HEADERS = ['Origin', 'Accept', 'Content-Type', 'X-Requested-With']
 
 /** Returns the plugin `cors`. `member` finds a setting by its classic name. */
-export function corsOf(member: (name: string) => Field, remarks: Remarks): Plugins {
+export function convertCors(member: (name: string) => Field, remarks: Remarks): Plugins {
   const given = member('allowed_origins').texts
   const isAny = given.length === 0 || given.includes('*')
-  const origins = given.flatMap(originsOf)
+  const origins = given.flatMap(convertOrigins)
   const words = (name: string): readonly string[] =>
     member(name).texts.flatMap((text) => text.trim().split(/[\s,]+/))
   const methods = words('allowed_methods').map((method) => method.toUpperCase())
@@ -49,7 +49,7 @@ export function corsOf(member: (name: string) => Field, remarks: Remarks): Plugi
 }
 
 /** Tyk compares the whole text, with one `*` for anything. Returns none for a text that no browser sends. */
-function originsOf(text: string): Cors['origins'] {
+function convertOrigins(text: string): Cors['origins'] {
   if (/^(null|[a-z][a-z\d+.-]*:\/\/[^/\s,]+)$/i.test(text)) return [text]
   if (!text.includes('*')) return []
   return [{ regex: text.toLowerCase().split('*').map(quoteRegex).join('.*') }]
@@ -61,8 +61,8 @@ export function addressLists(
   blocked: Field | null,
   remarks: Remarks,
 ): Plugins {
-  const allow = networksOf(allowed, remarks)
-  const deny = networksOf(blocked, remarks)
+  const allow = convertNetworks(allowed, remarks)
+  const deny = convertNetworks(blocked, remarks)
   // A list without any readable address allows nobody.
   if (allow.length === 0 && (allowed?.texts.length ?? 0) > 0) return REFUSE
   return {
@@ -77,9 +77,9 @@ export const REFUSE = { 'ip-deny': { networks: ['0.0.0.0/0', '::/0'] } } satisfi
 /** Closes an endpoint whose protection could not be converted. */
 export const CLOSED = refusal('a setting of this endpoint') satisfies { reply: object }
 
-function networksOf(list: Field | null, remarks: Remarks): string[] {
+function convertNetworks(list: Field | null, remarks: Remarks): string[] {
   return (list?.items ?? []).flatMap(({ place, text }) => {
-    const network = networkOf(text)
+    const network = normalizeNetwork(text)
     if (network !== null) return network
     remarks.note(`${place}: "${text}" is not a network, and matches no client`)
     return []
@@ -92,7 +92,7 @@ export function isLimit(rate: number, perSeconds: number): boolean {
 }
 
 /** Returns a limit on the requests per number of seconds. */
-export function limitOf(
+export function buildLimit(
   name: string,
   rate: number,
   perSeconds: number,
@@ -127,12 +127,12 @@ export function cacheFor({ seconds, headers, codes }: Cache): Plugins {
 
 /** Returns the limit for all callers of an API together, if it limits anything. */
 export function apiLimit(rate: number, perSeconds: number): Plugins {
-  const limits = [{ ...limitOf('api', rate, perSeconds), by: 'api' as const }]
+  const limits = [{ ...buildLimit('api', rate, perSeconds), by: 'api' as const }]
   return isLimit(rate, perSeconds) ? { 'rate-limit': { limits } } : {}
 }
 
 /** Reads seconds, or a text such as `1h30m`, `10s` or `500ms`. 0 if there is nothing. */
-export function secondsOf({ number, text: duration }: Field): number {
+export function parseSeconds({ number, text: duration }: Field): number {
   const units = { h: 3_600, m: 60, s: 1, ms: 0.001 } as const
   let seconds = number
   for (const [, count, unit] of duration.matchAll(/(\d+(?:\.\d+)?)(ms|h|m|s)/g)) {

@@ -3,8 +3,8 @@ import { documentIssues } from '#shared/definitions/document-issues.ts'
 import { parseBodyTemplate } from '#plugins/transform/template/parse.ts'
 import { parseValueTemplate } from '#shared/text/value-template.ts'
 import { isEditable } from '../parts/editable.ts'
-import { redirectOf } from '../parts/redirect.ts'
-import { cacheFor, isLimit, limitOf, secondsOf, type Cache } from './common-plugins.ts'
+import { toRedirect } from '../parts/redirect.ts'
+import { cacheFor, isLimit, buildLimit, parseSeconds, type Cache } from './common-plugins.ts'
 import type { Context } from './context.ts'
 import type { Field } from './field.ts'
 import type { Effect, Plugins } from './model.ts'
@@ -42,7 +42,7 @@ export function replyEffect(given: GivenReply, field: Field, { remarks }: Contex
   }
   const status = given.status >= 200 && given.status < 600 ? given.status : 200
   const headers = Object.fromEntries(given.headers.filter(([name]) => isEditable(name)))
-  const redirect = redirectOf(status, headers)
+  const redirect = toRedirect(status, headers)
   if (redirect !== null) return { type: 'reply', isOpen, reply: redirect }
   const reply = {
     status,
@@ -117,14 +117,14 @@ export function methodEffect({ text }: Field): Effect | null {
 
 /** Returns the effect of a timeout. `older`: the member that is used without `duration`. */
 export function timeoutEffect(entry: Field, older: string): Effect | null {
-  const seconds = secondsOf(entry.at('duration')) || secondsOf(entry.at(older))
+  const seconds = parseSeconds(entry.at('duration')) || parseSeconds(entry.at(older))
   return seconds > 0 ? { type: 'timeout', requestMs: Math.round(seconds * 1_000) } : null
 }
 
 /** Returns the effect of a limit for one endpoint, or null if it limits nothing. */
 export function limitEffect(rate: number, perSeconds: number): Effect | null {
   if (!isLimit(rate, perSeconds)) return null
-  const limits = [{ ...limitOf('endpoint', rate, perSeconds), by: 'route' as const }]
+  const limits = [{ ...buildLimit('endpoint', rate, perSeconds), by: 'route' as const }]
   return { type: 'plugins', name: 'rate-limit', plugins: { 'rate-limit': { limits } } }
 }
 

@@ -10,9 +10,9 @@ const TEMPLATES = {
 type Code = keyof NonNullable<ApiErrors['messages']>
 
 /** The status and message of an error, as Tyk's clients expect them. */
-type Known = readonly [code: Code, status: number, text: string]
+type TykError = readonly [code: Code, status: number, text: string]
 
-const ALWAYS: readonly Known[] = [
+const ALWAYS: readonly TykError[] = [
   ['UPSTREAM_UNREACHABLE', 500, 'There was a problem proxying the request'],
 ]
 
@@ -28,7 +28,7 @@ export const FORBIDDEN_REPLY = {
 const UNAUTHORISED = 'Key not authorised'
 
 /** Errors that belong to a plugin. */
-const BY_PLUGIN: { readonly [Name in keyof Plugins]?: readonly Known[] } = {
+const BY_PLUGIN: { readonly [Name in keyof Plugins]?: readonly TykError[] } = {
   'key-auth': [
     ['API_KEY_MISSING', 401, 'Authorization field missing'],
     ['API_KEY_INVALID', 403, DISALLOWED],
@@ -51,7 +51,7 @@ const BY_PLUGIN: { readonly [Name in keyof Plugins]?: readonly Known[] } = {
   ],
 }
 
-const OPENID: readonly Known[] = [
+const OPENID: readonly TykError[] = [
   ['TOKEN_MISSING', 401, UNAUTHORISED],
   ['TOKEN_INVALID', 401, UNAUTHORISED],
   ['TOKEN_EXPIRED', 401, UNAUTHORISED],
@@ -69,20 +69,20 @@ export function errorsFor(plugins: readonly Plugins[]): ApiErrors {
     if (!has(name)) return []
     return name === 'jwt' && isOpenId ? OPENID : (BY_PLUGIN[name] ?? [])
   })
-  const denied: Known = ['ACCESS_DENIED', 403, hasLogin ? DISALLOWED : FORBIDDEN]
-  return errorsOf([...ALWAYS, ...known, ...(hasLogin || has('ip-deny') ? [denied] : [])])
+  const denied: TykError = ['ACCESS_DENIED', 403, hasLogin ? DISALLOWED : FORBIDDEN]
+  return buildErrors([...ALWAYS, ...known, ...(hasLogin || has('ip-deny') ? [denied] : [])])
 }
 
 /** Returns the error of an Api that refuses everything. */
 export function refusedWith(text: string): ApiErrors {
-  return errorsOf([['ACCESS_DENIED', 403, text]])
+  return buildErrors([['ACCESS_DENIED', 403, text]])
 }
 
 export const UNKNOWN_VERSION = 'This API version does not seem to exist'
 export const EXPIRED_VERSION =
   'Api Version has expired, please check documentation or contact administrator'
 
-function errorsOf(known: readonly Known[]): ApiErrors {
+function buildErrors(known: readonly TykError[]): ApiErrors {
   const statuses = known.filter(([code, status]) => USUAL[code] !== status)
   return {
     templates: TEMPLATES,

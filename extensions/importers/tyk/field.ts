@@ -59,7 +59,7 @@ export class Field {
 
   /** Whether the value is empty: absent, false, 0, an empty string, or a container of only such values. */
   get isEmpty(): boolean {
-    return saysNothing(this.value)
+    return isEmpty(this.value)
   }
 }
 
@@ -74,7 +74,7 @@ function nameIn(value: JsonObject, wanted: string | number): string | number | u
   return Object.keys(value).find((name) => name.toLowerCase() === String(wanted).toLowerCase())
 }
 
-function saysNothing(value: unknown): boolean {
-  if (isJsonObject(value)) return Object.values(value).every(saysNothing)
+function isEmpty(value: unknown): boolean {
+  if (isJsonObject(value)) return Object.values(value).every(isEmpty)
   return value === undefined || value === null || value === false || value === 0 || value === ''
 }

@@ -29,7 +29,7 @@ export function readFiles({ files, isFolder, env }: ImportInput, remarks: Remark
     // A body template is not JSON, regardless of its name.
     if (isFolder === true && text.includes('{{') && !TYK_WORDS.test(text)) continue
     const field = new Field(parsed(name, filledIn(text, env)), isFolder === true ? name : '')
-    const kind = kindOf(name, field)
+    const kind = classifyFile(name, field)
     if (kind === 'conf') conf = field
     if (kind === 'definitions') definitions.push(...definitionsIn(field))
     if (kind === 'policies') {
@@ -97,7 +97,10 @@ export function missingVariables(field: Field): readonly (readonly [name: string
   return [...field.items, ...members].flatMap(missingVariables)
 }
 
-function kindOf(name: string, field: Field): 'conf' | 'definitions' | 'policies' | 'keys' | null {
+function classifyFile(
+  name: string,
+  field: Field,
+): 'conf' | 'definitions' | 'policies' | 'keys' | null {
   if (/(?:^|\/)tyk[^/]*\.conf$/.test(name)) return 'conf'
   if (definitionsIn(field).length > 0) return 'definitions'
   if (/(?:^|\/)polic(?:y|ies)[^/]*(?:\/|\.json$)/.test(name)) return 'policies'

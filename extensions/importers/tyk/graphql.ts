@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
 import { parse } from 'graphql/language/parser.js'
-import { membersOf } from '#shared/text/json.ts'
+import { asObject } from '#shared/text/json.ts'
 import { withoutEmpty } from '../parts/values.ts'
 import type { ImportedDefinition } from '../source.ts'
 import type { MadeApi } from './api.ts'
-import { policiesOf } from './callers/keys.ts'
-import { idOf, type Policy } from './callers/policies.ts'
+import { listPolicies } from './callers/keys.ts'
+import { resolveApiId, type Policy } from './callers/policies.ts'
 import type { Context } from './context.ts'
 import type { Field } from './field.ts'
 import type { TykFiles } from './files.ts'
@@ -49,29 +49,31 @@ export function withGraphql(
     const id = field.at('api_id').text || field.at('id').text || field.at('slug').text
     const apis = sources.made.filter((api) => api.id === id)
     if (!field.at('graphql', 'enabled').isOn || apis.length === 0) continue
-    const options = optionsOf(field, id, sources)
+    const options = buildOptions(field, id, sources)
     for (const { definition } of apis) byName.set(definition.name, options)
   }
   return definitions.map((definition) => {
     const graphql = definition.kind === 'Api' ? byName.get(definition.name) : undefined
     if (graphql === undefined) return definition
-    const spec = membersOf(definition.spec)
-    return { ...definition, spec: { ...spec, plugins: { ...membersOf(spec['plugins']), graphql } } }
+    const spec = asObject(definition.spec)
+    return { ...definition, spec: { ...spec, plugins: { ...asObject(spec['plugins']), graphql } } }
   })
 }
 
-function optionsOf(api: Field, id: string, { consumers, context, files }: Sources): object {
+function buildOptions(api: Field, id: string, { consumers, context, files }: Sources): object {
   const schema = api.at('graphql', 'schema')
-  const graph = { id, fields: fieldsOf(schema.text), context }
+  const graph = { id, fields: listFields(schema.text), context }
   if (graph.fields === null)
     context.remarks.changed(
       schema,
       'the schema is missing or malformed, so a restricted field is denied on every type',
     )
   const ofKeys = files.sessions.flatMap((session, at) => {
-    const policies = policiesOf(session).flatMap((each) => context.policies.byId(each)?.field ?? [])
+    const policies = listPolicies(session).flatMap(
+      (each) => context.policies.byId(each)?.field ?? [],
+    )
     if (policies.length === 1 && policies[0]?.at('partitions').isEmpty === true) return []
-    const settings = settingsOf(policies, session.field, graph)
+    const settings = mergeSettings(policies, session.field, graph)
     // Even without settings, a rule keeps those of the key's Plans from applying.
     const isNeeded =
       Object.keys(settings).length > 0 ||
@@ -80,7 +82,7 @@ function optionsOf(api: Field, id: string, { consumers, context, files }: Source
   })
   const hasTokens = api.at('enable_jwt').isOn
   const ofPolicies = context.policies.forApi(id).flatMap(({ field, plan, tokenPlan }) => {
-    const settings = settingsOf([field], null, graph)
+    const settings = mergeSettings([field], null, graph)
     const names = hasTokens ? [plan].filter((name) => name !== tokenPlan) : [plan, tokenPlan]
     return names.length === 0 || Object.keys(settings).length === 0 ? [] : [{ names, settings }]
   })
@@ -119,16 +121,16 @@ function tokenRules(api: Field, graph: Graph): readonly object[] {
   const hasClaim = api.at('jwt_policy_field_name').text !== ''
   const ranked = policies
     .forApi(graph.id)
-    .map((policy) => ({ policy, own: settingsOf([policy.field], null, graph) }))
-    .toSorted((a, b) => strictnessOf(b.own) - strictnessOf(a.own))
+    .map((policy) => ({ policy, own: mergeSettings([policy.field], null, graph) }))
+    .toSorted((a, b) => estimateStrictness(b.own) - estimateStrictness(a.own))
   const earlier = new Set<Policy>()
   return ranked.flatMap(({ own, policy }) => {
     earlier.add(policy)
     const later = ofScopes.includes(policy) ? ofScopes.filter((each) => !earlier.has(each)) : []
     const others = [...(hasClaim ? ofScopes : later), ...(policy === usual ? otherDefaults : [])]
     const settings = others
-      .map(({ field }) => settingsOf([policy.field, field], null, graph))
-      .reduce(stricterOf, own)
+      .map(({ field }) => mergeSettings([policy.field, field], null, graph))
+      .reduce(intersectSettings, own)
     if (!isDeepStrictEqual(settings, own))
       remarks.changed(
         policy.field,
@@ -139,14 +141,14 @@ function tokenRules(api: Field, graph: Graph): readonly object[] {
 }
 
 /** An estimate. It only determines how many rules get restrictions of others. */
-function strictnessOf(settings: Settings): number {
+function estimateStrictness(settings: Settings): number {
   const { allowedFields, deniedFields = [], depthMax, introspection, operations } = settings
   if (operations !== undefined || allowedFields !== undefined) return Number.MAX_SAFE_INTEGER
   return deniedFields.length + Number(introspection === false) + 1 / (depthMax ?? Infinity)
 }
 
 /** Allows only what both allow. */
-function stricterOf(a: Settings, b: Settings): Settings {
+function intersectSettings(a: Settings, b: Settings): Settings {
   const depthMax = Math.min(a.depthMax ?? Infinity, b.depthMax ?? Infinity)
   const denied = [...new Set([...(a.deniedFields ?? []), ...(b.deniedFields ?? [])])]
   const allowed = a.allowedFields?.filter((each) => b.allowedFields?.includes(each) ?? true)
@@ -171,7 +173,7 @@ function grouped(all: readonly Rule[], list: string): readonly object[] {
 }
 
 /** Merges policies as Tyk does: the highest depth, and the union of each list. The key supplies the partitions that they leave to it. */
-function settingsOf(policies: readonly Field[], key: Field | null, graph: Graph): Settings {
+function mergeSettings(policies: readonly Field[], key: Field | null, graph: Graph): Settings {
   const holdersOf = (part: string): readonly Field[] => {
     const own = policies.filter((each) => {
       const partitions = each.at('partitions')
@@ -182,22 +184,24 @@ function settingsOf(policies: readonly Field[], key: Field | null, graph: Graph)
   const rights = holdersOf('acl').flatMap((holder) => rightIn(holder, graph.id) ?? [])
   if (rights.length === 0) return {}
   const depthMax = Math.min(
-    depthOf(holdersOf('complexity'), graph.id),
-    ...rights.map((right) => fieldDepthOf(right, graph)),
+    resolveDepth(holdersOf('complexity'), graph.id),
+    ...rights.map((right) => resolveFieldDepth(right, graph)),
   )
   return {
     ...(depthMax < DEPTH_MAX && { depthMax }),
     ...(rights.some((right) => right.at('disable_introspection').isOn) && { introspection: false }),
-    ...permissionsOf(rights, graph),
+    ...convertPermissions(rights, graph),
   }
 }
 
 function rightIn(holder: Field, id: string): Field | undefined {
-  return holder.at('access_rights').members.find(([key, right]) => idOf(key, right) === id)?.[1]
+  return holder
+    .at('access_rights')
+    .members.find(([key, right]) => resolveApiId(key, right) === id)?.[1]
 }
 
 /** -1 is unlimited, and 0 is unset. */
-function depthOf(holders: readonly Field[], id: string): number {
+function resolveDepth(holders: readonly Field[], id: string): number {
   const depths = holders.flatMap((holder) => {
     const right = rightIn(holder, id)
     if (right === undefined && holder.at('access_rights').members.length > 0) return []
@@ -212,7 +216,7 @@ function depthOf(holders: readonly Field[], id: string): number {
 }
 
 /** Tyk counts the depth of a root field without the field itself. */
-function fieldDepthOf(right: Field, { context }: Graph): number {
+function resolveFieldDepth(right: Field, { context }: Graph): number {
   const field = right.at('field_access_rights')
   const depths = field.items
     .map((each) => each.at('limits', 'max_query_depth').number)
@@ -222,7 +226,7 @@ function fieldDepthOf(right: Field, { context }: Graph): number {
 }
 
 /** Tyk ignores `restricted_types` if there are `allowed_types`. */
-function permissionsOf(rights: readonly Field[], { context, fields }: Graph): Settings {
+function convertPermissions(rights: readonly Field[], { context, fields }: Graph): Settings {
   const listed = (name: string): readonly string[] => [
     ...new Set(
       rights
@@ -247,7 +251,7 @@ function permissionsOf(rights: readonly Field[], { context, fields }: Graph): Se
   return known.length === 0 ? { operations: [] } : { allowedFields: known }
 }
 
-function fieldsOf(schema: string): ReadonlySet<string> | null {
+function listFields(schema: string): ReadonlySet<string> | null {
   try {
     const fields = parse(schema, { noLocation: true }).definitions.flatMap((type) =>
       'interfaces' in type

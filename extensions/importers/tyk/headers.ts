@@ -40,14 +40,14 @@ const VARIABLE =
 export function valueTemplate(text: string, context: Context): string | null {
   let isWhole = !text.includes('{{')
   const value = text.replaceAll(VARIABLE, (_, kind: string, name: string) => {
-    const found = variableOf(kind, name, context)
+    const found = convertVariable(kind, name, context)
     if (found === null) isWhole = false
     return found ?? ''
   })
   return isWhole ? value : null
 }
 
-function variableOf(kind: string, name: string, { labels, input }: Context): string | null {
+function convertVariable(kind: string, name: string, { labels, input }: Context): string | null {
   if (kind === 'secret_env') return input.env[name] ?? null
   if (kind === 'tyk_meta') {
     labels.add(name)

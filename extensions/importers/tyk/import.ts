@@ -2,28 +2,28 @@ import { liftDefaults } from '../parts/lift-defaults.ts'
 import { shareUpstreams } from '../parts/share-upstreams.ts'
 import type { ImportedDefinition, ImportInput, ImportOutput } from '../source.ts'
 import { EndpointPath } from './routes/endpoint-path.ts'
-import { consumersOf, policiesOf } from './callers/keys.ts'
+import { convertConsumers, listPolicies } from './callers/keys.ts'
 import {
-  accessOf,
-  allowanceOf,
-  lostPartOf,
+  convertAccess,
+  convertAllowance,
+  findUnsupportedPart,
   NOTHING,
-  rateOf,
+  computeRate,
   type MadeApis,
 } from './callers/plans.ts'
 import { Policies, type Policy } from './callers/policies.ts'
 import { certificateConsumers } from './callers/certificates.ts'
 import { Remarks } from '../parts/remarks.ts'
-import { kindOf } from '#shared/definitions/kinds.ts'
+import { parseKind } from '#shared/definitions/kinds.ts'
 import type { EventName } from '#shared/events.ts'
 import { Names } from '../parts/names.ts'
-import { apisOf, type ReadApis } from './apis.ts'
+import { convertApis, type ReadApis } from './apis.ts'
 import type { Context } from './context.ts'
 import { readFiles, type TykFiles } from './files.ts'
 import { withGraphql } from './graphql.ts'
 import { Loops } from './loops.ts'
-import { segmentsOf } from './segments.ts'
-import { settingsOf } from './settings.ts'
+import { convertSegments } from './segments.ts'
+import { readSettings } from './settings.ts'
 import type { MadeApi } from './api.ts'
 import type { Field } from './field.ts'
 
@@ -31,12 +31,12 @@ import type { Field } from './field.ts'
 export function importTyk(input: ImportInput): ImportOutput {
   const remarks = new Remarks()
   const files = readFiles(input, remarks)
-  const settings = settingsOf(files.conf)
-  const groupsOf = segmentsOf(files.definitions, settings, remarks)
+  const settings = readSettings(files.conf)
+  const groupsOf = convertSegments(files.definitions, settings, remarks)
   const context: Context = {
     remarks,
     settings,
-    policies: new Policies(files.policies, new Set(files.sessions.flatMap(policiesOf))),
+    policies: new Policies(files.policies, new Set(files.sessions.flatMap(listPolicies))),
     input,
     // The time affects only how expired versions are written.
     nowMs: Date.now(),
@@ -46,7 +46,7 @@ export function importTyk(input: ImportInput): ImportOutput {
     groupsOf,
     certificates: new Map(),
   }
-  const apis = apisOf(files, context)
+  const apis = convertApis(files, context)
   const listenPaths = new Map(apis.read.map(({ id, listenPath }) => [id, listenPath]))
   const made: MadeApis = {
     apis: apis.made,
@@ -58,11 +58,11 @@ export function importTyk(input: ImportInput): ImportOutput {
     spec: { value, hosts: [] },
   }))
   reportRights(files, context)
-  const plans = plansOf(apis, made, { files, context })
-  const consumers = consumersOf(files.sessions, { ...made, plans }, context)
+  const plans = buildPlans(apis, made, { files, context })
+  const consumers = convertConsumers(files.sessions, { ...made, plans }, context)
   const others = [
     ...certificateConsumers(context, consumers),
-    ...webhooksOf(files.definitions, apis.made, context),
+    ...convertWebhooks(files.definitions, apis.made, context),
   ]
   const shared = shareUpstreams(apis.definitions)
   const served = withGraphql(input.options.defaults ? liftDefaults(shared) : shared, {
@@ -78,13 +78,15 @@ export function importTyk(input: ImportInput): ImportOutput {
   }
 }
 
-type Shared = { readonly files: TykFiles; readonly context: Context }
+type SharedInputs = { readonly files: TykFiles; readonly context: Context }
 
 function reportRights({ policies, sessions }: TykFiles, { remarks }: Context): void {
-  const free = sessions.flatMap((session) => (policiesOf(session).length > 0 ? [] : session.field))
+  const free = sessions.flatMap((session) =>
+    listPolicies(session).length > 0 ? [] : session.field,
+  )
   for (const holder of [...(policies ?? []).map(([, field]) => field), ...free]) {
     for (const [, right] of holder.at('access_rights').members) {
-      const lost = lostPartOf(right)
+      const lost = findUnsupportedPart(right)
       if (lost !== undefined)
         remarks.lost(lost, 'it has no counterpart, so this permission is left out')
     }
@@ -92,10 +94,10 @@ function reportRights({ policies, sessions }: TykFiles, { remarks }: Context): v
 }
 
 /** Returns a Plan for each policy, and another one if both keys and tokens have it. */
-function plansOf(
+function buildPlans(
   { read }: ReadApis,
   made: MadeApis,
-  { files, context }: Shared,
+  { files, context }: SharedInputs,
 ): readonly ImportedDefinition[] {
   const claims = new Map(
     read.flatMap(({ login }) =>
@@ -104,18 +106,20 @@ function plansOf(
         : login.policies.ids.map((id) => [id, login.policies?.callerClaim ?? 'sub'] as const),
     ),
   )
-  const keyed = new Set(files.sessions.flatMap(policiesOf))
-  const isRanked = files.sessions.some((session) => policiesOf(session).length > 1)
+  const keyed = new Set(files.sessions.flatMap(listPolicies))
+  const isRanked = files.sessions.some((session) => listPolicies(session).length > 1)
   const all = context.policies.all ?? []
-  const rates = all.map(({ field }) => rateOf(field))
+  const rates = all.map(({ field }) => computeRate(field))
   return all.flatMap((policy): readonly ImportedDefinition[] => {
     const claim = claims.get(policy.id)
     const ofTokens = claim === undefined ? [] : [tokenPlan(policy, claim, { made, context })]
     if (claim !== undefined && !keyed.has(policy.id)) return ofTokens
     const spec = {
-      ...(isRanked ? { priority: rates.filter((rate) => rate < rateOf(policy.field)).length } : {}),
-      ...rightsOf(policy, made),
-      ...allowanceOf(policy.field, { callerClaim: null, isRanked }, made),
+      ...(isRanked
+        ? { priority: rates.filter((rate) => rate < computeRate(policy.field)).length }
+        : {}),
+      ...convertRights(policy, made),
+      ...convertAllowance(policy.field, { callerClaim: null, isRanked }, made),
     }
     return [{ kind: 'Plan', name: policy.plan, spec }, ...ofTokens]
   })
@@ -133,19 +137,25 @@ function tokenPlan(
       'quotas do not apply to callers with tokens: they are not Consumers',
     )
   }
-  const limits = allowanceOf(policy.field, { callerClaim, isRanked: false }, made)
-  return { kind: 'Plan', name: policy.tokenPlan, spec: { ...rightsOf(policy, made), ...limits } }
+  const limits = convertAllowance(policy.field, { callerClaim, isRanked: false }, made)
+  return {
+    kind: 'Plan',
+    name: policy.tokenPlan,
+    spec: { ...convertRights(policy, made), ...limits },
+  }
 }
 
 /** Policies without rights of their own must not open everything. */
-function rightsOf({ field }: Policy, made: MadeApis): { readonly access: object } {
+function convertRights({ field }: Policy, made: MadeApis): { readonly access: object } {
   const partitions = field.at('partitions')
   const isWithout =
     field.at('is_inactive').isOn ||
     (partitions.members.some(([, { isOn }]) => isOn) &&
       !partitions.at('acl').isOn &&
       !partitions.at('per_api').isOn)
-  return { access: (isWithout ? undefined : accessOf(field.at('access_rights'), made)) ?? NOTHING }
+  return {
+    access: (isWithout ? undefined : convertAccess(field.at('access_rights'), made)) ?? NOTHING,
+  }
 }
 
 const EVENTS = new Map<string, EventName>([
@@ -174,7 +184,7 @@ type Handler = {
 }
 
 /** Turns the event handlers of definitions into Webhooks, one for each API and address. */
-function webhooksOf(
+function convertWebhooks(
   fields: readonly Field[],
   made: readonly MadeApi[],
   { remarks }: Context,
@@ -183,9 +193,9 @@ function webhooksOf(
   return fields.flatMap((field) => {
     const id = field.at('api_id').text || field.at('x-tyk-api-gateway', 'info', 'id').text
     const apis = made.flatMap((api) => (api.id === id ? api.definition.name : []))
-    const usable = handlersOf(field).flatMap(({ field: at, event, url, isCustom }) => {
+    const usable = readHandlers(field).flatMap(({ field: at, event, url, isCustom }) => {
       // This build may lack the extension with that kind.
-      const name = kindOf('Webhook') === null ? undefined : EVENTS.get(event)
+      const name = parseKind('Webhook') === null ? undefined : EVENTS.get(event)
       if (
         name === undefined ||
         !/^https?:\/\//.test(url) ||
@@ -207,13 +217,13 @@ function webhooksOf(
       Map.groupBy(usable, ({ url }) => url),
       ([url, same]) => {
         const spec = { url, events: [...new Set(same.map(({ name }) => name))], apis }
-        return { kind: 'Webhook', name: names.take(apis[0] ?? '', 'events'), spec }
+        return { kind: 'Webhook', name: names.allocate(apis[0] ?? '', 'events'), spec }
       },
     )
   })
 }
 
-function handlersOf(definition: Field): readonly Handler[] {
+function readHandlers(definition: Field): readonly Handler[] {
   const isCustom = (method: Field, headers: Field, template: Field): boolean =>
     !/^(post)?$/i.test(method.text) || !headers.isEmpty || !/^$|default_webhook/.test(template.text)
   const field = definition.at('event_handlers')

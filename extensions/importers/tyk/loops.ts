@@ -41,7 +41,7 @@ export class Loops {
   resolve(address: string, self: Field): { readonly api: string; readonly path: string } | null {
     const [, host = '', path = ''] = /^tyk:\/\/([^/?]+)(.*)$/.exec(address) ?? []
     const isNamed = (each: Field): boolean => {
-      const { id, name } = traitsOf(each)
+      const { id, name } = readTraits(each)
       return id === host || (allowedName(host) !== '' && allowedName(name) === allowedName(host))
     }
     const definition = host === 'self' ? self : this.#definitions.find(isNamed)
@@ -49,13 +49,13 @@ export class Loops {
     // In Tyk, a loop cannot reach an API that the gateway has not loaded.
     const loaded = this.#groupsOf(definition)
     if (this.#groupsOf(self).some((group) => !loaded.includes(group))) return null
-    const { name, listenPath, strips, hasVersions } = traitsOf(definition)
+    const { name, listenPath, strips, hasVersions } = readTraits(definition)
     const front = listenPath.replace(/\/$/, '')
     const isInside = `${path}/`.startsWith(`${front}/`)
     if (hasVersions || listenPath.includes('{') || (!isInside && !strips)) return null
     const loop = this.#used.get(definition) ?? {
       definition,
-      name: this.names.take(`${name}-internal`, 'internal'),
+      name: this.names.allocate(`${name}-internal`, 'internal'),
     }
     this.#used.set(definition, loop)
     return { api: loop.name, path: isInside ? path : `${front}${path}` }
@@ -66,7 +66,7 @@ type Traits = Readonly<
   Record<'id' | 'name' | 'listenPath', string> & Record<'strips' | 'hasVersions', boolean>
 >
 
-function traitsOf(field: Field): Traits {
+function readTraits(field: Field): Traits {
   const tyk = field.at('x-tyk-api-gateway')
   const listen = tyk.at('server', 'listenPath')
   return {

@@ -17,7 +17,7 @@ export type TykSettings = {
 }
 
 /** Reads `tyk.conf`. Null: there is none. */
-export function settingsOf(conf: Field | null): TykSettings {
+export function readSettings(conf: Field | null): TykSettings {
   const http = conf?.at('http_server_options')
   return {
     hasDomains: conf === null || conf.at('enable_custom_domains').isOn,

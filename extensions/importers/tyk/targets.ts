@@ -26,7 +26,7 @@ export function reportedTarget(
   given: GivenTargets,
   remarks: Remarks,
 ): Target | string {
-  const target = targetOf(given)
+  const target = convertTarget(given)
   if (given.urls.some(({ url }) => /\?.|\/\/[^/]*@/.test(url))) {
     remarks.lost(field, 'the query or password of the address: see `rewrite.query` and `headers`')
   }
@@ -36,7 +36,7 @@ export function reportedTarget(
 }
 
 /** A string explains why there is no target. */
-function targetOf({ urls, keepsHost, isUnverified }: GivenTargets): Target | string {
+function convertTarget({ urls, keepsHost, isUnverified }: GivenTargets): Target | string {
   const weights = new Map<string, number>()
   const paths = new Set<string>()
   for (const { url: text, weight } of urls.filter((each) => each.weight > 0)) {

@@ -10,8 +10,8 @@ import type { KubernetesClient } from '../../discovery/kubernetes/client.ts'
 import { Informer, type KubeObject } from '../../discovery/kubernetes/informer.ts'
 import type { Logger } from '#shared/logger.ts'
 import { areHeaders } from '../ingress/references.ts'
-import { pathOf, RESOURCES, type DataObject, type Objects } from '../objects.ts'
-import { idOf, type Output } from '../translate/output.ts'
+import { resourcePath, RESOURCES, type DataObject, type Objects } from '../objects.ts'
+import { objectId, type Output } from '../translate/output.ts'
 import { Translator } from '../translate/translator.ts'
 import { DataPlanes, DEPLOYMENTS, GROUP_LABEL, type Deployment } from './data-planes.ts'
 import { DefinitionWriter } from './definitions.ts'
@@ -47,7 +47,7 @@ export class Controller {
   readonly #translation = new Wakeup()
   readonly #planes = new Wakeup()
   readonly #statuses = new Wakeup()
-  /** By `idOf`, since the last full translation. Null if other objects have changed too. */
+  /** By `objectId`, since the last full translation. Null if other objects have changed too. */
   #changedRoutes: Set<string> | null = null
 
   constructor(options: ControllerOptions) {
@@ -62,7 +62,7 @@ export class Controller {
       return [
         kind,
         new Informer(client, {
-          path: pathOf(resource),
+          path: resourcePath(resource),
           isOptional: resource[0] !== 'v1',
           ...SELECTIONS[kind],
           onChange,
@@ -80,7 +80,7 @@ export class Controller {
       template === null
         ? null
         : new Informer(client, {
-            path: pathOf(DEPLOYMENTS, { namespace }),
+            path: resourcePath(DEPLOYMENTS, { namespace }),
             query,
             onChange,
             onSynced,
@@ -121,7 +121,7 @@ export class Controller {
     const object = after ?? before
     if (before === undefined || after === undefined || inputOf(before) !== inputOf(after)) {
       if (object && (kind === 'HTTPRoute' || kind === 'GRPCRoute'))
-        this.#changedRoutes?.add(idOf({ kind, object }))
+        this.#changedRoutes?.add(objectId({ kind, object }))
       else if (kind !== 'Service' || before !== undefined) this.#changedRoutes = null
       this.#translation.wake()
     } else this.#statuses.wake()

@@ -8,7 +8,7 @@ import { definitionContracts } from '#shared/api/definitions.ts'
 import { describeError } from '#shared/errors.ts'
 import { hasStatus, type KubernetesClient } from '../../discovery/kubernetes/client.ts'
 import type { KubeObject } from '../../discovery/kubernetes/informer.ts'
-import { GATEWAY_API, pathOf, RESOURCES, type Objects } from '../objects.ts'
+import { GATEWAY_API, resourcePath, RESOURCES, type Objects } from '../objects.ts'
 import { Fault, type DataPlane } from '../translate/output.ts'
 
 /** The collection of Deployments. */
@@ -102,15 +102,17 @@ export class DataPlanes {
         this.#failures.set(plane.group, describeError(error)),
       )
     const groups = new Set(planes.map(({ group }) => group))
-    const wanted = new Set([...groups].map(tokenNameOf))
+    const wanted = new Set([...groups].map(formatTokenName))
     for (const { metadata } of deployments.values()) {
       const group = metadata.labels?.[GROUP_LABEL] ?? ''
       // Gateways need their token to report that they stop. The Deployment stays until they have.
-      wanted.add(tokenNameOf(group))
+      wanted.add(formatTokenName(group))
       if (groups.has(group) || metadata.deletionTimestamp !== undefined) continue
       this.#applied.delete(group)
       await client
-        .call('DELETE', `${pathOf(DEPLOYMENTS, metadata)}?propagationPolicy=Foreground`, { signal })
+        .call('DELETE', `${resourcePath(DEPLOYMENTS, metadata)}?propagationPolicy=Foreground`, {
+          signal,
+        })
         .catch(ignoreMissing)
     }
     for (const name of tokens.keys()) {
@@ -122,18 +124,18 @@ export class DataPlanes {
     return this.#failures.size === 0
   }
 
-  stateOf({ group, ports, addresses: asked = [] }: DataPlane): PlaneState {
+  stateOf({ group, ports, addresses: requested = [] }: DataPlane): PlaneState {
     const { template, deployments, services, namespace } = this.#options
-    if (template === null) return { addresses: asked, readyCount: null, fault: undefined }
+    if (template === null) return { addresses: requested, readyCount: null, fault: undefined }
     const isOwn = ({ metadata }: KubeObject): boolean =>
       metadata.namespace === namespace && metadata.labels?.[GROUP_LABEL] === group
     const { spec, status } = (services.values().find(isOwn) ?? { spec: {} }) as ServiceState // It has these members.
     const balanced =
       status?.loadBalancer?.ingress?.flatMap(({ ip, hostname }) => ip ?? hostname ?? []) ?? []
-    const unusable = asked.find((address) => !this.#isUsable(address))
+    const unusable = requested.find((address) => !this.#isUsable(address))
     const addresses =
-      asked.length > 0
-        ? asked.filter((each) => this.#isUsable(each))
+      requested.length > 0
+        ? requested.filter((each) => this.#isUsable(each))
         : spec.type === 'LoadBalancer'
           ? balanced
           : (spec.clusterIPs ?? [])
@@ -169,7 +171,7 @@ export class DataPlanes {
   async #apply(plane: DataPlane, tokens: Map<string, number>, signal: AbortSignal): Promise<void> {
     const { client, control, namespace, deployments, services } = this.#options
     const { group } = plane
-    const manifests = this.#manifestsOf(plane)
+    const manifests = this.#buildManifests(plane)
     const [deployment, ...others] = manifests
     if (deployment?.kind !== 'Deployment') throw new Error('--gateway-template has no Deployment')
     const { name } = deployment.metadata
@@ -178,18 +180,18 @@ export class DataPlanes {
     // Whatever it came to own now would be deleted with it.
     if (existing?.deletionTimestamp !== undefined)
       throw new Error('the pods of a deleted Gateway of this name are still stopping')
-    const digest = hash('sha256', JSON.stringify([manifests, ownerOf(plane)]))
+    const digest = hash('sha256', JSON.stringify([manifests, buildOwnerReference(plane)]))
     const hasService = others.every(
       ({ kind, metadata }) => kind !== 'Service' || services.has(`${namespace}/${metadata.name}`),
     )
     const known = this.#applied.get(group)
     if (known?.digest === digest && known.uid === existing?.uid && hasService) return
-    const { uid } = (await this.#patch(deployment, ownerOf(plane), signal)).metadata
+    const { uid } = (await this.#patch(deployment, buildOwnerReference(plane), signal)).metadata
     const owned = { ownerReferences: [{ apiVersion: 'apps/v1', kind: 'Deployment', name, uid }] }
-    const tokenName = tokenNameOf(group)
+    const tokenName = formatTokenName(group)
     // Read from the API server: a copy that lags would revoke the token of running gateways.
     const stored = await client
-      .call<KubeObject>('GET', pathOf(['v1', 'secrets'], { namespace, name }), { signal })
+      .call<KubeObject>('GET', resourcePath(['v1', 'secrets'], { namespace, name }), { signal })
       .catch(ignoreMissing)
     if (stored?.metadata.annotations?.[TOKEN_ANNOTATION] !== `${uid}/${tokens.get(tokenName)}`) {
       if (tokens.has(tokenName))
@@ -220,7 +222,7 @@ export class DataPlanes {
   /** A server-side apply. */
   #patch(manifest: Manifest, metadata: object, signal: AbortSignal): Promise<KubeObject> {
     const { client, namespace } = this.#options
-    const path = pathOf([manifest.apiVersion, `${manifest.kind.toLowerCase()}s`], {
+    const path = resourcePath([manifest.apiVersion, `${manifest.kind.toLowerCase()}s`], {
       namespace,
       name: manifest.metadata.name,
     })
@@ -232,7 +234,7 @@ export class DataPlanes {
   }
 
   /** The Deployment comes first. */
-  #manifestsOf(plane: DataPlane): readonly Manifest[] {
+  #buildManifests(plane: DataPlane): readonly Manifest[] {
     const { group, source, ports, addresses = [] } = plane
     const { name, namespace } = source.object.metadata
     // The name of a Service must begin with a letter.
@@ -249,7 +251,7 @@ export class DataPlanes {
         }),
     }
     // A tenant's labels could make a pod pass for a node, or for another Gateway's, in selectors and network policies.
-    const asked = (all: Readonly<Record<string, string>> = {}) =>
+    const requested = (all: Readonly<Record<string, string>> = {}) =>
       Object.fromEntries(
         Object.entries(all).filter(
           ([key]) => !/^(app\.kubernetes\.io|([\w.-]+\.)?raftway\.dev)\//.test(key),
@@ -257,9 +259,9 @@ export class DataPlanes {
       )
     const labelled = ({ labels, annotations, ...rest }: Metadata = {}, isService = false) => ({
       ...rest,
-      labels: { ...asked(plane.labels), ...labels, ...own },
+      labels: { ...requested(plane.labels), ...labels, ...own },
       // On a pod, annotations can inject containers and secrets of the controller's namespace.
-      annotations: { ...(isService ? asked(plane.annotations) : {}), ...annotations },
+      annotations: { ...(isService ? requested(plane.annotations) : {}), ...annotations },
     })
     const externalIPs = addresses.filter((each) => this.#isUsable(each))
     const manifests = parseAllDocuments(text).flatMap((document) => {
@@ -299,13 +301,13 @@ export class DataPlanes {
  * Kubernetes deletes the gateways of an IngressClass with it, even if `helm uninstall` has already stopped the controller. A Gateway
  * cannot own objects in another namespace.
  */
-function ownerOf({ source: { kind, object } }: DataPlane): object {
+function buildOwnerReference({ source: { kind, object } }: DataPlane): object {
   if (kind !== 'IngressClass') return {}
   const { name, uid } = object.metadata
   return { ownerReferences: [{ apiVersion: RESOURCES[kind][0], kind, name, uid }] }
 }
 
-function tokenNameOf(group: string): string {
+function formatTokenName(group: string): string {
   return TOKEN_PREFIX + hash('sha256', group).slice(0, 32)
 }
 

@@ -6,7 +6,7 @@ import { parseDefinition } from '#shared/definitions/parse.ts'
 import type { Issue } from '#shared/errors.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import { API_BODY_BYTES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '#shared/limits.ts'
-import { MANAGED_LABELS, type Translated } from '../translate/output.ts'
+import { MANAGED_LABELS, type TranslatedDefinition } from '../translate/output.ts'
 import { withSecretGroups } from '../translate/secret-groups.ts'
 
 /** In the order in which they may refer to each other. */
@@ -14,19 +14,19 @@ const KINDS = ['Secret', 'Upstream', 'Certificate', 'Listener', 'Api', 'Stream']
 /** A node reports only some of the issues of a write. Each round removes at least one definition. */
 const ROUNDS_MAX = 1_000
 
-type Wanted = Translated & { readonly text: string }
+type DesiredDefinition = TranslatedDefinition & { readonly text: string }
 
 /** What the nodes have. `text` is null if this process has not written it. */
-type Stored = Pick<Translated, 'kind' | 'name'> &
-  Partial<Pick<Translated, 'owner' | 'group'>> & {
+type StoredDefinition = Pick<TranslatedDefinition, 'kind' | 'name'> &
+  Partial<Pick<TranslatedDefinition, 'owner' | 'group'>> & {
     readonly text: string | null
     readonly revision: number
   }
 
 type Operation = {
   readonly key: string
-  readonly wanted: Wanted | null
-  readonly stored: Stored | undefined
+  readonly wanted: DesiredDefinition | null
+  readonly stored: StoredDefinition | undefined
 }
 
 /** Makes the nodes' managed definitions equal to a translation. A definition that they refuse never holds back the others. */
@@ -34,7 +34,7 @@ export class DefinitionWriter {
   /** By owner: why one of its definitions is not served as written. */
   faults: ReadonlyMap<string, string> = new Map()
   readonly #client: ControlClient
-  #stored = new Map<string, Stored>()
+  #stored = new Map<string, StoredDefinition>()
   /** By `OWNER GROUP`: the revision of its last change. */
   readonly #revisions = new Map<string, number>()
   /** By text: why it is refused. */
@@ -45,7 +45,7 @@ export class DefinitionWriter {
   }
 
   /** The revision that the gateways of a group need, to serve the definitions of an object. */
-  revisionOf(owner: string, group: string): number {
+  requiredRevision(owner: string, group: string): number {
     return this.#revisions.get(`${owner} ${group}`) ?? 0
   }
 
@@ -56,7 +56,7 @@ export class DefinitionWriter {
 
   /** Reads what the nodes have, so that the next `write` undoes changes by others, and retries what was refused. Rejects as the client. */
   async read(): Promise<void> {
-    const stored = new Map<string, Stored>()
+    const stored = new Map<string, StoredDefinition>()
     const label = Object.entries(MANAGED_LABELS).map((pair) => pair.join('='))
     for (const kind of KINDS) {
       for (const { name, revision } of (await listAll(this.#client, kind, { label })).items) {
@@ -74,7 +74,10 @@ export class DefinitionWriter {
   }
 
   /** Writes the differences. Rejects as the client, and with REVISION_CONFLICT if someone else has written: call `read` then. */
-  async write(definitions: ReadonlyMap<string, Translated>, signal: AbortSignal): Promise<void> {
+  async write(
+    definitions: ReadonlyMap<string, TranslatedDefinition>,
+    signal: AbortSignal,
+  ): Promise<void> {
     const all = new Map(
       Array.from(withSecretGroups(definitions), ([key, each]) => [
         key,
@@ -94,7 +97,7 @@ export class DefinitionWriter {
   }
 
   /** Replaces what is refused, or refers to something refused. An API then responds with 500, so that no other route gets its requests. */
-  #usable(all: ReadonlyMap<string, Wanted>): ReadonlyMap<string, Wanted> {
+  #usable(all: ReadonlyMap<string, DesiredDefinition>): ReadonlyMap<string, DesiredDefinition> {
     const faults = new Map<string, string>()
     this.faults = faults
     if (this.#refused.size === 0) return all
@@ -119,7 +122,7 @@ export class DefinitionWriter {
   }
 
   /** The API with 500 for all routes, except those that the nodes refuse even so. Null if none is left. */
-  #closed(api: Translated): Wanted | null {
+  #closed(api: TranslatedDefinition): DesiredDefinition | null {
     const { routes, ...spec } = closedSpec(api)
     for (let left = routes; left.length > 0;) {
       const closed = withText({ ...api, spec: { ...spec, routes: left } })
@@ -133,7 +136,7 @@ export class DefinitionWriter {
     return null
   }
 
-  #differences(wanted: ReadonlyMap<string, Wanted>): readonly Operation[] {
+  #differences(wanted: ReadonlyMap<string, DesiredDefinition>): readonly Operation[] {
     const puts: Operation[] = []
     const deletes: Operation[] = []
     for (const [key, each] of wanted)
@@ -147,7 +150,7 @@ export class DefinitionWriter {
     return [...puts.sort((a, b) => rank(a) - rank(b)), ...deletes.sort((a, b) => rank(b) - rank(a))]
   }
 
-  #isValid({ text }: Wanted): boolean {
+  #isValid({ text }: DesiredDefinition): boolean {
     const parsed = parseDefinition(JSON.parse(text))
     if (!parsed.ok) this.#refused.set(text, issueText(parsed.issues[0]))
     return parsed.ok
@@ -173,7 +176,10 @@ export class DefinitionWriter {
     for (const { key, wanted, stored } of batch) {
       const revision = changed.has(key) ? written.revision : (stored?.revision ?? 0)
       const { owner = '', group = '' } = wanted ?? stored ?? {}
-      this.#revisions.set(`${owner} ${group}`, Math.max(revision, this.revisionOf(owner, group)))
+      this.#revisions.set(
+        `${owner} ${group}`,
+        Math.max(revision, this.requiredRevision(owner, group)),
+      )
       if (wanted === null) this.#stored.delete(key)
       else
         this.#stored.set(key, {
@@ -208,14 +214,14 @@ export class DefinitionWriter {
   }
 }
 
-const WITH_TEXT = new WeakMap<Translated, Wanted>()
+const WITH_TEXT = new WeakMap<TranslatedDefinition, DesiredDefinition>()
 
-function withText(definition: Translated): Wanted {
+function withText(definition: TranslatedDefinition): DesiredDefinition {
   const { kind, name, labels, spec } = definition
   return { ...definition, text: JSON.stringify({ kind, name, labels, spec }) }
 }
 
-function closedSpec(api: Translated) {
+function closedSpec(api: TranslatedDefinition) {
   const {
     routes,
     plugins: _plugins,

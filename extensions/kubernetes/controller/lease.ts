@@ -3,7 +3,7 @@ import { describeError } from '#shared/errors.ts'
 import { hasStatus, type KubernetesClient } from '../../discovery/kubernetes/client.ts'
 import type { KubeObject } from '../../discovery/kubernetes/informer.ts'
 import type { Logger } from '#shared/logger.ts'
-import { pathOf } from '../objects.ts'
+import { resourcePath } from '../objects.ts'
 
 const LEASES = ['coordination.k8s.io/v1', 'leases'] as const
 const NAME = 'raftway-controller'
@@ -89,7 +89,7 @@ class Election {
       AbortSignal.timeout(Math.floor((1_000 * leaseSeconds) / 4)),
       ...(stop ? [stop] : []),
     ])
-    const path = pathOf(LEASES, { namespace, name: NAME })
+    const path = resourcePath(LEASES, { namespace, name: NAME })
     const lease = await client.call<Lease>('GET', path, { signal }).catch((error: unknown) => {
       if (!hasStatus(error, 404)) throw error
     })
@@ -111,7 +111,7 @@ class Election {
     try {
       await (lease
         ? client.call('PUT', path, { body, signal })
-        : client.call('POST', pathOf(LEASES, { namespace }), { body, signal }))
+        : client.call('POST', resourcePath(LEASES, { namespace }), { body, signal }))
       return true
     } catch (error) {
       if (hasStatus(error, 409)) return false

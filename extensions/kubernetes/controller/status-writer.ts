@@ -2,14 +2,14 @@ import { hash } from 'node:crypto'
 import type { Gateway } from '#shared/api/gateways.ts'
 import { describeError } from '#shared/errors.ts'
 import { hasStatus, type KubernetesClient } from '../../discovery/kubernetes/client.ts'
-import { keyOf, type KubeObject } from '../../discovery/kubernetes/informer.ts'
+import { objectKey, type KubeObject } from '../../discovery/kubernetes/informer.ts'
 import type { Logger } from '#shared/logger.ts'
 import { canonicalJson } from '#shared/text/canonical-json.ts'
-import { pathOf, RESOURCES, type Objects } from '../objects.ts'
+import { resourcePath, RESOURCES, type Objects } from '../objects.ts'
 import {
-  conditionOf,
+  buildCondition,
   Fault,
-  idOf,
+  objectId,
   type Condition,
   type Output,
   type Source,
@@ -39,7 +39,7 @@ type Options = {
 /** Writes statuses and Events, and only those that differ from what is stored. */
 export class StatusWriter {
   readonly #options: Options
-  /** By `idOf`: since when it has waited for gateways that are connected. */
+  /** By `objectId`: since when it has waited for gateways that are connected. */
   #waitingSince: ReadonlyMap<string, number> = new Map()
   /** Objects whose version in the informer is outdated by a write. */
   readonly #written = new WeakSet<KubeObject>()
@@ -62,7 +62,7 @@ export class StatusWriter {
     const now = new Date().toISOString().replace(/\.\d+/, '')
     const writes = [...output.statuses].flatMap(([id, { kind, object: translated, status }]) => {
       const object: (KubeObject & { readonly status?: unknown }) | undefined = objects[kind].get(
-        keyOf(translated),
+        objectKey(translated),
       )
       // A newer generation gets its status after its translation.
       if (
@@ -75,10 +75,10 @@ export class StatusWriter {
       const source = { kind, object }
       let isWaiting = false
       const settle = (condition: Condition, wasTrue: boolean): Condition => {
-        const fault = this.#faultOf(source, condition, fleet)
+        const fault = this.#findFault(source, condition, fleet)
         if (fault === undefined || (fault === BEHIND && wasTrue)) return condition
         isWaiting ||= fault === BEHIND
-        return conditionOf(condition.type, fault)
+        return buildCondition(condition.type, fault)
       }
       const stored = (object.status ?? {}) as StoredStatus // The API server has validated it.
       const next = nextStatus(source, status, stored, {
@@ -120,7 +120,7 @@ export class StatusWriter {
       } of queue) {
         const body = { ...object, apiVersion: RESOURCES[kind][0], kind, status: next }
         try {
-          await client.call('PUT', `${pathOf(RESOURCES[kind], object.metadata)}/status`, {
+          await client.call('PUT', `${resourcePath(RESOURCES[kind], object.metadata)}/status`, {
             body,
             signal,
           })
@@ -138,13 +138,13 @@ export class StatusWriter {
     await Promise.all(Array.from({ length: WRITES_MAX }, work))
   }
 
-  #faultOf(
+  #findFault(
     source: Source,
     { type, status, awaits: group }: Condition,
     { gateways, planes }: Fleet,
   ): Fault | undefined {
     const { definitions } = this.#options
-    const id = idOf(source)
+    const id = objectId(source)
     const refusal = definitions.faults.get(id)
     const isRoute = source.kind.endsWith('Route')
     if (
@@ -172,7 +172,7 @@ export class StatusWriter {
         'Invalid',
         `a gateway cannot use the ${quarantined.kind} ${quarantined.name}: ${quarantined.reason}`,
       )
-    const revision = definitions.revisionOf(id, group)
+    const revision = definitions.requiredRevision(id, group)
     // A pod that is ready but not connected may serve an old config.
     const isServed =
       own.length >= (plane?.readyCount ?? 0) &&
@@ -212,7 +212,7 @@ export class StatusWriter {
       }
       try {
         if (!this.#events.has(eventName))
-          await client.call('POST', pathOf(['v1', 'events'], { namespace }), { body, signal })
+          await client.call('POST', resourcePath(['v1', 'events'], { namespace }), { body, signal })
       } catch (error) {
         if (!hasStatus(error, 409) && !signal.aborted)
           logger.warn({ reason: describeError(error) }, 'an Event cannot be written')

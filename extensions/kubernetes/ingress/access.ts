@@ -43,7 +43,7 @@ export type ClientRules = {
 }
 
 /** What the annotations about access need to know. */
-type Given = {
+type AccessContext = {
   readonly fixed: Variables
   readonly variables: Variables
   /** The configuration-snippet. */
@@ -51,7 +51,7 @@ type Given = {
 }
 
 /** Reads the annotations that restrict access. */
-export function readAccess(read: Annotations, given: Given): Access {
+export function readAccess(read: Annotations, given: AccessContext): Access {
   const allowed = [
     readNetworks(read, 'allowlist-source-range'),
     readNetworks(read, 'whitelist-source-range'),
@@ -105,8 +105,8 @@ function readBasic(read: Annotations): BasicLogin | undefined {
   return secret === undefined ? undefined : { secret, isMap: type === 'auth-map', realm }
 }
 
-function readExternal(read: Annotations, { fixed, variables, snippet }: Given) {
-  const url = read.translated('auth-url', (text) => serviceUrlOf(text, fixed, variables))
+function readExternal(read: Annotations, { fixed, variables, snippet }: AccessContext) {
+  const url = read.translated('auth-url', (text) => buildServiceUrl(text, fixed, variables))
   if (url === undefined) return undefined
   const method = read.matching('auth-method', /^[A-Z]+$/, 'a method, such as GET')
   const copied = [read.list('auth-response-headers') ?? [], snippet?.authHeaders ?? []].flat()
@@ -139,7 +139,7 @@ function readExternal(read: Annotations, { fixed, variables, snippet }: Given) {
 const ORIGINAL_URL = '{{request.origin}}{{request.uri}}'
 
 /** The host has only `fixed` variables: a client must not choose who authenticates it. */
-function serviceUrlOf(text: string, fixed: Variables, variables: Variables): object | Fault {
+function buildServiceUrl(text: string, fixed: Variables, variables: Variables): object | Fault {
   // The service gets credentials, so a client without TLS must not turn it off.
   const expanded = expand(text.replace(/^\$scheme:/, 'https:'), variables)
   if (expanded instanceof Fault) return expanded

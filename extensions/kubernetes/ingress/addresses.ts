@@ -6,7 +6,7 @@ import type { Annotations, Problem } from './annotations.ts'
 import { expand, expandUrl, invalid, type Location, type Variables } from './variables.ts'
 
 /** Which requests a path matches, and what happens to their address. */
-export type Routing = {
+export type PathRouting = {
   readonly match: Pick<RouteMatch, 'path' | 'match'>
   /** `rewrite` of the route. With a redirect, it builds the destination. */
   readonly rewrite?: object | undefined
@@ -32,7 +32,11 @@ const CLIENT_QUERY = /(?:\$is_args|\?)\$(?:args|query_string)$/
 const NEEDS_REWRITE = /\$\{?(?:\d|(?:document_)?uri\b|args\b|query_string\b)/
 
 /** As in ingress-nginx, rewrite-target implies use-regex, and an expression matches the start of the path in any letter case. */
-export function readRouting(read: Annotations, location: Location, variables: Variables): Routing {
+export function readRouting(
+  read: Annotations,
+  location: Location,
+  variables: Variables,
+): PathRouting {
   const { path, pathType } = location
   const target = read.text('rewrite-target')
   const rewrites = pathType !== null && target !== undefined && target !== path
@@ -45,15 +49,15 @@ export function readRouting(read: Annotations, location: Location, variables: Va
     const code = read.matching(`${kind}-redirect-code`, /^30[12378]$/, '301, 302, 303, 307 or 308')
     const status = Number(code ?? (kind === 'temporal' ? 302 : 301))
     return read.translated(`${kind}-redirect`, (url) =>
-      redirectOf(url, { status, captures, variables }),
+      translateRedirect(url, { status, captures, variables }),
     )
   })
   const rewritten = !rewrites
     ? undefined
     : read.translated('rewrite-target', (to) =>
         isUrl(to)
-          ? redirectOf(withClientQuery(to), { status: 302, captures, variables })
-          : rewriteOf(withClientQuery(to), captures, variables),
+          ? translateRedirect(withClientQuery(to), { status: 302, captures, variables })
+          : translateRewrite(withClientQuery(to), captures, variables),
       )
   return { ...matched, ...(temporal ?? permanent ?? rewritten) }
 }
@@ -62,7 +66,7 @@ export function readRouting(read: Annotations, location: Location, variables: Va
 export function matchOfExpression(
   path: string,
   pathType: string,
-): Routing & { captures: Captures } {
+): PathRouting & { captures: Captures } {
   const source = pathType === 'Exact' ? quoteRegex(path) : path
   const compiled = compileRegex(source)
   if (compiled.ok)
@@ -78,7 +82,7 @@ export function matchOfExpression(
 }
 
 /** The match for a path that is not an expression. Types other than `Exact` and `Prefix` match any path that begins with the text. */
-export function plainMatch(given: string, pathType: string): Routing['match'] {
+export function plainMatch(given: string, pathType: string): PathRouting['match'] {
   // Two spellings of one path must conflict.
   const path = normalPath(encodeRequestTarget(given))
   if (pathType === 'Exact') return { path, match: 'exact' }
@@ -87,7 +91,7 @@ export function plainMatch(given: string, pathType: string): Routing['match'] {
 }
 
 /** Raftway ranks expressions by their literal start. The second anchor hides it, so that `priority` alone decides. */
-export function regexMatch(source: string): Routing['match'] {
+export function regexMatch(source: string): PathRouting['match'] {
   return { path: `^^${source}`, match: 'regex' }
 }
 
@@ -104,14 +108,16 @@ export function withClientQuery(replacement: string): string {
 }
 
 /** Translates `return STATUS URL`. */
-export function redirectOf(
+export function translateRedirect(
   url: string,
   given: { readonly status: number; readonly captures: Captures; readonly variables: Variables },
-): Pick<Routing, 'reply' | 'rewrite'> | Fault {
+): Pick<PathRouting, 'reply' | 'rewrite'> | Fault {
   const { status, captures, variables } = given
   const plain = url.replaceAll(/\$\{(\w+)\}(?!\w)/g, '$$$1')
   const [, origin = '', address = '', fragment = ''] = URL_PARTS.exec(plain) ?? []
-  const rewritten = NEEDS_REWRITE.test(address) ? rewriteOf(address, captures, variables) : null
+  const rewritten = NEEDS_REWRITE.test(address)
+    ? translateRewrite(address, captures, variables)
+    : null
   if (rewritten instanceof Fault) return rewritten
   const redirect = expandUrl(
     rewritten === null ? plain : `${origin || '/'}$request_uri${fragment}`,
@@ -121,11 +127,11 @@ export function redirectOf(
 }
 
 /** Translates a new path and query. The client's query is kept only if the address ends with a variable for it. */
-export function rewriteOf(
+export function translateRewrite(
   address: string,
   captures: Captures,
   variables: Variables,
-): Pick<Routing, 'rewrite'> | Fault {
+): Pick<PathRouting, 'rewrite'> | Fault {
   if (address.includes('\0')) return invalid('must not contain NUL')
   const whole = address.replace(/\$request_uri$/, '$$uri$$is_args$$args')
   // NUL marks the end of a group, because `$10` is `$1` and a zero in nginx. A group that does not exist is empty.

@@ -6,10 +6,10 @@ import { expand, type Variables } from './variables.ts'
 /** Of all annotations of ingress-nginx. */
 export const PREFIX = 'nginx.ingress.kubernetes.io/'
 
-const anyOf = (...names: readonly string[]): RegExp => new RegExp(`^(?:${names.join('|')})$`)
+const matchAny = (...names: readonly string[]): RegExp => new RegExp(`^(?:${names.join('|')})$`)
 
 /** If one of these cannot be translated, its paths are closed. A redirect or a rewrite may hide a part of the backend. */
-const PROTECTING = anyOf(
+const PROTECTING = matchAny(
   '(?:allow|white|deny)list-source-range',
   'auth-(?:type|secret|secret-type|url|method|proxy-set-headers|request-redirect|tls-secret|tls-match-cn)',
   '(?:auth|configuration|server|modsecurity)-snippet',
@@ -25,10 +25,13 @@ const PROTECTING = anyOf(
 )
 
 /** An empty value of these is probably a mistake in a chart. For all others it means the default. */
-const NEVER_EMPTY = anyOf('(?:allow|white|deny)list-source-range', 'auth-(?:type|url|tls-secret)')
+const NEVER_EMPTY = matchAny(
+  '(?:allow|white|deny)list-source-range',
+  'auth-(?:type|url|tls-secret)',
+)
 
 /** Annotations of ingress-nginx that do not control access, and that Raftway does not support. */
-const UNSUPPORTED = anyOf(
+const UNSUPPORTED = matchAny(
   'affinity-(?:mode|canary-behavior)',
   'auth-(?:always-set-cookie|cache-(?:key|duration)|keepalive(?:-requests|-share-vars|-timeout)?)',
   'auth-tls-(?:error-page|verify-depth)',
@@ -59,9 +62,9 @@ const UNSUPPORTED = anyOf(
 
 /** Annotations that are read only together with another one, as in ingress-nginx. */
 const DEPENDENT: Readonly<Record<string, RegExp>> = {
-  'auth-type': anyOf('auth-(?:secret|secret-type|realm)'),
-  'auth-tls-secret': anyOf('auth-tls-(?:verify-client|match-cn|pass-certificate-to-upstream)'),
-  'auth-url': anyOf(
+  'auth-type': matchAny('auth-(?:secret|secret-type|realm)'),
+  'auth-tls-secret': matchAny('auth-tls-(?:verify-client|match-cn|pass-certificate-to-upstream)'),
+  'auth-url': matchAny(
     'auth-(?:method|signin|signin-redirect-param|snippet|response-headers|proxy-set-headers|request-redirect)',
   ),
 }
@@ -122,7 +125,7 @@ export class Annotations {
   }
 
   /** Like `list`, without the items that do not match. `what` completes "is not". */
-  listOf(name: string, pattern: RegExp, what: string): readonly string[] | undefined {
+  filteredList(name: string, pattern: RegExp, what: string): readonly string[] | undefined {
     return this.list(name)?.filter((item) => {
       if (!pattern.test(item))
         this.note(name, `contains "${item}", which is not ${what}, and is ignored`)

@@ -1,11 +1,11 @@
 import { X509Certificate } from 'node:crypto'
 import { coversHost } from '#shared/definitions/certificate-hosts.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
-import { keyOf } from '../../discovery/kubernetes/informer.ts'
+import { objectKey } from '../../discovery/kubernetes/informer.ts'
 import { HOSTS_PER_API_MAX } from '#shared/limits.ts'
-import { wildcardOf } from '#shared/routing/client-rules.ts'
+import { coveringWildcard } from '#shared/routing/client-rules.ts'
 import type { Ingress, IngressClass } from '../objects.ts'
-import { Fault, nameOf, type Source } from '../translate/output.ts'
+import { Fault, uniqueName, type Source } from '../translate/output.ts'
 import { isHostname, resolvePair, type Pair } from '../translate/references.ts'
 import type { Host } from './hosts.ts'
 import type { IngressPath } from './paths.ts'
@@ -30,7 +30,7 @@ type ServedClass = {
 type Around = Omit<Surroundings, 'hasTls'>
 
 /** A certificate, and the object that provides it. `at` is its place in `tls`. */
-type Provided = { readonly source: Source; readonly at: number; readonly pair: Pair }
+type ProvidedCertificate = { readonly source: Source; readonly at: number; readonly pair: Pair }
 
 /**
  * Adds the Certificates of a class. Returns a function that tells whether a path is meant to have TLS: its host has a certificate, or its
@@ -38,18 +38,18 @@ type Provided = { readonly source: Source; readonly at: number; readonly pair: P
  */
 export function addCertificates(served: ServedClass, around: Around): Surroundings['hasTls'] {
   const { group, sources, hosts } = served
-  const owners = new Map<string, Provided>()
+  const owners = new Map<string, ProvidedCertificate>()
   for (const source of sources) claimHosts(source, owners, around)
   for (const [host, { original = '' }] of hosts) {
-    const provided = owners.get(original) ?? owners.get(wildcardOf(original))
-    const isFree = !owners.has(host) && !owners.has(wildcardOf(host))
-    if (provided && isFree && coversHost(leafOf(provided.pair), host)) owners.set(host, provided)
+    const provided = owners.get(original) ?? owners.get(coveringWildcard(original))
+    const isFree = !owners.has(host) && !owners.has(coveringWildcard(host))
+    if (provided && isFree && coversHost(parseLeaf(provided.pair), host)) owners.set(host, provided)
   }
-  const fallback = defaultOf(served.object, around)
-  const find = (host: string) => owners.get(host) ?? owners.get(wildcardOf(host)) ?? fallback
-  const add = ({ source, at, pair }: Provided, part: unknown, spec: object): void => {
+  const fallback = findDefaultCertificate(served.object, around)
+  const find = (host: string) => owners.get(host) ?? owners.get(coveringWildcard(host)) ?? fallback
+  const add = ({ source, at, pair }: ProvidedCertificate, part: unknown, spec: object): void => {
     const { namespace = '', name } = source.object.metadata
-    const unique = nameOf(`${namespace}.${name}`, [source.kind, group, at, part])
+    const unique = uniqueName(`${namespace}.${name}`, [source.kind, group, at, part])
     around.output.addOwned(source, group, {
       kind: 'Certificate',
       name: unique,
@@ -57,7 +57,7 @@ export function addCertificates(served: ServedClass, around: Around): Surroundin
     })
   }
   if (fallback !== undefined) add(fallback, 0, { hosts: [DEFAULT_HOST], default: true })
-  const asking = new Set<string>()
+  const optionalHosts = new Set<string>()
   for (const [host, { clients: path }] of hosts) {
     const rules = path?.settings.access.clients
     const [authorities, provided] = [
@@ -75,9 +75,9 @@ export function addCertificates(served: ServedClass, around: Around): Surroundin
     }
     // The routes require it. The handshake only asks, so that ACME challenges and the redirect to https still work.
     add(provided, host, { hosts: [host], clients: { mode: 'ask', authorities } })
-    asking.add(host)
+    optionalHosts.add(host)
   }
-  const plain = owners.entries().filter(([host]) => !asking.has(host))
+  const plain = owners.entries().filter(([host]) => !optionalHosts.has(host))
   for (const [provided, entries] of Map.groupBy(plain, ([, each]) => each)) {
     const own = entries.map(([host]) => host)
     for (let from = 0; from < own.length; from += HOSTS_PER_API_MAX)
@@ -85,7 +85,7 @@ export function addCertificates(served: ServedClass, around: Around): Surroundin
   }
   for (const source of sources) {
     const unnamed = (source.object.spec.tls ?? []).filter(({ secretName }) => !secretName)
-    for (const host of unnamed.flatMap((entry) => hostsOf(source.object, entry)))
+    for (const host of unnamed.flatMap((entry) => resolveHosts(source.object, entry)))
       if (find(host) === undefined && hosts.get(host)?.passthrough === undefined)
         around.warn(
           source,
@@ -96,9 +96,9 @@ export function addCertificates(served: ServedClass, around: Around): Surroundin
   return ({ host, source: { object } }: IngressPath) => {
     const names = [host, hosts.get(host)?.original ?? host].flatMap((each) => [
       each,
-      wildcardOf(each),
+      coveringWildcard(each),
     ])
-    const own = (object.spec.tls ?? []).flatMap((entry) => hostsOf(object, entry))
+    const own = (object.spec.tls ?? []).flatMap((entry) => resolveHosts(object, entry))
     // Another Ingress's wildcard certificate does not start a redirect.
     return owners.has(host) || names.some((each) => own.includes(each))
   }
@@ -107,7 +107,7 @@ export function addCertificates(served: ServedClass, around: Around): Surroundin
 /** Gives each host in `tls` of an Ingress its certificate, unless an older Ingress has done so. */
 function claimHosts(
   source: Source<Ingress>,
-  owners: Map<string, Provided>,
+  owners: Map<string, ProvidedCertificate>,
   { objects, warn }: Around,
 ): void {
   const ingress = source.object
@@ -120,26 +120,29 @@ function claimHosts(
       continue
     }
     const provided = { source, at, pair }
-    for (const host of hostsOf(ingress, entry)) {
+    for (const host of resolveHosts(ingress, entry)) {
       // Gateways prefer an exact host, so it would displace the older wildcard of another namespace.
-      const wildcard = owners.get(wildcardOf(host))
+      const wildcard = owners.get(coveringWildcard(host))
       const isForeign = wildcard?.source.object.metadata.namespace !== ingress.metadata.namespace
       const owner = owners.get(host) ?? (isForeign ? wildcard : undefined)
-      if (!coversHost(leafOf(pair), host))
+      if (!coversHost(parseLeaf(pair), host))
         warn(source, 'InvalidCertificate', `the Secret ${entry.secretName} does not cover ${host}`)
       else if (owner === undefined) owners.set(host, provided)
       else if (owner.pair.certificate !== pair.certificate)
         warn(
           source,
           'Conflict',
-          `${host} uses the certificate of the Ingress ${keyOf(owner.source.object)}`,
+          `${host} uses the certificate of the Ingress ${objectKey(owner.source.object)}`,
         )
     }
   }
 }
 
 /** Only administrators can change an IngressClass, so the Secret may be in any namespace. */
-function defaultOf(object: IngressClass, { objects, warn }: Around): Provided | undefined {
+function findDefaultCertificate(
+  object: IngressClass,
+  { objects, warn }: Around,
+): ProvidedCertificate | undefined {
   const key = object.metadata.annotations?.[DEFAULT_ANNOTATION]
   if (!key) return undefined
   const source = { kind: 'IngressClass', object } as const
@@ -161,11 +164,14 @@ function defaultOf(object: IngressClass, { objects, warn }: Around): Provided | 
   return undefined
 }
 
-function leafOf(pair: Pair): X509Certificate {
+function parseLeaf(pair: Pair): X509Certificate {
   return getOrCreate(LEAVES, pair, () => new X509Certificate(pair.certificate))
 }
 
 /** An entry without hosts applies to those of the rules. */
-function hostsOf({ spec }: Ingress, { hosts }: { readonly hosts?: readonly string[] }): string[] {
+function resolveHosts(
+  { spec }: Ingress,
+  { hosts }: { readonly hosts?: readonly string[] },
+): string[] {
   return [...new Set(hosts?.length ? hosts : spec.rules?.flatMap(({ host }) => host || []))]
 }

@@ -17,7 +17,7 @@ export function requestHeader(name: string, value: string): HeaderEdit {
 }
 
 /** The values that edits set, by header name. The last edit of a name wins. */
-export function valuesOf(edits: readonly HeaderEdit[]): Readonly<Record<string, string>> {
+export function collectValues(edits: readonly HeaderEdit[]): Readonly<Record<string, string>> {
   const last = new Map(edits.map((edit) => [edit.name.toLowerCase(), edit]))
   return Object.fromEntries(last.values().map(({ name, value }) => [name, value]))
 }
@@ -29,12 +29,12 @@ export function headersOptions(
   const editable = all.filter(({ name }) => isEditable(name))
   if (editable.length === 0) return undefined
   const parts = Map.groupBy(editable, ({ of }) => of)
-  return Object.fromEntries(parts.entries().map(([of, edits]) => [of, partOf(edits)]))
+  return Object.fromEntries(parts.entries().map(([of, edits]) => [of, buildEdits(edits)]))
 }
 
-function partOf(edits: readonly HeaderEdit[]): object {
+function buildEdits(edits: readonly HeaderEdit[]): object {
   const { set = [], add = [], hide = [] } = Object.groupBy(edits, ({ action }) => action)
-  const values = Object.entries(valuesOf([...hide, ...set]))
+  const values = Object.entries(collectValues([...hide, ...set]))
   const added = Map.groupBy(
     add.filter(({ value }) => value !== ''),
     ({ name }) => name.toLowerCase(),

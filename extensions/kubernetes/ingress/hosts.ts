@@ -1,8 +1,8 @@
 // In ingress-nginx, some annotations configure the server of a host, and so apply to the paths of other Ingresses too. Here a host belongs
 // to the namespace of its oldest Ingress. The annotations of other namespaces apply only to their own paths.
-import { keyOf } from '../../discovery/kubernetes/informer.ts'
+import { objectKey } from '../../discovery/kubernetes/informer.ts'
 import { hostSchema } from '#shared/definitions/common.ts'
-import { regexOf } from '../translate/precedence.ts'
+import { compileCachedRegex } from '../translate/precedence.ts'
 import { ALL_PATHS, matchOfExpression } from './addresses.ts'
 import { PREFIX, type Problem } from './annotations.ts'
 import { isRoot, pathsOn, type IngressPath } from './paths.ts'
@@ -31,7 +31,7 @@ type Sites = {
 }
 
 /** Groups paths by their host, adds aliases, and applies the annotations for whole hosts. `all` are ordered by age. */
-export function hostsOf(all: readonly IngressPath[], warn: Warn): ReadonlyMap<string, Host> {
+export function groupByHost(all: readonly IngressPath[], warn: Warn): ReadonlyMap<string, Host> {
   const sites: Sites = { byHost: Map.groupBy(all, ({ host }) => host), originals: new Map() }
   const mains = all.filter(({ settings }) => !settings.canary)
   for (const path of firstOfEachIngress(mains)) addAliases(path, sites, warn)
@@ -40,7 +40,7 @@ export function hostsOf(all: readonly IngressPath[], warn: Warn): ReadonlyMap<st
   return new Map(
     hosts.map(([name, paths]) => [
       name,
-      { ...hostOf(withExpressions(paths), warn), original: sites.originals.get(name) },
+      { ...buildHost(withExpressions(paths), warn), original: sites.originals.get(name) },
     ]),
   )
 }
@@ -122,7 +122,7 @@ function addWwwRedirect(
   originals.set(from, host)
 }
 
-function hostOf(all: readonly IngressPath[], warn: Warn): Omit<Host, 'original'> {
+function buildHost(all: readonly IngressPath[], warn: Warn): Omit<Host, 'original'> {
   const { mains = [], canaries = [] } = Object.groupBy(all, ({ settings }) =>
     settings.canary ? 'canaries' : 'mains',
   )
@@ -168,7 +168,7 @@ function hostOf(all: readonly IngressPath[], warn: Warn): Omit<Host, 'original'>
       warn(
         source,
         'Conflict',
-        `all TLS connections for ${host} are passed through to the Ingress ${keyOf(passthrough.source.object)}`,
+        `all TLS connections for ${host} are passed through to the Ingress ${objectKey(passthrough.source.object)}`,
       )
     // Nothing is more lenient than the oldest rules, which are the only ones in ingress-nginx.
     const rules = own &&
@@ -219,7 +219,7 @@ function problemsForHost(cause: IngressPath, path: IngressPath): readonly Proble
   if (cause.source.object === path.source.object) return []
   return cause.settings.problems.filter(closesHost).map(({ reason, annotation }) => ({
     reason,
-    message: `the annotation ${PREFIX}${annotation} of the Ingress ${keyOf(cause.source.object)} applies to the whole host, and cannot be translated`,
+    message: `the annotation ${PREFIX}${annotation} of the Ingress ${objectKey(cause.source.object)} applies to the whole host, and cannot be translated`,
     closes: true,
   }))
 }
@@ -234,7 +234,7 @@ function rewriteProblems(
     if (other !== undefined) return false
     if (match.match !== 'regex')
       return target.startsWith(match.path) && (match.match !== 'exact' || target === match.path)
-    const compiled = regexOf(match.path)
+    const compiled = compileCachedRegex(match.path)
     return !compiled.ok || compiled.regex.test(target)
   })
   const isOwnRoot = (each: IngressPath) =>
@@ -253,7 +253,7 @@ function faultOfPassthrough(root: IngressPath, all: readonly IngressPath[]): str
   if (!/^[^*]/.test(root.host)) return 'needs a host without a wildcard'
   const checked = all.find((path) => namespaceOf(path) === namespaceOf(root) && hasChecks(path))
   if (checked === undefined) return null
-  return `would bypass the access checks of the Ingress ${keyOf(checked.source.object)}: remove these, or use backend-protocol HTTPS instead`
+  return `would bypass the access checks of the Ingress ${objectKey(checked.source.object)}: remove these, or use backend-protocol HTTPS instead`
 }
 
 /** Whether a path may refuse requests. */

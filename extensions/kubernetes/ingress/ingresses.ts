@@ -1,4 +1,4 @@
-import { keyOf } from '../../discovery/kubernetes/informer.ts'
+import { objectKey } from '../../discovery/kubernetes/informer.ts'
 import { NAME_CHARS_MAX } from '#shared/limits.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { INGRESS_CONTROLLER, type Ingress, type IngressClass, type Objects } from '../objects.ts'
@@ -6,8 +6,8 @@ import {
   type Candidate,
   byAge,
   Fault,
-  idOf,
-  nameOf,
+  objectId,
+  uniqueName,
   type Output,
   type Source,
 } from '../translate/output.ts'
@@ -16,9 +16,9 @@ import { isHostname } from '../translate/references.ts'
 import { addUpstream } from '../translate/upstreams.ts'
 import { ALL_PATHS } from './addresses.ts'
 import { addCertificates } from './certificates.ts'
-import { hostsOf } from './hosts.ts'
-import { isRoot, pathsOf, rankPaths, type IngressPath } from './paths.ts'
-import { actionOf, errorAction, findBackend } from './routes.ts'
+import { groupByHost } from './hosts.ts'
+import { isRoot, listPaths, rankPaths, type IngressPath } from './paths.ts'
+import { buildAction, errorAction, findBackend } from './routes.ts'
 import type { Surroundings, Warn } from './surroundings.ts'
 
 const DEFAULT_CLASS = 'ingressclass.kubernetes.io/is-default-class'
@@ -39,7 +39,7 @@ export function translateIngresses(objects: Objects, output: Output): void {
   )
   const raised = new Set<string>()
   const warn: Warn = (source, reason, message) => {
-    const key = `${idOf(source)} ${message}`
+    const key = `${objectId(source)} ${message}`
     if (!raised.has(key)) output.events.push({ ...source, reason, message })
     raised.add(key)
   }
@@ -49,15 +49,15 @@ export function translateIngresses(objects: Objects, output: Output): void {
       .map((ingress): Source<Ingress> => ({ kind: 'Ingress', object: ingress }))
     const group = addPlane(object, sources, output)
     for (const source of sources) output.setStatus(source, { addressesOf: group })
-    const hosts = hostsOf(
-      sources.flatMap((source) => pathsOf(source.object)),
+    const hosts = groupByHost(
+      sources.flatMap((source) => listPaths(source.object)),
       warn,
     )
     const hasTls = addCertificates({ object, group, sources, hosts }, { objects, output, warn })
     for (const { passthrough } of hosts.values())
       if (passthrough !== undefined) addStream(passthrough, group, { objects, output })
     const paths = [...hosts.values()].flatMap((host) => host.paths)
-    addApis(output, group, candidatesOf(paths, { objects, output, warn, hasTls }))
+    addApis(output, group, buildCandidates(paths, { objects, output, warn, hasTls }))
   }
 }
 
@@ -66,7 +66,7 @@ function addPlane(object: IngressClass, ingresses: readonly Source[], output: Ou
   const source: Source = { kind: 'IngressClass', object }
   const plain = `ingress-${object.metadata.name}`
   const isUsable = plain.length <= NAME_CHARS_MAX && !plain.includes('.')
-  const group = isUsable ? plain : nameOf(plain.replaceAll('.', '-'), plain)
+  const group = isUsable ? plain : uniqueName(plain.replaceAll('.', '-'), plain)
   output.planes.push({
     group,
     source,
@@ -74,7 +74,7 @@ function addPlane(object: IngressClass, ingresses: readonly Source[], output: Ou
     isUnused: ingresses.length === 0,
   })
   for (const [protocol, port] of Object.entries(PORTS)) {
-    const name = nameOf(`${group}-${protocol}`, source.kind)
+    const name = uniqueName(`${group}-${protocol}`, source.kind)
     output.addOwned(source, group, { kind: 'Listener', name, spec: { port, protocol } })
   }
   return group
@@ -93,22 +93,22 @@ function addStream(
   const upstream = addUpstream(output, found.service, found.port)
   output.addOwned(source, group, {
     kind: 'Stream',
-    name: nameOf(`${namespace}.${name}`, [source.kind, group, host]),
+    name: uniqueName(`${namespace}.${name}`, [source.kind, group, host]),
     spec: { port: PORTS.https, sni: [host], upstream },
   })
 }
 
 /** The paths of each host are ordered by age. */
-function candidatesOf(all: readonly IngressPath[], around: Surroundings): readonly Candidate[] {
+function buildCandidates(all: readonly IngressPath[], around: Surroundings): readonly Candidate[] {
   const { warn } = around
   for (const { source, settings } of all)
     for (const { reason, message, closes } of settings.problems)
       if (!closes) warn(source, reason, message)
-  const mains = oldestOf(
+  const mains = selectOldest(
     all.filter(({ settings }) => !settings.canary),
     warn,
   )
-  const canaries = canariesOf(all, mains, warn)
+  const canaries = matchCanaries(all, mains, warn)
   const byHost = Map.groupBy(mains.values(), ({ host }) => host)
   const anyHost = byHost.get('') ?? []
   const common = anyHost.find(
@@ -119,8 +119,8 @@ function candidatesOf(all: readonly IngressPath[], around: Surroundings): readon
     const hasRoot = own.some((path) => path.role !== 'default' && isRoot(path))
     const served = own.filter(({ role }) => role !== 'default' || !hasRoot)
     const candidates = rankPaths(served).flatMap(([path, match, priority]) => {
-      const action = actionOf(path, canaries.get(path), around)
-      return action === null ? [] : candidateOf(path, match, { ...action, priority })
+      const action = buildAction(path, canaries.get(path), around)
+      return action === null ? [] : buildCandidate(path, match, { ...action, priority })
     })
     // Raftway would continue with the routes of a less specific host. In ingress-nginx, only the default backend follows.
     const wildcard = host.replace(/^[^.]+/, '*')
@@ -128,12 +128,12 @@ function candidatesOf(all: readonly IngressPath[], around: Surroundings): readon
     const owner = common ?? own[0]
     if (!isCovered || !isHostname(host) || served.some(isRoot) || owner === undefined)
       return candidates
-    const action = common && actionOf(common, canaries.get(common), around)
-    return [...candidates, candidateOf({ ...owner, host }, ALL_PATHS, action ?? NOT_FOUND)]
+    const action = common && buildAction(common, canaries.get(common), around)
+    return [...candidates, buildCandidate({ ...owner, host }, ALL_PATHS, action ?? NOT_FOUND)]
   })
 }
 
-function candidateOf(
+function buildCandidate(
   { source, host, path }: IngressPath,
   match: IngressPath['match'],
   action: object,
@@ -155,7 +155,7 @@ function candidateOf(
 }
 
 /** Keeps the first path for each host and match. */
-function oldestOf(paths: readonly IngressPath[], warn: Warn): ReadonlyMap<string, IngressPath> {
+function selectOldest(paths: readonly IngressPath[], warn: Warn): ReadonlyMap<string, IngressPath> {
   const kept = new Map<string, IngressPath>()
   for (const path of paths) {
     const { host, match, role, source } = path
@@ -166,14 +166,14 @@ function oldestOf(paths: readonly IngressPath[], warn: Warn): ReadonlyMap<string
       warn(
         source,
         'Conflict',
-        `${placeOf(path)} is ignored, because the Ingress ${keyOf(winner)} already has it`,
+        `${formatLocation(path)} is ignored, because the Ingress ${objectKey(winner)} already has it`,
       )
   }
   return kept
 }
 
 /** Returns the canary of each main path that has one. A canary repeats the host and the path, but not the annotations that change their meaning. */
-function canariesOf(
+function matchCanaries(
   all: readonly IngressPath[],
   mains: ReadonlyMap<string, IngressPath>,
   warn: Warn,
@@ -192,12 +192,12 @@ function canariesOf(
       warn(
         canary.source,
         'Conflict',
-        `the canary for ${placeOf(canary)} is ignored, because ${fault}`,
+        `the canary for ${formatLocation(canary)} is ignored, because ${fault}`,
       )
   }
   return canaries
 }
 
-function placeOf({ host, path, role }: IngressPath): string {
+function formatLocation({ host, path, role }: IngressPath): string {
   return `${role === 'default' ? 'the default backend' : `the path ${path}`} of ${host || 'all hosts'}`
 }

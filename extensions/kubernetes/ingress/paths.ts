@@ -3,16 +3,16 @@ import { PATH_CHARS_MAX } from '#shared/limits.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import type { Ingress, IngressBackend } from '../objects.ts'
 import type { Source } from '../translate/output.ts'
-import { regexOf } from '../translate/precedence.ts'
+import { compileCachedRegex } from '../translate/precedence.ts'
 import type { ClientRules } from './access.ts'
-import { regexMatch, type Routing } from './addresses.ts'
+import { regexMatch, type PathRouting } from './addresses.ts'
 import type { Problem } from './annotations.ts'
 import type { HeaderEdit } from './headers.ts'
 import { readSettings, type Settings } from './settings.ts'
 import type { SnippetPath } from './snippets.ts'
 
 /** One path of an Ingress, on one host. */
-export type IngressPath = Routing &
+export type IngressPath = PathRouting &
   Partial<SnippetPath> & {
     readonly source: Source<Ingress>
     /** A name, `*.NAME`, or empty for any host. */
@@ -37,7 +37,7 @@ export type IngressPath = Routing &
 const PATHS = new WeakMap<Ingress, Map<string, readonly IngressPath[]>>()
 
 /** Lists the paths of an Ingress. Its default backend is a path on each of its hosts, or on any host if it has no rules. */
-export function pathsOf(ingress: Ingress): readonly IngressPath[] {
+export function listPaths(ingress: Ingress): readonly IngressPath[] {
   const hosts = new Set(ingress.spec.rules?.map(({ host = '' }) => host))
   return (hosts.size === 0 ? [''] : [...hosts]).flatMap((host) => pathsOn(ingress, host, host))
 }
@@ -119,6 +119,6 @@ export function rankPaths(
 /** Only within a namespace, so that no other one can take an Exact path. */
 function hidesExactPath(rewrite: IngressPath, { match, source }: IngressPath): boolean {
   const isOwn = source.object.metadata.namespace === rewrite.source.object.metadata.namespace
-  const compiled = match.match === 'exact' && isOwn ? regexOf(rewrite.match.path) : null
+  const compiled = match.match === 'exact' && isOwn ? compileCachedRegex(rewrite.match.path) : null
   return compiled?.ok === true && compiled.regex.test(match.path)
 }

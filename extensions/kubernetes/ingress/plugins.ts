@@ -3,7 +3,7 @@ import { isEditable } from '#shared/http1/gateway-fields.ts'
 import { Fault } from '../translate/output.ts'
 import { resolvePlugins, type Plugins } from '../translate/plugins.ts'
 import { clientHeaders, type ExternalLogin } from './access.ts'
-import { headersOptions, requestHeader, valuesOf, type HeaderEdit } from './headers.ts'
+import { headersOptions, requestHeader, collectValues, type HeaderEdit } from './headers.ts'
 import type { IngressPath } from './paths.ts'
 import { addHtpasswd, authoritiesAt, headersAt } from './references.ts'
 import type { Surroundings } from './surroundings.ts'
@@ -15,7 +15,7 @@ export const PLUGINS_ANNOTATION = 'raftway.dev/plugins'
 const ACME_PATH = /^\/\.well-known\/acme-challenge(?:\/[^|]*)?$/
 
 /** Returns the plugins for the route of a path, and adds the Secrets that they need. */
-export function pluginsOf(path: IngressPath, around: Surroundings): Plugins | Fault {
+export function buildPlugins(path: IngressPath, around: Surroundings): Plugins | Fault {
   const { objects, output, hasTls } = around
   const { settings, reply } = path
   const { namespace = '', annotations } = path.source.object.metadata
@@ -24,9 +24,10 @@ export function pluginsOf(path: IngressPath, around: Surroundings): Plugins | Fa
   if (added instanceof Fault) return new Fault('InvalidPlugins', added.message)
   const isChallenge = ACME_PATH.test(path.path)
   // A rewrite could lead to any path of the backend.
-  const login = isChallenge && path.rewrite === undefined ? {} : loginOf(path, added, around)
+  const login =
+    isChallenge && path.rewrite === undefined ? {} : buildAuthPlugins(path, added, around)
   if (login instanceof Fault) return login
-  const headers = headersOf(path, login, around)
+  const headers = buildHeaders(path, login, around)
   if (headers instanceof Fault) return headers
   const { allowed, denied } = settings.access
   const own = Object.entries({
@@ -54,7 +55,11 @@ export function pluginsOf(path: IngressPath, around: Surroundings): Plugins | Fa
 }
 
 /** The authentication plugins. A client must pass all of them, and those that are `added`. */
-function loginOf(path: IngressPath, added: Plugins, around: Surroundings): Plugins | Fault {
+function buildAuthPlugins(
+  path: IngressPath,
+  added: Plugins,
+  around: Surroundings,
+): Plugins | Fault {
   const { basic, external } = path.settings.access
   const clients = path.ofHost?.clients
   const secret = basic && addHtpasswd(basic, path.source, around)
@@ -68,7 +73,7 @@ function loginOf(path: IngressPath, added: Plugins, around: Surroundings): Plugi
   const edits = [...(path.ofHost?.inputEdits ?? []), ...(external?.edits ?? [])]
   const forwardAuth =
     external &&
-    forwardAuthOf({ ...external, edits: withCertificate(path, hasMtls, edits) }, path, around)
+    buildForwardAuth({ ...external, edits: withCertificate(path, hasMtls, edits) }, path, around)
   if (forwardAuth instanceof Fault) return forwardAuth
   const count = [basic, hasMtls, hasOthers].filter(Boolean).length
   const { userHeader } = path.settings
@@ -85,7 +90,7 @@ function loginOf(path: IngressPath, added: Plugins, around: Surroundings): Plugi
   }
 }
 
-function forwardAuthOf(
+function buildForwardAuth(
   { options, edits, headerMap }: ExternalLogin,
   path: IngressPath,
   { objects }: Surroundings,
@@ -99,7 +104,9 @@ function forwardAuthOf(
       return invalid(`${name} of the ConfigMap ${headerMap} ${value.message}`)
     all.push(requestHeader(name, value))
   }
-  const setHeaders = valuesOf(all.filter(({ name }) => isEditable(name) || /^host$/i.test(name)))
+  const setHeaders = collectValues(
+    all.filter(({ name }) => isEditable(name) || /^host$/i.test(name)),
+  )
   return { ...options, setHeaders }
 }
 
@@ -115,7 +122,7 @@ function withCertificate(
     : all.map((edit) => (edit.value.includes('{{claims.') ? { ...edit, value: '' } : edit))
 }
 
-function headersOf(
+function buildHeaders(
   path: IngressPath,
   login: Plugins,
   { objects }: Surroundings,

@@ -3,8 +3,8 @@ import { parseHtpasswd, type Htpasswd } from '#shared/callers/htpasswd.ts'
 import { findPemError } from '#shared/definitions/certificate-checks.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import type { DataObject, Objects } from '../objects.ts'
-import { Fault, nameOf } from '../translate/output.ts'
-import { resolvePair, valueOf } from '../translate/references.ts'
+import { Fault, uniqueName } from '../translate/output.ts'
+import { resolvePair, readSecretValue } from '../translate/references.ts'
 import type { BasicLogin } from './access.ts'
 import type { IngressPath } from './paths.ts'
 import type { Surroundings } from './surroundings.ts'
@@ -25,13 +25,13 @@ export function addHtpasswd(
   const secret = secretAt(objects, key)
   if (secret instanceof Fault) return secret
   const { hashes, unsupported } = getOrCreate(isMap ? USER_MAPS : USER_FILES, secret, () => {
-    const lineOf = (user: string): string => `${user}:${valueOf(secret, user).trim()}`
+    const lineOf = (user: string): string => `${user}:${readSecretValue(secret, user).trim()}`
     return parseHtpasswd(
       isMap
         ? Object.keys(secret.data ?? {})
             .map(lineOf)
             .join('\n')
-        : valueOf(secret, 'auth'),
+        : readSecretValue(secret, 'auth'),
     )
   })
   const remedy = 'create the hashes with `htpasswd -B`, at a cost of at most 14'
@@ -48,7 +48,7 @@ export function addHtpasswd(
     )
   const value = Array.from(hashes, (pair) => pair.join(':')).join('\n')
   // Without `hosts`, gateways would send it wherever a definition says.
-  return output.addShared('Secret', nameOf(key.replace('/', '.'), ['htpasswd', isMap]), {
+  return output.addShared('Secret', uniqueName(key.replace('/', '.'), ['htpasswd', isMap]), {
     value,
     hosts: [],
   })
@@ -62,12 +62,12 @@ export function authoritiesAt(objects: Objects, key: string): string | Fault {
   const secret = secretAt(objects, key)
   if (secret instanceof Fault) return secret
   return getOrCreate(AUTHORITIES, secret, () => {
-    if (valueOf(secret, 'ca.crl') !== '')
+    if (readSecretValue(secret, 'ca.crl') !== '')
       return new Fault(
         'InvalidSecret',
         `the Secret ${key} has ca.crl, but revocation lists are not supported`,
       )
-    const text = valueOf(secret, 'ca.crt')
+    const text = readSecretValue(secret, 'ca.crt')
     // Only the certificates: the file may also contain a private key.
     const pem = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g)?.join('\n')
     return pem !== undefined && findPemError(pem) === null
@@ -90,12 +90,12 @@ export function addBackendTls(
   if (ca instanceof Fault) return ca
   const { name, namespace } = secret.metadata
   const pair =
-    valueOf(secret, 'tls.key') === ''
+    readSecretValue(secret, 'tls.key') === ''
       ? undefined
       : resolvePair(objects, source, { name }, 'InvalidSecret')
   if (pair instanceof Fault) return pair
   const clientCertificate = pair && {
-    secret: output.addShared('Secret', nameOf(`${namespace}.${name}`, 'proxy-ssl-secret'), {
+    secret: output.addShared('Secret', uniqueName(`${namespace}.${name}`, 'proxy-ssl-secret'), {
       value: `${pair.certificate}\n${pair.key}`,
     }),
   }

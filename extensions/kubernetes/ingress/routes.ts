@@ -3,10 +3,10 @@ import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
 import { compileApi } from '#shared/routing/compile/compile-api.ts'
 import { runToEnd } from '#shared/steps.ts'
 import type { Objects, Service, ServicePort } from '../objects.ts'
-import { Fault, nameOf, Output } from '../translate/output.ts'
+import { Fault, uniqueName, Output } from '../translate/output.ts'
 import { addUpstream } from '../translate/upstreams.ts'
 import type { IngressPath } from './paths.ts'
-import { pluginsOf } from './plugins.ts'
+import { buildPlugins } from './plugins.ts'
 import { addBackendTls } from './references.ts'
 import type { Surroundings } from './surroundings.ts'
 
@@ -26,7 +26,7 @@ const CLOSED = errorAction(
 )
 
 /** Returns the members of a path's route other than its match. With a fault, that route responds with 503. Null: no such route is valid. */
-export function actionOf(
+export function buildAction(
   path: IngressPath,
   canary: IngressPath | undefined,
   around: Surroundings,
@@ -37,7 +37,9 @@ export function actionOf(
     const own = new Output()
     const action = openAction(path, withCanary, { ...around, output: own })
     if (action instanceof Fault) return action
-    const fault = [apiOf(path, action), ...own.definitions.values()].map(faultOf).find(Boolean)
+    const fault = [buildApi(path, action), ...own.definitions.values()]
+      .map(describeFault)
+      .find(Boolean)
     if (fault) return new Fault('InvalidSetting', `the path ${path.path} is invalid: ${fault}`)
     for (const [key, definition] of own.definitions) output.definitions.set(key, definition)
     return action
@@ -50,7 +52,7 @@ export function actionOf(
       warn(canary.source, split.reason, `${split.message}. The canary is ignored`)
     return action
   }
-  const isClosable = faultOf(apiOf(path, CLOSED)) === ''
+  const isClosable = describeFault(buildApi(path, CLOSED)) === ''
   const effect = isClosable ? 'Requests get 503' : 'The path is ignored'
   warn(path.source, action.reason, `${action.message}. ${effect}`)
   return isClosable ? CLOSED : null
@@ -71,7 +73,7 @@ function openAction(
       [...new Set(closing.map((each) => each?.message))].join('; '),
     )
   if (role === 'reply') return { rewrite, plugins: { reply } }
-  const plugins = pluginsOf(path, around)
+  const plugins = buildPlugins(path, around)
   if (plugins instanceof Fault) return plugins
   const common = {
     rewrite,
@@ -80,10 +82,10 @@ function openAction(
   }
   // Redirects often name a Service that does not exist.
   if (plugins['reply']) return common
-  const upstream = upstreamOf(path, path, around)
+  const upstream = buildUpstream(path, path, around)
   if (upstream instanceof Fault) return upstream
   if (canary?.settings.canary === undefined) return { ...common, upstream }
-  const other = upstreamOf(canary, path, around)
+  const other = buildUpstream(canary, path, around)
   if (other instanceof Fault) return other
   const { rules, weight, total } = canary.settings.canary
   const branches = [
@@ -95,7 +97,7 @@ function openAction(
 }
 
 /** A canary has its own Service and cookie, and the other settings of `main`. */
-function upstreamOf(path: IngressPath, main: IngressPath, around: Surroundings): string | Fault {
+function buildUpstream(path: IngressPath, main: IngressPath, around: Surroundings): string | Fault {
   const {
     settings: { cookie },
     match,
@@ -136,9 +138,9 @@ export function findBackend(
   return { service, port }
 }
 
-type Unchecked = { readonly kind: string; readonly name: string; readonly spec: object }
+type UncheckedDefinition = { readonly kind: string; readonly name: string; readonly spec: object }
 
-function apiOf({ host, match }: IngressPath, action: object): Unchecked {
+function buildApi({ host, match }: IngressPath, action: object): UncheckedDefinition {
   const spec = { hosts: host === '' ? undefined : [host], routes: [{ ...match, ...action }] }
   return { kind: 'Api', name: 'ingress', spec }
 }
@@ -147,8 +149,8 @@ function apiOf({ host, match }: IngressPath, action: object): Unchecked {
 const CHECKED = new BoundedMap<string, string>(CHECKED_MAX)
 
 /** Why nodes would reject a definition. Empty if it is valid. */
-function faultOf({ kind, name, spec }: Unchecked): string {
-  const key = nameOf(kind, spec)
+function describeFault({ kind, name, spec }: UncheckedDefinition): string {
+  const key = uniqueName(kind, spec)
   const known = CHECKED.get(key)
   if (known !== undefined) return known
   const parsed = parseDefinition(JSON.parse(JSON.stringify({ kind, name, spec })))

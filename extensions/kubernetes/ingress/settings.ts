@@ -3,7 +3,7 @@ import { STICKY_SECONDS_MAX } from '#shared/definitions/upstreams/sticky.ts'
 import { BODY_BYTES_BOUND_MAX, TARGET_WEIGHT_MAX, TIMEOUT_MS_MAX } from '#shared/limits.ts'
 import { BUFFERED_BYTES_MAX } from '#plugins/buffer/options.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
-import { Fault, nameOf } from '../translate/output.ts'
+import { Fault, uniqueName } from '../translate/output.ts'
 import { CLIENT_VARIABLES, readAccess, readNetworks } from './access.ts'
 import { readRouting } from './addresses.ts'
 import { Annotations, type Problem } from './annotations.ts'
@@ -12,7 +12,7 @@ import { readSnippet, type Snippet } from './snippets.ts'
 import {
   expand,
   fixedVariables,
-  headerOf,
+  variableToHeader,
   invalid,
   requestVariables,
   variablesIn,
@@ -90,7 +90,7 @@ function readKnown(read: Annotations, location: Location) {
     variables,
     access: readAccess(read, { fixed, variables: forHeaders, snippet }),
     cors: readCors(read),
-    limits: readLimits(read, nameOf(`${namespace}.${ingressName}`, 'Ingress')),
+    limits: readLimits(read, uniqueName(`${namespace}.${ingressName}`, 'Ingress')),
     edits,
     userHeader: snippet?.userHeader,
     headerMap: read.reference('custom-headers'),
@@ -143,14 +143,16 @@ function literalGroup(path: string, name: string): string | undefined {
 
 function readCors(read: Annotations): object | undefined {
   const origin = /^(?:\*|null|[a-z][\w+.-]*:\/\/[^/\s]+)$/i
-  const origins = read.listOf('cors-allow-origin', origin, 'an origin without a path') ?? ['*']
+  const origins = read.filteredList('cors-allow-origin', origin, 'an origin without a path') ?? [
+    '*',
+  ]
   const isAny = origins.includes('*')
-  const namesOf = (name: string) => read.listOf(name, TOKEN, 'a name')
+  const namesOf = (name: string) => read.filteredList(name, TOKEN, 'a name')
   const unlessAny = (names: readonly string[] = []) =>
     names.length === 0 || names.includes('*') ? undefined : names
   const methods = unlessAny(namesOf('cors-allow-methods')) ?? CORS_METHODS
   const cors = {
-    origins: isAny ? ['*'] : origins.map(originOf),
+    origins: isAny ? ['*'] : origins.map(convertOrigin),
     methods: [...new Set(methods.map((method) => method.toUpperCase()))],
     headers: unlessAny(namesOf('cors-allow-headers') ?? CORS_HEADERS.split(',')),
     exposed: unlessAny(namesOf('cors-expose-headers')),
@@ -162,7 +164,7 @@ function readCors(read: Annotations): object | undefined {
 }
 
 /** In ingress-nginx, a wildcard matches one label. */
-function originOf(origin: string): string | object {
+function convertOrigin(origin: string): string | object {
   if (!origin.includes('*')) return origin
   return { regex: origin.toLowerCase().split('*').map(quoteRegex).join('[a-z0-9-]+') }
 }
@@ -273,20 +275,21 @@ function readBalance(read: Annotations, fixed: Variables): object {
   const hashOn = read.translated('upstream-hash-by', (text) => {
     // Equal values have equal parts, so any part keeps them on one pod.
     const names = variablesIn(text).filter((name) => fixed(name) === undefined)
-    const name = names.find((each) => !(keySourceOf(each) instanceof Fault)) ?? names[0] ?? 'host'
+    const name =
+      names.find((each) => !(convertKeySource(each) instanceof Fault)) ?? names[0] ?? 'host'
     if (names.length > 1)
       read.note('upstream-hash-by', `has several variables, of which only $${name} is used`)
-    return keySourceOf(name)
+    return convertKeySource(name)
   })
   if (hashOn !== undefined) return { balance: 'hash', hashOn }
   return balance === 'ewma' ? { balance: 'least-connections' } : {}
 }
 
-function keySourceOf(variable: string): object | Fault {
+function convertKeySource(variable: string): object | Fault {
   const [, kind, name = ''] = /^(arg|cookie|http)_(\w{1,128})$/.exec(variable) ?? []
   if (kind === 'arg') return { query: name }
   if (kind === 'cookie') return { cookie: name }
-  if (kind === 'http' || variable === 'host') return { header: headerOf(name || variable) }
+  if (kind === 'http' || variable === 'host') return { header: variableToHeader(name || variable) }
   if (/^(?:request_|document_)?uri$/.test(variable)) return { path: true }
   if (/^(?:(?:binary_)?remote_addr|the_real_ip|proxy_add_x_forwarded_for)$/.test(variable))
     return { client: true }

@@ -2,21 +2,21 @@
 import { describeError } from '#shared/errors.ts'
 import { parseDirectives, type Directive } from '#shared/text/nginx-directives.ts'
 import { Fault } from '../translate/output.ts'
-import { regexOf } from '../translate/precedence.ts'
+import { compileCachedRegex } from '../translate/precedence.ts'
 import {
   isUrl,
   NO_CAPTURES,
   plainMatch,
-  redirectOf,
+  translateRedirect,
   regexMatch,
-  rewriteOf,
+  translateRewrite,
   withClientQuery,
   type Captures,
-  type Routing,
+  type PathRouting,
 } from './addresses.ts'
 import type { Annotations } from './annotations.ts'
 import { requestHeader, type HeaderEdit } from './headers.ts'
-import { expand, headerOf, invalid, type Variables } from './variables.ts'
+import { expand, variableToHeader, invalid, type Variables } from './variables.ts'
 
 /** A snippet is translated for each path of its Ingress. */
 const SNIPPET_CHARS_MAX = 16 * 1_024
@@ -25,7 +25,7 @@ const SNIPPET_CHARS_MAX = 16 * 1_024
 type SnippetName = 'configuration-snippet' | 'server-snippet' | 'auth-snippet'
 
 /** A `location` or `rewrite` of a server-snippet. */
-export type SnippetPath = Routing & {
+export type SnippetPath = PathRouting & {
   /** As the snippet has it. */
   readonly path: string
   /** It wins over the prefixes and expressions of Ingresses, regardless of their length. */
@@ -68,7 +68,7 @@ const TUNING = new RegExp(
 const INTERNAL_VARIABLE =
   /^(?:args|limit_rate|target|cache_key|(?:proxy|pass|auth|balancer|best)_.*)$/
 
-type Reading = {
+type SnippetContext = {
   readonly snippet: Snippet
   /** The variables that the snippet has set, as templates. */
   readonly own: Map<string, string>
@@ -88,7 +88,7 @@ export function readSnippet(
     if (directives instanceof Fault) return directives
     const snippet: Snippet = { edits: [], inputEdits: [], paths: [], authHeaders: [] }
     const own = new Map<string, string>()
-    const reading: Reading = {
+    const reading: SnippetContext = {
       snippet,
       own,
       variables: (each) => own.get(each) ?? outer(each),
@@ -126,7 +126,11 @@ function parse(text: string): readonly Directive[] | Fault {
 
 const UNSUPPORTED = invalid('is not supported')
 
-function apply(directive: Directive, place: SnippetName, reading: Reading): Fault | undefined {
+function apply(
+  directive: Directive,
+  place: SnippetName,
+  reading: SnippetContext,
+): Fault | undefined {
   const { name, args, block } = directive
   const { snippet, variables } = reading
   if (place === 'server-snippet' && (name === 'location' || name === 'rewrite')) {
@@ -143,7 +147,7 @@ function apply(directive: Directive, place: SnippetName, reading: Reading): Faul
     snippet.bodySize = first
     return undefined
   }
-  const edits = editsOf(directive)
+  const edits = parseEdits(directive)
   if (edits === null) return UNSUPPORTED
   if (
     name === 'proxy_set_header' &&
@@ -177,7 +181,7 @@ function apply(directive: Directive, place: SnippetName, reading: Reading): Faul
 }
 
 /** Null: the directive does something else, or has options such as `-s 404`. Values still have nginx variables. */
-function editsOf({ name: directive, args }: Directive): readonly HeaderEdit[] | null {
+function parseEdits({ name: directive, args }: Directive): readonly HeaderEdit[] | null {
   const [name = '', value = '', flag] = args
   const more = /^more_(set|clear)_(input_)?headers$/.exec(directive)
   if (more !== null) {
@@ -195,14 +199,14 @@ function editsOf({ name: directive, args }: Directive): readonly HeaderEdit[] | 
   return /^(?:proxy|grpc)_set_header$/.test(directive) ? [requestHeader(name, value)] : null
 }
 
-function define({ name: directive, args }: Directive, reading: Reading): Fault | undefined {
+function define({ name: directive, args }: Directive, reading: SnippetContext): Fault | undefined {
   const [name, text = ''] = [args[0]?.slice(1) ?? '', args[1]]
   if (directive === 'auth_request_set') {
     const [, header] = /^\$upstream_http_(\w+)$/.exec(text) ?? []
     if (header === undefined) return invalid('is supported only with $upstream_http_NAME')
     // `forward-auth` returns the service's cookies itself. It replaces the client's other headers with those of the service.
-    if (header !== 'set_cookie') reading.snippet.authHeaders.push(headerOf(header))
-    reading.own.set(name, header === 'set_cookie' ? '' : `{{header.${headerOf(header)}}}`)
+    if (header !== 'set_cookie') reading.snippet.authHeaders.push(variableToHeader(header))
+    reading.own.set(name, header === 'set_cookie' ? '' : `{{header.${variableToHeader(header)}}}`)
     return undefined
   }
   if (INTERNAL_VARIABLE.test(name)) return invalid(`cannot change $${name}`)
@@ -215,7 +219,7 @@ function define({ name: directive, args }: Directive, reading: Reading): Fault |
 /** Translates a location that responds itself. */
 function locationPath({ args, block }: Directive, variables: Variables): SnippetPath | Fault {
   const [, modifier = '', path = ''] = /^(=|\^~|~\*?)? ?(.*)$/s.exec(args.join(' ')) ?? []
-  const expression = modifier.startsWith('~') ? expressionOf(path, modifier) : null
+  const expression = modifier.startsWith('~') ? convertExpression(path, modifier) : null
   if (expression instanceof Fault) return expression
   if (expression === null && !path.startsWith('/')) return UNSUPPORTED
   const match = expression?.match ?? plainMatch(path, modifier === '=' ? 'Exact' : '')
@@ -233,7 +237,7 @@ function locationPath({ args, block }: Directive, variables: Variables): Snippet
   const status = only.name === 'deny' ? 403 : Number(first)
   if (text === undefined) return { ...common, reply: { status } }
   if (status >= 300 && status < 400) {
-    const redirect = redirectOf(text, {
+    const redirect = translateRedirect(text, {
       status,
       captures: expression?.captures ?? NO_CAPTURES,
       variables,
@@ -247,7 +251,7 @@ function locationPath({ args, block }: Directive, variables: Variables): Snippet
 /** Translates a rewrite that redirects, or that has a fixed destination. */
 function rewritePath(args: readonly string[], variables: Variables): SnippetPath | Fault {
   const [path = '', replacement = '', flag] = args
-  const expression = expressionOf(path, '~')
+  const expression = convertExpression(path, '~')
   if (expression instanceof Fault) return expression
   const { match, captures } = expression
   const address = withClientQuery(replacement)
@@ -255,8 +259,8 @@ function rewritePath(args: readonly string[], variables: Variables): SnippetPath
   if (!redirects && !/^\/[^$]*$/.test(replacement))
     return invalid('is supported only with a redirect, or with a path without variables')
   const action = redirects
-    ? redirectOf(address, { status: flag === 'permanent' ? 301 : 302, captures, variables })
-    : rewriteOf(address, captures, variables)
+    ? translateRedirect(address, { status: flag === 'permanent' ? 301 : 302, captures, variables })
+    : translateRewrite(address, captures, variables)
   if (action instanceof Fault) return action
   return {
     path,
@@ -269,11 +273,11 @@ function rewritePath(args: readonly string[], variables: Variables): SnippetPath
 }
 
 /** An expression of nginx matches anywhere in the path. */
-function expressionOf(
+function convertExpression(
   regex: string,
   modifier: string,
-): { readonly match: Routing['match']; readonly captures: Captures } | Fault {
-  const compiled = regexOf(regex)
+): { readonly match: PathRouting['match']; readonly captures: Captures } | Fault {
+  const compiled = compileCachedRegex(regex)
   if (!compiled.ok) return invalid(`has an expression that ${compiled.reason}`)
   const source = `.*?(?${modifier === '~*' ? 'i' : ''}:${regex})`
   return {

@@ -58,12 +58,12 @@ export function requestVariables(fixed: Variables): Variables {
     const known = fixed(name) ?? OF_REQUEST.get(name)
     const [, kind, rest = ''] = /^(http|arg)_(\w+)$/.exec(name) ?? []
     if (known !== undefined || kind === undefined) return known
-    return kind === 'arg' ? `{{query.${rest}}}` : `{{header.${headerOf(rest)}}}`
+    return kind === 'arg' ? `{{query.${rest}}}` : `{{header.${variableToHeader(rest)}}}`
   }
 }
 
 /** The header that the end of a variable's name stands for: `x_user` is `x-user`. */
-export function headerOf(name: string): string {
+export function variableToHeader(name: string): string {
   return name.toLowerCase().replaceAll('_', '-')
 }
 

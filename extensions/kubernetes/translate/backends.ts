@@ -1,5 +1,5 @@
 import { getOrCreate } from '#shared/get-or-create.ts'
-import { keyOf } from '../../discovery/kubernetes/informer.ts'
+import { objectKey } from '../../discovery/kubernetes/informer.ts'
 import { TARGET_WEIGHT_MAX } from '#shared/limits.ts'
 import {
   GATEWAY_API,
@@ -10,7 +10,7 @@ import {
   type Service,
   type ServicePort,
 } from '../objects.ts'
-import { byAge, conditionOf, Fault, type Output, type Source } from './output.ts'
+import { byAge, buildCondition, Fault, type Output, type Source } from './output.ts'
 import { resolve, resolveAuthorities } from './references.ts'
 
 /** The status of a policy has room for no more. */
@@ -61,22 +61,22 @@ export class BackendPolicies {
   constructor(objects: Objects) {
     this.#objects = objects
     for (const policy of [...objects.BackendTLSPolicy.values()].sort(byAge))
-      for (const target of targetsOf(policy))
+      for (const target of listTargets(policy))
         getOrCreate(this.#byTarget, target, () => []).push(policy)
   }
 
   /** `tls` of the Upstream for a backend. Undefined without a policy. With a fault, requests must fail. */
   tlsFor({ service, port }: Backend, gateway: Gateway): object | Fault | undefined {
     const policies = [port.name, ''].flatMap(
-      (section) => this.#byTarget.get(`${keyOf(service)} ${section}`) ?? [],
+      (section) => this.#byTarget.get(`${objectKey(service)} ${section}`) ?? [],
     )
     for (const each of policies) getOrCreate(this.#ancestors, each, () => new Set()).add(gateway)
     const [policy] = policies
     if (policy === undefined) return undefined
     const { hostname, subjectAltNames } = policy.spec.validation
-    const ca = this.#authoritiesOf(policy).pem || undefined
+    const ca = this.#resolveAuthorities(policy).pem || undefined
     return (
-      this.#refusalOf(policy) ?? {
+      this.#findRefusal(policy) ?? {
         serverName: hostname,
         ca,
         subjectAltNames: subjectAltNames?.map((each) => each.hostname ?? each.uri),
@@ -87,7 +87,7 @@ export class BackendPolicies {
   /** Call it after all routes are translated. */
   setStatuses(output: Output): void {
     for (const policy of this.#objects.BackendTLSPolicy.values()) {
-      const winner = targetsOf(policy)
+      const winner = listTargets(policy)
         .map((target) => this.#byTarget.get(target)?.[0])
         .find((each) => each !== policy)
       const conflict =
@@ -97,8 +97,8 @@ export class BackendPolicies {
           `the older BackendTLSPolicy ${winner.metadata.name} has the same target`,
         )
       const conditions = [
-        conditionOf('Accepted', conflict ?? this.#refusalOf(policy)),
-        conditionOf('ResolvedRefs', this.#authoritiesOf(policy).fault),
+        buildCondition('Accepted', conflict ?? this.#findRefusal(policy)),
+        buildCondition('ResolvedRefs', this.#resolveAuthorities(policy).fault),
       ]
       const gateways = [...(this.#ancestors.get(policy) ?? [])].sort(byAge).slice(0, ANCESTORS_MAX)
       const ancestors = gateways.map(({ metadata: { namespace = '', name } }) => ({
@@ -109,20 +109,20 @@ export class BackendPolicies {
     }
   }
 
-  #refusalOf(policy: BackendTlsPolicy): Fault | undefined {
+  #findRefusal(policy: BackendTlsPolicy): Fault | undefined {
     const { wellKnownCACertificates: known = '' } = policy.spec.validation
     if (known !== '')
       return known === 'System'
         ? undefined
         : new Fault('Invalid', 'wellKnownCACertificates must be System')
-    if (this.#authoritiesOf(policy).pem !== '') return undefined
+    if (this.#resolveAuthorities(policy).pem !== '') return undefined
     return new Fault(
       'NoValidCACertificate',
       `the BackendTLSPolicy ${policy.metadata.name} has no valid certificate in caCertificateRefs`,
     )
   }
 
-  #authoritiesOf(policy: BackendTlsPolicy) {
+  #resolveAuthorities(policy: BackendTlsPolicy) {
     const source = { kind: 'BackendTLSPolicy', object: policy } as const
     return getOrCreate(this.#authorities, policy, () =>
       resolveAuthorities(this.#objects, source, policy.spec.validation.caCertificateRefs ?? []),
@@ -130,7 +130,7 @@ export class BackendPolicies {
   }
 }
 
-function targetsOf({ metadata, spec }: BackendTlsPolicy): readonly string[] {
+function listTargets({ metadata, spec }: BackendTlsPolicy): readonly string[] {
   return spec.targetRefs.flatMap(({ group, kind, name, sectionName = '' }) =>
     group === '' && kind === 'Service' ? `${metadata.namespace}/${name} ${sectionName}` : [],
   )

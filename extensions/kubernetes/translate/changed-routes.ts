@@ -1,14 +1,14 @@
-import { keyOf } from '../../discovery/kubernetes/informer.ts'
+import { objectKey } from '../../discovery/kubernetes/informer.ts'
 import type { Objects, Route } from '../objects.ts'
 import { translateGateways } from './gateways.ts'
-import { type Candidate, idOf, Output, type Translated } from './output.ts'
+import { type Candidate, objectId, Output, type TranslatedDefinition } from './output.ts'
 import { competes } from './precedence.ts'
 
 /** Each match of these routes is compared with all others of its host, so many routes are faster in a full translation. */
 const ROUTES_MAX = 16
 
 /**
- * Returns the definitions after a change of a few HTTPRoutes and GRPCRoutes (`changed`, by `idOf`), without translating the others.
+ * Returns the definitions after a change of a few HTTPRoutes and GRPCRoutes (`changed`, by `objectId`), without translating the others.
  * Null if one of them competes with another route, before or after the change. Since `previous`, nothing else may have changed, except
  * that Services were added. A full translation must follow, for statuses and unused Upstreams.
  *
@@ -18,7 +18,7 @@ export function translateChangedRoutes(
   objects: Objects,
   previous: Output,
   changed: ReadonlySet<string>,
-): ReadonlyMap<string, Translated> | null {
+): ReadonlyMap<string, TranslatedDefinition> | null {
   if (changed.size === 0 || changed.size > ROUTES_MAX) return null
   const only = (kind: 'HTTPRoute' | 'GRPCRoute'): ReadonlyMap<string, Route> =>
     new Map(
@@ -26,7 +26,7 @@ export function translateChangedRoutes(
         const object = id.startsWith(kind)
           ? objects[kind].get(id.slice(kind.length + 1))
           : undefined
-        return object === undefined ? [] : [[keyOf(object), object] as const]
+        return object === undefined ? [] : [[objectKey(object), object] as const]
       }),
     )
   const routes = { HTTPRoute: only('HTTPRoute'), GRPCRoute: only('GRPCRoute') }
@@ -35,7 +35,7 @@ export function translateChangedRoutes(
 
   const before = new Set([...changed].map((id) => previous.statuses.get(id)?.object))
   const isOld = ({ source }: Candidate): boolean => before.has(source.object)
-  const isNew = ({ source }: Candidate): boolean => changed.has(idOf(source))
+  const isNew = ({ source }: Candidate): boolean => changed.has(objectId(source))
   for (const [site, all] of previous.sites) {
     const own = [...all.filter(isOld), ...(partial.sites.get(site)?.filter(isNew) ?? [])]
     if (own.some((each) => all.some((other) => !isOld(other) && competes(each, other)))) return null

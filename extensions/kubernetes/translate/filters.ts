@@ -13,7 +13,7 @@ export type RouteContext = {
   /** Notes a rule that cannot be served as it is written. */
   readonly invalid: (fault: Fault) => void
   /** Returns the name of the Upstream, or why its requests must fail. */
-  readonly upstreamOf: (backend: Backend, options: object) => string | Fault
+  readonly resolveUpstream: (backend: Backend, options: object) => string | Fault
 }
 
 /** What the filters of a rule, or of one of its backends, amount to. */
@@ -52,9 +52,12 @@ export function readFilters(
     return new Fault('UnsupportedValue', `the filter ${unknown.type} is not supported`)
   let plugins: Plugins = {
     ...((request ?? response) && {
-      headers: { request: request && editsOf(request), response: response && editsOf(response) },
+      headers: {
+        request: request && translateEdits(request),
+        response: response && translateEdits(response),
+      },
     }),
-    ...(cors && { cors: corsOf(cors) }),
+    ...(cors && { cors: translateCors(cors) }),
   }
   const extensions = filters.flatMap(({ extensionRef }) => extensionRef ?? [])
   for (const { group, kind, name } of extensions) {
@@ -81,7 +84,7 @@ export function readFilters(
   }
   const [rewrite, redirect] = [one('urlRewrite'), one('requestRedirect')]
   const mirrors = filters.flatMap(({ requestMirror }) =>
-    requestMirror ? mirrorOf(context, requestMirror) : [],
+    requestMirror ? translateMirror(context, requestMirror) : [],
   )
   return {
     plugins,
@@ -94,14 +97,14 @@ export function readFilters(
 }
 
 /** `rewrite` of a route. `rest`: the part of the route's path that follows the prefix which the filter replaces. */
-export function rewriteOf({ path }: Filters, rest: string): object | undefined {
+export function translateRewrite({ path }: Filters, rest: string): object | undefined {
   if (path?.replaceFullPath !== undefined) return { to: path.replaceFullPath || '/' }
   if (path?.replacePrefixMatch === undefined) return undefined
   return { prefix: path.replacePrefixMatch.replace(/\/$/, '') + rest || '/' }
 }
 
 /** Options of the plugin `reply` for a redirect. Without a scheme, the port is that of the listener. */
-export function redirectOf(
+export function translateRedirect(
   redirect: NonNullable<Filters['redirect']>,
   listener: { readonly protocol: string; readonly port: number },
 ): object {
@@ -133,12 +136,12 @@ export function byName<T>(
     : Object.fromEntries(firsts.map((entry) => [nameOf(entry.name), valueOf(entry)]))
 }
 
-function editsOf({ set, add, remove }: HeaderModifier): object {
+function translateEdits({ set, add, remove }: HeaderModifier): object {
   const values = (entries: HeaderModifier['set']) => byName(entries, ({ value }) => value, String)
   return { set: values(set), add: values(add), remove }
 }
 
-function corsOf({
+function translateCors({
   allowOrigins = [],
   allowMethods = [],
   allowHeaders = [],
@@ -168,13 +171,13 @@ function corsOf({
   }
 }
 
-function mirrorOf(
+function translateMirror(
   context: RouteContext,
   { backendRef, percent, fraction }: NonNullable<Filter['requestMirror']>,
 ): readonly object[] {
   const backend = resolveBackend(context.objects, context.route, backendRef)
   const upstream =
-    backend instanceof Fault ? context.unresolved(backend) : context.upstreamOf(backend, {})
+    backend instanceof Fault ? context.unresolved(backend) : context.resolveUpstream(backend, {})
   const share =
     fraction === undefined ? percent : (100 * fraction.numerator) / (fraction.denominator ?? 100)
   return upstream instanceof Fault || share === 0 ? [] : [{ upstream, percent: share }]

@@ -1,15 +1,23 @@
 import { isIP } from 'node:net'
-import { keyOf } from '../../discovery/kubernetes/informer.ts'
+import { objectKey } from '../../discovery/kubernetes/informer.ts'
 import { GATEWAY_CONTROLLER, type Gateway, type ListenerSet, type Objects } from '../objects.ts'
 import { BackendPolicies } from './backends.ts'
 import {
   addListeners,
-  groupOf,
+  gatewayGroupName,
   listenerStatuses,
   readListeners,
   type Listener,
 } from './listeners.ts'
-import { byAge, conditionOf, Fault, idOf, nameOf, Output, type Source } from './output.ts'
+import {
+  byAge,
+  buildCondition,
+  Fault,
+  objectId,
+  uniqueName,
+  Output,
+  type Source,
+} from './output.ts'
 import { resolvePlugins } from './plugins.ts'
 import { allowsNamespace, resolvePair } from './references.ts'
 import { addRoutes, type ServedGateway } from './routes.ts'
@@ -84,7 +92,7 @@ export function translateGateways(objects: Objects, output: Output): void {
     ({ spec }) => spec.controllerName === GATEWAY_CONTROLLER,
   )
   for (const object of classes) {
-    const conditions = [conditionOf('Accepted', object.spec.parametersRef && NO_PARAMETERS)]
+    const conditions = [buildCondition('Accepted', object.spec.parametersRef && NO_PARAMETERS)]
     output.setStatus(
       { kind: 'GatewayClass', object },
       { conditions, supportedFeatures: FEATURES.map((name) => ({ name })) },
@@ -104,11 +112,12 @@ export function translateGateways(objects: Objects, output: Output): void {
       output,
       { kind: 'Gateway', object },
       {
-        sets: sets.get(keyOf(object)) ?? [],
+        sets: sets.get(objectKey(object)) ?? [],
         classFault: itsClass.spec.parametersRef && NO_PARAMETERS,
       },
     )
-    for (const { source } of [each.gateway, ...each.sets]) parents.set(idOf(source), each.gateway)
+    for (const { source } of [each.gateway, ...each.sets])
+      parents.set(objectId(source), each.gateway)
     return each
   })
   const policies = new BackendPolicies(objects)
@@ -124,7 +133,7 @@ export function translateGateways(objects: Objects, output: Output): void {
     )
     output.setStatus(
       { kind: 'RoutePlugins', object },
-      { conditions: [conditionOf('Accepted', plugins instanceof Fault ? plugins : null)] },
+      { conditions: [buildCondition('Accepted', plugins instanceof Fault ? plugins : null)] },
     )
   }
 }
@@ -137,9 +146,9 @@ function readGateway(
 ): { readonly gateway: ServedGateway; readonly sets: readonly ReadSet[] } {
   const { object } = source
   const { addresses = [], allowedListeners, infrastructure, tls } = object.spec
-  const group = groupOf(object)
+  const group = gatewayGroupName(object)
   const listeners = [...readListeners(objects, source, source, [])]
-  const fault = around.classFault ?? refusalOf(object, listeners)
+  const fault = around.classFault ?? findRefusal(object, listeners)
   const sets = around.sets.map((set): ReadSet => {
     const owner = { kind: 'ListenerSet', object: set } as const
     if (!allowsNamespace(objects, allowedListeners?.namespaces ?? {}, object, set))
@@ -165,7 +174,7 @@ function readGateway(
     pair instanceof Fault
       ? pair
       : pair &&
-        output.addShared('Secret', nameOf(group, 'client certificate'), {
+        output.addShared('Secret', uniqueName(group, 'client certificate'), {
           value: `${pair.certificate}\n${pair.key}`,
         })
   if (fault === undefined) {
@@ -186,7 +195,7 @@ function readGateway(
   return { gateway: { source, group, listeners, fault, clientSecret }, sets }
 }
 
-function refusalOf(
+function findRefusal(
   { spec: { addresses = [], infrastructure } }: Gateway,
   listeners: readonly Listener[],
 ): Fault | undefined {
@@ -208,12 +217,12 @@ function setStatuses(
   sets: readonly ReadSet[],
 ): void {
   const programmed = (why: Fault | undefined) =>
-    why ? conditionOf('Programmed', why) : { ...conditionOf('Programmed'), awaits: group }
+    why ? buildCondition('Programmed', why) : { ...buildCondition('Programmed'), awaits: group }
   const accepted = (own: readonly Listener[], why: Fault | undefined) => {
     const invalid = own.filter(({ isValid }) => !isValid).map(({ name }) => name)
-    if (why !== undefined || invalid.length === 0) return conditionOf('Accepted', why)
+    if (why !== undefined || invalid.length === 0) return buildCondition('Accepted', why)
     return {
-      ...conditionOf('Accepted', null, `these listeners are not valid: ${invalid.join(', ')}`),
+      ...buildCondition('Accepted', null, `these listeners are not valid: ${invalid.join(', ')}`),
       reason: 'ListenersNotValid',
     }
   }
@@ -223,7 +232,7 @@ function setStatuses(
     conditions: [
       accepted(own, fault),
       programmed(fault && new Fault('Invalid', fault.message)),
-      conditionOf(
+      buildCondition(
         'ResolvedRefs',
         clientSecret instanceof Fault
           ? clientSecret
@@ -234,7 +243,7 @@ function setStatuses(
       ...(isInsecure
         ? [
             {
-              ...conditionOf(
+              ...buildCondition(
                 'InsecureFrontendValidationMode',
                 null,
                 'clients without a valid certificate may connect',

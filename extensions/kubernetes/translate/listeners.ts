@@ -8,7 +8,14 @@ import {
   type ListenerSpec,
   type Objects,
 } from '../objects.ts'
-import { conditionOf, Fault, nameOf, type Output, type Source, type Status } from './output.ts'
+import {
+  buildCondition,
+  Fault,
+  uniqueName,
+  type Output,
+  type Source,
+  type Status,
+} from './output.ts'
 import { isHostname, resolveAuthorities, resolvePair, type Pair } from './references.ts'
 
 /** The ports of each gateway's own endpoints. */
@@ -41,10 +48,10 @@ export type Listener = ListenerSpec & {
 }
 
 /** The gateway group of a Gateway: `NAMESPACE.NAME`, unless that is too long. */
-export function groupOf({ metadata: { namespace, name } }: Gateway): string {
+export function gatewayGroupName({ metadata: { namespace, name } }: Gateway): string {
   const group = `${namespace}.${name}`
   // A digest that follows a dot could equal the name of another Gateway.
-  return GROUP_NAME.test(group) ? group : nameOf(group.replaceAll('.', '-'), group)
+  return GROUP_NAME.test(group) ? group : uniqueName(group.replaceAll('.', '-'), group)
 }
 
 /** Reads the listeners of `owner`. Those in `earlier` win conflicts with them. Among themselves, all parties to a conflict lose. */
@@ -60,18 +67,18 @@ export function readListeners(
   const rivals = [
     ...winners,
     ...listeners.filter(
-      (each) => Object.hasOwn(ROUTE_KINDS, each.protocol) && !conflictOf(each, winners),
+      (each) => Object.hasOwn(ROUTE_KINDS, each.protocol) && !findConflict(each, winners),
     ),
   ]
   return listeners.map((spec) => {
     const { protocol, hostname = '', allowedRoutes } = spec
     const possible = ROUTE_KINDS[protocol] ?? []
-    const ownRefusal = refusalOf(spec)
-    const asked =
+    const ownRefusal = findRefusal(spec)
+    const requested =
       allowedRoutes?.kinds?.map(({ group = GATEWAY_API, kind = '' }) =>
         group === GATEWAY_API ? kind : `${group}/${kind}`,
       ) ?? []
-    const unknown = asked.find((kind) => !possible.includes(kind))
+    const unknown = requested.find((kind) => !possible.includes(kind))
     const kindFault =
       unknown === undefined
         ? undefined
@@ -80,10 +87,10 @@ export function readListeners(
     const conflict =
       possible.length === 0
         ? undefined
-        : (conflictOf(spec, rivals) ?? wildcardConflictOf(spec, owner, winners))
+        : (findConflict(spec, rivals) ?? findWildcardConflict(spec, owner, winners))
     const refusal = conflict ?? ownRefusal ?? tls.refusal
     const supported = ownRefusal?.reason === 'UnsupportedValue' ? [] : possible
-    const kinds = supported.filter((kind) => asked.length === 0 || asked.includes(kind))
+    const kinds = supported.filter((kind) => requested.length === 0 || requested.includes(kind))
     const isValid =
       refusal === undefined && kinds.length > 0 && (protocol !== 'HTTPS' || tls.pairs.length > 0)
     const { pairs, clients } = tls
@@ -103,7 +110,7 @@ export function readListeners(
   })
 }
 
-function conflictOf(spec: ListenerSpec, rivals: readonly ListenerSpec[]): Fault | undefined {
+function findConflict(spec: ListenerSpec, rivals: readonly ListenerSpec[]): Fault | undefined {
   const others = rivals.filter((each) => each !== spec && each.port === spec.port)
   const typeOf = ({ protocol, tls }: ListenerSpec): string =>
     protocol === 'TLS' ? `TLS ${tls?.mode}` : protocol
@@ -124,7 +131,7 @@ function conflictOf(spec: ListenerSpec, rivals: readonly ListenerSpec[]): Fault 
  * The more specific hostname wins a handshake. So a listener with TLS must not be below the wildcard of an earlier one from another
  * namespace. A listener without a hostname keeps the hosts of its certificates.
  */
-function wildcardConflictOf(
+function findWildcardConflict(
   { port, protocol, hostname = '' }: ListenerSpec,
   { object: { metadata } }: Source,
   earlier: readonly Listener[],
@@ -154,7 +161,7 @@ function includesHost(pattern: string, host: string): boolean {
   return pattern.startsWith('*.') ? host.endsWith(pattern.slice(1)) : pattern === host
 }
 
-function refusalOf({ protocol, port, tls, hostname = '' }: ListenerSpec): Fault | undefined {
+function findRefusal({ protocol, port, tls, hostname = '' }: ListenerSpec): Fault | undefined {
   if (!Object.hasOwn(ROUTE_KINDS, protocol))
     return new Fault(
       'UnsupportedProtocol',
@@ -217,7 +224,7 @@ export function addListeners(
   gateway: Source<Gateway>,
   listeners: readonly Listener[],
 ): void {
-  const group = groupOf(gateway.object)
+  const group = gatewayGroupName(gateway.object)
   const valid = listeners.filter(({ isValid, protocol }) => isValid && protocol.startsWith('HTTP'))
   for (const [port, own] of Map.groupBy(valid, (each) => each.port)) {
     const isSecure = own[0]?.protocol === 'HTTPS'
@@ -225,7 +232,7 @@ export function addListeners(
       isSecure && own.length > 1 ? own.map(({ hostname }) => hostname || '*').sort() : undefined
     output.addOwned(gateway, group, {
       kind: 'Listener',
-      name: nameOf(`${group}.${port}`, port),
+      name: uniqueName(`${group}.${port}`, port),
       spec: { port, protocol: isSecure ? 'https' : 'http', serverNames },
     })
   }
@@ -236,7 +243,7 @@ export function addListeners(
     for (const [at, pair] of pairs.entries())
       output.addOwned(owner, group, {
         kind: 'Certificate',
-        name: nameOf(`${group}.${hostname || port}`, [port, hostname, at]),
+        name: uniqueName(`${group}.${hostname || port}`, [port, hostname, at]),
         spec: { ...hosts, ports: [port], ...pair, clients },
       })
   }
@@ -253,8 +260,8 @@ export function listenerStatuses(
     attachedRoutes: routes.size,
     supportedKinds: kinds.map((kind) => ({ group: GATEWAY_API, kind })),
     conditions: [
-      conditionOf('Accepted', refusal),
-      conditionOf('ResolvedRefs', unresolved),
+      buildCondition('Accepted', refusal),
+      buildCondition('ResolvedRefs', unresolved),
       {
         type: 'Conflicted',
         status: conflict ? 'True' : 'False',
@@ -262,8 +269,8 @@ export function listenerStatuses(
         message: conflict?.message ?? '',
       },
       isValid && fault === undefined
-        ? { ...conditionOf('Programmed'), awaits: group }
-        : conditionOf(
+        ? { ...buildCondition('Programmed'), awaits: group }
+        : buildCondition(
             'Programmed',
             conflict ?? new Fault('Invalid', (refusal ?? unresolved ?? fault)?.message ?? ''),
           ),

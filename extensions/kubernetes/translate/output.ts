@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import type { PatternSpec } from '#shared/definitions/pattern.ts'
-import { keyOf, type KubeObject } from '../../discovery/kubernetes/informer.ts'
+import { objectKey, type KubeObject } from '../../discovery/kubernetes/informer.ts'
 import { NAME_CHARS_MAX } from '#shared/limits.ts'
 import type { KindName, ParentRef } from '../objects.ts'
 
@@ -14,12 +14,12 @@ export type Source<T extends KubeObject = KubeObject> = {
 }
 
 /** A definition that follows from objects. It is not validated yet. */
-export type Translated = {
+export type TranslatedDefinition = {
   readonly kind: 'Api' | 'Upstream' | 'Stream' | 'Certificate' | 'Secret' | 'Listener'
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
   readonly spec: object
-  /** `idOf` of the object whose status depends on it. Empty for definitions that several objects share. */
+  /** `objectId` of the object whose status depends on it. Empty for definitions that several objects share. */
   readonly owner: string
   /** The gateway group that serves it. Empty if references decide. */
   readonly group: string
@@ -111,8 +111,8 @@ export type Candidate = {
 /** Collects the result of a translation. */
 export class Output {
   /** By `KIND/NAME`. */
-  readonly definitions = new Map<string, Translated>()
-  /** By `idOf`. */
+  readonly definitions = new Map<string, TranslatedDefinition>()
+  /** By `objectId`. */
   readonly statuses = new Map<string, Source & { readonly status: Status }>()
   readonly planes: DataPlane[] = []
   /** The matches of all routes, by `GROUP PORT HOST`. */
@@ -124,7 +124,7 @@ export class Output {
   addOwned(
     source: Source,
     group: string,
-    definition: Pick<Translated, 'kind' | 'name' | 'spec'>,
+    definition: Pick<TranslatedDefinition, 'kind' | 'name' | 'spec'>,
   ): string {
     const { kind, name, spec } = definition
     const { namespace, name: objectName } = source.object.metadata
@@ -139,7 +139,7 @@ export class Output {
       name,
       labels,
       spec: { groups: [group], ...spec },
-      owner: idOf(source),
+      owner: objectId(source),
       group,
     })
     return name
@@ -159,17 +159,17 @@ export class Output {
   }
 
   setStatus(source: Source, status: Status): void {
-    this.statuses.set(idOf(source), { ...source, status })
+    this.statuses.set(objectId(source), { ...source, status })
   }
 }
 
 /** Identifies an object: `KIND NAMESPACE/NAME`. */
-export function idOf({ kind, object }: Source): string {
-  return `${kind} ${keyOf(object)}`
+export function objectId({ kind, object }: Source): string {
+  return `${kind} ${objectKey(object)}`
 }
 
 /** A valid name that starts with `readable`, and is unique for `identity`. Tenants choose both, so the digest is too long to forge. */
-export function nameOf(readable: string, identity: unknown): string {
+export function uniqueName(readable: string, identity: unknown): string {
   const digest = hash('sha256', JSON.stringify([readable, identity])).slice(0, 16)
   const start = readable
     .toLowerCase()
@@ -179,7 +179,7 @@ export function nameOf(readable: string, identity: unknown): string {
 }
 
 /** A condition that is true without a fault. Its reason is then its type. */
-export function conditionOf(type: string, fault?: Fault | null, message = ''): Condition {
+export function buildCondition(type: string, fault?: Fault | null, message = ''): Condition {
   if (fault) return { type, status: 'False', reason: fault.reason, message: fault.message }
   return { type, status: 'True', reason: type, message }
 }
@@ -188,5 +188,5 @@ export function conditionOf(type: string, fault?: Fault | null, message = ''): C
 export function byAge(a: KubeObject, b: KubeObject): number {
   const [first, second] = [a.metadata.creationTimestamp ?? '', b.metadata.creationTimestamp ?? '']
   if (first !== second) return first < second ? -1 : 1
-  return keyOf(a) < keyOf(b) ? -1 : 1
+  return objectKey(a) < objectKey(b) ? -1 : 1
 }

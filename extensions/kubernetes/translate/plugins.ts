@@ -4,8 +4,8 @@ import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { referencedKeys } from '#shared/routing/groups/references.ts'
 import { createsConsumers, findConsumerGrants } from '#shared/plugins/creates-consumers.ts'
 import type { Objects, RoutePlugins } from '../objects.ts'
-import { Fault, nameOf, type Output } from './output.ts'
-import { valueOf } from './references.ts'
+import { Fault, uniqueName, type Output } from './output.ts'
+import { readSecretValue } from './references.ts'
 
 /** Plugins by name, with their options. */
 export type Plugins = Readonly<Record<string, unknown>>
@@ -43,7 +43,7 @@ export function resolvePlugins(
   if (fault !== null) return fault
   const secrets = new Map<string, string>()
   const secretName = (own: string): string => {
-    const mapped = nameOf(`${namespace}.${own}`, 'Secret')
+    const mapped = uniqueName(`${namespace}.${own}`, 'Secret')
     secrets.set(mapped, own)
     return mapped
   }
@@ -51,7 +51,7 @@ export function resolvePlugins(
     if (typeof value !== 'string') return value
     if (key === 'secret') return secretName(value)
     // Namespaces must not use up each other's limits.
-    if (key === 'bucket') return nameOf(`${namespace}.${value}`, 'bucket')
+    if (key === 'bucket') return uniqueName(`${namespace}.${value}`, 'bucket')
     return value.replaceAll(
       /\{\{\s*secret\.([a-z0-9.-]+)\s*\}\}/g,
       (_all, own: string) => `{{secret.${secretName(own)}}}`,
@@ -78,7 +78,7 @@ export function resolvePlugins(
   if (refused !== undefined)
     return invalid(`the plugin ${refused} is not available on Kubernetes routes`)
   for (const [mapped, own] of secrets) {
-    const value = valueOf(
+    const value = readSecretValue(
       objects.Secret.get(`${namespace}/${own}`) ?? { metadata: { name: own } },
       'value',
     )

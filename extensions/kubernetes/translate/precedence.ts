@@ -17,8 +17,8 @@ import { encodeRequestTarget } from '#shared/routing/compile/rewrite.ts'
 import { normalPath } from '#shared/routing/match/normal-path.ts'
 import {
   byAge,
-  idOf,
-  nameOf,
+  objectId,
+  uniqueName,
   type Candidate,
   type Output,
   type RouteMatch,
@@ -29,7 +29,7 @@ import {
 const COMBINED_MAX = 256
 const REGEXES_MAX = 10_000
 
-type Placed = { readonly candidate: Candidate; readonly match: RouteMatch }
+type PlacedCandidate = { readonly candidate: Candidate; readonly match: RouteMatch }
 
 /**
  * Adds the APIs for the candidates of one group. The candidates of one object must be in their order of precedence. Returns the candidates
@@ -57,24 +57,27 @@ export function addApis(
         const rest =
           match.path === candidate.match.path
             ? ''
-            : pathOf(match).slice(barePath(candidate.match).length)
+            : normalizePath(match).slice(barePath(candidate.match).length)
         const route = {
           ...match,
           implicitHead: match.methods?.[0] === 'GET' ? false : undefined,
           priority: ordered.length - at - 1 || undefined,
           ...candidate.action(rest),
         }
-        const { sites } = getOrCreate(routes, idOf(source), () => ({ source, sites: new Map() }))
+        const { sites } = getOrCreate(routes, objectId(source), () => ({
+          source,
+          sites: new Map(),
+        }))
         getOrCreate(sites, site, () => []).push(route)
       }
     }
   }
   for (const { source, sites } of routes.values()) {
     const { namespace = '', name } = source.object.metadata
-    for (const [at, spec] of apiSpecsOf(sites).entries())
+    for (const [at, spec] of buildApiSpecs(sites).entries())
       output.addOwned(source, group, {
         kind: 'Api',
-        name: nameOf(`${namespace}.${name}`, [source.kind, group, at]),
+        name: uniqueName(`${namespace}.${name}`, [source.kind, group, at]),
         spec,
       })
   }
@@ -89,12 +92,31 @@ export function competes(a: Candidate, b: Candidate): boolean {
     : a.tier < b.tier && coversPath(b.match, a.match)
 }
 
-/** Returns the routes for one path, in descending priority. */
+/**
+ * Returns the routes for one path, in descending priority. `higher` are the candidates of the site above its lowest tier.
+ *
+ * For example, A matches the method GET, and B matches two headers. A must win, but Raftway prefers B, which has more conditions. The
+ * result is A, then A's action for "GET and both headers", then B.
+ */
 function orderPath(
   bucket: readonly Candidate[],
   higher: readonly Candidate[],
   shadowed: Map<Candidate, Candidate>,
-): readonly Placed[] {
+): readonly PlacedCandidate[] {
+  const reachable: PlacedCandidate[] = []
+  for (const placed of listRivals(bucket, higher)) {
+    const winner = reachable.find((each) => implies(placed.match, each.match))
+    if (winner === undefined) reachable.push(placed)
+    else if (bucket.includes(placed.candidate)) shadowed.set(placed.candidate, winner.candidate)
+  }
+  return reachable.reduceRight(prependWinner, [])
+}
+
+/** Returns the candidates for one path, and those of a higher tier whose prefix covers it, in the order of the Gateway API. */
+function listRivals(
+  bucket: readonly Candidate[],
+  higher: readonly Candidate[],
+): readonly PlacedCandidate[] {
   // Candidates may spell the path differently, and the choice must not depend on the order of the objects.
   const [first] = bucket.toSorted(byPrecedence)
   if (first === undefined) return []
@@ -105,71 +127,72 @@ function orderPath(
       !bucket.includes(each) &&
       coversPath(each.match, first.match),
   )
-  const kept: Placed[] = []
-  for (const candidate of [...bucket, ...above].sort(byPrecedence)) {
-    const isOwn = bucket.includes(candidate)
-    const placed = {
-      candidate,
-      match: isOwn ? candidate.match : { ...candidate.match, path, match },
-    }
-    const winner = kept.find((each) => implies(placed.match, each.match))
-    if (winner === undefined) kept.push(placed)
-    else if (isOwn) shadowed.set(candidate, winner.candidate)
-  }
-  return kept.reduceRight<readonly Placed[]>((later, placed) => {
-    const stronger =
-      later.length > COMBINED_MAX
-        ? []
-        : later.filter((each) => countOf(each.match) > countOf(placed.match))
-    const combined = stronger
-      .flatMap((each) => combine(placed.match, each.match) ?? [])
-      .map((both) => ({ ...placed, match: both }))
-    const added = [placed, ...combined]
-    // A route is unreachable behind one that has as many conditions, and matches all its requests.
-    return [...added, ...later].filter(
-      (each, at) =>
-        !added.some(
-          ({ match: other }, before) =>
-            before < at && countOf(other) === countOf(each.match) && implies(each.match, other),
-        ),
-    )
-  }, [])
+  return [...bucket, ...above].sort(byPrecedence).map((candidate) => ({
+    candidate,
+    match: bucket.includes(candidate) ? candidate.match : { ...candidate.match, path, match },
+  }))
 }
 
-function byPrecedence(a: Candidate, b: Candidate): number {
-  const ranks = ({ tier, match }: Candidate) => [
-    tier,
-    match.match === 'exact' ? 1 : 0,
-    barePath(match).length,
-    match.methods?.length ?? 0,
-    Object.keys(match.headers ?? {}).length,
-    Object.keys(match.query ?? {}).length,
-  ]
-  const [first, second] = [ranks(a), ranks(b)]
-  const difference = second.map((rank, at) => rank - (first[at] ?? 0)).find((each) => each !== 0)
-  return (
-    difference ??
-    (a.source.object === b.source.object ? 0 : byAge(a.source.object, b.source.object))
+/** Puts a route before those that it must beat, with a combined route for each one that Raftway would prefer. */
+function prependWinner(
+  losers: readonly PlacedCandidate[],
+  winner: PlacedCandidate,
+): readonly PlacedCandidate[] {
+  const preferred =
+    losers.length > COMBINED_MAX
+      ? []
+      : losers.filter((each) => countConditions(each.match) > countConditions(winner.match))
+  const combined = preferred
+    .flatMap((each) => combine(winner.match, each.match) ?? [])
+    .map((both) => ({ ...winner, match: both }))
+  const added = [winner, ...combined]
+  return [...added, ...losers].filter(
+    (each, at) => !added.some((earlier, before) => before < at && hides(earlier.match, each.match)),
   )
 }
 
+/** A route is unreachable behind one that has as many conditions, and matches all its requests. */
+function hides(earlier: RouteMatch, later: RouteMatch): boolean {
+  return countConditions(earlier) === countConditions(later) && implies(later, earlier)
+}
+
+/** The order of the Gateway API (`HTTPRouteRule.matches`): the first criterion that differs decides, and then the age. */
+function byPrecedence(a: Candidate, b: Candidate): number {
+  for (const rank of CRITERIA) {
+    if (rank(a) !== rank(b)) return rank(b) - rank(a)
+  }
+  return a.source.object === b.source.object ? 0 : byAge(a.source.object, b.source.object)
+}
+
+const CRITERIA: readonly ((candidate: Candidate) => number)[] = [
+  ({ tier }) => tier,
+  ({ match }) => (match.match === 'exact' ? 1 : 0),
+  ({ match }) => barePath(match).length,
+  ({ match }) => match.methods?.length ?? 0,
+  ({ match }) => Object.keys(match.headers ?? {}).length,
+  ({ match }) => Object.keys(match.query ?? {}).length,
+]
+
 /** The path as gateways compare it: `/%61` is `/a`. */
-function pathOf({ path, match }: RouteMatch): string {
+function normalizePath({ path, match }: RouteMatch): string {
   return match === 'regex' || !path.includes('%') ? path : normalPath(encodeRequestTarget(path))
 }
 
 /** `/a/` and `/a` are the same prefix. */
 function barePath(match: RouteMatch): string {
-  return match.match === 'prefix' ? pathOf(match).replace(/\/$/, '') : pathOf(match)
+  return match.match === 'prefix' ? normalizePath(match).replace(/\/$/, '') : normalizePath(match)
 }
 
 function coversPath(outer: RouteMatch, inner: RouteMatch): boolean {
   if (outer.match !== 'prefix') return false
   const prefix = barePath(outer)
-  return prefix === '' || (inner.match !== 'regex' && `${pathOf(inner)}/`.startsWith(`${prefix}/`))
+  return (
+    prefix === '' ||
+    (inner.match !== 'regex' && `${normalizePath(inner)}/`.startsWith(`${prefix}/`))
+  )
 }
 
-function conditionsOf({
+function collectConditions({
   methods,
   headers = {},
   query = {},
@@ -183,14 +206,14 @@ function conditionsOf({
 
 const CONDITIONS = new WeakMap<RouteMatch, ReadonlyMap<string, PatternSpec>>()
 
-function countOf(match: RouteMatch): number {
-  return getOrCreate(CONDITIONS, match, conditionsOf).size
+function countConditions(match: RouteMatch): number {
+  return getOrCreate(CONDITIONS, match, collectConditions).size
 }
 
 /** Whether every request that meets the conditions of `a` meets those of `b`. */
 function implies(a: RouteMatch, b: RouteMatch): boolean {
-  const own = getOrCreate(CONDITIONS, a, conditionsOf)
-  for (const [key, wide] of getOrCreate(CONDITIONS, b, conditionsOf))
+  const own = getOrCreate(CONDITIONS, a, collectConditions)
+  for (const [key, wide] of getOrCreate(CONDITIONS, b, collectConditions))
     if (!coversPattern(wide, own.get(key))) return false
   return true
 }
@@ -200,14 +223,14 @@ function coversPattern(wide: PatternSpec, narrow: PatternSpec | undefined): bool
   if (typeof wide === 'string' || narrow === undefined) return wide === narrow
   if (!('regex' in wide)) return 'present' in wide
   if (typeof narrow !== 'string') return 'regex' in narrow && narrow.regex === wide.regex
-  const compiled = regexOf(wide.regex)
+  const compiled = compileCachedRegex(wide.regex)
   return compiled.ok && compiled.regex.test(narrow)
 }
 
 const REGEXES = new BoundedMap<string, ReturnType<typeof compileRegex>>(REGEXES_MAX)
 
 /** `compileRegex` with a cache, because every change of any object translates all routes again. */
-export function regexOf(source: string): ReturnType<typeof compileRegex> {
+export function compileCachedRegex(source: string): ReturnType<typeof compileRegex> {
   return REGEXES.get(source) ?? REGEXES.set(source, compileRegex(source))
 }
 
@@ -226,7 +249,7 @@ function combine(a: RouteMatch, b: RouteMatch): RouteMatch | null {
 }
 
 /** Hosts and ports with the same routes share an API. `sites` are by `PORT HOST`. */
-function apiSpecsOf(sites: ReadonlyMap<string, readonly RouteMatch[]>): readonly object[] {
+function buildApiSpecs(sites: ReadonlyMap<string, readonly RouteMatch[]>): readonly object[] {
   const all = sorted(sites).map(([site, routes]) => {
     const [port = '', host = ''] = site.split(' ')
     return { port, host, routes, text: sites.size === 1 ? '' : JSON.stringify(routes) }
@@ -244,7 +267,7 @@ function apiSpecsOf(sites: ReadonlyMap<string, readonly RouteMatch[]>): readonly
     const { routes = [], ports = [] } = same[0] ?? {}
     const hosts = same.map(({ host = '' }) => host).sort()
     return chunks(hosts, HOSTS_PER_API_MAX).flatMap((some) =>
-      partsOf(routes).map((part) => ({
+      splitRoutes(routes).map((part) => ({
         hosts: some[0] === '' ? undefined : some,
         ports: ports.some(Number.isNaN) ? undefined : ports,
         routes: part,
@@ -254,7 +277,7 @@ function apiSpecsOf(sites: ReadonlyMap<string, readonly RouteMatch[]>): readonly
 }
 
 /** Splits routes into lists that fit an API. Other objects add combined routes, and must not be able to make it too large. */
-function partsOf(routes: readonly RouteMatch[]): readonly (readonly RouteMatch[])[] {
+function splitRoutes(routes: readonly RouteMatch[]): readonly (readonly RouteMatch[])[] {
   if (routes.length === 1) return [routes]
   const parts: RouteMatch[][] = []
   let used = Infinity

@@ -51,7 +51,7 @@ export function resolve<Kind extends 'Service' | 'Secret' | 'ConfigMap'>(
 }
 
 /** A value of a Secret as text, or an empty text. */
-export function valueOf({ data = {} }: DataObject, key: string): string {
+export function readSecretValue({ data = {} }: DataObject, key: string): string {
   return Buffer.from((Object.hasOwn(data, key) && data[key]) || '', 'base64').toString()
 }
 
@@ -69,7 +69,10 @@ export function resolvePair(
   if (secret instanceof Fault)
     return secret.reason === 'InvalidKind' ? new Fault(invalid, secret.message) : secret
   const pair = getOrCreate(PAIRS, secret, () => {
-    const [certificate, key] = [valueOf(secret, 'tls.crt').trimStart(), valueOf(secret, 'tls.key')]
+    const [certificate, key] = [
+      readSecretValue(secret, 'tls.crt').trimStart(),
+      readSecretValue(secret, 'tls.key'),
+    ]
     if (!certificate.startsWith('-----BEGIN CERTIFICATE-----'))
       return 'tls.crt must be certificates as PEM'
     const fault = pairFault(certificate, key)
@@ -147,6 +150,6 @@ export function isHostname(hostname: string): boolean {
 }
 
 /** A higher number is a more specific hostname. */
-export function specificityOf(hostname: string): number {
+export function hostnameSpecificity(hostname: string): number {
   return hostname.length + (hostname === '' || hostname.startsWith('*') ? 0 : 1_000)
 }

@@ -1,21 +1,21 @@
 import { getOrCreate } from '#shared/get-or-create.ts'
-import { keyOf } from '../../discovery/kubernetes/informer.ts'
+import { objectKey } from '../../discovery/kubernetes/informer.ts'
 import { GATEWAY_API, type Gateway, type Objects, type ParentRef, type Route } from '../objects.ts'
 import { resolveBackend, weighted, type BackendPolicies } from './backends.ts'
 import type { Listener } from './listeners.ts'
 import {
   type Candidate,
   byAge,
-  conditionOf,
+  buildCondition,
   Fault,
-  idOf,
-  nameOf,
+  objectId,
+  uniqueName,
   Output,
   type Condition,
   type Source,
 } from './output.ts'
 import { addApis } from './precedence.ts'
-import { allowsNamespace, covers, isHostname, specificityOf } from './references.ts'
+import { allowsNamespace, covers, isHostname, hostnameSpecificity } from './references.ts'
 import type { RouteContext } from './filters.ts'
 import { readRules, type RuleMatch } from './rules.ts'
 import { addUpstream } from './upstreams.ts'
@@ -49,7 +49,7 @@ type Binding = {
   reachable: number
 }
 
-/** Attaches all routes, and adds their definitions and statuses. `parents` are by `idOf` of the Gateway or the ListenerSet. */
+/** Attaches all routes, and adds their definitions and statuses. `parents` are by `objectId` of the Gateway or the ListenerSet. */
 export function addRoutes(
   objects: Objects,
   output: Output,
@@ -74,7 +74,7 @@ export function addRoutes(
           objects,
           route,
           parentRef,
-          gateway.listeners.filter(({ owner }) => idOf(owner) === parentId),
+          gateway.listeners.filter(({ owner }) => objectId(owner) === parentId),
         )
         const binding = getOrCreate(
           getOrCreate(bindings, gateway, () => new Map<Route, Binding>()),
@@ -115,7 +115,10 @@ export function addRoutes(
   }
   for (const { route, refs } of attached)
     output.setStatus(route, {
-      parents: refs.map((each) => ({ parentRef: each.parentRef, conditions: conditionsOf(each) })),
+      parents: refs.map((each) => ({
+        parentRef: each.parentRef,
+        conditions: buildConditions(each),
+      })),
     })
 }
 
@@ -162,18 +165,20 @@ function attach(
     const own = (
       hostnames.length === 0
         ? ['']
-        : hostnames.filter(isHostname).sort((a, b) => specificityOf(b) - specificityOf(a))
+        : hostnames
+            .filter(isHostname)
+            .sort((a, b) => hostnameSpecificity(b) - hostnameSpecificity(a))
     ).flatMap((name) => {
       const host = covers(listener.hostname, name)
         ? name
         : covers(name, listener.hostname)
           ? listener.hostname
           : null
-      return host === null ? [] : { listener, host, tier: specificityOf(name) }
+      return host === null ? [] : { listener, host, tier: hostnameSpecificity(name) }
     })
     return own.filter(({ host }, at) => own.findIndex((each) => each.host === host) === at)
   })
-  for (const { listener } of attachments) listener.routes.add(idOf(route))
+  for (const { listener } of attachments) listener.routes.add(objectId(route))
   return attachments.length > 0
     ? attachments
     : new Fault('NoMatchingListenerHostname', 'none of the hostnames matches a listener')
@@ -185,7 +190,7 @@ function isServed({ listener, host }: Attachment, { listeners }: ServedGateway):
     each.port === listener.port &&
     !each.conflict &&
     covers(each.hostname, host) &&
-    specificityOf(each.hostname) > specificityOf(listener.hostname)
+    hostnameSpecificity(each.hostname) > hostnameSpecificity(listener.hostname)
   return listener.isValid && !listeners.some(isCloser)
 }
 
@@ -207,7 +212,7 @@ function routeContext(
     route: binding.route,
     unresolved,
     invalid: (fault) => void binding.invalid.push(fault),
-    upstreamOf(backend, options) {
+    resolveUpstream(backend, options) {
       const { clientSecret } = gateway
       const verified = policies.tlsFor(backend, gateway.source.object)
       if (verified instanceof Fault) return verified
@@ -252,19 +257,19 @@ function addHttpRoutes(
           binding,
         )
   }
-  const shadowed = addApis(output, gateway.group, [...owners.keys(), ...isolationOf(gateway)])
+  const shadowed = addApis(output, gateway.group, [...owners.keys(), ...isolateListeners(gateway)])
   for (const [candidate, binding] of owners) {
     const winner = shadowed.get(candidate)
     if (winner === undefined) binding.reachable++
     else
       binding.shadowed.add(
-        `${candidate.place} is hidden by ${winner.place} of ${idOf(winner.source)}`,
+        `${candidate.place} is hidden by ${winner.place} of ${objectId(winner.source)}`,
       )
   }
 }
 
 /** A request for the hostname of one listener must not fall through to the routes of a less specific one. */
-function isolationOf({ source, listeners }: ServedGateway): readonly Candidate[] {
+function isolateListeners({ source, listeners }: ServedGateway): readonly Candidate[] {
   const open = listeners.filter(({ isValid, protocol }) => isValid && protocol.startsWith('HTTP'))
   return listeners
     .filter(
@@ -309,7 +314,7 @@ function addStreams(
     for (const { binding, port, host } of losers)
       if (winner)
         binding.shadowed.add(
-          `${host || 'any host'} on port ${port} is taken by ${idOf(winner.binding.route)}`,
+          `${host || 'any host'} on port ${port} is taken by ${objectId(winner.binding.route)}`,
         )
     return winner ?? []
   })
@@ -337,7 +342,7 @@ function addStreams(
         : { split: { branches: only ? branches : [{ weight: 1 }] } }
     for (const [port, own] of Map.groupBy(byBinding.get(binding) ?? [], (each) => each.port)) {
       const sni = route.kind === 'TCPRoute' ? undefined : own.map(({ host }) => host).sort()
-      const name = nameOf(keyOf(route.object).replace('/', '.'), [route.kind, group, port])
+      const name = uniqueName(objectKey(route.object).replace('/', '.'), [route.kind, group, port])
       output.addOwned(route, group, { kind: 'Stream', name, spec: { port, sni, ...destination } })
       binding.reachable++
     }
@@ -351,7 +356,7 @@ type Parent = {
   readonly hasListener: boolean
 }
 
-function conditionsOf({ gateway, binding, refusal, hasListener }: Parent): readonly Condition[] {
+function buildConditions({ gateway, binding, refusal, hasListener }: Parent): readonly Condition[] {
   const { unresolved, invalid, shadowed, reachable, route } = binding
   const faulty = new Set(invalid.map(({ message }) => message.split(':', 1)[0]))
   // A missing reference alone does not make a route unacceptable.
@@ -372,8 +377,8 @@ function conditionsOf({ gateway, binding, refusal, hasListener }: Parent): reado
         )) ??
     (reachable === 0 && hidden !== '' ? new Fault('Shadowed', hidden) : undefined)
   return [
-    conditionOf('Accepted', unaccepted),
-    conditionOf('ResolvedRefs', unresolved[0]),
+    buildCondition('Accepted', unaccepted),
+    buildCondition('ResolvedRefs', unresolved[0]),
     ...(first && !unaccepted
       ? [
           {
@@ -384,9 +389,9 @@ function conditionsOf({ gateway, binding, refusal, hasListener }: Parent): reado
           } as const,
         ]
       : []),
-    ...(hidden !== '' && !unaccepted ? [conditionOf('Shadowed', null, hidden)] : []),
+    ...(hidden !== '' && !unaccepted ? [buildCondition('Shadowed', null, hidden)] : []),
     unserved
-      ? conditionOf('Programmed', unserved)
-      : { ...conditionOf('Programmed'), awaits: gateway.group },
+      ? buildCondition('Programmed', unserved)
+      : { ...buildCondition('Programmed'), awaits: gateway.group },
   ]
 }

@@ -11,14 +11,14 @@ import { resolveBackend, weighted } from './backends.ts'
 import {
   byName,
   readFilters,
-  redirectOf,
-  rewriteOf,
+  translateRedirect,
+  translateRewrite,
   type Filters,
   type RouteContext,
 } from './filters.ts'
 import type { Listener } from './listeners.ts'
-import { type RouteMatch, Fault, nameOf } from './output.ts'
-import { regexOf } from './precedence.ts'
+import { type RouteMatch, Fault, uniqueName } from './output.ts'
+import { compileCachedRegex } from './precedence.ts'
 
 /** A match of a rule. `action` returns the other members of its route: see `Candidate`. */
 export type RuleMatch = {
@@ -33,9 +33,9 @@ export function readRules(context: RouteContext): readonly RuleMatch[] {
     const place = `rule ${at + 1}`
     const invalid = ({ reason, message }: Fault): void =>
       context.invalid(new Fault(reason, `${place}: ${message}`))
-    const action = actionOf({ ...context, invalid }, rule)
+    const action = buildAction({ ...context, invalid }, rule)
     return (rule.matches?.length ? rule.matches : [{}]).flatMap((given) => {
-      const { match, fault } = matchOf(given)
+      const { match, fault } = translateMatch(given)
       if (fault === undefined)
         return {
           match,
@@ -45,7 +45,7 @@ export function readRules(context: RouteContext): readonly RuleMatch[] {
       invalid(new Fault('UnsupportedValue', fault))
       // Otherwise a rule without these plugins would get the requests.
       return hasPlugins(rule)
-        ? { match, place, action: () => ({ plugins: failureOf(context) }) }
+        ? { match, place, action: () => ({ plugins: failureResponse(context) }) }
         : []
     })
   })
@@ -58,18 +58,18 @@ function hasPlugins({ filters = [], backendRefs = [] }: Rule): boolean {
 }
 
 /** gRPC clients read 503 as UNAVAILABLE. */
-function failureOf({ route }: RouteContext) {
+function failureResponse({ route }: RouteContext) {
   return { reply: { status: route.kind === 'GRPCRoute' ? 503 : 500 } }
 }
 
 /** With a fault, the match is a wider one that nodes accept. They would refuse all rules of the route for one invalid match. */
-function matchOf({ path, method, headers, queryParams }: Match): {
+function translateMatch({ path, method, headers, queryParams }: Match): {
   readonly match: RouteMatch
   readonly fault: string | undefined
 } {
   const faults: string[] = []
   const isValid = (regex: string, charsMax: number): boolean => {
-    const compiled = regex.length > charsMax ? null : regexOf(regex)
+    const compiled = regex.length > charsMax ? null : compileCachedRegex(regex)
     if (compiled?.ok !== true) faults.push(`a match ${compiled?.reason ?? 'is too long'}`)
     return compiled?.ok === true
   }
@@ -80,7 +80,7 @@ function matchOf({ path, method, headers, queryParams }: Match): {
     faults.push(`a value has more than ${PREDICATE_CHARS_MAX} characters`)
     return { present: true }
   }
-  const own = typeof method === 'object' ? grpcPathOf(method) : httpPathOf(path ?? {})
+  const own = typeof method === 'object' ? translateGrpcPath(method) : translateHttpPath(path ?? {})
   const [, start = '/'] = /^\^\(\?:\^?(\/(?:[\w/-](?![*?{]))*)/.exec(own.path) ?? []
   const match = {
     ...(own.match !== 'regex' || isValid(own.path, PATH_CHARS_MAX)
@@ -100,12 +100,12 @@ function whole(regex: string): string {
 
 type PathMatch = Pick<RouteMatch, 'path' | 'match'>
 
-function httpPathOf({ type, value = '/' }: NonNullable<Match['path']>): PathMatch {
+function translateHttpPath({ type, value = '/' }: NonNullable<Match['path']>): PathMatch {
   if (type === 'RegularExpression') return { path: whole(value), match: 'regex' }
   return { path: value, match: type === 'Exact' ? 'exact' : 'prefix' }
 }
 
-function grpcPathOf({
+function translateGrpcPath({
   type,
   service,
   method,
@@ -120,23 +120,23 @@ function grpcPathOf({
 
 type Action = (match: RouteMatch, listener: Listener, rest: string) => object
 
-function actionOf(context: RouteContext, rule: Rule): Action {
-  const failure = failureOf(context)
+function buildAction(context: RouteContext, rule: Rule): Action {
+  const failure = failureResponse(context)
   const filters = readFilters(context, rule.filters)
-  const { timeouts, retries } = timingOf(rule)
+  const { timeouts, retries } = translateTiming(rule)
   const hostHeader = filters instanceof Fault ? undefined : filters.hostname
   const branches = weighted(rule.backendRefs).map((ref) => ({
     weight: ref.weight,
-    target: targetOf(context, ref, { retries, hostHeader }),
+    target: resolveTarget(context, ref, { retries, hostHeader }),
   }))
   // A backend without traffic must exist too.
-  for (const ref of rule.backendRefs ?? []) if (ref.weight === 0) targetOf(context, ref, null)
+  for (const ref of rule.backendRefs ?? []) if (ref.weight === 0) resolveTarget(context, ref, null)
   if (filters instanceof Fault) {
     context.invalid(filters)
     return () => ({ plugins: failure })
   }
   return (match, listener, rest) => {
-    const route = { ...routeOf(filters, listener, rest), timeouts }
+    const route = { ...applyFilters(filters, listener, rest), timeouts }
     if (filters.redirect !== undefined) return route
     if (branches.every(({ target }) => target === null))
       return {
@@ -158,11 +158,14 @@ function actionOf(context: RouteContext, rule: Rule): Action {
 }
 
 /** The members of a route that follow from filters. */
-function routeOf(filters: Filters, listener: Listener, rest: string) {
+function applyFilters(filters: Filters, listener: Listener, rest: string) {
   const { redirect, mirrors, mayProtect } = filters
-  const plugins = { ...filters.plugins, ...(redirect && { reply: redirectOf(redirect, listener) }) }
+  const plugins = {
+    ...filters.plugins,
+    ...(redirect && { reply: translateRedirect(redirect, listener) }),
+  }
   return {
-    rewrite: rewriteOf(filters, rest),
+    rewrite: translateRewrite(filters, rest),
     mirror: mirrors.length === 0 ? undefined : mirrors,
     plugins: Object.keys(plugins).length === 0 ? undefined : plugins,
     // Other routes must not refuse unusual paths on behalf of one that protects nothing.
@@ -171,7 +174,7 @@ function routeOf(filters: Filters, listener: Listener, rest: string) {
 }
 
 /** Returns a function for the `upstream` of a backend, or null if its requests must fail. With null options, only checks the reference. */
-function targetOf(
+function resolveTarget(
   context: RouteContext,
   ref: BackendRef,
   options: { readonly retries: object | undefined; readonly hostHeader: string | undefined } | null,
@@ -185,14 +188,14 @@ function targetOf(
     return null
   }
   const name = filters.hostname ?? options.hostHeader
-  const upstream = context.upstreamOf(backend, {
+  const upstream = context.resolveUpstream(backend, {
     ...options,
     hostHeader: name === 'client' || name === 'target' ? `=${name}` : name,
   })
   if (upstream instanceof Fault) return null
   if (!ref.filters?.length) return () => upstream
   return ({ path }: RouteMatch, listener: Listener) => {
-    const route = { path: '/', upstream, ...routeOf(filters, listener, '') }
+    const route = { path: '/', upstream, ...applyFilters(filters, listener, '') }
     // A rewrite of the rule may have left another prefix.
     const hasPrefix = filters.path?.replacePrefixMatch !== undefined && path !== '/'
     return internalApi(
@@ -214,20 +217,23 @@ function internalApi(
 ): { readonly api: string } {
   const { namespace, name } = route.object.metadata
   return {
-    api: output.addShared('Api', nameOf(`${namespace}.${name}`, routes), {
+    api: output.addShared('Api', uniqueName(`${namespace}.${name}`, routes), {
       internal: true,
       routes,
     }),
   }
 }
 
-function timingOf({ timeouts, retry }: Rule): {
+function translateTiming({ timeouts, retry }: Rule): {
   readonly timeouts: object | undefined
   readonly retries: object | undefined
 } {
-  const [requestMs, perTryMs] = [msOf(timeouts?.request), msOf(timeouts?.backendRequest)]
+  const [requestMs, perTryMs] = [
+    parseDurationMs(timeouts?.request),
+    parseDurationMs(timeouts?.backendRequest),
+  ]
   const totalMs = retry === undefined ? (perTryMs ?? requestMs) : requestMs
-  const baseMs = msOf(retry?.backoff)
+  const baseMs = parseDurationMs(retry?.backoff)
   return {
     timeouts: totalMs === undefined ? undefined : { requestMs: totalMs },
     retries: retry && {
@@ -242,7 +248,7 @@ function timingOf({ timeouts, retry }: Rule): {
 const UNITS_MS: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s: 1_000, ms: 1 }
 
 /** Reads a duration such as `1m30s` (GEP-2257). Zero means no limit. */
-function msOf(duration = ''): number | undefined {
+function parseDurationMs(duration = ''): number | undefined {
   const ms = duration
     .matchAll(/(\d+)(ms|h|m|s)/g)
     .reduce((sum, [, count, unit = '']) => sum + Number(count) * (UNITS_MS[unit] ?? 0), 0)

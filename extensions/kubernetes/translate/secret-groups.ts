@@ -1,12 +1,12 @@
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { referencedKeys } from '#shared/routing/groups/references.ts'
 import { findGroupsNeedingSecrets } from '#shared/routing/groups/withheld-secrets.ts'
-import type { Translated } from './output.ts'
+import type { TranslatedDefinition } from './output.ts'
 
 /** Gives each Secret the groups of the Gateways whose routes use it, and leaves out those that none uses. */
 export function withSecretGroups(
-  definitions: ReadonlyMap<string, Translated>,
-): ReadonlyMap<string, Translated> {
+  definitions: ReadonlyMap<string, TranslatedDefinition>,
+): ReadonlyMap<string, TranslatedDefinition> {
   const secrets = [...definitions].filter(([, { kind }]) => kind === 'Secret')
   if (secrets.length === 0) return definitions
   const needing = findGroupsNeedingSecrets([...definitions.values()].flatMap(readable))
@@ -20,7 +20,7 @@ export function withSecretGroups(
 }
 
 /** Validating thousands of routes again would be slow. One whose references cannot be read is invalid, and is never written. */
-function readable(translated: Translated): readonly DefinitionInput[] {
+function readable(translated: TranslatedDefinition): readonly DefinitionInput[] {
   const definition = translated as DefinitionInput // Only its references are read.
   try {
     referencedKeys(definition)

@@ -1,11 +1,11 @@
 import { describeError } from '#shared/errors.ts'
-import { keyOf, type KubeObject } from '../../discovery/kubernetes/informer.ts'
+import { objectKey, type KubeObject } from '../../discovery/kubernetes/informer.ts'
 import { translateIngresses } from '../ingress/ingresses.ts'
 import { PLUGINS_ANNOTATION } from '../ingress/plugins.ts'
 import { RESOURCES, type Ingress, type KindName, type Objects, type Route } from '../objects.ts'
 import { translateChangedRoutes } from './changed-routes.ts'
 import { translateGateways } from './gateways.ts'
-import { byAge, conditionOf, Fault, idOf, Output, type Source } from './output.ts'
+import { byAge, buildCondition, Fault, objectId, Output, type Source } from './output.ts'
 
 /** `standIn` replaces the object. Null: it is left out. */
 type Failure = { readonly message: string; readonly standIn: KubeObject | null }
@@ -49,25 +49,25 @@ export class Translator {
   #usable(objects: Objects): Objects {
     const hasFailed = (object: KubeObject): boolean => this.#failures.has(object)
     const isClean = KINDS.every((kind) => !objects[kind].values().some(hasFailed))
-    return isClean ? objects : this.#objectsOf(sourcesOf(objects))
+    return isClean ? objects : this.#collectObjects(listSources(objects))
   }
 
-  #objectsOf(sources: readonly Source[]): Objects {
+  #collectObjects(sources: readonly Source[]): Objects {
     const maps = new Map(KINDS.map((kind) => [kind, new Map<string, KubeObject>()]))
     for (const { kind, object } of sources) {
       const { standIn = object } = this.#failures.get(object) ?? {}
-      if (standIn !== null) maps.get(kind)?.set(keyOf(object), standIn)
+      if (standIn !== null) maps.get(kind)?.set(objectKey(object), standIn)
     }
     return Object.fromEntries(maps) as unknown as Objects // Each map has the objects of its kind.
   }
 
   /** Blames the last object of the shortest list that fails. Of two objects that fail only together, that is the newer one. */
   #isolateOne(objects: Objects, cause: Fault): void {
-    const sources = sourcesOf(objects)
+    const sources = listSources(objects)
     let [passing, failing, fault] = [0, sources.length, cause]
     while (failing - passing > 1) {
       const middle = (passing + failing) >>> 1
-      const result = attempt(this.#objectsOf(sources.slice(0, middle)))
+      const result = attempt(this.#collectObjects(sources.slice(0, middle)))
       if (result instanceof Output) passing = middle
       else [failing, fault] = [middle, result]
     }
@@ -102,7 +102,7 @@ function attempt(objects: Objects): Output | Fault {
   }
 }
 
-function sourcesOf(objects: Objects): readonly Source[] {
+function listSources(objects: Objects): readonly Source[] {
   return KINDS.flatMap((kind) =>
     [...objects[kind].values()].sort(byAge).map((object) => ({ kind, object })),
   )
@@ -135,8 +135,8 @@ function report(output: Output, source: Source, message: string): void {
   const { kind } = source
   output.events.push({ ...source, reason: 'Invalid', message })
   const fault = new Fault(kind.endsWith('Route') ? 'UnsupportedValue' : 'Invalid', message)
-  const conditions = [conditionOf('Accepted', fault)]
-  const { parents = [] } = output.statuses.get(idOf(source))?.status ?? {}
+  const conditions = [buildCondition('Accepted', fault)]
+  const { parents = [] } = output.statuses.get(objectId(source))?.status ?? {}
   if (kind.endsWith('Route'))
     output.setStatus(source, {
       parents: parents.map(({ parentRef }) => ({ parentRef, conditions })),

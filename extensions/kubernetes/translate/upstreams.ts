@@ -1,6 +1,6 @@
 import { TIMEOUT_MS_MAX } from '#shared/limits.ts'
 import type { Service, ServicePort } from '../objects.ts'
-import { nameOf, type Output } from './output.ts'
+import { uniqueName, type Output } from './output.ts'
 
 /** Users of Kubernetes expect no time limit that they have not set, and responses as the backend sent them. */
 const DEFAULTS = {
@@ -18,5 +18,5 @@ export function addUpstream(
   const { namespace = '', name } = service.metadata
   const kubernetes = { namespace, service: name, port: port.name || undefined }
   const spec = { discover: { kubernetes, scheme: options.tls && 'https' }, ...DEFAULTS, ...options }
-  return output.addShared('Upstream', nameOf(`${namespace}.${name}`, spec), spec)
+  return output.addShared('Upstream', uniqueName(`${namespace}.${name}`, spec), spec)
 }

@@ -28,7 +28,7 @@ const DECISIONS = [
 ] as const
 
 /** The request is kept as the operator saw it, even if the developer changes it while the dialog is open. */
-type Deciding = { readonly request: Request; readonly decision: (typeof DECISIONS)[number] }
+type PendingDecision = { readonly request: Request; readonly decision: (typeof DECISIONS)[number] }
 
 const COLUMNS: readonly Column<Request>[] = [
   {
@@ -59,7 +59,7 @@ const COLUMNS: readonly Column<Request>[] = [
 /** `#/approvals`: the developers who wait for a Plan, oldest first. */
 export function ApprovalsPage() {
   const { data, error } = useQueue()
-  const [deciding, setDeciding] = useState<Deciding | null>(null)
+  const [deciding, setDeciding] = useState<PendingDecision | null>(null)
   const buttons: Column<Request> = {
     id: 'decision',
     title: 'Decision',
@@ -107,7 +107,7 @@ function DecisionDialog({
   request,
   decision,
   onClose,
-}: Deciding & { readonly onClose: () => void }) {
+}: PendingDecision & { readonly onClose: () => void }) {
   const { consumer, email, plan, note } = request
   const { verb, title, done, effect } = decision
   const decide = async (): Promise<void> => {

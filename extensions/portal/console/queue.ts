@@ -1,4 +1,4 @@
-import { useApi, type Loaded } from '#console/shell/api.ts'
+import { useApi, type LoadState } from '#console/shell/api.ts'
 import type { ResponseOf } from '#shared/api/contract.ts'
 import type { PORTAL } from '../contracts.ts'
 
@@ -6,6 +6,6 @@ import type { PORTAL } from '../contracts.ts'
 export type Queue = ResponseOf<typeof PORTAL.listPortalRequests>
 
 /** Loads the approval queue, and keeps it up to date. */
-export function useQueue(): Loaded<Queue> {
+export function useQueue(): LoadState<Queue> {
   return useApi<Queue>('v1/portal/requests', { on: ['Consumer'] })
 }

@@ -1,12 +1,12 @@
 import type { Reply } from 'raftway/plugin'
 import type { Account, Action, Result } from '../contracts.ts'
-import { KEY_DEFAULTS, offersOf, type Offer } from '../settings.ts'
-import { alertOf, personalPage } from './forms.ts'
+import { KEY_DEFAULTS, listOffers, type Offer } from '../settings.ts'
+import { renderAlert, personalPage } from './forms.ts'
 import { html, type Content } from './html.ts'
 import type { Refusal } from './leader.ts'
 import { markdown } from './markdown.ts'
 import type { Visit } from './page.ts'
-import { timeOf, usageSection } from './usage.ts'
+import { renderTime, usageSection } from './usage.ts'
 
 type View = Visit & { readonly account: Account }
 
@@ -26,9 +26,9 @@ export function accountPage(
       </div>
       ${formFor(view, 'log-out', html`<button class="button plain">Log out</button>`)}
     </div>
-    ${alertOf(refusal)}
+    ${renderAlert(refusal)}
     ${isSuspended && html`<p class="notice error">Your account is suspended, and its keys do not work. Contact the operators of this portal.</p>`}
-    ${pending !== null && html`<p class="notice">Your request for the plan <strong>${titleOf(view, pending)}</strong> is waiting for approval. We will notify you by mail.</p>`}
+    ${pending !== null && html`<p class="notice">Your request for the plan <strong>${formatTitle(view, pending)}</strong> is waiting for approval. We will notify you by mail.</p>`}
     ${plans.length + keys.length > 0 && [keySection(view), usage && usageSection(usage, visit.services.epochMs())]}
     ${planSection(view)} ${revision > 0 && !isSuspended && deleteSection(view)}`
   return personalPage(visit, { title, body }, refusal)
@@ -111,8 +111,8 @@ function keyCard(view: View, key: Account['keys'][number]): Content {
     </div>
     <p class="muted">
       ${lastFour !== null && html`Ends in <code>${lastFour}</code><br />`}
-      ${createdAt !== null && html`Created ${timeOf(createdAt)}<br />`}
-      ${expiresAt === null ? 'Does not expire' : html`Valid until ${timeOf(expiresAt)}`}
+      ${createdAt !== null && html`Created ${renderTime(createdAt)}<br />`}
+      ${expiresAt === null ? 'Does not expire' : html`Valid until ${renderTime(expiresAt)}`}
     </p>
     ${disclosure('Manage', choices)}
   </li>`
@@ -120,7 +120,7 @@ function keyCard(view: View, key: Account['keys'][number]): Content {
 
 function planSection(view: View): Content {
   const { plans, mayChoosePlan, isSuspended } = view.account
-  const offers = offersOf(view.options).filter(
+  const offers = listOffers(view.options).filter(
     ({ name, access }) => access !== 'hidden' && !plans.includes(name),
   )
   const cards = html`<ul class="cards">
@@ -131,7 +131,7 @@ function planSection(view: View): Content {
     return html`<h2>Plans</h2>
       ${mayChoose ? cards : html`<p>No plan is available. Contact the operators of this portal.</p>`}`
   return html`<h2>Plan</h2>
-    <p>Your plan is <strong>${plans.map((plan) => titleOf(view, plan)).join(', ')}</strong>.</p>
+    <p>Your plan is <strong>${plans.map((plan) => formatTitle(view, plan)).join(', ')}</strong>.</p>
     ${mayChoose && disclosure('Change plan', cards)}`
 }
 
@@ -175,6 +175,6 @@ function disclosure(summary: string, content: Content): Content {
   </details>`
 }
 
-function titleOf({ options }: View, plan: string): string {
-  return offersOf(options).find(({ name }) => name === plan)?.title ?? plan
+function formatTitle({ options }: View, plan: string): string {
+  return listOffers(options).find(({ name }) => name === plan)?.title ?? plan
 }

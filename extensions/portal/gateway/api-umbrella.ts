@@ -1,8 +1,8 @@
 // `POST api-umbrella/v1/users`, for sign-up pages that were made for API Umbrella. They may be on any site, and send no cookie.
 import { reply, type Reply } from 'raftway/plugin'
 import { tryParseJson } from '#shared/text/json.ts'
-import { formOf, type Form } from './forms.ts'
-import { askLeader, refusalOf } from './leader.ts'
+import { readForm, type Form } from './forms.ts'
+import { callLeader, toRefusal } from './leader.ts'
 import { NO_STORE, notFound, SAFETY_HEADERS, type Handler, type Visit } from './page.ts'
 
 const HEADERS = { 'Access-Control-Allow-Origin': '*', ...NO_STORE, ...SAFETY_HEADERS }
@@ -37,15 +37,15 @@ export const allowSignUp: Handler = (visit) =>
 /** Sends a link that leads to the key. Responds as API Umbrella does with `verify_email`, so never with the key. */
 export const signUp: Handler = async (visit) => {
   if (visit.options.apiUmbrella === undefined) return notFound(visit)
-  const form = parametersOf(visit)
+  const form = parseParameters(visit)
   const field = (name: string): string => form(`user[${name}]`)
   const faults = Object.entries(FIELDS)
     .filter(([name, max]) => field(name).length > max)
-    .map(([name, max]) => faultOf(name, `is too long (maximum is ${max} characters)`))
-  if (field('email') === '') faults.push(faultOf('email', 'Provide your email address.'))
+    .map(([name, max]) => buildFault(name, `is too long (maximum is ${max} characters)`))
+  if (field('email') === '') faults.push(buildFault('email', 'Provide your email address.'))
   if (!['true', '1'].includes(field('terms_and_conditions')))
     faults.push(
-      faultOf('terms_and_conditions', 'Check the box to agree to the terms and conditions.'),
+      buildFault('terms_and_conditions', 'Check the box to agree to the terms and conditions.'),
     )
   if (faults.length > 0) return json(422, { errors: faults })
 
@@ -56,9 +56,9 @@ export const signUp: Handler = async (visit) => {
     note: field('use_description'),
     source: field('registration_source') || 'api',
   }
-  const result = await askLeader(visit, { type: 'send-form', email: field('email'), details })
-  if (result.type !== 'sent') return errorOf(refusalOf(result))
-  if (result.isPaused) return errorOf({ status: 429, message: PAUSED })
+  const result = await callLeader(visit, { type: 'send-form', email: field('email'), details })
+  if (result.type !== 'sent') return errorReply(toRefusal(result))
+  if (result.isPaused) return errorReply({ status: 429, message: PAUSED })
   const user = Object.fromEntries(Object.keys(FIELDS).map((name) => [name, field(name) || null]))
   // The script shows `options.contact_url` as a link.
   const options = {
@@ -69,9 +69,9 @@ export const signUp: Handler = async (visit) => {
 }
 
 /** Reads `user[email]` from a form, or from the JSON `{user: {email}}`. */
-function parametersOf(visit: Visit): Form {
+function parseParameters(visit: Visit): Form {
   const { exchange, outgoing } = visit.context
-  if (!/^application\/json\b/i.test(exchange.header('content-type') ?? '')) return formOf(visit)
+  if (!/^application\/json\b/i.test(exchange.header('content-type') ?? '')) return readForm(visit)
   const body = tryParseJson(outgoing.body?.toString() ?? '')
   return (name) => {
     const [group = '', member = ''] = name.split(/[[\]]/)
@@ -80,19 +80,19 @@ function parametersOf(visit: Visit): Form {
   }
 }
 
-function faultOf(field: string, message: string): object {
+function buildFault(field: string, message: string): object {
   const label = field.replaceAll('_', ' ').replace(/^./, (first) => first.toUpperCase())
   return { code: 'INVALID_INPUT', field, message, full_message: `${label}: ${message}` }
 }
 
-function errorOf({
+function errorReply({
   status,
   message,
 }: {
   readonly status: number
   readonly message: string
 }): Reply {
-  if (status === 422) return json(status, { errors: [faultOf('email', message)] })
+  if (status === 422) return json(status, { errors: [buildFault('email', message)] })
   const code = status === 429 ? 'OVER_RATE_LIMIT' : 'INTERNAL_SERVER_ERROR'
   return json(status, { error: { code, message } })
 }

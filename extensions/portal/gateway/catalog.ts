@@ -2,11 +2,11 @@ import { BoundedMap } from '#shared/bounded-map.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
 import { selects } from '#shared/routing/groups/references.ts'
 import type { PublicationSpec } from '../publication.ts'
-import { offersOf } from '../settings.ts'
-import { fileOf, sendFile, type CompressedFile } from './compressed-file.ts'
+import { listOffers } from '../settings.ts'
+import { compressFile, sendFile, type CompressedFile } from './compressed-file.ts'
 import { html, type Content } from './html.ts'
 import { notFound, page, type Handler, type Visit } from './page.ts'
-import { accessOf, publicDocument, type Access } from './published.ts'
+import { resolveAccess, publicDocument, type Access } from './published.ts'
 import { loadViewer } from './viewer.ts'
 
 type Publication = { readonly name: string; readonly spec: PublicationSpec }
@@ -20,13 +20,13 @@ const documents = new WeakMap<PublicationSpec, BoundedMap<string, Promise<Compre
 /** The home page, which lists the published APIs. */
 export const showCatalog: Handler = (visit) => {
   const { base, options } = visit
-  const cards = publicationsOf(visit)
+  const cards = listPublications(visit)
     .toSorted((a, b) => a.spec.title.localeCompare(b.spec.title, 'en'))
     .map(
       ({ name, spec }) =>
         html`<li class="card">
           <h2><a href="${base}apis/${name}">${spec.title}</a></h2>
-          ${spec.summary !== undefined && html`<p>${spec.summary}</p>`} ${plansOf(visit, spec)}
+          ${spec.summary !== undefined && html`<p>${spec.summary}</p>`} ${renderPlans(visit, spec)}
         </li>`,
     )
   const list = html`<ul class="cards">
@@ -42,10 +42,10 @@ export const showCatalog: Handler = (visit) => {
 /** Everything below `apis/`: reference pages and documents. */
 export const showApi: Handler = async (visit) => {
   const [, name, suffix] = /^apis\/([^/]+)(\/openapi\.json)?$/.exec(visit.path) ?? []
-  const publication = publicationsOf(visit).find((each) => each.name === name)
+  const publication = listPublications(visit).find((each) => each.name === name)
   if (publication === undefined) return notFound(visit)
   const { spec } = publication
-  const access = accessOf(visit, spec)
+  const access = resolveAccess(visit, spec)
   if (suffix === undefined) return referencePage(visit, publication, access)
   if (spec.openapi === undefined) return notFound(visit)
   const variants = documents.get(spec) ?? new BoundedMap(VARIANTS_MAX)
@@ -53,7 +53,7 @@ export const showApi: Handler = async (visit) => {
   const variant = JSON.stringify(access)
   const file =
     variants.get(variant) ??
-    variants.set(variant, fileOf('application/json', publicDocument(spec.openapi, access)))
+    variants.set(variant, compressFile('application/json', publicDocument(spec.openapi, access)))
   return sendFile(visit, await file, 'no-cache')
 }
 
@@ -69,9 +69,9 @@ async function referencePage(visit: Visit, { name, spec }: Publication, access: 
   const { base } = visit
   const { origin, key } = access
   const url = `${base}apis/${name}/openapi.json`
-  const address = origin !== null && spec.openapi === undefined && origin + access.pathOf('')
+  const address = origin !== null && spec.openapi === undefined && origin + access.toPublicPath('')
   const intro = html`<h1>${spec.title}</h1>
-    ${spec.summary !== undefined && html`<p>${spec.summary}</p>`} ${plansOf(visit, spec)}
+    ${spec.summary !== undefined && html`<p>${spec.summary}</p>`} ${renderPlans(visit, spec)}
     ${address !== false && html`<p>Base URL: <code>${address || '/'}</code></p>`}
     ${
       key !== null &&
@@ -95,15 +95,15 @@ async function referencePage(visit: Visit, { name, spec }: Publication, access: 
   })
 }
 
-function publicationsOf({ services, options }: Visit): readonly Publication[] {
+function listPublications({ services, options }: Visit): readonly Publication[] {
   return [...services.definitionsOf('Publication').values()]
     .filter((each) => selects(options.catalog ?? {}, each))
     .map(({ name, spec }) => ({ name, spec: spec as PublicationSpec })) // Its kind says so.
 }
 
 /** Lists the Plans of the portal that allow calls to an API. */
-function plansOf({ services, options }: Visit, { api }: PublicationSpec): Content {
-  const badges = offersOf(options).flatMap(({ name, title = name, access }) => {
+function renderPlans({ services, options }: Visit, { api }: PublicationSpec): Content {
+  const badges = listOffers(options).flatMap(({ name, title = name, access }) => {
     const plan = services.definitionsOf('Plan').get(name)?.spec as PlanSpec | undefined // Its kind says so.
     if (plan === undefined || access === 'hidden') return []
     if (plan.access?.some((rule) => rule.api === api) === false) return []

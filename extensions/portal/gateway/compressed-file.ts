@@ -13,7 +13,7 @@ export type CompressedFile = {
 }
 
 /** Compresses a text, outside the worker's thread. `type` is its media type. */
-export async function fileOf(type: string, text: string): Promise<CompressedFile> {
+export async function compressFile(type: string, text: string): Promise<CompressedFile> {
   const plain = Buffer.from(text)
   return {
     type,

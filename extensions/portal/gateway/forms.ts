@@ -16,7 +16,7 @@ export type Form = (name: string) => string
 
 /** Handles a form of the portal's own pages. Refuses those of other sites (cross-site request forgery). */
 export function withForm(handle: (visit: Visit, form: Form) => Promise<Reply>): Handler {
-  return (visit) => (isFromOwnPage(visit) ? handle(visit, formOf(visit)) : refuseOtherSite(visit))
+  return (visit) => (isFromOwnPage(visit) ? handle(visit, readForm(visit)) : refuseOtherSite(visit))
 }
 
 /** Refuses scripts of other origins, which the plugin `cors` may allow to read the response. A link sends no Origin. */
@@ -34,7 +34,7 @@ function refuseOtherSite(visit: Visit): Reply {
 }
 
 /** Reads the request body as a form. */
-export function formOf({ context }: Visit): Form {
+export function readForm({ context }: Visit): Form {
   const fields = new URLSearchParams(context.outgoing.body?.toString() ?? '')
   return (name) => (fields.get(name) ?? '').slice(0, VALUE_CHARS_MAX)
 }
@@ -46,12 +46,12 @@ export function personalPage(visit: Visit, content: Page, refusal?: Refusal): Re
 }
 
 /** The message of a refusal, for the top of a page. */
-export function alertOf(refusal: Refusal | undefined): Content {
+export function renderAlert(refusal: Refusal | undefined): Content {
   return refusal && html`<p class="notice error" role="alert">${refusal.message}</p>`
 }
 
 /** The visitor's session, which only the leader can verify. Empty: there is none. */
-export function sessionOf({ context }: Visit): string {
+export function readSessionCookie({ context }: Visit): string {
   return (privateCookie(context, SESSION_COOKIE) ?? '').slice(0, VALUE_CHARS_MAX)
 }
 

@@ -13,12 +13,12 @@ export type Content = Html | string | number | false | null | undefined | readon
 
 /** Escapes the values of a template for text and for quoted attributes. It does not check the scheme of a URL. */
 export function html(parts: TemplateStringsArray, ...values: readonly Content[]): Html {
-  return new Html(parts.reduce((text, part, at) => text + textOf(values[at - 1]) + part))
+  return new Html(parts.reduce((text, part, at) => text + renderValue(values[at - 1]) + part))
 }
 
-function textOf(value: Content): string {
+function renderValue(value: Content): string {
   if (value instanceof Html) return value.text
   if (value === false || value === null || value === undefined) return ''
-  if (typeof value === 'object') return value.map(textOf).join('')
+  if (typeof value === 'object') return value.map(renderValue).join('')
   return String(value).replaceAll(/[&<>"']/g, (each) => `&#${each.charCodeAt(0)};`)
 }

@@ -1,6 +1,6 @@
 import type { Action, Result } from '../contracts.ts'
-import { limitsOf } from '../settings.ts'
-import { networkOf } from '../window-counts.ts'
+import { resolveLimits } from '../settings.ts'
+import { clientNetwork } from '../window-counts.ts'
 import type { Visit } from './page.ts'
 import { service } from './service.ts'
 
@@ -17,11 +17,11 @@ export const TOO_MANY: Refusal = {
 }
 
 /** Passes an action to the leader, unless the client has sent too many. Failures are refusals too. */
-export async function askLeader(visit: Visit, action: Action): Promise<Result> {
+export async function callLeader(visit: Visit, action: Action): Promise<Result> {
   const { api, context, options, services } = visit
   // The leader applies this limit per hour, so it would refuse whatever exceeds it in a minute.
   const isAdmitted = action.type.startsWith('send-')
-    ? countOf(visit, 'codes') <= limitsOf(options).codesPerClientHour
+    ? countOf(visit, 'codes') <= resolveLimits(options).codesPerClientHour
     : admits(visit)
   if (!isAdmitted) return TOO_MANY
   return services.service(service).visit({ api, client: context.exchange.clientAddress, action })
@@ -33,12 +33,12 @@ export function admits(visit: Visit): boolean {
 }
 
 /** For a result that is not the expected one. Only a leader of another version returns anything but a refusal. */
-export function refusalOf(result: Result): Refusal {
+export function toRefusal(result: Result): Refusal {
   if (result.type === 'refused') return result
   return { type: 'refused', status: 502, message: 'Something went wrong. Try again later.' }
 }
 
 function countOf({ api, context, services }: Visit, kind: string): number {
-  const key = `${kind} ${api} ${networkOf(context.exchange.clientAddress)}`
+  const key = `${kind} ${api} ${clientNetwork(context.exchange.clientAddress)}`
   return services.service(service).clients.add(key, services.now())
 }

@@ -5,9 +5,9 @@ import { ID_TOKEN, type Claims } from '#shared/callers/claims.ts'
 import type { Result } from '../contracts.ts'
 import { CODE_MINUTES } from '../settings.ts'
 import { keyPage } from './account-pages.ts'
-import { alertOf, personalPage, sessionCookie, withForm } from './forms.ts'
+import { renderAlert, personalPage, sessionCookie, withForm } from './forms.ts'
 import { html, type Content } from './html.ts'
-import { admits, askLeader, refusalOf, TOO_MANY, type Refusal } from './leader.ts'
+import { admits, callLeader, toRefusal, TOO_MANY, type Refusal } from './leader.ts'
 import { notFound, redirect, type Handler, type Visit } from './page.ts'
 import { verifyProof } from './proof.ts'
 
@@ -27,7 +27,7 @@ export function loginPage(visit: Visit, refusal?: Refusal, email = ''): Reply {
   const { base, options } = visit
   const body = html`<h1>Log in or sign up</h1>
     <p class="muted">We send you a code by mail. You need no password.</p>
-    ${alertOf(refusal)}
+    ${renderAlert(refusal)}
     <noscript><p class="notice error">This form needs JavaScript to keep out bots.</p></noscript>
     <form
       class="form"
@@ -61,8 +61,8 @@ export const sendCode = withForm(async (visit, form) => {
   if (!admits(visit)) return loginPage(visit, TOO_MANY, email)
   const proof = await verifyProof(visit, form('proof'))
   if (proof === null) return loginPage(visit, NO_PROOF, email)
-  const result = await askLeader(visit, { type: 'send-code', email, proof })
-  if (result.type !== 'sent') return loginPage(visit, refusalOf(result), email)
+  const result = await callLeader(visit, { type: 'send-code', email, proof })
+  if (result.type !== 'sent') return loginPage(visit, toRefusal(result), email)
   const intro = result.isPaused
     ? html`Sign-ups are paused for today. If <strong>${email}</strong> has an account, we have sent
         it a code.`
@@ -78,9 +78,9 @@ export const showConfirmation: Handler = (visit) =>
 /** Uses up a code, and starts a session. */
 export const confirmCode = withForm(async (visit, form) => {
   const ticket = form('ticket')
-  const result = await askLeader(visit, { type: 'confirm', ticket, code: form('code') })
+  const result = await callLeader(visit, { type: 'confirm', ticket, code: form('code') })
   if (result.type === 'account') return loggedIn(visit, result)
-  return codePage(visit, { intro: 'The code has eight digits.', ticket }, refusalOf(result))
+  return codePage(visit, { intro: 'The code has eight digits.', ticket }, toRefusal(result))
 })
 
 /** Starts a session for the user whom the plugin `oidc` has authenticated on this route. The leader verifies their ID token again. */
@@ -95,8 +95,8 @@ export const logInWithOpenId: Handler = async (visit) => {
     const message = `The login with ${options.openid.title} is not set up correctly. Use a code.`
     return loginPage(visit, { type: 'refused', status: 503, message })
   }
-  const result = await askLeader(visit, { type: 'openid', idToken })
-  return result.type === 'account' ? loggedIn(visit, result) : loginPage(visit, refusalOf(result))
+  const result = await callLeader(visit, { type: 'openid', idToken })
+  return result.type === 'account' ? loggedIn(visit, result) : loginPage(visit, toRefusal(result))
 }
 
 /** The cookies of `oidc` are sent to every path of the host, and would log in their holder again, even after a logout. */
@@ -126,7 +126,7 @@ function codePage(
 ): Reply {
   const body = html`<h1>Enter your code</h1>
     <p class="muted">${intro}</p>
-    ${alertOf(refusal)}
+    ${renderAlert(refusal)}
     <form class="form" name="confirm" method="post" action="${visit.base}confirm">
       <label class="field">
         Code

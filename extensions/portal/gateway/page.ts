@@ -123,7 +123,7 @@ export function redirect(path: string): Reply {
 }
 
 /** Returns a style sheet or a script, named `assets/HASH.EXTENSION`. */
-export function assetOf(extension: 'css' | 'js', text: string): Asset {
+export function createAsset(extension: 'css' | 'js', text: string): Asset {
   const type = extension === 'css' ? 'text/css' : 'text/javascript'
   const headers = {
     'Content-Type': `${type}; charset=utf-8`,

@@ -16,7 +16,7 @@ const TRIES_MAX = 3_000
 export const sendChallenge: Handler = async (visit) => {
   if (!admits(visit)) return uncached(TOO_MANY.status, { message: TOO_MANY.message })
   const challenge = await createChallenge({
-    ...secretsOf(visit),
+    ...deriveSecrets(visit),
     algorithm: 'PBKDF2/SHA-256',
     cost: COST,
     counter: randomInt(TRIES_MAX),
@@ -37,7 +37,7 @@ export async function verifyProof(visit: Visit, text: string): Promise<string | 
   try {
     const { challenge, solution } = JSON.parse(text)
     const { verified } = await verifySolution({
-      ...secretsOf(visit),
+      ...deriveSecrets(visit),
       challenge,
       solution,
       deriveKey,
@@ -49,7 +49,7 @@ export async function verifyProof(visit: Visit, text: string): Promise<string | 
 }
 
 /** Derived for each use, because a gateway learns the key of the cluster after its start. */
-function secretsOf({ api, services }: Visit) {
+function deriveSecrets({ api, services }: Visit) {
   const derive = (use: string): string =>
     createHmac('sha256', new Uint8Array(services.affinityKey))
       .update(`portal ${api} ${use}`)

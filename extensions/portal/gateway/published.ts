@@ -1,8 +1,8 @@
 // What the public sees of a Publication: its address, where the key goes, and its document.
 import { basePath, METHODS } from '#sdk/openapi/document.ts'
-import { partsOf } from '#shared/definitions/embedded/documents.ts'
-import { apiOf, pluginsOf } from '#shared/routing/table.ts'
-import { isObject, memberOf, membersOf } from '#shared/text/json.ts'
+import { listParts } from '#shared/definitions/embedded/documents.ts'
+import { findApi, effectivePlugins } from '#shared/routing/table.ts'
+import { isObject, getOwnMember, asObject } from '#shared/text/json.ts'
 import type { PublicationSpec } from '../publication.ts'
 import type { Site } from './page.ts'
 
@@ -11,8 +11,8 @@ export type Access = {
   /** Empty: that of the portal. Null: unknown, so the API cannot be tried. */
   readonly origin: string | null
   /** Maps the base path of a document to the public one. Neither ends with a slash. */
-  readonly pathOf: (documented: string) => string
-  /** The revision of the API that `pathOf` depends on, or 0. */
+  readonly toPublicPath: (documented: string) => string
+  /** The revision of the API that `toPublicPath` depends on, or 0. */
   readonly revision: number
   /** Null: the API needs no key, or accepts it only where a page cannot put it. */
   readonly key: { readonly in: 'header' | 'query'; readonly name: string } | null
@@ -21,13 +21,13 @@ export type Access = {
 const KEY_HEADER = 'X-Api-Key'
 
 /** Takes what a Publication does not specify from its API, if this gateway serves that. */
-export function accessOf({ services, options }: Site, spec: PublicationSpec): Access {
+export function resolveAccess({ services, options }: Site, spec: PublicationSpec): Access {
   const { table } = services.current
-  const found = apiOf(table, spec.api)
+  const found = findApi(table, spec.api)
   const api = found?.definition.spec.internal === true ? undefined : found
   const routes = api?.routes ?? []
   const keyAuth = routes
-    .map((route) => pluginsOf(table.defaults, route)?.['key-auth'])
+    .map((route) => effectivePlugins(table.defaults, route)?.['key-auth'])
     .find(Boolean)
   const { header = KEY_HEADER, query = false } = keyAuth ?? (api ? { header: false } : {})
   const [name] = [spec.keyHeader ?? header].flat()
@@ -36,19 +36,19 @@ export function accessOf({ services, options }: Site, spec: PublicationSpec): Ac
 
   if (spec.url !== undefined) {
     const { origin, pathname } = new URL(spec.url)
-    return { origin, pathOf: () => pathname.replace(/\/$/, ''), revision: 0, key }
+    return { origin, toPublicPath: () => pathname.replace(/\/$/, ''), revision: 0, key }
   }
-  const pathOf = (documented: string): string => {
+  const toPublicPath = (documented: string): string => {
     const restored = routes.map((route) => route.traits.restorePath(`${documented}/`, route.path))
     // If routes rewrite differently, there is no common base path.
     return new Set(restored).size === 1 ? String(restored[0]).replace(/\/$/, '') : documented
   }
-  const origin = api ? originOf(api.definition.spec.hosts, options.url) : null
-  return { origin, pathOf, revision: api?.definition.revision ?? 0, key }
+  const origin = api ? resolveOrigin(api.definition.spec.hosts, options.url) : null
+  return { origin, toPublicPath, revision: api?.definition.revision ?? 0, key }
 }
 
 /** An API has no scheme and no public port, so it gets those of the portal. */
-function originOf(
+function resolveOrigin(
   hosts: readonly string[] | undefined,
   portalUrl: string | undefined,
 ): string | null {
@@ -62,32 +62,32 @@ function originOf(
 }
 
 /** Returns the JSON of a document with the public address as its only server, and with the gateway's key as its security scheme. */
-export function publicDocument(text: string, { origin, pathOf, key }: Access): string {
+export function publicDocument(text: string, { origin, toPublicPath, key }: Access): string {
   const root = JSON.parse(text) as Record<string, unknown> // The Publication was validated.
-  const first = partsOf(root, 'servers')[0]?.value
-  const documented = memberOf(first, 'url')
-  const path = pathOf(
+  const first = listParts(root, 'servers')[0]?.value
+  const documented = getOwnMember(first, 'url')
+  const path = toPublicPath(
     typeof documented === 'string' ? basePath(withDefaults(documented, first), {}) : '',
   )
-  const components = membersOf(root['components'])
-  const items = [...valuesOf(root, 'paths'), ...valuesOf(components, 'pathItems')]
+  const components = asObject(root['components'])
+  const items = [...listValues(root, 'paths'), ...listValues(components, 'pathItems')]
   const operations = items.flatMap((item) => [
-    ...[...METHODS, 'query'].map((method) => memberOf(item, method)),
-    ...valuesOf(item, 'additionalOperations'),
+    ...[...METHODS, 'query'].map((method) => getOwnMember(item, method)),
+    ...listValues(item, 'additionalOperations'),
   ])
-  const responses = [components, ...operations].flatMap((each) => valuesOf(each, 'responses'))
+  const responses = [components, ...operations].flatMap((each) => listValues(each, 'responses'))
   remove('servers', [...items, ...operations])
   remove(
     'server',
-    [components, ...responses].flatMap((each) => valuesOf(each, 'links')),
+    [components, ...responses].flatMap((each) => listValues(each, 'links')),
   )
   root['servers'] = origin === null ? [] : [{ url: origin + path || '/' }]
 
   // A document that describes the key is right about which operations need it, and what else they need.
   const isKey = (scheme: unknown): boolean =>
-    memberOf(scheme, 'in') === key?.in &&
-    String(memberOf(scheme, 'name')).toLowerCase() === key?.name.toLowerCase()
-  if (key !== null && !valuesOf(components, 'securitySchemes').some(isKey)) {
+    getOwnMember(scheme, 'in') === key?.in &&
+    String(getOwnMember(scheme, 'name')).toLowerCase() === key?.name.toLowerCase()
+  if (key !== null && !listValues(components, 'securitySchemes').some(isKey)) {
     remove('security', operations)
     root['components'] = { ...components, securitySchemes: { ApiKey: { type: 'apiKey', ...key } } }
     root['security'] = [{ ApiKey: [] }]
@@ -97,13 +97,13 @@ export function publicDocument(text: string, { origin, pathOf, key }: Access): s
 
 function withDefaults(url: string, server: unknown): string {
   return url.replaceAll(/\{([^{}]*)\}/g, (_, name: string) => {
-    const given = [name, 'default'].reduce(memberOf, memberOf(server, 'variables'))
+    const given = [name, 'default'].reduce(getOwnMember, getOwnMember(server, 'variables'))
     return typeof given === 'string' ? given : ''
   })
 }
 
-function valuesOf(holder: unknown, name: string): readonly unknown[] {
-  return partsOf(holder, name).map(({ value }) => value)
+function listValues(holder: unknown, name: string): readonly unknown[] {
+  return listParts(holder, name).map(({ value }) => value)
 }
 
 function remove(name: string, holders: readonly unknown[]): void {

@@ -1,8 +1,8 @@
 import { PROOF_SECONDS } from '../settings.ts'
-import { assetOf } from './page.ts'
+import { createAsset } from './page.ts'
 
 /** The script of the login and account pages. It solves challenges, reads the link from a mail, and copies a new key. */
-export const SCRIPT = assetOf(
+export const SCRIPT = createAsset(
   'js',
   `const { login, confirm } = document.forms
 

@@ -26,7 +26,7 @@ const UNCERTAIN = refusal(
 
 /** Passes the actions of visitors to the leader. `clients` counts the recent requests of clients in one worker. */
 export const service = defineService({
-  inSupervisor: (host) => ({ calls: { visit: relayOf(host) } }),
+  inSupervisor: (host) => ({ calls: { visit: createRelay(host) } }),
   inWorker: (_services, { call }) => ({
     visit: (each: Call) => call('visit', each),
     clients: new WindowCounts(60_000),
@@ -34,7 +34,7 @@ export const service = defineService({
 })
 
 /** The result never rejects. */
-function relayOf({
+function createRelay({
   node,
   now,
   warn,

@@ -1,6 +1,6 @@
 import { withHeaders, type Reply, type Setup, type WholeBody } from 'raftway/plugin'
 import { optionsOf } from '#shared/plugins/sections.ts'
-import { apiOf } from '#shared/routing/table.ts'
+import { findApi } from '#shared/routing/table.ts'
 import { changeAccount, showAccount } from './account.ts'
 import { allowSignUp, signUp } from './api-umbrella.ts'
 import { showApi, showCatalog, showViewerFile } from './catalog.ts'
@@ -9,7 +9,7 @@ import { html } from './html.ts'
 import { confirmCode, loginPage, logInWithOpenId, sendCode, showConfirmation } from './login.ts'
 import { markdown } from './markdown.ts'
 import {
-  assetOf,
+  createAsset,
   messagePage,
   notFound,
   page,
@@ -19,7 +19,7 @@ import {
 } from './page.ts'
 import { sendChallenge } from './proof.ts'
 import { SCRIPT } from './script.ts'
-import { styleOf } from './style.ts'
+import { renderStyleSheet } from './style.ts'
 import type { plugin } from '../manifest.ts'
 
 /** The request body of a form. @limit Developer portal */
@@ -54,12 +54,12 @@ export const setup: Setup<typeof plugin> = (options, host) => {
     options,
     plugins,
     services: host,
-    style: assetOf('css', styleOf(options)),
+    style: createAsset('css', renderStyleSheet(options)),
   }
   return {
     requestBody: () => FORM_BODY,
     respond(context) {
-      const base = baseOf(site, context.route?.path ?? '/')
+      const base = basePath(site, context.route?.path ?? '/')
       const path = context.exchange.path.slice(base.length)
       return dispatch({ ...site, context, base, path })
     },
@@ -67,12 +67,12 @@ export const setup: Setup<typeof plugin> = (options, host) => {
 }
 
 /** The path of a portal's home page, with a final slash. A page may have a route of its own, such as `login` with a rate limit. */
-function baseOf({ api, services }: Site, routePath: string): string {
+function basePath({ api, services }: Site, routePath: string): string {
   const own = withSlash(routePath).replace(/\/(openid|api-umbrella(\/v1(\/users)?)?)\/$/, '/')
   const home = PAGE_ROUTE.exec(own)?.[1]
   if (home === undefined) return own
   // Without a route above it, this is a portal at a path such as /account.
-  const { routes = [], plugins } = apiOf(services.current.table, api)?.definition.spec ?? {}
+  const { routes = [], plugins } = findApi(services.current.table, api)?.definition.spec ?? {}
   const hasHome = routes.some(
     (route) =>
       withSlash(route.path) === home &&

@@ -1,10 +1,11 @@
 import type { PortalOptions } from '../options.ts'
-import { COLOR_DEFAULTS, contrastOf } from '../settings.ts'
+import { COLOR_DEFAULTS, contrastRatio } from '../settings.ts'
 
 /** The style sheet of a portal. Its rules for elements have no specificity, so that those of a viewer win. */
-export function styleOf({ colors }: PortalOptions): string {
+export function renderStyleSheet({ colors }: PortalOptions): string {
   const { accent = COLOR_DEFAULTS.accent, header = COLOR_DEFAULTS.header } = colors ?? {}
-  const onHeader = contrastOf(header, '#ffffff') > contrastOf(header, '#000000') ? '#fff' : '#000'
+  const onHeader =
+    contrastRatio(header, '#ffffff') > contrastRatio(header, '#000000') ? '#fff' : '#000'
   return `:root { --accent: ${accent}; --header: ${header}; --on-header: ${onHeader}; }${RULES}`
 }
 

@@ -19,12 +19,12 @@ export function usageSection({ quotas, traffic }: Usage, nowMs: number): Content
     ${
       traffic === null
         ? html`<p class="muted">Statistics of your requests are not available.</p>`
-        : [chartOf(traffic, nowMs), errorTable(traffic)]
+        : [renderChart(traffic, nowMs), errorTable(traffic)]
     }`
 }
 
 /** Shows an ISO 8601 time to the minute, in UTC. */
-export function timeOf(time: string): Content {
+export function renderTime(time: string): Content {
   const text = new Date(time).toISOString().slice(0, 16).replace('T', ' ')
   return html`<time datetime="${time}">${text} UTC</time>`
 }
@@ -35,13 +35,13 @@ function quotaCard({ name, key, limit, used, endsAt }: Usage['quotas'][number]):
     <h3>${title}</h3>
     <progress class="quota" aria-label="${title}" value="${used}" max="${limit}"></progress>
     <p>
-      <strong>${numberOf(Math.max(0, limit - used))} left</strong> of ${numberOf(limit)}<br />
-      ${endsAt !== null && html`<span class="muted">Renews ${timeOf(endsAt)}</span>`}
+      <strong>${formatNumber(Math.max(0, limit - used))} left</strong> of ${formatNumber(limit)}<br />
+      ${endsAt !== null && html`<span class="muted">Renews ${renderTime(endsAt)}</span>`}
     </p>
   </li>`
 }
 
-function chartOf({ days, isPartial }: Traffic, nowMs: number): Content {
+function renderChart({ days, isPartial }: Traffic, nowMs: number): Content {
   const dates = Array.from({ length: DATES }, (_, at) =>
     new Date(nowMs - (DATES - 1 - at) * DAY_MS).toISOString().slice(0, 10),
   )
@@ -59,12 +59,12 @@ function chartOf({ days, isPartial }: Traffic, nowMs: number): Content {
       width="8"
       height="${height}"
     >
-      <title>${day}: ${numberOf(requests)}</title>
+      <title>${day}: ${formatNumber(requests)}</title>
     </rect>`
   })
   const label = `Requests per day: ${days.map(({ day, requests }) => `${requests} on ${day}`).join(', ')}`
   return html`<div class="card">
-    <h3>${numberOf(total)} ${total === 1 ? 'request' : 'requests'} in the last 30 days</h3>
+    <h3>${formatNumber(total)} ${total === 1 ? 'request' : 'requests'} in the last 30 days</h3>
     <svg
       class="days"
       role="img"
@@ -86,7 +86,7 @@ function errorTable({ errors }: Traffic): Content {
       html`<tr>
         <td>${status} ${code}</td>
         <td><code>${method} ${path}</code></td>
-        <td>${timeOf(time)}</td>
+        <td>${renderTime(time)}</td>
         <td><code>${requestId}</code></td>
       </tr>`,
   )
@@ -101,6 +101,6 @@ function errorTable({ errors }: Traffic): Content {
     </div>`
 }
 
-function numberOf(count: number): string {
+function formatNumber(count: number): string {
   return count.toLocaleString('en-US')
 }

@@ -1,7 +1,7 @@
 // The viewer of OpenAPI documents is Swagger UI. It needs no inline styles, and it sanitizes descriptions with DOMPurify.
 import { readFile } from 'node:fs/promises'
 import { VIEWER_FILES } from '../manifest.ts'
-import { fileOf, type CompressedFile } from './compressed-file.ts'
+import { compressFile, type CompressedFile } from './compressed-file.ts'
 
 type Viewer = { readonly script: CompressedFile; readonly style: CompressedFile }
 
@@ -19,8 +19,8 @@ export function loadViewer(): Promise<Viewer> {
 async function readViewer(): Promise<Viewer> {
   const [script, style] = VIEWER_FILES
   return {
-    script: await fileOf('text/javascript', `${await read(script)}\n;${START}`),
-    style: await fileOf('text/css', `${await read(style)}\n${STYLE}`),
+    script: await compressFile('text/javascript', `${await read(script)}\n;${START}`),
+    style: await compressFile('text/css', `${await read(style)}\n${STYLE}`),
   }
 }
 

@@ -14,7 +14,7 @@ import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import { MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
 import { METADATA_CHARS_MAX } from '#shared/limits.ts'
 import type { Account } from '../contracts.ts'
-import { KEY_DEFAULTS, offersOf, type Offer } from '../settings.ts'
+import { KEY_DEFAULTS, listOffers, type Offer } from '../settings.ts'
 import { PENDING_LABEL, PORTAL_LABEL, Refusal, SITE_LABEL, type Portal } from './portals.ts'
 import { isValid, keysOf, withRestrictionsKept } from './restrictions.ts'
 
@@ -68,12 +68,16 @@ export function withoutPortalGroups<T extends Developer>(portal: Portal | null, 
  * What remains of a deleted account: everything that an operator has set, without credentials and personal data. Null if there is
  * nothing of the sort.
  */
-export function remainsOf(portal: Portal, developer: Developer, nowMs: number): Developer | null {
+export function stripAccount(
+  portal: Portal,
+  developer: Developer,
+  nowMs: number,
+): Developer | null {
   const { credentials: _credentials, description: _description, plans, ...rest } = developer.spec
   const { metadata: all = {}, ...settings } = withRestrictionsKept(developer.spec, rest, { nowMs })
   const metadata = Object.fromEntries(Object.entries(all).filter(([name]) => !PERSONAL.has(name)))
   const { labels = {} } = withDecision(developer, null)
-  const spec = { ...settings, ...(!accountOf(portal, developer, nowMs).mayChoosePlan && { plans }) }
+  const spec = { ...settings, ...(!toAccount(portal, developer, nowMs).mayChoosePlan && { plans }) }
   // The values differ after a rename of the portal.
   const own = newDeveloper(portal, '', nowMs).labels
   if (
@@ -98,14 +102,14 @@ export function withAddress<T extends Developer>(developer: T, email: string, no
 }
 
 /** What the developer may see of their Consumer. */
-export function accountOf(
+export function toAccount(
   portal: Portal,
   developer: Developer & { readonly revision?: number },
   nowMs: number,
 ): Account {
   const { labels, spec, revision = 0 } = developer
   const { plans = [] } = spec
-  const offered = offersOf(portal.options).filter(({ access }) => access !== 'hidden')
+  const offered = listOffers(portal.options).filter(({ access }) => access !== 'hidden')
   return {
     email: emailOf(developer),
     revision,
@@ -125,8 +129,8 @@ export function emailOf({ spec }: Developer): string {
 }
 
 /** Finds a Plan that visitors may choose. */
-export function offerOf(portal: Portal, plan: string): Offer {
-  const offer = offersOf(portal.options).find(
+export function findOffer(portal: Portal, plan: string): Offer {
+  const offer = listOffers(portal.options).find(
     ({ name, access }) => name === plan && access !== 'hidden',
   )
   if (offer === undefined) throw new Refusal(404, 'This plan is not offered. Choose another one.')
@@ -239,9 +243,9 @@ const WARNING_MS = 7 * 86_400_000
 
 /** The keys whose expiry the developer should hear about now. */
 export function expiringKeys(developer: Developer, nowMs: number): readonly ConsumerKey[] {
-  const warned = warnedOf(developer)
+  const warned = listWarned(developer)
   return keysOf(developer.spec).filter((key) => {
-    if (key.expiresAt === undefined || !isValid(key, nowMs) || warned.includes(markOf(key)))
+    if (key.expiresAt === undefined || !isValid(key, nowMs) || warned.includes(computeMark(key)))
       return false
     const endMs = Date.parse(key.expiresAt)
     return endMs - nowMs < Math.min(WARNING_MS, (endMs - Date.parse(key.createdAt ?? '1970')) / 2)
@@ -250,15 +254,15 @@ export function expiringKeys(developer: Developer, nowMs: number): readonly Cons
 
 /** Notes that the expiry of a key needs no further mail. */
 export function withWarning(developer: Developer, key: ConsumerKey): Developer {
-  const marks = keysOf(developer.spec).map(markOf)
-  const kept = warnedOf(developer).filter((mark) => marks.includes(mark))
-  return withMetadata(developer, { [METADATA.warned]: [...kept, markOf(key)].join(' ') })
+  const marks = keysOf(developer.spec).map(computeMark)
+  const kept = listWarned(developer).filter((mark) => marks.includes(mark))
+  return withMetadata(developer, { [METADATA.warned]: [...kept, computeMark(key)].join(' ') })
 }
 
-function markOf({ lastFour, name }: ConsumerKey): string {
+function computeMark({ lastFour, name }: ConsumerKey): string {
   return lastFour ?? name.slice(-8)
 }
 
-function warnedOf({ spec }: Developer): readonly string[] {
+function listWarned({ spec }: Developer): readonly string[] {
   return spec.metadata?.[METADATA.warned]?.split(' ') ?? []
 }

@@ -1,9 +1,9 @@
 import { randomBytes, randomInt } from 'node:crypto'
 import { BoundedMap } from '#shared/bounded-map.ts'
 import type { Action } from '../contracts.ts'
-import { CODE_MINUTES, limitsOf } from '../settings.ts'
-import { networkOf, WindowCounts } from '../window-counts.ts'
-import { mailOf, type Mailer } from './mail.ts'
+import { CODE_MINUTES, resolveLimits } from '../settings.ts'
+import { clientNetwork, WindowCounts } from '../window-counts.ts'
+import { renderMail, type Mailer } from './mail.ts'
 import type { Mailbox } from './mailbox.ts'
 import { Refusal, type Portal } from './portals.ts'
 
@@ -25,7 +25,7 @@ export type CodeRequest = Claim & {
   readonly hasAccount: boolean
 }
 
-type Pending = Claim & {
+type PendingCode = Claim & {
   readonly code: string
   readonly endMs: number
   attempts: number
@@ -42,7 +42,7 @@ export class Codes {
   readonly #mailer: Mailer
   readonly #now: () => number
   /** By ticket. */
-  readonly #pending = new BoundedMap<string, Pending>(CODES_MAX)
+  readonly #pending = new BoundedMap<string, PendingCode>(CODES_MAX)
   readonly #proofs: WindowCounts
   readonly #clients = new WindowCounts(HOUR_MS)
   readonly #sent = newMailboxCounts()
@@ -64,7 +64,7 @@ export class Codes {
     request: CodeRequest,
   ): Promise<{ readonly ticket: string; readonly isPaused: boolean }> {
     const { mailbox, form, hasAccount } = request
-    const limits = limitsOf(portal.options)
+    const limits = resolveLimits(portal.options)
     const nowMs = this.#now()
     this.#admit(portal, request, nowMs)
     const [total, domain] = ['', mailbox.domain]
@@ -91,7 +91,7 @@ export class Codes {
       attempts: 0,
     })
     const sending = this.#mailer.send(
-      mailOf(portal, mailbox.address, 'code', { code, link, minutes: CODE_MINUTES }),
+      renderMail(portal, mailbox.address, 'code', { code, link, minutes: CODE_MINUTES }),
     )
     // A flood must not lock out those who have an account. Waiting for their mail would reveal them.
     const outcome = isPaused ? 'sent' : await sending
@@ -121,8 +121,8 @@ export class Codes {
   }
 
   #admit({ options }: Portal, { client, mailbox, proof }: CodeRequest, nowMs: number): void {
-    const { codesPerClientHour, codesPerMailboxHour } = limitsOf(options)
-    if (this.#clients.add(networkOf(client), nowMs) > codesPerClientHour)
+    const { codesPerClientHour, codesPerMailboxHour } = resolveLimits(options)
+    if (this.#clients.add(clientNetwork(client), nowMs) > codesPerClientHour)
       throw new Refusal(
         429,
         'Too many codes were requested from your network. Try again in an hour.',

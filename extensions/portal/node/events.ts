@@ -5,7 +5,7 @@ import { emailOf, METADATA } from './account.ts'
 import { isDeveloper, PENDING_LABEL, PORTAL_LABEL } from './portals.ts'
 
 /** The sign-ups, requests for a Plan and decisions in a revision. An operator who ends a request by editing the Consumer decides too. */
-export function eventsOf(record: HistoryRecord): readonly DerivedEvent[] {
+export function deriveEvents(record: HistoryRecord): readonly DerivedEvent[] {
   return record.changes.flatMap(({ name, before, after }) => {
     if (after === null || !isDeveloper(after)) return []
     const { labels = {}, spec } = after

@@ -13,7 +13,7 @@ import { urlSender } from '#gateway/request/forward/url-request.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { WindowCounts } from '../window-counts.ts'
 import { readMailbox, type Mailbox } from './mailbox.ts'
-import { providersOf, Refusal, type Portal } from './portals.ts'
+import { listProviders, Refusal, type Portal } from './portals.ts'
 import { SpentTokens } from './spent-tokens.ts'
 
 /** Age up to which an ID token starts a session. @limit Developer portal */
@@ -57,7 +57,7 @@ export class IdTokens {
     const { openid } = portal.options
     if (openid === undefined) throw new Refusal(404, 'This portal has no login with OpenID.')
     let fault: Fault = { status: 503, reason: 'the route `openid` needs the plugin `oidc`' }
-    for (const provider of providersOf(this.#api.plane.state, portal)) {
+    for (const provider of listProviders(this.#api.plane.state, portal)) {
       const result = await this.#redeemAt(provider, portal, token)
       if ('address' in result) return result
       fault = result

@@ -2,13 +2,13 @@ import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from 'node:net'
 import type { ApiContext } from '#control-plane/api/context.ts'
-import { authorizationOf } from '#control-plane/base/secret-values.ts'
+import { resolveAuthorization } from '#control-plane/base/secret-values.ts'
 
 import { backoffMs } from '#shared/backoff.ts'
 import { describeError } from '#shared/errors.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { sendWebhook } from '#shared/net/webhook.ts'
-import { secretUrlOf } from '../manifest.ts'
+import { formatSecretUrl } from '../manifest.ts'
 import { TEMPLATES, VARIABLE, type TemplateName, type TemplateValues } from '../templates.ts'
 import { findPortal, type Portal } from './portals.ts'
 
@@ -32,7 +32,7 @@ export type Mail = {
 export type Outcome = 'sent' | 'rejected' | 'failed'
 
 /** Fills a template. */
-export function mailOf<Name extends TemplateName>(
+export function renderMail<Name extends TemplateName>(
   portal: Portal,
   to: string,
   name: Name,
@@ -134,11 +134,11 @@ export class Mailer {
         authorization: null,
         body: { from, ...message },
       }))
-    const secretUrl = secretUrlOf(url)
+    const secretUrl = formatSecretUrl(url)
     const server = new URL(secretUrl)
     const [host, port] = [server.hostname.replace(/^\[(.*)\]$/, '$1'), Number(server.port || 443)]
     const { plane, sealKeys } = this.#api
-    const pass = authorizationOf(
+    const pass = resolveAuthorization(
       { authorization: password, url: secretUrl },
       { state: plane.state, sealKeys },
     )

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
 import { Counter, type Registry } from 'prom-client'
-import { leaderCall, localCall, type Incoming, type Call } from '#control-plane/api/calls.ts'
+import { leaderCall, localCall, type IncomingCall, type Call } from '#control-plane/api/calls.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import { findShown, seenBy } from '#control-plane/api/definitions/shown.ts'
 import type { NodeHost } from '#control-plane/api/extensions.ts'
@@ -11,10 +11,10 @@ import { definitionKey } from '#shared/changes.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { DEFAULT_GROUP } from '#shared/groups.ts'
 import { PORTAL, PORTAL_REQUESTS_MAX } from '../contracts.ts'
-import { offersOf } from '../settings.ts'
+import { listOffers } from '../settings.ts'
 import { emailOf, METADATA, withDecision, withoutPortalGroups } from './account.ts'
-import { eventsOf } from './events.ts'
-import { Mailer, mailOf } from './mail.ts'
+import { deriveEvents } from './events.ts'
+import { Mailer, renderMail } from './mail.ts'
 import { noticeQuota, reviewAccounts } from './notices.ts'
 import {
   developersIn,
@@ -25,9 +25,9 @@ import {
   Refusal,
   type Consumer,
 } from './portals.ts'
-import { loadRenames, portalOf } from './renames.ts'
+import { loadRenames, findDeveloperPortal } from './renames.ts'
 import { Visits } from './visits.ts'
-import { editOf } from './writes.ts'
+import { buildEdit } from './writes.ts'
 
 /** A new leader reviews the accounts at once, and then at this interval. */
 const REVIEW_MS = 3_600_000
@@ -63,7 +63,7 @@ export const calls: readonly Call[] = [
     const items = []
     const renames = await loadRenames(api.plane.state)
     for await (const each of developersIn(api.plane.state))
-      if (each.labels?.[PENDING_LABEL] && sees(each)) items.push(requestOf(each, renames))
+      if (each.labels?.[PENDING_LABEL] && sees(each)) items.push(toRequest(each, renames))
     items.sort((a, b) => (a.requestedAt < b.requestedAt ? -1 : 1))
     return { items: items.slice(0, PORTAL_REQUESTS_MAX), count: items.length }
   }),
@@ -93,7 +93,7 @@ export function start({ api, services, guard, repeatAsLeader }: NodeHost): Dispo
   const mailer = new Mailer(api, guard)
   const visits = new Visits(api, mailer, guard)
   SERVICES.set(api, { mailer, visits })
-  services.provide('revisionEvents', eventsOf)
+  services.provide('revisionEvents', deriveEvents)
   let reviewedAtMs = -Infinity
   repeatAsLeader('review of portal accounts', 1_000, async () => {
     const nowMs = api.clock.monotonic()
@@ -118,7 +118,7 @@ function serviceOf(api: ApiContext): Service {
   return service
 }
 
-function requestOf(consumer: Consumer, renames: ReadonlyMap<string, string>) {
+function toRequest(consumer: Consumer, renames: ReadonlyMap<string, string>) {
   const {
     name,
     labels = {},
@@ -142,7 +142,7 @@ async function planDecision(
     request,
     params: { name },
     query,
-  }: Omit<Incoming<typeof PORTAL.approvePortalRequest>, 'contract'>,
+  }: Omit<IncomingCall<typeof PORTAL.approvePortalRequest>, 'contract'>,
   decision: 'approved' | 'rejected',
   expected: string | undefined,
 ): Promise<WritePlan<ResponseOf<typeof PORTAL.approvePortalRequest>>> {
@@ -150,7 +150,7 @@ async function planDecision(
   const consumer = findShown(api, request, { kind: 'Consumer', name })
   /** Stays null if the call repeats an earlier one. */
   let decided: string | null = null
-  const action = editOf(name, `portal-${decision}`, (current) => {
+  const action = buildEdit(name, `portal-${decision}`, (current) => {
     const plan = current?.labels?.[PENDING_LABEL]
     if (!isDeveloper(current) || plan === undefined)
       throw new RaftwayError(
@@ -169,18 +169,21 @@ async function planDecision(
       )
     decided = plan
     if (decision === 'rejected') return withDecision(current, null)
-    return withDecision(withoutPortalGroups(portalOf(api.plane.state, current), current), plan)
+    return withDecision(
+      withoutPortalGroups(findDeveloperPortal(api.plane.state, current), current),
+      plan,
+    )
   })
   return {
     action,
     message: `request for a Plan ${decision}`,
     hiddenPath: 'operations.0',
-    answer({ revision }) {
-      const portal = portalOf(api.plane.state, consumer)
+    buildResponse({ revision }) {
+      const portal = findDeveloperPortal(api.plane.state, consumer)
       if (portal !== null && decided !== null && !query.dryRun) {
         const plan =
-          offersOf(portal.options).find((each) => each.name === decided)?.title ?? decided
-        serviceOf(api).mailer.queue(mailOf(portal, emailOf(consumer), decision, { plan }))
+          listOffers(portal.options).find((each) => each.name === decided)?.title ?? decided
+        serviceOf(api).mailer.queue(renderMail(portal, emailOf(consumer), decision, { plan }))
       }
       return { status: 200, revision, body: { kind: 'Consumer', name, revision } }
     },

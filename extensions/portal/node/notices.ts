@@ -1,15 +1,15 @@
 import type { ApiContext } from '#control-plane/api/context.ts'
-import { entitlementsOf } from '#control-plane/fleet/consumer-usage.ts'
+import { resolveEntitlements } from '#control-plane/fleet/consumer-usage.ts'
 import type { UsageStep } from '#control-plane/ports.ts'
 import { readCounted } from '#shared/callers/quota-count.ts'
 import { periodEnd } from '#shared/callers/quota-period.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import type { WindowCounts } from '../window-counts.ts'
 import { emailOf, expiringKeys, METADATA, withWarning } from './account.ts'
-import { mailOf, type Mailer } from './mail.ts'
+import { renderMail, type Mailer } from './mail.ts'
 import { developersIn, isDeveloper, type Consumer, type Portal } from './portals.ts'
-import { loadRenames, portalOf } from './renames.ts'
-import { editOf, writeAsPortal } from './writes.ts'
+import { loadRenames, findDeveloperPortal } from './renames.ts'
+import { buildEdit, writeAsPortal } from './writes.ts'
 
 /** A step that passes both sends only the first. */
 const QUOTA_PERCENTS = [100, 80]
@@ -23,7 +23,7 @@ export function noticeQuota(
   const consumer = state.get('Consumer', step.consumer)
   const { quota: name, group } = readCounted(step.quota)
   if (!isDeveloper(consumer) || emailOf(consumer) === '' || group !== null) return
-  const quota = entitlementsOf(state, consumer).quotas.find(
+  const quota = resolveEntitlements(state, consumer).quotas.find(
     (each) => each.quota.name === name,
   )?.quota
   if (quota === undefined) return
@@ -31,11 +31,13 @@ export function noticeQuota(
   const percent = QUOTA_PERCENTS.find(
     (each) => 100 * step.before < each * limit && 100 * step.used >= each * limit,
   )
-  const portal = percent === undefined ? null : portalOf(state, consumer)
+  const portal = percent === undefined ? null : findDeveloperPortal(state, consumer)
   if (percent === undefined || portal === null) return
   const endMs = periodEnd(quota, step.startMs)
   const renewal = endMs === Infinity ? 'never' : timeText(endMs)
-  mailer.queue(mailOf(portal, emailOf(consumer), 'quota', { quota: name, percent, limit, renewal }))
+  mailer.queue(
+    renderMail(portal, emailOf(consumer), 'quota', { quota: name, percent, limit, renewal }),
+  )
 }
 
 /** Reads all accounts: warns about keys that expire soon, and counts the sign-ups that earlier leaders have accepted. */
@@ -50,7 +52,7 @@ export async function reviewAccounts(
   const recent = new Map<string, number>()
   const due: [Portal, Consumer][] = []
   for await (const consumer of developersIn(plane.state)) {
-    const portal = portalOf(plane.state, consumer)
+    const portal = findDeveloperPortal(plane.state, consumer)
     if (portal === null) continue
     if (clock.now() - Date.parse(consumer.spec.metadata?.[METADATA.createdAt] ?? '') < 86_400_000)
       recent.set(portal.name, (recent.get(portal.name) ?? 0) + 1)
@@ -76,10 +78,12 @@ async function warn(
 ): Promise<boolean> {
   for (const key of expiringKeys(consumer, api.clock.now())) {
     const values = { key: key.lastFour ?? '…', date: timeText(Date.parse(key.expiresAt ?? '')) }
-    if ((await mailer.send(mailOf(portal, emailOf(consumer), 'keyExpiring', values))) === 'failed')
+    if (
+      (await mailer.send(renderMail(portal, emailOf(consumer), 'keyExpiring', values))) === 'failed'
+    )
       return false
     if (!isDeveloper(api.plane.state.get('Consumer', consumer.name))) break
-    const action = editOf(consumer.name, 'portal-warning', (current) => {
+    const action = buildEdit(consumer.name, 'portal-warning', (current) => {
       if (!isDeveloper(current))
         throw new RaftwayError(
           'DEFINITION_NOT_FOUND',

@@ -57,7 +57,7 @@ export function findPortal(state: Pick<StateReader, 'get'>, name: string): Porta
 }
 
 /** The options of `oidc` on each route `openid` of a portal. */
-export function providersOf(
+export function listProviders(
   state: Pick<StateReader, 'get'>,
   { name }: Portal,
 ): readonly OidcOptions[] {
@@ -73,7 +73,7 @@ export function providersOf(
 }
 
 /** The name of the Consumer for a mailbox. It outlives a deletion, so a new account continues the quotas of the old one. */
-export function consumerNameOf({ name }: Pick<Portal, 'name'>, { id }: Mailbox): string {
+export function deriveConsumerName({ name }: Pick<Portal, 'name'>, { id }: Mailbox): string {
   return NAME_PREFIX + hash('sha256', `${name} ${id}`).slice(0, 24)
 }
 

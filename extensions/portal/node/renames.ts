@@ -3,10 +3,10 @@
 import type { StateReader } from '#control-plane/ports.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import { sliced } from '#shared/process/slices.ts'
-import { offersOf } from '../settings.ts'
+import { listOffers } from '../settings.ts'
 import type { Mailbox } from './mailbox.ts'
 import {
-  consumerNameOf,
+  deriveConsumerName,
   developersIn,
   findPortal,
   PENDING_LABEL,
@@ -32,7 +32,7 @@ type Renames = {
 const RENAMES = new WeakMap<State, Renames>()
 
 /**
- * Returns the current name for each former name of a portal, and remembers the result for `portalOf`. The successor is served
+ * Returns the current name for each former name of a portal, and remembers the result for `findDeveloperPortal`. The successor is served
  * where the former portal was, and offers a Plan of its accounts.
  */
 export async function loadRenames(state: State): Promise<ReadonlyMap<string, string>> {
@@ -53,7 +53,7 @@ export async function loadRenames(state: State): Promise<ReadonlyMap<string, str
   for (const [former, { plans, sites }] of await renames.orphans) {
     const found = portals.find(
       ({ site, options }) =>
-        sites.has(site) && offersOf(options).some(({ name }) => plans.has(name)),
+        sites.has(site) && listOffers(options).some(({ name }) => plans.has(name)),
     )
     if (found !== undefined) successors.set(former, found.name)
   }
@@ -62,7 +62,7 @@ export async function loadRenames(state: State): Promise<ReadonlyMap<string, str
 }
 
 /** The portal of a developer, as of the latest `loadRenames`. Null if it no longer exists. */
-export function portalOf(state: State, { labels }: Consumer): Portal | null {
+export function findDeveloperPortal(state: State, { labels }: Consumer): Portal | null {
   const name = labels?.[PORTAL_LABEL] ?? ''
   return (
     findPortal(state, name) ?? findPortal(state, RENAMES.get(state)?.successors.get(name) ?? '')
@@ -76,10 +76,10 @@ export async function findAccountName(
   mailbox: Mailbox,
 ): Promise<string> {
   const exists = (name: string): boolean => state.get('Consumer', name) !== undefined
-  const own = consumerNameOf(portal, mailbox)
+  const own = deriveConsumerName(portal, mailbox)
   if (exists(own)) return own
   const earlier = [...(await loadRenames(state))].flatMap(([former, current]) =>
-    current === portal.name ? consumerNameOf({ name: former }, mailbox) : [],
+    current === portal.name ? deriveConsumerName({ name: former }, mailbox) : [],
   )
   return earlier.find(exists) ?? own
 }

@@ -24,10 +24,10 @@ export function withRestrictionsKept(
   after: ConsumerSpec,
   { old, nowMs }: { readonly old?: ConsumerKey | undefined; readonly nowMs: number },
 ): ConsumerSpec {
-  const general = restrictionsOf(before, nowMs)
+  const general = collectRestrictions(before, nowMs)
   const forNewKey =
     old !== undefined && isValid(old, nowMs)
-      ? { apis: old.apis ?? null, untilMs: Math.min(general.untilMs, imposedEndOf(before, old)) }
+      ? { apis: old.apis ?? null, untilMs: Math.min(general.untilMs, imposedExpiryMs(before, old)) }
       : general
   const earlier = new Map(keysOf(before).map((key) => [key.hash, key]))
   const keys = keysOf(after).map((key) =>
@@ -38,15 +38,18 @@ export function withRestrictionsKept(
     if (earlier.get(key.hash)?.expiresAt !== key.expiresAt)
       return forNewKey.untilMs === general.untilMs
     // An operator's rotation leaves an expired key beside an unrestricted one.
-    const isObsolete = general.untilMs === Infinity && endOf(key) <= nowMs
-    return isObsolete || imposedEndOf(before, key) === Infinity
+    const isObsolete = general.untilMs === Infinity && expiryMs(key) <= nowMs
+    return isObsolete || imposedExpiryMs(before, key) === Infinity
   }
   const own = keys.filter((key) => key.expiresAt !== undefined && hasOwnExpiry(key))
   const next = keys.length === 0 ? after : { ...after, credentials: { ...after.credentials, keys } }
   const { [OWN_EXPIRIES]: _own, ...metadata } = next.metadata ?? {}
   if (own.length > 0) metadata[OWN_EXPIRIES] = own.map(expiryMark).join(' ')
   if (general.untilMs !== Infinity) metadata[KEYS_UNTIL] = momentText(general.untilMs)
-  if (general.apis !== null && general.apis.length !== restrictionsOf(next, nowMs).apis?.length)
+  if (
+    general.apis !== null &&
+    general.apis.length !== collectRestrictions(next, nowMs).apis?.length
+  )
     metadata[KEY_APIS] = formatApis(general.apis)
   return { ...next, metadata }
 }
@@ -61,14 +64,14 @@ export function isValid(
   subject: Pick<ConsumerSpec, 'enabled' | 'expiresAt'>,
   nowMs: number,
 ): boolean {
-  return subject.enabled !== false && endOf(subject) > nowMs
+  return subject.enabled !== false && expiryMs(subject) > nowMs
 }
 
 /**
  * A new key gets only the APIs that all keys allow, and a disabled key allows none. It ends with the last key whose expiry an operator
  * has set, unless they have left a valid key without one.
  */
-function restrictionsOf(spec: ConsumerSpec, nowMs: number): Restrictions {
+function collectRestrictions(spec: ConsumerSpec, nowMs: number): Restrictions {
   const keys = keysOf(spec)
   const { [KEY_APIS]: recordedApis, [KEYS_UNTIL]: recordedEnd } = spec.metadata ?? {}
   const lists = [
@@ -77,8 +80,8 @@ function restrictionsOf(spec: ConsumerSpec, nowMs: number): Restrictions {
   ].filter((list) => list !== undefined)
   const apis = lists[0]?.filter((api) => lists.every((list) => list.includes(api))) ?? null
   const ends = keys
-    .filter((key) => isValid(key, nowMs) || imposedEndOf(spec, key) !== Infinity)
-    .map((key) => imposedEndOf(spec, key))
+    .filter((key) => isValid(key, nowMs) || imposedExpiryMs(spec, key) !== Infinity)
+    .map((key) => imposedExpiryMs(spec, key))
   const untilMs = Math.min(
     ends.length === 0 ? Infinity : Math.max(...ends),
     recordedEnd === undefined ? Infinity : Date.parse(recordedEnd) || 0,
@@ -99,21 +102,21 @@ function restrictKey(
   return {
     ...key,
     ...(apis !== null && { apis: [...apis] }),
-    ...(untilMs < endOf(key) && { expiresAt: momentText(untilMs) }),
+    ...(untilMs < expiryMs(key) && { expiresAt: momentText(untilMs) }),
   }
 }
 
 /** The expiry of a key if an operator has set it, or else Infinity. */
-function imposedEndOf({ metadata }: ConsumerSpec, key: ConsumerKey): number {
-  return metadata?.[OWN_EXPIRIES]?.split(' ').includes(expiryMark(key)) ? Infinity : endOf(key)
+function imposedExpiryMs({ metadata }: ConsumerSpec, key: ConsumerKey): number {
+  return metadata?.[OWN_EXPIRIES]?.split(' ').includes(expiryMark(key)) ? Infinity : expiryMs(key)
 }
 
 /** Short enough that those of all keys fit into one value. */
 function expiryMark(key: ConsumerKey): string {
-  return endOf(key).toString(36)
+  return expiryMs(key).toString(36)
 }
 
-function endOf({ expiresAt }: Pick<ConsumerSpec, 'expiresAt'>): number {
+function expiryMs({ expiresAt }: Pick<ConsumerSpec, 'expiresAt'>): number {
   return expiresAt === undefined ? Infinity : Date.parse(expiresAt)
 }
 

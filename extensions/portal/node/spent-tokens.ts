@@ -5,7 +5,7 @@ const MAILBOXES_MAX = 20_000
 /** A session or an ID token. `issuedAt` is in seconds since 1970. */
 export type IssuedToken = { readonly id: string; readonly issuedAt: number }
 
-type Spent = { readonly tokens: readonly IssuedToken[]; readonly upTo: number }
+type SpentTokenList = { readonly tokens: readonly IssuedToken[]; readonly upTo: number }
 
 /**
  * The tokens of one portal that must not be accepted again. A full list never makes one valid again: it refuses all tokens that are
@@ -13,7 +13,7 @@ type Spent = { readonly tokens: readonly IssuedToken[]; readonly upTo: number }
  */
 export class SpentTokens {
   /** In the order of their last change. */
-  readonly #byMailbox = new Map<string, Spent>()
+  readonly #byMailbox = new Map<string, SpentTokenList>()
   readonly #mailboxesMax: number
   /** Tokens that were issued up to this time count as spent, for all mailboxes. */
   #upTo = -Infinity

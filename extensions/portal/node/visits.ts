@@ -6,15 +6,15 @@ import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import type { Action, Result, Usage } from '../contracts.ts'
-import { limitsOf, PROOF_SECONDS } from '../settings.ts'
+import { resolveLimits, PROOF_SECONDS } from '../settings.ts'
 import { WindowCounts } from '../window-counts.ts'
 import {
-  accountOf,
+  toAccount,
   emailOf,
   METADATA,
   newDeveloper,
-  offerOf,
-  remainsOf,
+  findOffer,
+  stripAccount,
   withAddress,
   withChoice,
   withKeyChange,
@@ -25,12 +25,12 @@ import {
 } from './account.ts'
 import { Codes } from './codes.ts'
 import { IdTokens } from './id-tokens.ts'
-import { mailOf, type Mailer } from './mail.ts'
+import { renderMail, type Mailer } from './mail.ts'
 import { readMailbox, type Mailbox } from './mailbox.ts'
 import { isDeveloper, Refusal, SITE_LABEL, type Consumer, type Portal } from './portals.ts'
-import { findAccountName, portalOf } from './renames.ts'
+import { findAccountName, findDeveloperPortal } from './renames.ts'
 import { Sessions } from './sessions.ts'
-import { editOf, writeAsPortal } from './writes.ts'
+import { buildEdit, writeAsPortal } from './writes.ts'
 
 const DAY_MS = 86_400_000
 const TRAFFIC_DAYS = 30
@@ -54,7 +54,7 @@ type Visitor = {
   readonly consumer: Consumer | null
 }
 
-type Shown = Extract<Result, { type: 'account' }>
+type AccountResult = Extract<Result, { type: 'account' }>
 type Change = Extract<Action, { revision: number }>
 
 /** Carries out what visitors ask for, on the leader. It alone decides which Consumer a gateway can change, and how. */
@@ -86,9 +86,9 @@ export class Visits {
       return this.#logIn(portal, client, action)
     const session = await this.#sessions.read(portal, action.session)
     if (action.type !== 'log-out') {
-      const visitor = await this.#visitorOf(portal, client, session.mailbox)
+      const visitor = await this.#identifyVisitor(portal, client, session.mailbox)
       if (action.type === 'show')
-        return { ...this.#show(visitor), usage: await this.#usageOf(visitor) }
+        return { ...this.#show(visitor), usage: await this.#readUsage(visitor) }
       this.#admit(visitor, action)
       if (action.type !== 'delete-account') return this.#change(visitor, action)
       await this.#delete(visitor)
@@ -109,7 +109,7 @@ export class Visits {
   ): Promise<Result> {
     if (action.type === 'send-form' && portal.options.apiUmbrella === undefined)
       throw new Refusal(404, 'This portal does not accept this form.')
-    const typed = mailboxOf(action.email)
+    const typed = parseMailbox(action.email)
     const { state } = this.#api.plane
     const consumer = state.get('Consumer', await findAccountName(state, portal, typed))
     // At some providers, another spelling is another person. Only the address of the account may log in to it.
@@ -140,7 +140,7 @@ export class Visits {
       action.type === 'openid'
         ? { mailbox: await this.#idTokens.redeem(portal, action.idToken), form: null }
         : this.#codesOf(portal).redeem(action.ticket, action.code)
-    const visitor = await this.#visitorOf(portal, client, mailbox)
+    const visitor = await this.#identifyVisitor(portal, client, mailbox)
     const session = await this.#sessions.begin(portal, mailbox)
     // Anyone can send the form for any address, so it never changes an existing account.
     if (form === null || apiUmbrella === undefined || visitor.consumer !== null)
@@ -148,13 +148,13 @@ export class Visits {
     return { ...(await this.#choose(visitor, apiUmbrella.plan, form)), session }
   }
 
-  async #visitorOf(portal: Portal, client: string, mailbox: Mailbox): Promise<Visitor> {
+  async #identifyVisitor(portal: Portal, client: string, mailbox: Mailbox): Promise<Visitor> {
     const { plane, bounds, clock } = this.#api
     await plane.readBarrier(bounds.catchUpMs)
     const name = await findAccountName(plane.state, portal, mailbox)
     const stored = plane.state.get('Consumer', name)
     if (stored === undefined) return { portal, client, mailbox, name, consumer: null }
-    if (!isDeveloper(stored) || portalOf(plane.state, stored)?.name !== portal.name)
+    if (!isDeveloper(stored) || findDeveloperPortal(plane.state, stored)?.name !== portal.name)
       throw new Refusal(403, 'The operators of this portal manage your account. Contact them.')
     const consumer = withAddress(withoutPortalGroups(portal, stored), mailbox.address, clock.now())
     if (emailOf(consumer) !== mailbox.address)
@@ -169,11 +169,11 @@ export class Visits {
     if (revision !== (consumer?.revision ?? 0)) throw outdated()
     if (type === 'revoke-key') return
     // Deleting a suspended account would lift the suspension.
-    if (consumer !== null && accountOf(portal, consumer, this.#api.clock.now()).isSuspended)
+    if (consumer !== null && toAccount(portal, consumer, this.#api.clock.now()).isSuspended)
       throw new Refusal(403, 'Your account is suspended. Contact the operators of this portal.')
     if (
       this.#changes.get(name, this.#api.clock.monotonic()) >=
-      limitsOf(portal.options).changesPerAccountDay
+      resolveLimits(portal.options).changesPerAccountDay
     )
       throw new Refusal(429, 'You have made too many changes today. Try again tomorrow.')
   }
@@ -181,10 +181,10 @@ export class Visits {
   async #change(
     visitor: Visitor,
     action: Exclude<Change, { type: 'delete-account' }>,
-  ): Promise<Shown> {
+  ): Promise<AccountResult> {
     const { portal, consumer } = visitor
     if (action.type === 'choose-plan') {
-      if (offerOf(portal, action.plan).terms !== undefined && !action.acceptsTerms)
+      if (findOffer(portal, action.plan).terms !== undefined && !action.acceptsTerms)
         throw new Refusal(400, 'Accept the terms of the plan to continue.')
       return this.#choose(visitor, action.plan, { [METADATA.note]: action.note })
     }
@@ -204,9 +204,9 @@ export class Visits {
     visitor: Visitor,
     plan: string,
     metadata: Readonly<Record<string, string>>,
-  ): Promise<Shown> {
+  ): Promise<AccountResult> {
     const { portal, mailbox, consumer } = visitor
-    const offer = offerOf(portal, plan)
+    const offer = findOffer(portal, plan)
     const stored = this.#api.plane.state.get('Plan', plan)
     if (stored?.kind !== 'Plan' || stored.spec.access === undefined)
       throw new Refusal(
@@ -215,7 +215,7 @@ export class Visits {
       )
     const { key, secret, nowMs } = this.#newKey(portal)
     const before = consumer ?? newDeveloper(portal, mailbox.address, nowMs)
-    if (!accountOf(portal, before, nowMs).mayChoosePlan)
+    if (!toAccount(portal, before, nowMs).mayChoosePlan)
       throw new Refusal(403, 'An operator has assigned your plan. Contact them to change it.')
     const chosen = withMetadata(withChoice(before, offer, nowMs), metadata)
     const isFirst =
@@ -228,15 +228,17 @@ export class Visits {
       ? this.#create(visitor, next, message)
       : this.#put(visitor, next, message))
     if (!isFirst) return shown
-    this.#mailer.queue(mailOf(portal, mailbox.address, 'welcome', { plan: offer.title ?? plan }))
+    this.#mailer.queue(
+      renderMail(portal, mailbox.address, 'welcome', { plan: offer.title ?? plan }),
+    )
     return { ...shown, secret }
   }
 
-  async #create(visitor: Visitor, next: Developer, message: string): Promise<Shown> {
+  async #create(visitor: Visitor, next: Developer, message: string): Promise<AccountResult> {
     const { name, options } = visitor.portal
     const nowMs = this.#api.clock.monotonic()
     try {
-      if (this.signUps.add(name, nowMs) <= limitsOf(options).signUpsPerDay)
+      if (this.signUps.add(name, nowMs) <= resolveLimits(options).signUpsPerDay)
         return await this.#put(visitor, next, message)
       throw new Refusal(429, 'This portal accepts no more sign-ups today. Try again tomorrow.')
     } catch (error) {
@@ -245,9 +247,9 @@ export class Visits {
     }
   }
 
-  async #put(visitor: Visitor, next: Developer, message: string): Promise<Shown> {
+  async #put(visitor: Visitor, next: Developer, message: string): Promise<AccountResult> {
     const { portal, client, name, consumer } = visitor
-    const action = editOf(name, 'portal', (current) => {
+    const action = buildEdit(name, 'portal', (current) => {
       if (current?.revision !== consumer?.revision)
         throw new RaftwayError('REVISION_CONFLICT', 'The Consumer has changed.')
       return withPortalGroups(portal, {
@@ -264,7 +266,7 @@ export class Visits {
   async #delete(visitor: Visitor): Promise<void> {
     const { portal, client, name, consumer } = visitor
     if (consumer === null) return
-    const remains = remainsOf(portal, consumer, this.#api.clock.now())
+    const remains = stripAccount(portal, consumer, this.#api.clock.now())
     if (remains !== null) {
       await this.#put(visitor, remains, 'account deleted, restrictions kept')
       return
@@ -280,7 +282,7 @@ export class Visits {
     this.#changes.add(name, this.#api.clock.monotonic())
   }
 
-  async #trafficOf(name: string, fromMs: number): Promise<Usage['traffic']> {
+  async #readTraffic(name: string, fromMs: number): Promise<Usage['traffic']> {
     const read = this.#api.services.find('consumerTraffic')
     // The rest of the account is still useful.
     return (await read?.(name, fromMs).catch(() => null)) ?? null
@@ -292,15 +294,15 @@ export class Visits {
     return { ...makeKey(days === undefined ? {} : { ttlSeconds: days * 86_400 }, nowMs), nowMs }
   }
 
-  #show({ portal, mailbox, consumer }: Visitor): Shown {
+  #show({ portal, mailbox, consumer }: Visitor): AccountResult {
     const nowMs = this.#api.clock.now()
     return {
       type: 'account',
-      account: accountOf(portal, consumer ?? newDeveloper(portal, mailbox.address, nowMs), nowMs),
+      account: toAccount(portal, consumer ?? newDeveloper(portal, mailbox.address, nowMs), nowMs),
     }
   }
 
-  async #usageOf({ name, consumer }: Visitor): Promise<Usage> {
+  async #readUsage({ name, consumer }: Visitor): Promise<Usage> {
     if (consumer === null) return { quotas: [], traffic: null }
     const { clock, plane } = this.#api
     // The count of a shared quota includes the requests of others.
@@ -312,11 +314,11 @@ export class Visits {
     const createdMs = Date.parse(consumer.spec.metadata?.[METADATA.createdAt] ?? '') || 0
     const fromMs = Math.max(createdMs, clock.now() - TRAFFIC_DAYS * DAY_MS)
     const isDue = this.#views.add(name, clock.monotonic()) <= TRAFFIC_VIEWS_PER_MINUTE_MAX
-    return { quotas, traffic: isDue ? await this.#trafficOf(name, fromMs) : null }
+    return { quotas, traffic: isDue ? await this.#readTraffic(name, fromMs) : null }
   }
 }
 
-function mailboxOf(email: string): Mailbox {
+function parseMailbox(email: string): Mailbox {
   const mailbox = readMailbox(email)
   if (mailbox === null) throw new Refusal(422, 'Enter one email address, such as name@example.com.')
   return mailbox

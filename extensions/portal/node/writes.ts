@@ -8,7 +8,7 @@ import type { Developer } from './account.ts'
 import type { Portal } from './portals.ts'
 
 /** The action that changes one Consumer. `change` gets it as it is when the write is planned, and may throw. */
-export function editOf(
+export function buildEdit(
   name: string,
   call: string,
   change: (current: Definition | undefined) => Developer,

@@ -53,10 +53,10 @@ async function handshake(redis: Redis, location: RedisLocation): Promise<RedisMo
   const { login, sentinelLogin, db } = location
   // The mode is only known after authentication.
   let isAccepted = await authenticate(redis, login)
-  let mode = await modeOf(redis)
+  let mode = await detectMode(redis)
   if (mode === 'sentinel' || (mode === null && sentinelLogin !== null)) {
     isAccepted = await authenticate(redis, sentinelLogin)
-    mode = await modeOf(redis)
+    mode = await detectMode(redis)
     isAccepted &&= mode === 'sentinel'
   }
   if (mode === null || !isAccepted) throw new Error('the user or password is missing or wrong')
@@ -81,9 +81,9 @@ async function authenticate(redis: Redis, login: RedisLocation['login']): Promis
 }
 
 /** Null if the server requires authentication. Uses HELLO, which no ACL can forbid, unlike INFO. */
-async function modeOf(redis: Redis): Promise<RedisMode | null> {
+async function detectMode(redis: Redis): Promise<RedisMode | null> {
   try {
-    const mode = fieldOf(await redis.call('HELLO', 2), 'mode')
+    const mode = readField(await redis.call('HELLO', 2), 'mode')
     return mode === 'cluster' || mode === 'sentinel' ? mode : 'standalone'
   } catch (error) {
     if (describeError(error).startsWith('NOAUTH')) return null
@@ -94,7 +94,7 @@ async function modeOf(redis: Redis): Promise<RedisMode | null> {
 }
 
 /** Returns a value from a response of the form `[name, value, name, value, …]`, or '' if it is absent. */
-export function fieldOf(response: unknown, name: string): string {
+export function readField(response: unknown, name: string): string {
   if (!Array.isArray(response)) return ''
   const at = response.findIndex((item, index) => index % 2 === 0 && item === name)
   return at < 0 ? '' : String(response[at + 1])

@@ -3,13 +3,13 @@ import type { Redis } from 'ioredis'
 import { describeError } from '#shared/errors.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import { hostPortText, type HostPort } from '#shared/process/options.ts'
-import { connectRedis, fieldOf, type RedisConnection, type RedisMode } from './connection.ts'
+import { connectRedis, readField, type RedisConnection, type RedisMode } from './connection.ts'
 import type { RedisLocation } from './url.ts'
 
 /** Number of hash slots in a cluster. */
 export const SLOTS = 16_384
 /** Servers that are asked in one lookup, so that a frozen or isolated one cannot mislead it. */
-const ASKED_MAX = 3
+const INSPECTED_MAX = 3
 /** How long a lookup waits for further responses after the first. */
 const GRACE_MS = 100
 
@@ -42,18 +42,18 @@ export class RedisLocator {
       if (redis.status === 'end') this.#connections.delete(name)
     const known = [...this.#location.seeds, ...this.#peers]
     const all = [...new Map(known.map((each) => [hostPortText(each), each])).values()]
-    const first = (this.#turn++ * ASKED_MAX) % all.length
+    const first = (this.#turn++ * INSPECTED_MAX) % all.length
     const views: View[] = []
-    const asked = [...all, ...all]
-      .slice(first, first + Math.min(ASKED_MAX, all.length))
+    const requested = [...all, ...all]
+      .slice(first, first + Math.min(INSPECTED_MAX, all.length))
       .map(async (address) => {
-        const view = await this.#ask(address).catch((error: unknown) => {
+        const view = await this.#query(address).catch((error: unknown) => {
           throw new Error(`${hostPortText(address)}: ${describeError(error)}`)
         })
         views.push(view)
       })
-    await Promise.any(asked).catch((error: AggregateError) => Promise.reject(error.errors[0]))
-    await Promise.race([Promise.allSettled(asked), delay(GRACE_MS)])
+    await Promise.any(requested).catch((error: AggregateError) => Promise.reject(error.errors[0]))
+    await Promise.race([Promise.allSettled(requested), delay(GRACE_MS)])
     const newest = views.reduce((best, view) => (view.epoch > best.epoch ? view : best))
     this.#peers = newest.peers
     return newest
@@ -65,26 +65,26 @@ export class RedisLocator {
     this.#connections.clear()
   }
 
-  async #ask(address: HostPort): Promise<View> {
+  async #query(address: HostPort): Promise<View> {
     const name = hostPortText(address)
     const { redis, ready } = getOrCreate(this.#connections, name, () =>
       connectRedis(this.#location, address),
     )
     const mode = await ready
-    if (mode === 'sentinel') return this.#askSentinel(redis)
+    if (mode === 'sentinel') return this.#querySentinel(redis)
     const { seeds, primary } = this.#location
     if (primary !== null)
       throw new Error('the URL has the parameter primary, but this is not a Sentinel')
-    if (mode === 'cluster') return askCluster(redis, address)
+    if (mode === 'cluster') return queryCluster(redis, address)
     // Gateways that chose different servers would not share their data.
     if (seeds.some((seed) => hostPortText(seed) !== name))
       throw new Error('this is not a cluster member or a Sentinel, so it must be the only address')
     return { mode, ranges: [{ from: 0, to: SLOTS - 1, primary: address }], epoch: 0, peers: [] }
   }
 
-  async #askSentinel(redis: Redis): Promise<View> {
-    const monitored = listOf(await redis.call('SENTINEL', 'MASTERS'))
-    const names = monitored.map((each) => fieldOf(each, 'name'))
+  async #querySentinel(redis: Redis): Promise<View> {
+    const monitored = toList(await redis.call('SENTINEL', 'MASTERS'))
+    const names = monitored.map((each) => readField(each, 'name'))
     const name = this.#primaryName ?? (names.length === 1 ? names[0] : undefined)
     if (name === undefined || !names.includes(name)) {
       if (names.length === 0) throw new Error('this Sentinel monitors no primary')
@@ -100,38 +100,42 @@ export class RedisLocator {
     ])
     return {
       mode: 'sentinel',
-      ranges: [{ from: 0, to: SLOTS - 1, primary: addressOf(listOf(address), '') }],
-      epoch: Number(fieldOf(monitored[names.indexOf(name)], 'config-epoch')),
-      peers: listOf(others).map((each) =>
-        addressOf([fieldOf(each, 'ip'), fieldOf(each, 'port')], ''),
+      ranges: [{ from: 0, to: SLOTS - 1, primary: resolveAddress(toList(address), '') }],
+      epoch: Number(readField(monitored[names.indexOf(name)], 'config-epoch')),
+      peers: toList(others).map((each) =>
+        resolveAddress([readField(each, 'ip'), readField(each, 'port')], ''),
       ),
     }
   }
 }
 
-async function askCluster(redis: Redis, { host }: HostPort): Promise<View> {
+async function queryCluster(redis: Redis, { host }: HostPort): Promise<View> {
   const [info, slots] = await Promise.all([redis.cluster('INFO'), redis.cluster('SLOTS')])
   const epoch = Number(/cluster_current_epoch:(\d+)/.exec(info)?.[1] ?? 0)
   return {
     mode: 'cluster',
-    ranges: slots.map(([from, to, primary]) => ({ from, to, primary: addressOf(primary, host) })),
+    ranges: slots.map(([from, to, primary]) => ({
+      from,
+      to,
+      primary: resolveAddress(primary, host),
+    })),
     // A member that is cut off from the majority does not learn of failovers.
     epoch: info.includes('cluster_state:ok') ? epoch : -1,
-    peers: slots.flatMap(([, , ...members]) => members.map((each) => addressOf(each, host))),
+    peers: slots.flatMap(([, , ...members]) => members.map((each) => resolveAddress(each, host))),
   }
 }
 
 /** A member that does not know its own address announces none. It is then on the host that was asked. */
-function addressOf([host, port]: readonly unknown[] = [], asked: string): HostPort {
-  return { host: typeof host === 'string' && host !== '' ? host : asked, port: Number(port) }
+function resolveAddress([host, port]: readonly unknown[] = [], requested: string): HostPort {
+  return { host: typeof host === 'string' && host !== '' ? host : requested, port: Number(port) }
 }
 
-function listOf(response: unknown): readonly unknown[] {
+function toList(response: unknown): readonly unknown[] {
   return Array.isArray(response) ? response : []
 }
 
 /** Returns the hash slot of a key: CRC16 of its `{tag}`, or of the whole key. Redis cluster specification, "Key distribution model". */
-export function slotOf(key: string): number {
+export function hashSlot(key: string): number {
   let crc = 0
   for (const byte of Buffer.from(/^[^{]*\{([^}]+)\}/.exec(key)?.[1] ?? key)) {
     crc ^= byte << 8
@@ -141,6 +145,6 @@ export function slotOf(key: string): number {
 }
 
 /** Returns the primary that serves a slot, or null if the cluster has not assigned it. */
-export function primaryOf({ ranges }: RedisTopology, slot: number): HostPort | null {
+export function findPrimary({ ranges }: RedisTopology, slot: number): HostPort | null {
   return ranges.find(({ from, to }) => from <= slot && slot <= to)?.primary ?? null
 }

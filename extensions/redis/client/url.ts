@@ -57,15 +57,18 @@ export function parseRedisUrl(
     seeds,
     isTls: tls !== '',
     ca,
-    login: loginOf(decodeURIComponent(username), decodeURIComponent(password)),
-    sentinelLogin: loginOf(given.get('sentinel-user') ?? '', given.get('sentinel-password') ?? ''),
+    login: parseLogin(decodeURIComponent(username), decodeURIComponent(password)),
+    sentinelLogin: parseLogin(
+      given.get('sentinel-user') ?? '',
+      given.get('sentinel-password') ?? '',
+    ),
     primary: given.get('primary'),
     db: 0,
     path: decodeURIComponent(path),
   }
 }
 
-function loginOf(username: string, password: string): RedisLogin | null {
+function parseLogin(username: string, password: string): RedisLogin | null {
   return username === '' && password === '' ? null : { username: username || null, password }
 }
 

@@ -23,7 +23,7 @@ type Refusal = { readonly records: number; readonly reason: string }
 type Part = readonly SinkRecord[]
 
 /** The unsent remainder of the most recent batches. */
-type Rest = {
+type UnsentBatches = {
   /** Ids of the batches. */
   readonly ids: string
   readonly chunks: Iterator<Part>
@@ -49,7 +49,7 @@ type Rest = {
  */
 export class BisectingSender implements BatchSender {
   readonly #options: CarefulOptions
-  #rest: Rest | null = null
+  #rest: UnsentBatches | null = null
 
   constructor(options: CarefulOptions) {
     this.#options = options
@@ -61,7 +61,7 @@ export class BisectingSender implements BatchSender {
     const rest = this.#rest
     while (isOpen(rest)) {
       await this.#sendParts(rest, signal)
-      rest.refused = sumOf(rest.refused, refusedBy(rest))
+      rest.refused = mergeRefusals(rest.refused, refusedBy(rest))
       rest.chunk = null
     }
     this.#rest = null
@@ -76,7 +76,7 @@ export class BisectingSender implements BatchSender {
     return this.#options.place.close()
   }
 
-  async #sendParts(rest: Rest, signal: AbortSignal): Promise<void> {
+  async #sendParts(rest: UnsentBatches, signal: AbortSignal): Promise<void> {
     for (let calls = 1; ; calls++) {
       const [part, ...others] = rest.parts
       const isRefusedWhole = !rest.isAnyTaken && rest.refusals.length >= REFUSED_FIRST_MAX
@@ -86,7 +86,7 @@ export class BisectingSender implements BatchSender {
       if (reason === null) {
         rest.parts = others
       } else if (part.length > 1 && calls < CALLS_MAX) {
-        rest.parts = [...halvesOf(part), ...others]
+        rest.parts = [...splitInHalves(part), ...others]
       } else {
         rest.refusals.push({ records: part.length, reason })
         rest.parts = others
@@ -95,7 +95,7 @@ export class BisectingSender implements BatchSender {
   }
 
   /** Returns the reason if the destination rejected the part, or null if the part is finished. */
-  async #try(rest: Rest, part: Part, signal: AbortSignal): Promise<string | null> {
+  async #try(rest: UnsentBatches, part: Part, signal: AbortSignal): Promise<string | null> {
     try {
       await this.#options.place.send(part, signal)
       rest.isAnyTaken = true
@@ -112,12 +112,18 @@ export class BisectingSender implements BatchSender {
     }
   }
 
-  #begin(ids: string, batches: Batches): Rest {
+  #begin(ids: string, batches: Batches): UnsentBatches {
     const none = { chunk: null, parts: [], refusals: [], refused: null }
-    return { ids, chunks: this.#chunksOf(batches), ...none, isAnyTaken: false, refusedWhole: 0 }
+    return {
+      ids,
+      chunks: this.#splitIntoChunks(batches),
+      ...none,
+      isAnyTaken: false,
+      refusedWhole: 0,
+    }
   }
 
-  *#chunksOf(batches: Batches): Generator<Part> {
+  *#splitIntoChunks(batches: Batches): Generator<Part> {
     const { charsMax, recordsMax, select } = this.#options
     let chunk: SinkRecord[] = []
     let chars = 0
@@ -138,7 +144,7 @@ export class BisectingSender implements BatchSender {
 }
 
 /** Advances to the next chunk if necessary. False: everything was sent. */
-function isOpen(rest: Rest): boolean {
+function isOpen(rest: UnsentBatches): boolean {
   if (rest.chunk !== null) return true
   const next = rest.chunks.next()
   if (next.done === true) return false
@@ -148,13 +154,13 @@ function isOpen(rest: Rest): boolean {
   return true
 }
 
-function sumOf(before: Refusal | null, more: Refusal | null): Refusal | null {
+function mergeRefusals(before: Refusal | null, more: Refusal | null): Refusal | null {
   if (before === null || more === null) return before ?? more
   return { records: before.records + more.records, reason: before.reason }
 }
 
 /** Returns how many records were rejected. Throws if all were, because an operator may still fix the destination. */
-function refusedBy(rest: Rest): Refusal | null {
+function refusedBy(rest: UnsentBatches): Refusal | null {
   const [first] = rest.refusals
   if (first === undefined) return null
   if (!rest.isAnyTaken) {
@@ -170,7 +176,7 @@ function refusedBy(rest: Rest): Refusal | null {
   return { records, reason: first.reason }
 }
 
-function halvesOf(part: Part): readonly Part[] {
+function splitInHalves(part: Part): readonly Part[] {
   const middle = Math.ceil(part.length / 2)
   return [part.slice(0, middle), part.slice(middle)]
 }

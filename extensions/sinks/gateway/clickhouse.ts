@@ -6,7 +6,7 @@ import { SinkClient } from './http-client.ts'
 import type { DriverDependencies } from './open-sink.ts'
 import { authorizationFor } from './secrets-of-sink.ts'
 import { idOfAll, RecordsRefused, type SinkDriver, type SinkRecord } from './sink.ts'
-import { fieldsOf, TableColumns } from './table-columns.ts'
+import { selectFields, TableColumns } from './table-columns.ts'
 
 /** Errors that a value in a row causes. ClickHouse returns them with status 500, although a retry cannot succeed. */
 const ROW_ERROR_CODES: readonly number[] = [
@@ -43,7 +43,7 @@ export function openClickhouse(
     const describe = () => query(`DESCRIBE TABLE ${table} FORMAT TabSeparated`, {}, '', signal)
     const text = await describe().catch(async (error: unknown) => {
       if (!createTable) throw error
-      await query(tableOf(table), {}, '', signal)
+      await query(createTableSql(table), {}, '', signal)
       return describe()
     })
     return text.split('\n').map((line) => line.split('\t', 1).join(''))
@@ -58,7 +58,7 @@ export function openClickhouse(
       return columns.warning
     },
     async send(records: readonly SinkRecord[], signal: AbortSignal): Promise<void> {
-      await columns.prepare(fieldsOf(records), signal).catch((error: unknown) => {
+      await columns.prepare(selectFields(records), signal).catch((error: unknown) => {
         // Whatever the status, the records are not at fault.
         throw new Error(describeError(error), { cause: error })
       })
@@ -103,7 +103,7 @@ const COLUMNS: ReadonlyMap<string, string> = new Map(
 )
 
 /** Without the setting, ClickHouse ignores tokens in a table that has no replicas. */
-function tableOf(table: string): string {
+function createTableSql(table: string): string {
   return (
     `CREATE TABLE IF NOT EXISTS ${table} (${[...COLUMNS.values()].join(', ')}) ENGINE = MergeTree ` +
     'PARTITION BY toYYYYMM(time) ORDER BY time SETTINGS non_replicated_deduplication_window = 1000'

@@ -34,7 +34,7 @@ export class SinkClient {
   #pool = { tlsVersion: 1 }
 
   constructor(url: string, tls: UpstreamTls | undefined, guard: TargetGuard) {
-    this.#tls = tlsSourceOf(new URL(url).hostname, tls, guard)
+    this.#tls = createTlsSource(new URL(url).hostname, tls, guard)
     this.#guard = guard
   }
 
@@ -64,7 +64,7 @@ export class SinkClient {
 }
 
 /** TLS options for the server that a definition specifies in `host`. */
-export function tlsSourceOf(
+export function createTlsSource(
   host: string,
   tls: UpstreamTls | undefined,
   guard: TargetGuard,

@@ -7,12 +7,12 @@ import {
   SASLMechanisms,
   type SASLOptions,
 } from '@platformatic/kafka'
-import { destinationsOf } from '../manifest.ts'
+import { listDestinations } from '../manifest.ts'
 import type { KafkaDestination } from '../destination-schemas.ts'
 import { describeError } from '#shared/errors.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { guardSocket } from './guarded-socket.ts'
-import { SINK_CONNECT_MS_MAX, SINK_RESPONSE_MS_MAX, tlsSourceOf } from './http-client.ts'
+import { SINK_CONNECT_MS_MAX, SINK_RESPONSE_MS_MAX, createTlsSource } from './http-client.ts'
 import type { DriverDependencies } from './open-sink.ts'
 import { secretFor } from './secrets-of-sink.ts'
 import { RecordsRefused, type SinkDriver, type SinkRecord } from './sink.ts'
@@ -43,7 +43,7 @@ export function openKafka(
   watchConnections()
   let unkeyed = 0
   const open = (): Producer => {
-    const sasl = loginOf(place, secrets)
+    const sasl = buildSaslOptions(place, secrets)
     return new Producer({
       clientId: `raftway-${gateway}`,
       bootstrapBrokers: [...brokers],
@@ -58,7 +58,7 @@ export function openKafka(
       context: new BrokerChecks(guard, (broker) => {
         if (password !== undefined) secretFor(secrets, password, `${scheme}://${broker}`)
       }),
-      ...(tls === false ? {} : { tls: { ...tlsSourceOf('', tls, guard).get() } }),
+      ...(tls === false ? {} : { tls: { ...createTlsSource('', tls, guard).get() } }),
       ...(sasl === null ? {} : { sasl }),
     })
   }
@@ -86,7 +86,7 @@ export function openKafka(
   }
 }
 
-function loginOf(
+function buildSaslOptions(
   place: KafkaDestination,
   secrets: DriverDependencies['secrets'],
 ): SASLOptions | null {
@@ -94,7 +94,7 @@ function loginOf(
   if (username === undefined) return null
   const current = (): string => {
     if (password === undefined) return ''
-    const texts = destinationsOf({ kafka: place }).map(({ url }) =>
+    const texts = listDestinations({ kafka: place }).map(({ url }) =>
       secretFor(secrets, password, url),
     )
     return texts[0] ?? ''

@@ -31,7 +31,7 @@ export function openOpensearch(
   return {
     async send(records: readonly SinkRecord[], signal: AbortSignal): Promise<void> {
       const lines = records.map(({ id, text }) => {
-        const time = timeOf(text)
+        const time = extractTime(text)
         const day = time.slice(0, 10).replaceAll('-', '.')
         const action = {
           create: { _index: index.replaceAll('{date}', day), _id: id },
@@ -48,19 +48,22 @@ export function openOpensearch(
       const response = JSON.parse(
         await client.post({ url: bulk, headers, body, signal }),
       ) as unknown
-      judge(response as BulkResponse, records)
+      checkBulkResponse(response as BulkResponse, records)
     },
     close: () => client.close(),
   }
 }
 
 /** `time` is the first field of each record, and no Sink omits it. */
-export function timeOf(text: string): string {
+export function extractTime(text: string): string {
   return /^\{"time":"([^"]+)"/.exec(text)?.[1] ?? ''
 }
 
 /** Throws if some records were rejected or must be retried. */
-function judge({ errors, items = [] }: BulkResponse, records: readonly SinkRecord[]): void {
+function checkBulkResponse(
+  { errors, items = [] }: BulkResponse,
+  records: readonly SinkRecord[],
+): void {
   if (!errors) return
   const left: SinkRecord[] = []
   let refused = 0

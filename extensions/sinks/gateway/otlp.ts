@@ -33,14 +33,14 @@ export function openOtlp(
   const { tls, url } = place
   const client = new SinkClient(url, tls, guard)
   const attributes = [
-    attributeOf('service.name', 'raftway'),
-    attributeOf('service.version', VERSION),
-    attributeOf('service.instance.id', gateway),
+    toAttribute('service.name', 'raftway'),
+    toAttribute('service.version', VERSION),
+    toAttribute('service.instance.id', gateway),
   ]
   const scope = { name: 'raftway', version: VERSION }
   return {
     async send(records: readonly SinkRecord[], signal: AbortSignal): Promise<void> {
-      const logRecords = records.map(({ text }) => logRecordOf(JSON.parse(text) as Fields))
+      const logRecords = records.map(({ text }) => toLogRecord(JSON.parse(text) as Fields))
       const scopeLogs = [{ scope, logRecords }]
       const body = JSON.stringify({ resourceLogs: [{ resource: { attributes }, scopeLogs }] })
       const headers = {
@@ -59,7 +59,7 @@ export function openOtlp(
 }
 
 /** Collectors refuse nulls, so fields without a value are omitted. */
-function logRecordOf({ time, traceId, ...fields }: Fields): object {
+function toLogRecord({ time, traceId, ...fields }: Fields): object {
   const nanos = `${Date.parse(String(time))}000000`
   const { method, path, status, outcome, stream } = fields
   const what = stream ? `TCP ${stream}` : `${method ?? ''} ${path ?? ''} ${status ?? ''}`.trim()
@@ -71,13 +71,13 @@ function logRecordOf({ time, traceId, ...fields }: Fields): object {
     attributes: Object.entries(fields).flatMap(([name, value]) => {
       const { otlp = `raftway.${name}`, plugin = null } = FIELDS_BY_NAME.get(name) ?? {}
       const isUnset = value === '' || (value === 0 && plugin !== null)
-      return value === null || value === undefined || isUnset ? [] : [attributeOf(otlp, value)]
+      return value === null || value === undefined || isUnset ? [] : [toAttribute(otlp, value)]
     }),
     ...(typeof traceId === 'string' ? { traceId } : {}),
   }
 }
 
-function attributeOf(key: string, value: string | number): Attribute {
+function toAttribute(key: string, value: string | number): Attribute {
   if (typeof value === 'string') return { key, value: { stringValue: value } }
   if (Number.isInteger(value)) return { key, value: { intValue: String(value) } }
   return { key, value: { doubleValue: value } }

@@ -4,11 +4,11 @@ import type { PostgresDestination } from '../destination-schemas.ts'
 import { describeError } from '#shared/errors.ts'
 import { RECORD_FIELDS, type FieldType } from '#shared/records/access-record.ts'
 import { guardSocket } from './guarded-socket.ts'
-import { SINK_CONNECT_MS_MAX, SINK_RESPONSE_MS_MAX, tlsSourceOf } from './http-client.ts'
+import { SINK_CONNECT_MS_MAX, SINK_RESPONSE_MS_MAX, createTlsSource } from './http-client.ts'
 import type { DriverDependencies } from './open-sink.ts'
 import { secretFor } from './secrets-of-sink.ts'
 import { RecordsRefused, type SinkDriver, type SinkRecord } from './sink.ts'
-import { fieldsOf, TableColumns } from './table-columns.ts'
+import { selectFields, TableColumns } from './table-columns.ts'
 
 const PORT = 5432
 const NO_PASSWORD = 'the server requires a password: specify a Secret in `password`'
@@ -25,7 +25,7 @@ const TYPES: Readonly<Record<FieldType, string>> = {
 const COLUMNS: ReadonlyMap<string, { readonly field: string; readonly type: string }> = new Map([
   ['id', { field: 'id', type: 'text' }],
   ...RECORD_FIELDS.map(
-    ({ name, type }) => [columnOf(name), { field: name, type: TYPES[type] }] as const,
+    ({ name, type }) => [toColumnName(name), { field: name, type: TYPES[type] }] as const,
   ),
 ])
 
@@ -61,7 +61,10 @@ export function openPostgres(
       const onAbort = (): void => void drop()
       signal.addEventListener('abort', onAbort)
       try {
-        const found = await columns.prepare(['id', ...fieldsOf(records).map(columnOf)], signal)
+        const found = await columns.prepare(
+          ['id', ...selectFields(records).map(toColumnName)],
+          signal,
+        )
         if (found.length === 0)
           throw new Error(`the table ${table} has none of the columns of records`)
         const rows = records.map(({ id, text }) => `{"id":"${id}",${storable(text).slice(1)}`)
@@ -100,7 +103,7 @@ async function connect(
     database: decodeURIComponent(pathname.slice(1)),
     // Passing a function stops the library from sending the gateway's PGPASSWORD or ~/.pgpass to a server specified in a definition.
     password: () => text ?? Promise.reject(new Error(NO_PASSWORD)),
-    ssl: tls === false ? false : { ...tlsSourceOf(host, tls, guard).get() },
+    ssl: tls === false ? false : { ...createTlsSource(host, tls, guard).get() },
     application_name: `raftway ${gateway}`,
     connectionTimeoutMillis: SINK_CONNECT_MS_MAX,
     query_timeout: SINK_RESPONSE_MS_MAX,
@@ -134,7 +137,7 @@ function storable(text: string): string {
 }
 
 /** `requestId` → `request_id`, which needs no quotes in queries. */
-function columnOf(field: string): string {
+function toColumnName(field: string): string {
   return field.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
 }
 

@@ -8,8 +8,8 @@ import { DuckDBInstance } from '@duckdb/node-api'
 import type { S3Destination } from '../destination-schemas.ts'
 import { confinementSql } from '#shared/records/confinement-sql.ts'
 import { RECORD_FIELDS, type FieldType } from '#shared/records/access-record.ts'
-import { SINK_CONNECT_MS_MAX, SINK_RESPONSE_MS_MAX, tlsSourceOf } from './http-client.ts'
-import { timeOf } from './opensearch.ts'
+import { SINK_CONNECT_MS_MAX, SINK_RESPONSE_MS_MAX, createTlsSource } from './http-client.ts'
+import { extractTime } from './opensearch.ts'
 import type { DriverDependencies } from './open-sink.ts'
 import { idOfAll, type SinkDriver, type SinkRecord } from './sink.ts'
 import { RELAY_MARK } from '#shared/net/relay-mark.ts'
@@ -20,10 +20,10 @@ export function openS3(place: S3Destination, dependencies: DriverDependencies): 
   let client: S3Client | null = null
   return {
     async send(records: readonly SinkRecord[], signal: AbortSignal): Promise<void> {
-      client ??= clientOf(place, dependencies)
+      client ??= createClient(place, dependencies)
       const limit = AbortSignal.any([signal, AbortSignal.timeout(2 * SINK_RESPONSE_MS_MAX)])
       for (const [hour, ofHour] of byHour(records)) {
-        const body = await parquetOf(ofHour.map(({ text }) => `${text}\n`).join(''))
+        const body = await convertToParquet(ofHour.map(({ text }) => `${text}\n`).join(''))
         const folder = `dt=${hour.slice(0, 10)}/hour=${hour.slice(11)}`
         const key = `${prefix}${folder}/${dependencies.gateway}-${idOfAll(ofHour)}.parquet`
         const file = {
@@ -40,12 +40,12 @@ export function openS3(place: S3Destination, dependencies: DriverDependencies): 
 }
 
 /** Creates a client that connects only to addresses that the guard allows. Throws UPSTREAM_DENIED for a denied address. */
-function clientOf(place: S3Destination, { guard, secrets }: DriverDependencies): S3Client {
+function createClient(place: S3Destination, { guard, secrets }: DriverDependencies): S3Client {
   const { accessKeyId, endpoint, region, secretAccessKey, tls } = place
   const { hostname, port, protocol } = new URL(endpoint ?? `https://s3.${region}.amazonaws.com`)
   const dial = guard.dialOptions(hostname, Number(port) || (protocol === 'http:' ? 80 : 443))
   // Without explicit TLS options, each bucket's host name is verified.
-  const secure = tls === undefined ? {} : tlsSourceOf(hostname, tls, guard).get()
+  const secure = tls === undefined ? {} : createTlsSource(hostname, tls, guard).get()
   const client = new S3Client({
     region,
     // Stores with a custom endpoint rarely have a DNS name for each bucket.
@@ -53,7 +53,10 @@ function clientOf(place: S3Destination, { guard, secrets }: DriverDependencies):
     // The SDK's default is the gateway's own credentials, whose session token is sent with each call.
     ...(accessKeyId === undefined && endpoint === undefined
       ? {}
-      : { credentials: () => credentialsOf(accessKeyId ?? '', secretAccessKey?.secret, secrets) }),
+      : {
+          credentials: () =>
+            resolveCredentials(accessKeyId ?? '', secretAccessKey?.secret, secrets),
+        }),
     requestHandler: {
       httpAgent: new HttpAgent({ ...dial, keepAlive: true }),
       httpsAgent: new HttpsAgent({ ...dial, ...secure, keepAlive: true }),
@@ -81,7 +84,7 @@ type Credentials = {
   readonly expiration: Date
 }
 
-function credentialsOf(
+function resolveCredentials(
   accessKeyId: string,
   name: string | undefined,
   secrets: DriverDependencies['secrets'],
@@ -97,7 +100,7 @@ function credentialsOf(
 
 /** Records by hour in UTC: `2026-01-31T12`. */
 function byHour(records: readonly SinkRecord[]): ReadonlyMap<string, readonly SinkRecord[]> {
-  return Map.groupBy(records, ({ text }) => timeOf(text).slice(0, 13))
+  return Map.groupBy(records, ({ text }) => extractTime(text).slice(0, 13))
 }
 
 /** Limits resources, and disables anything that DuckDB would download. */
@@ -119,7 +122,7 @@ const TYPES: Readonly<Record<FieldType, string>> = {
 const COLUMNS = RECORD_FIELDS.map(({ name, type }) => `"${name}": '${TYPES[type]}'`)
 
 /** Converts JSON lines to a Parquet file in a temporary folder. Returns the bytes of the file. */
-async function parquetOf(lines: string): Promise<Uint8Array> {
+async function convertToParquet(lines: string): Promise<Uint8Array> {
   const directory = await mkdtemp(join(tmpdir(), 'raftway-parquet-'))
   try {
     const source = join(directory, 'records.json')

@@ -4,7 +4,7 @@ import type { Secrets } from '#gateway/callers/secrets/secrets.ts'
 /** A sender's access to Secrets. */
 export type SinkSecrets = Pick<Secrets, 'get' | 'getFor'>
 
-type Named = { readonly secret: string }
+type SecretReference = { readonly secret: string }
 
 /** The Secrets of one Sink. */
 export class SecretsOfSink implements SinkSecrets {
@@ -43,7 +43,7 @@ export class SecretsOfSink implements SinkSecrets {
 }
 
 /** Returns the text of a Secret to send to a URL. Throws if it cannot be used. */
-export function secretFor(secrets: SinkSecrets, { secret }: Named, url: string): string {
+export function secretFor(secrets: SinkSecrets, { secret }: SecretReference, url: string): string {
   const text = secrets.getFor(secret, url)
   if (text !== null) return text
   throw new Error(`the Secret "${secret}" cannot be used here, or is not for this host`)
@@ -54,10 +54,10 @@ export function authorizationFor(
   secrets: SinkSecrets,
   url: string,
   place: {
-    readonly authorization?: Named | undefined
+    readonly authorization?: SecretReference | undefined
     readonly authorizationHeader?: string | undefined
     readonly username?: string | undefined
-    readonly password?: Named | undefined
+    readonly password?: SecretReference | undefined
   },
 ): Readonly<Record<string, string>> {
   const { authorization, authorizationHeader = 'authorization', password, username } = place

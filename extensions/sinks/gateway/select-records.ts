@@ -2,7 +2,7 @@ import type { SinkSelection, SinkSpec } from '../spec.ts'
 import {
   decodeRecords,
   encodeRecords,
-  recordsOf,
+  columnsToRecords,
   type RecordColumns,
 } from '#shared/records/codec.ts'
 import type { Batch } from '#gateway/observe/delivery/batch.ts'
@@ -38,7 +38,7 @@ export function narrowBatch(batch: Batch, only: SinkSelection, labelsOf: LabelsO
   const rows = all.filter((row) => isSelected(decoded.columns, row, only, labelsOf))
   if (rows.length === 0) return null
   if (rows.length === decoded.count) return batch
-  return { ...batch, records: rows.length, bytes: encodeRecords(recordsOf(decoded, rows)) }
+  return { ...batch, records: rows.length, bytes: encodeRecords(columnsToRecords(decoded, rows)) }
 }
 
 function isSelected(

@@ -34,8 +34,8 @@ class Sinks {
     const isWithApi = deletes.some(({ kind }) => kind === 'Api')
     const retired = deletes.flatMap(({ kind, name }) => {
       if (kind !== 'Sink' || !this.#destinations.delete(name)) return []
-      if (isWithApi) return deliveries.retire(nameOf(name))
-      deliveries.disconnect(nameOf(name))
+      if (isWithApi) return deliveries.retire(deliveryName(name))
+      deliveries.disconnect(deliveryName(name))
       return []
     })
     // The name becomes that of a folder, so it is checked here too.
@@ -60,14 +60,14 @@ class Sinks {
       return
     }
     const { deliveries, guard, options } = this.#host
-    const labelsOf = (api: string): Labels => this.#labelsOf(api)
+    const labelsOf = (api: string): Labels => this.#buildLabels(api)
     const dependencies = { gateway: options.name, guard, secrets: this.#secrets, labelsOf }
     const destination = new SinkDestination(spec, dependencies)
     this.#destinations.set(name, destination)
-    deliveries.connect(nameOf(name), `Sink/${name}`, destination, () => destination.gather)
+    deliveries.connect(deliveryName(name), `Sink/${name}`, destination, () => destination.gather)
   }
 
-  #labelsOf(name: string): Labels {
+  #buildLabels(name: string): Labels {
     const labels = this.#host.findLabels({ kind: 'Api', name })
     if (labels !== null) this.#labels.set(name, labels)
     return this.#labels.get(name)
@@ -80,7 +80,7 @@ const ANALYTICS_TABLE = 'raftway_incoming'
 type Labels = Readonly<Record<string, string>> | undefined
 
 /** The name of the delivery, used for its folder, metrics and the log. */
-function nameOf(sink: string): string {
+function deliveryName(sink: string): string {
   return `sink-${sink}`
 }
 

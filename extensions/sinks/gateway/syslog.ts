@@ -4,8 +4,8 @@ import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { closedOnError } from '#shared/net/closed-on-error.ts'
 import type { SyslogDestination } from '../destination-schemas.ts'
-import { SINK_RESPONSE_MS_MAX, tlsSourceOf } from './http-client.ts'
-import { timeOf } from './opensearch.ts'
+import { SINK_RESPONSE_MS_MAX, createTlsSource } from './http-client.ts'
+import { extractTime } from './opensearch.ts'
 import type { DriverDependencies } from './open-sink.ts'
 import type { SinkDriver, SinkRecord } from './sink.ts'
 
@@ -24,7 +24,7 @@ export function openSyslog(place: SyslogDestination, parts: DriverDependencies):
   const server = { host: hostname.replace(/^\[(.*)\]$/, '$1'), port: Number(port) }
   const start = `<${facility * 8 + SEVERITY}>1`
   const messageOf = (text: string): Buffer => {
-    const head = `${start} ${timeOf(text)} ${parts.gateway} raftway - access - `
+    const head = `${start} ${extractTime(text)} ${parts.gateway} raftway - access - `
     return Buffer.from(`${head}${shortened(text, MESSAGE_BYTES_MAX - head.length)}`)
   }
   return {
@@ -35,7 +35,10 @@ export function openSyslog(place: SyslogDestination, parts: DriverDependencies):
       const options = { ...server, ...parts.guard.dialOptions(server.host, server.port) }
       const socket =
         protocol === 'tls'
-          ? connectTls({ ...options, ...tlsSourceOf(server.host, place.tls, parts.guard).get() })
+          ? connectTls({
+              ...options,
+              ...createTlsSource(server.host, place.tls, parts.guard).get(),
+            })
           : connect(options)
       await deliver(socket, Buffer.concat(messages.flatMap(framed)), limit)
     },

@@ -63,6 +63,6 @@ export class TableColumns {
 }
 
 /** The fields that the Sink sends. All of its records have the same ones. */
-export function fieldsOf([first]: readonly SinkRecord[]): readonly string[] {
+export function selectFields([first]: readonly SinkRecord[]): readonly string[] {
   return Object.keys(JSON.parse(first?.text ?? '{}') as object) // See `SinkRecord`.
 }

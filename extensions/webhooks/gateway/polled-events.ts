@@ -25,7 +25,7 @@ export class TargetEvents {
   #down: ReadonlySet<string> = new Set()
   #open: ReadonlySet<string> = new Set()
 
-  look(upstreams: readonly UpstreamReport[]): readonly TargetEvent[] {
+  poll(upstreams: readonly UpstreamReport[]): readonly TargetEvent[] {
     const events: TargetEvent[] = []
     const down = new Set<string>()
     const open = new Set<string>()
@@ -53,18 +53,18 @@ export class TargetEvents {
 
 /** How long before expiry we warn about a Certificate, and how often. */
 const CERTIFICATE_WARNING_MS = 30 * 86_400_000
-const CERTIFICATE_TOLD_MS = 86_400_000
+const CERTIFICATE_REMINDER_MS = 86_400_000
 /** With an issuer, a renewal is overdue only when this share of the lifetime is left. The whole lifetime may be six days. */
 export const RENEWAL_OVERDUE_SHARE = 1 / 4
 
 /**
- * Reports Certificates that expire within CERTIFICATE_WARNING_MS. Repeats this every CERTIFICATE_TOLD_MS until they are
+ * Reports Certificates that expire within CERTIFICATE_WARNING_MS. Repeats this every CERTIFICATE_REMINDER_MS until they are
  * replaced.
  */
 export class CertificateEvents {
   readonly #known = new Map<
     string,
-    { readonly endsAtMs: number; readonly warningMs: number; toldAtMs: number }
+    { readonly endsAtMs: number; readonly warningMs: number; reportedAtMs: number }
   >()
 
   /** `pem`: the certificate, possibly followed by its chain. Unreadable ones are reported elsewhere. Warnings start when no more than `share` of its lifetime is left. */
@@ -77,7 +77,7 @@ export class CertificateEvents {
         CERTIFICATE_WARNING_MS,
         share * (endsAtMs - validFromDate.getTime()),
       )
-      this.#known.set(name, { endsAtMs, warningMs, toldAtMs: -Infinity })
+      this.#known.set(name, { endsAtMs, warningMs, reportedAtMs: -Infinity })
     } catch {
       // It is quarantined, or not issued yet.
     }
@@ -87,12 +87,12 @@ export class CertificateEvents {
     this.#known.delete(name)
   }
 
-  look(nowMs: number): readonly CertificateEvent[] {
+  poll(nowMs: number): readonly CertificateEvent[] {
     const events: CertificateEvent[] = []
     for (const [certificate, known] of this.#known) {
       if (known.endsAtMs - nowMs > known.warningMs) continue
-      if (nowMs - known.toldAtMs < CERTIFICATE_TOLD_MS) continue
-      known.toldAtMs = nowMs
+      if (nowMs - known.reportedAtMs < CERTIFICATE_REMINDER_MS) continue
+      known.reportedAtMs = nowMs
       const expiresAt = new Date(known.endsAtMs).toISOString()
       events.push({ event: 'certificate-expires', certificate, expiresAt })
     }

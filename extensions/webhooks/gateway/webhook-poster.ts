@@ -51,7 +51,7 @@ export class WebhookPoster {
     const { events, apis } = this.spec
     if (!events.includes(event.event)) return
     if ('api' in event && apis !== undefined && !apis.includes(event.api ?? '')) return
-    const key = this.#keyOf(event)
+    const key = this.#eventKey(event)
     const known = this.#waiting.get(key)
     if (known === undefined && this.#waiting.size >= EVENTS_WAITING_MAX) {
       this.drop('count' in event ? event.count : 1)
@@ -78,7 +78,7 @@ export class WebhookPoster {
   }
 
   /** Requests refused for the same reason share a key. All other events have their own. */
-  #keyOf(event: PostedEvent): string {
+  #eventKey(event: PostedEvent): string {
     if (!('code' in event)) return `${(this.#others += 1)}`
     const { code, route, consumer, credential, client } = event
     return JSON.stringify([code, route, consumer, credential, consumer === null ? client : null])

@@ -98,8 +98,8 @@ class Webhooks {
     const upstreams = this.#needsTargets ? await this.#host.readTargets() : null
     this.#isPolling = false
     this.#post([
-      ...(upstreams === null ? [] : this.#targets.look(upstreams)),
-      ...(this.#events.has(CERTIFICATE_EVENT) ? this.#certificates.look(Date.now()) : []),
+      ...(upstreams === null ? [] : this.#targets.poll(upstreams)),
+      ...(this.#events.has(CERTIFICATE_EVENT) ? this.#certificates.poll(Date.now()) : []),
     ])
   }
 }

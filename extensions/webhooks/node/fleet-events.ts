@@ -6,12 +6,17 @@ import type { Definition } from '#shared/definitions/kinds.ts'
 import type { ControlPlane, FleetEventState, GatewayStatus } from '#control-plane/ports.ts'
 import { FleetPoster, type PosterOptions } from './fleet-poster.ts'
 import type { GatewayRegistry } from '#control-plane/fleet/gateway-registry.ts'
-import { nextMemory, type Delivered, type FleetView, type Seen } from './next-memory.ts'
+import {
+  nextMemory,
+  type RecentDeliveries,
+  type FleetView,
+  type ObservedState,
+} from './next-memory.ts'
 
 /** How often the leader checks the fleet, and how many consecutive checks must find a member or gateway silent. */
-const FLEET_LOOK_MS = 500
+const FLEET_POLL_MS = 500
 
-const NOTHING: Delivered = { ids: new Set(), revision: 0, dropped: 0 }
+const NOTHING: RecentDeliveries = { ids: new Set(), revision: 0, dropped: 0 }
 
 type FleetEventsOptions = Omit<PosterOptions, 'plane' | 'clock'> & {
   readonly plane: ControlPlane
@@ -26,7 +31,7 @@ type Proposal = {
   /** A leader loses no entries within its term. */
   readonly term: number
   /** What each Webhook had received by then. */
-  readonly delivered: ReadonlyMap<string, Delivered>
+  readonly delivered: ReadonlyMap<string, RecentDeliveries>
 }
 
 /**
@@ -43,16 +48,16 @@ export class FleetEvents {
 
   constructor(options: FleetEventsOptions) {
     this.#options = options
-    this.#stop = options.clock.every(FLEET_LOOK_MS, () => this.#look())
+    this.#stop = options.clock.every(FLEET_POLL_MS, () => this.#poll())
   }
 
   close(): void {
     this.#stop()
   }
 
-  #look(): void {
+  #poll(): void {
     const { plane } = this.#options
-    const webhooks = plane.isLeader ? [...askingIn(plane.state.view('Webhook'))] : []
+    const webhooks = plane.isLeader ? [...listSubscribers(plane.state.view('Webhook'))] : []
     if (webhooks.length === 0) {
       this.#observer = null
       this.#proposal = null
@@ -76,7 +81,7 @@ export class FleetEvents {
     const { plane, clock } = this.#options
     const before = plane.state.fleet
     const nowMs = clock.now()
-    const seen = observer.look(nowMs)
+    const seen = observer.observe(nowMs)
     const { term } = plane.status()
     if (this.#isProposing(before, term)) return
     // The former leader counts as healthy until it has been silent for long enough, and a script would not replace it.
@@ -126,7 +131,7 @@ export class FleetEvents {
 
 type Webhook = Extract<Definition, { kind: 'Webhook' }>
 
-function* askingIn(definitions: Iterable<Definition>): Generator<Webhook> {
+function* listSubscribers(definitions: Iterable<Definition>): Generator<Webhook> {
   for (const definition of definitions) {
     if (definition.kind !== 'Webhook') continue
     const { events } = definition.spec
@@ -134,9 +139,9 @@ function* askingIn(definitions: Iterable<Definition>): Generator<Webhook> {
   }
 }
 
-const FLEET_LOOKS_LOST = 10
+const POLLS_UNTIL_LOST = 10
 /** A gateway is behind if it lacks the revision from this many checks ago. */
-const FLEET_LOOKS_BEHIND = 20
+const POLLS_UNTIL_BEHIND = 20
 
 type ObserverOptions = Pick<FleetEventsOptions, 'groups'> & {
   readonly plane: Pick<ControlPlane, 'status' | 'state'>
@@ -154,7 +159,7 @@ class FleetObserver {
   /** The config revision at the most recent checks, oldest first. */
   #revisions: readonly number[] = []
 
-  #looks = 0
+  #polls = 0
 
   constructor(options: ObserverOptions) {
     this.#options = options
@@ -162,17 +167,17 @@ class FleetObserver {
 
   /** Time since the first check. */
   get ageMs(): number {
-    return (this.#looks - 1) * FLEET_LOOK_MS
+    return (this.#polls - 1) * FLEET_POLL_MS
   }
 
-  look(nowMs: number): Pick<FleetView, 'members' | 'membership' | 'gateways' | 'backups'> {
+  observe(nowMs: number): Pick<FleetView, 'members' | 'membership' | 'gateways' | 'backups'> {
     const { plane, gateways } = this.#options
-    this.#looks++
+    this.#polls++
     const silent = new Map<string, number>()
-    const looksOf = (key: string, isSilent: boolean): number => {
-      const looks = isSilent ? (this.#silent.get(key) ?? 0) + 1 : 0
-      if (isSilent) silent.set(key, looks)
-      return looks
+    const countPolls = (key: string, isSilent: boolean): number => {
+      const polls = isSilent ? (this.#silent.get(key) ?? 0) + 1 : 0
+      if (isSilent) silent.set(key, polls)
+      return polls
     }
     const { members } = plane.status()
     // A gateway that shut down cleanly is not a problem.
@@ -180,9 +185,9 @@ class FleetObserver {
       .list()
       .flatMap(({ status }) => (status.gone === undefined ? [status] : []))
     const seen = {
-      members: members.map(({ name, healthy, lastHeardMs }): Seen<'lost'> => {
-        const looks = looksOf(`member ${name}`, !healthy)
-        return { name, state: stateAt(looks, 'lost'), sinceMs: nowMs - (lastHeardMs ?? 0) }
+      members: members.map(({ name, healthy, lastHeardMs }): ObservedState<'lost'> => {
+        const polls = countPolls(`member ${name}`, !healthy)
+        return { name, state: stateAt(polls, 'lost'), sinceMs: nowMs - (lastHeardMs ?? 0) }
       }),
       membership: members.map(({ name, role, api, peer, healthy }) => ({
         name,
@@ -191,9 +196,9 @@ class FleetObserver {
         peer,
         healthy,
       })),
-      gateways: running.map((status): Seen<'behind' | 'gone'> => {
-        const looks = looksOf(`gateway ${status.name}`, !status.connected)
-        const state = looks === 0 ? this.#lagOf(status) : stateAt(looks, 'gone')
+      gateways: running.map((status): ObservedState<'behind' | 'gone'> => {
+        const polls = countPolls(`gateway ${status.name}`, !status.connected)
+        const state = polls === 0 ? this.#detectLag(status) : stateAt(polls, 'gone')
         return { name: status.name, state, sinceMs: nowMs - status.lastReportMs }
       }),
       backups: members.flatMap(({ name: node, backup }) =>
@@ -201,20 +206,20 @@ class FleetObserver {
       ),
     }
     this.#silent = silent
-    this.#revisions = [...this.#revisions, plane.state.revision].slice(-FLEET_LOOKS_BEHIND)
+    this.#revisions = [...this.#revisions, plane.state.revision].slice(-POLLS_UNTIL_BEHIND)
     return seen
   }
 
   /** Whether a gateway lacks a revision that is several seconds old. */
-  #lagOf(status: GatewayStatus): 'behind' | null | undefined {
+  #detectLag(status: GatewayStatus): 'behind' | null | undefined {
     const [old] = this.#revisions
     if (status.report === null || old === undefined) return undefined
     if (this.#options.groups.isCurrent(status, old)) return null
-    return this.#revisions.length < FLEET_LOOKS_BEHIND ? undefined : 'behind'
+    return this.#revisions.length < POLLS_UNTIL_BEHIND ? undefined : 'behind'
   }
 }
 
-function stateAt<S extends string>(looks: number, state: S): S | null | undefined {
-  if (looks === 0) return null
-  return looks < FLEET_LOOKS_LOST ? undefined : state
+function stateAt<S extends string>(polls: number, state: S): S | null | undefined {
+  if (polls === 0) return null
+  return polls < POLLS_UNTIL_LOST ? undefined : state
 }

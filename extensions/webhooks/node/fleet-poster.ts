@@ -12,8 +12,8 @@ import { sendWebhook, webhookRetryMs } from '#shared/net/webhook.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import type { Clock } from '#control-plane/clock.ts'
 import type { ControlPlane, FleetEventState, HistoryRecord } from '#control-plane/ports.ts'
-import { authorizationOf } from '#control-plane/base/secret-values.ts'
-import { idOf, type Delivered } from './next-memory.ts'
+import { resolveAuthorization } from '#control-plane/base/secret-values.ts'
+import { eventId, type RecentDeliveries } from './next-memory.ts'
 import type { FleetEvent } from './fleet-state.ts'
 import type { DerivedEvent } from '#control-plane/fleet/revision-events.ts'
 
@@ -50,12 +50,12 @@ export class FleetPoster {
   }
 
   /** What the Webhook has received since the `FleetEventState` was last replaced. */
-  get delivered(): Delivered {
+  get delivered(): RecentDeliveries {
     return { ids: this.#ids, revision: this.#revision, dropped: this.#dropped }
   }
 
   /** The `FleetEventState` now records the deliveries up to `then`. */
-  settle(then: Delivered): void {
+  settle(then: RecentDeliveries): void {
     this.#ids = new Set([...this.#ids].filter((id) => !then.ids.has(id)))
     this.#dropped -= then.dropped
   }
@@ -91,11 +91,11 @@ export class FleetPoster {
     const { plane, guard, clock, logger } = this.#options
     const { url } = spec
     try {
-      const changed = await this.#changesOf(due)
+      const changed = await this.#readChanges(due)
       const wanted = changed.events.filter(({ event }) => spec.events.includes(event))
       const events = [...due.events, ...wanted]
       const dropped = due.dropped + changed.dropped
-      const authorization = authorizationOf(spec, { ...this.#options, state: plane.state })
+      const authorization = resolveAuthorization(spec, { ...this.#options, state: plane.state })
       const body = { webhook: this.#name, events, dropped }
       if (events.length + dropped > 0)
         await sendWebhook(guard, () => ({ url, authorization, body }))
@@ -112,7 +112,7 @@ export class FleetPoster {
   }
 
   /** The next definition changes, as events. Compacted history counts as dropped. */
-  async #changesOf({ after, upTo }: { readonly after: number; readonly upTo: number }): Promise<{
+  async #readChanges({ after, upTo }: { readonly after: number; readonly upTo: number }): Promise<{
     readonly events: readonly FleetEvent[]
     readonly upTo: number
     readonly dropped: number
@@ -135,7 +135,7 @@ export class FleetPoster {
     } catch (error) {
       if (!isRaftwayError(error, 'REVISION_COMPACTED')) throw error
       const first = state.compactedRevision
-      const { events, upTo: end } = await this.#changesOf({ after: first, upTo })
+      const { events, upTo: end } = await this.#readChanges({ after: first, upTo })
       return { events, upTo: end, dropped: first - after }
     }
   }
@@ -146,7 +146,7 @@ function completed(
   { revision, atMs }: HistoryRecord,
   { event, subject, fields }: DerivedEvent,
 ): FleetEvent {
-  const id = idOf(clusterId, event, `${subject}/${revision}`)
+  const id = eventId(clusterId, event, `${subject}/${revision}`)
   return { id, event, ...fields, revision, at: new Date(atMs).toISOString() }
 }
 
@@ -156,7 +156,7 @@ function rolloutEvents(clusterId: string, record: HistoryRecord): readonly Fleet
     if (after?.kind !== 'Rollout') return []
     const { state, step, steps, reason, groups, gateways, canaries, author, message } = after.spec
     const progress = { state, step, steps, reason, groups, gateways, canaries: canaries.length }
-    const id = idOf(clusterId, 'rollout-changed', String(revision))
+    const id = eventId(clusterId, 'rollout-changed', String(revision))
     const about = { rollout: after.name, ...progress, revision, author, message }
     return { id, event: 'rollout-changed', ...about, at: new Date(atMs).toISOString() } as const
   })
@@ -171,7 +171,7 @@ function managedEvents(clusterId: string, record: HistoryRecord): readonly Fleet
     const [was, is] = [managedFieldsOf(before), managedFieldsOf(after)]
     const subject = kind === 'Secret' ? 'secret' : 'certificate'
     const eventOf = (event: FleetEvent['event'], about: object): FleetEvent[] => {
-      const id = idOf(clusterId, event, `${name}/${revision}`)
+      const id = eventId(clusterId, event, `${name}/${revision}`)
       return [
         {
           id,
@@ -206,7 +206,7 @@ function managedEvents(clusterId: string, record: HistoryRecord): readonly Fleet
 function changeEvent(clusterId: string, record: HistoryRecord): FleetEvent {
   const { revision, atMs, author, message, changes } = record
   return {
-    id: idOf(clusterId, 'definition-changed', String(revision)),
+    id: eventId(clusterId, 'definition-changed', String(revision)),
     event: 'definition-changed',
     revision,
     author,

@@ -12,10 +12,10 @@ export type FleetView = {
   readonly leader: string
   readonly term: number
   /** `since`: when the state began. */
-  readonly members: readonly Seen<'lost'>[]
+  readonly members: readonly ObservedState<'lost'>[]
   /** The members as `leader-changed` lists them. */
   readonly membership: readonly Pick<MemberStatus, 'name' | 'role' | 'api' | 'peer' | 'healthy'>[]
-  readonly gateways: readonly Seen<'behind' | 'gone'>[]
+  readonly gateways: readonly ObservedState<'behind' | 'gone'>[]
   readonly backups: readonly {
     readonly node: string
     readonly to: string
@@ -30,14 +30,14 @@ export type FleetView = {
 }
 
 /** `state` is null if healthy. It is undefined if unknown, in which case the last reported state still applies. */
-export type Seen<S extends string> = {
+export type ObservedState<S extends string> = {
   readonly name: string
   readonly state: S | null | undefined
   readonly sinceMs: number
 }
 
 /** Deliveries to a Webhook that the `FleetEventState` does not record yet. */
-export type Delivered = {
+export type RecentDeliveries = {
   readonly ids: ReadonlySet<string>
   readonly revision: number
   /** The number of dropped events that were reported to it. */
@@ -48,7 +48,7 @@ export type Delivered = {
 export function nextMemory(
   before: FleetEventState | null,
   view: FleetView,
-  deliveredTo: (webhook: string) => Delivered,
+  deliveredTo: (webhook: string) => RecentDeliveries,
 ): FleetEventState {
   const news = new NewEvents(view)
   // Without an earlier state, only future changes are reported.
@@ -56,13 +56,13 @@ export function nextMemory(
     const { leader, term, membership: members } = view
     news.add('leader-changed', String(term), { leader, previous: before.leader, term, members })
   }
-  const members = look(view.members, before?.members ?? {}, {
+  const members = diffStates(view.members, before?.members ?? {}, {
     began: (name, { since }) =>
       news.add('member-lost', `${name}/${since}`, { member: name, since }),
     ended: (name, { since }) =>
       news.add('member-back', `${name}/${since}`, { member: name, since }),
   })
-  const gateways = look(view.gateways, before?.gateways ?? {}, {
+  const gateways = diffStates(view.gateways, before?.gateways ?? {}, {
     began: (name, { state, since }) =>
       news.add(`gateway-${state}`, `${name}/${since}`, { gateway: name, since }),
     ended: (name, { state, since }) =>
@@ -71,7 +71,7 @@ export function nextMemory(
   const backups: Record<string, string> = {}
   for (const { node, to, failure } of view.backups) {
     if (failure === null) continue
-    const since = timeOf(failure.atMs)
+    const since = formatTime(failure.atMs)
     backups[node] = since
     if (before?.backups[node] === since) continue
     news.add('backup-failed', `${node}/${since}`, { node, to, reason: failure.reason })
@@ -100,15 +100,15 @@ export function nextMemory(
   }
 }
 
-type Waiting = FleetEventState['waiting'][number]
+type PendingEvent = FleetEventState['waiting'][number]
 
 /** The id of an event, derived from the event and its cluster. */
-export function idOf(clusterId: string, event: FleetEventName, what: string): string {
+export function eventId(clusterId: string, event: FleetEventName, what: string): string {
   return `${clusterId.slice(0, 8)}/${event}/${what}`
 }
 
 class NewEvents {
-  readonly events: Waiting[] = []
+  readonly events: PendingEvent[] = []
   readonly #view: FleetView
 
   constructor(view: FleetView) {
@@ -117,16 +117,18 @@ class NewEvents {
 
   add(event: FleetEventName, what: string, about: Readonly<Record<string, unknown>>): void {
     const { clusterId, nowMs, webhooks } = this.#view
-    const asking = webhooks.filter(({ events }) => events.includes(event)).map(({ name }) => name)
-    if (asking.length === 0) return
-    const id = idOf(clusterId, event, what)
-    this.events.push({ event: { id, event, ...about, at: timeOf(nowMs) }, for: asking })
+    const subscribers = webhooks
+      .filter(({ events }) => events.includes(event))
+      .map(({ name }) => name)
+    if (subscribers.length === 0) return
+    const id = eventId(clusterId, event, what)
+    this.events.push({ event: { id, event, ...about, at: formatTime(nowMs) }, for: subscribers })
   }
 }
 
 /** Compares the observed state with the recorded one. Drops names that no longer exist. */
-function look<S extends string>(
-  seen: readonly Seen<S>[],
+function diffStates<S extends string>(
+  seen: readonly ObservedState<S>[],
   known: Readonly<Record<string, FleetCondition<S>>>,
   tell: {
     readonly began: (name: string, condition: FleetCondition<S>) => void
@@ -139,7 +141,7 @@ function look<S extends string>(
     if (state === undefined || state === before?.state) {
       if (before !== undefined) next[name] = before
     } else if (state !== null) {
-      next[name] = { state, since: timeOf(sinceMs) }
+      next[name] = { state, since: formatTime(sinceMs) }
       tell.began(name, next[name])
     } else if (before !== undefined) tell.ended(name, before)
   }
@@ -148,10 +150,10 @@ function look<S extends string>(
 
 /** The event without the Webhooks that have received it, or that no longer exist. Empty if none is left. */
 function stillFor(
-  waiting: Waiting,
+  waiting: PendingEvent,
   { webhooks }: FleetView,
-  deliveredTo: (webhook: string) => Delivered,
-): readonly Waiting[] {
+  deliveredTo: (webhook: string) => RecentDeliveries,
+): readonly PendingEvent[] {
   const left = waiting.for.filter(
     (name) =>
       webhooks.some((webhook) => webhook.name === name) &&
@@ -162,8 +164,8 @@ function stillFor(
 }
 
 /** Drops the oldest events beyond the limit. `lost`: how many each Webhook misses. */
-function keepBounded(all: readonly Waiting[]): {
-  readonly waiting: readonly Waiting[]
+function keepBounded(all: readonly PendingEvent[]): {
+  readonly waiting: readonly PendingEvent[]
   readonly lost: ReadonlyMap<string, number>
 } {
   const lost = new Map<string, number>()
@@ -173,6 +175,6 @@ function keepBounded(all: readonly Waiting[]): {
   return { waiting: all.slice(-FLEET_EVENTS_WAITING_MAX), lost }
 }
 
-function timeOf(ms: number): string {
+function formatTime(ms: number): string {
   return new Date(ms).toISOString()
 }

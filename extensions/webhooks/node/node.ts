@@ -1,5 +1,5 @@
 import type { NodeHost } from '#control-plane/api/extensions.ts'
-import { authorizationOf } from '#control-plane/base/secret-values.ts'
+import { resolveAuthorization } from '#control-plane/base/secret-values.ts'
 import { AlertSender } from '#control-plane/fleet/quota-alerts.ts'
 import { describeError } from '#shared/errors.ts'
 import { QUOTA_EVENT } from '#shared/events.ts'
@@ -30,7 +30,7 @@ function postAlerts(alerts: readonly object[], api: NodeHost['api'], sender: Ale
     if (kind !== 'Webhook' || !spec.events.includes(QUOTA_EVENT)) continue
     const about = { webhook: name, alerts: alerts.length }
     try {
-      const authorization = authorizationOf(spec, { state: plane.state, sealKeys })
+      const authorization = resolveAuthorization(spec, { state: plane.state, sealKeys })
       sender.send({ url: spec.url, authorization, body: { webhook: name, events, dropped }, about })
     } catch (error) {
       logger.warn({ ...about, reason: describeError(error) }, 'quota alerts cannot be sent')

@@ -1,9 +1,9 @@
 import type { PluginFacts, PluginMetric } from '#shared/plugins/definition.ts'
-import { declaredIn, isText, type Declared } from '#shared/plugins/sections.ts'
+import { declaredIn, isText, type SectionEntry } from '#shared/plugins/sections.ts'
 import { COUNTERS } from './counters.ts'
 import { routeLabels, type Lines } from './lines.ts'
 import { OTHER, SERIES_NAME_BYTES_MAX, SeriesTable, sumSeries, type SeriesShape } from './series.ts'
-import { add, bucketOf, HISTOGRAM, type MetricsMemory } from './slots.ts'
+import { add, bucketOffset, HISTOGRAM, type MetricsMemory } from './slots.ts'
 
 /**
  * Series of a plugin's metric with `text` or `route` labels in one worker, such as combinations of route, MCP method and tool.
@@ -45,8 +45,8 @@ type Layout = PluginMetric & {
 }
 
 /** The metrics of all plugins. */
-export const PLUGIN_METRICS: readonly Layout[] = declaredIn('metrics', faultOf).map(({ spec }) =>
-  layoutOf(spec),
+export const PLUGIN_METRICS: readonly Layout[] = declaredIn('metrics', findFault).map(({ spec }) =>
+  computeLayout(spec),
 )
 
 /** Values of open labels are printable ASCII. Spaces separate them in the name of a series. */
@@ -77,14 +77,14 @@ export class MetricHandle {
     if (this.#series === null) return
     const slot = this.#slot('histogram', ms, labels)
     add(this.#series.values, slot, ms)
-    add(this.#series.values, slot + bucketOf(ms), 1)
+    add(this.#series.values, slot + bucketOffset(ms), 1)
   }
 
   /** Drops the series of routes that were deleted some time ago. */
-  look(hasRoute: (id: string) => boolean): void {
+  prune(hasRoute: (id: string) => boolean): void {
     const { open, labels } = this.#layout
     const at = open.findIndex((label) => labels?.[label] === 'route')
-    if (at !== -1) this.#series?.look((series) => hasRoute(series.split(' ')[at] ?? ''))
+    if (at !== -1) this.#series?.prune((series) => hasRoute(series.split(' ')[at] ?? ''))
   }
 
   #slot(usedAs: PluginMetric['type'], value: number, labels: Labels | undefined): number {
@@ -137,7 +137,7 @@ export function pluginLines(memory: MetricsMemory, lines: Lines): void {
   }
 }
 
-function layoutOf(metric: PluginMetric): Layout {
+function computeLayout(metric: PluginMetric): Layout {
   const labels = Object.entries(metric.labels ?? {})
   const open = labels.flatMap(([label, values]) => (typeof values === 'string' ? [label] : []))
   const listed = labels.flatMap(([label, values]) =>
@@ -149,9 +149,9 @@ function layoutOf(metric: PluginMetric): Layout {
   return { ...metric, open, listed, width, shape: { seriesMax, slots } }
 }
 
-function faultOf(
-  { spec }: Declared<'metrics'>,
-  earlier: readonly Declared<'metrics'>[],
+function findFault(
+  { spec }: SectionEntry<'metrics'>,
+  earlier: readonly SectionEntry<'metrics'>[],
 ): string | null {
   const { type, name, help, labels = {} } = spec
   if (!isText(type, /^(counter|histogram)$/)) return 'type must be counter or histogram'
@@ -177,7 +177,7 @@ function faultOf(
       return `labels.${label} must be a list of different strings, "text" or "route"`
     }
   }
-  const { shape, width } = layoutOf(spec)
+  const { shape, width } = computeLayout(spec)
   return shape.slots / width > PLUGIN_LABEL_COMBINATIONS_MAX
     ? `the labels may have ${PLUGIN_LABEL_COMBINATIONS_MAX} combinations (PLUGIN_LABEL_COMBINATIONS_MAX)`
     : null

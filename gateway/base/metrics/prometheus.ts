@@ -154,8 +154,8 @@ function upstreamLines(memory: MetricsMemory, lines: Lines): void {
   )
   for (const [upstream, values] of upstreams) {
     for (let digit = 1; digit <= 5; digit++) {
-      const answers = values[UPSTREAM_SLOT.statusClass + digit] ?? 0
-      lines.value('upstream_answers_total', { upstream, class: `${digit}xx` }, answers)
+      const responses = values[UPSTREAM_SLOT.statusClass + digit] ?? 0
+      lines.value('upstream_answers_total', { upstream, class: `${digit}xx` }, responses)
     }
   }
   const failures = 'Failed attempts by upstream and code.'

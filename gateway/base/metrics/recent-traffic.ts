@@ -4,7 +4,7 @@ import {
   COUNT,
   COUNTS_LENGTH,
   LATENCY_BUCKETS_MS,
-  type Measured,
+  type MeasuredTraffic,
   type ResultKind,
   type Traffic,
 } from '#shared/protocols/rollout-protocol.ts'
@@ -65,15 +65,15 @@ export class RecentTraffic {
   }
 
   /** Returns the traffic of a step. The first call for a step starts it. */
-  measure(step: MeasuredStep, nowMs: number): Measured {
+  measure(step: MeasuredStep, nowMs: number): MeasuredTraffic {
     const before = this.#step
     this.#step = step
     if (before === null) this.#close([...this.#past, this.#current], nowMs, this.#pastMs)
     else if (before.id !== step.id || before.step !== step.step || before.attempt !== step.attempt)
       this.#restart(nowMs)
     return {
-      now: trafficOf([this.#current], nowMs - this.#current.fromMs, step),
-      past: trafficOf(this.#past, this.#pastMs, step),
+      now: sumTraffic([this.#current], nowMs - this.#current.fromMs, step),
+      past: sumTraffic(this.#past, this.#pastMs, step),
     }
   }
 
@@ -99,7 +99,7 @@ function increment(counts: Float64Array, at: number): void {
   counts[at] = (counts[at] ?? 0) + 1
 }
 
-function trafficOf(periods: readonly Period[], ms: number, { apis }: MeasuredStep): Traffic {
+function sumTraffic(periods: readonly Period[], ms: number, { apis }: MeasuredStep): Traffic {
   const [all, affected] = [addCounts([], []), addCounts([], [])]
   const names = apis && new Set(apis)
   for (const [api, counts] of periods.flatMap((period) => [...period.counts])) {

@@ -2,7 +2,7 @@ import { assert } from '#shared/assert.ts'
 
 /** Space for a route id or upstream key. A multiple of 8. */
 export const SERIES_NAME_BYTES_MAX = 80
-export const SERIES_GONE_LOOKS = 5
+export const SERIES_GONE_CHECKS = 5
 
 /** How many series of a kind a worker keeps, and how many numbers each one has. */
 export type SeriesShape = { readonly seriesMax: number; readonly slots: number }
@@ -38,7 +38,7 @@ export class SeriesTable {
   #gone: ReadonlyMap<string, number> = new Map()
 
   constructor(memory: SharedArrayBuffer, worker: number, shape: SeriesShape) {
-    const from = worker * bytesOf(shape)
+    const from = worker * measureBytes(shape)
     const namesBytes = shape.seriesMax * SERIES_NAME_BYTES_MAX
     this.#shape = shape
     this.#head = new Int32Array(memory, from, 2)
@@ -63,7 +63,7 @@ export class SeriesTable {
     const known = this.#places.get(name)
     if (known !== undefined) return known
     if (this.isFull || name.length > SERIES_NAME_BYTES_MAX) return 0
-    return this.#take(this.#count, name)
+    return this.#allocate(this.#count, name)
   }
 
   /** Frees space by dropping all series whose names no longer exist. */
@@ -73,13 +73,13 @@ export class SeriesTable {
     }
   }
 
-  /** Drops series whose names were missing for SERIES_GONE_LOOKS consecutive checks. The delay lets their final values be scraped. */
-  look(isLive: IsLive): void {
+  /** Drops series whose names were missing for SERIES_GONE_CHECKS consecutive checks. The delay lets their final values be scraped. */
+  prune(isLive: IsLive): void {
     const gone = new Map<string, number>()
     for (const [name, place] of Array.from(this.#places)) {
       if (name === OTHER || isLive(name, place)) continue
-      const looks = (this.#gone.get(name) ?? 0) + 1
-      if (looks < SERIES_GONE_LOOKS) gone.set(name, looks)
+      const polls = (this.#gone.get(name) ?? 0) + 1
+      if (polls < SERIES_GONE_CHECKS) gone.set(name, polls)
       else this.#remove(name)
     }
     this.#gone = gone
@@ -110,7 +110,7 @@ export class SeriesTable {
     return Atomics.load(this.#head, COUNT)
   }
 
-  #take(at: number, name: string): number {
+  #allocate(at: number, name: string): number {
     const { slots } = this.#shape
     this.values.fill(0, at * slots, (at + 1) * slots)
     this.#write(at, name)
@@ -139,7 +139,7 @@ export class SeriesTable {
 
 /** Creates the memory for the series of all workers. */
 export function makeSeries(workers: number, shape: SeriesShape): SharedArrayBuffer {
-  return new SharedArrayBuffer(workers * bytesOf(shape))
+  return new SharedArrayBuffer(workers * measureBytes(shape))
 }
 
 /** Returns the sums over all workers by name. `other` comes first. */
@@ -148,7 +148,7 @@ export function sumSeries(
   shape: SeriesShape,
 ): ReadonlyMap<string, Float64Array> {
   const sums = new Map<string, Float64Array>([[OTHER, new Float64Array(shape.slots)]])
-  const bytes = bytesOf(shape)
+  const bytes = measureBytes(shape)
   for (let from = 0; from < memory.byteLength; from += bytes) {
     for (const [name, values] of settled(memory, from, shape)) {
       const sum = sums.get(name) ?? new Float64Array(shape.slots)
@@ -173,8 +173,8 @@ function settled(
   let found: (readonly [string, Float64Array])[] = []
   for (let read = 0; read < READS_MAX; read++) {
     const version = Atomics.load(head, VERSION)
-    const copy = new Uint8Array(bytesOf(shape))
-    copy.set(new Uint8Array(memory, from, bytesOf(shape)))
+    const copy = new Uint8Array(measureBytes(shape))
+    copy.set(new Uint8Array(memory, from, measureBytes(shape)))
     const count = new Int32Array(copy.buffer, 0, 2)[COUNT] ?? 0
     const namesBytes = shape.seriesMax * SERIES_NAME_BYTES_MAX
     const names = copy.subarray(HEAD_BYTES, HEAD_BYTES + namesBytes)
@@ -195,6 +195,6 @@ function nameIn(names: Uint8Array, at: number): string {
   return String.fromCharCode(...names.subarray(from, end === -1 || end > whole ? whole : end))
 }
 
-function bytesOf({ seriesMax, slots }: SeriesShape): number {
+function measureBytes({ seriesMax, slots }: SeriesShape): number {
   return HEAD_BYTES + seriesMax * (SERIES_NAME_BYTES_MAX + slots * Float64Array.BYTES_PER_ELEMENT)
 }

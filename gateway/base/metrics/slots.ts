@@ -1,6 +1,6 @@
 import type { ErrorCode } from '#shared/errors.ts'
 import { GRPC_STATUSES } from '#shared/records/grpc-status.ts'
-import { outcomeOf } from '#shared/records/outcome.ts'
+import { classifyOutcome } from '#shared/records/outcome.ts'
 import { COUNTER_NAMES, type Counter } from './counters.ts'
 import type { SeriesShape } from './series.ts'
 
@@ -46,7 +46,7 @@ const COUNTER_SLOTS = Object.fromEntries(
 
 /** Offset of each counter in a worker's slots. */
 export const SLOT = {
-  /** Requests by `classOf` their effective status. */
+  /** Requests by `classifyStatus` their effective status. */
   statusClass: 0,
   upstreamErrors: 6,
   /** Requests in progress. */
@@ -159,14 +159,14 @@ export function add(slots: Float64Array, slot: number, amount: number): void {
 }
 
 /** Returns the class of a status, 1 to 5, so that 4 has all refusals and 5 all failures. 0: the client has cancelled the request. */
-export function classOf(status: number): number {
-  return status < 400 ? Math.trunc(status / 100) : CLASSES[outcomeOf(status)]
+export function classifyStatus(status: number): number {
+  return status < 400 ? Math.trunc(status / 100) : CLASSES[classifyOutcome(status)]
 }
 
 const CLASSES = { cancelled: 0, ok: 2, refused: 4, failed: 5 } as const
 
 /** Returns the offset from a histogram's sum to the bucket of a duration. */
-export function bucketOf(ms: number): number {
+export function bucketOffset(ms: number): number {
   let bucket = 0
   while (ms > (DURATION_BUCKETS_MS[bucket] ?? Number.POSITIVE_INFINITY)) bucket++
   return bucket + 1

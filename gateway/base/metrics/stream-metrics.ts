@@ -48,9 +48,9 @@ export class StreamMetrics {
     this.#series.forget(this.#isLive(hasStream))
   }
 
-  /** Runs every SERIES_LOOK_MS. Drops series whose Stream was deleted some time ago. */
-  look(hasStream: HasStream): void {
-    this.#series?.look(this.#isLive(hasStream))
+  /** Runs every SERIES_PRUNE_MS. Drops series whose Stream was deleted some time ago. */
+  prune(hasStream: HasStream): void {
+    this.#series?.prune(this.#isLive(hasStream))
   }
 
   /** A connection may outlive its Stream and counts until it ends. */

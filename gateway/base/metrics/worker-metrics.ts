@@ -7,8 +7,8 @@ import { makeSeries, SeriesTable } from './series.ts'
 import {
   COUNTER_TABLES,
   add,
-  bucketOf,
-  classOf,
+  bucketOffset,
+  classifyStatus,
   SLOTS_PER_WORKER,
   STREAM_SERIES,
   type MetricsLevel,
@@ -83,8 +83,8 @@ export class WorkerMetrics {
     if (!this.#isCounting) return
     const { status, grpcStatus = null, durationMs, requestBytes, responseBytes } = end
     const slots = this.#slots
-    const statusClass = classOf(status)
-    const bucket = bucketOf(durationMs)
+    const statusClass = classifyStatus(status)
+    const bucket = bucketOffset(durationMs)
     add(slots, SLOT.active, -1)
     add(slots, SLOT.statusClass + statusClass, 1)
     add(slots, SLOT.requestBytes, requestBytes)
@@ -127,13 +127,13 @@ export class WorkerMetrics {
   /** Counts the response head of a target, and the time it took. */
   upstreamResponded(key: string, status: number, firstByteMs: number): void {
     if (!this.#isCounting) return
-    const bucket = bucketOf(firstByteMs)
+    const bucket = bucketOffset(firstByteMs)
     add(this.#slots, SLOT.firstByte, firstByteMs)
     add(this.#slots, SLOT.firstByte + bucket, 1)
     if (this.#upstreams === null) return
     const place = this.#upstreams.place(key)
     const { values } = this.#upstreams
-    add(values, place + UPSTREAM_SLOT.statusClass + classOf(status), 1)
+    add(values, place + UPSTREAM_SLOT.statusClass + classifyStatus(status), 1)
     add(values, place + UPSTREAM_SLOT.firstByte, firstByteMs)
     add(values, place + UPSTREAM_SLOT.firstByte + bucket, 1)
   }
@@ -168,22 +168,22 @@ export class WorkerMetrics {
   configChanged(nowMs: number, names: Names): void {
     if (nowMs - this.#forgotAtMs < SERIES_FORGET_MS) return
     this.#forgotAtMs = nowMs
-    if (this.#routes?.isFull === true) this.#routes.forget(isRouteOf(names))
+    if (this.#routes?.isFull === true) this.#routes.forget(createRouteFilter(names))
     if (this.#upstreams?.isFull === true) this.#upstreams.forget((key) => names.hasUpstream(key))
   }
 
-  /** Runs every SERIES_LOOK_MS. Drops series whose name was deleted some time ago. */
-  look(names: Names): void {
-    this.#routes?.look(isRouteOf(names))
-    this.#pluginTimes?.look(
+  /** Runs every SERIES_PRUNE_MS. Drops series whose name was deleted some time ago. */
+  prune(names: Names): void {
+    this.#routes?.prune(createRouteFilter(names))
+    this.#pluginTimes?.prune(
       (series) => series.startsWith(`${NO_ROUTE} `) || names.hasRoute(series.replace(/ .*/, '/0')),
     )
-    for (const handle of this.#handles.values()) handle.look(isRouteOf(names))
-    this.#upstreams?.look((key) => names.hasUpstream(key))
+    for (const handle of this.#handles.values()) handle.prune(createRouteFilter(names))
+    this.#upstreams?.prune((key) => names.hasUpstream(key))
   }
 }
 
-function isRouteOf(names: Names): (id: string) => boolean {
+function createRouteFilter(names: Names): (id: string) => boolean {
   return (id) => id === NO_ROUTE || names.hasRoute(id)
 }
 

@@ -42,7 +42,7 @@ export class ConsumerIndex {
 
   remove(hash: number, id: number): void {
     const slots = this.#slots
-    for (let at = placeOf(slots, hash); slots[at + 1] !== 0; at = after(slots, at)) {
+    for (let at = slotIndex(slots, hash); slots[at + 1] !== 0; at = after(slots, at)) {
       if (slots[at + 1] !== id || slots[at] !== hash) continue
       Atomics.store(slots, at + 1, GONE)
       this.#held -= 1
@@ -71,7 +71,7 @@ export class ConsumerSearch {
   start(slots: ConsumerSlots, hash: number): void {
     this.#slots = slots
     this.#hash = hash
-    this.#at = placeOf(slots, hash)
+    this.#at = slotIndex(slots, hash)
   }
 
   /** Returns the next id, or 0 at the end. */
@@ -93,7 +93,7 @@ function makeSlots(count: number): ConsumerSlots {
 
 /** Returns whether it used a slot that was never used before. */
 function put(slots: ConsumerSlots, hash: number, id: number): boolean {
-  let at = placeOf(slots, hash)
+  let at = slotIndex(slots, hash)
   while ((slots[at + 1] ?? 0) > 0) at = after(slots, at)
   const isNew = slots[at + 1] === 0
   // Write the hash first: a reader that sees the id must see its hash.
@@ -102,7 +102,7 @@ function put(slots: ConsumerSlots, hash: number, id: number): boolean {
   return isNew
 }
 
-function placeOf(slots: ConsumerSlots, hash: number): number {
+function slotIndex(slots: ConsumerSlots, hash: number): number {
   return 2 * Math.floor(((hash >>> 0) / 2 ** 32) * (slots.length / 2))
 }
 

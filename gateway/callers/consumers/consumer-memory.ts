@@ -47,7 +47,7 @@ export function makeConsumerMemory(seed: number): ConsumerMemory {
 }
 
 /** Returns views of the current size. V8 is slow with views that grow with their buffer, so call this again after growth. */
-export function recordsOf({ records }: ConsumerMemory): ConsumerRecords {
+export function viewRecords({ records }: ConsumerMemory): ConsumerRecords {
   const { byteLength } = records
   return {
     words: new Int32Array(records, 0, byteLength / 4),

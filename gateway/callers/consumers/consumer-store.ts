@@ -13,7 +13,7 @@ import {
   NEVER,
   PLACE_BYTES,
   PLACE_WORDS,
-  recordsOf,
+  viewRecords,
   UNTIL,
   type ConsumerMemory,
 } from './consumer-memory.ts'
@@ -49,7 +49,7 @@ export class ConsumerStore {
   readonly #table = new ConsumerIndex()
   readonly #search = new ConsumerSearch()
   readonly #places = new BlockAllocator(this.memory.records.maxByteLength)
-  #records = recordsOf(this.memory)
+  #records = viewRecords(this.memory)
   /** Id → place of the record. */
   #placeOf = new Uint32Array(64)
   #marks = new Uint8Array(64)
@@ -239,7 +239,7 @@ export class ConsumerStore {
       this.#expected = 0
     }
     const id = this.#freeIds.pop() ?? this.#last + 1
-    const place = id < CONSUMER_RECORDS_MAX ? this.#places.take(HEAD_BYTES + length) : -1
+    const place = id < CONSUMER_RECORDS_MAX ? this.#places.allocate(HEAD_BYTES + length) : -1
     if (place < 0) {
       if (id <= this.#last) this.#freeIds.push(id)
       return 0
@@ -262,7 +262,7 @@ export class ConsumerStore {
   #grow(id: number, end: number): void {
     growTo(this.memory, end)
     const { byteLength } = this.memory.records
-    if (this.#records.bytes.length !== byteLength) this.#records = recordsOf(this.memory)
+    if (this.#records.bytes.length !== byteLength) this.#records = viewRecords(this.memory)
     if (id < this.#marks.length) return
     const marks = new Uint8Array(2 * id)
     marks.set(this.#marks)
@@ -283,7 +283,7 @@ export class ConsumerStore {
     this.#pack(bytes, 0, bytes.length)
     const place = this.#placeOf[id] ?? 0
     for (const hash of this.#hashes) this.#table.remove(hash, place)
-    this.#places.give(place, HEAD_BYTES + this.#head(id, BYTES))
+    this.#places.free(place, HEAD_BYTES + this.#head(id, BYTES))
     this.#freeIds.push(id)
     this.#withSecrets.delete(id)
   }
@@ -319,8 +319,8 @@ class BlockAllocator {
   }
 
   /** Returns a place for this many bytes, or -1 if there is none left. */
-  take(bytes: number): number {
-    const units = unitsOf(bytes)
+  allocate(bytes: number): number {
+    const units = bytesToUnits(bytes)
     const known = this.#free.get(units)?.pop()
     if (known !== undefined) return known
     if (this.#end + units > this.#unitsMax) return -1
@@ -329,16 +329,16 @@ class BlockAllocator {
     return place
   }
 
-  /** Frees a place that `take` returned for this many bytes. */
-  give(place: number, bytes: number): void {
-    const units = unitsOf(bytes)
+  /** Frees a place that `allocate` returned for this many bytes. */
+  free(place: number, bytes: number): void {
+    const units = bytesToUnits(bytes)
     const known = this.#free.get(units)
     if (known === undefined) this.#free.set(units, [place])
     else known.push(place)
   }
 }
 
-function unitsOf(bytes: number): number {
+function bytesToUnits(bytes: number): number {
   const units = Math.ceil(bytes / PLACE_BYTES)
   if (units <= EXACT_UNITS_MAX) return units
   const eighth = 2 ** (Math.floor(Math.log2(units)) - 3)

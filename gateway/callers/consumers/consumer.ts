@@ -20,7 +20,7 @@ export type Consumer = {
 }
 
 /** The Consumer of a definition. */
-export function consumerOf(
+export function createConsumer(
   name: string,
   labels: Readonly<Record<string, string>> | undefined,
   grants: Grants,
@@ -30,7 +30,7 @@ export function consumerOf(
   return {
     name,
     isEnabled: spec.enabled ?? true,
-    expiresAtMs: momentOf(spec.expiresAt),
+    expiresAtMs: parseTimeMs(spec.expiresAt),
     labels: labels ?? NO_LABELS,
     spec,
     grants,
@@ -42,6 +42,6 @@ export function consumerOf(
 const NO_LABELS = {}
 
 /** Parses a time of a definition to milliseconds since 1970. Infinity if there is none. */
-export function momentOf(text: string | undefined): number {
+export function parseTimeMs(text: string | undefined): number {
   return text === undefined ? Infinity : Date.parse(text)
 }

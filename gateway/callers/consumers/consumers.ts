@@ -5,7 +5,7 @@ import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { SecretLocation } from '#shared/definitions/secrets/seal.ts'
 import { certificateName } from '#shared/callers/quota-count.ts'
 import { unpackText } from '#shared/callers/consumer-text.ts'
-import { consumerOf, momentOf, type Consumer } from './consumer.ts'
+import { createConsumer, parseTimeMs, type Consumer } from './consumer.ts'
 import { hashOfShown, type LookupField } from './consumer-hash.ts'
 import {
   BYTES,
@@ -13,7 +13,7 @@ import {
   HEAD_BYTES,
   PLACE_BYTES,
   PLACE_WORDS,
-  recordsOf,
+  viewRecords,
   UNTIL,
   type ConsumerMemory,
   type ConsumerRecords,
@@ -54,7 +54,7 @@ export type HmacSecret = {
 }
 
 /** A parsed Consumer with all its credentials. */
-type Unpacked = {
+type ParsedConsumer = {
   readonly place: number
   /** The config step that added this version. */
   readonly since: number
@@ -73,9 +73,9 @@ type Unpacked = {
 export class Consumers {
   readonly #view: ConsumerView
   /** Slot → the parsed Consumer. Several Consumers share a slot. */
-  readonly #unpacked = new Map<number, Unpacked>()
+  readonly #unpacked = new Map<number, ParsedConsumer>()
   /** Slot → place of the last Consumer that was parsed but not cached. */
-  readonly #askedOnce = new Int32Array(CONSUMERS_UNPACKED_MAX)
+  readonly #parsedOnce = new Int32Array(CONSUMERS_UNPACKED_MAX)
   /** Text → API key, for keys that were used repeatedly. Cleared when any Consumer changes. */
   readonly #keys = new BoundedMap<string, ApiKeyCredential>(KNOWN_KEYS_MAX)
   /**
@@ -146,14 +146,14 @@ export class Consumers {
 
   /** Whether this record was used recently. */
   #cameBefore(place: number): boolean {
-    const pair = 2 * slotOf(place, KNOWN_KEYS_MAX / 2)
+    const pair = 2 * slotIndex(place, KNOWN_KEYS_MAX / 2)
     if (this.#cameOnce[pair] === place || this.#cameOnce[pair + 1] === place) return true
     this.#cameOnce[pair + this.#side] = place
     this.#side = 1 - this.#side
     return false
   }
 
-  #grantsOf(spec: Consumer['spec']): Grants {
+  #resolveGrants(spec: Consumer['spec']): Grants {
     const text = JSON.stringify(spec)
     return this.#grants.get(text) ?? this.#grants.set(text, new Grants(spec))
   }
@@ -195,7 +195,7 @@ export class Consumers {
   #find<T>(
     shown: LookupField,
     value: string,
-    pick: (unpacked: Unpacked) => T | null | undefined,
+    pick: (unpacked: ParsedConsumer) => T | null | undefined,
   ): T | null {
     for (let place = this.#view.first(shown, value); place !== 0; place = this.#view.next()) {
       const picked = pick(this.#unpack(place))
@@ -204,24 +204,24 @@ export class Consumers {
     return null
   }
 
-  #unpack(place: number): Unpacked {
-    const slot = slotOf(place, CONSUMERS_UNPACKED_MAX)
+  #unpack(place: number): ParsedConsumer {
+    const slot = slotIndex(place, CONSUMERS_UNPACKED_MAX)
     const since = this.#view.since(place)
     const known = this.#unpacked.get(slot)
     if (known !== undefined && known.place === place && known.since === since) return known
-    const grantsOf = (spec: Consumer['spec']): Grants => this.#grantsOf(spec)
+    const grantsOf = (spec: Consumer['spec']): Grants => this.#resolveGrants(spec)
     const parts = { validities: this.#validities, grantsOf }
     const unpacked = unpack(this.#view.text(place), { place, since }, parts)
     // Cache a Consumer only at its second use. With a million one-time Consumers, each cached one would live just long
     // enough to cost the garbage collector most.
-    if (this.#askedOnce[slot] === place) this.#unpacked.set(slot, unpacked)
-    else this.#askedOnce[slot] = place
+    if (this.#parsedOnce[slot] === place) this.#unpacked.set(slot, unpacked)
+    else this.#parsedOnce[slot] = place
     return unpacked
   }
 }
 
 /** Multiplies first, because most records have the same length, so their places have common factors. */
-function slotOf(place: number, slots: number): number {
+function slotIndex(place: number, slots: number): number {
   return (Math.imul(place, 0x9e3779b1) >>> 8) % slots
 }
 
@@ -234,7 +234,7 @@ function unpack(
   text: string,
   record: { readonly place: number; readonly since: number },
   { validities, grantsOf }: UnpackParts,
-): Unpacked {
+): ParsedConsumer {
   // The schemas have validated this text, here or in a node with the same schemas.
   const { name, labels, spec } = JSON.parse(text) as {
     name: string
@@ -242,12 +242,12 @@ function unpack(
     spec: ConsumerSpec
   }
   const { credentials = {}, ...rest } = spec
-  const consumer = consumerOf(name, labels, grantsOf(rest))
+  const consumer = createConsumer(name, labels, grantsOf(rest))
   const { keys, basic, hmac, certificates, subjects } = credentials
   return {
     ...record,
     consumer,
-    keys: keys?.flatMap((key) => knownKey(consumer, key, validities.ofKey)) ?? NONE,
+    keys: keys?.flatMap((key) => parseKey(consumer, key, validities.ofKey)) ?? NONE,
     logins:
       basic?.flatMap(({ username, hash }) => {
         if (typeof hash !== 'string') return []
@@ -282,7 +282,7 @@ const NONE: readonly never[] = []
 type ApiKey = NonNullable<NonNullable<ConsumerSpec['credentials']>['keys']>[number]
 
 /** Returns no key if the hash is redacted. That happens when a displayed definition was saved to a file and applied. */
-function knownKey(
+function parseKey(
   consumer: Consumer,
   key: ApiKey,
   validity: Validity,
@@ -298,7 +298,7 @@ function knownKey(
     apis,
     validity,
   })
-  return [{ identity, hash, isEnabled: enabled, expiresAtMs: momentOf(expiresAt) }]
+  return [{ identity, hash, isEnabled: enabled, expiresAtMs: parseTimeMs(expiresAt) }]
 }
 
 /** One for each kind of credential that Consumers have. */
@@ -348,7 +348,7 @@ class ConsumerView {
 
   constructor(memory: ConsumerMemory) {
     this.#memory = memory
-    const { bytes, words } = recordsOf(memory)
+    const { bytes, words } = viewRecords(memory)
     this.#words = words
     this.#bytes = bytes
   }
@@ -358,7 +358,7 @@ class ConsumerView {
     this.#step = step
     this.#slots = slots
     if (this.#bytes.length === this.#memory.records.byteLength) return
-    const { bytes, words } = recordsOf(this.#memory)
+    const { bytes, words } = viewRecords(this.#memory)
     this.#words = words
     this.#bytes = bytes
   }

@@ -3,7 +3,7 @@ import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
-import { entitledOf } from '#shared/callers/entitlements.ts'
+import { mergeEntitlements } from '#shared/callers/entitlements.ts'
 
 /** The combined entitlements of a client's Consumer and Plans. */
 export type Entitlements = {
@@ -42,7 +42,7 @@ export class Grants {
   /** Returns the entitlements for the current Plans. */
   entitlements(plans: ReadonlyMap<string, PlanSpec>): Entitlements {
     if (this.#entitlements === null || this.#entitledBy !== plans) {
-      this.#entitlements = entitlementsOf(this.spec, this.#plans, plans)
+      this.#entitlements = compileEntitlements(this.spec, this.#plans, plans)
       this.#entitledBy = plans
     }
     return this.#entitlements
@@ -51,13 +51,13 @@ export class Grants {
 
 type GrantingSpec = Omit<ConsumerSpec, 'credentials'>
 
-/** Converts the result of `entitledOf` into the form that requests use. */
-function entitlementsOf(
+/** Converts the result of `mergeEntitlements` into the form that requests use. */
+function compileEntitlements(
   spec: GrantingSpec,
   planNames: readonly string[],
   plans: ReadonlyMap<string, PlanSpec>,
 ): Entitlements {
-  const entitled = entitledOf(spec, plans, planNames)
+  const entitled = mergeEntitlements(spec, plans, planNames)
   return {
     roles: new Set(entitled.roles.map(({ role }) => role)),
     plans: new Set(entitled.plans.flatMap(({ name, plan }) => (plan === null ? [] : name))),

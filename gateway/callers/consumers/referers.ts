@@ -7,7 +7,7 @@ export class Referers {
   readonly #patterns: readonly Pattern[]
 
   constructor(patterns: readonly string[]) {
-    this.#patterns = patterns.map(patternOf)
+    this.#patterns = patterns.map(parsePattern)
   }
 
   /**
@@ -15,8 +15,8 @@ export class Referers {
    * Origin has no path, so only the patterns' hosts count.
    */
   has(referer: string | undefined, origin: string | undefined): boolean {
-    if (referer !== undefined && this.#fitsPage(pageOf(referer))) return true
-    return origin !== undefined && this.#fitsOrigin(pageOf(origin))
+    if (referer !== undefined && this.#fitsPage(parsePage(referer))) return true
+    return origin !== undefined && this.#fitsOrigin(parsePage(origin))
   }
 
   #fitsPage(page: Page): boolean {
@@ -42,7 +42,7 @@ type Page = {
 
 const NOTHING: Pick<Page, 'origin' | 'path'> = { origin: null, path: '' }
 
-function pageOf(value: string): Page {
+function parsePage(value: string): Page {
   const text = value.toLowerCase()
   const authority = /^[^/]*\/\/[^/\\?#]*/.exec(text)?.[0]
   const url = authority === undefined ? null : URL.parse(authority)
@@ -70,7 +70,7 @@ const ANY_PATH = [['', '']]
 /** An empty path and `/` are the same page. */
 const NO_PATH = [[''], ['/']]
 
-function patternOf(pattern: string): Pattern {
+function parsePattern(pattern: string): Pattern {
   const text = pattern.toLowerCase()
   const end = hostEnd(text)
   const origin = text.slice(0, end)

@@ -50,7 +50,7 @@ export function makeCounterMemory(
 }
 
 /** How many workers use this memory. */
-export function workersOf({ holds }: CounterMemory): number {
+export function countWorkers({ holds }: CounterMemory): number {
   return holds.byteLength / (4 * HOLDS_PER_WORKER_MAX)
 }
 

@@ -11,7 +11,7 @@ import {
   NUMBERS_AT,
   NUMBERS_PER_PAGE,
   WORDS_PER_PAGE,
-  workersOf,
+  countWorkers,
   type CounterMemory,
 } from './counter-memory.ts'
 import type { KeyHash } from '#shared/callers/key-hash.ts'
@@ -91,7 +91,7 @@ export class Counters {
     this.worker = worker
     this.seed = memory.seed
     this.#locks = new PageLocks(this.#words, worker + 1, WORDS_PER_PAGE)
-    this.#isAlone = workersOf(memory) === 1
+    this.#isAlone = countWorkers(memory) === 1
     this.#holds = holdsOf(memory, worker)
     this.#charges = Array.from({ length: LIMITS_PER_REQUEST_MAX }, noCharge)
   }
@@ -157,7 +157,7 @@ export class Counters {
     const keysA = page * WORDS_PER_PAGE + KEY_A_AT
     const keysB = page * WORDS_PER_PAGE + KEY_B_AT
     for (let i = 0; i < reach; i++) {
-      const place = placeOf(b, i)
+      const place = probeSlot(b, i)
       const known = this.#words[keysA + place] ?? 0
       // All slots after an unused one are unused too.
       if (known === 0) return false
@@ -176,7 +176,7 @@ export class Counters {
     this.#uncounted = 0
     this.#waitMs = 0
     if (!this.#lockAll()) return this.#withoutLocks()
-    const refusing = this.#look(nowMs)
+    const refusing = this.#findCounters(nowMs)
     for (let i = 0; i < this.#count; i++) this.#settle(this.at(i), refusing === -1, nowMs)
     this.#unlockAll()
     return refusing
@@ -187,7 +187,7 @@ export class Counters {
     this.#uncounted = 0
     this.#waitMs = 0
     if (!this.#lockAll()) return this.#withoutLocks()
-    const refusing = this.#look(nowMs)
+    const refusing = this.#findCounters(nowMs)
     for (let i = 0; i < this.#count; i++) this.#settle(this.at(i), false, nowMs)
     this.#unlockAll()
     return refusing
@@ -214,7 +214,7 @@ export class Counters {
     this.#unlockAll()
   }
 
-  /** Returns a copy of the last decision's charges, for `takeBack`. */
+  /** Returns a copy of the last decision's charges, for `refund`. */
   counted(): readonly Charge[] {
     return this.#charges.slice(0, this.#count).map((charge) => ({ ...charge }))
   }
@@ -223,7 +223,7 @@ export class Counters {
    * Reverts the charges of an earlier decision, because another check refused the request. Each one then reports the remainder after
    * the refund.
    */
-  takeBack(counted: readonly Charge[], countedAtMs: number, nowMs: number): void {
+  refund(counted: readonly Charge[], countedAtMs: number, nowMs: number): void {
     this.clear()
     for (const { rule, cost, isOpen, a, b } of counted) this.charge(rule, cost, { a, b }, isOpen)
     // If the lock is busy, window counters expire automatically. The supervisor releases holds when the worker exits.
@@ -244,11 +244,11 @@ export class Counters {
   }
 
   /** Releases the hold of a finished request. Call it once for each hold. */
-  giveBack(hold: number): void {
+  release(hold: number): void {
     const held = this.#holds[hold] ?? 0
     if (held === 0) return
     // If the lock is busy, the supervisor releases the hold when the worker exits.
-    if (giveBack(this.#locks, this.#numbers, held - 1)) this.#dropHold(hold)
+    if (tryRelease(this.#locks, this.#numbers, held - 1)) this.#dropHold(hold)
   }
 
   #dropHold(hold: number): void {
@@ -257,7 +257,7 @@ export class Counters {
   }
 
   /** Finds all counters. Returns the index of the first refused charge, -1 if none is, or PAGE_FULL. Needs all locks. */
-  #look(nowMs: number): number {
+  #findCounters(nowMs: number): number {
     let refusing = -1
     let isPageFull = false
     let holds = this.#freeHolds.length + HOLDS_PER_WORKER_MAX - this.#freshHold
@@ -308,7 +308,7 @@ export class Counters {
     let firstMs = Infinity
     let free = -1
     for (let i = 0; i < reach; i++) {
-      const place = placeOf(b, i)
+      const place = probeSlot(b, i)
       const known = this.#words[keysA + place] ?? 0
       const isSame = known === a && this.#words[keysB + place] === b
       if (!isSame && known !== 0) {
@@ -357,7 +357,7 @@ export class Counters {
       count += 1
     }
     for (this.#locked = 0; this.#locked < count; this.#locked++) {
-      if (this.#locks.take(pages[this.#locked] ?? 0)) continue
+      if (this.#locks.acquire(pages[this.#locked] ?? 0)) continue
       this.#unlockAll()
       return false
     }
@@ -397,7 +397,7 @@ export function releaseWorker(memory: CounterMemory, worker: number, workers: nu
   const holds = holdsOf(memory, worker)
   for (let at = 0; at < holds.length; at++) {
     const held = holds[at] ?? 0
-    if (held !== 0) giveBack(locks, numbers, held - 1)
+    if (held !== 0) tryRelease(locks, numbers, held - 1)
     holds[at] = 0
   }
 }
@@ -408,11 +408,11 @@ const HELD: RuleCharge = {
 }
 
 /** Returns false if the page's lock is busy. */
-function giveBack(locks: PageLocks, numbers: Float64Array, counter: number): boolean {
+function tryRelease(locks: PageLocks, numbers: Float64Array, counter: number): boolean {
   const page = Math.floor(counter / COUNTERS_PER_PAGE)
   // The supervisor soon frees the locks of a dead thread.
   for (let tries = 0; tries < GIVE_BACK_TRIES_MAX; tries++) {
-    if (!locks.take(page)) continue
+    if (!locks.acquire(page)) continue
     uncount(HELD, numbers, numberAt(page, counter % COUNTERS_PER_PAGE), 0)
     locks.release(page)
     return true
@@ -421,7 +421,7 @@ function giveBack(locks: PageLocks, numbers: Float64Array, counter: number): boo
 }
 
 /** Returns the `i`th slot for a key in its page, from 0. The half that all keys may use comes first. */
-function placeOf(b: number, i: number): number {
+function probeSlot(b: number, i: number): number {
   return (i & CLIENT_CHOSEN_PER_PAGE) | ((b + i) & (CLIENT_CHOSEN_PER_PAGE - 1))
 }
 

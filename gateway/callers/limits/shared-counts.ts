@@ -11,7 +11,7 @@ export class SharedCounts {
   #seed: readonly [number, number]
   #isInUse = false
 
-  /** `onDue` is called when `take` has something to return. */
+  /** `onDue` is called when `drain` has something to return. */
   constructor(seed: readonly [number, number], onDue = (): void => {}) {
     this.#onDue = onDue
     this.#seed = seed
@@ -47,12 +47,12 @@ export class SharedCounts {
    * Returns the counts since the last call. Null before the first one. Empty: this worker only needs the counts of
    * others.
    */
-  take(): SharedCount[] | null {
-    return this.#isInUse ? this.#sum.take() : null
+  drain(): SharedCount[] | null {
+    return this.#isInUse ? this.#sum.drain() : null
   }
 }
 
 /** Returns the rule of a count. */
-export function ruleOf([, , algorithm, limit, windowMs, burst]: SharedCount): CounterRule {
+export function decodeRule([, , algorithm, limit, windowMs, burst]: SharedCount): CounterRule {
   return { algorithm: SHARED_ALGORITHMS[algorithm] ?? 'fixed-window', limit, windowMs, burst }
 }

@@ -47,7 +47,7 @@ export class StoreKey implements KeyParts {
 }
 
 /** Returns the position of the part of `by` that identifies the caller, or 0 if all callers share the counter. */
-export function callerAtOf({ by = 'consumer' }: Pick<CountedLimit, 'by'>): number {
+export function findCallerPart({ by = 'consumer' }: Pick<CountedLimit, 'by'>): number {
   const parts = [by].flat()
   if (parts.includes('consumer')) return parts.indexOf('consumer')
   return Math.max(

@@ -1,12 +1,12 @@
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
-import { holderOf } from '#shared/callers/quota-count.ts'
+import { countOwner } from '#shared/callers/quota-count.ts'
 import { calendarStart, periodEnd } from '#shared/callers/quota-period.ts'
 import type { UsageCount, UsageTotal } from '#shared/protocols/usage-protocol.ts'
 import { KeyHash } from '#shared/callers/key-hash.ts'
 import { EVERY, HANDED, KNOWN, PENDING, START, USED_AT, UsageTable } from './usage-table.ts'
 
 /** How often a worker asks for the total of an active quota. */
-export const USAGE_ASK_MS = 500
+export const USAGE_POLL_MS = 500
 /** How long a quota stays active after its last request. */
 export const USAGE_KEPT_MS = 60_000
 /** Active quotas whose totals a worker asks for. With more, it asks for the most recently used. */
@@ -23,14 +23,14 @@ export type QuotaOwner = {
 type Period = { readonly startMs: number; readonly endMs: number }
 
 /** Usage that was reported but not yet confirmed by the cluster: the entries, and the amount of each. */
-type Handed = {
+type ReportedBatch = {
   readonly batch: number
   readonly entries: readonly number[]
   readonly used: readonly number[]
 }
 
 /** Hash prefix for all owners of one quota in one period. */
-type Beginning = {
+type HashPrefix = {
   readonly name: string
   readonly startMs: number
   readonly a: number
@@ -40,10 +40,10 @@ type Beginning = {
 }
 
 /** An owner whose quota is in use. */
-type Watched = { at: number; owner: QuotaOwner; askedAtMs: number }
+type WatchedOwner = { at: number; owner: QuotaOwner; requestedAtMs: number }
 
 /** An integer even for a period that never ends, because nodes receive it. */
-function lengthOf({ startMs, endMs }: Period): number {
+function periodLength({ startMs, endMs }: Period): number {
   return Math.min(endMs - startMs, Number.MAX_SAFE_INTEGER)
 }
 
@@ -56,7 +56,7 @@ export class UsageBook {
   readonly #hash = new KeyHash()
   readonly #seed: readonly [number, number]
   /** The last hash prefix. The next lookup usually needs the same one. */
-  #beginning: Beginning = { name: '', startMs: Number.NaN, a: 0, b: 0, isShared: false }
+  #beginning: HashPrefix = { name: '', startMs: Number.NaN, a: 0, b: 0, isShared: false }
   readonly #periods = new WeakMap<QuotaSpec, Period>()
   /** Entries with unreported use, and their owners. */
   #used: number[] = []
@@ -65,15 +65,15 @@ export class UsageBook {
    * The last owners that used a quota or were refused. Their totals are requested regularly. New ones replace the
    * oldest.
    */
-  readonly #watched: Watched[] = []
+  readonly #watched: WatchedOwner[] = []
   #watchedNext = 0
-  readonly #handed: Handed[] = []
+  readonly #handed: ReportedBatch[] = []
   /** Callbacks that wait for totals, with the batch that requests them. */
   readonly #awaitingTotals = new Map<() => void, number>()
   readonly #onDue: () => void
   #batch = 0
 
-  /** `seed` prevents names that are chosen to collide. `onDue` is called while `take` may have more to return. */
+  /** `seed` prevents names that are chosen to collide. `onDue` is called while `collect` may have more to return. */
   constructor(seed: readonly [number, number], onDue = (): void => {}) {
     this.#onDue = onDue
     this.#seed = seed
@@ -84,7 +84,7 @@ export class UsageBook {
     const period = quota.period === undefined ? null : this.#periodOf(quota, nowMs)
     const startMs = period?.startMs ?? -1
     const table = this.#table
-    this.#hashOf(owner.consumer, owner.name, startMs)
+    this.#computeHash(owner.consumer, owner.name, startMs)
     const known = table.find(this.#hash)
     if (known >= 0) {
       if (quota.everyMs === undefined || this.#isCurrent(known, quota.everyMs, nowMs)) {
@@ -97,7 +97,7 @@ export class UsageBook {
     }
     const at = table.make(this.#hash, nowMs)
     table.set(at, START, startMs)
-    table.set(at, EVERY, period === null ? (quota.everyMs ?? 0) : -lengthOf(period))
+    table.set(at, EVERY, period === null ? (quota.everyMs ?? 0) : -periodLength(period))
     return at
   }
 
@@ -142,21 +142,23 @@ export class UsageBook {
    * Returns the use since the last call, and a request for the totals of active quotas. Null if there is nothing to
    * report.
    */
-  take(nowMs: number): { readonly batch: number; readonly counts: readonly UsageCount[] } | null {
+  collect(
+    nowMs: number,
+  ): { readonly batch: number; readonly counts: readonly UsageCount[] } | null {
     const counts: UsageCount[] = []
     const entries = this.#used
     const used = entries.map((at, i) => {
       const owner = this.#owners[i] as QuotaOwner // Every entry was added with an owner.
       const pending = this.#table.get(at, PENDING)
-      counts.push(this.#countOf(at, owner, pending))
+      counts.push(this.#buildCount(at, owner, pending))
       this.#table.set(at, PENDING, 0)
       this.#table.add(at, HANDED, pending)
-      this.#watch(at, owner).askedAtMs = nowMs
+      this.#watch(at, owner).requestedAtMs = nowMs
       return pending
     })
     this.#used = []
     this.#owners = []
-    this.#ask(counts, nowMs)
+    this.#addTotalsRequests(counts, nowMs)
     if (counts.length === 0) return null
     this.#batch += 1
     this.#handed.push({ batch: this.#batch, entries, used })
@@ -167,30 +169,30 @@ export class UsageBook {
    * Requests current totals. `heard` is called when they arrive, which may be never. Call the returned function to stop
    * waiting.
    */
-  ask(
+  requestTotals(
     owned: readonly { readonly owner: QuotaOwner; readonly quota: QuotaSpec }[],
     nowMs: number,
     heard: () => void,
   ): () => void {
     for (const { owner, quota } of owned) {
-      this.#watch(this.entry(owner, quota, nowMs), owner).askedAtMs = -Infinity
+      this.#watch(this.entry(owner, quota, nowMs), owner).requestedAtMs = -Infinity
     }
     this.#awaitingTotals.set(heard, this.#batch + 1)
     return () => this.#awaitingTotals.delete(heard)
   }
 
   /** Applies the cluster's totals. They include all batches up to `through`. */
-  learn(totals: readonly UsageTotal[], through: number): void {
+  applyTotals(totals: readonly UsageTotal[], through: number): void {
     const table = this.#table
     while ((this.#handed[0]?.batch ?? Infinity) <= through) {
-      const { entries, used } = this.#handed.shift() as Handed // Checked by the condition.
+      const { entries, used } = this.#handed.shift() as ReportedBatch // Checked by the condition.
       entries.forEach((at, i) => table.add(at, HANDED, -(used[i] ?? 0)))
     }
     for (const { consumer, quota, startMs, used } of totals) {
-      this.#hashOf(consumer, quota, startMs)
+      this.#computeHash(consumer, quota, startMs)
       let at = table.find(this.#hash)
       if (at < 0) {
-        this.#hashOf(consumer, quota, -1)
+        this.#computeHash(consumer, quota, -1)
         at = table.find(this.#hash)
         if (at < 0) continue
         table.set(at, START, startMs)
@@ -200,7 +202,7 @@ export class UsageBook {
     for (const [heard, batch] of this.#awaitingTotals) if (batch <= through) heard()
   }
 
-  #watch(at: number, owner: QuotaOwner): Watched {
+  #watch(at: number, owner: QuotaOwner): WatchedOwner {
     this.#onDue()
     const place = this.#table.watchedAt(at)
     const known = place === 0 ? undefined : this.#watched[place - 1]
@@ -209,33 +211,33 @@ export class UsageBook {
     this.#watchedNext = (next + 1) % QUOTAS_WATCHED_MAX
     this.#table.setWatchedAt(at, next + 1)
     // The next report requests its total.
-    const watched = this.#watched[next] ?? { at, owner, askedAtMs: 0 }
+    const watched = this.#watched[next] ?? { at, owner, requestedAtMs: 0 }
     watched.at = at
     watched.owner = owner
-    watched.askedAtMs = -Infinity
+    watched.requestedAtMs = -Infinity
     this.#watched[next] = watched
     return watched
   }
 
-  #ask(counts: UsageCount[], nowMs: number): void {
+  #addTotalsRequests(counts: UsageCount[], nowMs: number): void {
     for (let place = 0; place < this.#watched.length; place++) {
-      const watched = this.#watched[place] as Watched // `place` is within bounds.
+      const watched = this.#watched[place] as WatchedOwner // `place` is within bounds.
       if (!this.#isActive(watched, place, nowMs)) continue
       this.#onDue()
-      if (Math.abs(nowMs - watched.askedAtMs) < USAGE_ASK_MS) continue
-      watched.askedAtMs = nowMs
-      counts.push(this.#countOf(watched.at, watched.owner, 0))
+      if (Math.abs(nowMs - watched.requestedAtMs) < USAGE_POLL_MS) continue
+      watched.requestedAtMs = nowMs
+      counts.push(this.#buildCount(watched.at, watched.owner, 0))
     }
   }
 
   /** Separate from its loop, which runs too rarely for V8 to optimise it well. */
-  #isActive({ at }: Watched, place: number, nowMs: number): boolean {
+  #isActive({ at }: WatchedOwner, place: number, nowMs: number): boolean {
     if (this.#table.watchedAt(at) !== place + 1) return false
     // Times are in the future if the clock was set back.
     return Math.abs(nowMs - this.#table.get(at, USED_AT)) < USAGE_KEPT_MS
   }
 
-  #countOf(at: number, { consumer, name }: QuotaOwner, used: number): UsageCount {
+  #buildCount(at: number, { consumer, name }: QuotaOwner, used: number): UsageCount {
     const everyMs = this.#table.get(at, EVERY)
     // A non-calendar period starts when the cluster first counts it.
     if (everyMs > 0) return { consumer, quota: name, used, startMs: null, periodMs: everyMs }
@@ -259,21 +261,21 @@ export class UsageBook {
   }
 
   /** `startMs` is -1 for non-calendar periods. */
-  #hashOf(consumer: string, name: string, startMs: number): void {
+  #computeHash(consumer: string, name: string, startMs: number): void {
     let beginning = this.#beginning
     if (beginning.name !== name || beginning.startMs !== startMs) {
-      beginning = this.#beginningOf(name, startMs)
+      beginning = this.#hashPrefix(name, startMs)
       this.#beginning = beginning
     }
     this.#hash.start(beginning.a, beginning.b)
     if (!beginning.isShared) this.#hash.text(consumer)
   }
 
-  #beginningOf(name: string, startMs: number): Beginning {
+  #hashPrefix(name: string, startMs: number): HashPrefix {
     const hash = this.#hash
     hash.start(...this.#seed)
     hash.text(name)
     hash.number(startMs < 0 ? -1 : startMs / 60_000)
-    return { name, startMs, a: hash.a, b: hash.b, isShared: holderOf('', name) !== '' }
+    return { name, startMs, a: hash.a, b: hash.b, isShared: countOwner('', name) !== '' }
   }
 }

@@ -14,7 +14,7 @@ export type UsageColumn = {
   readonly used: Float64Array<ArrayBuffer>
 }
 
-type Gathered = Omit<UsageColumn, 'consumers' | 'used'> & {
+type ColumnBuilder = Omit<UsageColumn, 'consumers' | 'used'> & {
   readonly consumers: string[]
   readonly used: number[]
 }
@@ -23,9 +23,9 @@ const LF = 10
 const encoder = new TextEncoder()
 
 /** Groups counts by quota, in their order. */
-export function columnsOf(counts: readonly (UsageCount | UsageTotal)[]): readonly UsageColumn[] {
-  const columns = new Map<string, Gathered>()
-  let last: Gathered | undefined
+export function packColumns(counts: readonly (UsageCount | UsageTotal)[]): readonly UsageColumn[] {
+  const columns = new Map<string, ColumnBuilder>()
+  let last: ColumnBuilder | undefined
   for (const count of counts) {
     const { consumer, quota, startMs, used } = count
     const periodMs = 'periodMs' in count ? count.periodMs : 0
@@ -60,7 +60,7 @@ export function eachUsed(
 }
 
 /** Unpacks totals. */
-export function totalsOf(columns: readonly UsageColumn[]): readonly UsageTotal[] {
+export function unpackTotals(columns: readonly UsageColumn[]): readonly UsageTotal[] {
   return columns.flatMap(({ quota, startMs, consumers, used }) => {
     const names = Buffer.from(consumers.buffer, consumers.byteOffset, consumers.length)
       .toString('utf8')

@@ -10,7 +10,7 @@ import type { NodeLink } from '../../control/node-link.ts'
 import { readUsageResponse, refusalText } from '../../control/node-responses.ts'
 import { NodeCalls } from '../../control/node-calls.ts'
 import { hashBytes } from '../consumers/consumer-hash.ts'
-import { columnsOf, eachUsed, type UsageColumn } from './usage-columns.ts'
+import { packColumns, eachUsed, type UsageColumn } from './usage-columns.ts'
 
 /** How long to wait for the response to a usage report before sending it again. */
 const USAGE_RESPONSE_MS_MAX = 5_000
@@ -19,7 +19,7 @@ const USAGE_RETRY_MS_MAX = 2_000
 const RESPONSE_BYTES_MAX = 4 * 1024 * 1024
 
 /** A worker that receives the totals of its reported use. */
-export type UsageReceiver = { learnUsage(totals: readonly UsageColumn[], through: number): void }
+export type UsageReceiver = { applyUsage(totals: readonly UsageColumn[], through: number): void }
 
 /** Use of one quota in one period, by Consumer. */
 type Sums = Pick<UsageColumn, 'quota' | 'startMs' | 'periodMs'> & {
@@ -27,7 +27,7 @@ type Sums = Pick<UsageColumn, 'quota' | 'startMs' | 'periodMs'> & {
 }
 
 /** Counts of all workers for the next report. */
-type Gathered = {
+type PendingUsage = {
   readonly sums: Map<string, Sums>
   /** The last included batch of each worker. */
   readonly through: Map<UsageReceiver, number>
@@ -45,9 +45,10 @@ export class UsageReporter {
   readonly #source = randomBytes(12).toString('base64url')
   readonly #workers = new Set<UsageReceiver>()
   #sequence = 0
-  #gathered: Gathered = { sums: new Map(), through: new Map() }
+  #gathered: PendingUsage = { sums: new Map(), through: new Map() }
   /** Numbered reports that are not confirmed yet, oldest first. */
-  #waiting: { readonly report: UsageReport; readonly through: Gathered['through'] | null }[] = []
+  #waiting: { readonly report: UsageReport; readonly through: PendingUsage['through'] | null }[] =
+    []
   #link: NodeLink | null = null
   #isSending = false
   #retries = 0
@@ -150,7 +151,7 @@ export class UsageReporter {
     if (this.#node.origin === null) return
     this.#isSending = true
     void this.#send(first.report).then(
-      (response) => this.#told(response),
+      (response) => this.#markReported(response),
       (error: unknown) => this.#failed(error),
     )
   }
@@ -181,13 +182,13 @@ export class UsageReporter {
     return reports
   }
 
-  #told({ totals }: UsageResponse): void {
+  #markReported({ totals }: UsageResponse): void {
     this.#isSending = false
     this.#retries = 0
-    const told = this.#waiting.shift()
-    const columns = columnsOf(totals)
+    const reported = this.#waiting.shift()
+    const columns = packColumns(totals)
     for (const worker of this.#workers) {
-      worker.learnUsage(columns, told?.through?.get(worker) ?? 0)
+      worker.applyUsage(columns, reported?.through?.get(worker) ?? 0)
     }
     if (this.#waiting.length === 0) void this.#file.clear()
     this.#next()
@@ -257,7 +258,7 @@ export class UsedByName {
     const slots = this.#slots
     let slot = firstSlot(slots, hash)
     for (let id = slots[slot + 1] ?? 0; id !== 0; id = slots[slot + 1] ?? 0) {
-      if (slots[slot] === hash && this.#isNameOf(id, bytes, from, to)) {
+      if (slots[slot] === hash && this.#hasName(id, bytes, from, to)) {
         this.#used[id] = (this.#used[id] ?? 0) + used
         return
       }
@@ -316,7 +317,7 @@ export class UsedByName {
     this.#slots = slots
   }
 
-  #isNameOf(id: number, bytes: Uint8Array, from: number, to: number): boolean {
+  #hasName(id: number, bytes: Uint8Array, from: number, to: number): boolean {
     const begin = this.#ends[id - 1] ?? 0
     if ((this.#ends[id] ?? 0) - begin !== to - from) return false
     for (let at = from; at < to; at++) {

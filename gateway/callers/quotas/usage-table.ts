@@ -33,7 +33,7 @@ const ENTRIES_MIN = 1_024
  */
 const HEADS_PER_ENTRY = 4
 /** Entries to consider when one must be replaced. */
-const LOOKS = 8
+const EVICTION_CANDIDATES = 8
 
 /**
  * Numbers by a 64-bit key, outside the JavaScript heap. As objects, the entries of one-time clients would live just
@@ -121,7 +121,7 @@ export class UsageTable {
   #dispensable(nowMs: number): number {
     let found = -1
     let foundMs = 0
-    for (let looks = 0; looks < LOOKS; looks++) {
+    for (let probes = 0; probes < EVICTION_CANDIDATES; probes++) {
       this.#hand = this.#hand + 1 < this.#count ? this.#hand + 1 : 0
       // The time is in the future if the clock was set back.
       const unusedMs = Math.abs(nowMs - this.get(this.#hand, USED_AT))

@@ -14,7 +14,7 @@ type Dependencies = {
 }
 
 /** A Secret in a request. */
-export type Used = SecretValue & { readonly user: SecretUser }
+export type UsedSecret = SecretValue & { readonly user: SecretUser }
 
 /** Response headers in which servers repeat the URL of the request. */
 const URL_FIELDS = /^(?:location|content-location|link|refresh)$/i
@@ -33,7 +33,7 @@ export function getRequestSecrets(
  */
 export class RequestSecrets {
   readonly dependencies: Dependencies
-  readonly placeholders = new Placeholders<Used>()
+  readonly placeholders = new Placeholders<UsedSecret>()
   /** Values that were sent in a URL, in each form in which a server may repeat them. */
   readonly inUrl = new Set<string>()
 

@@ -3,19 +3,19 @@ import type { Definition } from '#shared/definitions/kinds.ts'
 import type { SealKeys, SecretLocation } from '#shared/definitions/secrets/seal.ts'
 import { maySendTo, toSecretHost } from '#shared/definitions/secrets/secret-hosts.ts'
 import {
-  gatewaySecretUsesOf,
+  findGatewaySecretUses,
   NAMED_UPSTREAM,
   type SecretUse,
 } from '#shared/definitions/secrets/secret-uses.ts'
 import type { SecretSpec } from '#shared/definitions/secrets/secret.ts'
 import { describeError } from '#shared/errors.ts'
 import { isolateRoute, referencedKeys } from '#shared/routing/groups/references.ts'
-import { apiOf, type RoutingTable } from '#shared/routing/table.ts'
-import { valuesOf } from '#shared/routing/hash-map.ts'
-import type { CompiledRoute, Quarantined } from '#shared/routing/types.ts'
+import { findApi, type RoutingTable } from '#shared/routing/table.ts'
+import { iterateValues } from '#shared/routing/hash-map.ts'
+import type { CompiledRoute, QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
-import { keyOf, nameOfKey, type ParsedChange } from '../../base/definition-text.ts'
+import { configKey, nameOfKey, type ParsedChange } from '../../base/definition-text.ts'
 import { decryptSecret } from '#shared/definitions/secrets/opened-secret.ts'
 
 const KINDS_OF_TRAFFIC = ['Api', 'Defaults', 'Upstream', 'Stream']
@@ -26,7 +26,7 @@ const KINDS_OF_TRAFFIC = ['Api', 'Defaults', 'Upstream', 'Stream']
  */
 export class Secrets {
   readonly #keys: SealKeys
-  readonly #opened = new Map<string, Opened>()
+  readonly #opened = new Map<string, DecryptedSecret>()
   /** Name → why the Secret cannot be decrypted. */
   readonly #unusable = new Map<string, string>()
   /** Key of a definition → the Secrets that its plugins and upstreams need. */
@@ -36,7 +36,7 @@ export class Secrets {
   /** Results of `findMissing` since the last config change. */
   #missingByRoute = new WeakMap<CompiledRoute, string | null>()
   #version = 0
-  #quarantined: readonly Quarantined[] = []
+  #quarantined: readonly QuarantinedDefinition[] = []
 
   constructor(keys: SealKeys) {
     this.#keys = keys
@@ -80,7 +80,7 @@ export class Secrets {
   findMissing(table: RoutingTable, route: CompiledRoute): string | null {
     if (this.#missing.size === 0) return null
     return getOrCreate(this.#missingByRoute, route, () => {
-      const api = apiOf(table, route.api)?.definition
+      const api = findApi(table, route.api)?.definition
       const spec = api?.spec.routes[route.at]
       return api && spec ? this.#missingFor(table, api, spec) : null
     })
@@ -88,15 +88,15 @@ export class Secrets {
 
   /** Leaves out Defaults if they only lack Secrets that no route inherits. All groups receive Defaults, but not their Secrets. */
   withoutUnusedDefaults(
-    quarantined: readonly Quarantined[],
+    quarantined: readonly QuarantinedDefinition[],
     table: RoutingTable,
-  ): readonly Quarantined[] {
+  ): readonly QuarantinedDefinition[] {
     const needed = (this.#needs.get(DEFAULTS_KEY) ?? []).filter(
       (each) => this.#whyUnusable(each) !== null,
     )
     if (needed.length === 0 || needed.some(({ secret }) => !this.#missing.has(secret)))
       return quarantined
-    for (const { definition: api } of valuesOf(table.apis))
+    for (const { definition: api } of iterateValues(table.apis))
       for (const route of api.spec.routes) {
         const missing = this.#missingFor(table, api, route)
         if (needed.some(({ secret }) => secret === missing)) return quarantined
@@ -121,11 +121,11 @@ export class Secrets {
   }
 
   /** Extracts Secrets, and the APIs that use them, from changed definitions. Returns the unusable ones. Never throws. */
-  adopt({ puts, deletes, mentioningSecrets }: ParsedChange): readonly Quarantined[] {
+  adopt({ puts, deletes, mentioningSecrets }: ParsedChange): readonly QuarantinedDefinition[] {
     let isChanged = false
     for (const { kind, name } of deletes) {
       if (kind === 'Secret') isChanged = this.#forget(name) || isChanged
-      isChanged = this.#needs.delete(keyOf({ kind, name })) || isChanged
+      isChanged = this.#needs.delete(configKey({ kind, name })) || isChanged
     }
     for (const definition of puts) {
       if (definition.kind === 'Secret') {
@@ -133,7 +133,7 @@ export class Secrets {
         isChanged = true
       } else if (KINDS_OF_TRAFFIC.includes(definition.kind)) {
         const uses = mentioningSecrets?.has(definition) === false ? [] : secretsNeeded(definition)
-        isChanged = this.#need(keyOf(definition), uses) || isChanged
+        isChanged = this.#need(configKey(definition), uses) || isChanged
       }
     }
     this.#missingByRoute = new WeakMap()
@@ -173,7 +173,7 @@ export class Secrets {
     return true
   }
 
-  *#findUnusable(): Generator<Quarantined> {
+  *#findUnusable(): Generator<QuarantinedDefinition> {
     for (const [name, reason] of this.#unusable) yield { kind: 'Secret', name, reason }
     for (const [key, needed] of this.#needs) {
       const use = needed.find((each) => this.#whyUnusable(each) !== null)
@@ -199,7 +199,7 @@ export class Secrets {
   }
 }
 
-type Opened = {
+type DecryptedSecret = {
   readonly text: string
   readonly hosts: SecretSpec['hosts']
 }
@@ -207,7 +207,7 @@ type Opened = {
 /** Empty for an invalid definition. */
 function secretsNeeded(definition: Definition): readonly SecretUse[] {
   try {
-    return gatewaySecretUsesOf(definition)
+    return findGatewaySecretUses(definition)
   } catch {
     // The compiler reports the error.
     return []

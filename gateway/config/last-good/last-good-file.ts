@@ -20,12 +20,12 @@ import { Alarms } from '#shared/alarms.ts'
 import type { Logger } from '#shared/logger.ts'
 import { VERSION } from '#shared/version.ts'
 import type { ConsumerStore } from '../../callers/consumers/consumer-store.ts'
-import { keyOf, nameOfText, type DefinitionName } from '../../base/definition-text.ts'
+import { configKey, nameOfText, type DefinitionName } from '../../base/definition-text.ts'
 import {
   changesHeader,
   encodeChange,
   headerLine,
-  linesOf,
+  splitLines,
   withChecksum,
   type LastGoodChange,
 } from './last-good-format.ts'
@@ -358,11 +358,11 @@ export class LastGoodFile {
       keyId: header.keyId,
       revision: last.revision,
       hash: last.hash,
-      inForce: new Map(linesOf(inForce).map((text) => [keyOfText(text), text])),
+      inForce: new Map(splitLines(inForce).map((text) => [keyOfText(text), text])),
       refused: new Map(header.refused),
       isTrusted: header.version === VERSION,
       bytes: others.length === 0 ? definitions : null,
-      readTexts: () => mergedTexts(linesOf(definitions), others),
+      readTexts: () => mergedTexts(splitLines(definitions), others),
     }
   }
 
@@ -433,7 +433,7 @@ function mergedTexts(
   for (const text of texts) byKey.set(keyOfText(text), text)
   for (const change of changes) {
     for (const text of change.puts) byKey.set(keyOfText(text), text)
-    for (const deleted of change.deletes) byKey.delete(keyOf(deleted))
+    for (const deleted of change.deletes) byKey.delete(configKey(deleted))
   }
   return byKey
 }
@@ -441,5 +441,5 @@ function mergedTexts(
 function keyOfText(text: string): string {
   const name = nameOfText(text)
   // The checksum matched, so the text is valid.
-  return name === null ? text : keyOf(name)
+  return name === null ? text : configKey(name)
 }

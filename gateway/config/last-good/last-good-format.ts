@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import type { DefinitionName } from '../../base/definition-text.ts'
-import { membersOf, tryParseJson } from '#shared/text/json.ts'
+import { asObject, tryParseJson } from '#shared/text/json.ts'
 import { detachText } from '#shared/detach.ts'
 
 /**
@@ -61,7 +61,7 @@ export function blankHeader(line: string, sha256: string): string {
 }
 
 /** Splits a part into its texts. */
-export function linesOf(part: Uint8Array): string[] {
+export function splitLines(part: Uint8Array): string[] {
   const lines = Buffer.from(part.buffer, part.byteOffset, part.byteLength)
     .toString('utf8')
     .split('\n')
@@ -102,7 +102,7 @@ function unsummed(line: string): string | null {
 /** Parses a header. Null for any other line. */
 export function readHeader(line: string): LastGoodHeader | null {
   const header = tryParseJson(line)
-  const { format, sha256, count, inForce } = membersOf(header)
+  const { format, sha256, count, inForce } = asObject(header)
   const isSane =
     format === 1 &&
     typeof sha256 === 'string' &&

@@ -49,7 +49,7 @@ export async function readBase(
       if (bytesRead === 0) break
       bytes += bytesRead
       filled += bytesRead
-      const taken = decoder.take(buffer.subarray(0, filled))
+      const taken = decoder.consume(buffer.subarray(0, filled))
       buffer.copyWithin(0, taken, filled)
       filled -= taken
       // A line is longer than the buffer.
@@ -102,7 +102,7 @@ export async function readChanges(
 
 const NEWLINE = 10
 
-type Decoded =
+type DecodeResult =
   | { readonly ok: true; readonly content: LastGoodContent }
   | { readonly ok: false; readonly reason: string }
 
@@ -122,7 +122,7 @@ export class LastGoodDecoder {
   }
 
   /** Consumes the complete lines in `bytes`, and copies what it keeps. Returns their total length. */
-  take(bytes: Buffer): number {
+  consume(bytes: Buffer): number {
     let from = 0
     if (this.#header === null) {
       const end = bytes.indexOf(NEWLINE)
@@ -130,13 +130,13 @@ export class LastGoodDecoder {
       this.#begin(bytes.toString('utf8', 0, end))
       from = end + 1
     }
-    const end = this.#takeLines(bytes, from)
+    const end = this.#consumeLines(bytes, from)
     this.#sum.update(bytes.subarray(from, end))
     return end
   }
 
   /** Ends the file. `rest`: how many bytes were never consumed. */
-  finish(rest: number): Decoded {
+  finish(rest: number): DecodeResult {
     const header = this.#header
     if (this.#isDamaged) return refused('its header is damaged')
     if (header === null) return refused('it has no header line: truncated')
@@ -162,7 +162,7 @@ export class LastGoodDecoder {
   }
 
   /** Returns the end of the last complete line. */
-  #takeLines(bytes: Buffer, begin: number): number {
+  #consumeLines(bytes: Buffer, begin: number): number {
     const count = this.#header?.count ?? 0
     let from = begin
     /** Start of the lines that are kept unchanged. */
@@ -187,7 +187,7 @@ export class LastGoodDecoder {
   }
 }
 
-function refused(reason: string): Decoded {
+function refused(reason: string): DecodeResult {
   return { ok: false, reason }
 }
 

@@ -12,7 +12,7 @@ import { writeProxyHeader } from '../../http/proxy-protocol/write-proxy-header.t
 import type { ConnectionRecord } from '../../request/records/request-record.ts'
 import { Splice, type SpliceOwner } from '../../request/splice.ts'
 import { REFUSED } from '../../upstream/breaker.ts'
-import { connectPlain, failureOf } from '../../upstream/connections/dial.ts'
+import { connectPlain, toFailure } from '../../upstream/connections/dial.ts'
 import { TIMED_OUT, type UpstreamFailure } from '../../upstream/connections/upstream-connection.ts'
 import { usualReason } from '#shared/traffic-messages.ts'
 import {
@@ -178,7 +178,7 @@ export class StreamConnection implements SpliceOwner {
     })
     socket.once('error', (error) => {
       if (socket === this.#dialled && this.#splice === null) {
-        this.#attemptFailed(failureOf(error))
+        this.#attemptFailed(toFailure(error))
       }
     })
   }
@@ -189,7 +189,7 @@ export class StreamConnection implements SpliceOwner {
       const options = { noDelay: true, keepAlive: true, allowHalfOpen: true }
       return connectPlain(target, this.#dependencies.guard, options)
     } catch (error) {
-      this.#attemptFailed(failureOf(error))
+      this.#attemptFailed(toFailure(error))
       return null
     }
   }
@@ -217,8 +217,8 @@ export class StreamConnection implements SpliceOwner {
       this.#tried.push(target)
     }
     const { retries } = this.#taken.upstream
-    const mayGoOn = this.#tried.length <= retries && this.#ending === null
-    if (mayGoOn && (this.#live.budget?.take(this.#dependencies.deadlines.now()) ?? true)) {
+    const mayContinue = this.#tried.length <= retries && this.#ending === null
+    if (mayContinue && (this.#live.budget?.spend(this.#dependencies.deadlines.now()) ?? true)) {
       this.#attempt()
     } else {
       this.#code = code

@@ -4,7 +4,7 @@ import { matchStream, type CompiledStream, type StreamPort } from '#shared/routi
 import type { Networks } from '#shared/addresses/networks.ts'
 import type { Deadlines } from '../../base/deadlines.ts'
 import { FirstBytes } from '../first-bytes.ts'
-import { takeProxyHeader } from '../proxy-intake.ts'
+import { consumeProxyHeader } from '../proxy-intake.ts'
 import { ListeningPort, type ListenAddress } from '../listening-port.ts'
 import type { ProxyEndpoints } from '../../http/proxy-protocol/proxy-header.ts'
 import { readClientHello, type HelloRead } from '../tls/client-hello.ts'
@@ -69,7 +69,7 @@ export class StreamListener {
   /** Resolves when the port is closed. Connections that were handed over continue. */
   async close(): Promise<void> {
     this.#isOpen = false
-    await this.#listening.takeBacklog(CLOSING_MS_MAX)
+    await this.#listening.drainBacklog(CLOSING_MS_MAX)
     void this.#listening.close()
   }
 
@@ -80,9 +80,9 @@ export class StreamListener {
       socket.destroy()
       return
     }
-    const endpoints = endpointsOf(socket)
+    const endpoints = socketEndpoints(socket)
     if (!this.#port.acceptsProxyProtocol) {
-      this.#look(socket, endpoints)
+      this.#inspect(socket, endpoints)
       return
     }
     if (this.#dependencies.trusted?.hasText(endpoints.source.address) !== true) {
@@ -90,12 +90,12 @@ export class StreamListener {
       return
     }
     const done = this.#dependencies.onBeginning(socket)
-    takeProxyHeader(socket, {
+    consumeProxyHeader(socket, {
       deadlines: this.#dependencies.deadlines,
       isOptional: false,
       onTaken: (told) => {
         done()
-        this.#look(socket, told ?? endpoints)
+        this.#inspect(socket, told ?? endpoints)
       },
       onRefused: () => {
         done()
@@ -105,7 +105,7 @@ export class StreamListener {
   }
 
   /** Reads the TLS server name if the choice of the Stream depends on it. */
-  #look(socket: Socket, endpoints: ProxyEndpoints): void {
+  #inspect(socket: Socket, endpoints: ProxyEndpoints): void {
     if (!this.#port.needsName) {
       this.#choose({ socket, endpoints, serverName: null })
       return
@@ -115,7 +115,7 @@ export class StreamListener {
     const first = new FirstBytes(socket, {
       deadlines: this.#dependencies.deadlines,
       withinMs: CLIENT_HELLO_MS_MAX,
-      look: (bytes) => {
+      inspect: (bytes) => {
         read = readClientHello(bytes)
         return read.type === 'more'
           ? { isDecided: false, needed: read.needed }
@@ -163,7 +163,7 @@ export class StreamListener {
 }
 
 /** The two ends of a connection. */
-export function endpointsOf(socket: Socket): ProxyEndpoints {
+export function socketEndpoints(socket: Socket): ProxyEndpoints {
   const { remoteAddress = '', remotePort = 0, localAddress = '', localPort = 0 } = socket
   return {
     source: { address: bare(remoteAddress), port: remotePort },

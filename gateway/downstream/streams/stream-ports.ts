@@ -9,12 +9,12 @@ import {
   type CompiledStream,
   type StreamPort,
 } from '#shared/routing/streams.ts'
-import type { CompiledUpstream, Quarantined } from '#shared/routing/types.ts'
+import type { CompiledUpstream, QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { Networks } from '#shared/addresses/networks.ts'
 import { queueOnPort } from '../listening-port.ts'
 import { PORT_RETRY_MS, whyNotOpen, type PortRules } from './port-rules.ts'
 import { StreamConnection, type StreamConnectionDependencies } from './stream-connection.ts'
-import { endpointsOf, StreamListener, type Arrival } from './stream-listener.ts'
+import { socketEndpoints, StreamListener, type Arrival } from './stream-listener.ts'
 
 export type StreamPortsDependencies = StreamConnectionDependencies & {
   readonly host: string
@@ -94,13 +94,13 @@ export class StreamPorts {
    * Takes a connection that an https Listener has accepted, if a Stream on that port lists its server name. The socket must be paused,
    * and return the ClientHello first. `address` is that of the client.
    */
-  takeOver(socket: Socket, serverName: string, address: string): boolean {
+  acceptHandover(socket: Socket, serverName: string, address: string): boolean {
     const port = this.#onListeners.get(socket.localPort ?? 0)
     const stream = port === undefined ? null : matchStream(port, serverName.replace(/\.$/, ''))
     if (stream === null) return false
-    const { source, destination } = endpointsOf(socket)
+    const { source, destination } = socketEndpoints(socket)
     const endpoints = { source: { ...source, address }, destination }
-    this.#take({ socket, stream, endpoints, serverName })
+    this.#accept({ socket, stream, endpoints, serverName })
     return true
   }
 
@@ -115,7 +115,7 @@ export class StreamPorts {
   }
 
   /** Streams whose port is not open, with the reason. */
-  get quarantined(): readonly Quarantined[] {
+  get quarantined(): readonly QuarantinedDefinition[] {
     const { rules } = this.#dependencies
     return [...(this.#adopted?.streams.values() ?? [])].flatMap(({ name, port }) => {
       const reason = whyNotOpen(port, rules) ?? this.#failures.get(port)
@@ -201,7 +201,7 @@ export class StreamPorts {
           this.#whenEmpty?.()
         }
       },
-      onArrival: (arrival) => this.#take(arrival),
+      onArrival: (arrival) => this.#accept(arrival),
       onRefused: (code) => metrics.failed(null, code),
     })
     this.#listeners.set(port, listener)
@@ -240,7 +240,7 @@ export class StreamPorts {
     void queueOnPort(port, () => listener.close())
   }
 
-  #take({ socket, stream, endpoints, serverName }: Arrival): void {
+  #accept({ socket, stream, endpoints, serverName }: Arrival): void {
     const { metrics, revision, upstreamOf } = this.#dependencies
     const key = upstreamKeyAt(stream, Math.random())
     const upstream = key === null ? undefined : upstreamOf(key)

@@ -38,13 +38,13 @@ export class Authorities {
   trust(client: ClientCertificateFacts): boolean {
     let verdict = this.#verdicts.get(client)
     if (verdict === undefined) {
-      verdict = client.verifiedBy === this.pem || this.#judge(client)
+      verdict = client.verifiedBy === this.pem || this.#verify(client)
       this.#verdicts.set(client, verdict)
     }
     return verdict
   }
 
-  #judge({ certificate, verifiedBy }: ClientCertificateFacts): boolean {
+  #verify({ certificate, verifiedBy }: ClientCertificateFacts): boolean {
     const own = (this.#parsed ??= new Map(
       pemBodies(this.pem).map((body) => [body, readCertificate(Buffer.from(body, 'base64'))]),
     ))

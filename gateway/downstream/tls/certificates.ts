@@ -8,7 +8,7 @@ import {
   differingClients,
   OTHER_PORTS,
   servedHosts,
-  wildcardOf,
+  coveringWildcard,
 } from '#shared/routing/client-rules.ts'
 import type { CertificateSpec } from '#shared/definitions/certificate.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
@@ -17,7 +17,7 @@ import { coversHost, hostsOfCertificate } from '#shared/definitions/certificate-
 import { hasIssuer, ISSUER_SECRETS } from '#shared/definitions/certificate-issuers.ts'
 import { mapSecrets } from '#shared/definitions/secrets/secret-values.ts'
 import { pairFault } from '#shared/definitions/certificate-checks.ts'
-import type { Quarantined } from '#shared/routing/types.ts'
+import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { Exchange, TlsFacts } from '../../http/exchange.ts'
 import type { ParsedChange } from '../../base/definition-text.ts'
 import { decryptSecret } from '#shared/definitions/secrets/opened-secret.ts'
@@ -93,12 +93,12 @@ export class Certificates {
   readonly #onSecure: (socket: TLSSocket) => void
   readonly #onFailure: (socket: TLSSocket, error: Error) => void
   readonly #entries = new Map<string, Entry>()
-  readonly #unusable = new Map<string, Quarantined>()
+  readonly #unusable = new Map<string, QuarantinedDefinition>()
   readonly #epochMs: () => number
   readonly #fallback: Entry | null
   #byPort: ReadonlyMap<number, Hosts> = new Map()
   /** Certificates that are ignored for a host, because their `clients` differ from another one's. */
-  #conflicts: readonly Quarantined[] = []
+  #conflicts: readonly QuarantinedDefinition[] = []
   /** Whether any host requires a client certificate. */
   #requiresAny = false
   /** An IP address that has a Certificate, for the ports that have one. */
@@ -122,11 +122,11 @@ export class Certificates {
     this.#ticketKeys = parts.ticketKeys
     this.#onSecure = parts.onSecure
     const pem = parts.fallback ?? null
-    this.#fallback = pem === null ? null : this.#entryOf('', { certificate: pem, key: pem })
+    this.#fallback = pem === null ? null : this.#buildEntry('', { certificate: pem, key: pem })
   }
 
   /** Extracts the Certificates from changed definitions. Returns those that cannot be used. Never throws. */
-  adopt({ puts, deletes }: ParsedChange): readonly Quarantined[] {
+  adopt({ puts, deletes }: ParsedChange): readonly QuarantinedDefinition[] {
     let isChanged = false
     for (const { kind, name } of deletes) {
       if (kind !== 'Certificate') continue
@@ -147,14 +147,14 @@ export class Certificates {
    * one that is valid now and expires last.
    */
   find(serverName: string | null, port: number): ShownCertificate | null {
-    const group = this.#groupOf(serverName ?? DEFAULT_HOST, port)
+    const group = this.#findGroup(serverName ?? DEFAULT_HOST, port)
     if (group === undefined) return this.#fallback && this.#shown([this.#fallback])
     const nowMs = this.#epochMs()
     const isValid = (entry: Entry): boolean =>
       entry.validFromMs <= nowMs && nowMs <= entry.validToMs
     const valid = group.some(isValid)
       ? group.filter(isValid)
-      : this.#wildcardsOf(serverName ?? '', port).filter(
+      : this.#findWildcards(serverName ?? '', port).filter(
           (entry) => isValid(entry) && entry.rules === group[0].rules,
         )
     const [first = group[0], ...others] = valid.filter(
@@ -176,7 +176,7 @@ export class Certificates {
 
   /** Whether the host of a request requires a client certificate on its port. */
   requiresClient({ host, localPort }: CertifiedRequest): boolean {
-    return this.#requiresAny && this.#groupOf(host, localPort)?.[0].mode === 'require'
+    return this.#requiresAny && this.#findGroup(host, localPort)?.[0].mode === 'require'
   }
 
   /**
@@ -185,7 +185,7 @@ export class Certificates {
    */
   clientOf({ host, localPort, tls }: CertifiedRequest): TlsFacts['client'] {
     if (tls === null || tls.client === null || tls.client.validToMs < this.#epochMs()) return null
-    const group = this.#groupOf(host, localPort)
+    const group = this.#findGroup(host, localPort)
     if (group === undefined || !isFor(group, host, tls)) return null
     return group[0].authorities?.trust(tls.client) === true ? tls.client : null
   }
@@ -198,7 +198,7 @@ export class Certificates {
     const { host, localPort, tls } = request
     if (tls === null) return false
     if (tls.client !== null) return this.clientOf(request) === null
-    const group = this.#groupOf(host, localPort)
+    const group = this.#findGroup(host, localPort)
     return group !== undefined && group[0].mode !== 'none' && !isFor(group, host, tls)
   }
 
@@ -206,14 +206,14 @@ export class Certificates {
     return this.#byPort.get(port) ?? this.#byPort.get(OTHER_PORTS) ?? NO_HOSTS
   }
 
-  #groupOf(named: string, port: number): Group | undefined {
+  #findGroup(named: string, port: number): Group | undefined {
     const host = withoutDot(named)
     const hosts = this.#hostsOn(port)
-    return hosts.get(host) ?? hosts.get(wildcardOf(host)) ?? hosts.get(DEFAULT_HOST)
+    return hosts.get(host) ?? hosts.get(coveringWildcard(host)) ?? hosts.get(DEFAULT_HOST)
   }
 
-  #wildcardsOf(host: string, port: number): readonly Entry[] {
-    return this.#hostsOn(port).get(wildcardOf(withoutDot(host))) ?? []
+  #findWildcards(host: string, port: number): readonly Entry[] {
+    return this.#hostsOn(port).get(coveringWildcard(withoutDot(host))) ?? []
   }
 
   #put(name: string, spec: CertificateSpec): void {
@@ -238,7 +238,7 @@ export class Certificates {
     try {
       const { status: _status, ...rest } = spec
       const hosts = [...hostsOfCertificate(spec)]
-      const closed = this.#entryOf(name, { ...rest, hosts, certificate: '' })
+      const closed = this.#buildEntry(name, { ...rest, hosts, certificate: '' })
       if (scopeOf(closed) !== scopeOf(this.#entries.get(name))) this.#entries.set(name, closed)
     } catch {
       // Its hosts or authorities cannot be read, which validation rules out.
@@ -251,19 +251,19 @@ export class Certificates {
     mapSecrets(spec, ISSUER_SECRETS, (value, path) =>
       decryptSecret(this.#keys, { kind: 'Certificate', name, path }, value),
     )
-    if (status?.previous === undefined) return this.#entryOf(name, spec)
+    if (status?.previous === undefined) return this.#buildEntry(name, spec)
     const { hosts: left, certificate, key } = status.previous
     const { own = [], hosts = [] } = Object.groupBy(hostsOfCertificate(spec), (host) =>
       left.includes(host) ? 'hosts' : 'own',
     )
     const previous = { ...rest, default: false, hosts, certificate, key }
     return {
-      ...this.#entryOf(name, { ...spec, hosts: own }),
-      previous: this.#entryOf(name, previous, 'spec.status.previous.key'),
+      ...this.#buildEntry(name, { ...spec, hosts: own }),
+      previous: this.#buildEntry(name, previous, 'spec.status.previous.key'),
     }
   }
 
-  #entryOf(name: string, spec: CertificateSpec, keyPath = 'spec.key'): Entry {
+  #buildEntry(name: string, spec: CertificateSpec, keyPath = 'spec.key'): Entry {
     const place = { kind: 'Certificate', name, path: keyPath }
     const { certificate: cert = '', clients } = spec
     const key = cert === '' ? '' : decryptSecret(this.#keys, place, spec.key)
@@ -364,7 +364,7 @@ export class Certificates {
         b.validToMs - a.validToMs ||
         (a.name < b.name ? -1 : 1),
     )
-    const conflicts = new Map<string, Quarantined>()
+    const conflicts = new Map<string, QuarantinedDefinition>()
     this.#byPort = new Map(
       byPort(entries)
         .entries()
@@ -374,7 +374,7 @@ export class Certificates {
     this.#requiresAny = entries.some(({ mode }) => mode === 'require')
   }
 
-  #indexPort(entries: readonly Entry[], conflicts: Map<string, Quarantined>): Hosts {
+  #indexPort(entries: readonly Entry[], conflicts: Map<string, QuarantinedDefinition>): Hosts {
     const byHost = new Map<string, Group>()
     for (const entry of entries) {
       for (const host of entry.hosts) {

@@ -140,7 +140,7 @@ function extensionsIn(message: Cursor): Extensions {
   while (!extensions.isAtEnd && !extensions.isBroken) {
     const type = extensions.number(2)
     const extension = extensions.part(extensions.number(2))
-    if (type === SESSION_TICKET) ticket ??= bytesOf(extension)
+    if (type === SESSION_TICKET) ticket ??= readBytes(extension)
     else if (type === PRE_SHARED_KEY) ticket ??= firstIdentityIn(extension)
     else if (type === ALPN) onlyProtocol = readOnlyProtocol(extension.rest())
     if (type !== SERVER_NAME) continue
@@ -161,10 +161,10 @@ function readOnlyProtocol(list: Uint8Array): string | null {
 /** Returns null if the extension is empty or malformed. The TLS handshake validates it. */
 function firstIdentityIn(extension: Cursor): Uint8Array | null {
   const identities = extension.part(extension.number(2))
-  return bytesOf(identities.part(identities.number(2)))
+  return readBytes(identities.part(identities.number(2)))
 }
 
-function bytesOf(cursor: Cursor): Uint8Array | null {
+function readBytes(cursor: Cursor): Uint8Array | null {
   const bytes = cursor.rest()
   return bytes.length === 0 ? null : bytes
 }
@@ -205,23 +205,23 @@ class Cursor {
   }
 
   number(size: 1 | 2): number {
-    const [high = 0, low = 0] = this.#take(size)
+    const [high = 0, low = 0] = this.#consume(size)
     return size === 1 ? high : (high << 8) | low
   }
 
   skip(size: number): void {
-    this.#take(size)
+    this.#consume(size)
   }
 
   part(size: number): Cursor {
-    return new Cursor(this.#take(size))
+    return new Cursor(this.#consume(size))
   }
 
   rest(): Uint8Array {
     return this.#bytes.subarray(this.#at)
   }
 
-  #take(size: number): Uint8Array {
+  #consume(size: number): Uint8Array {
     if (this.#at + size > this.#bytes.length) {
       this.isBroken = true
       this.#at = this.#bytes.length

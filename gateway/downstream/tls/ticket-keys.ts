@@ -83,7 +83,7 @@ export class TicketKeys {
       const after = Atomics.load(this.#count, 0)
       // A change takes microseconds, so it has finished by the next read.
       if (after === count && (count & 1) === 0) {
-        this.#take(keys)
+        this.#install(keys)
         this.#seen = count
         return
       }
@@ -91,7 +91,7 @@ export class TicketKeys {
     }
   }
 
-  #take(keys: Buffer): void {
+  #install(keys: Buffer): void {
     const newest = keys.subarray(0, KEY_BYTES)
     const previous = keys.subarray(KEY_BYTES)
     this.#previous = [this.#newest, this.#previous].find((old) => old.equals(previous)) ?? previous

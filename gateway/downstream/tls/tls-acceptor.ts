@@ -5,7 +5,7 @@ import type { CounterSink } from '../../base/metrics/counters.ts'
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
-import { patternsOf } from '#shared/routing/streams.ts'
+import { listPatterns } from '#shared/routing/streams.ts'
 import type { CompiledRoute } from '#shared/routing/types.ts'
 import type { Exchange, TlsFacts } from '../../http/exchange.ts'
 import { parseClientCertificate } from './authorities.ts'
@@ -25,7 +25,7 @@ type Arrival = {
   readonly onPassedThrough: () => void
 }
 
-type Waiting = {
+type PendingHandshake = {
   readonly shown: ShownCertificate
   readonly serverName: string | null
   readonly onSecure: OnSecure
@@ -80,7 +80,7 @@ export class TlsAcceptor {
   readonly #epochMs: () => number
   readonly #warn: AcceptorHost['warn']
   readonly #loggedAtMs = new BoundedMap<string, number>(REASONS_MAX)
-  readonly #waiting = new Map<string, Waiting>()
+  readonly #waiting = new Map<string, PendingHandshake>()
 
   constructor(
     keys: SealKeys,
@@ -120,7 +120,7 @@ export class TlsAcceptor {
     const names = this.listeners.get(localPort)
     if (names === undefined || names.size === 0) return false
     const patternOf = (name: string | null) =>
-      patternsOf(name?.replace(/\.$/, '') ?? null).find((pattern) => names.has(pattern))
+      listPatterns(name?.replace(/\.$/, '') ?? null).find((pattern) => names.has(pattern))
     const wanted = patternOf(host)
     return wanted !== undefined && wanted !== patternOf(tls.serverName)
   }
@@ -129,7 +129,7 @@ export class TlsAcceptor {
   accept(socket: Socket, { address, onSecure, onPassedThrough }: Arrival): void {
     let held: Buffer = Buffer.alloc(0)
     const timer = setTimeout(() => socket.destroy(), TLS_HANDSHAKE_MS_MAX)
-    const id = idOf(socket)
+    const id = connectionId(socket)
     socket.on('error', () => {})
     socket.once('close', () => {
       clearTimeout(timer)
@@ -198,7 +198,7 @@ export class TlsAcceptor {
   }
 
   #onSecure(socket: TLSSocket): void {
-    const id = idOf(socket)
+    const id = connectionId(socket)
     const waiting = this.#waiting.get(id)
     this.#waiting.delete(id)
     if (waiting === undefined) {
@@ -249,6 +249,6 @@ function refusedCertificate(code: Error | string): string {
 }
 
 /** Identifies a TCP connection of this process by its two ends. */
-function idOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
+function connectionId({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`
 }

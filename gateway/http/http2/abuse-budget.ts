@@ -31,7 +31,7 @@ export class AbuseBudget {
   }
 
   /** Deducts `cost` from the budget. Returns false if it is used up: close the connection. */
-  take(cost: number, nowMs: number): boolean {
+  spend(cost: number, nowMs: number): boolean {
     this.#earn(((nowMs - this.#asOfMs) / 1_000) * HTTP2_ABUSE_BUDGET_PER_SECOND)
     this.#asOfMs = nowMs
     this.#left -= cost

@@ -12,7 +12,7 @@ import {
   type Role,
 } from './frames.ts'
 import { HpackDecoder } from './hpack/decoder.ts'
-import { priorityOf, readPriority, type Priority } from './priority.ts'
+import { parsePriority, readPriority, type Priority } from './priority.ts'
 import { HTTP2_STREAM_WINDOW_BYTES, ConnectionWindow } from './receive-windows.ts'
 import { SendScheduler } from './send-scheduler.ts'
 import { applySetting, initialSettings, SETTING, SETTING_BYTES } from './settings.ts'
@@ -169,7 +169,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     this.scheduler.run()
   }
 
-  /** The bytes of the last `writer.take()` have been sent. Queued data may follow. */
+  /** The bytes of the last `writer.spend()` have been sent. Queued data may follow. */
   onWritten(): void {
     this.writer.release()
     this.scheduler.run()
@@ -192,12 +192,13 @@ export class Http2Engine implements FrameSink, StreamLink {
 
   /** Servers only: tells the client to open no more streams. Those in flight are still served (RFC 9113 6.8). */
   announceEnd(): void {
-    if (this.#lastAcceptedId === Infinity) this.#goAway(STREAM_ID_MAX, ERROR.NO_ERROR, '')
+    if (this.#lastAcceptedId === Infinity) this.#sendGoAway(STREAM_ID_MAX, ERROR.NO_ERROR, '')
   }
 
   /** Sends the final GOAWAY (RFC 9113 6.8). Open streams continue. New ones are ignored. */
   close(): void {
-    if (this.#lastAcceptedId >= STREAM_ID_MAX) this.#goAway(this.#lastPeerId, ERROR.NO_ERROR, '')
+    if (this.#lastAcceptedId >= STREAM_ID_MAX)
+      this.#sendGoAway(this.#lastPeerId, ERROR.NO_ERROR, '')
   }
 
   /** The transport is gone (RFC 9113 5.4.3). Closes all streams. */
@@ -332,7 +333,7 @@ export class Http2Engine implements FrameSink, StreamLink {
   /** A connection error, RFC 9113 5.4.1. */
   fail(code: number, reason: string): void {
     if (this.#isDead) return
-    this.#goAway(Math.min(this.#lastPeerId, this.#lastAcceptedId), code, reason)
+    this.#sendGoAway(Math.min(this.#lastPeerId, this.#lastAcceptedId), code, reason)
     this.#isDead = true
     this.#events.onError(code, reason)
     this.destroy()
@@ -343,7 +344,7 @@ export class Http2Engine implements FrameSink, StreamLink {
    * streams may still finish, because they can belong to other callers. A second budget covers the frames that are in flight.
    */
   charge(abuse: Abuse, cost: number): void {
-    if (this.#isDead || this.#budget.take(cost, this.now())) return
+    if (this.#isDead || this.#budget.spend(cost, this.now())) return
     const reason = `too many ${abuse}`
     if (this.#isOnNotice) return this.fail(ERROR.ENHANCE_YOUR_CALM, reason)
     this.#events.onAbuse?.(abuse)
@@ -351,7 +352,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     if (!mayFinish) return this.fail(ERROR.ENHANCE_YOUR_CALM, reason)
     this.#isOnNotice = true
     this.#budget.refill(Infinity)
-    this.#goAway(Math.min(this.#lastId, this.#lastAcceptedId), this.closingCode, reason)
+    this.#sendGoAway(Math.min(this.#lastId, this.#lastAcceptedId), this.closingCode, reason)
     this.#events.onClosing?.()
   }
 
@@ -408,7 +409,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     if (this.#streams.size >= HTTP2_STREAMS_MAX)
       return this.failStream(streamId, ERROR.REFUSED_STREAM)
     const stream = new Http2Stream(this, streamId, this.peer.windowBytes)
-    stream.priority = this.#earlyPriorities?.get(streamId) ?? priorityOf(fields)
+    stream.priority = this.#earlyPriorities?.get(streamId) ?? parsePriority(fields)
     this.#earlyPriorities?.delete(streamId)
     stream.openedAtMs = this.#readAtMs
     stream.secrets = this.#decoder.neverIndexed
@@ -432,7 +433,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     return streamId <= this.#lastResetId || isTooLate
   }
 
-  #goAway(lastId: number, code: number, reason: string): void {
+  #sendGoAway(lastId: number, code: number, reason: string): void {
     if (this.#isDead) return
     this.#lastAcceptedId = lastId
     this.writer.goAway(lastId, code, reason)

@@ -64,7 +64,7 @@ export class FrameSocket {
     if (this.#isWriting) return
     const socket = this.#socket
     if (this.engine.writer.size > 0) {
-      const output = this.engine.writer.take()
+      const output = this.engine.writer.flush()
       this.#isWriting = socket.writable
       if (this.#isWriting) socket.write(output, this.#onWritten)
     } else if (this.#isEnding && socket.writable) socket.end()

@@ -30,19 +30,19 @@ export class FrameWriter {
   size = 0
   readonly #listener: { onOutput(): void }
   #bytes: Buffer = NOTHING
-  /** The buffer of the last `take`, until `release`. */
+  /** The buffer of the last `flush`, until `release`. */
   #lent: Buffer = NOTHING
   /** Position and stream of the last frame, if it is DATA. Otherwise the stream is 0. */
   #dataAt = 0
   #dataStreamId = 0
 
-  /** `listener.onOutput` is called after each frame. It may call `take`. */
+  /** `listener.onOutput` is called after each frame. It may call `flush`. */
   constructor(listener: { onOutput(): void }) {
     this.#listener = listener
   }
 
   /** Returns all output. The bytes stay valid until `release`. */
-  take(): Buffer {
+  flush(): Buffer {
     const output = this.#bytes.subarray(0, this.size)
     this.#lent = this.#bytes
     this.#bytes = NOTHING
@@ -51,9 +51,9 @@ export class FrameWriter {
     return output
   }
 
-  /** Reclaims the buffer of the last `take`. */
+  /** Reclaims the buffer of the last `flush`. */
   release(): void {
-    giveBack(this.#lent)
+    recycle(this.#lent)
     this.#lent = NOTHING
   }
 
@@ -165,7 +165,7 @@ export class FrameWriter {
     if (this.size + more <= this.#bytes.length) return
     const larger = borrow(this.size + more)
     if (this.size > 0) this.#bytes.copy(larger, 0, 0, this.size)
-    giveBack(this.#bytes)
+    recycle(this.#bytes)
     this.#bytes = larger
   }
 }
@@ -177,7 +177,7 @@ function borrow(sizeMin: number): Buffer {
   return Buffer.allocUnsafeSlow(2 * sizeMin)
 }
 
-function giveBack(buffer: Buffer): void {
+function recycle(buffer: Buffer): void {
   for (const { size, countMax, spare } of POOLS) {
     if (size === buffer.length && spare.length < countMax) spare.push(buffer)
   }

@@ -18,7 +18,7 @@ const URGENCY_MAX = 7
 export const NO_PRIORITY: Priority = { urgency: URGENCY_DEFAULT, isIncremental: true }
 
 /** Reads the `priority` fields of a request (RFC 9218 5). */
-export function priorityOf(fields: RawFields): Priority {
+export function parsePriority(fields: RawFields): Priority {
   let value: string | null = null
   for (let i = 0; i < fields.length; i += 2) {
     if (fields[i] === 'priority') value = `${value ?? ''},${fields[i + 1]}`

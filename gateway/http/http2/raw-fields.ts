@@ -38,7 +38,7 @@ export function readFields(raw: RawFields, bounds: HeadBounds): Fields | Refusal
     const value = trimmed(raw[i + 1] ?? '')
     if (name.charCodeAt(0) === 58) continue
     const id = fieldIdOfName(name)
-    const refusal = faultOf(name, value, id)
+    const refusal = findFault(name, value, id)
     if (refusal !== null) return refusal
     if (name === 'cookie') cookies += cookies === '' ? value : `; ${value}`
     else lines.add(name, value, id)
@@ -55,7 +55,7 @@ export function readTrailers(raw: RawFields): Fields | Refusal {
     const value = trimmed(raw[i + 1] ?? '')
     const id = fieldIdOfName(name)
     if (name.charCodeAt(0) === 58) return PSEUDO_FIELD
-    const refusal = faultOf(name, value, id)
+    const refusal = findFault(name, value, id)
     if (refusal !== null) return refusal
     lines.add(name, value, id)
   }
@@ -86,7 +86,7 @@ class FieldLines {
   }
 }
 
-function faultOf(name: string, value: string, id: FieldId): Refusal | null {
+function findFault(name: string, value: string, id: FieldId): Refusal | null {
   if (!isName(name)) return errorMessage('BAD_REQUEST.field-name-http2', shown(name))
   if (!isValue(value)) return errorMessage('BAD_REQUEST.field-value-http2', shown(name))
   if (id === FIELD.OTHER) return null

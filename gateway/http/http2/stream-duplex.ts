@@ -6,11 +6,11 @@ import type { Http2Stream } from './stream.ts'
  * Takes over a stream as a byte tunnel (RFC 9113 8.5, RFC 8441 5). END_STREAM corresponds to a TCP FIN, and RST_STREAM to a TCP reset.
  * Both heads must have been exchanged.
  */
-export function duplexOf(stream: Http2Stream): Duplex {
+export function toDuplex(stream: Http2Stream): Duplex {
   /** The callback of the write or end that waits for the peer's window. */
   let waiting: (() => void) | null = null
   let hasEnded = stream.isRead && !stream.isClosed
-  const goOn = (): void => {
+  const resume = (): void => {
     const done = waiting
     waiting = null
     done?.()
@@ -42,12 +42,12 @@ export function duplexOf(stream: Http2Stream): Duplex {
       hasEnded = true
       duplex.push(null)
     },
-    onDrain: goOn,
+    onDrain: resume,
     onClose(code, cause) {
       const isClean = hasEnded && code === ERROR.NO_ERROR && cause !== 'lost'
       if (!isClean) duplex.destroy()
       else if (!duplex.writableEnded) duplex.end()
-      goOn()
+      resume()
     },
   }
   if (hasEnded) duplex.push(null)

@@ -12,7 +12,7 @@ export function isWebSocket(upgrade: string): boolean {
  * Removes Sec-WebSocket-Key from a list of names and values, because HTTP/2 does not use it (RFC 8441 5). Returns the
  * first key, or null without one.
  */
-export function takeKey(fields: string[]): string | null {
+export function removeKey(fields: string[]): string | null {
   let key: string | null = null
   for (let i = fields.length - 2; i >= 0; i -= 2) {
     if (fields[i] !== 'sec-websocket-key') continue
@@ -23,7 +23,7 @@ export function takeKey(fields: string[]): string | null {
 }
 
 /** Returns the Sec-WebSocket-Accept value that an HTTP/1.1 client expects for its key (RFC 6455 4.2.2). */
-export function acceptOf(key: string): string {
+export function computeAccept(key: string): string {
   return createHash('sha1')
     .update(key + GUID)
     .digest('base64')

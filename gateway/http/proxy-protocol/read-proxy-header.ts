@@ -55,7 +55,7 @@ function readV1(bytes: Uint8Array): ProxyRead {
       if (at + 1 === PROXY_LINE_BYTES_MAX) return refused('a line that is too long')
       if (at + 1 === bytes.length) return { type: 'more', needed: at + 2 }
       if (bytes[at + 1] !== LF) return refused('a CR that is not followed by LF')
-      return readLine(textOf(bytes, LINE_START.length, at), at + 2)
+      return readLine(decodeText(bytes, LINE_START.length, at), at + 2)
     }
     if (byte < 0x20 || byte > 0x7e) return refused('an invalid byte')
   }
@@ -74,8 +74,8 @@ function readLine(text: string, length: number): ProxyRead {
   const isKnown = family === 'TCP4' || family === 'TCP6'
   if (!isKnown || parts.length !== 5) return refused('an invalid version 1 line')
   const endpoints = {
-    source: endpointOf(family, source, sourcePort),
-    destination: endpointOf(family, destination, destinationPort),
+    source: parseEndpoint(family, source, sourcePort),
+    destination: parseEndpoint(family, destination, destinationPort),
   }
   if (endpoints.source === null || endpoints.destination === null) {
     return refused('an invalid address or port')
@@ -87,7 +87,7 @@ function readLine(text: string, length: number): ProxyRead {
   }
 }
 
-function endpointOf(family: 'TCP4' | 'TCP6', text: string, port: string): Endpoint | null {
+function parseEndpoint(family: 'TCP4' | 'TCP6', text: string, port: string): Endpoint | null {
   const isOfFamily = text.includes(':') === (family === 'TCP6')
   const address = isOfFamily ? parseAddress(text) : null
   const isPort = /^(0|[1-9][0-9]{0,4})$/.test(port) && Number(port) <= 65_535
@@ -125,10 +125,10 @@ function readV2(bytes: Uint8Array): ProxyRead {
   if (bytes.length < length) return { type: 'more', needed: length }
   const isTcp = family === TCP4 || family === TCP6
   if (isLocal || !isTcp) return { type: 'header', endpoints: null, length }
-  return { type: 'header', endpoints: endsOf(bytes, family === TCP4 ? 4 : 16), length }
+  return { type: 'header', endpoints: readEndpoints(bytes, family === TCP4 ? 4 : 16), length }
 }
 
-function endsOf(bytes: Uint8Array, size: number): ProxyEndpoints {
+function readEndpoints(bytes: Uint8Array, size: number): ProxyEndpoints {
   const from = HEAD_BYTES_V2
   const ports = from + 2 * size
   const end = (at: number, port: number): Endpoint => ({
@@ -138,7 +138,7 @@ function endsOf(bytes: Uint8Array, size: number): ProxyEndpoints {
   return { source: end(from, ports), destination: end(from + size, ports + 2) }
 }
 
-function textOf(bytes: Uint8Array, from: number, to: number): string {
+function decodeText(bytes: Uint8Array, from: number, to: number): string {
   return String.fromCharCode(...bytes.subarray(from, to))
 }
 

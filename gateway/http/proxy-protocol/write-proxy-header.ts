@@ -18,34 +18,34 @@ import {
  * address is unknown (a zone, a closed socket), the header says UNKNOWN or LOCAL.
  */
 export function writeProxyHeader(version: ProxyVersion, endpoints: ProxyEndpoints): Uint8Array {
-  const source = addressOf(endpoints.source)
-  const destination = addressOf(endpoints.destination)
+  const source = toIpAddress(endpoints.source)
+  const destination = toIpAddress(endpoints.destination)
   if (source === null || destination === null) return version === 'v1' ? UNKNOWN : LOCAL
   const isV4 = source.length === 4 && destination.length === 4
   const ends = isV4
     ? { source, destination }
     : { source: widened(source), destination: widened(destination) }
   const ports = { source: endpoints.source.port, destination: endpoints.destination.port }
-  return version === 'v1' ? lineOf(ends, ports) : bytesOf(ends, ports)
+  return version === 'v1' ? encodeVersion1(ends, ports) : encodeVersion2(ends, ports)
 }
 
-type Ends = { readonly source: IpAddress; readonly destination: IpAddress }
+type AddressPair = { readonly source: IpAddress; readonly destination: IpAddress }
 type Ports = { readonly source: number; readonly destination: number }
 
-const UNKNOWN = asciiOf('PROXY UNKNOWN\r\n')
+const UNKNOWN = encodeAscii('PROXY UNKNOWN\r\n')
 const LOCAL = Uint8Array.of(...SIGNATURE, 0x20, 0x00, 0, 0)
 
-function addressOf({ address }: Endpoint): IpAddress | null {
+function toIpAddress({ address }: Endpoint): IpAddress | null {
   return parseAddress(address)
 }
 
-function lineOf({ source, destination }: Ends, ports: Ports): Uint8Array {
+function encodeVersion1({ source, destination }: AddressPair, ports: Ports): Uint8Array {
   const family = source.length === 4 ? 'TCP4' : 'TCP6'
   const addresses = `${formatAddress(source)} ${formatAddress(destination)}`
-  return asciiOf(`PROXY ${family} ${addresses} ${ports.source} ${ports.destination}\r\n`)
+  return encodeAscii(`PROXY ${family} ${addresses} ${ports.source} ${ports.destination}\r\n`)
 }
 
-function bytesOf({ source, destination }: Ends, ports: Ports): Uint8Array {
+function encodeVersion2({ source, destination }: AddressPair, ports: Ports): Uint8Array {
   assert(source.length === destination.length, 'both ends are of one family')
   const size = 2 * source.length + 4
   const bytes = new Uint8Array(HEAD_BYTES_V2 + size)
@@ -59,6 +59,6 @@ function bytesOf({ source, destination }: Ends, ports: Ports): Uint8Array {
   return bytes
 }
 
-function asciiOf(text: string): Uint8Array {
+function encodeAscii(text: string): Uint8Array {
   return Uint8Array.from(text, (character) => character.charCodeAt(0))
 }

@@ -15,7 +15,7 @@ import { NodeSender } from './node-sender.ts'
 import { mergeSpool } from './spool.ts'
 
 /** How long a gateway waits before it checks again whether the nodes have analytics. */
-const ANALYTICS_ASK_MS = 60_000
+const ANALYTICS_POLL_MS = 60_000
 /** The same delay when a node did not respond. */
 const ANALYTICS_RETRY_MS = 2_000
 /** Stored records are split into files of this size, which are deleted whole. */
@@ -60,7 +60,7 @@ export class Deliveries {
   #deleting: Promise<unknown> = Promise.resolve()
   /** Removed destinations that still get the open batch. */
   readonly #retiring = new Set<Delivery>()
-  #asking: Promise<void> | null = null
+  #querying: Promise<void> | null = null
   #timer: NodeJS.Timeout | null = null
   /** Records that were lost before any delivery. */
   #dropped = 0
@@ -84,7 +84,7 @@ export class Deliveries {
   async open(access: ControlAccess): Promise<void> {
     const { name, controlUrls } = this.#dependencies
     const urls = nodeOrder(name, controlUrls)
-    this.#sender = new NodeSender({ name, urls, access, onChange: () => this.#ask() })
+    this.#sender = new NodeSender({ name, urls, access, onChange: () => this.#probe() })
     // The folder exists while nodes store analytics, so a gateway that starts without reaching them keeps recording.
     const isThere = await stat(join(this.#directory, NODES)).catch(() => null)
     if (isThere !== null) await this.#startNodes(this.#sender)
@@ -165,7 +165,7 @@ export class Deliveries {
   /** Sets the watched node. Null while there is none. */
   follow(origin: string | null): void {
     this.#sender?.follow(origin)
-    if (origin !== null) this.#ask()
+    if (origin !== null) this.#probe()
   }
 
   /** Copies the records of a worker. */
@@ -178,7 +178,7 @@ export class Deliveries {
   async close(): Promise<void> {
     if (this.#timer !== null) clearTimeout(this.#timer)
     this.#stopping.abort()
-    await this.#asking
+    await this.#querying
     await this.#maker.flush()
     await Promise.all(this.#all().map(([, delivery]) => delivery.close()))
     await this.#deleting
@@ -186,8 +186,8 @@ export class Deliveries {
   }
 
   /** Resolves when the watched node has said whether it stores analytics, or has failed to. */
-  async asked(): Promise<void> {
-    await this.#asking
+  async whenProbed(): Promise<void> {
+    await this.#querying
   }
 
   /** For `GET /status`. */
@@ -216,25 +216,25 @@ export class Deliveries {
   }
 
   /** Queries whether the nodes store analytics. */
-  #ask(): void {
+  #probe(): void {
     if (this.#stopping.signal.aborted) return
     if (this.#timer !== null) clearTimeout(this.#timer)
     this.#timer = null
-    this.#asking ??= this.#settle().finally(() => {
-      this.#asking = null
+    this.#querying ??= this.#settle().finally(() => {
+      this.#querying = null
     })
   }
 
   async #settle(): Promise<void> {
     const sender = this.#sender
-    const isOn = (await sender?.ask(this.#stopping.signal)) ?? null
+    const isOn = (await sender?.probe(this.#stopping.signal)) ?? null
     if (this.#stopping.signal.aborted || sender === null) return
     if (isOn === true) await this.#startNodes(sender)
     if (isOn === false) await this.#stopNodes()
     // Responses to batches show any change, but a gateway that writes directly sends none.
     if (isOn === true && !sender.prefersDirect) return
-    const waitMs = isOn === null ? ANALYTICS_RETRY_MS : ANALYTICS_ASK_MS
-    this.#timer = setTimeout(() => this.#ask(), waitMs)
+    const waitMs = isOn === null ? ANALYTICS_RETRY_MS : ANALYTICS_POLL_MS
+    this.#timer = setTimeout(() => this.#probe(), waitMs)
     this.#timer.unref()
   }
 

@@ -59,7 +59,7 @@ export type DeliveryStatus = {
   readonly error: string | null
 }
 
-type Waiting = { batch: Batch }
+type PendingBatch = { batch: Batch }
 
 /**
  * Delivers batches to one destination: in order, at least once, and always with the same id. They stay in memory while the destination
@@ -69,7 +69,7 @@ export class Delivery {
   readonly #dependencies: DeliveryDependencies
   #spool: Spool
   /** Newer than everything on disk. */
-  #memory: Waiting[] = []
+  #memory: PendingBatch[] = []
   #delivered = 0
   #dropped = 0
   #failures = 0

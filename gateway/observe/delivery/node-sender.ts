@@ -59,7 +59,7 @@ export class NodeSender implements BatchSender {
   }
 
   /** Whether any node stores analytics. Null if unknown, because a node did not respond. */
-  async ask(signal: AbortSignal): Promise<boolean | null> {
+  async probe(signal: AbortSignal): Promise<boolean | null> {
     const nothing = { id: 'ask', bytes: encodeRecords([]), sentTo: [] }
     let isKnown = true
     for (const origin of this.#origins()) {

@@ -34,7 +34,7 @@ const SEGMENT = /^(\d{10})\.batches$/
 const DELIVERED = 'delivered.json'
 
 /** Delivery progress in the oldest segment, and the receivers that may have its next batch. */
-type Delivered = {
+type DeliveryProgress = {
   readonly segment: number
   readonly at: number
   readonly sentTo: readonly string[]
@@ -314,7 +314,7 @@ export class Spool {
     if (segment === undefined) return
     const delivered = { segment: segment.number, at: segment.at, sentTo: this.#sentTo }
     const path = join(this.#dependencies.directory, DELIVERED)
-    await replaceFile(path, JSON.stringify({ ...delivered, checksum: checksumOf(delivered) }))
+    await replaceFile(path, JSON.stringify({ ...delivered, checksum: computeChecksum(delivered) }))
   }
 }
 
@@ -342,18 +342,18 @@ function segmentPath(directory: string, number: number): string {
   return join(directory, `${String(number).padStart(10, '0')}.batches`)
 }
 
-async function readDelivered(directory: string): Promise<Delivered | null> {
+async function readDelivered(directory: string): Promise<DeliveryProgress | null> {
   try {
     const text = await readFile(join(directory, DELIVERED), 'utf8')
     // The checksum proves that this is what we wrote.
-    const delivered = JSON.parse(text) as Delivered & { readonly checksum: unknown }
-    return delivered.checksum === checksumOf(delivered) ? delivered : null
+    const delivered = JSON.parse(text) as DeliveryProgress & { readonly checksum: unknown }
+    return delivered.checksum === computeChecksum(delivered) ? delivered : null
   } catch {
     return null // Delivered batches are then sent again, with the same ids.
   }
 }
 
-function checksumOf({ segment, at, sentTo }: Delivered): number {
+function computeChecksum({ segment, at, sentTo }: DeliveryProgress): number {
   return crc32(JSON.stringify([segment, at, sentTo]))
 }
 

@@ -35,7 +35,7 @@ export class FullCounters {
   }
 
   /** Call it regularly. */
-  look(): void {
+  poll(): void {
     const slots = sumSlots(this.#metrics)
     const nowMs = performance.now()
     COUNTER_TABLES.forEach((table, i) => {

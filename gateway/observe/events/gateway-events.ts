@@ -1,5 +1,5 @@
 import type { EventName } from '#shared/events.ts'
-import { bitOf, makeWantedEvents, type RequestEvent } from '../../request/request-events.ts'
+import { eventBit, makeWantedEvents, type RequestEvent } from '../../request/request-events.ts'
 import type { CountersEvent } from './full-counters.ts'
 
 /** An event of this gateway's workers. */
@@ -19,7 +19,7 @@ export class GatewayEvents {
   subscribe(listener: Listener): (events: Iterable<EventName>) => void {
     this.#subscribers.set(listener, 0)
     return (events) => {
-      this.#subscribers.set(listener, combine(Array.from(events, bitOf)))
+      this.#subscribers.set(listener, combine(Array.from(events, eventBit)))
       Atomics.store(this.wanted, 0, combine([...this.#subscribers.values()]))
     }
   }

@@ -8,7 +8,7 @@ import {
 import { assert } from '#shared/assert.ts'
 import type { Issue } from '#shared/errors.ts'
 import type { CompiledErrors } from './compile-errors.ts'
-import type { ChosenFormat } from './format-of.ts'
+import type { ChosenFormat } from './format-negotiation.ts'
 
 /** Nesting depth of variables within values of variables. */
 const ERROR_NESTING_MAX = 4

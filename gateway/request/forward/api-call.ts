@@ -53,7 +53,7 @@ function callApi(
       else if (exchange.depth > API_CALLS_MAX) handler.onError(TOO_MANY)
       else exchange.begin(() => serve(exchange, context))
     },
-    write: (bytes, from, to) => exchange?.takeBody(bytes, from, to) ?? true,
+    write: (bytes, from, to) => exchange?.writeBody(bytes, from, to) ?? true,
     flush: () => exchange?.pauseBody(),
     end: (trailers) => exchange?.endBody(trailers),
     resume: () => exchange?.drain(),
@@ -87,7 +87,7 @@ class CalledExchange extends HttpExchange {
   #handler: ExchangeHandler | null = null
   #isBodyWhole: boolean
   /** The caller has received the whole response. */
-  #isAnswered = false
+  #hasResponded = false
   /** The called API gets no further event. */
   #isOver = false
   /** The caller gets no further event. */
@@ -100,7 +100,7 @@ class CalledExchange extends HttpExchange {
   ) {
     const client = (request.context ?? context).internal.exchange
     const { method, path, bodyLength, expectsContinue, upgrade } = request
-    const fields = readLines(headOf(request, client))
+    const fields = readLines(buildHead(request, client))
     const question = path.indexOf('?')
     const target = {
       host: internalHost(api),
@@ -115,7 +115,7 @@ class CalledExchange extends HttpExchange {
     this.api = api
     this.depth = context.exchange instanceof CalledExchange ? context.exchange.depth + 1 : 1
     this.#client = client
-    this.#credentials = credentialsOf(context.access.fields, client)
+    this.#credentials = collectCredentials(context.access.fields, client)
     this.#caller = caller
     this.#isBodyWhole = request.bodyLength === 0
   }
@@ -167,13 +167,13 @@ class CalledExchange extends HttpExchange {
   }
 
   endResponse(trailers: string): void {
-    this.#isAnswered = true
-    if (!this.#isCancelled) this.#caller.onEnd(trailersOf(trailers))
+    this.#hasResponded = true
+    if (!this.#isCancelled) this.#caller.onEnd(parseTrailers(trailers))
   }
 
   end(trailers = ''): void {
     this.#isOver = true
-    if (!this.#isAnswered) this.endResponse(trailers)
+    if (!this.#hasResponded) this.endResponse(trailers)
     // Nothing will consume the rest of the request body.
     if (!this.#isBodyWhole) this.#fail()
   }
@@ -192,7 +192,7 @@ class CalledExchange extends HttpExchange {
   }
 
   /** Accepts a piece of the request body from the caller. */
-  takeBody(bytes: Buffer, from: number, to: number): boolean {
+  writeBody(bytes: Buffer, from: number, to: number): boolean {
     return this.#isOver || (this.#handler?.onBodyData(bytes, from, to) ?? true)
   }
 
@@ -202,7 +202,7 @@ class CalledExchange extends HttpExchange {
 
   endBody(trailers: string): void {
     this.#isBodyWhole = true
-    if (!this.#isOver) this.#handler?.onBodyEnd(trailersOf(trailers))
+    if (!this.#isOver) this.#handler?.onBodyEnd(parseTrailers(trailers))
   }
 
   /** The caller can accept more of the response. */
@@ -226,7 +226,7 @@ class CalledExchange extends HttpExchange {
 }
 
 /** The head for the called API: as a target would receive it, but with the client's own headers about earlier proxies. */
-function headOf(
+function buildHead(
   { bodyLength, host, lines, upgrade }: UpstreamRequest,
   client: HttpExchange,
 ): string {
@@ -240,7 +240,7 @@ function headOf(
   return `Host: ${host}\r\nTE: trailers\r\n${without(lines, ADDED)}${earlier.join('')}${length}${protocol}`
 }
 
-function credentialsOf(names: readonly string[], client: HttpExchange): Map<string, string> {
+function collectCredentials(names: readonly string[], client: HttpExchange): Map<string, string> {
   const credentials = new Map<string, string>()
   for (const name of names) {
     const value = client.header(name)
@@ -258,6 +258,6 @@ function withoutVia(lines: string): string {
 
 const OWN_VIA = new RegExp(`^Via: (?:(.*), )?${RegExp.escape(VIA)}\r\n`, 'm')
 
-function trailersOf(lines: string): Fields | null {
+function parseTrailers(lines: string): Fields | null {
   return lines === '' ? null : readLines(lines)
 }

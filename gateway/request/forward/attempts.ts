@@ -13,7 +13,7 @@ import type { RequestContext } from '../context.ts'
 import { targetVerdict } from '../outcome.ts'
 import type { Reply } from '../../http/reply.ts'
 import type { RequestServices } from '../services.ts'
-import { keyOf } from '#shared/routing/match/request-key.ts'
+import { extractRequestKey } from '#shared/routing/match/request-key.ts'
 import type { Exchange } from '../../http/exchange.ts'
 import { isTargetsFault, noTargetReply, openReply, upstreamErrorReply } from './upstream-replies.ts'
 import { stuckTarget } from './sticky.ts'
@@ -108,14 +108,14 @@ export class Attempts {
     return stop
   }
 
-  /** Counts a failed attempt in the metrics and on the status page. `judge` decides about the target's health. */
+  /** Counts a failed attempt in the metrics and on the status page. `setOutcome` decides about the target's health. */
   count(failure: UpstreamFailure): void {
     this.#services.metrics.upstreamFailed(this.#compiled.key, failure.code)
     this.#services.upstreams.noteFailure(this.#live, this.target, failure)
   }
 
-  /** Like `judge`, for a response with this effective status. */
-  judgeStatus(status: number): void {
+  /** Like `setOutcome`, for a response with this effective status. */
+  reportStatus(status: number): void {
     const verdict = targetVerdict(status, this.#context)
     if (verdict === 'bad') {
       const { responseError } = this.#context.internal
@@ -123,7 +123,7 @@ export class Attempts {
       this.#services.upstreams.noteFailure(this.#live, this.target, { detail })
     }
     if (verdict === 'none') this.cancel()
-    else this.judge(verdict === 'good')
+    else this.reportResult(verdict === 'good')
   }
 
   /**
@@ -140,7 +140,7 @@ export class Attempts {
   presumeSuccess(): void {
     if (!this.#isUndecided || this.#context.internal.responseError !== null)
       return this.conclude(false)
-    this.judge(true)
+    this.reportResult(true)
     this.#isUndecided = true
     this.settle()
   }
@@ -149,17 +149,17 @@ export class Attempts {
   conclude(isComplete: boolean): void {
     if (this.#isUndecided) {
       const { responseError } = this.#context.internal
-      if (responseError !== null) this.judgeStatus(responseError.status)
-      else if (isComplete) this.judge(true)
+      if (responseError !== null) this.reportStatus(responseError.status)
+      else if (isComplete) this.reportResult(true)
       this.#isUndecided = false
     }
     this.settle()
   }
 
   /** Reports the result of an attempt to the target's health and to the circuit breaker, which counts only the last one. */
-  judge(isGood: boolean): void {
+  reportResult(isGood: boolean): void {
     this.#isUndecided = false
-    this.#pass?.judge(isGood ? 'good' : 'bad')
+    this.#pass?.setOutcome(isGood ? 'good' : 'bad')
     const { target } = this
     if (target === null) return
     if (!isGood) this.#live.selector.failed(target, this.#services.now())
@@ -168,7 +168,7 @@ export class Attempts {
 
   /** The client disconnected, so the circuit breaker does not count the request. */
   cancel(): void {
-    this.#pass?.judge('none')
+    this.#pass?.setOutcome('none')
   }
 
   /** Reports the result to the circuit breaker. Later results do not reach it. */
@@ -189,7 +189,7 @@ export class Attempts {
     if (this.#context.outgoing.pinned !== null && !attempt.isSent) return false
     const { isRepeatable } = this
     const failed = { ...attempt, isRepeatable, code: failure.code, attemptsLeft: this.#left }
-    return mayRetry(failed) && this.#takeFromBudget()
+    return mayRetry(failed) && this.#spendRetryBudget()
   }
 
   /** Whether to retry after a response with this status. Charges the retry to the budget. */
@@ -199,7 +199,7 @@ export class Attempts {
       isBodyStarted,
       attemptsLeft: this.#left,
     }
-    return mayRetryStatus(this.#compiled.retry, status, attempt) && this.#takeFromBudget()
+    return mayRetryStatus(this.#compiled.retry, status, attempt) && this.#spendRetryBudget()
   }
 
   /** The reply when the last attempt failed. */
@@ -252,8 +252,8 @@ export class Attempts {
     return this.#compiled.retries - this.#failed.length
   }
 
-  #takeFromBudget(): boolean {
-    return this.#live.budget?.take(this.#services.now()) ?? true
+  #spendRetryBudget(): boolean {
+    return this.#live.budget?.spend(this.#services.now()) ?? true
   }
 }
 
@@ -281,6 +281,6 @@ function chooseTarget(
     const stuck = stuckTarget(sticky, live, { exchange, nowMs })
     if (stuck !== null) return stuck
   }
-  const key = hashOn === null ? undefined : keyOf(hashOn, exchange)
+  const key = hashOn === null ? undefined : extractRequestKey(hashOn, exchange)
   return live.selector.choose(key ?? exchange.clientAddress, tried, nowMs)
 }

@@ -7,7 +7,11 @@ import type {
 } from '../../upstream/connections/upstream-connection.ts'
 import type { LiveTarget } from '../../upstream/live-upstreams.ts'
 import { encodeForUrl, getBodyEncoder, Placeholders } from '#shared/process/placeholders.ts'
-import type { RequestSecrets, SecretUser, Used } from '../../callers/secrets/request-secrets.ts'
+import type {
+  RequestSecrets,
+  SecretUser,
+  UsedSecret,
+} from '../../callers/secrets/request-secrets.ts'
 import type { Secrets } from '../../callers/secrets/secrets.ts'
 import { withReason } from '../../http/reply.ts'
 import type { AttemptTarget, RequestContext, TargetCredential } from '../context.ts'
@@ -17,7 +21,7 @@ import { encodeHeaderValue, fromLines, toLines } from '../../http/headers.ts'
 export type SecretRefusal = SecretUser & { readonly reason: string; readonly secret?: string }
 
 /** A request, and the target that was chosen for it. */
-type Outgoing = {
+type OutgoingCall = {
   readonly request: UpstreamRequest & { readonly context: RequestContext | null }
   /** The whole body. Null: there is none, or it is streamed from the client. */
   readonly body: Buffer | null
@@ -36,7 +40,7 @@ const INSERTED_CHARS_MAX = 1_048_576
  */
 export function callWithSecrets(
   secrets: RequestSecrets,
-  outgoing: Outgoing,
+  outgoing: OutgoingCall,
   handler: UpstreamHandler,
 ): UpstreamCall | SecretRefusal {
   const { request, body, upstream, target } = outgoing
@@ -46,7 +50,7 @@ export function callWithSecrets(
   const inBody = placeholders.findIn(bodyText)
   const used = [...inPath, ...placeholders.findIn(request.lines), ...inBody].map(([, it]) => it)
   const host = hostFor(used, outgoing, dependencies.secrets)
-  const refusal = refusalOf(used, { ...outgoing, host }, dependencies.secrets)
+  const refusal = findRefusal(used, { ...outgoing, host }, dependencies.secrets)
   if (refusal !== null) {
     const { plugin, reason, secret } = refusal
     const fields = { plugin, api: request.context?.route?.api, upstream: upstream.key, secret }
@@ -85,7 +89,7 @@ export function callWithSecrets(
 
 /** Creates the call to a target. The credential is added last, because a signature covers the final request. */
 export function signedCall(
-  { body, credential, request, target }: Outgoing,
+  { body, credential, request, target }: OutgoingCall,
   handler: UpstreamHandler,
 ): UpstreamCall {
   if (!credential) return target.connection.call(request, handler)
@@ -112,28 +116,28 @@ export function attemptTarget(
   const serverName = upstream.tls?.serverName ?? target.serverName
   return {
     upstream,
-    url: urlOf(target, upstream),
+    url: destinationUrl(target, upstream),
     names: target.isTls ? [host, serverName] : [host],
   }
 }
 
 /** Behind a shared address, Host selects the server. So a client's Host is forwarded only if the Secrets allow it. */
 function hostFor(
-  used: readonly Used[],
-  { request, target, upstream }: Outgoing,
+  used: readonly UsedSecret[],
+  { request, target, upstream }: OutgoingCall,
   secrets: Pick<Secrets, 'getFor'>,
 ): string {
   if (upstream.hostHeader !== 'client') return request.host
-  const url = urlOf(target.target, upstream)
+  const url = destinationUrl(target.target, upstream)
   const isAllowed = [...new Set(used.flatMap(({ names }) => names))].every(
     (name) => secrets.getFor(name, url, [request.host]) !== null,
   )
   return isAllowed ? request.host : target.target.authority
 }
 
-function refusalOf(
-  used: readonly Used[],
-  { host, request, target, upstream }: Outgoing & { readonly host: string },
+function findRefusal(
+  used: readonly UsedSecret[],
+  { host, request, target, upstream }: OutgoingCall & { readonly host: string },
   secrets: Pick<Secrets, 'getFor'>,
 ): SecretRefusal | null {
   const { url, names: sent } = attemptTarget(target.target, upstream, host)
@@ -161,7 +165,7 @@ function isApi({ origin }: CompiledTarget): boolean {
 }
 
 /** A discovered target counts by its name, unless the author of the definition can choose the address of that name. */
-function urlOf(
+function destinationUrl(
   { authority, isTls, origin }: CompiledTarget,
   { discovery }: CompiledUpstream,
 ): string {

@@ -1,4 +1,4 @@
-import { keyOf } from '#shared/routing/match/request-key.ts'
+import { extractRequestKey } from '#shared/routing/match/request-key.ts'
 import { branchByCondition, branchByWeight } from '#shared/routing/split.ts'
 import { upstreamOf } from '#shared/routing/table.ts'
 import type { Branch, CompiledRoute } from '#shared/routing/types.ts'
@@ -28,7 +28,7 @@ export function branchKey(
   let drawn = services.random.next()
   // Even without a session, such a client keeps the protocol version of its first request, so it must stay on one branch.
   if (split.isKeyed || hasSessions) {
-    const key = split.on === null ? undefined : keyOf(split.on, exchange)
+    const key = split.on === null ? undefined : extractRequestKey(split.on, exchange)
     // The route's name is part of the hash. Otherwise the same clients would get every canary.
     drawn = hashText(`${route.id} ${key ?? exchange.clientAddress}`)
   }
@@ -46,7 +46,7 @@ function branchOfSession(
     const isOn = weight > 0 || headers.length + cookies.length > 0
     if (!isOn || compiled === undefined || compiled.plugin === null) return false
     const token = plugins.ofUpstream(compiled.plugin).sessionTarget?.(context) ?? null
-    return token !== null && upstreams.knows(compiled, token)
+    return token !== null && upstreams.hasStickyTarget(compiled, token)
   })
 }
 
@@ -59,5 +59,5 @@ function isStuckTo(
   const compiled = upstreamOf(current.table, upstreamKey)
   if (compiled === undefined || compiled.sticky === null) return false
   const token = stickyToken(compiled.sticky, exchange)
-  return token !== undefined && upstreams.knows(compiled, token)
+  return token !== undefined && upstreams.hasStickyTarget(compiled, token)
 }

@@ -81,11 +81,11 @@ export class Fetch extends HttpExchange {
     this.#handler?.onAbort()
   }
 
-  takeHead(fields: Fields, stickyLine: string): void {
+  receiveHead(fields: Fields, stickyLine: string): void {
     this.#received = { fields, stickyLine }
   }
 
-  takeReply(reply: Reply): void {
+  receiveReply(reply: Reply): void {
     this.#isOver = true
     this.#receiver.onReply(reply)
   }

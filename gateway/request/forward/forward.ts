@@ -115,7 +115,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
     if (requestMs > 0) this.#after('request', requestMs, () => this.#onRequestTimeout())
     const callMs = isGrpc ? grpcTimeoutMs(exchange) : null
     // A short client deadline is not a failure of the target.
-    if (callMs !== null) this.#after('call', this.#leftOf(callMs), () => this.#onDeadline())
+    if (callMs !== null) this.#after('call', this.#remainingMs(callMs), () => this.#onDeadline())
     this.#attempt()
   }
 
@@ -144,7 +144,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
     metrics.upstreamResponded(this.#compiled.key, effective, firstByteMs)
     if (effective >= 400 && this.#attempts.mayRetryStatus(effective, this.#isBodyGone)) {
       this.#call?.abort()
-      this.#attempts.judgeStatus(effective)
+      this.#attempts.reportStatus(effective)
       this.#retry()
       return
     }
@@ -157,7 +157,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
     if (plugins !== null && this.#isDeclined(plugins, { status, effective }, fields)) return
     if (this.#context.isGrpc && !isGrpcType(fields.get('content-type'))) {
       this.#call?.abort()
-      this.#attempts.judgeStatus(effective)
+      this.#attempts.reportStatus(effective)
       this.#fail(notGrpcReply(status))
       return
     }
@@ -165,7 +165,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
     this.#phase = 'responding'
     this.#context.response.status = status
     this.#context.internal.forwarding = this
-    this.#judgeHead(effective)
+    this.#reportHead(effective)
     const lines = responseHead(this.#context, fields, this.#compiled.sticky, this.#attempts.target)
     // Event streams have no length.
     this.#isEndless = length === null && isEventSource(this.#context, fields)
@@ -210,7 +210,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
   onUpgrade(fields: Fields, stream: ByteStream): void {
     this.#timers?.stopWaiting()
     if (this.#isHeld) this.#release()
-    this.#attempts.judge(true)
+    this.#attempts.reportResult(true)
     this.#attempts.settle()
     this.#phase = 'tunnel'
     openTunnel(this.#context, this.#services.tunnels, { fields, target: stream }, () =>
@@ -245,7 +245,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
   }
 
   onCutOff(code: CutOff): void {
-    if (this.#phase !== 'over') this.#giveUp({ code, detail: '' })
+    if (this.#phase !== 'over') this.#abandon({ code, detail: '' })
   }
 
   onError(failure: UpstreamFailure): void {
@@ -329,10 +329,10 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
     if (given !== null || isMissing) noteGrpcStatus(this.#context, given)
   }
 
-  #judgeHead(status: number): void {
+  #reportHead(status: number): void {
     const attempts = this.#attempts
     if (status >= 400) {
-      attempts.judgeStatus(status)
+      attempts.reportStatus(status)
       attempts.settle()
     } else if (attempts.deferVerdict()) {
       const { internal, isGrpc } = this.#context
@@ -432,7 +432,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
     const isResponding = this.#phase === 'responding'
     const isClients =
       failure.code === 'UPSTREAM_TIMEOUT' ? isResponding && this.#mayBeQuiet : this.#isSlowUpload
-    if (isTargetsFault(failure) && !isClients) this.#attempts.judge(false)
+    if (isTargetsFault(failure) && !isClients) this.#attempts.reportResult(false)
     if (isResponding) {
       this.#breakOff(failure)
       return
@@ -481,7 +481,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
     const next = isFailure ? this.#nextUpstream({ status: effective, code: null }) : null
     if (refusal === null && next === null) return false
     this.#call?.abort()
-    this.#attempts.judgeStatus(effective)
+    this.#attempts.reportStatus(effective)
     if (next !== null) this.#failOver(next)
     else if (refusal !== null) this.#fail(refusal)
     return true
@@ -542,13 +542,13 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
   }
 
   #onRequestTimeout(): void {
-    if (this.#isBodyWhole) this.#attempts.judge(false)
+    if (this.#isBodyWhole) this.#attempts.reportResult(false)
     this.#attempts.count(REQUEST_TIMEOUT)
-    this.#giveUp(REQUEST_TIMEOUT)
+    this.#abandon(REQUEST_TIMEOUT)
   }
 
   /** The client's deadline applies to all upstreams together. */
-  #leftOf(callMs: number): number {
+  #remainingMs(callMs: number): number {
     const { internal, startedAtMs } = this.#context
     return internal.failovers === 0
       ? callMs
@@ -558,10 +558,10 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
   #onDeadline(): void {
     // The client no longer waits, so no other upstream is tried.
     this.#context.internal.failovers = FAILOVERS_MAX
-    this.#giveUp(CALL_TIMEOUT)
+    this.#abandon(CALL_TIMEOUT)
   }
 
-  #giveUp(failure: UpstreamFailure): void {
+  #abandon(failure: UpstreamFailure): void {
     this.#call?.abort()
     if (this.#phase === 'waiting') this.#fail(upstreamErrorReply(failure))
     else this.#breakOff(failure)

@@ -14,7 +14,7 @@ import { toLines } from '../../http/headers.ts'
 import { WriterForPlugins } from '../phases/response-writer.ts'
 
 /** The ways in which a request can end, for plugins that serve requests themselves. */
-export function forwarderOf(services: RequestServices): Forwarder {
+export function createForwarder(services: RequestServices): Forwarder {
   return {
     forward: (context) => new Forwarding(context, upstreamOf(context), services).start(),
     addResponsePhase({ internal }, edit) {

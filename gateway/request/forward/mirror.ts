@@ -1,4 +1,4 @@
-import { outcomeOf } from '#shared/records/outcome.ts'
+import { classifyOutcome } from '#shared/records/outcome.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
 import { callWithSecrets } from './call-with-secrets.ts'
 import type { ByteStream } from '../../http/exchange.ts'
@@ -13,7 +13,7 @@ import type {
   UpstreamHandler,
 } from '../../upstream/connections/upstream-connection.ts'
 import { isTargetsFault } from './upstream-replies.ts'
-import { hostFor, proxyHeaderOf, wholeBodyOf } from './upstream-request.ts'
+import { hostFor, buildProxyHeader, findWholeBody } from './upstream-request.ts'
 
 /** Mirrored requests in flight from one worker to one upstream. Further requests are not mirrored. @limit Upstreams */
 const MIRRORS_UNDER_WAY_MAX = 128
@@ -81,7 +81,7 @@ export class Mirror implements UpstreamHandler {
     if (this.#target === null || this.#isBodyWhole) return
     this.#waitingBytes += to - from
     if (this.#waitingBytes > MIRROR_WAITING_BYTES_MAX) {
-      this.#giveUp()
+      this.#abandon()
       return
     }
     this.#waiting.push(Buffer.from(bytes.subarray(from, to)))
@@ -96,7 +96,7 @@ export class Mirror implements UpstreamHandler {
 
   /** The request has ended. If its body is incomplete, the copy is cancelled. */
   onRequestOver(): void {
-    if (this.#target !== null && !this.#isBodyWhole) this.#giveUp()
+    if (this.#target !== null && !this.#isBodyWhole) this.#abandon()
   }
 
   onReady(): void {
@@ -107,7 +107,7 @@ export class Mirror implements UpstreamHandler {
   onStart(status: number): void {
     const { selector } = this.#live
     if (this.#target === null) return
-    if (outcomeOf(status) !== 'failed') selector.succeeded(this.#target)
+    if (classifyOutcome(status) !== 'failed') selector.succeeded(this.#target)
     else selector.failed(this.#target, this.#services.now())
   }
 
@@ -170,18 +170,18 @@ export class Mirror implements UpstreamHandler {
       expectsContinue: false,
       upgrade: null,
       needsHttp2: this.#context.isGrpc,
-      proxyHeader: proxyHeaderOf(exchange, compiled),
+      proxyHeader: buildProxyHeader(exchange, compiled),
       firstByteMs,
       idleMs,
       context: this.#context,
     }
-    const outgoing = { request, body: wholeBodyOf(this.#context), upstream: compiled, target }
+    const outgoing = { request, body: findWholeBody(this.#context), upstream: compiled, target }
     const call =
       secrets === null
         ? target.connection.call(request, this)
         : callWithSecrets(secrets, outgoing, this)
     if ('reply' in call) {
-      this.#giveUp()
+      this.#abandon()
       return
     }
     this.#call = call
@@ -206,7 +206,7 @@ export class Mirror implements UpstreamHandler {
     if (this.#hasResponse) this.#end()
   }
 
-  #giveUp(): void {
+  #abandon(): void {
     this.#live.mirroring.dropped += 1
     this.#call?.abort()
     this.#end()

@@ -4,7 +4,7 @@ import type { RequestContext, ResponseHead, RoutePhases, ServedHead } from '../c
 import type { Reply } from '../../http/reply.ts'
 import type { Exchange } from '../../http/exchange.ts'
 import { httpDate } from '../../http/http-date.ts'
-import { tokenOf, type LiveTarget } from '../../upstream/live-upstreams.ts'
+import { targetToken, type LiveTarget } from '../../upstream/live-upstreams.ts'
 import { requiredUpgrade, rewriteResponse } from './rewrite-response.ts'
 import { targetLine } from './sticky.ts'
 import { ADDRESS_NAMES, ADDRESS_SIZES, translateAddresses } from './translate-addresses.ts'
@@ -22,21 +22,21 @@ export function responseHead(
   const { exchange, requestId } = context
   const { fetch, plugins } = context.internal
   if (fetch !== null) {
-    fetch.takeHead(fields, stickyLineOf(sticky, from, exchange))
+    fetch.receiveHead(fields, formatStickyLine(sticky, from, exchange))
     return ''
   }
   if (plugins !== null && plugins.response !== null)
-    context.attempt.token = from === null ? null : tokenOf(from)
+    context.attempt.token = from === null ? null : targetToken(from)
   const received = rewriteResponse(fields, httpDate, requestId)
   const hasAddresses = fields.hasAny(ADDRESS_NAMES, ADDRESS_SIZES)
   const given = hasAddresses ? translateAddresses(received, context) : received
   const edited = editResponse(context, plugins === null ? null : fromFields(fields), given)
   const lines =
     context.response.status === 426 ? edited + requiredUpgrade(fields, exchange.protocol) : edited
-  return sticky === null ? lines : lines + stickyLineOf(sticky, from, exchange)
+  return sticky === null ? lines : lines + formatStickyLine(sticky, from, exchange)
 }
 
-function stickyLineOf(
+function formatStickyLine(
   sticky: StickyOptions | null,
   from: LiveTarget | null,
   exchange: Exchange,

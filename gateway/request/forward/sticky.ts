@@ -1,7 +1,7 @@
 import { cookieValue } from '#shared/text/cookies.ts'
 import type { StickyOptions } from '#shared/routing/types.ts'
 import type { Exchange } from '../../http/exchange.ts'
-import { tokenOf, type LiveTarget, type LiveUpstream } from '../../upstream/live-upstreams.ts'
+import { targetToken, type LiveTarget, type LiveUpstream } from '../../upstream/live-upstreams.ts'
 
 /** The target of the client's sticky session. Null if there is none, or if it accepts no requests now. */
 export function stuckTarget(
@@ -21,7 +21,7 @@ function targetByToken(live: LiveUpstream, token: string, nowMs: number): LiveTa
 
 /** The header line that starts a sticky session. Empty if the client already has this one. */
 export function targetLine(sticky: StickyOptions, target: LiveTarget, exchange: Exchange): string {
-  const token = tokenOf(target)
+  const token = targetToken(target)
   if (stickyToken(sticky, exchange) === token) return ''
   if (sticky.type === 'header') return `${sticky.name}: ${token}\r\n`
   const secure = exchange.isTls && !sticky.attributes.endsWith('; Secure') ? '; Secure' : ''

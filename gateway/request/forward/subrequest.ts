@@ -1,4 +1,4 @@
-import { outcomeOf } from '#shared/records/outcome.ts'
+import { classifyOutcome } from '#shared/records/outcome.ts'
 import type { ByteStream } from '../../http/exchange.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
 import type { Fields } from '#shared/http1/fields.ts'
@@ -122,7 +122,7 @@ class Call implements UpstreamHandler {
 
   onEnd(): void {
     assert(this.#head !== null, 'a response has a head before it ends')
-    this.#judge(outcomeOf(this.#head.status) !== 'failed')
+    this.#reportResult(classifyOutcome(this.#head.status) !== 'failed')
     this.#end({ ...this.#head, body: Buffer.concat(this.#pieces), failure: null })
   }
 
@@ -133,7 +133,7 @@ class Call implements UpstreamHandler {
 
   onError(failure: UpstreamFailure): void {
     this.#dependencies.upstreams.noteFailure(this.#live, this.#target, failure)
-    if (isTargetsFault(failure)) this.#judge(false)
+    if (isTargetsFault(failure)) this.#reportResult(false)
     this.#end(
       failedResponse(failure.code === 'UPSTREAM_TIMEOUT' ? 'timeout' : 'broken', failure.code),
     )
@@ -143,7 +143,7 @@ class Call implements UpstreamHandler {
   onPause(): void {}
   onWritable(): void {}
 
-  #judge(isGood: boolean): void {
+  #reportResult(isGood: boolean): void {
     if (this.#target === null) return
     if (isGood) this.#live.selector.succeeded(this.#target)
     else this.#live.selector.failed(this.#target, this.#dependencies.now())

@@ -127,10 +127,10 @@ function isSameUrl(target: string, { exchange }: RequestContext): boolean {
 
 /** Whether an authority belongs to a target, or is one that the target received in Host or X-Forwarded-Host. */
 function isTarget(authority: string, context: RequestContext): boolean {
-  const told = toldAuthority(context)
-  if (authority === told || authority === calledAuthority(context)) return true
-  const host = hostOf(told)
-  return targetsOf(context).some(
+  const sentHost = sentAuthority(context)
+  if (authority === sentHost || authority === calledAuthority(context)) return true
+  const host = parseHost(sentHost)
+  return listTargets(context).some(
     ({ authority: own, origin, port }) =>
       authority === own ||
       authority === origin.slice(origin.indexOf('//') + 2) ||
@@ -140,7 +140,7 @@ function isTarget(authority: string, context: RequestContext): boolean {
 }
 
 /** Returns the Host that targets received, unless it was their own. */
-function toldAuthority(context: RequestContext): string {
+function sentAuthority(context: RequestContext): string {
   return hostNamed(context.upstream?.hostHeader)?.toLowerCase() ?? calledAuthority(context)
 }
 
@@ -148,7 +148,7 @@ function calledAuthority({ exchange }: RequestContext): string {
   return bareAuthority(exchange.authority, exchange.isTls)
 }
 
-function targetsOf({
+function listTargets({
   upstream,
   internal: { discovered },
 }: RequestContext): readonly CompiledTarget[] {
@@ -160,7 +160,7 @@ export function bareAuthority(authority: string, isTls: boolean): string {
   return authority.toLowerCase().replace(isTls ? /\.?:443$/ : /\.?:80$/, '')
 }
 
-function hostOf(authority: string): string {
+function parseHost(authority: string): string {
   return authority.replace(/:\d*$/, '')
 }
 
@@ -186,11 +186,11 @@ function translateDomain(domain: string, context: RequestContext): string {
   const name = domain.trim().replace(/^\./, '').toLowerCase()
   const { authority, host: called } = context.exchange
   // An internal API has the host of its caller.
-  const host = isInternalHost(called) ? hostOf(authority.toLowerCase()) : called
+  const host = isInternalHost(called) ? parseHost(authority.toLowerCase()) : called
   if (name === '' || host === '' || isWithin(host, name)) return domain
   const own = [
-    hostOf(toldAuthority(context)),
-    ...targetsOf(context).flatMap((target) => [target.host, target.serverName]),
+    parseHost(sentAuthority(context)),
+    ...listTargets(context).flatMap((target) => [target.host, target.serverName]),
   ]
   return own.some((each) => isWithin(each, name)) ? host : domain
 }
@@ -202,14 +202,16 @@ function isWithin(host: string, domain: string): boolean {
 /** Sets attributes, such as `Secure` or `SameSite=Lax`, on every `Set-Cookie` among header lines. */
 function withCookieFlags(lines: string, flags: readonly string[] | undefined): string {
   if (flags === undefined || flags.length === 0) return lines
-  const names = flags.map(nameOf)
+  const names = flags.map(attributeName)
   return lines.replaceAll(/^set-cookie:[^\r\n]*/gim, (line) => {
     const [pair = '', ...attributes] = line.split(';')
-    const kept = attributes.filter((each) => each.trim() !== '' && !names.includes(nameOf(each)))
+    const kept = attributes.filter(
+      (each) => each.trim() !== '' && !names.includes(attributeName(each)),
+    )
     return `${[pair, ...kept].join(';')}; ${flags.join('; ')}`
   })
 }
 
-function nameOf(attribute: string): string {
+function attributeName(attribute: string): string {
   return attribute.replace(/=.*/s, '').trim().toLowerCase()
 }

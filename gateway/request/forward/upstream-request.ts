@@ -60,18 +60,18 @@ export function callTarget(
     path: context.outgoing.path,
     host,
     lines: upstream.sendsVia ? lines : without(lines, VIA_FIELD),
-    bodyLength: bodyLength === 0 ? 0 : bodyLengthOf(context),
+    bodyLength: bodyLength === 0 ? 0 : upstreamBodyLength(context),
     expectsContinue: exchange.expectsContinue && context.outgoing.body === null,
     upgrade,
     needsHttp2: context.isGrpc,
-    proxyHeader: upstream.proxyProtocol === 'none' ? null : proxyHeaderOf(exchange, upstream),
+    proxyHeader: upstream.proxyProtocol === 'none' ? null : buildProxyHeader(exchange, upstream),
     firstByteMs: timeouts?.firstByteMs ?? firstByteMs,
     idleMs: timeouts?.idleMs ?? context.outgoing.idleMs ?? idleMs,
     context,
   }
   const { secrets } = context.outgoing
   if (secrets === null && credential === null) return live.connection.call(request, handler)
-  const outgoing = { request, body: wholeBodyOf(context), upstream, target: live, credential }
+  const outgoing = { request, body: findWholeBody(context), upstream, target: live, credential }
   return secrets === null
     ? signedCall(outgoing, handler)
     : callWithSecrets(secrets, outgoing, handler)
@@ -121,11 +121,11 @@ function signedHost(
 }
 
 /** The body that plugins have gathered, in this API or in one that calls it. */
-export function wholeBodyOf({
+export function findWholeBody({
   calledBy,
   outgoing: { body: gathered },
 }: RequestContext): Buffer | null {
-  return gathered ?? (calledBy === null ? null : wholeBodyOf(calledBy))
+  return gathered ?? (calledBy === null ? null : findWholeBody(calledBy))
 }
 
 /** The Host header for a target. */
@@ -142,7 +142,7 @@ export function hostFor(
  * The length of the body for the target. Null if an HTTP/2 client announces trailers: HTTP/1.1 can send them only after a
  * chunked body (RFC 9110 6.5).
  */
-function bodyLengthOf({
+function upstreamBodyLength({
   exchange,
   outgoing: { bodyLength, body: gathered },
 }: RequestContext): number | null {
@@ -151,7 +151,7 @@ function bodyLengthOf({
 }
 
 /** The PROXY protocol header for a target of this upstream. Null: the upstream uses none. */
-export function proxyHeaderOf(
+export function buildProxyHeader(
   { clientAddress, localAddress, localPort }: Exchange,
   { proxyProtocol }: CompiledUpstream,
 ): Uint8Array | null {

@@ -1,7 +1,7 @@
 import { parseAddress } from '#shared/addresses/ip-address.ts'
 import { Networks } from '#shared/addresses/networks.ts'
 import { countsQueryCost, countsTokens, isForModels } from '#shared/callers/model-counts.ts'
-import type { Counted } from '#shared/definitions/consumers/counted.ts'
+import type { CountedUnit } from '#shared/definitions/consumers/counted.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import type { CountedLimit, CounterName } from '#shared/protocols/reading-protocol.ts'
 import { getClaimText } from '#shared/callers/claims.ts'
@@ -9,7 +9,7 @@ import { findCharged, type RequestContext } from '../context.ts'
 import { KeyHash, type KeyParts } from '#shared/callers/key-hash.ts'
 import { isFor } from './limit-scope.ts'
 import type { CounterRule } from '../../callers/limits/rules.ts'
-import { callerAtOf } from '../../callers/limits/store-key.ts'
+import { findCallerPart } from '../../callers/limits/store-key.ts'
 
 /** A limit, compiled for requests. */
 export type CompiledLimit = {
@@ -32,8 +32,8 @@ export type CompiledLimit = {
   /** Position of the part of the key that identifies the caller. */
   readonly callerAt: number
   /** What the limit counts of calls to models. Null: it applies to all requests. */
-  readonly ofModels: Counted | null
-  readonly count: Counted['count']
+  readonly ofModels: CountedUnit | null
+  readonly count: CountedUnit['count']
   /** 0 for tokens: they count when the call has ended. */
   readonly costOf: (context: RequestContext) => number
   /** The limit's part of the RateLimit-Policy field. */
@@ -55,11 +55,11 @@ export type LimitNamespace = {
 /** Compiles a limit of a definition. Returns null if it is unlimited. */
 export function compileLimit(spec: RateLimitSpec, place: LimitNamespace): CompiledLimit | null {
   if (spec.unlimited === true) return null
-  const rule = ruleOf(spec)
+  const rule = compileRule(spec)
   const scope = spec.scope ?? 'gateway'
-  const concerns = concernOf(spec)
+  const concerns = compileConcern(spec)
   const bucket = spec.bucket ?? place.bucket
-  const beginning = beginningOf(spec, rule, { ...place, bucket })
+  const beginning = hashPrefix(spec, rule, { ...place, bucket })
   return {
     name: spec.name,
     rule,
@@ -70,12 +70,12 @@ export function compileLimit(spec: RateLimitSpec, place: LimitNamespace): Compil
     concerns:
       spec.only === undefined ? concerns : (context) => isFor(spec, context) && concerns(context),
     beginning,
-    hashKey: hasherOf(spec, beginning),
-    callerAt: callerAtOf(spec),
+    hashKey: compileHasher(spec, beginning),
+    callerAt: findCallerPart(spec),
     ofModels: isForModels(spec) ? spec : null,
     count: spec.count,
-    costOf: costOf(spec),
-    policy: policyOf(spec.name, rule) + unitOf(spec),
+    costOf: compileCost(spec),
+    policy: formatPolicy(spec.name, rule) + formatUnit(spec),
   }
 }
 
@@ -84,8 +84,8 @@ export function namedCounter(
   { limit, bucket, key }: CounterName,
   place: Omit<LimitNamespace, 'bucket'>,
 ): { readonly rule: CounterRule; readonly hashKey: (parts: KeyParts) => void } {
-  const rule = ruleOf(limit)
-  const [a, b] = beginningOf(limit, rule, { ...place, bucket })
+  const rule = compileRule(limit)
+  const [a, b] = hashPrefix(limit, rule, { ...place, bucket })
   return {
     rule,
     hashKey: (parts) => {
@@ -95,7 +95,7 @@ export function namedCounter(
   }
 }
 
-function ruleOf({
+function compileRule({
   algorithm = 'sliding-window',
   limit = 0,
   windowMs = 1,
@@ -106,13 +106,13 @@ function ruleOf({
 }
 
 /** A structured field of draft-ietf-httpapi-ratelimit-headers-10. */
-function policyOf(name: string, { algorithm, limit, windowMs, burst }: CounterRule): string {
+function formatPolicy(name: string, { algorithm, limit, windowMs, burst }: CounterRule): string {
   if (algorithm === 'concurrency') return `"${name}";q=${limit};qu="concurrent-requests"`
   const quota = algorithm === 'token-bucket' ? burst : limit
   return `"${name}";q=${quota};w=${Math.ceil(windowMs / 1_000)}`
 }
 
-function unitOf(spec: RateLimitSpec): string {
+function formatUnit(spec: RateLimitSpec): string {
   if (countsQueryCost(spec)) return ';qu="query-cost"'
   return countsTokens(spec) ? ';qu="tokens"' : ''
 }
@@ -122,7 +122,7 @@ function isKnown({ identity }: RequestContext): boolean {
   return identity !== null && identity.key !== ''
 }
 
-function concernOf({ authenticated, exempt }: RateLimitSpec): CompiledLimit['concerns'] {
+function compileConcern({ authenticated, exempt }: RateLimitSpec): CompiledLimit['concerns'] {
   const skipsKnown = authenticated === 'skip'
   if (exempt === undefined) return (context) => !(skipsKnown && isKnown(context))
   const consumers = new Set(exempt.consumers)
@@ -146,12 +146,12 @@ function concernOf({ authenticated, exempt }: RateLimitSpec): CompiledLimit['con
 /** Returns a request's value for one part of the key. Null if it has none. */
 type PartOf = (context: RequestContext) => string | null
 
-function hasherOf(
+function compileHasher(
   spec: RateLimitSpec,
   [a, b]: CompiledLimit['beginning'],
 ): CompiledLimit['hashKey'] {
   const by = spec.by === undefined ? ['consumer' as const] : [spec.by].flat()
-  const parts = by.map(partOf)
+  const parts = by.map(compilePart)
   const skips = spec.absent === 'skip'
   const isByModel = by.includes('model')
   const isClientChosen = by.some(
@@ -178,7 +178,7 @@ function hasherOf(
 }
 
 /** Returns the hash prefix that all counters of a limit share. */
-function beginningOf(
+function hashPrefix(
   spec: CountedLimit,
   rule: CounterRule,
   place: LimitNamespace,
@@ -193,7 +193,7 @@ function beginningOf(
   return [hash.a, hash.b]
 }
 
-function partOf(part: 'consumer' | 'key' | 'ip' | 'route' | 'api' | 'model' | object): PartOf {
+function compilePart(part: 'consumer' | 'key' | 'ip' | 'route' | 'api' | 'model' | object): PartOf {
   if (part === 'consumer') {
     return (context) => {
       const { identity } = context
@@ -237,7 +237,7 @@ export function networkText(address: string, bytes = 8): string {
   return parsed === null || parsed.length === 4 ? address : parsed.subarray(0, bytes).join('.')
 }
 
-function costOf(spec: RateLimitSpec): CompiledLimit['costOf'] {
+function compileCost(spec: RateLimitSpec): CompiledLimit['costOf'] {
   if (countsQueryCost(spec)) return (context) => findCharged(context, spec.count) ?? 0
   const cost = countsTokens(spec) ? 0 : (spec.cost ?? 1)
   if (typeof cost === 'number') return () => cost

@@ -3,7 +3,7 @@ import type { LimitNamespace } from './compiled-limit.ts'
 import { STORE_SEED } from '../../callers/limits/store-key.ts'
 
 /** Returns where limits count, including those that all gateways share. */
-export function placeOf(
+export function limitNamespace(
   bucket: string,
   { counters, limitStore, sharedCounts }: PluginServices,
 ): LimitNamespace {

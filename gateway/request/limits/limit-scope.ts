@@ -1,5 +1,5 @@
 import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
-import type { Counted } from '#shared/definitions/consumers/counted.ts'
+import type { CountedUnit } from '#shared/definitions/consumers/counted.ts'
 import { isAmong } from '../../callers/consumers/grants.ts'
 import { findCharged, type RequestContext } from '../context.ts'
 
@@ -12,14 +12,14 @@ export function isFor(
 }
 
 /** Whether a limit or quota counts now. A unit needs a charge. Only query cost is counted again for the messages in a tunnel. */
-export function fitsUnit(count: Counted['count'], context: RequestContext): boolean {
+export function fitsUnit(count: CountedUnit['count'], context: RequestContext): boolean {
   if (context.response.status === 101 && count !== 'query-cost') return false
   return count === undefined || count === 'requests' || findCharged(context, count) !== null
 }
 
 /** Whether a request calls one of the models that a limit or quota is for. True if it is for all requests. */
 export function fitsModel(
-  { by, models }: Counted & { readonly by?: unknown },
+  { by, models }: CountedUnit & { readonly by?: unknown },
   { access: { model } }: RequestContext,
 ): boolean {
   if (models === undefined && ![by].flat().includes('model')) return true

@@ -10,7 +10,7 @@ import type { LimitStore, StoreCharge, StoreDecision } from '../../callers/limit
 import type { WorkerMetrics } from '../../base/metrics/worker-metrics.ts'
 import { errorReply, withReason, type Reply } from '../../http/reply.ts'
 import { unreachable } from '#shared/assert.ts'
-import { placeOf } from './limit-namespace.ts'
+import { limitNamespace } from './limit-namespace.ts'
 import { countByGroups } from './client-groups.ts'
 import { MergedLimits } from './merged-limits.ts'
 import type { CompiledLimit } from './compiled-limit.ts'
@@ -58,7 +58,7 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
     sharedCounts,
   } = dependencies
   const isTrial = !isEnforced(options) && options.limits !== undefined
-  const place = { ...placeOf(options.bucket, dependencies), isTrial }
+  const place = { ...limitNamespace(options.bucket, dependencies), isTrial }
   const limits = new MergedLimits(options.limits ?? [], place)
   const refuse: typeof overReply = (waitMs, limit) => {
     if (isEnforced(options)) metrics.count('overLimit')
@@ -73,7 +73,7 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
   let usual: { readonly limits: readonly CompiledLimit[]; readonly states: readonly LimitState[] } =
     NONE
 
-  function statesOf(limits: readonly CompiledLimit[], count: number): readonly LimitState[] {
+  function createStates(limits: readonly CompiledLimit[], count: number): readonly LimitState[] {
     if (limits === usual.limits && count === limits.length) return usual.states
     const states = charged
       .slice(0, count)
@@ -98,7 +98,7 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
       charged[counters.charged] = limit
       counters.charge(limit.rule, limit.costOf(context), hash, limit.isOpen)
     }
-    const states = statesOf(all, counters.charged)
+    const states = createStates(all, counters.charged)
     if (states.length === 0 && stored === null) return undefined
     if (isOldForm) dropOldFields(context)
     const refusing = states.length === 0 ? -1 : decide(context, charged, dependencies)
@@ -107,7 +107,14 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
     // If a local limit refuses, the store need not be asked.
     if (store !== null && stored !== null && refusing < 0) {
       const here = states.map(({ limit }) => limit)
-      return askStore(context, here, stored, { store, counters, metrics, fields, steadyMs, refuse })
+      return checkStore(context, here, stored, {
+        store,
+        counters,
+        metrics,
+        fields,
+        steadyMs,
+        refuse,
+      })
     }
     // V8 is slow when an array is read out of bounds.
     const exceeded = refusing < 0 ? null : (states[refusing] ?? null)
@@ -208,7 +215,7 @@ type StoredDependencies = {
  * before. If the store refuses the request, that is reverted. If the store does not respond, the first limit with
  * `onFailure: closed` refuses. The response headers omit limits without a decision.
  */
-async function askStore(
+async function checkStore(
   context: RequestContext,
   limitsHere: readonly CompiledLimit[],
   stored: readonly StoredLimit[],
@@ -219,7 +226,7 @@ async function askStore(
   const decision = await store.decide(stored)
   countUndecided(decision, stored, metrics)
   const refusing = decision?.refusing ?? stored.findIndex(({ limit }) => !limit.isOpen)
-  if (refusing >= 0 && here.length > 0) counters.takeBack(here, countedAtMs, steadyMs())
+  if (refusing >= 0 && here.length > 0) counters.refund(here, countedAtMs, steadyMs())
   const states = decision?.states ?? []
   const all = [...limitsHere, ...stored.map(({ limit }) => limit)].flatMap(
     (limit, at): LimitState[] => {
@@ -268,7 +275,7 @@ function overReply(waitMs: number, limit: CompiledLimit | undefined): Reply {
 
 /** Releases the hold of a concurrency limit when the request ends. */
 function keepHold(context: RequestContext, counters: Counters, { hold }: Charge): void {
-  if (hold >= 0) context.whenOver({ requestOver: () => counters.giveBack(hold) })
+  if (hold >= 0) context.whenOver({ requestOver: () => counters.release(hold) })
 }
 
 /** Returns the function for a family of header fields. */
@@ -299,7 +306,7 @@ function rateLimitFields(): LimitFields {
   let begins: readonly string[] = []
   return (states) => {
     if (states.length === 0) return ''
-    if (!areOf(states, limits)) {
+    if (!belongTo(states, limits)) {
       limits = states.map(({ limit }) => limit)
       const policies = limits.map(({ policy }) => policy).join(', ')
       const first = `RateLimit-Policy: ${policies}\r\nRateLimit: `
@@ -317,7 +324,7 @@ function rateLimitFields(): LimitFields {
   }
 }
 
-function areOf(states: readonly LimitState[], limits: readonly CompiledLimit[]): boolean {
+function belongTo(states: readonly LimitState[], limits: readonly CompiledLimit[]): boolean {
   if (states.length !== limits.length) return false
   for (let at = 0; at < states.length; at++) if (states[at]?.limit !== limits[at]) return false
   return true

@@ -3,7 +3,7 @@ import { namedCounter } from './compiled-limit.ts'
 import type { Counters } from '../../callers/limits/counters.ts'
 import { KeyHash } from '#shared/callers/key-hash.ts'
 import type { LimitStore } from '../../callers/limits/limit-store.ts'
-import { callerAtOf, StoreKey, STORE_SEED } from '../../callers/limits/store-key.ts'
+import { findCallerPart, StoreKey, STORE_SEED } from '../../callers/limits/store-key.ts'
 
 type ReadingDependencies = {
   readonly counters: Counters
@@ -56,7 +56,7 @@ async function readStored(name: CounterName, store: LimitStore): Promise<Reading
   if (rule.algorithm === 'concurrency') return []
   const key = new StoreKey()
   hashKey(key)
-  const stored = key.of({ name: name.limit.name, callerAt: callerAtOf(name.limit) })
+  const stored = key.of({ name: name.limit.name, callerAt: findCallerPart(name.limit) })
   const state = (await store.decide([{ key: stored, rule, cost: 0 }]))?.states[0] ?? null
   return state === null ? [] : [{ left: state.remaining, resetMs: state.resetMs }]
 }

@@ -39,7 +39,7 @@ export class FilterChain {
     const takers = [out]
     for (const filter of filters.slice(1).toReversed()) {
       const next = takers[0] ?? out
-      takers.unshift((bytes, from, to) => this.#take(filter, next, { bytes, from, to }))
+      takers.unshift((bytes, from, to) => this.#applyFilter(filter, next, { bytes, from, to }))
     }
     this.#takers = takers
   }
@@ -54,7 +54,7 @@ export class FilterChain {
     const [first] = this.#filters
     const [next] = this.#takers
     if (first === undefined || next === undefined) return true
-    return this.#take(first, next, { bytes, from, to })
+    return this.#applyFilter(first, next, { bytes, from, to })
   }
 
   /** Ends the body. Returns false if a filter refuses the message. */
@@ -67,7 +67,7 @@ export class FilterChain {
     return this.#refusal === null
   }
 
-  #take(
+  #applyFilter(
     filter: StreamedBody,
     next: ByteSink,
     piece: { readonly bytes: Buffer; readonly from: number; readonly to: number },

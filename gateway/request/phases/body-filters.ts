@@ -10,7 +10,7 @@ export function requestFilters(context: RequestContext): readonly BodyFilter[] |
   const bytesMax = exchange.bodyLength === null ? (route?.traits.bodyBytesMax ?? null) : null
   const phase = plugins === null ? null : plugins.requestBody
   if (phase === null && bytesMax === null) return null
-  const filters = filtersOf(phase ?? [], context)
+  const filters = createFilters(phase ?? [], context)
   if (bytesMax !== null) filters.unshift(boundedBody(bytesMax))
   return filters.length === 0 ? null : filters
 }
@@ -24,11 +24,11 @@ export function responseFilters(context: RequestContext): readonly BodyFilter[] 
   const { plugins } = context.internal
   const phase = plugins === null ? null : plugins.responseBody
   if (phase === null || exchange.method === 'HEAD' || status === 204 || status === 304) return null
-  const filters = filtersOf(phase, context)
+  const filters = createFilters(phase, context)
   return filters.length === 0 ? null : filters
 }
 
-function filtersOf(
+function createFilters(
   phase: readonly ((context: RequestContext) => BodyFilter | null)[],
   context: RequestContext,
 ): BodyFilter[] {

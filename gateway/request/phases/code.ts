@@ -1,7 +1,7 @@
 import { describeError, RaftwayError } from '#shared/errors.ts'
 import { catalog } from '#shared/plugins/catalog.ts'
 import type { Plugin } from '#shared/plugins/definition.ts'
-import { memberOf } from '#shared/text/json.ts'
+import { getOwnMember } from '#shared/text/json.ts'
 import type { PluginService, SetupFunction } from './plugin.ts'
 
 /** The `setup` functions of the plugins that are loaded, by name. */
@@ -44,7 +44,7 @@ export async function loadPluginServices(): Promise<ReadonlyMap<string, PluginSe
   const all = [...plugins].map(async ([name, plugin]) => {
     if (plugin.service === undefined && plugin.load?.service === undefined) return []
     const service = await loadMember(plugin, 'service')
-    if (typeof memberOf(service, 'inWorker') === 'function')
+    if (typeof getOwnMember(service, 'inWorker') === 'function')
       return [[name, service as PluginService] as const]
     const detail = `\`service\` of the plugin "${name}" must be the result of defineService()`
     throw new RaftwayError('PLUGIN_UNUSABLE', detail)

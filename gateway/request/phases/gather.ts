@@ -5,11 +5,11 @@ import { GatheredBody } from './gathered-body.ts'
 import { BODY_TOO_LARGE, type Reply, type StageResult } from '../../http/reply.ts'
 
 /** Prepares the filters for the request body. If a plugin needs the whole body, the pipeline must read it before it goes on. */
-export function gatherStage(context: RequestContext): Gathering | undefined {
+export function gatherStage(context: RequestContext): BodyReader | undefined {
   if (context.exchange.bodyLength === 0) return undefined
   const filters = requestFilters(context)
   if (filters === null) return undefined
-  if (filters.some(isWhole)) return new Gathering(context, filters)
+  if (filters.some(isWhole)) return new BodyReader(context, filters)
   context.internal.bodyFilters = filters
   for (const { keepsLength, length = null } of filters.filter(isStreamed))
     if (keepsLength !== true) context.outgoing.bodyLength = length
@@ -20,7 +20,7 @@ export function gatherStage(context: RequestContext): Gathering | undefined {
  * Reads a whole request body into `outgoing.body`. It uses no promise unless a filter does, so a body that came with its head goes to
  * the target in the same turn, and the client's socket is not paused.
  */
-export class Gathering {
+export class BodyReader {
   readonly #context: RequestContext
   readonly #body: GatheredBody
   /** Null before the start, and after the result. */

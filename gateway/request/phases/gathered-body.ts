@@ -1,7 +1,7 @@
 import { BODY_TOO_LARGE, type Reply } from '../../http/reply.ts'
 import { FilterChain, isWhole, type BodyFilter, type WholeBody } from './body-filter.ts'
 
-type Filtered = Buffer | Reply | Promise<Buffer | Reply>
+type FilterResult = Buffer | Reply | Promise<Buffer | Reply>
 
 /** Gathers a body, then runs it through its filters. */
 export class GatheredBody {
@@ -26,12 +26,12 @@ export class GatheredBody {
   }
 
   /** Returns the filtered body, or a reply that replaces the message. It is a promise only if a filter returns one. */
-  filtered(): Filtered {
+  filtered(): FilterResult {
     const [first] = this.#pieces
     return this.#filter(first?.length === this.#bytes ? first : Buffer.concat(this.#pieces), 0)
   }
 
-  #filter(body: Buffer | Reply, at: number): Filtered {
+  #filter(body: Buffer | Reply, at: number): FilterResult {
     const filter = this.#filters[at]
     if (filter === undefined || !Buffer.isBuffer(body)) return body
     const result = isWhole(filter) ? filter.whole(body) : streamed(filter, body)

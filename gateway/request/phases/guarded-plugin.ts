@@ -20,7 +20,7 @@ import type { PluginWork } from './plugin.ts'
 import { HttpHeaders, type ReadonlyHeaders } from '../../http/headers.ts'
 import type { ResponseWriter } from './response-writer.ts'
 
-type Reporting = Pick<SharedServices, 'warn' | 'metrics'>
+type ReportingServices = Pick<SharedServices, 'warn' | 'metrics'>
 
 /** What all calls of one phase of a plugin share. */
 type Phase = {
@@ -67,7 +67,7 @@ const FREQUENT = new Set([
 export function guarded(
   name: string,
   compile: () => CompiledPlugin,
-  services: Reporting & { readonly scheduler: Scheduler },
+  services: ReportingServices & { readonly scheduler: Scheduler },
 ): CompiledPlugin {
   try {
     const plugin = compile()
@@ -75,7 +75,7 @@ export function guarded(
       const given = plugin[phase as keyof Wrappers]
       if (given === undefined) return []
       // Each wrapper gets the phase of its own name.
-      return [[phase, wrap(given as never, guardOf(name, phase, services))]]
+      return [[phase, wrap(given as never, createGuard(name, phase, services))]]
     })
     return Object.fromEntries(phases)
   } catch (error) {
@@ -89,10 +89,10 @@ export function guarded(
   }
 }
 
-function guardOf(
+function createGuard(
   plugin: string,
   name: string,
-  services: Reporting & { readonly scheduler: Scheduler },
+  services: ReportingServices & { readonly scheduler: Scheduler },
 ): Guard {
   const { scheduler } = services
   const report = reporter({ plugin, phase: name }, services)
@@ -113,9 +113,9 @@ function guardOf(
 /** Returns what a plugin needs for work that its phases do not show. */
 export function pluginWork(
   plugin: string,
-  services: Reporting & { readonly scheduler: Scheduler },
+  services: ReportingServices & { readonly scheduler: Scheduler },
 ): PluginWork {
-  const guard = guardOf(plugin, 'schedule', services)
+  const guard = createGuard(plugin, 'schedule', services)
   const elsewhere = new Step(plugin, null)
   return {
     schedule: (context, bytes, work) => guard(context, 'body').step(bytes, work, () => true),
@@ -152,7 +152,7 @@ function rethrow(error: unknown): never {
 
 function reporter(
   place: { readonly plugin: string; readonly phase: string },
-  { warn, metrics }: Reporting,
+  { warn, metrics }: ReportingServices,
 ): (error: unknown) => void {
   return (error) => {
     metrics.count('pluginFailures')

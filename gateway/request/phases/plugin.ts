@@ -12,7 +12,7 @@ import type { SharedCounts } from '../../callers/limits/shared-counts.ts'
 import type { Reply } from '../../http/reply.ts'
 import type { Check, PluginPhases, RequestContext, Effects } from '../context.ts'
 import type { Random } from '#shared/random.ts'
-import type { Shedding } from '../../callers/limits/shedding.ts'
+import type { LoadShedder } from '../../callers/limits/load-shedder.ts'
 import type { CurrentTable } from '../../base/current-table.ts'
 import type { WorkerMetrics } from '../../base/metrics/worker-metrics.ts'
 import type { Secrets } from '../../callers/secrets/secrets.ts'
@@ -35,7 +35,7 @@ export type SharedServices = {
   readonly metrics: WorkerMetrics
   readonly random: Random
   /** Null: the gateway sheds no load. */
-  readonly shedding: Shedding | null
+  readonly shedding: LoadShedder | null
   /** Null: there is no https port, and Listeners cannot open one. */
   readonly tls: TlsServices | null
   /** Logs a warning, at most once per hour for the same fields. */
@@ -172,10 +172,10 @@ export type CompiledPlugin = PluginPhases & {
   readonly authenticator?: Authenticator
 }
 
-type Declared = Pick<PluginFacts, 'errors' | 'metrics'>
+type Declarations = Pick<PluginFacts, 'errors' | 'metrics'>
 
 /** What `setup` gets besides the options: the services of the worker, the place of the routes, and what the plugin has declared. */
-export type PluginHost<Own extends Declared = {}> = PluginServices &
+export type PluginHost<Own extends Declarations = {}> = PluginServices &
   PluginSite & {
     /**
      * Returns the reply for one of the plugin's `errors`. `reason` tells the operator more than the client gets. It goes into the access
@@ -187,7 +187,7 @@ export type PluginHost<Own extends Declared = {}> = PluginServices &
   }
 
 /** Returns the phases of a plugin for some options. */
-export type SetupFunction<Options = object, Own extends Declared = {}> = (
+export type SetupFunction<Options = object, Own extends Declarations = {}> = (
   options: Options,
   host: PluginHost<Own>,
 ) => CompiledPlugin
@@ -198,13 +198,13 @@ export type SetupFunction<Options = object, Own extends Declared = {}> = (
  * @example
  * export const setup: Setup<typeof plugin> = (options, host) => ({ … })
  */
-export type Setup<Own extends Declared & { readonly options?: z.ZodType }> = SetupFunction<
+export type Setup<Own extends Declarations & { readonly options?: z.ZodType }> = SetupFunction<
   z.output<NonNullable<Own['options']>>,
   Own
 >
 
 /** The caller. A reply: the credentials are invalid. Null: the request has no credentials of this type. */
-export type Authenticated = Identity | Reply | null
+export type AuthenticationResult = Identity | Reply | null
 
 /** The reply to an address that sent too many wrong passwords. Null: it may try again. Check it before a password is compared. */
 export type Lockout = (context: RequestContext) => Reply | null
@@ -214,7 +214,7 @@ export type Authenticator = {
   readonly authenticate: (
     context: RequestContext,
     lockout: Lockout,
-  ) => Authenticated | Promise<Authenticated>
+  ) => AuthenticationResult | Promise<AuthenticationResult>
   /** Lower-case names of the headers that may contain its credentials. They are removed from trailers, which nobody checks. */
   readonly fields: readonly string[]
   /**

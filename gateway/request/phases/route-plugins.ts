@@ -2,15 +2,15 @@ import type { PluginCode } from './code.ts'
 import { catalog, enforcedRest } from '#shared/plugins/catalog.ts'
 import { assert } from '#shared/assert.ts'
 import { withReason } from '../../http/reply.ts'
-import { pluginErrorReply } from './error-of.ts'
+import { pluginErrorReply } from './plugin-error.ts'
 import {
   NO_IDENTITY_HEADERS,
   withIdentityHeaders,
   type IdentityHeaders,
 } from '#shared/plugins/identity-headers.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
-import { pluginsOf } from '#shared/routing/table.ts'
-import { identityHeadersOf } from '#shared/routing/compile/compile-defaults.ts'
+import { effectivePlugins } from '#shared/routing/table.ts'
+import { collectIdentityHeaders } from '#shared/routing/compile/compile-defaults.ts'
 import type { CompiledRoute, OwnPlugins } from '#shared/routing/types.ts'
 import type { Identity } from '../../callers/consumers/identity.ts'
 import { dropForged, identityHeaderRemover } from '../identity-fields.ts'
@@ -32,7 +32,7 @@ import { Scheduler } from '../scheduling/scheduler.ts'
 type RoutePlugins = RoutePhases & { readonly authenticators: readonly Authenticator[] }
 
 /** The compiled plugins of some routes, and what they were compiled from. */
-type Compiled = {
+type CompiledPlugins = {
   readonly set: PluginSet | null
   readonly plugins: ReadonlyMap<string, CompiledPlugin>
   /** Removes the identity headers of the API. Null: it has only the default ones. */
@@ -60,9 +60,9 @@ export class Plugins {
   readonly #services: PluginServices
   readonly #code: PluginCode
   readonly #guards: Guards
-  #compiled = new WeakMap<OwnPlugins, Compiled>()
+  #compiled = new WeakMap<OwnPlugins, CompiledPlugins>()
   /** The same from before the last change of Defaults. */
-  #before = new WeakMap<OwnPlugins, Compiled>()
+  #before = new WeakMap<OwnPlugins, CompiledPlugins>()
   /** The plugins of Defaults that `#compiled` was made with. */
   #defaults: PluginSet | null = null
   #ofNoRoute: RoutePlugins | null = null
@@ -84,7 +84,7 @@ export class Plugins {
 
   /** Returns the compiled plugins of a route. Null: it has none. */
   of(route: CompiledRoute): RoutePlugins | null {
-    return this.#compiledOf(route).phases
+    return this.#getCompiled(route).phases
   }
 
   /** Returns the plugin of an upstream's protocol. */
@@ -98,7 +98,7 @@ export class Plugins {
 
   /** Returns the compiled plugins of a route, together with the plugin of an upstream's protocol. */
   withUpstream(route: CompiledRoute, name: string): RoutePlugins {
-    const { plugins, remover, variants } = this.#compiledOf(route)
+    const { plugins, remover, variants } = this.#getCompiled(route)
     const phases =
       variants.get(name) ??
       this.#byPhase(new Map([...plugins, [name, this.ofUpstream(name)]]), remover)
@@ -125,13 +125,13 @@ export class Plugins {
     })
   }
 
-  #compiledOf(route: CompiledRoute): Compiled {
+  #getCompiled(route: CompiledRoute): CompiledPlugins {
     const { defaults } = this.#services.current.table
     this.#use(defaults.plugins)
     const { ownPlugins } = route
     const known = this.#compiled.get(ownPlugins)
     if (known !== undefined) return known
-    const set = pluginsOf(defaults, route)
+    const set = effectivePlugins(defaults, route)
     const bucket = ownPlugins.route?.[catalog().limiter] === undefined ? route.api : route.id
     const place = { plugins: set ?? {}, api: route.api, bucket }
     const plugins = this.#compile(place, this.#before.get(ownPlugins))
@@ -139,7 +139,11 @@ export class Plugins {
       fields: [...plugins.values()].flatMap(({ authenticator }) => authenticator?.fields ?? []),
       schemes: withIdentityHeaders(NO_IDENTITY_HEADERS, set).schemes,
     }
-    const remover = identityHeaderRemover(identityHeadersOf(defaults, route), own, this.#headersOf)
+    const remover = identityHeaderRemover(
+      collectIdentityHeaders(defaults, route),
+      own,
+      this.#headersOf,
+    )
     const isPlain = set === null && remover === null
     const phases = isPlain ? null : this.#byPhase(plugins, remover)
     const compiled = { set, plugins, remover, phases, variants: new Map() }
@@ -150,7 +154,7 @@ export class Plugins {
   readonly #headersOf = ({ route }: RequestContext): IdentityHeaders =>
     route === null
       ? NO_IDENTITY_HEADERS
-      : identityHeadersOf(this.#services.current.table.defaults, route)
+      : collectIdentityHeaders(this.#services.current.table.defaults, route)
 
   /** The response phases of Defaults for a request that matches no route. No checks run. */
   ofNoRoute(): RoutePhases {
@@ -188,7 +192,7 @@ export class Plugins {
    */
   #compile(
     place: Omit<SharedSite, 'authenticators'>,
-    before: Compiled | undefined,
+    before: CompiledPlugins | undefined,
   ): ReadonlyMap<string, CompiledPlugin> {
     const { plugins } = place
     const kept =
@@ -213,8 +217,8 @@ export class Plugins {
     const authenticators = [...compiled.values()].flatMap(
       ({ authenticator }) => authenticator ?? [],
     )
-    const isAsked = authenticators.length > 0 || given[catalog().authentication] !== undefined
-    compileAll((name) => isLate(name) && (isAsked || given[name] !== undefined), {
+    const isRequested = authenticators.length > 0 || given[catalog().authentication] !== undefined
+    compileAll((name) => isLate(name) && (isRequested || given[name] !== undefined), {
       ...place,
       authenticators,
     })
@@ -267,7 +271,7 @@ function byPhase(
     const all = plugins.flatMap((plugin) => plugin[name] ?? [])
     return all.length === 0 ? null : all
   }
-  const checks = checksOf(compiled)
+  const checks = collectChecks(compiled)
   const late = plugins.flatMap(({ beforeLimits }) => beforeLimits ?? [])
   const limits = checks.get(catalog().limiter)
   if (late.length > 0 && limits !== undefined) {
@@ -299,7 +303,7 @@ function byPhase(
 }
 
 /** The checks by the names of their plugins. `around` may have wrapped them. */
-function checksOf(compiled: ReadonlyMap<string, CompiledPlugin>): Map<string, Check> {
+function collectChecks(compiled: ReadonlyMap<string, CompiledPlugin>): Map<string, Check> {
   const checks = new Map<string, Check>()
   for (const [name, { request }] of compiled) if (request !== undefined) checks.set(name, request)
   for (const { around } of compiled.values()) {

@@ -36,7 +36,7 @@ export function compileValue(text: string, services: Services, plugin = ''): Com
   const { template } = parsed
   if (template.every((part) => typeof part === 'string')) return () => text
   const parts = template.map((part) =>
-    typeof part === 'string' ? part : partOf(part, services, plugin),
+    typeof part === 'string' ? part : compilePart(part, services, plugin),
   )
   return (context) => {
     let value = ''
@@ -53,7 +53,7 @@ export function compileValue(text: string, services: Services, plugin = ''): Com
   }
 }
 
-function partOf(variable: TemplateVariable, services: Services, plugin: string): Part {
+function compilePart(variable: TemplateVariable, services: Services, plugin: string): Part {
   if (variable.name !== 'secret') return (context) => variableValue(variable, context)
   return (context) => {
     const text = services.secrets.get(variable.of)
@@ -80,9 +80,9 @@ export function variableValue(
     case 'consumer.labels':
       return identity?.consumer?.labels[of] ?? null
     case 'claims':
-      return of === '' ? allClaims(context) : getClaimText(claimsOf(context), of)
+      return of === '' ? allClaims(context) : getClaimText(findClaims(context), of)
     case 'header':
-      return textOf(exchange.header(of.toLowerCase()))
+      return toHeaderText(exchange.header(of.toLowerCase()))
     case 'query':
       return queryValues(exchange.query, of)[0] ?? null
     case 'path':
@@ -90,7 +90,7 @@ export function variableValue(
         ? null
         : pathValue(route.path, exchange.path, of)
     case 'request.host':
-      return hostOf(context)
+      return formatHost(context)
     case 'request.id':
       return context.requestId
     case 'request.method':
@@ -109,13 +109,13 @@ export function variableValue(
 }
 
 /** The host as in a URL. An internal API has a host of its own, so it gets the one that the client called. */
-function hostOf({ calledBy, exchange: { host } }: RequestContext): string {
-  if (calledBy !== null) return hostOf(calledBy)
+function formatHost({ calledBy, exchange: { host } }: RequestContext): string {
+  if (calledBy !== null) return formatHost(calledBy)
   return host.includes(':') ? `[${host}]` : host
 }
 
 /** With `require: all`, a key may precede the token. */
-function claimsOf({
+function findClaims({
   identity,
   access: { others: otherIdentities },
 }: RequestContext): Claims | null {
@@ -124,12 +124,12 @@ function claimsOf({
 
 /** Encoded like the payload of a token (RFC 7515 3). */
 function allClaims(context: RequestContext): string | null {
-  const claims = claimsOf(context)
+  const claims = findClaims(context)
   return claims === null ? null : Buffer.from(JSON.stringify(claims)).toString('base64url')
 }
 
 /** Header values have one character per byte. Most are ASCII, and others mostly UTF-8. */
-function textOf(value: string | undefined): string | null {
+function toHeaderText(value: string | undefined): string | null {
   if (value === undefined || /^[\x20-\x7e\t]*$/.test(value)) return value ?? null
   const bytes = Buffer.from(value, 'latin1')
   return isUtf8(bytes) ? bytes.toString() : value

@@ -68,7 +68,10 @@ function observedBody(
   if (bodyLength === null || expectsContinue)
     return observedStream(context, copier(context, filter))
   // Read first, so that the body is checked even if the response does not wait for it.
-  return { bytesMax: Infinity, whole: (body) => judge(context, filter, body).then(() => body) }
+  return {
+    bytesMax: Infinity,
+    whole: (body) => runUnenforced(context, filter, body).then(() => body),
+  }
 }
 
 const DISCARD = (): boolean => true
@@ -104,15 +107,19 @@ function copier(context: RequestContext, filter: WholeBody): StreamedBody {
     },
     end() {
       const { internal } = context
-      const judged = judge(context, filter, Buffer.concat(pieces.splice(0)))
-      internal.pendingChecks = Promise.all([internal.pendingChecks, judged])
+      const checking = runUnenforced(context, filter, Buffer.concat(pieces.splice(0)))
+      internal.pendingChecks = Promise.all([internal.pendingChecks, checking])
       return undefined
     },
   }
 }
 
 /** Never rejects, because the filter is guarded. */
-async function judge(context: RequestContext, filter: WholeBody, body: Buffer): Promise<void> {
+async function runUnenforced(
+  context: RequestContext,
+  filter: WholeBody,
+  body: Buffer,
+): Promise<void> {
   const result = hasRefusal(context) ? body : await filter.whole(body)
   if (!Buffer.isBuffer(result)) note(context, result)
 }

@@ -7,7 +7,7 @@ import type { PluginService, PluginServices } from './plugin.ts'
 import { type WorkerEvents, closed, serviceFailure } from './service.ts'
 
 /** The supervisor, as a worker's services see it. */
-export type Supervised = {
+export type SupervisorLink = {
   readonly worker: number
   readonly config: Config
   /** `shared` of each service, by the name of its plugin. */
@@ -15,7 +15,7 @@ export type Supervised = {
   readonly call: (plugin: string, name: string, ...args: readonly unknown[]) => Promise<unknown>
 }
 
-type Running = {
+type RunningPart = {
   readonly part: WorkerEvents | undefined
   /** Runs code of the service. An exception is reported, also one in a callback. */
   readonly run: <T>(code: () => T) => T | undefined
@@ -26,7 +26,7 @@ type Running = {
 export class WorkerServices {
   /** The services that plugins are compiled with. */
   readonly services: PluginServices
-  readonly #byPlugin = new Map<string, Running>()
+  readonly #byPlugin = new Map<string, RunningPart>()
   readonly #byKind = new Map(
     catalog()
       .rules.values()
@@ -38,7 +38,7 @@ export class WorkerServices {
   constructor(
     definitions: ReadonlyMap<string, PluginService>,
     common: Omit<PluginServices, 'service' | 'definitionsOf'>,
-    { worker, config, shared, call }: Supervised,
+    { worker, config, shared, call }: SupervisorLink,
   ) {
     const kept = KIND_NAMES.filter((kind) => this.#byKind.has(kind))
     config.watch(kept, ({ puts, deletes }) => {
@@ -60,7 +60,7 @@ export class WorkerServices {
         common.warn(serviceFailure(plugin, error), 'a plugin threw an error')
       }
       const scope = sharedScope(report)
-      const run: Running['run'] = (code) => {
+      const run: RunningPart['run'] = (code) => {
         try {
           return scope.runInAsyncScope(code)
         } catch (error) {

@@ -1,12 +1,12 @@
 import { RECORD_TEXT_CHARS_MAX } from '#shared/limits.ts'
 import { RECORD_FIELDS, type FieldType, type FieldValue } from '#shared/records/access-record.ts'
 import { suggest } from '#shared/text/suggest.ts'
-import { partOf, type Part, type RecordLines } from './record-lines.ts'
+import { encodePart, type Part, type RecordLines } from './record-lines.ts'
 import {
   connectionOutcome,
   type ConnectionRecord,
   type NewRecord,
-  type Recorded,
+  type RecordedRequest,
   type Timing,
 } from './request-record.ts'
 import type { RecordOrigin } from './settings.ts'
@@ -28,7 +28,7 @@ type Piece = {
   readonly unset: FieldValue
 }
 
-type Headers = Pick<Recorded['exchange'], 'header'>
+type Headers = Pick<RecordedRequest['exchange'], 'header'>
 
 /** The fields of a request. docs/reference/access-records.md lists them. */
 const FIELDS = RECORD_FIELDS.filter(({ name }) => name !== 'stream')
@@ -43,13 +43,13 @@ const PLACEHOLDERS: readonly Omit<Piece, 'text'>[] = [
 /** One object per line, always with the same fields. The first one is the time, which needs its quotes here. */
 const JSON_PIECES: readonly Piece[] = [
   ...FIELDS.map((field, at) =>
-    pieceOf(at === 0 ? `{"${field.name}":"` : `${at === 1 ? '"' : ''},"${field.name}":`, field),
+    encodePiece(at === 0 ? `{"${field.name}":"` : `${at === 1 ? '"' : ''},"${field.name}":`, field),
   ),
-  endOf('}'),
+  encodeEnd('}'),
 ]
 
-const NOTHING = partOf('-')
-const UTC = partOf('Z')
+const NOTHING = encodePart('-')
+const UTC = encodePart('Z')
 
 /** Writes the lines of the access log. */
 export class LogFormat {
@@ -146,19 +146,19 @@ function readTemplate(template: string): readonly Piece[] | string {
       )
       return `has no field {${name}}${meant === null ? '' : `, did you mean {${meant}}?`}`
     }
-    pieces.push(pieceOf(parts[at - 1] ?? '', value))
+    pieces.push(encodePiece(parts[at - 1] ?? '', value))
   }
   return parts.some((part) => /[{}\r\n]/.test(part))
     ? 'must be one line, with braces only around field names'
-    : [...pieces, endOf(parts.at(-1) ?? '')]
+    : [...pieces, encodeEnd(parts.at(-1) ?? '')]
 }
 
-function pieceOf(text: string, { type, name, unset }: Omit<Piece, 'text'>): Piece {
-  return { text: partOf(text), type, name, unset }
+function encodePiece(text: string, { type, name, unset }: Omit<Piece, 'text'>): Piece {
+  return { text: encodePart(text), type, name, unset }
 }
 
-function endOf(text: string): Piece {
-  return pieceOf(`${text}\n`, { type: 'end', name: '', unset: null })
+function encodeEnd(text: string): Piece {
+  return encodePiece(`${text}\n`, { type: 'end', name: '', unset: null })
 }
 
 function requestLine({ method, path, query, protocol }: NewRecord): string {
@@ -190,8 +190,8 @@ const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', '
 /** Formats times. The part that all requests of a second share is formatted once. */
 export class Moments {
   #second = Number.NaN
-  #iso = partOf('')
-  #clf = partOf('')
+  #iso = encodePart('')
+  #clf = encodePart('')
 
   /** Writes `2026-01-31T12:00:00.123` in UTC. The caller adds the `Z`. */
   iso(lines: RecordLines, ms: number): void {
@@ -211,9 +211,9 @@ export class Moments {
     if (second === this.#second) return
     this.#second = second
     const iso = new Date(second * 1_000).toISOString()
-    this.#iso = partOf(iso.slice(0, 20))
+    this.#iso = encodePart(iso.slice(0, 20))
     const [year = '', month = '', day = ''] = iso.slice(0, 10).split('-')
     const time = iso.slice(11, 19)
-    this.#clf = partOf(`${day}/${MONTHS[Number(month) - 1]}/${year}:${time} +0000`)
+    this.#clf = encodePart(`${day}/${MONTHS[Number(month) - 1]}/${year}:${time} +0000`)
   }
 }

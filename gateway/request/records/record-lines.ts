@@ -18,7 +18,7 @@ const BACKSLASH = 92
 export type Part = { readonly words: Int32Array; readonly length: number }
 
 /** Encodes a part in UTF-8. */
-export function partOf(text: string): Part {
+export function encodePart(text: string): Part {
   const bytes = Buffer.from(text)
   const words = new Int32Array(Math.ceil(bytes.length / WORD))
   const view = new DataView(words.buffer)
@@ -26,7 +26,7 @@ export function partOf(text: string): Part {
   return { words: words.map((_, at) => view.getInt32(at * WORD, true)), length: bytes.length }
 }
 
-const NULL = partOf('null')
+const NULL = encodePart('null')
 const encoder = new TextEncoder()
 
 /**
@@ -40,24 +40,24 @@ export class RecordLines {
   /** Returned memory for reuse. Never more than was in use at the same time. */
   readonly #spare: ArrayBuffer[] = []
 
-  /** Bytes written since the last `take`. */
+  /** Bytes written since the last `flush`. */
   get length(): number {
     return this.#length
   }
 
   /**
    * Returns everything that was written, and starts with an empty buffer. The caller returns the memory with
-   * `giveBack`.
+   * `recycle`.
    */
-  take(): Uint8Array<ArrayBuffer> {
+  flush(): Uint8Array<ArrayBuffer> {
     const taken = this.#bytes.subarray(0, this.#length)
     this.#adopt(this.#spare.pop() ?? new ArrayBuffer(0))
     this.#length = 0
     return taken
   }
 
-  /** Reuses memory from `take`. */
-  giveBack({ buffer }: Uint8Array<ArrayBuffer>): void {
+  /** Reuses memory from `flush`. */
+  recycle({ buffer }: Uint8Array<ArrayBuffer>): void {
     this.#spare.push(buffer)
   }
 

@@ -10,7 +10,7 @@ import {
   requestRecord,
   type ConnectionRecord,
   type NewRecord,
-  type Recorded,
+  type RecordedRequest,
 } from './request-record.ts'
 import type { BlockSettings, RecordSettings } from './settings.ts'
 
@@ -22,7 +22,7 @@ export const RECORD_BLOCK_BYTES_WAITING_MAX = 4 * 1024 * 1024
 const LOG_BATCH_MS = 100
 const BLOCK_BATCH_MS = 1_000
 
-/** A batch of encoded records. Its memory is transferred, and comes back with `taken`. */
+/** A batch of encoded records. Its memory is transferred, and comes back with `release`. */
 export type RecordBlock = {
   readonly bytes: Uint8Array<ArrayBuffer>
   readonly records: number
@@ -75,7 +75,7 @@ export class Recorder {
   }
 
   /** Records a finished request. */
-  add(context: Recorded, durationMs: number): void {
+  add(context: RecordedRequest, durationMs: number): void {
     const log = this.#log
     const isLogged = log !== null && this.#logs(context.route?.traits.recordSample ?? log.sample)
     const isSent = this.sendsBlocks && this.blocks.admit()
@@ -95,7 +95,7 @@ export class Recorder {
 
   #write(
     record: NewRecord,
-    headers: Pick<Recorded['exchange'], 'header'>,
+    headers: Pick<RecordedRequest['exchange'], 'header'>,
     { format, isSent }: { readonly format: LogFormat | null; readonly isSent: boolean },
   ): void {
     if (format !== null) {
@@ -151,7 +151,7 @@ class Batcher<Encoder extends RecordLines | RecordWriter> {
   readonly #later: (run: () => void) => void
   #records = 0
   #dropped = 0
-  /** Sent, but not yet returned by `taken`. */
+  /** Sent, but not yet returned by `release`. */
   #pendingBytes = 0
   #isTimed = false
 
@@ -184,7 +184,7 @@ class Batcher<Encoder extends RecordLines | RecordWriter> {
   /** Sends the collected records. */
   flush(): void {
     if (this.#records === 0) return
-    const batch = { bytes: this.encoder.take(), records: this.#records, dropped: this.#dropped }
+    const batch = { bytes: this.encoder.flush(), records: this.#records, dropped: this.#dropped }
     this.#records = 0
     this.#dropped = 0
     this.#pendingBytes += batch.bytes.length
@@ -192,9 +192,9 @@ class Batcher<Encoder extends RecordLines | RecordWriter> {
   }
 
   /** The receiver has finished with a batch, and returns its memory. */
-  taken(bytes: Uint8Array<ArrayBuffer>): void {
+  release(bytes: Uint8Array<ArrayBuffer>): void {
     this.#pendingBytes -= bytes.length
-    this.encoder.giveBack(bytes)
+    this.encoder.recycle(bytes)
   }
 
   /** A partial batch waits until the previous one is taken, so that a blocked output never holds many small batches. */

@@ -3,7 +3,7 @@ import { usualReason } from '#shared/traffic-messages.ts'
 import type { Exchange, RefusedRequest } from '../../http/exchange.ts'
 import type { RequestContext } from '../context.ts'
 import { effectiveStatus, statusOfCode } from '../outcome.ts'
-import { CLIENT_GONE, outcomeOf, type Outcome } from '#shared/records/outcome.ts'
+import { CLIENT_GONE, classifyOutcome, type Outcome } from '#shared/records/outcome.ts'
 import { readTraceParent } from '../trace-parent.ts'
 import { RECORD_TEXT_CHARS_MAX } from '#shared/limits.ts'
 import type { BlockSettings, QueryForm, RecordOrigin } from './settings.ts'
@@ -15,7 +15,7 @@ export type NewRecord = CoreRecord & FieldValues
 export type Timing = { readonly startedAtMs: number; readonly durationMs: number }
 
 /** The parts of a request that records use. */
-export type Recorded = Pick<RequestContext, 'requestId' | 'code' | 'route'> & {
+export type RecordedRequest = Pick<RequestContext, 'requestId' | 'code' | 'route'> & {
   readonly access: Pick<RequestContext['access'], 'presented'>
   readonly attempt: Pick<RequestContext['attempt'], 'target' | 'count' | 'upstreamMs'>
   readonly outgoing: { readonly bytes: number }
@@ -52,7 +52,7 @@ export type ConnectionRecord = {
 
 /** Returns the access record of a finished request. */
 export function requestRecord(
-  context: Recorded,
+  context: RecordedRequest,
   { gateway, group, query }: BlockSettings,
   { startedAtMs, durationMs }: Timing,
 ): NewRecord {
@@ -64,7 +64,7 @@ export function requestRecord(
   const { fields, revision, trace } = context.internal
   const { presented: shown } = context.access
   const referer = exchange.header('referer')
-  const outcome = outcomeOf(effectiveStatus(context))
+  const outcome = classifyOutcome(effectiveStatus(context))
   const record: CoreRecord = {
     time: startedAtMs,
     gateway,
@@ -84,7 +84,7 @@ export function requestRecord(
     grpcStatus: context.internal.grpcStatus,
     outcome,
     code: context.code,
-    reason: context.code === null && outcome === 'ok' ? null : reasonOf(context),
+    reason: context.code === null && outcome === 'ok' ? null : describeReason(context),
     revision,
     api: route?.api ?? null,
     route: route?.name ?? null,
@@ -104,7 +104,12 @@ export function requestRecord(
   return fields === null ? record : Object.assign(record, fields)
 }
 
-function reasonOf({ attempt, code, internal, response: { status } }: Recorded): string {
+function describeReason({
+  attempt,
+  code,
+  internal,
+  response: { status },
+}: RecordedRequest): string {
   const { reason, responseError } = internal
   if (code !== null) return reason ?? usualReason(code)
   if (responseError !== null) return responseError.reason
@@ -114,7 +119,7 @@ function reasonOf({ attempt, code, internal, response: { status } }: Recorded): 
 }
 
 /** Returns the available facts about a request that was rejected before it became an exchange. */
-export function recordedRefusal(refused: RefusedRequest, revision: number): Recorded {
+export function recordedRefusal(refused: RefusedRequest, revision: number): RecordedRequest {
   const { requestId, code, reason, status, responseBytes, target } = refused
   const { clientAddress, isTls, protocol, method } = refused
   const question = target.indexOf('?')
@@ -165,7 +170,7 @@ export function connectionRecord(
 
 /** Returns the outcome of a connection that has ended with this code. */
 export function connectionOutcome(code: string | null): Outcome {
-  return code === null ? 'ok' : outcomeOf(statusOfCode(code) ?? 502)
+  return code === null ? 'ok' : classifyOutcome(statusOfCode(code) ?? 502)
 }
 
 /**

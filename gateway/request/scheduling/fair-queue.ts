@@ -4,7 +4,7 @@ import { hashText } from '../../upstream/balance.ts'
 const CALLERS_MAX = 128
 
 /** Something that waits, and the memory that it holds. */
-type Sized = { readonly bytes: number }
+type SizedItem = { readonly bytes: number }
 
 /** One party in a fair queue, with the time that it has used since the queue was last empty. */
 type Share<Waiting> = { usedMs: number; bytes: number; readonly waiting: Waiting }
@@ -13,7 +13,7 @@ type Share<Waiting> = { usedMs: number; bytes: number; readonly waiting: Waiting
  * Orders work by API, and within an API by caller. The party that has used the least time is next, and one that starts to wait begins
  * where the others are, so it cannot save up time. Source: start-time fair queueing, Goyal, Vin and Cheng 1996.
  */
-export class FairQueue<Item extends Sized> {
+export class FairQueue<Item extends SizedItem> {
   readonly #apis = new Shares<Shares<Item[]>>()
   #bytes = 0
 
@@ -37,8 +37,8 @@ export class FairQueue<Item extends Sized> {
     this.#count(api, caller, item.bytes)
   }
 
-  /** Removes the next item. Call `charge` with the time that it took, before the next `take`. Null: nothing waits. */
-  take(): { readonly item: Item; readonly charge: (ms: number) => void } | null {
+  /** Removes the next item. Call `charge` with the time that it took, before the next `dequeue`. Null: nothing waits. */
+  dequeue(): { readonly item: Item; readonly charge: (ms: number) => void } | null {
     const api = this.#apis.next()
     const caller = api?.waiting.next()
     const item = caller?.waiting.shift()

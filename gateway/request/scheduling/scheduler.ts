@@ -69,7 +69,7 @@ export class Step {
   }
 }
 
-type Waiting = {
+type PendingStep = {
   readonly step: Step
   readonly context: RequestContext
   readonly size: number
@@ -89,7 +89,7 @@ const ADMISSION = new Step('', 'check')
 export class Scheduler {
   readonly #now: () => number
   readonly #metrics: WorkerMetrics
-  readonly #queue = new FairQueue<Waiting>()
+  readonly #queue = new FairQueue<PendingStep>()
   /** Time of the calls into plugins so far. It only grows. */
   #timedMs = 0
   /** Time of the expensive steps in this iteration. */
@@ -147,7 +147,7 @@ export class Scheduler {
     const ms = this.#timedMs - before
     step.isAsync = result instanceof Promise
     if (step.isAsync) this.count(step, context, step.laterMs)
-    learn(step, size, step.isAsync ? ms + step.laterMs : ms)
+    recordCost(step, size, step.isAsync ? ms + step.laterMs : ms)
     if (!isCheap || ms >= SLICE_MS) this.#spend(ms)
     return result
   }
@@ -176,7 +176,7 @@ export class Scheduler {
   }
 
   #enqueue<T>(
-    given: Pick<Waiting, 'step' | 'context' | 'size' | 'reservedMs'> & {
+    given: Pick<PendingStep, 'step' | 'context' | 'size' | 'reservedMs'> & {
       readonly work: () => T | Promise<T>
     },
   ): Promise<T | Reply> {
@@ -200,7 +200,7 @@ export class Scheduler {
   }
 
   /** A client must not be told to repeat a request that the target has processed. New requests are refused in its place. */
-  #mayRefuse({ context, isResponse, step }: Waiting): boolean {
+  #mayRefuse({ context, isResponse, step }: PendingStep): boolean {
     if (step.kind === 'message') return false
     const { internal, outgoing } = context
     if (!isResponse || isIdempotent(outgoing.method)) return true
@@ -223,7 +223,7 @@ export class Scheduler {
 
   #runNext(): void {
     for (;;) {
-      const next = this.#sliceMs < SLICE_MS ? this.#queue.take() : null
+      const next = this.#sliceMs < SLICE_MS ? this.#queue.dequeue() : null
       if (next === null) break
       const { item, charge } = next
       const isLate = this.#workMs - item.sinceMs > PLUGIN_WAIT_MS_MAX && this.#mayRefuse(item)
@@ -238,14 +238,14 @@ export class Scheduler {
 
   /** The API is also charged for what its request does next, until it waits again. */
   #runTurn(
-    { step, context, size, reservedMs, work, resolve }: Waiting,
+    { step, context, size, reservedMs, work, resolve }: PendingStep,
     charge: (ms: number) => void,
   ): void {
     const [startMs, before] = [this.#now(), this.#timedMs]
     const result = work()
     const timedMs = this.#timedMs - before
     const proceed = (ms: number): void => {
-      if (step !== ADMISSION) learn(step, size, ms)
+      if (step !== ADMISSION) recordCost(step, size, ms)
       resolve(result)
       afterMicrotasks(() => {
         const turnMs = this.#now() - startMs + reservedMs
@@ -272,7 +272,7 @@ export function isSkippedStep(reply: Reply): boolean {
   return reply === WAITED_TOO_LONG || reply === TOO_MUCH_WAITING
 }
 
-function learn(step: Step, size: number, ms: number): void {
+function recordCost(step: Step, size: number, ms: number): void {
   step.msPerByte += (ms / (size + OVERHEAD_BYTES) - step.msPerByte) * LATEST_WEIGHT
 }
 
@@ -283,7 +283,7 @@ function isAbandoned({
   },
   isResponse,
   step,
-}: Waiting): boolean {
+}: PendingStep): boolean {
   return step.kind === 'body' ? status === 0 && (isResponse || isOver) : isOver
 }
 

@@ -81,7 +81,7 @@ export function readyEvent(target: CompiledTarget): 'connect' | 'secureConnect' 
 }
 
 /** The failure of a call whose connection could not be opened, or closed without another reason. */
-export function failureOf(error: unknown): UpstreamFailure {
+export function toFailure(error: unknown): UpstreamFailure {
   const code = error instanceof Error && 'code' in error ? error.code : null
   const detail = describeConnectionFailure(error)
   if (code === 'ETIMEDOUT') return { code: 'UPSTREAM_TIMEOUT', detail }

@@ -46,7 +46,7 @@ export class EitherPool {
       ...parts,
       // Calls that HTTP/2 could not carry are in the HTTP/1.1 pool by now.
       onEmpty: () => this.http1.close(),
-      onHttp1: this.#isAuto ? () => this.#learnHttp1() : null,
+      onHttp1: this.#isAuto ? () => this.#fallBackToHttp1() : null,
     })
   }
 
@@ -61,7 +61,7 @@ export class EitherPool {
     this.http2.close()
   }
 
-  #learnHttp1(): void {
+  #fallBackToHttp1(): void {
     this.#http1UntilMs = this.#deadlines.now() + PROTOCOL_LEARNT_MS
   }
 

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 
-type Written = (error?: Error | null) => void
+type WriteCallback = (error?: Error | null) => void
 
 /**
  * Keeps a socket readable after a write to it has failed. A target may respond to an upload early and close. Its
@@ -13,8 +13,8 @@ export function outliveFailedWrites(socket: Socket, onFailure: () => void): void
   const writeMany = socket._writev?.bind(socket)
   let hasFailed = false
   /** Callback of the write in flight. A stream has at most one. */
-  let written: Written = () => {}
-  const onWritten: Written = (error) => {
+  let written: WriteCallback = () => {}
+  const onWritten: WriteCallback = (error) => {
     if (error instanceof Error && !hasFailed) {
       hasFailed = true
       onFailure()

@@ -6,9 +6,9 @@ import type { CloseCause, Http2Stream, StreamHandler } from '../../http/http2/st
 import { contentLength } from '../../http/http2/content-length.ts'
 import { addLines } from '../../http/http2/outgoing-fields.ts'
 import { isRefused, readFields, readTrailers } from '../../http/http2/raw-fields.ts'
-import { acceptOf, isWebSocket, takeKey } from '../../http/http2/websocket.ts'
-import { duplexOf } from '../../http/http2/stream-duplex.ts'
-import { statusOf } from './http2-status.ts'
+import { computeAccept, isWebSocket, removeKey } from '../../http/http2/websocket.ts'
+import { toDuplex } from '../../http/http2/stream-duplex.ts'
+import { parseStatus } from './http2-status.ts'
 import { STALE_CLOSE_MS_MAX, type PoolSettings } from './pool-settings.ts'
 import { KeptBody } from './kept-body.ts'
 import { isIdempotent } from '../retry-policy.ts'
@@ -142,14 +142,14 @@ export class Http2Call implements UpstreamCall, StreamHandler {
   /** A connection takes the call. This happens again for a replay, unnoticed by the handler. */
   onTaken(session: TargetSession): void {
     const { upgrade, firstByteMs } = this.request
-    if (upgrade !== null && !session.takesWebSocket) {
+    if (upgrade !== null && !session.acceptsWebSocket) {
       this.onError({
         code: 'UPSTREAM_PROTOCOL',
         detail: 'the target does not support extended CONNECT',
       })
       return
     }
-    const stream = session.take(this, this.#head(), this.request)
+    const stream = session.openStream(this, this.#head(), this.request)
     this.#session = session
     this.#stream = stream
     this.#deadline.set(this.#isContinueDue ? CONTINUE_MS : firstByteMs)
@@ -177,14 +177,14 @@ export class Http2Call implements UpstreamCall, StreamHandler {
       this.#sendContinue()
       return
     }
-    this.#session?.ask()
+    this.#session?.ping()
     const detail = this.#phase === 'started' ? TIMED_OUT.body : TIMED_OUT.head
     if (this.#phase === 'over') this.#cancel()
     else this.onError({ code: 'UPSTREAM_TIMEOUT', detail })
   }
 
   onHeaders(raw: RawFields, isEnd: boolean): void {
-    const status = statusOf(raw)
+    const status = parseStatus(raw)
     const fields = readFields(raw, this.#pool.settings.responses.bounds)
     if (status === null) this.#refuse('the response has no valid :status')
     else if (isRefused(fields)) this.#refuse(fields.message)
@@ -285,7 +285,7 @@ export class Http2Call implements UpstreamCall, StreamHandler {
     if (upgrade !== null) {
       const head = [':method', 'CONNECT', ':protocol', 'websocket', ...place]
       addLines(head, lines)
-      this.#key = takeKey(head)
+      this.#key = removeKey(head)
       return head
     }
     const head = [':method', method, ...place]
@@ -333,14 +333,14 @@ export class Http2Call implements UpstreamCall, StreamHandler {
   /** RFC 8441 5: a 2xx corresponds to the 101 of HTTP/1.1. The gateway adds Sec-WebSocket-Accept, since the target never got the key. */
   #upgrade(raw: RawFields): void {
     const list = raw.filter((_, i) => raw[i - (i % 2)] !== 'sec-websocket-accept')
-    if (this.#key !== null) list.push('sec-websocket-accept', acceptOf(this.#key))
+    if (this.#key !== null) list.push('sec-websocket-accept', computeAccept(this.#key))
     const fields = readFields(list, this.#pool.settings.responses.bounds)
     if (isRefused(fields)) {
       this.#refuse(fields.message)
       return
     }
     this.#stop()
-    if (this.#stream !== null) this.#handler.onUpgrade(fields, duplexOf(this.#stream))
+    if (this.#stream !== null) this.#handler.onUpgrade(fields, toDuplex(this.#stream))
   }
 
   #refuse(detail: string): void {

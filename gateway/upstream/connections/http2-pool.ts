@@ -1,6 +1,6 @@
 import { CALLS_WAITING_PER_TARGET_MAX, REPLAYS_MAX } from '../../base/limits.ts'
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
-import { failureOf } from './dial.ts'
+import { toFailure } from './dial.ts'
 import { PoolSettings, type PoolDependencies } from './pool-settings.ts'
 import { Http2Call } from './http2-call.ts'
 import { TargetSession } from './target-session.ts'
@@ -96,7 +96,7 @@ export class Http2Pool {
   onConnectFailed(failure: UpstreamFailure): void {
     this.#connecting = null
     if (this.#ready.every((session) => session.isExpiring)) {
-      for (const call of this.#waiting.takeAll()) call.onError(failure)
+      for (const call of this.#waiting.dequeueAll()) call.onError(failure)
     }
     this.#checkEmpty()
   }
@@ -109,7 +109,7 @@ export class Http2Pool {
     while (this.#waiting.length > 0) {
       const free = this.#ready.find((session) => session.hasRoom)
       if (free === undefined) break
-      this.#waiting.take()?.onTaken(free)
+      this.#waiting.dequeue()?.onTaken(free)
     }
     this.#isServing = false
     this.#connect()
@@ -148,7 +148,7 @@ export class Http2Pool {
       this.#connecting = new TargetSession(this)
     } catch (error) {
       // The target is denied, or the gateway cannot read its client certificate.
-      this.onConnectFailed(failureOf(error))
+      this.onConnectFailed(toFailure(error))
     }
   }
 

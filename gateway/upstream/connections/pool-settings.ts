@@ -6,7 +6,7 @@ import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import type { Deadlines } from '../../base/deadlines.ts'
 import { dial, type DialOptions } from './dial.ts'
 import { IdleTimeout } from './idle-timeout.ts'
-import { NO_SECRETS, secretPairOf, TlsSource, type TlsSecrets } from './target-tls.ts'
+import { NO_SECRETS, readSecretPair, TlsSource, type TlsSecrets } from './target-tls.ts'
 
 const AGE_STEPS = 16
 /** A close that crossed a request arrives within one round trip. After this time, the target was working on the request. */
@@ -50,7 +50,7 @@ export class PoolSettings {
     this.replaysStale = upstream.retries > 0
     this.tls = new TlsSource(upstream.tls, target.serverName, guard, {
       now: () => deadlines.now(),
-      secretPair: () => secretPairOf(upstream.tls, target, secrets),
+      secretPair: () => readSecretPair(upstream.tls, target, secrets),
     })
     this.responses = {
       bounds: headBounds({ headBytesMax, headFieldsMax, targetBytesMax: 0 }),

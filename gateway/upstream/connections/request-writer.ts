@@ -25,7 +25,7 @@ export class RequestWriter {
   begin(request: UpstreamRequest, mustAsk: boolean): void {
     this.isWhole = request.bodyLength === 0
     this.#isChunked = request.bodyLength === null
-    this.#output.add(headOf(request, mustAsk ? 'Expect: 100-continue\r\n' : ''))
+    this.#output.add(formatHead(request, mustAsk ? 'Expect: 100-continue\r\n' : ''))
     if (this.isWhole) this.#output.finish()
     else this.#expectBody()
   }
@@ -60,7 +60,7 @@ export class RequestWriter {
   }
 }
 
-function headOf(request: UpstreamRequest, expectation: string): string {
+function formatHead(request: UpstreamRequest, expectation: string): string {
   const { method, path, host, bodyLength, upgrade } = request
   const lines = markRelayed(request.lines, request.context)
   let framing = expectation

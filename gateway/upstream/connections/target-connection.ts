@@ -6,7 +6,7 @@ import { BODY, BodyReader } from '../../http/body-reader.ts'
 import { NO_FIELDS } from '#shared/http1/fields.ts'
 import { HeadReader, MORE, REFUSED } from '#shared/http1/head-reader.ts'
 import { ResponseHead, type ResponseFault } from '../../http/response-head.ts'
-import { failureOf, readyEvent } from './dial.ts'
+import { toFailure, readyEvent } from './dial.ts'
 import { STALE_CLOSE_MS_MAX, type PoolSettings } from './pool-settings.ts'
 import type { Http1Call } from './http1-call.ts'
 import { isIdempotent } from '../retry-policy.ts'
@@ -128,7 +128,7 @@ export class TargetConnection {
   }
 
   /** Sends a call's request. */
-  take(call: Http1Call): void {
+  startCall(call: Http1Call): void {
     const { request } = call
     this.#call = call
     this.#step = 'head'
@@ -136,13 +136,13 @@ export class TargetConnection {
     this.#interims = 0
     call.connection = this
     this.#isContinueDue = request.expectsContinue
-    const mustAsk = request.expectsContinue && !this.#pool.isHttp10
-    this.#request.begin(request, mustAsk)
+    const mustQuery = request.expectsContinue && !this.#pool.isHttp10
+    this.#request.begin(request, mustQuery)
     if (this.#past !== 'new' && !this.#request.isWhole) this.#keepBody(call)
-    this.#deadline.set(mustAsk ? CONTINUE_MS : request.firstByteMs)
+    this.#deadline.set(mustQuery ? CONTINUE_MS : request.firstByteMs)
     this.#takenAtMs = this.#deadline.setAtMs
     call.onReady()
-    if (this.#isContinueDue && !mustAsk) this.#sendContinue()
+    if (this.#isContinueDue && !mustQuery) this.#sendContinue()
   }
 
   /** RFC 9110 10.1.1: a proxy may send `100 Continue` itself. */
@@ -471,7 +471,7 @@ export class TargetConnection {
       this.#finish(call, false)
       return
     }
-    const { code, detail } = failureOf(this.#error ?? new Error('the connection closed'))
+    const { code, detail } = toFailure(this.#error ?? new Error('the connection closed'))
     this.#fail(code, detail)
   }
 

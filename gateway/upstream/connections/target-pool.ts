@@ -1,6 +1,6 @@
 import { CALLS_WAITING_PER_TARGET_MAX, REPLAYS_MAX } from '../../base/limits.ts'
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
-import { failureOf } from './dial.ts'
+import { toFailure } from './dial.ts'
 import { PoolSettings, type PoolDependencies } from './pool-settings.ts'
 import { Http1Call } from './http1-call.ts'
 import { TargetConnection } from './target-connection.ts'
@@ -77,9 +77,9 @@ export class TargetPool {
       if (apart !== null) this.#apart.add(apart)
       return
     }
-    const free = this.#takeIdle()
+    const free = this.#acquireIdle()
     if (free !== null) {
-      free.take(call)
+      free.startCall(call)
       return
     }
     // Calls whose connection is being opened do not count.
@@ -115,7 +115,7 @@ export class TargetPool {
     } else if (alone.isOver) {
       connection.close()
     } else {
-      connection.take(alone)
+      connection.startCall(alone)
     }
   }
 
@@ -127,7 +127,7 @@ export class TargetPool {
       return
     }
     this.#connecting -= 1
-    const call = this.#waiting.take()
+    const call = this.#waiting.dequeue()
     call?.onError(failure)
     this.#connect()
     this.#checkEmpty()
@@ -135,8 +135,8 @@ export class TargetPool {
 
   /** A connection became idle. */
   onIdle(connection: TargetConnection): void {
-    const call = this.#waiting.take()
-    if (call !== undefined) connection.take(call)
+    const call = this.#waiting.dequeue()
+    if (call !== undefined) connection.startCall(call)
     else if (this.#isClosing) connection.close()
     else this.#idle.push(connection)
   }
@@ -160,7 +160,7 @@ export class TargetPool {
   }
 
   /** Returns the most recently used connection that is safe to use. Those near the target's idle timeout stay in the list. */
-  #takeIdle(): TargetConnection | null {
+  #acquireIdle(): TargetConnection | null {
     const { idleTimeout, tls } = this.settings
     tls.refresh()
     const oldest = this.#idle[0]
@@ -193,7 +193,7 @@ export class TargetPool {
 
   #connectEach(): void {
     while (this.#open.size < this.#connectionsMax) {
-      const call = this.#waiting.take()
+      const call = this.#waiting.dequeue()
       if (call === undefined) return
       const connection = this.#dial(call)
       if (connection !== null) this.#open.add(connection)
@@ -206,8 +206,8 @@ export class TargetPool {
       return new TargetConnection(this, alone)
     } catch (error) {
       // The target is denied, or the gateway cannot read its client certificate.
-      const call = alone ?? this.#waiting.take()
-      call?.onError(failureOf(error))
+      const call = alone ?? this.#waiting.dequeue()
+      call?.onError(toFailure(error))
       return null
     }
   }

@@ -7,7 +7,7 @@ import type { Http2Stream, StreamHandler } from '../../http/http2/stream.ts'
 import { FrameSocket } from '../../http/http2/frame-socket.ts'
 import { UNREAD } from '../../http/http2/unread.ts'
 import type { Deadline } from '../../base/deadlines.ts'
-import { failureOf, readyEvent } from './dial.ts'
+import { toFailure, readyEvent } from './dial.ts'
 import { outliveFailedWrites } from './failed-writes.ts'
 import type { PoolSettings } from './pool-settings.ts'
 import { READ_BUFFER } from './target-connection.ts'
@@ -48,7 +48,7 @@ export class TargetSession implements EngineEvents {
   #step: Step = 'connecting'
   #isUsed = false
   /** A PING is in flight. */
-  #isAsked = false
+  #isRequested = false
   /** `messageFrames` when the last PING was acknowledged. */
   #framesAtPing = -1
   /** When it last became idle, and `messageFrames` at that time. */
@@ -110,7 +110,7 @@ export class TargetSession implements EngineEvents {
   }
 
   /** Whether the target accepts WebSocket on a stream (RFC 8441 3). */
-  get takesWebSocket(): boolean {
+  get acceptsWebSocket(): boolean {
     return this.#engine.peer.takesConnectProtocol
   }
 
@@ -125,7 +125,7 @@ export class TargetSession implements EngineEvents {
   }
 
   /** Opens the stream of a call and sends its head. Needs `hasRoom`. The call owns the stream from here on. */
-  take(
+  openStream(
     handler: StreamHandler,
     head: RawFields,
     { bodyLength, upgrade, context }: UpstreamRequest,
@@ -137,7 +137,7 @@ export class TargetSession implements EngineEvents {
       bodyLength === 0 && upgrade === null,
       context?.internal.exchange.secretNames,
     )
-    if (!this.#isAsked) this.#deadline.clear()
+    if (!this.#isRequested) this.#deadline.clear()
     // RFC 9113 5.1.1: the stream ids are used up.
     if (!engine.mayOpen) this.release()
     return stream
@@ -148,10 +148,10 @@ export class TargetSession implements EngineEvents {
    * gRPC servers end a connection that pings repeatedly while they send nothing (gRPC proposal A8). So in place of a second PING,
    * further calls get a new connection.
    */
-  ask(): void {
-    if (this.#isAsked || !this.#isOpen) return
+  ping(): void {
+    if (this.#isRequested || !this.#isOpen) return
     if (this.messageFrames === this.#framesAtPing) return this.release()
-    this.#isAsked = true
+    this.#isRequested = true
     this.#deadline.set(this.#pool.settings.connectMs)
     this.#engine.ping()
   }
@@ -178,7 +178,7 @@ export class TargetSession implements EngineEvents {
 
   onDeadline(): void {
     if (this.#step === 'connecting') this.#fail('UPSTREAM_TIMEOUT', TIMED_OUT.connect)
-    else if (this.#isAsked || this.#step === 'closing')
+    else if (this.#isRequested || this.#step === 'closing')
       this.#destroy('the target is not responding')
     else this.release()
   }
@@ -197,7 +197,7 @@ export class TargetSession implements EngineEvents {
 
   onPingAck(): void {
     this.#framesAtPing = this.messageFrames
-    this.#isAsked = false
+    this.#isRequested = false
     this.#rest()
   }
 
@@ -258,7 +258,7 @@ export class TargetSession implements EngineEvents {
       this.#idleSinceMs = this.#pool.settings.deadlines.now()
       this.#framesAtIdle = this.messageFrames
     }
-    if (this.#isAsked) return
+    if (this.#isRequested) return
     if (isIdle) this.#deadline.set(this.#pool.settings.keepAliveMs)
     else this.#deadline.clear()
   }
@@ -285,7 +285,7 @@ export class TargetSession implements EngineEvents {
   #destroy(reason: string): void {
     if (this.#step === 'gone') return
     if (this.#step === 'connecting') {
-      const { code, detail } = failureOf(this.#error ?? new Error(reason))
+      const { code, detail } = toFailure(this.#error ?? new Error(reason))
       this.#fail(code, detail)
       return
     }

@@ -2,7 +2,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { isIP } from 'node:net'
 import type { PeerCertificate, SecureContext } from 'node:tls'
 import type { UpstreamTls } from '#shared/definitions/upstreams/upstream-tls.ts'
-import { AUTHORITY_NAME, identityOf, readCertificate } from '#shared/callers/certificate.ts'
+import { AUTHORITY_NAME, readIdentity, readCertificate } from '#shared/callers/certificate.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { CERTIFICATES_CHARS_MAX } from '#shared/limits.ts'
@@ -31,7 +31,7 @@ export type TlsSecrets = {
 export const NO_SECRETS: TlsSecrets = { getFor: () => null }
 
 /** The PEM of a client certificate in a Secret. Null: the upstream has none, or the Secret cannot be used for this target. */
-export function secretPairOf(
+export function readSecretPair(
   tls: UpstreamTls | null,
   target: CompiledTarget,
   secrets: TlsSecrets,
@@ -44,7 +44,7 @@ export function secretPairOf(
 /**
  * Builds the TLS options. The target's certificate must match `serverName`, unless the upstream overrides that. Throws the system's
  * error if a certificate file cannot be read or used. Throws UPSTREAM_DENIED for a file that the guard denies, for an unusable Secret,
- * and for the certificate of a node or gateway. `secretPair`: see `secretPairOf`.
+ * and for the certificate of a node or gateway. `secretPair`: see `readSecretPair`.
  */
 export function targetTls(
   tls: UpstreamTls | null,
@@ -113,7 +113,7 @@ function readPair(
 function refuseClusterCertificate(pem: Buffer, source: string): void {
   const certificate = readCertificate(pem)
   if (certificate?.issuer !== `CN=${AUTHORITY_NAME}`) return
-  const role = identityOf(certificate)?.role ?? 'member'
+  const role = readIdentity(certificate)?.role ?? 'member'
   const detail = `${source} is the certificate of a ${role} of a Raftway cluster, which no definition may use: specify another one`
   throw new RaftwayError('UPSTREAM_DENIED', detail)
 }
@@ -142,7 +142,7 @@ export class TlsSource {
   /** When `#made` was last found to be current. */
   #currentAtMs = 0
 
-  /** `secretPair`: see `secretPairOf`. */
+  /** `secretPair`: see `readSecretPair`. */
   constructor(
     tls: UpstreamTls | null,
     serverName: string,

@@ -5,7 +5,7 @@ import type { UpstreamFailure } from './upstream-connection.ts'
 export const CALL_WAIT_MS_MAX = 10_000
 
 /** A call that can wait for a connection. */
-type Waiting = {
+type WaitingCall = {
   /** When the call began to wait, by the worker's clock. */
   waitingSince: number
   onError(failure: UpstreamFailure): void
@@ -15,7 +15,7 @@ type Waiting = {
  * Calls that wait for a connection to one target, first in, first out, each for a bounded time. The owner bounds the
  * length. One deadline is enough: the first call has always waited longest.
  */
-export class WaitQueue<T extends Waiting> {
+export class WaitQueue<T extends WaitingCall> {
   readonly #deadlines: Deadlines
   readonly #deadline: Deadline
   readonly #limitMs: number
@@ -51,11 +51,11 @@ export class WaitQueue<T extends Waiting> {
   }
 
   /** Removes the first call and returns it. */
-  take(): T | undefined {
+  dequeue(): T | undefined {
     return this.#calls.shift()
   }
 
-  takeAll(): T[] {
+  dequeueAll(): T[] {
     return this.#calls.splice(0)
   }
 

@@ -1,7 +1,7 @@
 import { CALLS_WAITING_PER_TARGET_MAX } from '../../base/limits.ts'
 import { describeError } from '#shared/errors.ts'
 import type { DiscoveryOptions } from '#shared/routing/types.ts'
-import { KnownEndpoints, type Endpoint, type Finding } from './known-endpoints.ts'
+import { KnownEndpoints, type Endpoint, type LookupResult } from './known-endpoints.ts'
 import type { CreateSource, PolledSource, TargetSources } from './target-source.ts'
 
 /** Starts discovery for an upstream. `onChange` is called whenever the known endpoints change. */
@@ -115,15 +115,18 @@ export class Discovery {
   }
 
   /** Returns the time until the next lookup. */
-  #adopt(finding: Finding): number {
+  #adopt(finding: LookupResult): number {
     const ttlMsMin = this.#polled?.intervalMsMin ?? 0
-    const { isChanged, askAfterMs } = this.#known.take(finding, { nowMs: this.#now(), ttlMsMin })
+    const { isChanged, refreshAfterMs } = this.#known.update(finding, {
+      nowMs: this.#now(),
+      ttlMsMin,
+    })
     this.#hasResult = true
     this.#isRefreshing = false
     if (isChanged) this.#onChange()
     // A watch may report a failure right after its endpoints, and the waiting calls should see both.
     if (this.#waiting.size > 0) queueMicrotask(() => this.#wake())
-    return askAfterMs
+    return refreshAfterMs
   }
 
   #wake(): void {

@@ -17,7 +17,7 @@ export type Endpoint = {
 }
 
 /** Result of one lookup. */
-export type Finding =
+export type LookupResult =
   | { readonly type: 'found'; readonly endpoints: readonly Endpoint[]; readonly ttlMs: number }
   | { readonly type: 'nothing'; readonly ttlMs: number }
   | { readonly type: 'failed'; readonly reason: string }
@@ -51,10 +51,10 @@ export class KnownEndpoints {
   }
 
   /** Adds the result of a lookup. Returns whether the endpoints changed, and the time until the next lookup. */
-  take(
-    finding: Finding,
+  update(
+    finding: LookupResult,
     moment: { readonly nowMs: number; readonly ttlMsMin: number },
-  ): { readonly isChanged: boolean; readonly askAfterMs: number } {
+  ): { readonly isChanged: boolean; readonly refreshAfterMs: number } {
     if (finding.type === 'failed') {
       this.#failure = finding.reason
       this.#failures += 1
@@ -63,7 +63,7 @@ export class KnownEndpoints {
         DISCOVERY_RETRY_MS_MIN,
         DISCOVERY_RETRY_MS_MAX,
       )
-      return { isChanged: false, askAfterMs }
+      return { isChanged: false, refreshAfterMs: askAfterMs }
     }
     this.#failure = null
     this.#failures = 0
@@ -71,20 +71,25 @@ export class KnownEndpoints {
     const askAfterMs = Math.max(moment.ttlMsMin, finding.ttlMs)
     if (finding.type === 'nothing') {
       const isBelieved = this.#endpoints === null || this.#empty >= DISCOVERY_EMPTY_CONFIRMED
-      if (!isBelieved) return { isChanged: false, askAfterMs }
-      return { isChanged: this.#become([], moment.nowMs), askAfterMs }
+      if (!isBelieved) return { isChanged: false, refreshAfterMs: askAfterMs }
+      return { isChanged: this.#become([], moment.nowMs), refreshAfterMs: askAfterMs }
     }
-    return { isChanged: this.#become(finding.endpoints, moment.nowMs), askAfterMs }
+    return { isChanged: this.#become(finding.endpoints, moment.nowMs), refreshAfterMs: askAfterMs }
   }
 
   #become(endpoints: readonly Endpoint[], nowMs: number): boolean {
     const before = this.#endpoints
     this.#foundAtMs = nowMs
-    this.#endpoints = endpoints.toSorted((a, b) => (textOf(a) < textOf(b) ? -1 : 1))
-    return before === null || before.map(textOf).join() !== this.#endpoints.map(textOf).join()
+    this.#endpoints = endpoints.toSorted((a, b) =>
+      serializeEndpoints(a) < serializeEndpoints(b) ? -1 : 1,
+    )
+    return (
+      before === null ||
+      before.map(serializeEndpoints).join() !== this.#endpoints.map(serializeEndpoints).join()
+    )
   }
 }
 
-function textOf({ host, port, weight, name }: Endpoint): string {
+function serializeEndpoints({ host, port, weight, name }: Endpoint): string {
   return `${host} ${port} ${weight} ${name ?? ''}`
 }

@@ -1,5 +1,5 @@
 import type { DiscoveryProviders } from '#shared/definitions/upstreams/discovery-providers.ts'
-import type { Finding } from './known-endpoints.ts'
+import type { LookupResult } from './known-endpoints.ts'
 
 /** A source that the gateway queries again and again. It backs off after failures. */
 export type PolledSource = {
@@ -8,15 +8,15 @@ export type PolledSource = {
   readonly intervalMsMin: number
   /** A failed connection causes a query, unless the last one is younger than this. Omitted: it causes none. */
   readonly refreshMsMin?: number
-  /** Never rejects: a failure is a `Finding`. */
-  query(signal: AbortSignal): Promise<Finding>
+  /** Never rejects: a failure is a `LookupResult`. */
+  query(signal: AbortSignal): Promise<LookupResult>
 }
 
 /** A source that reports every change itself. */
 export type WatchedSource = {
   readonly type: 'watch'
   /** Returns a function that stops the reports. */
-  watch(onFinding: (finding: Finding) => void): () => void
+  watch(onFinding: (finding: LookupResult) => void): () => void
 }
 
 /** Where the targets of one upstream come from. */

@@ -1,6 +1,6 @@
 import type { Random } from '#shared/random.ts'
 import type { ActiveCheck, CompiledTarget } from '#shared/routing/types.ts'
-import { takeVerdict } from './health-verdict.ts'
+import { recordVerdict } from './health-verdict.ts'
 import type { LiveTarget, LiveUpstream, WatchTargets } from '../live-upstreams.ts'
 
 /**
@@ -74,12 +74,12 @@ class TargetWatch {
   }
 
   #after(ms: number): void {
-    // `#ask` handles every failure itself.
-    this.#timer = setTimeout(() => void this.#ask(), ms)
+    // `#probe` handles every failure itself.
+    this.#timer = setTimeout(() => void this.#probe(), ms)
     this.#timer.unref()
   }
 
-  async #ask(): Promise<void> {
+  async #probe(): Promise<void> {
     const { target, state } = this.#target
     const { signal } = this.#stopped
     const limit = AbortSignal.any([signal, AbortSignal.timeout(this.#check.timeoutMs)])
@@ -87,7 +87,7 @@ class TargetWatch {
     if (signal.aborted) return
     const nowMs = this.#parts.now()
     if (failure !== null) this.#onFailure(this.#target, failure)
-    if (takeVerdict(state, this.#check, { failure, nowMs })) this.#live.selector.changed()
+    if (recordVerdict(state, this.#check, { failure, nowMs })) this.#live.selector.changed()
     const { intervalMs } = this.#check
     const spread = (this.#parts.random.next() / 0x1_0000_0000 - 0.5) * JITTER
     this.#after(Math.round(intervalMs * (1 + spread)))

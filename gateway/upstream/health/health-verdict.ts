@@ -5,7 +5,7 @@ import type { TargetState } from '../target-state.ts'
  * Records the result of an active check: null if it passed, or the reason it failed. Returns whether the target went up or down. That
  * needs as many consecutive equal results as the check requires.
  */
-export function takeVerdict(
+export function recordVerdict(
   state: TargetState,
   check: ActiveCheck,
   outcome: { readonly failure: string | null; readonly nowMs: number },

@@ -4,8 +4,8 @@ import type { StreamHandler } from '../../http/http2/stream.ts'
 import { HTTP2_HEAD_BYTES_MAX } from '../../base/limits.ts'
 import { FrameSocket } from '../../http/http2/frame-socket.ts'
 import { UNREAD } from '../../http/http2/unread.ts'
-import { statusOf } from '../connections/http2-status.ts'
-import { USER_AGENT, type Checked } from './probe-session.ts'
+import { parseStatus } from '../connections/http2-status.ts'
+import { USER_AGENT, type CheckRequest } from './probe-session.ts'
 import { RELAY_MARK } from '#shared/net/relay-mark.ts'
 
 /** Bytes that a health check reads of a response body before it ends the check. */
@@ -33,8 +33,8 @@ const OPTIONS = {
  * Sends one request over HTTP/2, and closes the socket afterwards. Returns the response, or the reason why there is none. Throws the
  * error of the socket, and when the check times out.
  */
-export async function askHttp2(
-  { target, check, signal }: Checked,
+export async function probeHttp2(
+  { target, check, signal }: CheckRequest,
   socket: Socket,
   { method, path, fields, body }: ProbeRequest,
 ): Promise<ProbeResponse | string> {
@@ -85,7 +85,7 @@ function responseReader(
   return {
     onHeaders(fields, isEnd) {
       head = fields
-      status = statusOf(fields) ?? 0
+      status = parseStatus(fields) ?? 0
       if (status === 0) done('malformed response')
       else if (status >= 200 && (isEnd || wanted === 'head')) done({ status, fields, body })
     },

@@ -3,10 +3,10 @@ import type { TargetGuard } from '#shared/net/target-guard.ts'
 import type { ActiveCheck, CompiledTarget } from '#shared/routing/types.ts'
 import { writeProxyHeader } from '../../http/proxy-protocol/write-proxy-header.ts'
 import { dial, type DialOptions } from '../connections/dial.ts'
-import { secretPairOf, targetTls, type TlsSecrets } from '../connections/target-tls.ts'
+import { readSecretPair, targetTls, type TlsSecrets } from '../connections/target-tls.ts'
 
 /** One check: the target, its settings and its time limit. */
-export type Checked = {
+export type CheckRequest = {
   readonly guard: TargetGuard
   readonly secrets: TlsSecrets
   readonly target: CompiledTarget
@@ -18,13 +18,13 @@ export type Checked = {
 export const USER_AGENT = 'raftway-health-check'
 
 /** Whether the check goes to another port than requests do. That port may belong to another server. */
-export function isOnOtherPort({ target, check }: Pick<Checked, 'target' | 'check'>): boolean {
+export function isOnOtherPort({ target, check }: Pick<CheckRequest, 'target' | 'check'>): boolean {
   return check.port !== null && check.port !== target.port
 }
 
 /** Opens a separate connection, so that a busy pool does not look like an unhealthy target. */
 export function connect(
-  { guard, secrets, target, check }: Checked,
+  { guard, secrets, target, check }: CheckRequest,
   protocols: DialOptions['protocols'],
 ): Socket {
   const sent = isOnOtherPort({ target, check }) ? 'none' : check.proxyProtocol
@@ -35,7 +35,7 @@ export function connect(
       onread: null,
       session: null,
       tls: target.isTls
-        ? targetTls(check.tls, target.serverName, guard, secretPairOf(check.tls, target, secrets))
+        ? targetTls(check.tls, target.serverName, guard, readSecretPair(check.tls, target, secrets))
         : null,
       protocols,
       // The connection belongs to the gateway, not to a client.

@@ -4,7 +4,7 @@ import { isRaftwayError } from '#shared/errors.ts'
 import { probeGrpc } from './grpc-probe.ts'
 import type { Probe } from './health-checks.ts'
 import { probeHttp } from './http-probe.ts'
-import type { Checked } from './probe-session.ts'
+import type { CheckRequest } from './probe-session.ts'
 import { connectPlain } from '../connections/dial.ts'
 import { NO_SECRETS } from '../connections/target-tls.ts'
 
@@ -13,7 +13,7 @@ export function targetProbe(guard: TargetGuard, secrets = NO_SECRETS): Probe {
   return (target, check, signal) => probeTarget({ guard, secrets, target, check, signal })
 }
 
-async function probeTarget(asked: Checked): Promise<string | null> {
+async function probeTarget(asked: CheckRequest): Promise<string | null> {
   const { check, signal } = asked
   try {
     switch (check.type) {
@@ -35,7 +35,7 @@ async function probeTarget(asked: Checked): Promise<string | null> {
   }
 }
 
-function probeTcp({ guard, target, check, signal }: Checked): Promise<string | null> {
+function probeTcp({ guard, target, check, signal }: CheckRequest): Promise<string | null> {
   const { promise, resolve, reject } = Promise.withResolvers<string | null>()
   const socket = connectPlain({ ...target, port: check.port ?? target.port }, guard, { signal })
   socket.on('error', reject)

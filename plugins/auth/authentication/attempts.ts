@@ -42,7 +42,7 @@ export class Attempts {
     const { key } = identity
     // Clients usually return from the same address.
     if (key === '' || (identity.goodFrom === address && identity.goodFor === this)) return 0
-    const place = this.#placeOf(key, address)
+    const place = this.#slotIndex(key, address)
     const { a, b } = this.#hash
     if (this.#good[place] !== a || this.#good[place + 1] !== b) {
       const waitMs = this.failures.waitMs(address)
@@ -55,7 +55,7 @@ export class Attempts {
     return 0
   }
 
-  #placeOf(key: string, address: string): number {
+  #slotIndex(key: string, address: string): number {
     this.#hash.start(this.#begin[0], this.#begin[1])
     this.#hash.text(key)
     this.#hash.text(address)

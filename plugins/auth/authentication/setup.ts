@@ -5,7 +5,7 @@ import {
   IDENTITY_FIELDS,
   removeForgedHeaders,
   consumerValidUntil,
-  type Authenticated,
+  type AuthenticationResult,
   type Authenticator,
   type Claims,
   type Consumer,
@@ -87,13 +87,17 @@ function authentication(
    * Continues with the authenticator at `from`. With `require: all`, `known` has the identities that the previous ones
    * found.
    */
-  function ask(context: RequestContext, from: number, known: readonly Identity[]): StageResult {
+  function authenticateFrom(
+    context: RequestContext,
+    from: number,
+    known: readonly Identity[],
+  ): StageResult {
     for (let at = from; at < authenticators.length; at++) {
       const result = authenticators[at]?.authenticate(context, lockout) ?? null
       if (result instanceof Promise) {
-        return result.then((later) => take(context, at, known, later))
+        return result.then((later) => handleResult(context, at, known, later))
       }
-      if (result !== null || needsAll) return take(context, at, known, result)
+      if (result !== null || needsAll) return handleResult(context, at, known, result)
     }
     const [first] = known
     if (first === undefined) return nobody(context)
@@ -101,23 +105,21 @@ function authentication(
     return admit(context, first)
   }
 
-  function take(
+  function handleResult(
     context: RequestContext,
     at: number,
     known: readonly Identity[],
-    result: Authenticated,
+    result: AuthenticationResult,
   ): StageResult {
     if (result !== null && !(result instanceof Identity)) return refuse(context, result)
-    if (!needsAll) return result === null ? ask(context, at + 1, NOBODY) : admit(context, result)
+    if (!needsAll)
+      return result === null ? authenticateFrom(context, at + 1, NOBODY) : admit(context, result)
     if (result === null) {
       // With `require: all`, credentials may be missing only if all are missing, and only if the options allow that.
       return at === 0 ? restAbsent(context) : missingOf(context)
     }
-    for (const each of known) {
-      const difference = differenceOf(each, result)
-      if (difference !== null) return difference
-    }
-    return ask(context, at + 1, [...known, result])
+    const difference = known.map((each) => differenceOf(each, result)).find((each) => each !== null)
+    return difference ?? authenticateFrom(context, at + 1, [...known, result])
   }
 
   /** The first credential is missing. The others must be missing too. */
@@ -132,8 +134,8 @@ function authentication(
   const fields = authenticators.flatMap((each) => each.fields)
   return (context) => {
     context.access.fields = fields
-    const known = knownBefore(context, dependencies.current)
-    return known === null ? ask(context, 0, NOBODY) : admit(context, known)
+    const known = findCallerIdentity(context, dependencies.current)
+    return known === null ? authenticateFrom(context, 0, NOBODY) : admit(context, known)
   }
 }
 
@@ -200,7 +202,7 @@ function admission(
       const refusal = authorize(context, identity, dependencies)
       if (refusal !== undefined) return refusal
       fields.strip(context)
-      fields.tell(context, identity, context.access.entitlements as Entitlements) // `authorize` has set them.
+      fields.forwardIdentity(context, identity, context.access.entitlements as Entitlements) // `authorize` has set them.
       return undefined
     },
   }
@@ -261,7 +263,7 @@ function hasSameLogin(
 }
 
 /** The caller, if the calling API has checked the same credentials. Null: they are checked here, and the calling APIs are notified. */
-function knownBefore(context: RequestContext, current: CurrentTable): Identity | null {
+function findCallerIdentity(context: RequestContext, current: CurrentTable): Identity | null {
   if (context.identity !== null && hasSameLogin(context, current)) {
     INHERITED.set(context, true)
     return context.identity
@@ -312,7 +314,11 @@ function isEqual(a: Claims | null, b: Claims | null, claim: string, trust: Trust
 type IdentityFields = {
   /** Removes the same fields from the client's request, since they would be forged, and the credentials that were not verified. */
   readonly strip: (context: RequestContext) => void
-  readonly tell: (context: RequestContext, identity: Identity, entitlements: Entitlements) => void
+  readonly forwardIdentity: (
+    context: RequestContext,
+    identity: Identity,
+    entitlements: Entitlements,
+  ) => void
 }
 
 /**
@@ -333,15 +339,15 @@ function identityFields(
     name.toLowerCase(),
   )
   const names = [...new Set([...IDENTITY_FIELDS, ...own])]
-  function headersOf(identity: Identity, { roles }: Entitlements): ReadonlyHeaders {
+  function buildHeaders(identity: Identity, { roles }: Entitlements): ReadonlyHeaders {
     const { consumer, credential, claims: given } = identity
     return new HttpHeaders([
-      ...entryOf(consumerField, consumer?.name),
-      ...entryOf(credentialField, credential),
-      ...entryOf(rolesField, roles.size === 0 ? null : [...roles].join(',')),
-      ...labels.flatMap(([label, name]) => entryOf(name, consumer?.labels[label])),
-      ...metadata.flatMap(([key, name]) => entryOf(name, consumer?.spec.metadata?.[key])),
-      ...claims.flatMap(([claim, name]) => entryOf(name, getClaimText(given, claim))),
+      ...toEntry(consumerField, consumer?.name),
+      ...toEntry(credentialField, credential),
+      ...toEntry(rolesField, roles.size === 0 ? null : [...roles].join(',')),
+      ...labels.flatMap(([label, name]) => toEntry(name, consumer?.labels[label])),
+      ...metadata.flatMap(([key, name]) => toEntry(name, consumer?.spec.metadata?.[key])),
+      ...claims.flatMap(([claim, name]) => toEntry(name, getClaimText(given, claim))),
     ])
   }
 
@@ -352,10 +358,10 @@ function identityFields(
       if (INHERITED.get(context) === true) return
       for (const { removeUnverified } of authenticators) removeUnverified?.(context)
     },
-    tell: (context, identity, entitlements) => {
+    forwardIdentity: (context, identity, entitlements) => {
       let { told } = identity
       if (told === null || told.by !== names || told.entitlements !== entitlements) {
-        told = { by: names, entitlements, headers: headersOf(identity, entitlements) }
+        told = { by: names, entitlements, headers: buildHeaders(identity, entitlements) }
         identity.told = told
       }
       context.request.headers.appendAll(told.headers)
@@ -363,7 +369,7 @@ function identityFields(
   }
 }
 
-function entryOf(name: string, value: string | null | undefined): [string, string][] {
+function toEntry(name: string, value: string | null | undefined): [string, string][] {
   const isSent = value !== undefined && value !== null && maySetHeader(name)
   return isSent ? [[name, encodeHeaderValue(value)]] : []
 }

@@ -23,7 +23,7 @@ export function matchesHash(stored: string, text: string): boolean {
   if (stored.startsWith('{PLAIN}')) return isSame(stored.slice('{PLAIN}'.length), password)
   if (stored.startsWith('{')) {
     const bytes = Buffer.from(stored.slice(stored.indexOf('}') + 1), 'base64')
-    return isSame(bytes.subarray(0, 20), digestOf('sha1', password, bytes.subarray(20)))
+    return isSame(bytes.subarray(0, 20), computeDigest('sha1', password, bytes.subarray(20)))
   }
   const [, id = '', rounds = '5000', saltText = '', expected = ''] =
     /^\$(\w+)\$(?:rounds=(\d+)\$)?([^$]*)\$(.*)$/.exec(stored) ?? []
@@ -34,19 +34,19 @@ export function matchesHash(stored: string, text: string): boolean {
 }
 
 function md5Crypt(prefix: string, password: Buffer, salt: Buffer): string {
-  const inner = Buffer.alloc(password.length, digestOf('md5', password, salt, password))
+  const inner = Buffer.alloc(password.length, computeDigest('md5', password, salt, password))
   const bits = byBits(password.length, Buffer.alloc(1), password.subarray(0, 1))
-  const first = digestOf('md5', password, Buffer.from(prefix), salt, inner, ...bits)
+  const first = computeDigest('md5', password, Buffer.from(prefix), salt, inner, ...bits)
   return stretch('md5', first, { password, salt, rounds: 1_000 })
 }
 
 function shaCrypt(algorithm: Algorithm, password: Buffer, salt: Buffer, rounds: number): string {
   const { length } = password
-  const inner = digestOf(algorithm, password, salt, password)
+  const inner = computeDigest(algorithm, password, salt, password)
   const bits = byBits(length, inner, password)
-  const first = digestOf(algorithm, password, salt, Buffer.alloc(length, inner), ...bits)
+  const first = computeDigest(algorithm, password, salt, Buffer.alloc(length, inner), ...bits)
   const scrambled = (bytes: Buffer, times: number): Buffer =>
-    Buffer.alloc(bytes.length, digestOf(algorithm, ...Array<Buffer>(times).fill(bytes)))
+    Buffer.alloc(bytes.length, computeDigest(algorithm, ...Array<Buffer>(times).fill(bytes)))
   return stretch(algorithm, first, {
     password: scrambled(password, length),
     salt: scrambled(salt, 16 + first.readUInt8(0)),
@@ -72,7 +72,7 @@ function stretch(
   for (let round = 0; round < rounds; round++) {
     const [start, end] = round % 2 ? [password, digest] : [digest, password]
     const middle = [round % 3 ? salt : NOTHING, round % 7 ? password : NOTHING]
-    digest = digestOf(algorithm, start, ...middle, end)
+    digest = computeDigest(algorithm, start, ...middle, end)
   }
   const order = ORDERS[algorithm].split(' ')
   let bits = order.reduceRight((sum, at) => (sum << 8n) | BigInt(digest.readUInt8(Number(at))), 0n)
@@ -81,7 +81,7 @@ function stretch(
   return text
 }
 
-function digestOf(algorithm: string, ...parts: readonly Buffer[]): Buffer {
+function computeDigest(algorithm: string, ...parts: readonly Buffer[]): Buffer {
   return hash(algorithm, Buffer.concat(parts), 'buffer')
 }
 

@@ -19,12 +19,12 @@ export function htpasswdUsers(name: string, secrets: PluginServices['secrets']):
     if (current !== text) {
       text = current
       const { hashes } = parseHtpasswd(text ?? '')
-      logins = new Map(hashes.entries().map(([each, hash]) => [each, loginOf(each, hash)]))
+      logins = new Map(hashes.entries().map(([each, hash]) => [each, parseLogin(each, hash)]))
     }
     return logins.get(user) ?? null
   }
 
-  function loginOf(user: string, hash: string): Login {
+  function parseLogin(user: string, hash: string): Login {
     const identity = new Identity({
       consumer: null,
       credential: user,

@@ -2,7 +2,7 @@ import {
   basicCredentials,
   keepCredential,
   unverifiedRemover,
-  type Authenticated,
+  type AuthenticationResult,
   type Authenticator,
   type Lockout,
 } from 'raftway/callers'
@@ -56,9 +56,13 @@ export function basicAuth(
     invalid,
     'the Authorization header is not valid basic authentication',
   )
-  const known = new Remembered()
+  const known = new PasswordCache()
 
-  async function compare(code: string, username: string, password: string): Promise<Authenticated> {
+  async function compare(
+    code: string,
+    username: string,
+    password: string,
+  ): Promise<AuthenticationResult> {
     const hash = users.find(username)?.hash ?? null
     const compared = users.compare(hash, password)
     if (compared === null) return BUSY
@@ -72,7 +76,7 @@ export function basicAuth(
   function authenticate(
     context: RequestContext,
     lockout: Lockout,
-  ): Authenticated | Promise<Authenticated> {
+  ): AuthenticationResult | Promise<AuthenticationResult> {
     const field = context.exchange.header('authorization')
     if (field === undefined || !/^basic( |$)/i.test(field)) return null
     if (options.keep === true) keepCredential(context, LOCATION)
@@ -81,7 +85,7 @@ export function basicAuth(
     const given = basicCredentials(field)
     if (given === null) return malformed
     const { username, password } = given
-    const code = codeOf(username, password)
+    const code = credentialKey(username, password)
     const login = users.find(username)
     if (login !== null && known.has(code, login.hash)) return login.identity
     const refusal = lockout(context)
@@ -105,14 +109,14 @@ function removeUnverified(context: RequestContext): void {
 const PROCESS_KEY = randomBytes(32)
 
 /** A user name contains no colon, so two pairs never give the same text. */
-function codeOf(username: string, password: string): string {
+function credentialKey(username: string, password: string): string {
   return createHmac('sha256', PROCESS_KEY).update(`${username}:${password}`).digest('base64')
 }
 
 /** Valid passwords with their stored hashes, and comparisons in progress. */
-class Remembered {
+class PasswordCache {
   readonly #good = new BoundedMap<string, string>(KNOWN_PASSWORDS_MAX)
-  readonly #underWay = new Map<string, Promise<Authenticated>>()
+  readonly #underWay = new Map<string, Promise<AuthenticationResult>>()
 
   has(code: string, hash: string): boolean {
     return this.#good.get(code) === hash
@@ -123,7 +127,10 @@ class Remembered {
   }
 
   /** Runs one comparison for all concurrent requests with the same key. */
-  sharing(key: string, compare: () => Promise<Authenticated>): Promise<Authenticated> {
+  sharing(
+    key: string,
+    compare: () => Promise<AuthenticationResult>,
+  ): Promise<AuthenticationResult> {
     const begun = this.#underWay.get(key)
     if (begun !== undefined) return begun
     const own = compare().finally(() => this.#underWay.delete(key))

@@ -38,13 +38,13 @@ export type Decision = Permission | { readonly type: 'refuse'; readonly reply: R
 /** A request to the service. */
 type Call = { readonly url: string; readonly headers: readonly Header[] }
 
-type Cached = { readonly permission: Permission; readonly untilMs: number }
+type CachedPermission = { readonly permission: Permission; readonly untilMs: number }
 
 /** Calls the service of one plugin, and caches its permissions. */
 export class AuthService {
   readonly #options: ForwardAuthOptions
   readonly #services: PluginServices
-  readonly #cached = new BoundedMap<string, Cached>(FORWARD_AUTH_DECISIONS_MAX, {
+  readonly #cached = new BoundedMap<string, CachedPermission>(FORWARD_AUTH_DECISIONS_MAX, {
     sizeMax: CACHED_CHARS_MAX,
     sizeOf: ({ permission }) => JSON.stringify(permission).length,
   })
@@ -58,26 +58,26 @@ export class AuthService {
 
   /** Returns the decision of the service. Never rejects: a failure is a refusal. */
   decide(call: Call): Decision | Promise<Decision> {
-    if (!this.#options.cacheSeconds) return this.#ask(call)
+    if (!this.#options.cacheSeconds) return this.#query(call)
     const key = hash('sha256', JSON.stringify(call), 'base64')
-    const known = this.#known(key)
+    const known = this.#readCache(key)
     if (known !== null) return known
     // Only what is cached is shared. A refusal may contain a cookie or a login link for one client.
     const pending = this.#pending.get(key)
-    if (pending !== undefined) return pending.then(() => this.#known(key) ?? this.#ask(call))
-    const decision = this.#askAndCache(key, call)
+    if (pending !== undefined) return pending.then(() => this.#readCache(key) ?? this.#query(call))
+    const decision = this.#queryAndCache(key, call)
     this.#pending.set(key, decision)
     return decision
   }
 
-  #known(key: string): Permission | null {
+  #readCache(key: string): Permission | null {
     const cached = this.#cached.get(key)
     const isFresh = cached !== undefined && cached.untilMs > this.#services.steadyMs()
     return isFresh ? cached.permission : null
   }
 
-  async #askAndCache(key: string, call: Call): Promise<Decision> {
-    const decision = await this.#ask(call)
+  async #queryAndCache(key: string, call: Call): Promise<Decision> {
+    const decision = await this.#query(call)
     this.#pending.delete(key)
     const untilMs = this.#services.steadyMs() + (this.#options.cacheSeconds ?? 0) * 1_000
     if (decision.type === 'allow')
@@ -85,13 +85,13 @@ export class AuthService {
     return decision
   }
 
-  async #ask(call: Call): Promise<Decision> {
+  async #query(call: Call): Promise<Decision> {
     if (this.#calls >= FORWARD_AUTH_CALLS_MAX) return this.#failed('too many calls are in flight')
     this.#calls += 1
     try {
       const response = await this.#send(call)
       if (response.failure !== null) return this.#failed(response.failure.reason)
-      return response.status < 300 ? permissionOf(response, this.#options) : refusalOf(response)
+      return response.status < 300 ? toPermission(response, this.#options) : toRefusal(response)
     } catch (error) {
       return this.#failed(describeError(error))
     } finally {
@@ -123,7 +123,7 @@ export class AuthService {
   }
 }
 
-function permissionOf(
+function toPermission(
   { headers }: InnerResponse,
   { copyHeaders = [], identityHeader = '' }: ForwardAuthOptions,
 ): Permission {
@@ -145,7 +145,7 @@ function permissionOf(
 /** The gateway sets the last two itself. */
 const NOT_PASSED = ['proxy-authenticate', 'date', 'x-request-id']
 
-function refusalOf({ status, headers, body }: InnerResponse): Decision {
+function toRefusal({ status, headers, body }: InnerResponse): Decision {
   const named = (headers.get('connection') ?? '').toLowerCase().split(/\s*,\s*/)
   const passed = headers.omit([...NOT_PASSED, ...named])
   const reason = `the forward-auth service responded with ${status}`

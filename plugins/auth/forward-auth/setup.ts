@@ -31,14 +31,14 @@ import type { ForwardAuthOptions } from './options.ts'
 import type plugin from './plugin.ts'
 
 /** A request that the service has allowed. */
-type Allowed = {
+type AllowedRequest = {
   readonly options: ForwardAuthOptions
   readonly permission: Permission
   /** The client's headers that the service got. */
   readonly sent: readonly Header[]
 }
 
-const ALLOWED = new RequestState<Allowed>()
+const ALLOWED = new RequestState<AllowedRequest>()
 const NO_CREDENTIALS = errorReply('CREDENTIALS_MISSING')
 const DOT_SEGMENT = withReason(
   errorReply('BAD_REQUEST'),
@@ -55,11 +55,11 @@ const LOOP = withReason(
  */
 export const setup: Setup<typeof plugin> = (options, host) => {
   const check = forwardAuth(options, host)
-  const effects = { requestEdits: options, credentialsOf }
+  const effects = { requestEdits: options, credentialsOf: credentialsKey }
   if (options.identityHeader === undefined) return { effects, request: check }
   return {
     effects,
-    authenticator: authenticatorOf(options, host),
+    authenticator: createAuthenticator(options, host),
     around: {
       plugin: 'authentication',
       check: (inner) => (context) => {
@@ -79,7 +79,7 @@ function forwardAuth(options: ForwardAuthOptions, services: PluginServices): Che
   const isSent = selectHeaders(options.sendHeaders, names)
   const set = Object.entries(options.setHeaders ?? {}).map(([name, text]) => ({
     name,
-    template: templateOf(text),
+    template: parseTemplate(text),
   }))
   const replaced = set.map(({ name }) => normalHeaderName(name))
   const refuse = compileRefusal(options)
@@ -89,7 +89,7 @@ function forwardAuth(options: ForwardAuthOptions, services: PluginServices): Che
     // The connection may have reused the fields for another request.
     if (context.isOver) return undefined
     if (decision.type === 'refuse') return refuse(context, decision.reply)
-    addSessionCookies(clientOf(context), decision.cookies)
+    addSessionCookies(outermostContext(context), decision.cookies)
     if (names.length > 0) replaceReceivedHeaders(context, names, new HttpHeaders(decision.copied))
     ALLOWED.set(context, { options, permission: decision, sent })
     return undefined
@@ -104,12 +104,12 @@ function forwardAuth(options: ForwardAuthOptions, services: PluginServices): Che
       .rawEntries()
       .map(([name, value]): Header => [name.toLowerCase(), value])
       .filter(([name]) => isSent(name))
-    const usual = [...sent, ...factsOf(context)]
+    const usual = [...sent, ...describeRequest(context)]
     // With an id, no two requests would share a decision.
     if (!options.cacheSeconds) usual.push(['X-Request-Id', assignRequestId(context)])
     const headers = usual.filter(([name]) => !replaced.includes(normalHeaderName(name)))
     for (const { name, template } of set) {
-      const value = template.map((part) => textOf(part, context)).join('')
+      const value = template.map((part) => renderPart(part, context)).join('')
       if (value !== '') headers.push([name, encodeHeaderValue(value)])
     }
     const url = urlOf(context)
@@ -121,21 +121,24 @@ function forwardAuth(options: ForwardAuthOptions, services: PluginServices): Che
 }
 
 /** The request that came from the client. In an internal API, it is that of the first API. */
-function clientOf(context: RequestContext): RequestContext {
-  return context.calledBy === null ? context : clientOf(context.calledBy)
+function outermostContext(context: RequestContext): RequestContext {
+  return context.calledBy === null ? context : outermostContext(context.calledBy)
 }
 
 /** Finds a calling API with the same options. Asking again would renew a session twice, with a spent refresh token. */
-function allowedBefore({ calledBy }: RequestContext, options: ForwardAuthOptions): Allowed | null {
+function allowedBefore(
+  { calledBy }: RequestContext,
+  options: ForwardAuthOptions,
+): AllowedRequest | null {
   if (calledBy === null) return null
   const allowed = ALLOWED.get(calledBy)
   return allowed && sameJson(allowed.options, options) ? allowed : allowedBefore(calledBy, options)
 }
 
 /** The headers that describe the request and its caller. None of them is the client's own claim. */
-function factsOf(context: RequestContext): Header[] {
+function describeRequest(context: RequestContext): Header[] {
   const { authority, clientAddress, hasQuery, isTls, method, path, query } =
-    clientOf(context).exchange
+    outermostContext(context).exchange
   const via = context.exchange.header('via')
   return [
     ['X-Forwarded-Method', method],
@@ -150,7 +153,7 @@ function factsOf(context: RequestContext): Header[] {
 }
 
 /** If the service identifies nobody, any header that it got may be the credential. */
-function credentialsOf(context: RequestContext): string {
+function credentialsKey(context: RequestContext): string {
   const allowed = ALLOWED.get(context)
   return allowed?.permission.user === null
     ? JSON.stringify(allowed.sent)
@@ -158,7 +161,7 @@ function credentialsOf(context: RequestContext): string {
 }
 
 /** Identifies the caller by the response that the service has already sent. */
-function authenticatorOf(
+function createAuthenticator(
   { url, consumer, identityHeader }: ForwardAuthOptions,
   { consumers }: PluginServices,
 ): Authenticator {
@@ -186,7 +189,7 @@ function authenticatorOf(
 function compileRefusal({
   loginUrl = '',
 }: ForwardAuthOptions): (context: RequestContext, reply: Reply) => Reply {
-  const parts = templateOf(loginUrl)
+  const parts = parseTemplate(loginUrl)
   return (context, refusal) => {
     const { status, reason = '' } = refusal
     // RPC clients map error statuses to their own, but have none for a redirect.
@@ -197,7 +200,7 @@ function compileRefusal({
     for (const part of parts) {
       const isLiteral =
         typeof part === 'string' || (location === '' && part.name === 'request.origin')
-      location += isLiteral ? textOf(part, context) : encoded(textOf(part, context))
+      location += isLiteral ? renderPart(part, context) : encoded(renderPart(part, context))
     }
     const headers = new HttpHeaders({
       Location: encodeHeaderValue(location),
@@ -216,11 +219,11 @@ function compileUrl({
   if (urlSuffix === undefined) return () => url
   // It has a path, so no suffix can change the host.
   const { href } = new URL(url)
-  const parts = templateOf(urlSuffix)
+  const parts = parseTemplate(urlSuffix)
   return (context) => {
     let address = href
     for (const part of parts) {
-      const text = textOf(part, context)
+      const text = renderPart(part, context)
       if (typeof part === 'string') address += text
       else if (!/^request\.(?:uri|path)$/.test(part.name) || address.includes('?'))
         address += encoded(text.toWellFormed())
@@ -235,17 +238,19 @@ function encoded(value: string): string {
   return encodeURIComponent(value).replaceAll('%3A', ':')
 }
 
-function templateOf(text: string): readonly (string | TemplateVariable)[] {
+function parseTemplate(text: string): readonly (string | TemplateVariable)[] {
   const parsed = parseValueTemplate(text)
   return parsed.ok ? parsed.template : []
 }
 
 /** Only headers and claims are those of the current API: a client's headers are gone when the cache revalidates in the background. */
-function textOf(part: string | TemplateVariable, context: RequestContext): string {
+function renderPart(part: string | TemplateVariable, context: RequestContext): string {
   if (typeof part === 'string') return part
   if (part.name === 'request.id') return assignRequestId(context)
   return (
-    variableValue(part, ['header', 'claims'].includes(part.name) ? context : clientOf(context)) ??
-    ''
+    variableValue(
+      part,
+      ['header', 'claims'].includes(part.name) ? context : outermostContext(context),
+    ) ?? ''
   )
 }

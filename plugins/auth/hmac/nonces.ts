@@ -17,7 +17,7 @@ export class Nonces {
   }
 
   /** Marks the nonce of a key as used for `forMs`. Returns `used` if it already was, and `full` if the table is full. */
-  take(
+  consume(
     keyId: string,
     nonce: string,
     { forMs, nowMs }: { readonly forMs: number; readonly nowMs: number },

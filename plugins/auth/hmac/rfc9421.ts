@@ -29,17 +29,17 @@ export function readRfc9421(request: SignedRequest): ReadSignatures {
     if (!Array.isArray(components) || components.length > SIGNED_COMPONENTS_MAX) return 'malformed'
     const signature = signatures.get(label)
     const base = signature === undefined ? null : signatureBase([components, parameters], request)
-    const keyId = textOf(parameters, 'keyid')
+    const keyId = stringParameter(parameters, 'keyid')
     if (signature === undefined || base === null || keyId === null) return 'malformed'
     found.push({
       keyId,
-      algorithm: textOf(parameters, 'alg') ?? 'hmac-sha256',
+      algorithm: stringParameter(parameters, 'alg') ?? 'hmac-sha256',
       signature,
       base,
       covered: components.map(([name]) => name).filter((name) => typeof name === 'string'),
-      created: numberOf(parameters, 'created'),
-      expires: numberOf(parameters, 'expires'),
-      nonce: nonceOf(parameters),
+      created: numberParameter(parameters, 'created'),
+      expires: numberParameter(parameters, 'expires'),
+      nonce: readNonce(parameters),
     })
   }
   return found
@@ -51,7 +51,7 @@ function signatureBase(input: InnerList, request: SignedRequest): string | null 
   const seen = new Set<string>()
   for (const component of input[0]) {
     const name = serializeItem(component)
-    const value = valueOf(component, request)
+    const value = componentValue(component, request)
     if (value === null || seen.has(name)) return null
     seen.add(name)
     base += `${name}: ${value}\n`
@@ -59,7 +59,7 @@ function signatureBase(input: InnerList, request: SignedRequest): string | null 
   return `${base}"@signature-params": ${serializeInnerList(input)}`
 }
 
-function valueOf([name, parameters]: Item, request: SignedRequest): string | null {
+function componentValue([name, parameters]: Item, request: SignedRequest): string | null {
   if (typeof name !== 'string') return null
   if (name === '@query-param') return queryParameter(parameters, request)
   // Not supported: strict form, single members, trailers, and fields of the request in a response.
@@ -104,24 +104,26 @@ function authorityOf({ authority, isTls }: SignedRequest): string {
 
 /** RFC 9421 2.2.8. A parameter that occurs twice has no single value. */
 function queryParameter(parameters: Parameters, { query }: SignedRequest): string | null {
-  const name = textOf(parameters, 'name')
+  const name = stringParameter(parameters, 'name')
   if (name === null || parameters.size !== 1) return null
   const values = parameterValues(query, name)
   return values.length === 1 ? (values[0] ?? null) : null
 }
 
-function textOf(parameters: Parameters, name: string): string | null {
+function stringParameter(parameters: Parameters, name: string): string | null {
   const value = parameters.get(name)
   return typeof value === 'string' || value instanceof Token ? value.toString() : null
 }
 
 /** RFC 9421 prescribes a string. A nonce of another type must still prevent a replay. */
-function nonceOf(parameters: Parameters): string | null {
+function readNonce(parameters: Parameters): string | null {
   const value = parameters.get('nonce')
-  return value === undefined ? null : (textOf(parameters, 'nonce') ?? serializeBareItem(value))
+  return value === undefined
+    ? null
+    : (stringParameter(parameters, 'nonce') ?? serializeBareItem(value))
 }
 
-function numberOf(parameters: Parameters, name: string): number | null {
+function numberParameter(parameters: Parameters, name: string): number | null {
   const value = parameters.get(name)
   return typeof value === 'number' ? value : null
 }

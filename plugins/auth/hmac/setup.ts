@@ -3,7 +3,7 @@ import {
   Identity,
   keepCredential,
   unverifiedRemover,
-  type Authenticated,
+  type AuthenticationResult,
   type Authenticator,
   type HmacSecret,
 } from 'raftway/callers'
@@ -99,9 +99,9 @@ function hmac(options: HmacOptions, dependencies: PluginServices, digests: Diges
   const date = dateHeader === undefined ? null : dateHeader.toLowerCase()
   const isNew = forms.includes('rfc9421')
   const isOld = forms.includes('draft-cavage')
-  const verify = judgement(options, dependencies, digests)
+  const verify = createVerifier(options, dependencies, digests)
   // A signature covers the request that the client sent. Its inner requests have the same signer, if they have the same rules.
-  const judge: Judge = (context, given) => {
+  const verifyRequest: Verifier = (context, given) => {
     const outer = context.access.sentBy === null ? undefined : SIGNERS.get(context.access.sentBy)
     if (outer !== undefined && sameJson(outer.options, options)) return outer.signer
     const signer = verify(context, given)
@@ -122,26 +122,30 @@ function hmac(options: HmacOptions, dependencies: PluginServices, digests: Diges
     if (isOld && isSigned) REMOVERS.cavage(context)
   }
 
-  function authenticate(context: RequestContext): Authenticated {
+  function authenticate(context: RequestContext): AuthenticationResult {
     const { exchange } = context
     const given: ReadSignatures = isNew ? readRfc9421(exchange) : 'none'
     if (given !== 'none') {
       consume(context, NAMES_OF_FIELDS.rfc9421)
-      return given === 'malformed' ? MALFORMED : judge(context, given)
+      return given === 'malformed' ? MALFORMED : verifyRequest(context, given)
     }
     const before: ReadSignatures = isOld ? readDraftCavage(exchange, date) : 'none'
     if (before === 'none') return null
     consume(context, NAMES_OF_FIELDS.cavage)
-    return before === 'malformed' ? MALFORMED : judge(context, before)
+    return before === 'malformed' ? MALFORMED : verifyRequest(context, before)
   }
 
   const fields = Object.values(NAMES_OF_FIELDS).flat()
   return { authenticate, fields, missing: MISSING, removeUnverified }
 }
 
-type Judge = (context: RequestContext, given: readonly GivenSignature[]) => Authenticated
+type Verifier = (context: RequestContext, given: readonly GivenSignature[]) => AuthenticationResult
 
-function judgement(options: HmacOptions, dependencies: PluginServices, digests: Digests): Judge {
+function createVerifier(
+  options: HmacOptions,
+  dependencies: PluginServices,
+  digests: Digests,
+): Verifier {
   const { components = ['@method', '@path', '@query'], skewSeconds = 60 } = options
   const maxAgeSeconds = options.maxAgeSeconds ?? 300
   const algorithms: readonly string[] = options.algorithms ?? Object.keys(HASHES)
@@ -158,7 +162,7 @@ function judgement(options: HmacOptions, dependencies: PluginServices, digests: 
     if (nonce === null) return options.nonce === 'required' ? NO_NONCE : null
     const taken = dependencies
       .service(service)
-      .take(keyId, nonce, { forMs, nowMs: dependencies.steadyMs() })
+      .consume(keyId, nonce, { forMs, nowMs: dependencies.steadyMs() })
     if (taken === 'full') return NO_ROOM
     return taken === 'used' ? REPLAYED : null
   }
@@ -184,7 +188,10 @@ function judgement(options: HmacOptions, dependencies: PluginServices, digests: 
     if (missed !== null) {
       return challenged(ownError('CREDENTIALS_INVALID.not-covered', { component: missed }))
     }
-    const body = bodyOf(known, context, { isRequired: options.digest === 'required', digests })
+    const body = requireBodyDigest(known, context, {
+      isRequired: options.digest === 'required',
+      digests,
+    })
     if (body !== null) return body
     return freshness(known) ?? credential.identity
   }
@@ -198,7 +205,7 @@ function isGood({ algorithm, base, signature }: GivenSignature, secret: string):
 }
 
 /** If the digest is signed, arranges to check the body against it. An empty body is checked immediately. Null: no error so far. */
-function bodyOf(
+function requireBodyDigest(
   { covered }: GivenSignature,
   context: RequestContext,
   { isRequired, digests }: { readonly isRequired: boolean; readonly digests: Digests },
@@ -254,8 +261,8 @@ function readDraftCavage(request: SignedRequest, dateHeader: string | null): Rea
   if (base === null) return 'malformed'
   const date = ['date', dateHeader].find((name) => name !== null && covered.includes(name))
   const created = covered.includes('(created)')
-    ? secondsOf(parameters.get('created'))
-    : dateOf(date === undefined || date === null ? undefined : request.header(date))
+    ? parseSeconds(parameters.get('created'))
+    : parseDate(date === undefined || date === null ? undefined : request.header(date))
   return [
     {
       keyId,
@@ -264,7 +271,7 @@ function readDraftCavage(request: SignedRequest, dateHeader: string | null): Rea
       base,
       covered,
       created,
-      expires: covered.includes('(expires)') ? secondsOf(parameters.get('expires')) : null,
+      expires: covered.includes('(expires)') ? parseSeconds(parameters.get('expires')) : null,
       nonce: null,
     },
   ]
@@ -294,14 +301,14 @@ function signingString(
   if (covered.length > SIGNED_COMPONENTS_MAX || new Set(covered).size < covered.length) return null
   const lines: string[] = []
   for (const name of covered) {
-    const value = valueOf(name, parameters, request)
+    const value = signedValue(name, parameters, request)
     if (value === undefined) return null
     lines.push(`${name}: ${value}`)
   }
   return lines.join('\n')
 }
 
-function valueOf(
+function signedValue(
   name: string,
   parameters: ReadonlyMap<string, string>,
   request: SignedRequest,
@@ -315,11 +322,11 @@ function valueOf(
   return request.header(name)
 }
 
-function secondsOf(text: string | undefined): number | null {
+function parseSeconds(text: string | undefined): number | null {
   return text === undefined || !/^[0-9]{1,15}$/.test(text) ? null : Number(text)
 }
 
-function dateOf(text: string | undefined): number | null {
+function parseDate(text: string | undefined): number | null {
   const ms = text === undefined ? Number.NaN : Date.parse(text)
   return Number.isNaN(ms) ? null : Math.floor(ms / 1_000)
 }

@@ -8,13 +8,13 @@ import {
 } from 'raftway/plugin'
 import type { JwtOptions } from './options.ts'
 import { TOKEN_REPLIES, tokenLocations } from '../tokens/bearer.ts'
-import { secondsOf } from '../tokens/claim-values.ts'
+import { parseSeconds } from '../tokens/claim-values.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
 import { isForRequest, listedAudiences } from '../tokens/resource-urls.ts'
 import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
 import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'
 import { keySources, type KeySource } from '../tokens/token-sources.ts'
-import { verifyToken, type TokenRules, type Verified } from '../tokens/verify-token.ts'
+import { verifyToken, type TokenRules, type TokenVerification } from '../tokens/verify-token.ts'
 import { SKEW_SECONDS_DEFAULT } from '../tokens/limits.ts'
 import type plugin from './plugin.ts'
 
@@ -37,7 +37,7 @@ type JwtSite = Partial<Pick<PluginSite, 'schedule'>> & {
 }
 
 /** A token, with the stamp of the keys and the time at the start of its verification. */
-type Verifying = {
+type PendingVerification = {
   readonly token: string
   readonly hashed: string
   readonly before: number
@@ -66,7 +66,7 @@ export function jwt(
   const revoked = new Set(options.revoked)
   const isRevoked = (claims: Claims | null): boolean =>
     typeof claims?.['jti'] === 'string' && revoked.has(claims['jti'])
-  const rules = { ...rulesOf(options), allowsUrlsBelow: resources !== undefined }
+  const rules = { ...compileRules(options), allowsUrlsBelow: resources !== undefined }
   let stamp = -1
 
   function authenticate(
@@ -98,8 +98,8 @@ export function jwt(
   }
 
   function accept(
-    verified: Verified,
-    { token, hashed, before, nowMs }: Verifying,
+    verified: TokenVerification,
+    { token, hashed, before, nowMs }: PendingVerification,
   ): Identity | Reply {
     if (verified.type !== 'good') return withReason(TOKEN_REPLIES[verified.type], verified.reason)
     const { claims, headerType } = verified
@@ -149,7 +149,7 @@ function keyStamp(
   }
 }
 
-function rulesOf(options: JwtOptions): TokenRules {
+function compileRules(options: JwtOptions): TokenRules {
   return {
     algorithms: options.algorithms === undefined ? null : new Set(options.algorithms),
     audiences: options.audiences ?? null,
@@ -167,8 +167,8 @@ function goodUntilMs(
   { skewSeconds, maxAgeSeconds }: TokenRules,
   nowMs: number,
 ): number {
-  const expiry = secondsOf(claims['exp'])
-  const madeAt = secondsOf(claims['iat'])
+  const expiry = parseSeconds(claims['exp'])
+  const madeAt = parseSeconds(claims['iat'])
   const endMs = expiry === null ? nowMs + KNOWN_TOKEN_MS_MAX : (expiry + skewSeconds) * 1_000
   if (maxAgeSeconds === null || madeAt === null) return endMs
   return Math.min(endMs, (madeAt + maxAgeSeconds + skewSeconds) * 1_000)

@@ -78,7 +78,7 @@ class KeyAdopter {
   async #adopt(key: string, request: AdoptionRequest): Promise<AdoptionOutcome> {
     const known = this.#verdicts.get(key)
     const isKnown = known !== undefined && known.untilMs > performance.now()
-    const isGood = isKnown ? known.isGood : await this.#ask(request)
+    const isGood = isKnown ? known.isGood : await this.#query(request)
     if (!isKnown) this.#remember(key, isGood)
     if (!isGood) return 'refused'
     const revision = await this.#store(request)
@@ -94,7 +94,7 @@ class KeyAdopter {
   }
 
   /** Asks the old gateway. Only 401 and 403 are refusals. Throws if the response says nothing about the key. */
-  async #ask({ target, headers }: AdoptionRequest): Promise<boolean> {
+  async #query({ target, headers }: AdoptionRequest): Promise<boolean> {
     const { status, failure } = await this.#host.send({
       url: target,
       headers,

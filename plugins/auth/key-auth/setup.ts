@@ -5,7 +5,7 @@ import {
   keepCredential,
   unverifiedRemover,
   type ApiKeyCredential,
-  type Authenticated,
+  type AuthenticationResult,
   type Authenticator,
   type Consumers,
   type Lockout,
@@ -30,7 +30,7 @@ import plugin from './plugin.ts'
 import { service, type AdoptionRequest } from './service.ts'
 
 /** The key of a request, and where it came from. `name` is that of the header, the query parameter or the cookie. */
-type Sent = {
+type PresentedKey = {
   readonly key: string
   readonly place: 'header' | 'query' | 'cookie'
   readonly name: string
@@ -58,8 +58,8 @@ function keyAuth(
   services: PluginServices & { readonly api: string },
 ): Authenticator {
   const { consumers, epochMs } = services
-  const places = placesOf(options)
-  const { missing, invalid, expired } = refusalsOf(places, services.api)
+  const places = compileLocations(options)
+  const { missing, invalid, expired } = buildRefusals(places, services.api)
   const verifiedFromMs = verifiedFrom(options.emailVerified)
   const adopt =
     options.adopt === undefined ? () => null : keyAdoption(options.adopt, invalid, services)
@@ -67,7 +67,7 @@ function keyAuth(
   function authenticate(
     context: RequestContext,
     lockout: Lockout,
-  ): Authenticated | Promise<Authenticated> {
+  ): AuthenticationResult | Promise<AuthenticationResult> {
     const sent =
       keyIn(context.exchange, places) ??
       (places.isBasic ? basicKey(context.exchange, consumers) : null)
@@ -89,7 +89,7 @@ function keyAuth(
     })
   }
 
-  function admitted(context: RequestContext, found: ApiKeyCredential): Authenticated {
+  function admitted(context: RequestContext, found: ApiKeyCredential): AuthenticationResult {
     context.access.presented = found.identity
     if (!found.isEnabled) return DISABLED
     if (found.expiresAtMs !== Infinity && found.expiresAtMs <= epochMs()) return expired
@@ -135,7 +135,12 @@ type KeyLocations = {
   readonly isBasic: boolean
 }
 
-function placesOf({ header = 'X-Api-Key', query, cookie, basic }: KeyAuthOptions): KeyLocations {
+function compileLocations({
+  header = 'X-Api-Key',
+  query,
+  cookie,
+  basic,
+}: KeyAuthOptions): KeyLocations {
   const names = header === false ? [] : [header].flat()
   return {
     fields: names.map((name) => name.toLowerCase()),
@@ -145,10 +150,10 @@ function placesOf({ header = 'X-Api-Key', query, cookie, basic }: KeyAuthOptions
   }
 }
 
-function keyIn(exchange: Exchange, { fields, query, cookie }: KeyLocations): Sent | null {
+function keyIn(exchange: Exchange, { fields, query, cookie }: KeyLocations): PresentedKey | null {
   for (const field of fields) {
     const value = exchange.header(field)
-    const key = value === undefined ? '' : keyOf(field, value)
+    const key = value === undefined ? '' : extractKey(field, value)
     if (key !== '') return { key, place: 'header', name: field }
   }
   if (query !== null && exchange.query !== '') {
@@ -164,7 +169,7 @@ function keyIn(exchange: Exchange, { fields, query, cookie }: KeyLocations): Sen
 }
 
 /** Clients differ: some send the key as the user name with any password, and others as the password of any user. */
-function basicKey(exchange: Exchange, consumers: Consumers): Sent | null {
+function basicKey(exchange: Exchange, consumers: Consumers): PresentedKey | null {
   const { username = '', password = '' } = basicCredentials(exchange.header('authorization')) ?? {}
   const given = [username, password].filter((part) => part !== '')
   const key = given.find((part) => consumers.byApiKey(part) !== null) ?? given[0]
@@ -174,7 +179,7 @@ function basicKey(exchange: Exchange, consumers: Consumers): Sent | null {
 const LOWER_B = 98
 
 /** Returns the key in a field, or an empty text. Authorization with another scheme is ignored. */
-function keyOf(field: string, value: string): string {
+function extractKey(field: string, value: string): string {
   // A fast check first: most keys do not start with "b".
   if ((value.charCodeAt(0) | 32) === LOWER_B && /^bearer +/i.test(value)) {
     return value.slice('bearer'.length).trim()
@@ -186,7 +191,7 @@ function keyOf(field: string, value: string): string {
 function strip(
   context: RequestContext,
   { fields, query, cookie }: KeyLocations,
-  sent: Sent | null,
+  sent: PresentedKey | null,
 ): void {
   // Another plugin may admit the request, and it may have a key in another spelling.
   if (sent === null)
@@ -197,7 +202,7 @@ function strip(
 }
 
 /** The 401 replies. git and skopeo send credentials only after a Basic challenge. */
-function refusalsOf({ cookie, fields, isBasic, query }: KeyLocations, api: string) {
+function buildRefusals({ cookie, fields, isBasic, query }: KeyLocations, api: string) {
   const places = [
     ...fields.map((name) => `the header ${name}`),
     ...(query === null ? [] : [`the query parameter ${query}`]),
@@ -242,7 +247,7 @@ function keyAdoption(
   { url, until, pattern = '[A-Za-z0-9_-]+' }: AdoptOptions,
   refused: Reply,
   services: PluginServices & { readonly api: string },
-): (exchange: Exchange, sent: Sent) => Promise<Reply | null> | null {
+): (exchange: Exchange, sent: PresentedKey) => Promise<Reply | null> | null {
   const { api, consumers, epochMs, workerMetrics } = services
   const adoptions = services.service(service)
   const untilMs = Date.parse(until)
@@ -269,7 +274,7 @@ function keyAdoption(
 function asSent(
   url: string,
   exchange: Exchange,
-  { key, place, name }: Sent,
+  { key, place, name }: PresentedKey,
 ): Pick<AdoptionRequest, 'target' | 'headers'> {
   if (place === 'header') {
     const value = exchange.header(name) ?? key

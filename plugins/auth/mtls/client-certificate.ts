@@ -21,7 +21,7 @@ export type ClientCertificate = {
  * Converts a certificate as Node describes it: one line per part of the subject, and alternative names as OpenSSL
  * prints them.
  */
-export function clientCertificateOf(facts: {
+export function toClientCertificate(facts: {
   readonly subject: string
   readonly fingerprint: string
   readonly alternativeNames: string
@@ -63,7 +63,7 @@ export function readCertificateHeader(value: string): ClientCertificate | null {
  * neither Hash nor Cert.
  */
 export function readXfcc(value: string): ClientCertificate | null {
-  const pairs = pairsOf(listElements(value).at(-1) ?? '')
+  const pairs = parsePairs(listElements(value).at(-1) ?? '')
   if (pairs === null) return null
   const all = (key: string): readonly string[] =>
     pairs.filter((pair) => pair.key === key).map((pair) => pair.value)
@@ -87,7 +87,7 @@ export function readXfcc(value: string): ClientCertificate | null {
 
 const PAIR = /([A-Za-z]+)=(?:"((?:[^"\\]|\\.)*)"|([^",;]*))(?:;|$)/y
 
-function pairsOf(element: string): readonly { key: string; value: string }[] | null {
+function parsePairs(element: string): readonly { key: string; value: string }[] | null {
   const pairs: { key: string; value: string }[] = []
   let at = 0
   while (at < element.length) {
@@ -113,7 +113,7 @@ function unescaped(text: string): string | null {
 function parsed(bytes: string | Buffer): ClientCertificate | null {
   try {
     const facts = parseClientCertificate(new X509Certificate(bytes), null)
-    return { ...clientCertificateOf(facts), facts }
+    return { ...toClientCertificate(facts), facts }
   } catch {
     return null
   }

@@ -4,7 +4,7 @@ import {
   Identity,
   keepCredential,
   unverifiedRemover,
-  type Authenticated,
+  type AuthenticationResult,
   type Authenticator,
   type ClientCertificateFacts,
   type Validity,
@@ -23,7 +23,7 @@ import { ownError } from './error-messages.ts'
 import type { CertificateRule, MtlsOptions } from './options.ts'
 import { proxyHeaderName } from './plugin.ts'
 import {
-  clientCertificateOf,
+  toClientCertificate,
   readCertificateHeader,
   readXfcc,
   type ClientCertificate,
@@ -54,22 +54,27 @@ export const setup: Setup<typeof plugin> = (options, host) => ({
 function mtls(options: MtlsOptions, { consumers, epochMs, tls }: PluginServices): Authenticator {
   const authorities =
     options.authorities === undefined ? null : new Authorities(options.authorities)
-  const told = options.proxies === undefined ? null : proxyHeader(options.proxies)
+  const readProxyHeader = options.proxies === undefined ? null : proxyHeader(options.proxies)
   const ruled = compileRules(options.rules ?? [])
   const subjects = options.subjects && compileRegex(options.subjects.regex)
   const belongings = new WeakMap<ClientCertificate, CertificateOwner>()
 
   function shown(context: RequestContext): ClientCertificate | 'none' | 'malformed' {
     const { exchange } = context
-    if (told !== null) {
-      const value = exchange.header(told.name)
-      if (value !== undefined && value !== '' && told.networks.hasText(exchange.peerAddress)) {
-        if (options.keep === true) keepCredential(context, { place: 'header', name: told.name })
-        return told.read(value)
+    if (readProxyHeader !== null) {
+      const value = exchange.header(readProxyHeader.name)
+      if (
+        value !== undefined &&
+        value !== '' &&
+        readProxyHeader.networks.hasText(exchange.peerAddress)
+      ) {
+        if (options.keep === true)
+          keepCredential(context, { place: 'header', name: readProxyHeader.name })
+        return readProxyHeader.read(value)
       }
     }
     const client = tls?.certificates.clientOf(exchange) ?? null
-    return client === null ? 'none' : certificateOf(client)
+    return client === null ? 'none' : parseCachedCertificate(client)
   }
 
   function owner(certificate: ClientCertificate): Identity | null {
@@ -87,7 +92,7 @@ function mtls(options: MtlsOptions, { consumers, epochMs, tls }: PluginServices)
     return new Identity({ consumer, credential: null, key: `certificate ${fingerprint}`, validity })
   }
 
-  function authenticate(context: RequestContext): Authenticated {
+  function authenticate(context: RequestContext): AuthenticationResult {
     const certificate = shown(context)
     if (certificate === 'none') return null
     if (certificate === 'malformed') return MALFORMED
@@ -106,9 +111,9 @@ function mtls(options: MtlsOptions, { consumers, epochMs, tls }: PluginServices)
 
   return {
     authenticate,
-    fields: told?.fields ?? [],
-    ...(told !== null && {
-      removeUnverified: unverifiedRemover({ place: 'header', name: told.name }),
+    fields: readProxyHeader?.fields ?? [],
+    ...(readProxyHeader !== null && {
+      removeUnverified: unverifiedRemover({ place: 'header', name: readProxyHeader.name }),
     }),
     missing: MISSING,
     isElsewhere: ({ exchange }) => tls?.certificates.needsOwnHandshake(exchange) === true,
@@ -118,10 +123,10 @@ function mtls(options: MtlsOptions, { consumers, epochMs, tls }: PluginServices)
 const OF_CONNECTIONS = new WeakMap<object, ClientCertificate>()
 
 /** Parses the certificate once per connection. */
-function certificateOf(client: ClientCertificateFacts): ClientCertificate {
+function parseCachedCertificate(client: ClientCertificateFacts): ClientCertificate {
   let certificate = OF_CONNECTIONS.get(client)
   if (certificate === undefined) {
-    certificate = { ...clientCertificateOf(client), facts: client }
+    certificate = { ...toClientCertificate(client), facts: client }
     OF_CONNECTIONS.set(client, certificate)
   }
   return certificate
@@ -133,13 +138,13 @@ function identityBySubject(
   subjects: ReturnType<typeof compileRegex>,
 ): Identity | null {
   if (!subjects.ok || facts === undefined) return null
-  const claims = claimsOf(facts)
+  const claims = toClaims(facts)
   if (!subjects.regex.test(claims.sub)) return null
   const key = `certificate ${fingerprint}`
   return new Identity({ consumer: null, credential: null, key, claims, validity: () => Infinity })
 }
 
-function claimsOf({ certificate, subject }: ClientCertificateFacts) {
+function toClaims({ certificate, subject }: ClientCertificateFacts) {
   // Node writes one escaped part in each line.
   const formatName = (lines = ''): string => lines.split('\n').toReversed().join(',')
   return {
@@ -186,24 +191,24 @@ function proxyHeader(proxies: NonNullable<MtlsOptions['proxies']>): ProxyHeader 
 function compileRules(
   rules: readonly CertificateRule[],
 ): (certificate: ClientCertificate) => string | null {
-  const compiled = rules.map((rule) => ({ ...rule, fits: fitOf(rule) }))
+  const compiled = rules.map((rule) => ({ ...rule, fits: compileMatcher(rule) }))
   return (certificate) => {
     for (const { field, consumer, fits } of compiled) {
-      const value = valuesOf(certificate, field).find(fits)
+      const value = fieldValues(certificate, field).find(fits)
       if (value !== undefined) return consumer ?? value
     }
     return null
   }
 }
 
-function fitOf({ value }: CertificateRule): (text: string) => boolean {
+function compileMatcher({ value }: CertificateRule): (text: string) => boolean {
   if (typeof value === 'string') return (text) => text === value
   const compiled = compileRegex(`^(?:${value.regex})$`)
   // The definition was validated. If this version still cannot compile the pattern, it matches nothing.
   return compiled.ok ? (text) => compiled.regex.test(text) : () => false
 }
 
-function valuesOf(
+function fieldValues(
   certificate: ClientCertificate,
   field: CertificateRule['field'],
 ): readonly string[] {

@@ -11,7 +11,7 @@ import {
 } from 'raftway/plugin'
 import type { CurrentTable } from 'raftway/routing'
 import { detachBytes } from 'raftway/util'
-import { isBelow, listedAudiences, originOf } from '../tokens/resource-urls.ts'
+import { isBelow, listedAudiences, clientOrigin } from '../tokens/resource-urls.ts'
 import type plugin from './plugin.ts'
 
 const NOT_FOUND = errorReply('NOT_FOUND')
@@ -32,13 +32,14 @@ export const setup: Setup<typeof plugin> = (options, { current, plugins }) => {
   return {
     request({ exchange }) {
       const { method, path } = exchange
-      const isAsked = path === METADATA_PATH || path.startsWith(`${METADATA_PATH}/`)
-      if (!isAsked || (method !== 'GET' && method !== 'HEAD')) return undefined
-      const asked = path.slice(METADATA_PATH.length)
-      if (asked === '') return metadataReply(plugins, `${originOf(exchange)}${options.path ?? '/'}`)
+      const isRequested = path === METADATA_PATH || path.startsWith(`${METADATA_PATH}/`)
+      if (!isRequested || (method !== 'GET' && method !== 'HEAD')) return undefined
+      const requested = path.slice(METADATA_PATH.length)
+      if (requested === '')
+        return metadataReply(plugins, `${clientOrigin(exchange)}${options.path ?? '/'}`)
       // The APIs of a host share this route, and each has its own login.
-      const url = `${originOf(exchange)}${asked}${exchange.hasQuery ? `?${exchange.query}` : ''}`
-      return metadataReply(pluginsAt(asked, exchange, current) ?? plugins, url)
+      const url = `${clientOrigin(exchange)}${requested}${exchange.hasQuery ? `?${exchange.query}` : ''}`
+      return metadataReply(pluginsAt(requested, exchange, current) ?? plugins, url)
     },
     response({ exchange, response }) {
       if (response.status !== 401) return
@@ -46,7 +47,7 @@ export const setup: Setup<typeof plugin> = (options, { current, plugins }) => {
         /["\\]/g,
         encodeURIComponent,
       )
-      const metadata = `resource_metadata="${originOf(exchange)}${METADATA_PATH}${path}"${scope}`
+      const metadata = `resource_metadata="${clientOrigin(exchange)}${METADATA_PATH}${path}"${scope}`
       const given = response.receivedHeaders
         .get('www-authenticate')
         ?.replaceAll(OWN_METADATA, '')
@@ -72,7 +73,7 @@ function pluginsAt(path: string, exchange: Exchange, current: CurrentTable): Plu
  * rejects that metadata unless it has its exact URL, and then asks for the metadata of that URL.
  */
 function advertisedPath(plugins: Plugins, exchange: Exchange, current: CurrentTable): string {
-  const url = `${originOf(exchange)}${exchange.path}`
+  const url = `${clientOrigin(exchange)}${exchange.path}`
   const [longest] = listedAudiences(plugins)
     .filter((audience) => isBelow(url, audience))
     .map((audience) => new URL(audience).pathname)

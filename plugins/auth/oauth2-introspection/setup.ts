@@ -7,10 +7,10 @@ import {
 } from 'raftway/http'
 import { withReason, type Reply, type RequestContext, type Setup } from 'raftway/plugin'
 import { BoundedMap } from 'raftway/util'
-import { transportOf, withJson } from '../tokens/discovery.ts'
+import { createTransport, withJson } from '../tokens/discovery.ts'
 import type { Oauth2IntrospectionOptions } from './options.ts'
 import { TOKEN_REPLIES, tokenLocations, type TokenLocations } from '../tokens/bearer.ts'
-import { fitsClaim, otherClaim, secondsOf, timeText } from '../tokens/claim-values.ts'
+import { fitsClaim, otherClaim, parseSeconds, timeText } from '../tokens/claim-values.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
 import { isForRequest, withUrlsBelow } from '../tokens/resource-urls.ts'
 import { withoutSecrets } from '../tokens/remote-document.ts'
@@ -129,7 +129,7 @@ class Introspection {
   }
 
   async #inspect(context: RequestContext, lookup: Lookup): Promise<Identity | Reply> {
-    const claims = await this.#askOnce(lookup)
+    const claims = await this.#introspectOnce(lookup)
     const nowMs = this.#dependencies.epochMs()
     const { hashed } = lookup
     if (typeof claims === 'string') {
@@ -139,7 +139,7 @@ class Introspection {
       const before = this.#stale.find(hashed, nowMs)
       return this.#admitted(context, before ?? withReason(TOKEN_REPLIES.unavailable, reason))
     }
-    const refusal = this.#refusalOf(claims, nowMs)
+    const refusal = this.#findRefusal(claims, nowMs)
     if (refusal === null) return this.#admitted(context, this.#keep(claims, lookup, nowMs))
     const { negativeSeconds = 5 } = this.#options
     const { message = '', reason = message } = refusal
@@ -151,7 +151,7 @@ class Introspection {
 
   #keep(claims: Claims, { token, hashed }: Lookup, nowMs: number): Identity | Reply {
     const { cacheSeconds = 60, staleSeconds = 0 } = this.#options
-    const expiry = secondsOf(claims['exp'])
+    const expiry = parseSeconds(claims['exp'])
     const endMs = expiry === null ? Infinity : (expiry + this.#skewSeconds) * 1_000
     const entry = { claims, chars: token.length }
     const cachedMs = Math.min(endMs, nowMs + cacheSeconds * 1_000)
@@ -163,13 +163,13 @@ class Introspection {
   }
 
   /** Concurrent requests with the same token share one query. */
-  #askOnce(lookup: Lookup): Promise<TokenClaims> {
+  #introspectOnce(lookup: Lookup): Promise<TokenClaims> {
     const { hashed } = lookup
     const before = this.#underWay.get(hashed)
     if (before !== undefined) return before
     if (this.#underWay.size >= INTROSPECTIONS_UNDER_WAY_MAX)
       return Promise.resolve('too many introspections are in flight')
-    const response = ask(this.#options, lookup, this.#dependencies.send).finally(() =>
+    const response = introspect(this.#options, lookup, this.#dependencies.send).finally(() =>
       this.#underWay.delete(hashed),
     )
     this.#underWay.set(hashed, response)
@@ -181,12 +181,12 @@ class Introspection {
   }
 
   /** Returns why a token is invalid, or null if it is valid. */
-  #refusalOf(claims: Claims, nowMs: number): Reply | null {
+  #findRefusal(claims: Claims, nowMs: number): Reply | null {
     if (claims['active'] !== true) return INACTIVE
     const lacksType = this.#options.requireTokenType === true && !claims['token_type']
     if (lacksType || !isAccessToken(claims, this.#options)) return TOKEN_REPLIES.otherType
-    const expiry = secondsOf(claims['exp'])
-    const begin = secondsOf(claims['nbf'])
+    const expiry = parseSeconds(claims['exp'])
+    const begin = parseSeconds(claims['nbf'])
     const nowSeconds = nowMs / 1_000
     if (expiry !== null && expiry + this.#skewSeconds <= nowSeconds)
       return withReason(TOKEN_REPLIES.expired, `the token expired at ${timeText(expiry)}`)
@@ -212,14 +212,14 @@ class Introspection {
 }
 
 /** Queries the server (RFC 7662 2). Never rejects. */
-async function ask(
+async function introspect(
   { url, clientId, clientAuth, timeoutMs = 3_000 }: Oauth2IntrospectionOptions,
   { token, secret }: { readonly token: string; readonly secret: string },
   send: SendToUrl,
 ): Promise<TokenClaims> {
   try {
     const { oauth, options } = await oauthClient(
-      transportOf(send, { timeoutMs, isIdempotent: true }),
+      createTransport(send, { timeoutMs, isIdempotent: true }),
     )
     const response = await oauth.introspectionRequest(
       { issuer: url, introspection_endpoint: url },

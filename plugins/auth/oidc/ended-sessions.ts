@@ -17,7 +17,7 @@ export type EndedSession = {
  * Encodes an ended session as the count of a shared limit that admits nothing. Real limits never have this form, because a limit of 0
  * has nothing to count. This way it needs no protocol of its own.
  */
-function countedOf({ a, b, untilMs, account }: EndedSession, nowMs: number): SharedCount {
+function encodeCount({ a, b, untilMs, account }: EndedSession, nowMs: number): SharedCount {
   const leftMs = Math.max(1, Math.min(LIMIT_WINDOW_MS_MAX, Math.ceil(untilMs - nowMs)))
   return account === undefined ? [a, b, 0, 0, leftMs, 0, 1] : [a, b, 0, 0, leftMs, 0, 1, account]
 }
@@ -40,14 +40,14 @@ export class EndedSessions {
   }
 
   has(session: EndedSession): boolean {
-    return this.#known.has(keyOf(session))
+    return this.#known.has(sessionKey(session))
   }
 
   /** Returns whether the session is new. */
   add(session: EndedSession): boolean {
     if (this.has(session)) return false
     if (this.#all.length >= ENDED_SESSIONS_MAX) this.#forget((_, at) => at < ENDED_SESSIONS_MAX / 4)
-    this.#known.add(keyOf(session))
+    this.#known.add(sessionKey(session))
     this.#all.push({ session, position: this.#end++ })
     return true
   }
@@ -63,10 +63,10 @@ export class EndedSessions {
   }
 
   /** Adds the sessions from `position` on to a report, as many as fit. Returns the position to continue from. 0 means all. */
-  tell(position: number, sum: Pick<CountSum, 'add'>, nowMs: number): number {
+  exportCounts(position: number, sum: Pick<CountSum, 'add'>, nowMs: number): number {
     const first = this.#all.findLastIndex((each) => each.position < position) + 1
     for (const { session, position: own } of this.#all.slice(first))
-      if (session.untilMs > nowMs && !sum.add(countedOf(session, nowMs))) return own
+      if (session.untilMs > nowMs && !sum.add(encodeCount(session, nowMs))) return own
     return this.#end
   }
 
@@ -75,11 +75,11 @@ export class EndedSessions {
       isGone(session, at) ? 'gone' : 'kept',
     )
     this.#all = kept
-    for (const { session } of gone) this.#known.delete(keyOf(session))
+    for (const { session } of gone) this.#known.delete(sessionKey(session))
     return gone.map(({ session }) => session)
   }
 }
 
-function keyOf({ a, b }: EndedSession): string {
+function sessionKey({ a, b }: EndedSession): string {
   return `${a} ${b}`
 }

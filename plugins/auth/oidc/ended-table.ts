@@ -15,7 +15,7 @@ export type EndedMemory = {
 export class EndedTable {
   readonly #memory: EndedMemory
   readonly #thread: number
-  readonly #tell: (ended: readonly EndedSession[]) => void
+  readonly #notify: (ended: readonly EndedSession[]) => void
   #isFollowed = false
   /** Null until the first session, because most gateways have none. */
   #made: Counters | null = null
@@ -28,14 +28,14 @@ export class EndedTable {
   ) {
     this.#memory = memory
     this.#thread = thread
-    this.#tell = tell
+    this.#notify = tell
   }
 
   /** Call this when the gateway uses sessions: it needs to know about logouts at other gateways. */
   follow(): void {
     if (this.#isFollowed) return
     this.#isFollowed = true
-    this.#tell([])
+    this.#notify([])
   }
 
   /** Changes whenever a session is ended. Cached sessions must then be checked again. */
@@ -59,7 +59,7 @@ export class EndedTable {
     counters.charge({ ...ONCE, windowMs }, 1, session, true)
     counters.decide(nowMs)
     Atomics.add(this.#memory.version, 0, 1)
-    this.#tell([session])
+    this.#notify([session])
   }
 
   get #counters(): Counters {

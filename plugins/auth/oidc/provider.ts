@@ -8,13 +8,13 @@ import {
   type OAuthTransport,
 } from 'raftway/http'
 import type { OidcOptions } from './options.ts'
-import { quotedClaim, secondsOf } from '../tokens/claim-values.ts'
+import { quotedClaim, parseSeconds } from '../tokens/claim-values.ts'
 import { remoteKeys } from '../tokens/jwks.ts'
 import {
   getJson,
   metadataIn,
   metadataUrl,
-  transportOf,
+  createTransport,
   urlIn,
   withJson,
   type RemoteResponse,
@@ -38,7 +38,7 @@ export type Provider = {
 }
 
 /** The provider's response to a code or a refresh token. */
-export type Granted = {
+export type TokenGrant = {
   /** Claims of the ID token. Null without one. */
   readonly claims: Claims | null
   readonly idToken: string | null
@@ -53,7 +53,7 @@ export type Granted = {
  * `refused`: the provider refused, or its response was invalid. `unavailable`: it cannot be reached, or reports an outage. `lost`: it
  * may have issued tokens that did not arrive or could not be verified, so the code or refresh token may be spent.
  */
-export type Grant = Granted | 'refused' | 'unavailable' | 'lost'
+export type Grant = TokenGrant | 'refused' | 'unavailable' | 'lost'
 
 const KEYS_CACHE_MS = 600_000
 
@@ -73,7 +73,10 @@ export class ProviderClient {
     this.#options = options
     this.#dependencies = dependencies
     this.timeoutMs = options.timeoutMs ?? 5_000
-    this.#transport = transportOf(dependencies.send, { timeoutMs: this.timeoutMs, ca: options.ca })
+    this.#transport = createTransport(dependencies.send, {
+      timeoutMs: this.timeoutMs,
+      ca: options.ca,
+    })
     this.#document = new RemoteDocument({
       options: {
         url: metadataUrl(options.issuer),
@@ -116,12 +119,12 @@ export class ProviderClient {
       idToken: this.#options.keepsIdToken ? idToken : null,
       userInfo: await this.#userInfo(provider, tokenIn(fields['access_token'])),
       refreshToken: tokenIn(fields['refresh_token']),
-      seconds: secondsOf(fields['expires_in']),
+      seconds: parseSeconds(fields['expires_in']),
     }
   }
 
   /** OpenID Connect Core 5.3. The caller must compare `sub`. */
-  async #userInfo(provider: Provider, token: string | null): Promise<Granted['userInfo']> {
+  async #userInfo(provider: Provider, token: string | null): Promise<TokenGrant['userInfo']> {
     const url = provider.userInfoEndpoint
     if (url === null || token === null || this.#options.userInfo === false) return null
     const headers = { authorization: `Bearer ${token}` }
@@ -143,7 +146,7 @@ export class ProviderClient {
 
   async #load(url: string): Promise<Provider> {
     try {
-      return providerOf(metadataIn(await getJson(url, this.#transport), this.#options.issuer))
+      return toProvider(metadataIn(await getJson(url, this.#transport), this.#options.issuer))
     } catch (error) {
       const fields = { plugin: 'oidc', url, reason: describeConnectionFailure(error) }
       this.#dependencies.warn(fields, 'the metadata of the provider cannot be loaded')
@@ -152,7 +155,7 @@ export class ProviderClient {
   }
 
   /** Whether the client secret may be sent to the provider's token endpoint. A provider can specify one on another host. */
-  mayAskForTokens({ tokenEndpoint }: Provider): boolean {
+  mayRequestTokens({ tokenEndpoint }: Provider): boolean {
     return this.#options.clientSecret === undefined || this.#secretFor(tokenEndpoint) !== null
   }
 
@@ -232,7 +235,7 @@ function isOutage({ status }: RemoteResponse): boolean {
   return status >= 500 || status === 429
 }
 
-function providerOf(metadata: Claims): Provider {
+function toProvider(metadata: Claims): Provider {
   const optional = (name: string): string | null => (metadata[name] ? urlIn(metadata, name) : null)
   return {
     authorizationEndpoint: urlIn(metadata, 'authorization_endpoint'),

@@ -55,12 +55,12 @@ export async function renewOnce(
   const outcome = await refreshed(session, client, epochMs)
   const result = seal.seal(purpose, outcome)
   // This worker's requests need not wait for the leader.
-  void renewals({ type: 'finish', ...ids, forMs: validMsOf(outcome), result })
+  void renewals({ type: 'finish', ...ids, forMs: validityMs(outcome), result })
   return outcome
 }
 
 /** How long requests with the old cookie get this outcome. */
-export function validMsOf(outcome: RenewalOutcome): number {
+export function validityMs(outcome: RenewalOutcome): number {
   const isTemporary = outcome === 'unavailable' || outcome === 'uncoordinated'
   return isTemporary ? REMOTE_RETRY_MS_MIN : SESSION_OVERLAP_MS
 }

@@ -54,13 +54,13 @@ export class SessionKeeper {
     for (const session of sessions) if (this.#own.add(session)) this.#save()
   }
 
-  /** As `EndedSessions.tell`, for sessions that ended here. */
-  tell(position: number, sum: CountSum): number {
-    return this.#own.tell(position, sum, earliestMs())
+  /** As `EndedSessions.exportCounts`, for sessions that ended here. */
+  exportCounts(position: number, sum: CountSum): number {
+    return this.#own.exportCounts(position, sum, earliestMs())
   }
 
   /** Extracts the ended sessions from a node's message, and returns the other counts. */
-  hear(counts: readonly SharedCount[]): readonly SharedCount[] {
+  importCounts(counts: readonly SharedCount[]): readonly SharedCount[] {
     const nowMs = earliestMs()
     const latestMs = Math.max(Date.now(), steadyMs())
     return counts.filter((counted) => {

@@ -4,7 +4,7 @@ import { isClientChosen } from 'raftway/counters'
 import type { EndedSession } from './ended-sessions.ts'
 import { fitsInCookies } from './cookies.ts'
 import type { OidcOptions } from './options.ts'
-import type { Granted, ProviderClient } from './provider.ts'
+import type { TokenGrant, ProviderClient } from './provider.ts'
 
 /** How long before the provider's tokens expire a session is refreshed. */
 const SESSION_REFRESH_MS_BEFORE = 30_000
@@ -63,13 +63,13 @@ const NOT_KEPT: ReadonlySet<string> = new Set([
 const VERIFIED = { email: 'email_verified', phone_number: 'phone_number_verified' }
 
 /** Returns all claims of a session. */
-export function claimsOf({ claims, userInfo, idToken }: Session): Claims {
+export function collectClaims({ claims, userInfo, idToken }: Session): Claims {
   return { ...claims, ...userInfo, ...(idToken !== null && { [ID_TOKEN]: idToken }) }
 }
 
 /** Creates a session from the provider's response. Returns why if that fails. */
-export function sessionOf(
-  granted: Granted,
+export function createSession(
+  granted: TokenGrant,
   login: Session['login'],
   { sessionSeconds = SESSION_SECONDS_DEFAULT }: Pick<OidcOptions, 'sessionSeconds'>,
   nowMs: number,
@@ -96,7 +96,7 @@ export async function refreshed(
 
 function withGrant(
   before: Omit<Session, 'tokensEndAtMs' | 'refreshAtMs'>,
-  granted: Granted,
+  granted: TokenGrant,
   nowMs: number,
 ): Session | Failure {
   const { sub } = before.claims
@@ -135,7 +135,7 @@ function additionsTo(claims: Claims, userInfo: Claims): Claims {
 }
 
 function tokenTimes(
-  { seconds }: Pick<Granted, 'seconds'>,
+  { seconds }: Pick<TokenGrant, 'seconds'>,
   refreshToken: string | null,
   nowMs: number,
 ): Pick<Session, 'tokensEndAtMs' | 'refreshAtMs'> {

@@ -33,8 +33,8 @@ import {
   setCookies,
 } from './cookies.ts'
 import { ProviderClient, type ClientOptions } from './provider.ts'
-import { renewOnce, validMsOf, type RenewalOutcome } from './renewal.ts'
-import { claimsOf, sessionKey, sessionOf, type Session } from './session.ts'
+import { renewOnce, validityMs, type RenewalOutcome } from './renewal.ts'
+import { collectClaims, sessionKey, createSession, type Session } from './session.ts'
 import { service } from './service.ts'
 import type { EndedTable } from './ended-table.ts'
 import { SHARED_KEY_BYTES_MIN } from '../tokens/limits.ts'
@@ -198,12 +198,12 @@ class RelyingParty {
 
   #keep(hashed: string, session: Session, chars: number): Identity | Reply {
     const untilMs = Math.min(session.endsAtMs, session.refreshAtMs ?? Infinity)
-    return this.#known.keep(hashed, { claims: this.#claimsOf(session), untilMs, chars })
+    return this.#known.keep(hashed, { claims: this.#linkClaims(session), untilMs, chars })
   }
 
   /** Links the claims to their session, so that a logout also ends long requests. */
-  #claimsOf(session: Session): Session['claims'] {
-    const claims = claimsOf(session)
+  #linkClaims(session: Session): Session['claims'] {
+    const claims = collectClaims(session)
     rememberSession(claims, sessionKey(session, this.#context))
     return claims
   }
@@ -231,7 +231,7 @@ class RelyingParty {
       // The old tokens stay valid until they expire.
       if (session.tokensEndAtMs <= nowMs)
         return outcome === 'unavailable' ? this.#unavailable() : this.#withoutSession(context, seal)
-      const claims = { claims: this.#claimsOf(session), untilMs: nowMs, chars: 0 }
+      const claims = { claims: this.#linkClaims(session), untilMs: nowMs, chars: 0 }
       return this.#known.keep(hashed, claims)
     }
     const text = seal.seal('session', outcome)
@@ -247,7 +247,7 @@ class RelyingParty {
     const renewal: Renewal = {
       outcome: renewOnce(session, { client: this.#client, seal, epochMs, renewals }).then(
         (outcome) => {
-          renewal.untilMs = this.#dependencies.steadyMs() + validMsOf(outcome)
+          renewal.untilMs = this.#dependencies.steadyMs() + validityMs(outcome)
           return outcome
         },
       ),
@@ -266,7 +266,7 @@ class RelyingParty {
   async #login(exchange: Exchange, seal: CookieSeal): Promise<Reply> {
     const provider = await this.#client.provider()
     if (provider === null) return this.#unavailable()
-    if (!this.#client.mayAskForTokens(provider)) return TOKEN_REPLIES.unusable
+    if (!this.#client.mayRequestTokens(provider)) return TOKEN_REPLIES.unusable
     const [state, nonce, verifier] = [randomText(), randomText(), randomText()]
     const wanted = exchange.query === '' ? exchange.path : `${exchange.path}?${exchange.query}`
     const login: Login = {
@@ -349,7 +349,7 @@ class RelyingParty {
       state: state.slice(0, 8),
       path: path.length > SESSION_PATH_CHARS_MAX ? null : path,
     }
-    const session = sessionOf(granted, origin, this.#options, this.#dependencies.epochMs())
+    const session = createSession(granted, origin, this.#options, this.#dependencies.epochMs())
     if (typeof session === 'string')
       return {
         refused: failed('the claims from the provider are incomplete or inconsistent'),
@@ -474,7 +474,7 @@ function cookieHeaders(cookies: readonly string[]): HeadersInput {
 }
 
 type Claims = Readonly<Record<string, unknown>>
-type Known = {
+type CachedSession = {
   readonly session: Pick<EndedSession, 'a' | 'b'>
   /** `version` of the table at the last check. */
   version: number
@@ -482,10 +482,10 @@ type Known = {
 }
 
 /** Maps the claims of a request's client to their session. A request may outlive its session. */
-const SESSIONS = new WeakMap<Claims, Known>()
+const SESSIONS = new WeakMap<Claims, CachedSession>()
 
 /** Records the session that claims belong to, for `isEndedSession`. */
-function rememberSession(claims: Claims, session: Known['session']): void {
+function rememberSession(claims: Claims, session: CachedSession['session']): void {
   SESSIONS.set(claims, { session, version: -1, isEnded: false })
 }
 

@@ -22,7 +22,7 @@ export function fitsClaim(value: unknown, wanted: unknown): boolean {
 }
 
 /** Returns the words of a claim, which may be a list or a text with spaces (RFC 8693 4.2). */
-export function wordsOf(value: unknown): readonly string[] {
+export function splitClaim(value: unknown): readonly string[] {
   if (typeof value === 'string') return value.split(' ').filter((word) => word !== '')
   return Array.isArray(value)
     ? value.filter((word): word is string => typeof word === 'string')
@@ -30,7 +30,7 @@ export function wordsOf(value: unknown): readonly string[] {
 }
 
 /** Returns a claim that is a number of seconds, else null. */
-export function secondsOf(value: unknown): number | null {
+export function parseSeconds(value: unknown): number | null {
   return typeof value === 'number' && Number.isFinite(value) ? value : null
 }
 

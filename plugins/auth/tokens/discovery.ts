@@ -12,7 +12,7 @@ export type RemoteResponse = {
 }
 
 /** How a plugin reaches its authorization server. `ca` replaces the authorities of the system, as PEM. */
-export function transportOf(
+export function createTransport(
   send: SendToUrl,
   options: {
     readonly timeoutMs: number

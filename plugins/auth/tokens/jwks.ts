@@ -4,7 +4,7 @@ import {
   getJson,
   metadataIn,
   metadataUrl,
-  transportOf,
+  createTransport,
   urlIn,
   type RemoteResponse,
 } from './discovery.ts'
@@ -84,7 +84,7 @@ async function get(
   }: KeySetOptions & { readonly accept?: string },
   { send, secrets }: KeyDependencies,
 ): Promise<RemoteResponse> {
-  const transport = transportOf(send, { timeoutMs, ca })
+  const transport = createTransport(send, { timeoutMs, ca })
   if (secret === undefined) return getJson(url, transport, { accept })
   const token = secrets.getFor(secret, url)
   if (token !== null)

@@ -10,7 +10,7 @@ const KNOWN_TOKENS_CHARS_MAX = 16 * 1024 * 1024
 /** A full cache accepts one of this many offers. Frequent tokens soon get in, and the others do not become garbage of the old generation. */
 const ADMIT_EVERY = 32
 
-type Known = {
+type VerifiedToken = {
   readonly claims: Claims
   readonly untilMs: number
   readonly chars: number
@@ -31,7 +31,7 @@ export function tokenHash(token: string): string {
 export class KnownTokens {
   readonly #identify: Identify
   readonly #consumers: Consumers
-  readonly #known: BoundedMap<string, Known>
+  readonly #known: BoundedMap<string, VerifiedToken>
   readonly #tokensMax: number
   /** Since the cache was empty. */
   #offers = 0
@@ -57,7 +57,7 @@ export class KnownTokens {
   /** Caches a token until `untilMs`, in milliseconds since 1970. Returns its client. */
   keep(
     tokenHashed: string,
-    { claims, untilMs, chars }: Pick<Known, 'claims' | 'untilMs' | 'chars'>,
+    { claims, untilMs, chars }: Pick<VerifiedToken, 'claims' | 'untilMs' | 'chars'>,
   ): Identity | Reply {
     const result = this.#identify(claims)
     const { version } = this.#consumers
@@ -66,7 +66,10 @@ export class KnownTokens {
   }
 
   /** Like `keep`, for a token that is cheap to verify again. A full cache skips most of them. */
-  offer(tokenHashed: string, token: Pick<Known, 'claims' | 'untilMs' | 'chars'>): Identity | Reply {
+  offer(
+    tokenHashed: string,
+    token: Pick<VerifiedToken, 'claims' | 'untilMs' | 'chars'>,
+  ): Identity | Reply {
     this.#offers += 1
     const isKept = this.#offers <= this.#tokensMax || this.#offers % ADMIT_EVERY === 0
     return isKept ? this.keep(tokenHashed, token) : this.#identify(token.claims)
@@ -81,7 +84,7 @@ export class KnownTokens {
     this.#offers = 0
   }
 
-  #identifyAgain(known: Known): void {
+  #identifyAgain(known: VerifiedToken): void {
     known.result = this.#identify(known.claims)
     known.version = this.#consumers.version
   }

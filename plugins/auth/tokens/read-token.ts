@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer'
 import type { Claims } from 'raftway/callers'
-import type { Signed } from './signature.ts'
+import type { SignedToken } from './signature.ts'
 
 /** A token that has been parsed, but not verified. */
-export type UnverifiedToken = Signed & {
+export type UnverifiedToken = SignedToken & {
   readonly header: Claims
   readonly claims: Claims
   readonly kid: string | null

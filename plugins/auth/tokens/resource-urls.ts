@@ -13,7 +13,7 @@ export function listedAudiences(plugins: PluginSite['plugins']): readonly string
 }
 
 /** The scheme and the host that the client used. */
-export function originOf({ authority, isTls }: Exchange): string {
+export function clientOrigin({ authority, isTls }: Exchange): string {
   return `${isTls ? 'https' : 'http'}://${authority}`
 }
 
@@ -47,7 +47,7 @@ export function isForRequest(
   if (ofToken.some((each) => listed.includes(each))) return true
   const below = withUrlsBelow(listed, ofToken).slice(listed.length)
   const { exchange } = firstRequest(context)
-  const called = `${originOf(exchange)}${exchange.path}${exchange.hasQuery ? `?${exchange.query}` : ''}`
+  const called = `${clientOrigin(exchange)}${exchange.path}${exchange.hasQuery ? `?${exchange.query}` : ''}`
   // Clients also normalize `https://a.example` to `https://a.example/`.
   const valid = [called, ...listed].map((each) => URL.parse(each)?.href)
   return below.length === 0 || below.some((each) => valid.includes(URL.parse(each)?.href))

@@ -19,7 +19,7 @@ const BUCKET_SLOTS = 4
 const RSA_BITS_MIN = 2_048
 
 /** A token, and its parts. The signature covers `input`, which includes the name of the algorithm. */
-export type Signed = {
+export type SignedToken = {
   readonly token: string
   readonly alg: string
   readonly input: string
@@ -32,7 +32,7 @@ let known: Int32Array | null = null
 const SALTS = new WeakMap<KeyObject, string>()
 
 /** Whether a key has created a signature (RFC 7518 3). The key must have passed `isKeyFor`. `weak`: it is too short to be trusted. */
-export function verifySignature(signed: Signed, key: KeyObject): boolean | 'weak' {
+export function verifySignature(signed: SignedToken, key: KeyObject): boolean | 'weak' {
   const { alg, input, signature, token } = signed
   if (key.type === 'secret') {
     const expected = createHmac(`sha${alg.slice(2)}`, key)
@@ -69,7 +69,7 @@ function wordAt(bytes: string, index: number): number {
   return word
 }
 
-function verifyWithPublicKey({ alg, input, signature }: Signed, key: KeyObject): boolean {
+function verifyWithPublicKey({ alg, input, signature }: SignedToken, key: KeyObject): boolean {
   const digest = alg.startsWith('Ed') ? null : `sha${alg.slice(2)}`
   const options = alg.startsWith('PS')
     ? {

@@ -12,7 +12,7 @@ import type { SendToUrl } from 'raftway/http'
 import { withReason, type PluginServices, type Reply } from 'raftway/plugin'
 import type { ClaimUseOptions } from './options.ts'
 import { insufficientScope, TOKEN_REPLIES } from './bearer.ts'
-import { fitsClaim, verifiedClaimAt, wordsOf } from './claim-values.ts'
+import { fitsClaim, verifiedClaimAt, splitClaim } from './claim-values.ts'
 
 /** The dependencies of plugins that authenticate by token. */
 export type TokenDependencies = Pick<
@@ -48,7 +48,7 @@ export function identifier(options: ClaimUseOptions, consumers: Consumers): Iden
   const { claim = 'sub', by = 'subject' } = options.consumer ?? {}
   const needsConsumer = options.consumer !== undefined && options.consumer.required !== false
 
-  function consumerOf(claims: Claims): Consumer | null {
+  function findConsumer(claims: Claims): Consumer | null {
     const owner = claims[KEY_OWNER]
     if (owner !== undefined) return consumers.byName(owner)
     const value = verifiedClaimAt(claims, claim, options)
@@ -72,7 +72,7 @@ export function identifier(options: ClaimUseOptions, consumers: Consumers): Iden
         TOKEN_REPLIES.claims,
         `the claim ${unmet[0]} is missing or has another value`,
       )
-    const scopes = scopesOf(claims, options.scopes?.claim)
+    const scopes = parseScopes(claims, options.scopes?.claim)
     const lacking = required.find((scope) => !scopes.has(scope))
     if (lacking !== undefined) return withReason(lacksScope, `the token lacks the scope ${lacking}`)
     const planOf = byIssuer.get(claims['iss']) ?? ofAnyIssuer
@@ -81,7 +81,7 @@ export function identifier(options: ClaimUseOptions, consumers: Consumers): Iden
     const plans = named.length === 0 && usual !== undefined ? [usual] : named
     // Without any Plan a client would have full access. A token must not gain that by having no scope.
     if (planned.size > 0 && plans.length === 0) return lacksPlan
-    const consumer = consumerOf(claims)
+    const consumer = findConsumer(claims)
     const isNeeded = needsConsumer || claims[KEY_OWNER] !== undefined
     if (consumer === null && isNeeded)
       return withReason(
@@ -91,22 +91,22 @@ export function identifier(options: ClaimUseOptions, consumers: Consumers): Iden
           : 'the Consumer that owns the key does not exist',
       )
     const more = plans.length === 0 ? {} : { plans }
-    const key = keyOf(claims)
+    const key = subjectKey(claims)
     return new Identity({ consumer, credential: null, key, claims, validity, ...more })
   }
   return identify
 }
 
-function scopesOf(claims: Claims, claim: string | undefined): ReadonlySet<string> {
+function parseScopes(claims: Claims, claim: string | undefined): ReadonlySet<string> {
   const value =
     claim === undefined
       ? (getClaim(claims, 'scope') ?? getClaim(claims, 'scp'))
       : getClaim(claims, claim)
-  return new Set(wordsOf(value))
+  return new Set(splitClaim(value))
 }
 
 /** The same key for every token of one subject. */
-function keyOf(claims: Claims): string {
+function subjectKey(claims: Claims): string {
   const { iss, sub } = claims
   return `token ${JSON.stringify([claims[KEY_OWNER] ?? iss ?? null, sub ?? claims['client_id'] ?? claims['jti'] ?? null])}`
 }

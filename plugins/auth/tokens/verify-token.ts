@@ -1,5 +1,5 @@
 import { KEY_OWNER, type Claims } from 'raftway/callers'
-import { otherClaim, quotedClaim, secondsOf, timeText } from './claim-values.ts'
+import { otherClaim, quotedClaim, parseSeconds, timeText } from './claim-values.ts'
 import { needsExtension, readToken, type UnverifiedToken } from './read-token.ts'
 import { withUrlsBelow } from './resource-urls.ts'
 import { verifySignature } from './signature.ts'
@@ -26,7 +26,7 @@ export type TokenRules = {
 }
 
 /** Result of the verification. */
-export type Verified =
+export type TokenVerification =
   /** `headerType`: `typ` of the header. */
   | { readonly type: 'good'; readonly claims: Claims; readonly headerType: unknown }
   /**
@@ -34,11 +34,11 @@ export type Verified =
    */
   | { readonly type: 'expired' | 'invalid' | 'unavailable' | 'unusable'; readonly reason: string }
 
-function invalid(reason: string): Verified {
+function invalid(reason: string): TokenVerification {
   return { type: 'invalid', reason }
 }
 
-type Given = { readonly rules: TokenRules; readonly nowMs: number }
+type VerifyOptions = { readonly rules: TokenRules; readonly nowMs: number }
 
 /** Steps that yield while keys are loaded, and resume with those keys. */
 type Steps<Result> = Generator<Promise<FoundKeys>, Result, FoundKeys>
@@ -50,11 +50,13 @@ type Steps<Result> = Generator<Promise<FoundKeys>, Result, FoundKeys>
 export function verifyToken<Other = never>(
   token: string,
   sources: readonly KeySource[],
-  given: Given,
+  given: VerifyOptions,
   schedule: <T>(work: () => T) => T | Other | Promise<T | Other> = (work) => work(),
-): Verified | Promise<Verified | Other> {
+): TokenVerification | Promise<TokenVerification | Other> {
   const steps = verifyInSteps(token, sources, given)
-  const proceed = (step: ReturnType<typeof steps.next>): Verified | Promise<Verified | Other> =>
+  const proceed = (
+    step: ReturnType<typeof steps.next>,
+  ): TokenVerification | Promise<TokenVerification | Other> =>
     step.done === true
       ? step.value
       : step.value.then(async (keys) => await schedule(() => proceed(steps.next(keys))))
@@ -64,8 +66,8 @@ export function verifyToken<Other = never>(
 function* verifyInSteps(
   token: string,
   listed: readonly KeySource[],
-  { rules: given, nowMs }: Given,
-): Steps<Verified> {
+  { rules: given, nowMs }: VerifyOptions,
+): Steps<TokenVerification> {
   const read = readToken(token)
   if (read === null) return invalid('the token is not a well-formed JWT')
   const { alg } = read
@@ -78,7 +80,7 @@ function* verifyInSteps(
     return invalid(`the algorithm ${quotedClaim(alg)} is not allowed`)
   if (needsExtension(read.header))
     return invalid('the header crit of the token requires an unsupported extension')
-  let failure: Verified | null = null
+  let failure: TokenVerification | null = null
   let refusal: 'key' | 'signature' | null = null
   for (const source of sources) {
     if (!isSourceFor(source, read)) continue
@@ -114,7 +116,7 @@ function withoutKeys(
   { document }: KeySource,
   type: 'unavailable' | 'unusable',
   { kid }: UnverifiedToken,
-): Verified {
+): TokenVerification {
   if (type === 'unusable') return { type, reason: 'the Secret with the key is missing or empty' }
   const failure = document?.failure ?? null
   return failure === null
@@ -191,7 +193,11 @@ function select(found: FoundKeys, { alg, kid }: UnverifiedToken): FoundKeys {
 }
 
 /** `isSourceFor` has already checked the issuer, and the audiences of the source. */
-function verifyClaims(token: UnverifiedToken, source: KeySource, given: Given): Verified {
+function verifyClaims(
+  token: UnverifiedToken,
+  source: KeySource,
+  given: VerifyOptions,
+): TokenVerification {
   const { claims, header } = token
   const { rules, nowMs } = given
   const fault = faultOfClaims(token, source.audiences ?? rules.audiences, rules)
@@ -218,7 +224,7 @@ function faultOfClaims(
   if (maxAgeSeconds !== null && claims['iat'] === undefined) return 'the token has no claim iat'
   if (needsExpiry && claims['exp'] === undefined) return 'the token has no claim exp'
   const malformed = TIMES.find(
-    (name) => claims[name] !== undefined && secondsOf(claims[name]) === null,
+    (name) => claims[name] !== undefined && parseSeconds(claims[name]) === null,
   )
   return malformed === undefined ? null : `the claim ${malformed} of the token is malformed`
 }
@@ -229,16 +235,16 @@ function mediaType(typ: string): string {
 }
 
 /** RFC 7519 4.1.4 to 4.1.6. Null: the token is valid now. */
-function checkLifetime(claims: Claims, { rules, nowMs }: Given): Verified | null {
+function checkLifetime(claims: Claims, { rules, nowMs }: VerifyOptions): TokenVerification | null {
   const { maxAgeSeconds, skewSeconds } = rules
   const now = Math.floor(nowMs / 1_000)
-  const notBefore = secondsOf(claims['nbf']) ?? -Infinity
+  const notBefore = parseSeconds(claims['nbf']) ?? -Infinity
   if (notBefore > now + skewSeconds)
     return invalid(`the token is not valid before ${timeText(notBefore)}`)
-  const expiry = secondsOf(claims['exp']) ?? Infinity
+  const expiry = parseSeconds(claims['exp']) ?? Infinity
   if (expiry <= now - skewSeconds)
     return { type: 'expired', reason: `the token expired at ${timeText(expiry)}` }
-  const ageSeconds = now - (secondsOf(claims['iat']) ?? now)
+  const ageSeconds = now - (parseSeconds(claims['iat']) ?? now)
   if (maxAgeSeconds !== null && ageSeconds - skewSeconds > maxAgeSeconds)
     return { type: 'expired', reason: 'the token is older than maxAgeSeconds' }
   return null
@@ -251,10 +257,10 @@ function faultOfTimes(
   nowMs: number,
 ): string | null {
   const latest = nowMs / 1_000 + skewSeconds
-  const issuedAt = secondsOf(claims['iat']) ?? 0
+  const issuedAt = parseSeconds(claims['iat']) ?? 0
   if (issuedAt > latest)
     return `the token was issued in the future, at ${timeText(issuedAt)}: check the clocks`
   if (expiresWithinSeconds === undefined) return null
-  const isSoon = (secondsOf(claims['exp']) ?? Infinity) <= latest + expiresWithinSeconds
+  const isSoon = (parseSeconds(claims['exp']) ?? Infinity) <= latest + expiresWithinSeconds
   return isSoon ? null : 'the token expires later than expiresWithinSeconds allows'
 }

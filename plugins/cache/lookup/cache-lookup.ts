@@ -4,14 +4,14 @@ import { pluginErrorReply } from 'raftway/plugin'
 import type { WorkerCache } from '../store/worker-cache.ts'
 import plugin from '../plugin.ts'
 import { hasDemands, meetsDemands } from '../policy/conditions.ts'
-import { clientSays } from '../policy/directives.ts'
+import { hasClientDirective } from '../policy/directives.ts'
 import { isFor, mayLookUp, reuse, wantsOnlyStored } from '../policy/reuse.ts'
 import { type LookupRequest, RESULTS } from './lookup-request.ts'
 import { BodyKeeper, type KeptBody } from './body-keeper.ts'
 import { Flight, type FlightOwner } from './flight.ts'
 import { pass } from './pass.ts'
 import { RemoteFollower, RemoteSource } from './remote.ts'
-import { Responses, type Found } from './responses.ts'
+import { Responses, type LookupResult } from './responses.ts'
 import { sendStored } from './send-stored.ts'
 import type { Body, Bytes } from './stored-body.ts'
 import type { Reason, StoredHead } from './stored-entry.ts'
@@ -55,8 +55,8 @@ export class CacheLookup implements FlightOwner {
     const { request, route } = lookup
     if (!mayLookUp(request, route.options)) return this.#pass(lookup, 'method')
     const nowMs = this.nowMs()
-    const found = this.#look(lookup, nowMs)
-    if (found.head !== null && this.#answer(lookup, found, found.head, nowMs)) return true
+    const found = this.#findStored(lookup, nowMs)
+    if (found.head !== null && this.#serveStored(lookup, found, found.head, nowMs)) return true
     this.#responses.release()
     if (!lookup.isPlain && wantsOnlyStored(request)) {
       lookup.forwarder.reply(lookup.context, NOT_CACHED)
@@ -70,7 +70,7 @@ export class CacheLookup implements FlightOwner {
     if (found.head === null && request.get('range') !== undefined)
       return this.#pass(lookup, 'partial')
     if (hasDemands(request)) return this.#pass(lookup, 'condition')
-    if (clientSays(request.get, 'no-store')) return this.#pass(lookup, 'request-no-store')
+    if (hasClientDirective(request.get, 'no-store')) return this.#pass(lookup, 'request-no-store')
     const refusal = this.#responses.refusalFor(lookup, found.key, nowMs)
     if (refusal !== null) return this.#pass(lookup, refusal)
     const isOwn = found.head !== null && isFor(found.head.rules, request, route.options)
@@ -83,7 +83,7 @@ export class CacheLookup implements FlightOwner {
   }
 
   bodyOf({ lookup, number }: Flight): Body | null {
-    const found = this.#look(lookup, this.nowMs())
+    const found = this.#findStored(lookup, this.nowMs())
     const body = found.head !== null && found.number === number ? this.#body() : null
     // Copy the body, because other workers may overwrite the store.
     const own = body !== null && 'bytes' in body ? ownBytes(body) : body
@@ -115,7 +115,7 @@ export class CacheLookup implements FlightOwner {
   }
 
   /** Finds the stored response for a request. Removes an entry whose file was evicted. */
-  #look(lookup: LookupRequest, nowMs: number): Found {
+  #findStored(lookup: LookupRequest, nowMs: number): LookupResult {
     const found = this.#responses.find(lookup, nowMs)
     if (found.head === null || this.#body() !== null) return found
     this.#responses.release()
@@ -138,7 +138,12 @@ export class CacheLookup implements FlightOwner {
   }
 
   /** Serves from the store, if the response is usable. */
-  #answer(lookup: LookupRequest, found: Found, head: StoredHead, nowMs: number): boolean {
+  #serveStored(
+    lookup: LookupRequest,
+    found: LookupResult,
+    head: StoredHead,
+    nowMs: number,
+  ): boolean {
     const { context, request, route } = lookup
     const use = reuse(head.rules, request, route.options, nowMs)
     if (use !== 'fresh' && use !== 'stale') return false
@@ -166,13 +171,13 @@ export class CacheLookup implements FlightOwner {
   }
 
   /** Revalidates a stale response in the background. */
-  #refresh(lookup: LookupRequest, found: Found): void {
-    const owner = this.#flights.has(found.key) ? -1 : this.#cache.claims.take(found.key)
+  #refresh(lookup: LookupRequest, found: LookupResult): void {
+    const owner = this.#flights.has(found.key) ? -1 : this.#cache.claims.claim(found.key)
     if (owner === this.#cache.worker) this.#fly(lookup, found).start(null)
   }
 
   /** Waits for a response together with all identical requests. False: forward the request. */
-  #wait(lookup: LookupRequest, found: Found): boolean {
+  #wait(lookup: LookupRequest, found: LookupResult): boolean {
     const { claims, worker } = this.#cache
     const flight = this.#flights.get(found.key)
     if (flight !== undefined && !this.#isOutdated(flight)) {
@@ -181,7 +186,7 @@ export class CacheLookup implements FlightOwner {
       flight.join(waiter)
       return true
     }
-    const owner = claims.take(found.key)
+    const owner = claims.claim(found.key)
     if (owner >= 0 && owner !== worker) {
       const waiter = this.#waiter(lookup)
       const port = this.#cache.join(owner, found.key)
@@ -202,7 +207,7 @@ export class CacheLookup implements FlightOwner {
     return true
   }
 
-  #fly(lookup: LookupRequest, { key, head, number }: Found): Flight {
+  #fly(lookup: LookupRequest, { key, head, number }: LookupResult): Flight {
     const flight = new Flight(
       lookup,
       { key, number, stale: head, purge: this.#cache.purges.newest },
@@ -239,9 +244,12 @@ export class CacheLookup implements FlightOwner {
   }
 
   /** Whether a purge or invalidation happened since the request was sent. If so, the response is only for earlier requests. */
-  #isOutdated({ askedAtMs, lookup, purge }: Flight): boolean {
+  #isOutdated({ requestedAtMs, lookup, purge }: Flight): boolean {
     const { outdated, purges } = this.#cache
-    return purges.newest > purge || outdated.sinceMs(outdated.placeOf(lookup.url)) >= askedAtMs
+    return (
+      purges.newest > purge ||
+      outdated.sinceMs(outdated.timestampIndex(lookup.url)) >= requestedAtMs
+    )
   }
 }
 

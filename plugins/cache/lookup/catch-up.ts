@@ -52,7 +52,7 @@ export class CatchUp {
     read(this.#file, Buffer.allocUnsafeSlow(length), 0, length, this.#at, (error, count, bytes) => {
       this.#isReading = false
       if (this.#isOver) this.#close()
-      else if (error === null && count > 0) this.#give(bytes, count)
+      else if (error === null && count > 0) this.#deliver(bytes, count)
       else {
         this.stop()
         this.#dependencies.onFail(true)
@@ -67,7 +67,7 @@ export class CatchUp {
     if (!this.#isReading) this.#close()
   }
 
-  #give(bytes: Buffer, count: number): void {
+  #deliver(bytes: Buffer, count: number): void {
     this.#at += count
     if (this.#dependencies.follower.onData(bytes, 0, count)) this.resume()
   }

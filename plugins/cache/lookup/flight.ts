@@ -5,15 +5,15 @@ import {
   getPluginEffects,
   type FetchedHead,
   type FetchHandler,
-  type Fetching,
+  type PendingFetch,
 } from 'raftway/routing'
-import { mayAnswerOnError } from '../policy/reuse.ts'
+import { mayServeOnError } from '../policy/reuse.ts'
 import { validationHeaders } from '../policy/validation.ts'
 import type { LookupRequest } from './lookup-request.ts'
 import type { BodyKeeper, KeptBody } from './body-keeper.ts'
 import { CatchUp } from './catch-up.ts'
 import type { FirstFollower, Follower } from './follower.ts'
-import { judge, type Judged } from './judge.ts'
+import { decideStorage, type StoreDecision } from './store-decision.ts'
 import type { Body } from './stored-body.ts'
 import { forOthers, type Reason, type StoredHead } from './stored-entry.ts'
 
@@ -37,7 +37,7 @@ export type FlightOwner = {
 }
 
 /** A follower's position: the number of its next piece. `late`: it first reads the part that is no longer in memory. */
-type Following = { next: number; isBehind: boolean; late: CatchUp | null }
+type FollowerPosition = { next: number; isBehind: boolean; late: CatchUp | null }
 
 /**
  * One request to a target, whose response is stored and shared with all waiting requests. They receive its pieces as they arrive. If
@@ -52,13 +52,13 @@ export class Flight implements FetchHandler {
   /** The number of its entry. */
   readonly number: number
   /** The start time on the cache's clock, and the newest purge at that time. */
-  readonly askedAtMs: number
+  readonly requestedAtMs: number
   readonly purge: number
   readonly #owner: FlightOwner
-  readonly #followers = new Map<Follower, Following>()
+  readonly #followers = new Map<Follower, FollowerPosition>()
   /** The client whose request was sent. Null: it has disconnected, or there was none. */
   #first: FirstFollower | null = null
-  #fetch: Fetching | null = null
+  #fetch: PendingFetch | null = null
   /** `own`: the response is for the first follower only. */
   #phase: 'asking' | 'shared' | 'own' | 'over' = 'asking'
   /** The response is stored even if no client is waiting. */
@@ -82,7 +82,7 @@ export class Flight implements FetchHandler {
     this.stale = known.stale
     this.number = known.number
     this.purge = known.purge
-    this.askedAtMs = owner.nowMs()
+    this.requestedAtMs = owner.nowMs()
     this.#owner = owner
   }
 
@@ -122,7 +122,7 @@ export class Flight implements FetchHandler {
       follower.onAlone()
       return
     }
-    const following: Following = { next: 0, isBehind: true, late: null }
+    const following: FollowerPosition = { next: 0, isBehind: true, late: null }
     this.#followers.set(follower, following)
     following.late = new CatchUp({
       path: file.path,
@@ -151,7 +151,7 @@ export class Flight implements FetchHandler {
     if (this.#phase === 'over') return
     const isOver = this.#followers.size === 0 && (this.#phase === 'own' || !this.#isWanted)
     if (isOver) this.cancel()
-    else this.#goOn()
+    else this.#resume()
   }
 
   /** A follower has drained its buffer. */
@@ -167,7 +167,7 @@ export class Flight implements FetchHandler {
       this.#feed(follower, following)
       follower.onPause()
     }
-    this.#goOn()
+    this.#resume()
   }
 
   onInterim(head: ResponseHead): void {
@@ -176,18 +176,18 @@ export class Flight implements FetchHandler {
 
   onHead(fetched: FetchedHead): void {
     this.#noteTarget()
-    const judged = judge(this, fetched, this.#owner.nowMs())
-    switch (judged.type) {
+    const verdict = decideStorage(this, fetched, this.#owner.nowMs())
+    switch (verdict.type) {
       case 'store':
-        this.#share(judged, fetched.length)
+        this.#share(verdict, fetched.length)
         return
       case 'own':
-        this.#owner.refuse(this, judged.reason)
-        this.#keepForFirst(judged, fetched.length)
+        this.#owner.refuse(this, verdict.reason)
+        this.#keepForFirst(verdict, fetched.length)
         return
       case 'validated':
       case 'stale':
-        this.#answerFromStore(judged)
+        this.#serveFromStore(verdict)
         return
       case 'unclear': {
         const followers = this.#end()
@@ -204,7 +204,7 @@ export class Flight implements FetchHandler {
     this.#pieces.push(piece)
     this.#keep(piece)
     for (const [follower, following] of this.#followers) this.#feed(follower, following)
-    return this.#mayGoOn()
+    return this.#mayContinue()
   }
 
   onPause(): void {
@@ -232,9 +232,9 @@ export class Flight implements FetchHandler {
     if (
       stale !== null &&
       reply.status >= 500 &&
-      mayAnswerOnError(stale.rules, this.lookup.route.options, this.#owner.nowMs())
+      mayServeOnError(stale.rules, this.lookup.route.options, this.#owner.nowMs())
     ) {
-      this.#answerFromStore({ type: 'stale', head: stale })
+      this.#serveFromStore({ type: 'stale', head: stale })
       return
     }
     const first = this.#first
@@ -273,10 +273,13 @@ export class Flight implements FetchHandler {
   }
 
   /** The response can be shared. */
-  #share({ head, ownHeaders }: Extract<Judged, { type: 'store' }>, length: number | null): void {
+  #share(
+    { head, ownHeaders }: Extract<StoreDecision, { type: 'store' }>,
+    length: number | null,
+  ): void {
     this.#phase = 'shared'
     this.#shared = { head, length }
-    this.#keeper = this.#owner.keeperOf(this, length, () => this.#goOn())
+    this.#keeper = this.#owner.keeperOf(this, length, () => this.#resume())
     for (const follower of this.#followers.keys()) {
       if (follower === this.#first) this.#first.onHead(head, length, ownHeaders)
       else follower.onHead(forOthers(head), length)
@@ -284,25 +287,25 @@ export class Flight implements FetchHandler {
   }
 
   /** The response is private to the first follower. All others now continue concurrently. */
-  #keepForFirst(judged: Extract<Judged, { type: 'own' }>, length: number | null): void {
+  #keepForFirst(verdict: Extract<StoreDecision, { type: 'own' }>, length: number | null): void {
     const first = this.#first
     const others = [...this.#followers.keys()].filter((follower) => follower !== first)
     this.#phase = 'own'
     this.#owner.close(this)
     for (const follower of others) this.#followers.delete(follower)
     if (first === null) this.cancel()
-    else first.onOwnHead(judged, length)
+    else first.onOwnHead(verdict, length)
     for (const follower of others) follower.onAlone()
   }
 
   /** Serves the stored response. The target's response only determines its state. */
-  #answerFromStore(judged: Extract<Judged, { type: 'validated' | 'stale' }>): void {
-    const { type, head } = judged
-    const refusal = type === 'validated' ? judged.refusal : null
-    const ownHeaders = type === 'validated' ? judged.ownHeaders : NO_HEADERS
+  #serveFromStore(verdict: Extract<StoreDecision, { type: 'validated' | 'stale' }>): void {
+    const { type, head } = verdict
+    const refusal = type === 'validated' ? verdict.refusal : null
+    const ownHeaders = type === 'validated' ? verdict.ownHeaders : NO_HEADERS
     const body = this.#owner.bodyOf(this)
     if (refusal !== null) this.#owner.refuse(this, refusal)
-    else if (body !== null && type === 'validated') this.#owner.store(this, head, keptOf(body))
+    else if (body !== null && type === 'validated') this.#owner.store(this, head, toKeptBody(body))
     const first = this.#first
     const followers = this.#end()
     this.#fetch?.cancel()
@@ -318,7 +321,7 @@ export class Flight implements FetchHandler {
   }
 
   /** Sends a follower the pieces that it lacks. */
-  #feed(follower: Follower, following: Following): void {
+  #feed(follower: Follower, following: FollowerPosition): void {
     while (!following.isBehind && following.next < this.#from + this.#pieces.length) {
       const piece = this.#pieces[following.next - this.#from]
       following.next += 1
@@ -329,12 +332,12 @@ export class Flight implements FetchHandler {
     follower.onEnd(follower === this.#first ? this.#trailers : NO_HEADERS)
   }
 
-  #goOn(): void {
-    if (this.#phase === 'own' || this.#mayGoOn()) this.#fetch?.resume()
+  #resume(): void {
+    if (this.#phase === 'own' || this.#mayContinue()) this.#fetch?.resume()
   }
 
   /** Whether the target may send more. A response that is not stored is buffered only for slow clients. */
-  #mayGoOn(): boolean {
+  #mayContinue(): boolean {
     const keeper = this.#keeper
     if (keeper?.isFull === true) return false
     if (keeper === null || keeper.state === 'memory') return true
@@ -394,6 +397,6 @@ export class Flight implements FetchHandler {
 }
 
 /** Converts a stored body, so that it can be stored again with a new head. */
-function keptOf(body: Body): KeptBody {
+function toKeptBody(body: Body): KeptBody {
   return 'file' in body ? body.file : [body.bytes.subarray(body.from, body.to)]
 }

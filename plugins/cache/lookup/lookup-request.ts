@@ -7,7 +7,7 @@ import {
   type RequestContext,
 } from 'raftway/plugin'
 import type { Forwarder } from 'raftway/routing'
-import { overridesOf, routesOf } from '../key-parts.ts'
+import { overridesKey, routeKey } from '../key-parts.ts'
 import type { CacheSettings } from '../settings.ts'
 import type { CacheRequest } from '../policy/types.ts'
 import type plugin from '../plugin.ts'
@@ -47,21 +47,21 @@ export const RESULTS = new RequestState<{
   readonly notStored: (typeof plugin.metrics.notStored.labels.reason)[number] | null
 }>()
 
-export function lookupRequestOf(
+export function buildLookupRequest(
   route: CacheRoute,
   context: RequestContext,
   forwarder: Forwarder,
 ): LookupRequest {
-  const url = urlOf(context)
+  const url = requestedUrl(context)
   const isBare = !context.request.headers.hasAny(DECIDING_FIELDS)
   return {
     context,
     forwarder,
     route,
-    request: requestOf(route, context, isBare),
+    request: toCacheRequest(route, context, isBare),
     isPlain: isBare,
     url,
-    key: keyOf(route, url, context),
+    key: cacheKey(route, url, context),
     tries: 0,
   }
 }
@@ -80,7 +80,7 @@ const DECIDING_FIELDS = [
 ]
 
 /** The request to the target, in the form that the policy uses. */
-function requestOf(route: CacheRoute, context: RequestContext, isBare: boolean): CacheRequest {
+function toCacheRequest(route: CacheRoute, context: RequestContext, isBare: boolean): CacheRequest {
   const read = readerWithHashes(new HttpHeaders(context.request.headers), context)
   return {
     method: context.exchange.method,
@@ -111,7 +111,7 @@ function readerWithHashes(
 }
 
 /** The URL that the client requested, without credentials in its query. */
-function urlOf({ exchange, outgoing: { query } }: RequestContext): string {
+function requestedUrl({ exchange, outgoing: { query } }: RequestContext): string {
   const { authority, hasQuery, isTls, path } = exchange
   const start = `${isTls ? 'https' : 'http'}://${authority.toLowerCase()}${path}`
   if (query !== null) return query === '' ? start : `${start}?${query}`
@@ -134,9 +134,9 @@ function differences(
 }
 
 /** Keys have one character per byte. Names, URLs and values never contain a line break. */
-function keyOf({ api, key, told }: CacheRoute, url: string, context: RequestContext): string {
+function cacheKey({ api, key, told }: CacheRoute, url: string, context: RequestContext): string {
   let text = `${api}
-${url}${differences(api, url, context)}${routesOf(context)}${overridesOf(context)}`
+${url}${differences(api, url, context)}${routeKey(context)}${overridesKey(context)}`
   if (told !== '') text += `\n#${told}`
   for (const valueOf of key) {
     const value = valueOf(context)

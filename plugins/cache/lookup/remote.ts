@@ -68,40 +68,40 @@ export class RemoteFollower implements Follower {
   }
 
   onHead(head: StoredHead, length: number | null): void {
-    this.#tell({ type: 'head', head: sentHead(head), length })
+    this.#post({ type: 'head', head: sentHead(head), length })
   }
 
   onData(bytes: Buffer, from: number, to: number): boolean {
     this.#underWay += to - from
-    this.#tell({ type: 'data', bytes: bytes.subarray(from, to) })
+    this.#post({ type: 'data', bytes: bytes.subarray(from, to) })
     return !this.#isBehind
   }
 
   onPause(): void {
-    this.#tell({ type: 'pause' })
+    this.#post({ type: 'pause' })
   }
 
   onEnd(trailers: ReadonlyHeaders): void {
-    this.#tell({ type: 'end', trailers: trailers.serialize() })
+    this.#post({ type: 'end', trailers: trailers.serialize() })
   }
 
   onStored(head: StoredHead, body: Body, outcome: Outcome): void {
-    this.#tell({ type: 'stored', head: sentHead(head), body, outcome })
+    this.#post({ type: 'stored', head: sentHead(head), body, outcome })
   }
 
   onReply({ body, headers, ...reply }: Reply): void {
-    this.#tell({ type: 'reply', reply, headers: headers.serialize(), bytes: body })
+    this.#post({ type: 'reply', reply, headers: headers.serialize(), bytes: body })
   }
 
   onBreak(): void {
-    this.#tell({ type: 'break' })
+    this.#post({ type: 'break' })
   }
 
   onAlone(): void {
-    this.#tell({ type: 'alone' })
+    this.#post({ type: 'alone' })
   }
 
-  #tell(message: ToWaiting): void {
+  #post(message: ToWaiting): void {
     this.#port.postMessage(message, [])
   }
 }
@@ -122,7 +122,7 @@ export class RemoteSource implements Source {
     let isHeard = false
     port.on('message', (message: ToWaiting) => {
       isHeard = true
-      if (!this.#isOver) this.#hear(message)
+      if (!this.#isOver) this.#handleMessage(message)
     })
     port.on('close', () => {
       if (this.#isOver) return
@@ -144,14 +144,14 @@ export class RemoteSource implements Source {
     this.#untaken = 0
   }
 
-  #hear(message: ToWaiting): void {
+  #handleMessage(message: ToWaiting): void {
     const follower = this.#follower
     switch (message.type) {
       case 'head':
         follower.onHead(receivedHead(message.head), message.length)
         return
       case 'data':
-        this.#take(asBuffer(message.bytes))
+        this.#handleBytes(asBuffer(message.bytes))
         return
       case 'pause':
         follower.onPause()
@@ -187,7 +187,7 @@ export class RemoteSource implements Source {
     }
   }
 
-  #take(bytes: Buffer): void {
+  #handleBytes(bytes: Buffer): void {
     this.#untaken += bytes.length
     if (!this.#follower.onData(bytes, 0, bytes.length)) this.#isBehind = true
     if (!this.#isBehind) this.resume()

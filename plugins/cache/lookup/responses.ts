@@ -1,7 +1,7 @@
 import { BoundedMap } from 'raftway/util'
 import type { WorkerCache } from '../store/worker-cache.ts'
-import { ownerOf } from '../policy/storage.ts'
-import { variantOf } from '../policy/variant.ts'
+import { responseOwner } from '../policy/storage.ts'
+import { selectVariant } from '../policy/variant.ts'
 import type { LookupRequest } from './lookup-request.ts'
 import type { KeptBody } from './body-keeper.ts'
 import {
@@ -13,7 +13,7 @@ import {
 } from './stored-entry.ts'
 
 /** The result of a cache lookup. */
-export type Found = {
+export type LookupResult = {
   /** The key for a response to this request, as far as it is known. */
   readonly key: string
   /** Null: there is no stored response. */
@@ -36,7 +36,7 @@ const OF_REQUEST: ReadonlySet<Reason> = new Set<Reason>([
 /** Number of recently read entries that this worker keeps parsed. */
 const KNOWN_MAX = 2_000
 
-type Known = {
+type CachedEntry = {
   readonly number: number
   readonly slot: number
   readonly entry: StoredEntry
@@ -48,14 +48,14 @@ type Known = {
 /** The stored responses, by request. */
 export class Responses {
   readonly #cache: WorkerCache
-  readonly #known = new BoundedMap<string, Known>(KNOWN_MAX)
+  readonly #known = new BoundedMap<string, CachedEntry>(KNOWN_MAX)
 
   constructor(cache: WorkerCache) {
     this.#cache = cache
   }
 
   /** Finds the stored response for a request. Its body stays in the store until `release`, which must follow in the same turn. */
-  find(lookup: LookupRequest, nowMs: number): Found {
+  find(lookup: LookupRequest, nowMs: number): LookupResult {
     const { key } = lookup
     const known = this.#read(key, lookup.url)
     if (known === null) return { key, head: null, number: 0, reason: null }
@@ -88,7 +88,7 @@ export class Responses {
     this.#cache.store.release()
   }
 
-  /** Stores a response. Its key may differ from the one in `Found`, because the response specifies what it varies by. */
+  /** Stores a response. Its key may differ from the one in `LookupResult`, because the response specifies what it varies by. */
   put(lookup: LookupRequest, head: StoredHead, body: KeptBody): void {
     const { files, store } = this.#cache
     const isStored = store.put(this.keyFor(lookup, head), { text: entryText(head), body })
@@ -143,28 +143,28 @@ export class Responses {
     })
   }
 
-  #read(key: string, url: string): Known | null {
+  #read(key: string, url: string): CachedEntry | null {
     const { outdated, store } = this.#cache
     const known = this.#known.get(key)
     if (known !== undefined && store.findAgain(known.slot, known.number)) return known
     const number = store.find(key)
     if (number === 0) return null
-    const place = outdated.placeOf(url)
+    const place = outdated.timestampIndex(url)
     const read = { number, slot: store.slot, entry: readEntry(store.text), place, livesAt: 0 }
     return this.#known.set(key, read)
   }
 
   /** Whether the response was requested before a purge that matches it, or before its URL was invalidated. */
-  isOutdated({ route, url }: LookupRequest, { askedAtMs, purge, tags }: StoredHead): boolean {
+  isOutdated({ route, url }: LookupRequest, { requestedAtMs, purge, tags }: StoredHead): boolean {
     const { outdated, purges } = this.#cache
-    if (outdated.sinceMs(outdated.placeOf(url)) >= askedAtMs) return true
+    if (outdated.sinceMs(outdated.timestampIndex(url)) >= requestedAtMs) return true
     return purges.newest > purge && purges.covers({ api: route.api, url, tags }, purge)
   }
 
   /** The same check for an entry. Each purge is evaluated once. */
-  #isDead(known: Known, head: StoredHead, lookup: LookupRequest): boolean {
+  #isDead(known: CachedEntry, head: StoredHead, lookup: LookupRequest): boolean {
     const { outdated, purges } = this.#cache
-    if (outdated.sinceMs(known.place) >= head.askedAtMs) return true
+    if (outdated.sinceMs(known.place) >= head.requestedAtMs) return true
     const { newest } = purges
     if (newest <= head.purge || newest === known.livesAt) return false
     if (this.isOutdated(lookup, head)) return true
@@ -179,13 +179,13 @@ function variantKey(
   { vary, hasOwner }: { readonly vary: string; readonly hasOwner: boolean },
   number: number,
 ): string {
-  const owner = hasOwner ? ownerOf(request, route.options) : ''
-  const variant = Buffer.from(variantOf(vary, request)).toString('latin1')
+  const owner = hasOwner ? responseOwner(request, route.options) : ''
+  const variant = Buffer.from(selectVariant(vary, request)).toString('latin1')
   return `${key}\n${number}\n${owner}\n${variant}`
 }
 
 /** The key for similar requests: the same credentials, and the same presence of a cookie. */
 function likeKey({ request, route }: LookupRequest, key: string): string {
   const cookie = request.get('cookie') === undefined ? '' : ' cookie'
-  return `${key}\n\n${ownerOf(request, route.options)}${cookie}`
+  return `${key}\n\n${responseOwner(request, route.options)}${cookie}`
 }

@@ -1,7 +1,7 @@
 import { headerReader } from 'raftway/http'
 import { HttpHeaders, type ReadonlyHeaders, type Reply, type RequestContext } from 'raftway/plugin'
 import type { CutOff, ResponseHandler, ResponseWriter } from 'raftway/routing'
-import { answerFor, notModifiedHeaders } from '../policy/conditions.ts'
+import { applyConditions, notModifiedHeaders } from '../policy/conditions.ts'
 import { ageSeconds } from '../policy/reuse.ts'
 import type { LookupRequest } from './lookup-request.ts'
 import type { Outcome } from './follower.ts'
@@ -15,7 +15,7 @@ const CACHE_STATUS: Readonly<Record<Outcome, ReadonlyHeaders>> = {
   validated: new HttpHeaders({ 'Cache-Status': 'raftway; fwd=stale; fwd-status=304' }),
 }
 
-type Sending = {
+type SendOptions = {
   readonly outcome: Outcome
   readonly nowMs: number
   /** The body is no longer needed. */
@@ -29,7 +29,7 @@ export function sendStored(
   lookup: LookupRequest,
   head: StoredHead,
   body: Body,
-  how: Sending,
+  how: SendOptions,
 ): void {
   const { context, forwarder } = lookup
   const { rules } = head
@@ -85,16 +85,16 @@ function partFor(
 ): Part {
   const whole = { status, headers, from: 0, to: bodyBytes }
   if (isPlain) return whole
-  const answer = answerFor(request, { rules, status, get: headerReader(stored), bodyBytes })
-  if (answer.type === 'whole') return whole
-  if (answer.type === 'not-modified') {
+  const response = applyConditions(request, { rules, status, get: headerReader(stored), bodyBytes })
+  if (response.type === 'whole') return whole
+  if (response.type === 'not-modified') {
     return { status: 304, headers: notModifiedHeaders(headers), from: 0, to: 0 }
   }
-  if (answer.type === 'no-such-part') {
+  if (response.type === 'no-such-part') {
     const range = { 'Content-Range': `bytes */${bodyBytes}` }
     return { status: 416, headers: notModifiedHeaders(headers).concat(range), from: 0, to: 0 }
   }
-  const { from, to } = answer
+  const { from, to } = response
   const range = { 'Content-Range': `bytes ${from}-${to - 1}/${bodyBytes}` }
   return { status: 206, headers: headers.concat(range), from, to }
 }

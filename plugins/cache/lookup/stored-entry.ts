@@ -14,7 +14,7 @@ export type StoredHead = {
   /** Number of the newest known purge when the request was sent. */
   readonly purge: number
   /** When the request was sent, on the cache's clock. */
-  readonly askedAtMs: number
+  readonly requestedAtMs: number
   readonly tags: readonly string[]
 }
 
@@ -42,11 +42,11 @@ export type Reason = NotStored | 'too-large' | 'no-end' | 'no-disk'
 export function entryText(entry: StoredEntry): string {
   if (entry.type === 'variants') return ascii(['v', entry.vary, entry.hasOwner])
   if (entry.type === 'not-stored') return ascii(['n', Math.round(entry.untilMs), entry.reason])
-  const { rules, status, headers, purge, askedAtMs, tags } = entry
+  const { rules, status, headers, purge, requestedAtMs, tags } = entry
   const { bornAtMs, freshMs, staleWhileRevalidateMs, staleIfErrorMs } = rules
   const times = [Math.round(bornAtMs), freshMs, staleWhileRevalidateMs, staleIfErrorMs]
   const texts = [rules.owner, rules.vary, rules.variant, rules.withheld, ...tags]
-  return `${ascii(['r', status, purge, Math.floor(askedAtMs), ...times, ...texts])}\n${headers.serialize()}`
+  return `${ascii(['r', status, purge, Math.floor(requestedAtMs), ...times, ...texts])}\n${headers.serialize()}`
 }
 
 /** Parses the output of `entryText`. */
@@ -55,13 +55,14 @@ export function readEntry(text: string): StoredEntry {
   const values = JSON.parse(end < 0 ? text : text.slice(0, end)) as Values
   if (values[0] === 'v') return { type: 'variants', vary: values[1], hasOwner: values[2] }
   if (values[0] === 'n') return { type: 'not-stored', untilMs: values[1], reason: values[2] }
-  const [, status, purge, askedAtMs, bornAtMs, freshMs, staleWhileRevalidateMs, ...more] = values
+  const [, status, purge, requestedAtMs, bornAtMs, freshMs, staleWhileRevalidateMs, ...more] =
+    values
   const [staleIfErrorMs, owner, vary, variant, withheld, ...tags] = more
   const times = { bornAtMs, freshMs, staleWhileRevalidateMs, staleIfErrorMs }
   const rules = { ...times, owner, vary, variant, withheld }
   const headers = HttpHeaders.deserialize(text.slice(end + 1))
   const hasAddresses = containsAddresses(headers)
-  return { type: 'response', rules, status, purge, askedAtMs, tags, headers, hasAddresses }
+  return { type: 'response', rules, status, purge, requestedAtMs, tags, headers, hasAddresses }
 }
 
 /** Only `entryText` writes it. */
@@ -72,7 +73,7 @@ type Values =
       'r',
       status: number,
       purge: number,
-      askedAtMs: number,
+      requestedAtMs: number,
       bornAtMs: number,
       freshMs: number,
       staleWhileRevalidateMs: number,

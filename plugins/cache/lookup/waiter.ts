@@ -13,7 +13,7 @@ import {
   type ResponseHandler,
   type ResponseWriter,
 } from 'raftway/routing'
-import { answerFor } from '../policy/conditions.ts'
+import { applyConditions } from '../policy/conditions.ts'
 import { ageSeconds, isFor } from '../policy/reuse.ts'
 import { type LookupRequest, RESULTS } from './lookup-request.ts'
 import type { FirstFollower, Follower, Outcome, OwnHead } from './follower.ts'
@@ -81,8 +81,8 @@ export class Waiter implements ResponseHandler, FirstFollower {
     }
     const get = headerReader(headers)
     // The client's conditions were not forwarded. While the body is still arriving, a range request gets the full response.
-    const answer = answerFor(request, { rules, status, get, bodyBytes: Infinity })
-    if (answer.type === 'not-modified') {
+    const response = applyConditions(request, { rules, status, get, bodyBytes: Infinity })
+    if (response.type === 'not-modified') {
       this.#leave(true)
       const none = { bytes: Buffer.alloc(0), from: 0, to: 0 }
       const how = {

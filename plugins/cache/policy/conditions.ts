@@ -3,7 +3,7 @@ import type { ReadonlyHeaders } from 'raftway/plugin'
 import type { CacheRequest, StoredResponse } from './types.ts'
 
 /** Applies a client's conditions, then its range, to a stored response. They only apply to a 200 (RFC 9110 13.2.1). */
-export function answerFor(
+export function applyConditions(
   { method, get }: CacheRequest,
   stored: StoredResponse,
 ): ConditionalResult {

@@ -41,7 +41,7 @@ export const SECONDS_MAX = 2_147_483_648
  * Returns the directives of a response, and whether Expires also applies. A valid targeted field overrides Cache-Control and Expires
  * (RFC 9213 2.2), and so does Surrogate-Control.
  */
-export function directivesOf(get: FieldReader): {
+export function parseDirectives(get: FieldReader): {
   readonly directives: Directives
   readonly isTargeted: boolean
 } {
@@ -55,14 +55,14 @@ export function directivesOf(get: FieldReader): {
 }
 
 /** Whether a client's Cache-Control has a directive. */
-export function clientSays(get: FieldReader, directive: string): boolean {
+export function hasClientDirective(get: FieldReader, directive: string): boolean {
   const text = get('cache-control')
   return text !== undefined && members(text).has(directive)
 }
 
 function read(given: DirectiveMap): Directives {
-  const noCache = namesOf(given.get('no-cache'))
-  const isPrivate = namesOf(given.get('private'))
+  const noCache = parseNames(given.get('no-cache'))
+  const isPrivate = parseNames(given.get('private'))
   return {
     noStore: given.has('no-store'),
     noCache: noCache === 'all',
@@ -71,10 +71,10 @@ function read(given: DirectiveMap): Directives {
     mustRevalidate: given.has('must-revalidate') || given.has('proxy-revalidate'),
     allowsAuthorization: given.has('must-revalidate'),
     mustUnderstand: given.has('must-understand'),
-    maxAge: secondsOf(given.get('max-age')),
-    sMaxage: secondsOf(given.get('s-maxage')),
-    staleWhileRevalidate: secondsOf(given.get('stale-while-revalidate')),
-    staleIfError: secondsOf(given.get('stale-if-error')),
+    maxAge: parseSeconds(given.get('max-age')),
+    sMaxage: parseSeconds(given.get('s-maxage')),
+    staleWhileRevalidate: parseSeconds(given.get('stale-while-revalidate')),
+    staleIfError: parseSeconds(given.get('stale-if-error')),
     withheld: noCache === 'all' ? [] : noCache,
     privateFields: isPrivate === 'all' ? [] : isPrivate,
   }
@@ -163,7 +163,7 @@ function surrogateMembers(text: string | undefined): DirectiveMap | null {
 }
 
 /** Null: unspecified. An invalid number of seconds makes a response stale (RFC 9111 4.2.1). */
-function secondsOf(value: string | true | undefined): number | null {
+function parseSeconds(value: string | true | undefined): number | null {
   if (value === undefined) return null
   if (value === true || !/^\d+$/.test(value)) return 0
   return Math.min(Number(value), SECONDS_MAX)
@@ -172,7 +172,7 @@ function secondsOf(value: string | true | undefined): number | null {
 const FIELD_NAMES = /^[\w!#$%&'*+.^`|~-]+$/
 
 /** The names that a directive is limited to; `all`: it is not limited, or its names cannot be read. */
-function namesOf(value: string | true | undefined): readonly string[] | 'all' {
+function parseNames(value: string | true | undefined): readonly string[] | 'all' {
   if (value === undefined) return []
   if (value === true) return 'all'
   const names = value.split(',').map((name) => name.trim().toLowerCase())

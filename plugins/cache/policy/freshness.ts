@@ -3,7 +3,7 @@ import { SECONDS_MAX, type Directives } from './directives.ts'
 import type { PolicyOptions, TargetResponse } from './types.ts'
 
 /** The freshness lifetime of a response, in milliseconds. Null: neither the response nor the options specify one. */
-export function freshnessOf(
+export function freshnessLifetimeMs(
   { status, get, epochMs }: TargetResponse,
   { directives, isTargeted }: { readonly directives: Directives; readonly isTargeted: boolean },
   { defaultSeconds, statuses }: PolicyOptions,

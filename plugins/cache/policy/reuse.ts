@@ -1,7 +1,7 @@
-import { clientSays } from './directives.ts'
-import { ownerOf } from './storage.ts'
+import { hasClientDirective } from './directives.ts'
+import { responseOwner } from './storage.ts'
 import type { CacheRequest, PolicyOptions, Reuse, StoredRules } from './types.ts'
-import { variantOf } from './variant.ts'
+import { selectVariant } from './variant.ts'
 
 /** Whether a request may be served from the cache at all. If not, it is forwarded, and its response is not stored. */
 export function mayLookUp({ method, hasBody }: CacheRequest, { methods }: PolicyOptions): boolean {
@@ -29,13 +29,14 @@ export function isFor(
 ): boolean {
   if (owner !== null) {
     // The target's response may depend on any cookie.
-    if (request.get('cookie') !== undefined || owner !== ownerOf(request, options)) return false
+    if (request.get('cookie') !== undefined || owner !== responseOwner(request, options))
+      return false
   }
-  return vary === '' || variant === variantOf(vary, request)
+  return vary === '' || variant === selectVariant(vary, request)
 }
 
 /** Whether a stored response may be served because the target returned none, or 500, 502, 503 or 504 (RFC 5861 4). */
-export function mayAnswerOnError(
+export function mayServeOnError(
   { bornAtMs, freshMs, staleIfErrorMs }: StoredRules,
   { staleIfErrorSeconds }: PolicyOptions,
   nowMs: number,
@@ -53,7 +54,7 @@ export function isErrorStatus(status: number): boolean {
  * lookup, because any client could then overload the target.
  */
 export function wantsOnlyStored({ get }: CacheRequest): boolean {
-  return clientSays(get, 'only-if-cached')
+  return hasClientDirective(get, 'only-if-cached')
 }
 
 /** The value of Age (RFC 9111 5.1). */

@@ -1,6 +1,6 @@
 import { isStreamType } from 'raftway/http'
-import { CONSUMED, clientSays, directivesOf, type Directives } from './directives.ts'
-import { bornAt, freshnessOf } from './freshness.ts'
+import { CONSUMED, hasClientDirective, parseDirectives, type Directives } from './directives.ts'
+import { bornAt, freshnessLifetimeMs } from './freshness.ts'
 import type {
   CacheRequest,
   NotStored,
@@ -9,7 +9,7 @@ import type {
   StoredRules,
   TargetResponse,
 } from './types.ts'
-import { digest, variantOf, varyOf } from './variant.ts'
+import { digest, selectVariant, parseVary } from './variant.ts'
 
 /** The final statuses that this cache understands (RFC 9110 15), for `must-understand`. */
 const UNDERSTOOD: ReadonlySet<number> = new Set([
@@ -27,24 +27,24 @@ export function mayStore(
   response: TargetResponse,
   options: PolicyOptions,
 ): StorageDecision {
-  const said = directivesOf(response.get)
-  const { directives } = said
+  const parsed = parseDirectives(response.get)
+  const { directives } = parsed
   const reason = refusal(request, response, { directives, options })
   if (reason !== null) return { type: 'pass', reason }
   // One uncompressed copy serves all clients, because `compress` encodes it for each.
   const isPlain = response.get('content-encoding') === undefined
   const isForAllCodings = isPlain && options.isCompressedHere(response.get('content-type') ?? '')
-  const vary = varyOf(response.get, isForAllCodings ? ['accept-encoding'] : [])
+  const vary = parseVary(response.get, isForAllCodings ? ['accept-encoding'] : [])
   if (vary === null) return { type: 'pass', reason: 'vary' }
-  const lifetimeMs = freshnessOf(response, said, options)
+  const lifetimeMs = freshnessLifetimeMs(response, parsed, options)
   if (lifetimeMs === null) return { type: 'pass', reason: 'no-freshness' }
   const rules = {
     bornAtMs: bornAt(response),
     freshMs: lifetimeMs,
     ...staleTimes(directives),
-    owner: isForAll(directives) ? null : ownerOf(request, options),
+    owner: isForAll(directives) ? null : responseOwner(request, options),
     vary,
-    variant: variantOf(vary, request),
+    variant: selectVariant(vary, request),
     withheld: directives.withheld.join(','),
   }
   if (!isUseful(rules, response, options)) return { type: 'pass', reason: 'no-freshness' }
@@ -61,7 +61,7 @@ function refusal(
   // A response to HEAD has no body that could serve a GET.
   if (method === 'HEAD' || !options.methods.includes(method)) return 'method'
   if (hasBody) return 'request-body'
-  if (clientSays(request.get, 'no-store')) return 'request-no-store'
+  if (hasClientDirective(request.get, 'no-store')) return 'request-no-store'
   if (isStreamType(get('content-type'))) return 'event-stream'
   if (status === 206) return 'partial'
   if (status < 200 || status === 304 || options.statuses?.includes(status) === false)
@@ -122,7 +122,7 @@ function isUseful(
  * The owner of a response that is not declared public. Without `perCaller`, callers share it. Callers whose credentials the target
  * sees never do, although RFC 9111 3.5 would allow it with `must-revalidate`.
  */
-export function ownerOf({ caller, get }: CacheRequest, { perCaller }: PolicyOptions): string {
+export function responseOwner({ caller, get }: CacheRequest, { perCaller }: PolicyOptions): string {
   const owner = perCaller ? `caller ${caller ?? ''}` : 'all'
   const credential = get('authorization')
   return credential === undefined ? owner : `${owner}\n${digest(credential)}`

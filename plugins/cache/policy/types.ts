@@ -52,7 +52,7 @@ export type StoredRules = {
   readonly owner: string | null
   /** Lower-case names of the Vary field, sorted and joined by commas. Empty: none. */
   readonly vary: string
-  /** The request's values for these fields: see `variantOf`. */
+  /** The request's values for these fields: see `selectVariant`. */
   readonly variant: string
   /** Lower-case names, joined by commas, of fields that are only sent right after a validation (`no-cache="a, b"`). */
   readonly withheld: string

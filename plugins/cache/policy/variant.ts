@@ -6,10 +6,10 @@ import type { CacheRequest } from './types.ts'
 const VARIANT_CHARS_MAX = 128
 
 /**
- * The names in a Vary field, in lower case, sorted and joined by commas, as `variantOf` expects. Null: it contains `*`, so no other
+ * The names in a Vary field, in lower case, sorted and joined by commas, as `selectVariant` expects. Null: it contains `*`, so no other
  * request can match (RFC 9111 4.1).
  */
-export function varyOf(get: FieldReader, ignored: readonly string[]): string | null {
+export function parseVary(get: FieldReader, ignored: readonly string[]): string | null {
   // Some targets compress on request without declaring it in Vary.
   const implied = get('content-encoding') === undefined ? '' : 'accept-encoding'
   const text = `${get('vary') ?? ''},${implied}`
@@ -24,7 +24,7 @@ export function varyOf(get: FieldReader, ignored: readonly string[]): string | n
  * A request's values for the fields in `vary`. Two requests match if this text is equal. A missing field only matches a missing field,
  * and spaces around commas are ignored (RFC 9111 4.1).
  */
-export function variantOf(vary: string, { get }: Pick<CacheRequest, 'get'>): string {
+export function selectVariant(vary: string, { get }: Pick<CacheRequest, 'get'>): string {
   if (vary === '') return ''
   let text = ''
   for (const name of vary.split(',')) {

@@ -25,7 +25,7 @@ const STORED = -1
 const FOLDER = 'cache'
 
 /** Null: bodies are never stored in files. */
-export function fileStorageOf(dataDir: string, bytesMax: number): FileStorage | null {
+export function createFileStorage(dataDir: string, bytesMax: number): FileStorage | null {
   if (bytesMax === 0) return null
   const table = new SharedArrayBuffer(24 * FILES_MAX)
   return {

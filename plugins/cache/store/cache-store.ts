@@ -94,14 +94,14 @@ export class CacheStore {
    * the event loop, the entry does not change.
    */
   find(key: string): number {
-    const { a, b } = this.#hashOf(key)
+    const { a, b } = this.#computeHash(key)
     const from = this.#bucket(a)
     for (let at = from; at < from + BUCKET_WORDS; at += 2) {
       if (this.#index[at] !== a) continue
       const place = Atomics.load(this.#index, at + 1)
       if (place === 0) continue
       Atomics.store(this.#control, this.#reading, place)
-      if (Atomics.load(this.#index, at + 1) === place && this.#isOf(place, b, key)) {
+      if (Atomics.load(this.#index, at + 1) === place && this.#hasKey(place, b, key)) {
         this.slot = at
         return this.#found(place)
       }
@@ -159,13 +159,13 @@ export class CacheStore {
 
   /** Stores an entry, replacing any previous one for the key. False: there is currently no space. */
   put(key: string, { text, body }: CacheEntry): boolean {
-    const { a, b } = this.#hashOf(key)
+    const { a, b } = this.#computeHash(key)
     const pieces = typeof body === 'number' ? [] : body
     const bodyBytes = pieces.reduce((sum, piece) => sum + piece.length, 0)
     const bytes = 4 * HEAD_WORDS + key.length + text.length + bodyBytes
     const size = Math.ceil(bytes / PLACE_BYTES)
     // One record must not evict most of the others.
-    if (size > this.#places / 8 || !this.#locks.take(LOCK)) return false
+    if (size > this.#places / 8 || !this.#locks.acquire(LOCK)) return false
     const place = this.#makeRoom(size)
     if (place !== 0) {
       const words = place * PLACE_WORDS
@@ -190,13 +190,13 @@ export class CacheStore {
 
   /** Removes the entry of a key. */
   remove(key: string): void {
-    if (!this.#locks.take(LOCK)) return
+    if (!this.#locks.acquire(LOCK)) return
     const at = this.#slotOfKey(key)
     if (at >= 0) this.#clear(at)
     this.#locks.release(LOCK)
   }
 
-  #hashOf(key: string): { readonly a: number; readonly b: number } {
+  #computeHash(key: string): { readonly a: number; readonly b: number } {
     const [a, b] = this.#seed
     this.#hash.start(a, b)
     this.#hash.text(key)
@@ -207,7 +207,7 @@ export class CacheStore {
     return (hash & this.#bucketMask) * BUCKET_WORDS
   }
 
-  #isOf(place: number, hash: number, key: string): boolean {
+  #hasKey(place: number, hash: number, key: string): boolean {
     const words = place * PLACE_WORDS
     if (this.#words[words + HASH_B] !== hash) return false
     if (this.#words[words + KEY_BYTES] !== key.length) return false
@@ -332,7 +332,7 @@ export class CacheStore {
     for (let at = from; slot < 0 && at < from + BUCKET_WORDS; at += 2) {
       if (this.#index[at + 1] === 0) slot = at
     }
-    if (slot < 0) slot = this.#oldestOf(from)
+    if (slot < 0) slot = this.#findOldest(from)
     if (this.#index[slot + 1] !== 0) this.#clear(slot, this.#fileAt(place))
     this.#index[slot] = hash
     this.#set(ENTRIES, this.entries + 1)
@@ -340,7 +340,7 @@ export class CacheStore {
   }
 
   /** The slot to evict from a full bucket: the oldest unread record, or else the oldest record. */
-  #oldestOf(bucket: number): number {
+  #findOldest(bucket: number): number {
     const tail = this.#at(TAIL)
     let oldest = bucket
     let leastAge = Infinity
@@ -363,11 +363,11 @@ export class CacheStore {
 
   /** The slot of a key, or -1. */
   #slotOfKey(key: string): number {
-    const { a, b } = this.#hashOf(key)
+    const { a, b } = this.#computeHash(key)
     const from = this.#bucket(a)
     for (let at = from; at < from + BUCKET_WORDS; at += 2) {
       const place = this.#index[at + 1] ?? 0
-      if (place !== 0 && this.#index[at] === a && this.#isOf(place, b, key)) return at
+      if (place !== 0 && this.#index[at] === a && this.#hasKey(place, b, key)) return at
     }
     return -1
   }

@@ -25,8 +25,8 @@ export class FetchClaims {
   }
 
   /** Claims a key, and returns its current owner, which may be another worker. -1: no word is free. */
-  take(key: string): number {
-    const { from, tag } = this.#placeOf(key)
+  claim(key: string): number {
+    const { from, tag } = this.#findSlot(key)
     const own = tag | (this.#worker + 1)
     for (let tries = 0; tries < WORDS_PER_KEY; tries++) {
       const other = this.#find(from, tag)
@@ -44,13 +44,13 @@ export class FetchClaims {
 
   /** Releases a key that this worker has claimed. */
   release(key: string): void {
-    const { from, tag } = this.#placeOf(key)
+    const { from, tag } = this.#findSlot(key)
     for (let at = from; at < from + WORDS_PER_KEY; at++) {
       Atomics.compareExchange(this.#words, at, tag | (this.#worker + 1), 0)
     }
   }
 
-  #placeOf(key: string): { readonly from: number; readonly tag: number } {
+  #findSlot(key: string): { readonly from: number; readonly tag: number } {
     this.#hash.start(...this.#seed)
     this.#hash.text(key)
     const groups = this.#words.length / WORDS_PER_KEY

@@ -59,7 +59,7 @@ class OutdatedUrls {
   }
 
   /** The index of a URL's timestamp, for `sinceMs`. */
-  placeOf(url: string): number {
+  timestampIndex(url: string): number {
     this.#hash.start(...this.#seed)
     this.#hash.text(url)
     return (this.#hash.a >>> 0) % this.#moments.length
@@ -71,7 +71,7 @@ class OutdatedUrls {
   }
 
   mark(url: string, nowMs: number): void {
-    this.#moments[this.placeOf(url)] = nowMs
+    this.#moments[this.timestampIndex(url)] = nowMs
   }
 }
 
@@ -103,7 +103,7 @@ export class PurgeLog {
   /** Extracts new purges from changed definitions. */
   adopt(puts: readonly { readonly kind: string; readonly spec: unknown }[]): void {
     const specs = puts.flatMap(({ kind, spec }) => (kind === 'Purge' ? (spec as PurgeSpec) : []))
-    if (specs.length > 0) this.#take(specs)
+    if (specs.length > 0) this.#applyPurges(specs)
   }
 
   /** Whether a response was purged. `since` is the newest known purge when it was requested. */
@@ -112,17 +112,21 @@ export class PurgeLog {
     const path = url.slice(url.indexOf('/', url.indexOf('//') + 2))
     const normal = normalPath(path)
     const origin = url.slice(0, url.length - path.length)
-    const prefixes = [undefined, ...this.#prefixesOf(normal), ...this.#prefixesOf(origin + normal)]
+    const prefixes = [
+      undefined,
+      ...this.#listPrefixes(normal),
+      ...this.#listPrefixes(origin + normal),
+    ]
     return [undefined, api].some((ofApi) =>
       [undefined, ...tags].some((tag) =>
         prefixes.some(
-          (prefix) => (this.#latest.get(keyOf({ api: ofApi, prefix, tag })) ?? 0) > since,
+          (prefix) => (this.#latest.get(purgeKey({ api: ofApi, prefix, tag })) ?? 0) > since,
         ),
       ),
     )
   }
 
-  #take(specs: readonly PurgeSpec[]): void {
+  #applyPurges(specs: readonly PurgeSpec[]): void {
     const seen = this.newest
     for (const { forgotten, known = 0 } of specs) {
       // There were purges that this worker has never seen.
@@ -133,7 +137,7 @@ export class PurgeLog {
     for (const { at, ...selection } of specs
       .flatMap(({ purges }) => purges)
       .toSorted((a, b) => a.at - b.at)) {
-      const key = keyOf(selection)
+      const key = purgeKey(selection)
       if (at <= (this.#latest.get(key) ?? this.#floor)) continue
       this.newest = Math.max(this.newest, at)
       this.#latest.delete(key)
@@ -148,13 +152,13 @@ export class PurgeLog {
     this.#lengths = [...new Set(prefixes.map(({ length }) => length))].filter((each) => each > 0)
   }
 
-  #prefixesOf(text: string): readonly string[] {
+  #listPrefixes(text: string): readonly string[] {
     return this.#lengths.flatMap((length) => (length <= text.length ? text.slice(0, length) : []))
   }
 }
 
 /** None of the fields contains a space. */
-function keyOf({ api = '', prefix = '', tag = '' }: PurgeSelection): string {
+function purgeKey({ api = '', prefix = '', tag = '' }: PurgeSelection): string {
   return `${api} ${tag} ${normalPrefix(prefix)}`
 }
 

@@ -12,13 +12,13 @@ import type { ConcurrencyLimitOptions } from './options.ts'
 import type plugin from './plugin.ts'
 
 /** How often a waiting request checks whether one in another worker has ended. */
-const CONCURRENT_LOOK_MS = 10
+const CONCURRENT_POLL_MS = 10
 
 const OVERLOADED = ownError('OVERLOADED.requests')
 const WAITED = withReason(OVERLOADED, 'the request waited longer than waitMs of concurrency-limit')
 
 /** A request that waits for a free slot. */
-type Waiting = {
+type QueuedRequest = {
   readonly context: RequestContext
   readonly resolve: (reply: Reply | undefined) => void
   readonly stopTimer: () => void
@@ -51,10 +51,10 @@ function concurrencyLimit(
 
   return (context) => {
     if (context.access.isExempt) return undefined
-    const place = placeOf(context, by)
+    const place = namespaceKey(context, by)
     let queue = queues.get(place)
     if (queue === undefined) {
-      const key = keyOf(counters, counted, place)
+      const key = hashKey(counters, counted, place)
       queue = new Queue({
         rule,
         key,
@@ -68,19 +68,22 @@ function concurrencyLimit(
       })
       queues.set(place, queue)
     }
-    if (queue.isEmpty && queue.take(context)) return undefined
+    if (queue.isEmpty && queue.acquire(context)) return undefined
     if (queue.length >= waitingMax) return full
     return queue.wait(context, waitMs)
   }
 }
 
 /** Returns the key under which the request is counted. */
-function placeOf({ route, upstream }: RequestContext, by: 'upstream' | 'route' | 'api'): string {
+function namespaceKey(
+  { route, upstream }: RequestContext,
+  by: 'upstream' | 'route' | 'api',
+): string {
   if (by === 'upstream') return upstream?.key ?? ''
   return (by === 'route' ? route?.id : route?.api) ?? ''
 }
 
-function keyOf(
+function hashKey(
   { seed }: Counters,
   by: string,
   place: string,
@@ -105,9 +108,9 @@ type QueueDependencies = {
 /** The queue of one upstream, route or API. */
 class Queue {
   readonly #dependencies: QueueDependencies
-  readonly #waiting: Waiting[] = []
+  readonly #waiting: QueuedRequest[] = []
   /** Cancels the next check for slots that other workers have released. */
-  #stopLooking: (() => void) | null = null
+  #stopPolling: (() => void) | null = null
 
   constructor(dependencies: QueueDependencies) {
     this.#dependencies = dependencies
@@ -122,7 +125,7 @@ class Queue {
   }
 
   /** Holds a slot until the request ends. Returns false if none is free. */
-  take(context: RequestContext): boolean {
+  acquire(context: RequestContext): boolean {
     const { rule, key, counters, steadyMs, onUncounted } = this.#dependencies
     counters.clear()
     counters.charge(rule, 1, key, true)
@@ -132,8 +135,8 @@ class Queue {
     if (hold < 0) return true
     context.whenOver({
       requestOver: () => {
-        counters.giveBack(hold)
-        this.#goOn()
+        counters.release(hold)
+        this.#admitQueued()
       },
     })
     return true
@@ -142,15 +145,15 @@ class Queue {
   wait(context: RequestContext, waitMs: number): Promise<Reply | undefined> {
     const { promise, resolve } = Promise.withResolvers<Reply | undefined>()
     const stopTimer = this.#dependencies.after(waitMs, () => this.#leave(waiting, WAITED))
-    const waiting: Waiting = { context, resolve, stopTimer }
+    const waiting: QueuedRequest = { context, resolve, stopTimer }
     this.#waiting.push(waiting)
     // A cancelled request leaves the queue.
     context.whenOver({ requestOver: () => this.#leave(waiting, undefined) })
-    this.#look()
+    this.#poll()
     return promise
   }
 
-  #leave(waiting: Waiting, reply: Reply | undefined): void {
+  #leave(waiting: QueuedRequest, reply: Reply | undefined): void {
     const at = this.#waiting.indexOf(waiting)
     if (at < 0) return
     this.#waiting.splice(at, 1)
@@ -159,21 +162,21 @@ class Queue {
   }
 
   /** Lets waiting requests pass while slots are free, in order. */
-  #goOn(): void {
+  #admitQueued(): void {
     for (let first = this.#waiting[0]; first !== undefined; first = this.#waiting[0]) {
-      if (!this.take(first.context)) return
+      if (!this.acquire(first.context)) return
       this.#leave(first, undefined)
     }
-    this.#stopLooking?.()
-    this.#stopLooking = null
+    this.#stopPolling?.()
+    this.#stopPolling = null
   }
 
   /** Polls for free slots: other workers do not report when a request ends. */
-  #look(): void {
-    this.#stopLooking ??= this.#dependencies.after(CONCURRENT_LOOK_MS, () => {
-      this.#stopLooking = null
-      this.#goOn()
-      if (!this.isEmpty) this.#look()
+  #poll(): void {
+    this.#stopPolling ??= this.#dependencies.after(CONCURRENT_POLL_MS, () => {
+      this.#stopPolling = null
+      this.#admitQueued()
+      if (!this.isEmpty) this.#poll()
     })
   }
 }

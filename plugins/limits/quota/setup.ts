@@ -40,7 +40,7 @@ function quotaCheck(
   let count = 0
   let nowMs = 0
 
-  function look(context: RequestContext): Reply | undefined {
+  function checkQuotas(context: RequestContext): Reply | undefined {
     const { identity } = context
     const { entitlements } = context.access
     count = 0
@@ -59,7 +59,7 @@ function quotaCheck(
       // A free request passes, even if the gateways together have exceeded the limit.
       if (spec.onExceeded !== 'count' && left < needed && needed > 0) {
         usage.watch(entry, owner)
-        const reply = refusal(context, headers ? left : null, infoOf(usage, entry, spec, nowMs))
+        const reply = refusal(context, headers ? left : null, buildInfo(usage, entry, spec, nowMs))
         return withReason(reply, `the quota "${spec.name}" of ${spec.limit} is exhausted`)
       }
       checked[count++] = { quota: merged, owner, entry, left, cost }
@@ -77,7 +77,7 @@ function quotaCheck(
     }
     if (headers && tightest !== null) {
       const { cost, entry, left } = tightest
-      addHeaders(context, left - cost, infoOf(usage, entry, tightest.quota.spec, nowMs))
+      addHeaders(context, left - cost, buildInfo(usage, entry, tightest.quota.spec, nowMs))
     }
   }
 
@@ -97,7 +97,7 @@ function quotaCheck(
 
   return (context) => {
     if (context.access.isExempt) return undefined
-    const refused = look(context)
+    const refused = checkQuotas(context)
     if (refused !== undefined) return refused
     const limited = limits?.(context)
     if (limited instanceof Promise) return wait(context, limited, checked.slice(0, count))
@@ -138,7 +138,7 @@ type QuotaState = {
 /** Values for the quota headers. Times in milliseconds since 1970. `endMs` is Infinity while unknown. */
 type QuotaInfo = { readonly limit: number; readonly endMs: number; readonly nowMs: number }
 
-function infoOf(
+function buildInfo(
   usage: PluginServices['usage'],
   entry: number,
   spec: Quota['spec'],

@@ -17,7 +17,7 @@ import {
 import type plugin from './plugin.ts'
 
 /** How long a usage request waits for the cluster's counts. */
-const USAGE_TOLD_MS_MAX = 1_000
+const TOTALS_WAIT_MS_MAX = 1_000
 
 export const setup: Setup<typeof plugin> = (_options, host) => ({
   request: usage(host, host),
@@ -42,7 +42,7 @@ function usage({ api, bucket, plugins: set }: PluginSite, dependencies: PluginSe
     const owned = quotasOf(entitlements)
       .filter((quota) => quota.selects(context))
       .map((quota) => ({ quota: quota.spec, owner: quota.owner(consumer, identity) }))
-    if (owned.length > 0) await told(owned, dependencies)
+    if (owned.length > 0) await awaitTotals(owned, dependencies)
     return owned.map((each) => quotaItem(each, dependencies))
   }
 
@@ -53,16 +53,16 @@ function usage({ api, bucket, plugins: set }: PluginSite, dependencies: PluginSe
   }
 }
 
-type Owned = { readonly quota: Quota['spec']; readonly owner: ReturnType<Quota['owner']> }
+type OwnedQuota = { readonly quota: Quota['spec']; readonly owner: ReturnType<Quota['owner']> }
 
 /** Waits a short time for current totals of the cluster, since other gateways may have used the quotas. */
-async function told(
-  owned: readonly Owned[],
+async function awaitTotals(
+  owned: readonly OwnedQuota[],
   { after, usage: book, epochMs }: PluginServices,
 ): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>()
-  const forget = book.ask(owned, epochMs(), resolve)
-  const cancel = after(USAGE_TOLD_MS_MAX, resolve)
+  const forget = book.requestTotals(owned, epochMs(), resolve)
+  const cancel = after(TOTALS_WAIT_MS_MAX, resolve)
   await promise
   cancel()
   forget()
@@ -73,7 +73,7 @@ function limitItem({ limit, state }: LimitUsage): object {
   return {
     name: limit.name,
     limit: most,
-    ...unitOf(limit.ofModels ?? { count: limit.count }),
+    ...extractUnit(limit.ofModels ?? { count: limit.count }),
     ...(algorithm === 'concurrency' ? { algorithm } : { windowMs }),
     ...(algorithm === 'token-bucket' ? { burst } : {}),
     left: state?.remaining ?? null,
@@ -81,14 +81,14 @@ function limitItem({ limit, state }: LimitUsage): object {
   }
 }
 
-function quotaItem({ owner, quota }: Owned, { usage: book, epochMs }: PluginServices): object {
+function quotaItem({ owner, quota }: OwnedQuota, { usage: book, epochMs }: PluginServices): object {
   const entry = book.entry(owner, quota, epochMs())
   const left = book.left(entry, quota)
   const endMs = book.endMs(entry, quota)
   return {
     name: quota.name,
     limit: quota.limit,
-    ...unitOf(quota),
+    ...extractUnit(quota),
     used: quota.limit - left,
     left: Math.max(0, left),
     endsAt: endMs === Infinity ? null : new Date(endMs).toISOString(),
@@ -96,7 +96,7 @@ function quotaItem({ owner, quota }: Owned, { usage: book, epochMs }: PluginServ
 }
 
 /** JSON omits undefined members. */
-function unitOf({ count, models }: Pick<Quota['spec'], 'count' | 'models'>): object {
+function extractUnit({ count, models }: Pick<Quota['spec'], 'count' | 'models'>): object {
   return { count, models }
 }
 

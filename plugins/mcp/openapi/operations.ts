@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { memberOf, membersOf, type JsonObject } from 'raftway/content'
+import { getOwnMember, asObject, type JsonObject } from 'raftway/content'
 import { isJsonType } from 'raftway/http'
 import { basePath, deref, type OpenApi, type Operation } from 'raftway/openapi'
 import type { Issue } from 'raftway/plugin'
@@ -7,7 +7,7 @@ import { ISSUES_MAX } from 'raftway/util'
 import { toolMatcher } from '../operation.ts'
 
 /** An operation that becomes a tool. Its parameters and its body are as in the document, with references resolved. */
-export type Exposed = Operation & {
+export type ToolOperation = Operation & {
   readonly name: string
   readonly parameters: readonly JsonObject[]
   /** The media type that is sent, and its schema. Null: the request has no body. */
@@ -35,7 +35,10 @@ export const FORMS = ['application/x-www-form-urlencoded', 'multipart/form-data'
 export function* selectOperations(
   { operations, root }: OpenApi,
   tools: readonly string[] | undefined,
-): Generator<undefined, { readonly exposed: readonly Exposed[] | null; readonly issues: Issue[] }> {
+): Generator<
+  undefined,
+  { readonly exposed: readonly ToolOperation[] | null; readonly issues: Issue[] }
+> {
   const taken = new Set<string>()
   const named = operations.map((operation) => {
     const { method, path, value } = operation
@@ -63,7 +66,7 @@ export function* selectOperations(
   }
   if (chosen.size === 0 && tools === undefined)
     issues.push({ path: '', message: 'has no operation that only reads: list others in tools' })
-  const exposed: Exposed[] = []
+  const exposed: ToolOperation[] = []
   let inputs = 0
   for (const each of named.filter((operation) => chosen.has(operation))) {
     inputs += inputCount(root, each)
@@ -76,14 +79,14 @@ export function* selectOperations(
         path: each.place,
         message: 'has a method that cannot be sent: omit it from tools',
       })
-    exposed.push({ ...each, parameters: parametersOf(root, each), body: bodyOf(root, each) })
+    exposed.push({ ...each, parameters: mergeParameters(root, each), body: readBody(root, each) })
     yield
   }
   return { exposed, issues }
 }
 
 function inputCount(root: JsonObject, { item, value }: Operation): number {
-  const types = Object.keys(membersOf(deref(root, value['requestBody'])?.['content']))
+  const types = Object.keys(asObject(deref(root, value['requestBody'])?.['content']))
   return [types, item['parameters'] ?? [], value['parameters'] ?? []].flat().length
 }
 
@@ -102,7 +105,10 @@ export function withHash(name: string, unique: string): string {
 }
 
 /** The operation's parameters replace those of its path. Each `{name}` in the path is a required parameter, declared or not. */
-function parametersOf(root: JsonObject, { item, path, value }: Operation): readonly JsonObject[] {
+function mergeParameters(
+  root: JsonObject,
+  { item, path, value }: Operation,
+): readonly JsonObject[] {
   const names = Array.from(path.matchAll(/\{([^{}]*)\}/g), ([, name]) => name)
   const implied = names.map((name) => ({ name, in: 'path', schema: { type: 'string' } }))
   const found = new Map<string, JsonObject>()
@@ -121,15 +127,15 @@ function parametersOf(root: JsonObject, { item, path, value }: Operation): reado
   return [...found.values()]
 }
 
-function bodyOf(root: JsonObject, { method, value }: Operation): Exposed['body'] {
+function readBody(root: JsonObject, { method, value }: Operation): ToolOperation['body'] {
   const { content, required } = deref(root, value['requestBody']) ?? {}
-  const types = Object.keys(membersOf(content))
+  const types = Object.keys(asObject(content))
   const type =
     types.find((each) => isJsonType(bareType(each))) ??
     FORMS.find((each) => types.includes(each)) ??
     types[0]
   if (type === undefined || method === 'GET' || method === 'HEAD') return null
-  const { schema, encoding } = membersOf(memberOf(content, type))
+  const { schema, encoding } = asObject(getOwnMember(content, type))
   return { type, schema, encoding, required: required === true }
 }
 
@@ -147,16 +153,16 @@ export function bareType(type: string): string {
 /** Returns the path of an operation's first server, with the defaults of its variables. Empty: none. */
 export function serverPath(root: JsonObject, { item, value }: Operation): string {
   const servers = [value, item, root].map((each) => each['servers']).find(Array.isArray)
-  const { url, variables } = membersOf(servers?.[0])
+  const { url, variables } = asObject(servers?.[0])
   if (typeof url !== 'string') return ''
   return basePath(url, variables).replaceAll(/\{([^{}]*)\}/g, (_all, name: string) =>
-    textIn(memberOf(variables, name), 'default'),
+    textIn(getOwnMember(variables, name), 'default'),
   )
 }
 
 /** Returns a member that is a string, else an empty text. */
 export function textIn(holder: unknown, name: string): string {
-  const value = memberOf(holder, name)
+  const value = getOwnMember(holder, name)
   return typeof value === 'string' ? value : ''
 }
 

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { memberOf } from 'raftway/content'
+import { getOwnMember } from 'raftway/content'
 import type { DocumentRules } from 'raftway/define'
 import { selectedDocument } from './selected-document.ts'
 import { readTools } from './tools.ts'
@@ -70,13 +70,13 @@ export const example: z.input<typeof schema> = {
 export const documents: DocumentRules = {
   createDocumentCheck: () =>
     function* ({ value, options }) {
-      const tools = toolsSchema.optional().safeParse(memberOf(options, 'tools'))
+      const tools = toolsSchema.optional().safeParse(getOwnMember(options, 'tools'))
       if (typeof value !== 'string' || !tools.success) return []
       const read = yield* readTools({ openapi: value, tools: tools.data })
       return read.ok ? [] : read.issues
     },
   selectFromDocument(text, options) {
-    const tools = toolsSchema.optional().safeParse(memberOf(options, 'tools'))
+    const tools = toolsSchema.optional().safeParse(getOwnMember(options, 'tools'))
     return tools.success ? selectedDocument(text, tools.data) : null
   },
 }

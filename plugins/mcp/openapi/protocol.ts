@@ -1,4 +1,4 @@
-import { isObject, membersOf, sizeOfJson, type JsonObject } from 'raftway/content'
+import { isObject, asObject, sizeOfJson, type JsonObject } from 'raftway/content'
 import { reply, withHeaders, type Exchange, type Reply } from 'raftway/plugin'
 import { isPlainJson, parseExactly } from '../messages.ts'
 import { operationOfHeaders } from '../operation.ts'
@@ -73,13 +73,13 @@ export function readMessage(exchange: Exchange, body: Buffer): Message | Reply {
     const bounds = `${JSON_DEPTH_MAX} levels and ${TOOL_CALL_VALUES_MAX} values`
     return refuse(400, CODES.parse, `the body must be JSON with at most ${bounds}`)
   }
-  const { jsonrpc, id, method, params = {} } = membersOf(value)
+  const { jsonrpc, id, method, params = {} } = asObject(value)
   const isId = ['undefined', 'string', 'number'].includes(typeof id) || JSON.isRawJSON(id)
   if (jsonrpc !== '2.0' || typeof method !== 'string' || !isId || !isObject(params))
     return refuse(400, CODES.request, 'the body must be one JSON-RPC 2.0 request, not a batch')
   if (id === undefined) return ACCEPTED
   const version = exchange.header('mcp-protocol-version')
-  const meta = membersOf(params['_meta'])
+  const meta = asObject(params['_meta'])
   // `initialize` negotiates the version in its body.
   const isLegacy =
     version === undefined ||
@@ -108,11 +108,12 @@ function versionError(version: string | undefined, meta: JsonObject): RpcError |
 
 /** Routes may match on these headers, so they must be true in every version. */
 function headerError(exchange: Exchange, { isModern, method, params }: Message): RpcError | null {
-  const told = operationOfHeaders(exchange)
+  const reported = operationOfHeaders(exchange)
   const agrees = (header: string | null, value: unknown): boolean =>
     header === value || (header === null && !isModern)
   const isTrue =
-    agrees(told.method, method) && (method !== 'tools/call' || agrees(told.name, params['name']))
+    agrees(reported.method, method) &&
+    (method !== 'tools/call' || agrees(reported.name, params['name']))
   const message = 'Mcp-Method or Mcp-Name is missing, or differs from the body'
   return isTrue ? null : { code: CODES.headers, message }
 }

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { isObject, memberOf, membersOf, type JsonObject } from 'raftway/content'
+import { isObject, getOwnMember, asObject, type JsonObject } from 'raftway/content'
 import {
   HEAD_BYTES_MAX,
   isJsonType,
@@ -35,7 +35,11 @@ const SEPARATORS: Readonly<Record<string, string>> = { spaceDelimited: '%20', pi
 class BadArguments extends Error {}
 
 /** Builds the request of a tool call. Returns a message for the model if the arguments are unusable. */
-export function requestOf(tool: Tool, given: JsonObject, catalog: Catalog): ToolRequest | string {
+export function buildRequest(
+  tool: Tool,
+  given: JsonObject,
+  catalog: Catalog,
+): ToolRequest | string {
   const { names, operation, parameters, required } = tool
   const values = new Map(Object.entries(given))
   const unknown = [...values.keys()].find((name) => !names.has(name))
@@ -48,9 +52,9 @@ export function requestOf(tool: Tool, given: JsonObject, catalog: Catalog): Tool
   const at = (place: string): (readonly [JsonObject, unknown])[] =>
     [...parameters]
       .filter(([name, parameter]) => parameter['in'] === place && values.has(name))
-      .map(([name, parameter]) => [parameter, contentOf(parameter, values.get(name))])
+      .map(([name, parameter]) => [parameter, serializeContent(parameter, values.get(name))])
   try {
-    const path = pathOf(tool, at('path'), catalog)
+    const path = buildPath(tool, at('path'), catalog)
     const pairs = at('query')
       .values()
       .flatMap(([parameter, value]) => queryPairs(parameter, value, catalog.root))
@@ -64,7 +68,7 @@ export function requestOf(tool: Tool, given: JsonObject, catalog: Catalog): Tool
     const own = at('header')
       .map(([parameter, value]): [string, string] => [
         textIn(parameter, 'name'),
-        encodeHeaderValue(partsOf(value, parameter['explode'] === true).join()),
+        encodeHeaderValue(serializeSimple(value, parameter['explode'] === true).join()),
       ])
       .filter(([name]) => maySetHeader(name))
     if (
@@ -72,7 +76,7 @@ export function requestOf(tool: Tool, given: JsonObject, catalog: Catalog): Tool
       own.flat().join(': ').length > HEAD_BYTES_MAX
     )
       throw tooLong()
-    const { type, body } = bodyOf(tool, values, catalog.root)
+    const { type, body } = buildBody(tool, values, catalog.root)
     const headers = new HttpHeaders({
       Accept: 'application/json, */*;q=0.5',
       'Accept-Encoding': 'identity',
@@ -90,10 +94,10 @@ function tooLong(): Error {
 }
 
 /** A parameter with `content` is one text, whatever its structure. */
-function contentOf({ content }: JsonObject, value: unknown): unknown {
-  const [type] = Object.keys(membersOf(content))
+function serializeContent({ content }: JsonObject, value: unknown): unknown {
+  const [type] = Object.keys(asObject(content))
   if (type === undefined) return value
-  return isJsonType(bareType(type)) ? JSON.stringify(value) : textOf(value)
+  return isJsonType(bareType(type)) ? JSON.stringify(value) : formatValue(value)
 }
 
 function isRecord(value: unknown): value is JsonObject {
@@ -101,7 +105,7 @@ function isRecord(value: unknown): value is JsonObject {
 }
 
 /** Numbers keep their digits. */
-function textOf(value: unknown): string {
+function formatValue(value: unknown): string {
   return typeof value === 'string' ? value : value === null ? '' : JSON.stringify(value)
 }
 
@@ -110,20 +114,24 @@ function encode(text: string): string {
 }
 
 /** The parts of a value in the style `simple` (OpenAPI 3.1.1, 4.8.12.4). */
-function partsOf(value: unknown, isExploded: boolean, map = (text: string) => text): string[] {
-  if (!isRecord(value)) return [value].flat().map((each) => map(textOf(each)))
-  const members = Object.entries(value).map(([name, each]) => [map(name), map(textOf(each))])
+function serializeSimple(
+  value: unknown,
+  isExploded: boolean,
+  map = (text: string) => text,
+): string[] {
+  if (!isRecord(value)) return [value].flat().map((each) => map(formatValue(each)))
+  const members = Object.entries(value).map(([name, each]) => [map(name), map(formatValue(each))])
   return isExploded ? members.map((member) => member.join('=')) : members.flat()
 }
 
-function pathOf(
+function buildPath(
   { base, operation }: Tool,
   values: readonly (readonly [JsonObject, unknown])[],
   { paths }: Catalog,
 ): string {
   const fill = (name: string): string => {
     const [{ style, explode }, value] = values.find(([each]) => each['name'] === name) ?? [{}, '']
-    const parts = partsOf(value, explode === true, (text) => encode(checked(name, text)))
+    const parts = serializeSimple(value, explode === true, (text) => encode(checked(name, text)))
     if (parts.length === 0) checked(name, '')
     if (parts.length * name.length > TARGET_LINE_BYTES_MAX) throw tooLong()
     if (style === 'label') return `.${parts.join(explode === true ? '.' : ',')}`
@@ -147,7 +155,7 @@ function fixedQuery(
   values: readonly (readonly [JsonObject, unknown])[],
 ): string {
   const fill = (name: string): string =>
-    partsOf(values.find(([each]) => each['name'] === name)?.[1] ?? '', false, encode).join()
+    serializeSimple(values.find(([each]) => each['name'] === name)?.[1] ?? '', false, encode).join()
   return splitPath(operation.path)
     .query.split(/\{([^{}]*)\}/)
     .map((part, at) => (at % 2 === 1 ? fill(part) : literal(part)))
@@ -197,7 +205,7 @@ function* queryPairs(parameter: JsonObject, value: unknown, root: JsonObject): G
   const style = textIn(parameter, 'style') || 'form'
   const { explode = style === 'form' } = parameter
   if (style === 'deepObject') yield* deepPairs(name, value)
-  else if (explode !== true) yield [name, partsOf(value, false), SEPARATORS[style] ?? ',']
+  else if (explode !== true) yield [name, serializeSimple(value, false), SEPARATORS[style] ?? ',']
   else if (!isRecord(value)) yield* formPairs({ [name]: value })
   else {
     // Its members become parameters with names of the caller's choice, so the document must expect that.
@@ -212,12 +220,12 @@ function* queryPairs(parameter: JsonObject, value: unknown, root: JsonObject): G
 function* formPairs(members: JsonObject): Generator<Pair> {
   for (const [name, value] of Object.entries(members)) {
     if (!Array.isArray(value) || value.some(isRecord)) yield* deepPairs(name, value)
-    else for (const each of value) yield [name, [textOf(each)]]
+    else for (const each of value) yield [name, [formatValue(each)]]
   }
 }
 
 function* deepPairs(name: string, value: unknown): Generator<Pair> {
-  if (!isRecord(value) && !Array.isArray(value)) yield [name, [textOf(value)]]
+  if (!isRecord(value) && !Array.isArray(value)) yield [name, [formatValue(value)]]
   else for (const [key, each] of Object.entries(value)) yield* deepPairs(`${name}[${key}]`, each)
 }
 
@@ -241,7 +249,7 @@ function encodePairs(
   }).join('&')
 }
 
-function bodyOf(
+function buildBody(
   { bodyArgument, members: names, operation, parameters }: Tool,
   values: ReadonlyMap<string, unknown>,
   root: JsonObject,
@@ -252,7 +260,7 @@ function bodyOf(
     .map(([name, each]) => [names.get(name) ?? name, each] as const)
   if (members.length === 0 && required !== true) return { type, body: '' }
   const value = bodyArgument === null ? Object.fromEntries(members) : values.get(bodyArgument)
-  if (Object.keys(membersOf(value)).some(isMethodOverride))
+  if (Object.keys(asObject(value)).some(isMethodOverride))
     throw new BadArguments('"_method" cannot be set by a tool. Omit it.')
   const bare = bareType(type)
   if (isJsonType(bare) || bare === '*/*') {
@@ -262,13 +270,13 @@ function bodyOf(
       : json
     return { type: bare.includes('*') ? 'application/json' : type, body }
   }
-  if (!FORMS.includes(bare)) return { type, body: textOf(value) }
+  if (!FORMS.includes(bare)) return { type, body: formatValue(value) }
   if (!isRecord(value)) throw new BadArguments(`"${bodyArgument}" must be an object.`)
   if (bare === 'multipart/form-data') return multipart(value, deref(root, schema))
   const pairs = Object.entries(value)
     .values()
     .flatMap(([name, each]) => {
-      const { style, explode } = membersOf(memberOf(encoding, name))
+      const { style, explode } = asObject(getOwnMember(encoding, name))
       return style === undefined && explode === undefined
         ? formPairs({ [name]: each })
         : queryPairs({ name, style, explode }, each, root)
@@ -282,14 +290,14 @@ function isMethodOverride(name: string): boolean {
 }
 
 /** Arguments are text, so files are too. */
-function multipart(value: JsonObject, schema: JsonObject | null): ReturnType<typeof bodyOf> {
+function multipart(value: JsonObject, schema: JsonObject | null): ReturnType<typeof buildBody> {
   const boundary = randomUUID()
   const pairs = Object.entries(value).flatMap(([name, given]) =>
-    [given].flat().map((each): Pair => [name, [textOf(each)]]),
+    [given].flat().map((each): Pair => [name, [formatValue(each)]]),
   )
   const parts = Array.from(bounded(pairs, FORM_BYTES_MAX, PART_HEAD_BYTES), ([name, [text]]) => {
     const quoted = `"${name.replaceAll(/["\\\r\n]/g, encode)}"`
-    const isFile = textIn(memberOf(schema?.['properties'], name), 'format') === 'binary'
+    const isFile = textIn(getOwnMember(schema?.['properties'], name), 'format') === 'binary'
     const file = isFile ? `; filename=${quoted}` : ''
     return `--${boundary}\r\nContent-Disposition: form-data; name=${quoted}${file}\r\n\r\n${text}\r\n`
   })

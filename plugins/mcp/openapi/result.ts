@@ -27,7 +27,7 @@ export function toolError(text: string): ToolResult {
 }
 
 /** Describes a response for a model. A successful one begins with its body, unchanged. An error begins with its status. */
-export async function resultOf(response: InnerResponse, bytesMax: number): Promise<ToolResult> {
+export async function toToolResult(response: InnerResponse, bytesMax: number): Promise<ToolResult> {
   const { headers, status } = response
   const outcome = response.failure?.type
   const failure =
@@ -37,7 +37,7 @@ export async function resultOf(response: InnerResponse, bytesMax: number): Promi
         ? 'broke off'
         : null
   if (status === 0) return toolError(`The request ${failure}. ${UNCERTAIN}`)
-  const body = await contentOf(response, bytesMax)
+  const body = await toContent(response, bytesMax)
   const isError = status >= 400 || failure !== null
   const notes = [
     ADVICE[status] ?? (status >= 500 ? UNCERTAIN : []),
@@ -57,7 +57,7 @@ export async function resultOf(response: InnerResponse, bytesMax: number): Promi
 }
 
 /** Returns the body as text, or as an image or audio item. Other binary data is only described. */
-async function contentOf(
+async function toContent(
   { body: sent, headers, failure }: InnerResponse,
   bytesMax: number,
 ): Promise<string | object> {

@@ -1,15 +1,15 @@
-import { isObject, membersOf, resolvePointer, splitPointer, type JsonObject } from 'raftway/content'
+import { isObject, asObject, resolvePointer, splitPointer, type JsonObject } from 'raftway/content'
 import { deref } from 'raftway/openapi'
 import { JSON_DEPTH_MAX } from './limits.ts'
 
-const words = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/))
+const wordSet = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/))
 
 /** Keywords that are copied. Others are dropped: clients refuse `$schema` and `$id`, and act on `x-mcp-header`. */
-const PLAIN = words(`type enum const default description format pattern required multipleOf
+const PLAIN = wordSet(`type enum const default description format pattern required multipleOf
   minimum maximum exclusiveMinimum exclusiveMaximum minLength maxLength minItems maxItems
   uniqueItems minProperties maxProperties dependentRequired deprecated`)
-const NESTED = words('items prefixItems additionalProperties allOf anyOf oneOf not if then else')
-const NAMED = words('properties patternProperties')
+const NESTED = wordSet('items prefixItems additionalProperties allOf anyOf oneOf not if then else')
+const NAMED = wordSet('properties patternProperties')
 
 /** Converts the schemas of a document to the part of JSON Schema 2020-12 that all MCP clients accept. */
 export class Schemas {
@@ -32,19 +32,19 @@ export class Schemas {
     const below = (each: unknown): JsonObject => this.convert(each, depth + 1)
     const schema: Record<string, unknown> = {}
     const isReadOnly = (name: string): boolean =>
-      deref(this.#root, membersOf(given['properties'])[name])?.['readOnly'] === true ||
-      membersOf(membersOf(given['properties'])[name])['readOnly'] === true
+      deref(this.#root, asObject(given['properties'])[name])?.['readOnly'] === true ||
+      asObject(asObject(given['properties'])[name])['readOnly'] === true
     for (const [key, value] of Object.entries(given)) {
       if (PLAIN.has(key) || (key === 'additionalProperties' && value === false)) schema[key] = value
       else if (NESTED.has(key)) schema[key] = Array.isArray(value) ? value.map(below) : below(value)
       else if (NAMED.has(key)) {
-        const kept = Object.entries(membersOf(value)).filter(([name]) => !isReadOnly(name))
+        const kept = Object.entries(asObject(value)).filter(([name]) => !isReadOnly(name))
         schema[key] = Object.fromEntries(kept.map(([name, each]) => [name, below(each)]))
       }
     }
     const { $ref, required, type } = given
     const target = typeof $ref === 'string' ? resolvePointer(this.#root, $ref) : undefined
-    if (target !== undefined) schema['$ref'] = this.#prefix + this.#nameOf(target, String($ref))
+    if (target !== undefined) schema['$ref'] = this.#prefix + this.#assignName(target, String($ref))
     if (Array.isArray(required)) schema['required'] = required.filter((name) => !isReadOnly(name))
     else delete schema['required']
     // OpenAI's API refuses a list without `items`.
@@ -73,7 +73,7 @@ export class Schemas {
     return Object.fromEntries(entries)
   }
 
-  #nameOf(target: unknown, pointer: string): string {
+  #assignName(target: unknown, pointer: string): string {
     const known = this.#names.get(target)
     if (known !== undefined) return known
     let name = (splitPointer(pointer).at(-1) || 'root').replaceAll(/[^\w.-]/g, '_')
@@ -111,7 +111,7 @@ export function withLongIntegers(
   return Object.fromEntries(
     Object.entries(value).map(([name, each]) => [
       name,
-      convert(each, ({ properties }) => membersOf(properties)[name]),
+      convert(each, ({ properties }) => asObject(properties)[name]),
     ]),
   )
 }

@@ -1,4 +1,4 @@
-import { memberOf, membersOf, type JsonObject } from 'raftway/content'
+import { getOwnMember, asObject, type JsonObject } from 'raftway/content'
 import { deref, METHODS, readOpenApi, type OpenApi } from 'raftway/openapi'
 import { runToEnd } from 'raftway/util'
 import {
@@ -7,7 +7,7 @@ import {
   selectOperations,
   serverPath,
   textIn,
-  type Exposed,
+  type ToolOperation,
 } from './operations.ts'
 import { Schemas } from './schemas.ts'
 
@@ -23,7 +23,7 @@ export function selectedDocument(
   if (!read.ok) return null
   const { exposed } = runToEnd(selectOperations(read.openApi, tools))
   if (exposed === null) return null
-  const json = JSON.stringify(documentOf(read.openApi, exposed))
+  const json = JSON.stringify(buildDocument(read.openApi, exposed))
   const count = `${exposed.length} of ${read.openApi.operations.length} operations`
   return {
     // One line per path, so that diffs between revisions are readable.
@@ -32,11 +32,11 @@ export function selectedDocument(
   }
 }
 
-function documentOf(openApi: OpenApi, exposed: readonly Exposed[]): JsonObject {
+function buildDocument(openApi: OpenApi, exposed: readonly ToolOperation[]): JsonObject {
   const { root, version } = openApi
   const schemas = new Schemas(root, '#/components/schemas/')
   const converted = exposed.map(({ parameters }) =>
-    parameters.map((each) => JSON.stringify(parameterOf(each, schemas))),
+    parameters.map((each) => JSON.stringify(buildParameter(each, schemas))),
   )
   // GitHub's operations share a few parameters with long descriptions.
   const repeated = [...Map.groupBy(converted.flat(), (json) => json)].filter(
@@ -70,9 +70,9 @@ function documentOf(openApi: OpenApi, exposed: readonly Exposed[]): JsonObject {
     const item = (paths[path] ??= {})
     if ([...METHODS, 'query'].includes(method.toLowerCase())) item[method.toLowerCase()] = kept
     else
-      item['additionalOperations'] = { ...membersOf(item['additionalOperations']), [method]: kept }
+      item['additionalOperations'] = { ...asObject(item['additionalOperations']), [method]: kept }
   }
-  const schemes = Object.entries(membersOf(memberOf(root['components'], 'securitySchemes')))
+  const schemes = Object.entries(asObject(getOwnMember(root['components'], 'securitySchemes')))
   return {
     openapi: version === '3.2' ? '3.2.0' : '3.1.0',
     info: { title: textIn(root['info'], 'title'), version: textIn(root['info'], 'version') },
@@ -82,22 +82,22 @@ function documentOf(openApi: OpenApi, exposed: readonly Exposed[]): JsonObject {
       schemas: runToEnd(schemas.definitions()),
       securitySchemes: Object.fromEntries(schemes.map(([name, each]) => [name, deref(root, each)])),
     },
-    [OTHERS]: neighborsOf(openApi, exposed),
+    [OTHERS]: findNeighbors(openApi, exposed),
   }
 }
 
-function parameterOf(parameter: JsonObject, schemas: Schemas): JsonObject {
+function buildParameter(parameter: JsonObject, schemas: Schemas): JsonObject {
   const { name, in: place, description, required, style, explode, schema, content } = parameter
-  const [type, media] = Object.entries(membersOf(content))[0] ?? []
+  const [type, media] = Object.entries(asObject(content))[0] ?? []
   const described =
     type === undefined
       ? { schema: schemas.convert(schema) }
-      : { content: { [type]: { schema: schemas.convert(memberOf(media, 'schema')) } } }
+      : { content: { [type]: { schema: schemas.convert(getOwnMember(media, 'schema')) } } }
   return { name, in: place, description, required, style, explode, ...described }
 }
 
 /** The other operations whose paths the arguments of a tool could spell. Gateways refuse such arguments. */
-function neighborsOf(openApi: OpenApi, exposed: readonly Exposed[]): readonly string[] {
+function findNeighbors(openApi: OpenApi, exposed: readonly ToolOperation[]): readonly string[] {
   const lines = new Set(exposed.map(({ method, path }) => `${method} ${path}`))
   const startOf = (line: string): string => line.replace(/\{.*/s, '').toLowerCase()
   const starts = [...new Set([...lines].filter((line) => line.includes('{')).map(startOf))]

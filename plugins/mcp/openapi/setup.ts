@@ -16,7 +16,7 @@ import { MCP_FREE_BYTES_MAX, MCP_NAME_CHARS_MAX } from '../call.ts'
 import type { McpOperation } from '../operation.ts'
 import { hasAllowedOrigin } from '../origin.ts'
 import { recordCall } from '../record.ts'
-import { accessOf } from '../tools/access.ts'
+import { compileAccess } from '../tools/access.ts'
 import { hasOnlyTools } from './plugin.ts'
 import { textIn } from './operations.ts'
 import type { McpFromOpenapiOptions } from './options.ts'
@@ -31,8 +31,8 @@ import {
   rpcReply,
   type Message,
 } from './protocol.ts'
-import { requestOf, type ToolRequest } from './request.ts'
-import { resultOf, toolError, type ToolResult } from './result.ts'
+import { buildRequest, type ToolRequest } from './request.ts'
+import { toToolResult, toolError, type ToolResult } from './result.ts'
 import { readTools, type Catalog } from './tools.ts'
 import type plugin from './plugin.ts'
 
@@ -115,7 +115,7 @@ type ServerDependencies = {
 class Server {
   readonly #catalog: Catalog
   readonly #dependencies: ServerDependencies
-  readonly #mayCall: ReturnType<typeof accessOf>
+  readonly #mayCall: ReturnType<typeof compileAccess>
   /** The rate limits that the MCP route has for itself. Inner requests on other routes do not count there. */
   readonly #ownLimits: ReturnType<typeof rateLimit> | null
 
@@ -125,7 +125,7 @@ class Server {
     const limits = bucket === api ? undefined : ifEnforced(plugins['rate-limit'])
     this.#catalog = catalog
     this.#dependencies = dependencies
-    this.#mayCall = rules === undefined ? () => true : accessOf(rules)
+    this.#mayCall = rules === undefined ? () => true : compileAccess(rules)
     this.#ownLimits = limits
       ? rateLimit({ ...limits, bucket, isAlone: true }, dependencies.services)
       : null
@@ -151,7 +151,7 @@ class Server {
       const text = tool ? 'arguments must be an object' : 'there is no such tool: see tools/list'
       return () => refused(context, rpcError(id, 200, { code: CODES.params, message: text }), 400)
     }
-    const request = requestOf(tool, given, this.#catalog)
+    const request = buildRequest(tool, given, this.#catalog)
     if (typeof request === 'string') return () => this.#reply(message, toolError(request))
     context.access.isExempt = true
     return async () => this.#reply(message, await this.#send(request, call.envelope, context))
@@ -223,7 +223,7 @@ class Server {
             return matched && current.pluginsOf(matched)?.['mcp-from-openapi'] ? null : matched
           },
         })
-    if (response.failure?.type !== 'no-route') return resultOf(response, responseBytesMax)
+    if (response.failure?.type !== 'no-route') return toToolResult(response, responseBytesMax)
     const cure = 'a route for the operation in this API, or `basePath` of mcp-from-openapi'
     if (!context.isOver)
       services.warn({ api: site.api, cure }, 'the request of an MCP tool has no route')

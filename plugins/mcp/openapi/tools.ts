@@ -1,4 +1,4 @@
-import { isObject, memberOf, membersOf, type JsonObject } from 'raftway/content'
+import { isObject, getOwnMember, asObject, type JsonObject } from 'raftway/content'
 import { classifyHeader, METHOD_OVERRIDES, normalParameterName } from 'raftway/http'
 import { compilePath, deref, readOpenApi, type PathTemplate } from 'raftway/openapi'
 import type { Issue } from 'raftway/plugin'
@@ -13,7 +13,7 @@ import {
   textIn,
   TOKEN,
   withHash,
-  type Exposed,
+  type ToolOperation,
 } from './operations.ts'
 import { Schemas } from './schemas.ts'
 
@@ -21,7 +21,7 @@ import { Schemas } from './schemas.ts'
 const TOOL_LIST_BYTES_MAX = 4 * 1_024 * 1_024
 
 export type Tool = {
-  readonly operation: Exposed
+  readonly operation: ToolOperation
   /** The path before that of the operation, without a trailing slash. */
   readonly base: string
   /** By the name of the argument. */
@@ -76,7 +76,7 @@ export function* readTools(
   let bytes = 0
   for (const operation of exposed) {
     const base = options.basePath?.replace(/\/$/, '') ?? serverPath(root, operation)
-    const tool = yield* toolOf(operation, base, { root, isReserved })
+    const tool = yield* buildTool(operation, base, { root, isReserved })
     tools.set(operation.name, tool)
     bytes += Buffer.byteLength(tool.json)
     if (bytes > TOOL_LIST_BYTES_MAX) {
@@ -101,7 +101,7 @@ export function* readTools(
 }
 
 function reservedIn(root: JsonObject, credentials: CredentialNames): Catalog['isReserved'] {
-  const schemes = Object.values(membersOf(memberOf(root['components'], 'securitySchemes')))
+  const schemes = Object.values(asObject(getOwnMember(root['components'], 'securitySchemes')))
   const namesIn = (place: string, more: readonly string[]): ReadonlySet<string> => {
     const own = schemes.map((each) => deref(root, each)).filter((each) => each?.['in'] === place)
     return new Set([...own.map((each) => textIn(each, 'name')), ...more].map(normalParameterName))
@@ -116,8 +116,8 @@ function reservedIn(root: JsonObject, credentials: CredentialNames): Catalog['is
   }
 }
 
-function* toolOf(
-  operation: Exposed,
+function* buildTool(
+  operation: ToolOperation,
   base: string,
   { root, isReserved }: Pick<Catalog, 'root' | 'isReserved'>,
 ): Generator<undefined, Tool> {
@@ -143,9 +143,9 @@ function* toolOf(
       textIn(parameter, each),
     )
     if (isReserved(place, name)) continue
-    const [media = parameter] = Object.values(membersOf(parameter['content']))
+    const [media = parameter] = Object.values(asObject(parameter['content']))
     const schema = {
-      ...schemas.convert(memberOf(media, 'schema')),
+      ...schemas.convert(getOwnMember(media, 'schema')),
       ...(description && { description }),
     }
     parameters.set(add(name, place, schema, parameter['required'] === true), parameter)
@@ -155,10 +155,10 @@ function* toolOf(
   const object = deref(root, body?.schema)
   if (body !== null && isFlat(object, properties)) {
     const { properties: members, required: needed } = schemas.convert(object)
-    for (const member of Object.keys(membersOf(members))) valid.add(member)
-    for (const [member, schema] of Object.entries(membersOf(members))) {
+    for (const member of Object.keys(asObject(members))) valid.add(member)
+    for (const [member, schema] of Object.entries(asObject(members))) {
       const isRequired = body.required && [needed].flat().includes(member)
-      bodyMembers.set(add(member, 'body', membersOf(schema), isRequired), member)
+      bodyMembers.set(add(member, 'body', asObject(schema), isRequired), member)
     }
   } else if (body !== null) {
     bodyArgument = add('body', 'body', schemas.convert(body.schema), body.required)
@@ -166,7 +166,7 @@ function* toolOf(
   const $defs = yield* schemas.definitions()
   const json = JSON.stringify({
     name,
-    ...textsOf(operation),
+    ...describeTool(operation),
     inputSchema: {
       type: 'object',
       properties: Object.fromEntries(properties),
@@ -174,7 +174,7 @@ function* toolOf(
       additionalProperties: false,
       ...(Object.keys($defs).length > 0 && { $defs }),
     },
-    annotations: hintsOf(method),
+    annotations: buildHints(method),
   })
   return {
     operation,
@@ -204,7 +204,7 @@ function argumentName(wanted: string, place: string, isTaken: (name: string) => 
   return name
 }
 
-function textsOf({ method, path, value }: Exposed): object {
+function describeTool({ method, path, value }: ToolOperation): object {
   const [summary, description] = ['summary', 'description'].map((each) =>
     textIn(value, each).trim(),
   )
@@ -216,7 +216,7 @@ function textsOf({ method, path, value }: Exposed): object {
 }
 
 /** Even a POST may destroy something, such as `POST /orders/1/cancel`. */
-function hintsOf(method: string): object {
+function buildHints(method: string): object {
   const isReading = READING.includes(method)
   return {
     readOnlyHint: isReading,

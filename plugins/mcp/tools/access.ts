@@ -5,7 +5,7 @@ import type { McpToolsOptions } from './options.ts'
 type MayCall = (tool: string, context: RequestContext) => boolean
 
 /** Returns whether the caller of a request may see and call a tool. */
-export function accessOf({ allow }: McpToolsOptions): MayCall {
+export function compileAccess({ allow }: McpToolsOptions): MayCall {
   const rules = allow.map(({ tools, consumers, roles, plans }) => ({
     isMeant: toolMatcher(tools),
     isForAll: consumers === undefined && roles === undefined && plans === undefined,

@@ -29,12 +29,12 @@ import {
 } from '../messages.ts'
 import { toolMatcher } from '../operation.ts'
 import { CALLS } from '../call.ts'
-import { accessOf } from './access.ts'
+import { compileAccess } from './access.ts'
 import type { McpToolsOptions } from './options.ts'
 import type plugin from './plugin.ts'
 
 /** The last body of a request that passed. `tools` are those that limits have counted for it. */
-type Allowed = {
+type AllowedBody = {
   readonly body: Buffer
   readonly id: unknown
   readonly isListening: boolean
@@ -61,10 +61,10 @@ const CALL_IDS = new RequestState<unknown>()
 export const setup: Setup<typeof plugin> = (options, host) => {
   const { bucket } = host
 
-  const mayCall = accessOf(options)
-  const limits = limitsOf(options, host, bucket)
+  const mayCall = compileAccess(options)
+  const limits = compileLimits(options, host, bucket)
   const filters = new RequestState<BodyFilter>()
-  const allowed = new RequestState<Allowed>()
+  const allowed = new RequestState<AllowedBody>()
 
   async function check(
     context: RequestContext,
@@ -75,7 +75,8 @@ export const setup: Setup<typeof plugin> = (options, host) => {
     const read = readStrictly(body, header)
     if (read === null) return UNREADABLE
     const counted = allowed.get(context)?.tools
-    const mismatch = counted === undefined ? CALLS.get(context)?.learn(read.operations) : undefined
+    const mismatch =
+      counted === undefined ? CALLS.get(context)?.acceptOperations(read.operations) : undefined
     if (mismatch !== undefined) return mismatch
     const calls = read.operations.filter(({ method }) => method === 'tools/call')
     const tools = calls.map(({ name }) => name ?? '')
@@ -148,7 +149,7 @@ function isRestCall(context: RequestContext): boolean {
   return context.access.sentBy !== null && CALLS.get(context) === undefined
 }
 
-function limitsOf({ limits = [] }: McpToolsOptions, services: PluginServices, bucket: string) {
+function compileLimits({ limits = [] }: McpToolsOptions, services: PluginServices, bucket: string) {
   return limits.map(({ tools, limits: own }) => ({
     isMeant: toolMatcher(tools),
     check: rateLimit(
@@ -175,7 +176,7 @@ async function limited(
 /** Returns the filter that removes tools from the lists in a response. Null: it has none. */
 function listFilter(
   headers: ReadonlyHeaders,
-  request: Allowed | undefined,
+  request: AllowedBody | undefined,
   mayCall: (tool: string) => boolean,
 ): BodyFilter | null {
   if (isEncoded(headers.get('content-encoding') ?? undefined)) return REFUSE

@@ -3,7 +3,7 @@ import { Placeholders } from 'raftway/callers'
 import { SCRIPT_FETCHES_MAX, SCRIPT_LOG_CHARS_MAX, SCRIPT_LOG_LINES_MAX } from './bounds.ts'
 import type { ScriptRequest } from './protocol.ts'
 import { fieldFault } from './read-output.ts'
-import type { Answer, ScriptBody } from './sandbox.ts'
+import type { HostResult, ScriptBody } from './sandbox.ts'
 
 const ALGORITHMS = ['sha256', 'sha384', 'sha512', 'sha1', 'md5']
 const ENCODINGS = ['hex', 'base64', 'base64url'] as const
@@ -39,24 +39,24 @@ export class CallHost {
     this.#effects = effects
   }
 
-  readonly answer = (what: string, values: readonly ScriptBody[]): Answer => {
+  readonly answer = (what: string, values: readonly ScriptBody[]): HostResult => {
     switch (what) {
       case 'field':
-        return errorOf(fieldFault(textOf(values[0])))
+        return errorResult(fieldFault(toText(values[0])))
       case 'secret':
-        return this.#secret(textOf(values[0]))
+        return this.#secret(toText(values[0]))
       case 'btoa':
-        return this.#base64(textOf(values[0]))
+        return this.#base64(toText(values[0]))
       case 'hash':
       case 'hmac':
         return this.#digest(what, values)
       case 'uuid':
         return { text: randomUUID() }
       case 'log':
-        this.#log(textOf(values[0]), textOf(values[1]))
+        this.#log(toText(values[0]), toText(values[1]))
         return undefined
       case 'fetch':
-        return this.#fetch(textOf(values[0]), values[1] ?? null)
+        return this.#fetch(toText(values[0]), values[1] ?? null)
       default:
         return { error: `there is no ${what}` }
     }
@@ -69,30 +69,33 @@ export class CallHost {
     this.#effects.log(level, this.secrets.named(text).slice(0, SCRIPT_LOG_CHARS_MAX))
   }
 
-  #secret(name: string): Answer {
+  #secret(name: string): HostResult {
     const text = Object.hasOwn(this.#values, name) ? this.#values[name] : undefined
-    if (text !== undefined) return { text: this.#placeholderOf(text, [name]) }
+    if (text !== undefined) return { text: this.#createPlaceholder(text, [name]) }
     return {
       error: `the script does not reference the Secret "${name}": write secret('NAME') with the name as plain text`,
     }
   }
 
   /** Returns undefined for text without Secrets, which the sandbox encodes itself. */
-  #base64(text: string): Answer {
+  #base64(text: string): HostResult {
     const names = new Set(this.secrets.findIn(text).flatMap(([, value]) => value.names))
     if (names.size === 0) return undefined
     const encoded = Buffer.from(this.secrets.open(text)).toString('base64')
-    return { text: this.#placeholderOf(encoded, [...names]) }
+    return { text: this.#createPlaceholder(encoded, [...names]) }
   }
 
-  #placeholderOf(text: string, names: readonly string[]): string {
+  #createPlaceholder(text: string, names: readonly string[]): string {
     const key = `${names.join()} ${text}`
     const placeholder = this.#known.get(key) ?? this.secrets.add({ text, names })
     this.#known.set(key, placeholder)
     return placeholder
   }
 
-  #digest(what: 'hash' | 'hmac', [algorithm, encoding, data, key]: readonly ScriptBody[]): Answer {
+  #digest(
+    what: 'hash' | 'hmac',
+    [algorithm, encoding, data, key]: readonly ScriptBody[],
+  ): HostResult {
     const known = ALGORITHMS.find((each) => each === algorithm)
     const written = ENCODINGS.find((each) => each === encoding)
     if (known === undefined) return { error: `${what}: use one of ${ALGORITHMS.join(', ')}` }
@@ -107,7 +110,7 @@ export class CallHost {
     return typeof value === 'string' ? this.secrets.open(value) : value
   }
 
-  #fetch(text: string, body: ScriptBody): Answer {
+  #fetch(text: string, body: ScriptBody): HostResult {
     this.#fetches += 1
     if (this.#fetches > SCRIPT_FETCHES_MAX) {
       return { error: `fetch: one call may fetch ${SCRIPT_FETCHES_MAX} times` }
@@ -118,7 +121,7 @@ export class CallHost {
       return { error: `fetch: "${request.url}" is not a URL such as http://UPSTREAM/path` }
     }
     const fault = request.headers.map(([name]) => fieldFault(name)).find((each) => each !== null)
-    if (fault !== undefined) return errorOf(fault)
+    if (fault !== undefined) return errorResult(fault)
     if (!METHOD.test(request.method)) return { error: `fetch: "${request.method}" is not a method` }
     // It must not contain anything that could end the request line.
     const target = encodeURI(path.toWellFormed()).replaceAll('%25', '%')
@@ -137,11 +140,11 @@ export class CallHost {
   }
 }
 
-function errorOf(fault: string | null): Answer {
+function errorResult(fault: string | null): HostResult {
   return fault === null ? undefined : { error: fault }
 }
 
 /** Other values are not converted to text, because that could be slow. */
-function textOf(value: ScriptBody | undefined): string {
+function toText(value: ScriptBody | undefined): string {
   return typeof value === 'string' ? value : ''
 }

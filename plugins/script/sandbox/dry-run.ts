@@ -4,7 +4,7 @@ import type { Changes } from './changes.ts'
 import { readOutput } from './read-output.ts'
 import type { ScriptRequest } from './protocol.ts'
 import type { ScriptFunction } from './sandbox.ts'
-import { ScriptRunner, type CallResult, type Fetched } from './script-runner.ts'
+import { ScriptRunner, type CallResult, type FetchResponse } from './script-runner.ts'
 
 type Pairs = readonly (readonly [string, string])[]
 
@@ -20,7 +20,7 @@ export type DryRunInput = {
   readonly response: { readonly status: number; readonly headers: Pairs } | null
   readonly responseBody: string | null
   readonly secrets: Readonly<Record<string, string>>
-  readonly fetch: (request: ScriptRequest) => Promise<Fetched>
+  readonly fetch: (request: ScriptRequest) => Promise<FetchResponse>
 }
 
 /** The result of one step of a dry run: the functions that ran, and their changes. */
@@ -60,12 +60,12 @@ export async function dryRun(input: DryRunInput): Promise<DryRunResult> {
     if (compiled.type === 'unusable') return { steps: [failed([], compiled.reason)], logged }
     const steps: DryRunStep[] = []
     let state: unknown = {}
-    for (const step of stepsOf(input)) {
+    for (const step of listSteps(input)) {
       const names = step.wanted.filter((name) => compiled.functions.includes(name))
       if (names.length === 0) continue
-      const result = await runner.call(callOf(input, step, { names, state }))
+      const result = await runner.call(buildCall(input, step, { names, state }))
       const output = result.type === 'done' ? readOutput(named(result, result.output)) : null
-      steps.push(stepOf(names, result, output))
+      steps.push(toStep(names, result, output))
       state = output?.state
       // A reply ends the request.
       if (output?.changes === undefined) break
@@ -94,7 +94,7 @@ function withValues(request: ScriptRequest): ScriptRequest {
   }
 }
 
-function stepsOf({ requestBody, response, responseBody }: DryRunInput): readonly Step[] {
+function listSteps({ requestBody, response, responseBody }: DryRunInput): readonly Step[] {
   const steps: Step[] = [{ wanted: ['request', 'requestHead'], isResponse: false, body: null }]
   if (requestBody !== null) {
     steps.push({ wanted: ['requestBody'], isResponse: false, body: requestBody })
@@ -107,7 +107,7 @@ function stepsOf({ requestBody, response, responseBody }: DryRunInput): readonly
   return steps
 }
 
-function callOf(
+function buildCall(
   { source, request, response, secrets }: DryRunInput,
   { isResponse, body }: Step,
   { names, state }: { readonly names: readonly ScriptFunction[]; readonly state: unknown },
@@ -125,7 +125,7 @@ function callOf(
   }
 }
 
-function stepOf(
+function toStep(
   functions: readonly ScriptFunction[],
   result: CallResult,
   output: ReturnType<typeof readOutput>,

@@ -21,17 +21,17 @@ export type Image = {
 }
 
 /** Copies the memory that later images are compared with. */
-export function takeBaseImage(buffer: ArrayBuffer): Image {
+export function captureBaseImage(buffer: ArrayBuffer): Image {
   const memory = Buffer.from(buffer, STACK_BYTES)
   // Clearing memory costs less than copying it, so the base ends where the free memory begins.
   let end = 0
   for (let at = 0; at < Math.min(memory.length, end + FREE_BYTES_MIN); at += BLOCK_BYTES)
     if (memory.compare(ZEROS, 0, BLOCK_BYTES, at, at + BLOCK_BYTES) !== 0) end = at + BLOCK_BYTES
-  return takeImage(buffer, new Uint8Array(memory.subarray(0, end)))
+  return captureImage(buffer, new Uint8Array(memory.subarray(0, end)))
 }
 
 /** Copies the blocks of the memory that differ from `base`, or from zeros after its end. */
-export function takeImage(buffer: ArrayBuffer, base: Uint8Array): Image {
+export function captureImage(buffer: ArrayBuffer, base: Uint8Array): Image {
   const memory = Buffer.from(buffer, STACK_BYTES)
   const ranges: { readonly from: number; to: number }[] = []
   for (let from = 0, to = BLOCK_BYTES; to <= memory.length; from = to, to += BLOCK_BYTES) {

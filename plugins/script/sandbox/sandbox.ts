@@ -12,7 +12,7 @@ import {
 import { collectGarbage } from 'raftway/util'
 import { OUT_OF_TIME, SCRIPT_CPU_MS_MAX, SCRIPT_MEMORY_BYTES_MAX } from './bounds.ts'
 import { PRELUDE } from './prelude.ts'
-import { loadImage, takeBaseImage, takeImage, type Image } from './image.ts'
+import { loadImage, captureBaseImage, captureImage, type Image } from './image.ts'
 
 /** The engine and its extensions. */
 type Engine = {
@@ -65,13 +65,13 @@ export type Outcome =
   | ScriptFault
 
 /** The gateway's result for a host call. `error` is thrown in the script. */
-export type Answer = { readonly text: string } | { readonly error: string } | undefined
+export type HostResult = { readonly text: string } | { readonly error: string } | undefined
 
 /** Handles a host call synchronously. For `fetch` it starts the request, and the response is passed to `resume`. */
-type ScriptHost = (what: string, values: readonly ScriptBody[]) => Answer
+type ScriptHost = (what: string, values: readonly ScriptBody[]) => HostResult
 
 /** The input of one run. */
-export type Run = {
+export type RunInput = {
   readonly image: Image
   /** JSON, as the prelude reads it. */
   readonly input: string
@@ -171,49 +171,49 @@ export class Sandbox {
       functions.push(...SCRIPT_FUNCTIONS.filter((name) => found.getProp(name).isFunction))
     })
     if (fault !== null) return fault
-    return { type: 'compiled', image: takeImage(this.#instance.buffer, image.base), functions }
+    return { type: 'compiled', image: captureImage(this.#instance.buffer, image.base), functions }
   }
 
   /** Calls functions of a compiled script. */
-  call(run: Run): Outcome {
+  call(run: RunInput): Outcome {
     return this.#enter(run, this.#base.entries.run)
   }
 
   /** Resumes a call that waits for a response. */
-  resume(run: Run): Outcome {
+  resume(run: RunInput): Outcome {
     return this.#enter(run, this.#base.entries.settle)
   }
 
-  #enter({ image, input, body, host, cpuMs }: Run, entry: number): Outcome {
+  #enter({ image, input, body, host, cpuMs }: RunInput, entry: number): Outcome {
     let outcome: Outcome | null = null
-    const answer: ScriptHost = (what, values) => {
+    const response: ScriptHost = (what, values) => {
       const [first, second] = values
       if (what === 'done') {
-        outcome = { type: 'done', output: textOf(first), body: second ?? null }
+        outcome = { type: 'done', output: toText(first), body: second ?? null }
         return undefined
       }
       if (what === 'fail') {
-        outcome ??= failed(textOf(first).slice(0, REASON_CHARS_MAX), textOf(second))
+        outcome ??= failed(toText(first).slice(0, REASON_CHARS_MAX), toText(second))
         return undefined
       }
       return host(what, values)
     }
-    const fault = this.#run(image, { host: answer, cpuMs }, (vm) => {
+    const fault = this.#run(image, { host: response, cpuMs }, (vm) => {
       const callee = vm.importHandle(entry)
       const given = body === null ? [] : [bodyHandle(vm, body)]
       vm.callFunction(callee, callee, vm.newString(input), ...given)
     })
-    // The compiler does not see that `answer` has set it.
+    // The compiler does not see that `response` has set it.
     const ended = outcome as Outcome | null
     return (
-      fault ?? ended ?? { type: 'waiting', image: takeImage(this.#instance.buffer, image.base) }
+      fault ?? ended ?? { type: 'waiting', image: captureImage(this.#instance.buffer, image.base) }
     )
   }
 
   /** Null: it ran to completion. */
   #run(
     image: Image,
-    { host, cpuMs }: Pick<Run, 'host' | 'cpuMs'>,
+    { host, cpuMs }: Pick<RunInput, 'host' | 'cpuMs'>,
     begin: (vm: QuickJS) => void,
   ): ScriptFault | null {
     const instance = this.#instance
@@ -229,7 +229,7 @@ export class Sandbox {
       return hasPassed(instance.deadline) ? failed(OUT_OF_TIME) : null
     } catch (error) {
       if (hasPassed(instance.deadline)) return failed(OUT_OF_TIME)
-      const fault = faultOf(error)
+      const fault = toFault(error)
       if (fault !== null) return fault
       // The engine itself aborted, so its memory is inconsistent.
       this.#isBroken = true
@@ -299,15 +299,15 @@ class Instance {
   /** The host function that scripts call. */
   readonly ask = (what?: JSValueHandle, ...values: readonly JSValueHandle[]): JSValueHandle => {
     // The engine checks the clock every 10,000 steps, which is too rare if each step makes a host call.
-    const answer = hasPassed(this.deadline)
+    const response = hasPassed(this.deadline)
       ? { error: OUT_OF_TIME }
-      : this.#answer(what?.toString() ?? '', values.map(valueOf))
-    if (answer === undefined) return this.vm.getUndefined()
-    return this.vm.newString('error' in answer ? `!${answer.error}` : `=${answer.text}`)
+      : this.#callHost(what?.toString() ?? '', values.map(toScriptBody))
+    if (response === undefined) return this.vm.getUndefined()
+    return this.vm.newString('error' in response ? `!${response.error}` : `=${response.text}`)
   }
 
   /** An uncaught host exception would reveal our file paths to the script. */
-  #answer(what: string, values: readonly ScriptBody[]): Answer {
+  #callHost(what: string, values: readonly ScriptBody[]): HostResult {
     try {
       return this.host(what, values)
     } catch {
@@ -340,7 +340,7 @@ async function makeBase(engine: Engine): Promise<Base> {
   )
   return {
     snapshot: vm.snapshot(),
-    image: takeBaseImage(instance.buffer),
+    image: captureBaseImage(instance.buffer),
     entries: { register, run, settle },
   }
 }
@@ -351,19 +351,19 @@ function bodyHandle(vm: QuickJS, body: Uint8Array | string): JSValueHandle {
   return vm.newString(Buffer.from(body.buffer, body.byteOffset, body.length).toString())
 }
 
-function textOf(value: ScriptBody | undefined): string {
+function toText(value: ScriptBody | undefined): string {
   return typeof value === 'string' ? value : ''
 }
 
 /** Anything other than strings and bytes becomes null. */
-function valueOf(value: JSValueHandle): ScriptBody {
+function toScriptBody(value: JSValueHandle): ScriptBody {
   if (value.isString) return value.toString()
   if (value.isUndefined || !value.isObject) return null
   return value.constructorName === 'Uint8Array' ? value.toUint8Array() : null
 }
 
 /** Null for an error that the script did not cause. */
-function faultOf(error: unknown): ScriptFault | null {
+function toFault(error: unknown): ScriptFault | null {
   if (!(error instanceof JSException)) return null
   const { name, message, stack = '' } = error
   error.dispose()
@@ -388,20 +388,20 @@ const PAGE_BYTES = 64 * 1_024
 
 /** Compiles the JavaScript engine. Its memory can never grow beyond `bytesMax`, regardless of its own accounting. */
 async function compileEngine(bytesMax: number, extensions: readonly string[]): Promise<Engine> {
-  const engine = await partOf('quickjs.wasm')
+  const engine = await readPart('quickjs.wasm')
   const pagesMax = Math.ceil(bytesMax / PAGE_BYTES)
   return {
     wasm: await WebAssembly.compile(withMemoryMax(engine, pagesMax)),
     extensions: await Promise.all(
       extensions.map(async (name) => ({
         name,
-        wasm: await WebAssembly.compile(await partOf(`${name}.so`)),
+        wasm: await WebAssembly.compile(await readPart(`${name}.so`)),
       })),
     ),
   }
 }
 
-function partOf(file: string): Promise<Uint8Array<ArrayBuffer>> {
+function readPart(file: string): Promise<Uint8Array<ArrayBuffer>> {
   return readFile(new URL(import.meta.resolve(`quickjs-wasi/${file}`)))
 }
 

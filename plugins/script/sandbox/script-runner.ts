@@ -22,7 +22,7 @@ import {
 import type { ScriptBody, ScriptFunction } from './sandbox.ts'
 
 /** The response to a script's `fetch`. `answer` is JSON for the prelude. */
-export type Fetched = { readonly answer: string; readonly body: ScriptBody }
+export type FetchResponse = { readonly answer: string; readonly body: ScriptBody }
 
 /** The result of a script call. */
 export type CallResult =
@@ -39,7 +39,7 @@ type CompileResult =
 type RunnerDependencies = {
   /** Never rejects: failures are returned as results. */
   /** `source` is that of the calling script. */
-  readonly fetch: (request: ScriptRequest, source: string) => Promise<Fetched>
+  readonly fetch: (request: ScriptRequest, source: string) => Promise<FetchResponse>
   readonly log: (line: Extract<FromScripts, { type: 'log' }>) => void
   readonly warn: (fields: object, message: string) => void
 }
@@ -54,12 +54,12 @@ export type Requester = {
   readonly onRun: (cpuMs: number) => void
 }
 
-type Pending = {
+type PendingCall = {
   readonly given: ScriptCall
   readonly requester: Requester
   readonly resolve: (result: CallResult) => void
   /** The call's fetches. A thread that takes over the call receives the same responses. */
-  readonly fetched: Map<number, Promise<Fetched>>
+  readonly fetched: Map<number, Promise<FetchResponse>>
   /** Its number in the thread, once it has been dispatched. */
   call: number
   /** Number of threads that died for an unknown reason while they had this call. */
@@ -68,26 +68,26 @@ type Pending = {
 
 /** One run of a call: its start, or its continuation with the response to a `fetch`. */
 type Turn = {
-  readonly pending: Pending
+  readonly pending: PendingCall
   readonly fetched: Extract<ToScripts, { type: 'fetched' }> | null
   /** The size of its input, which its time is expected to be proportional to. */
   readonly bytes: number
 }
 
 /** A turn that the thread has. Its API has been charged for `expectedMs`. */
-type Dispatched = {
+type DispatchedTurn = {
   readonly turn: Turn
   readonly expectedMs: number
   readonly charge: (ms: number) => void
 }
 
-type Compiling = {
+type PendingCompile = {
   readonly source: string
   readonly resolve: (result: CompileResult) => void
   losses: number
 }
 
-const LOOK_MS = 50
+const POLL_MS = 50
 /** The engine's builtins do not check the clock. If a run exceeds this CPU time, its thread is terminated. */
 const STUCK_MS = 1.5 * SCRIPT_CPU_MS_MAX + WARM_UP_MS
 const LOSSES_MAX = 3
@@ -114,20 +114,20 @@ export class ScriptRunner {
    * The calls that the thread knows. Not a Map: its outgrown tables link to their successors, so once one is in the old generation,
    * every request is promoted too, with 5 KB.
    */
-  #calls: Record<number, Pending> = {}
+  #calls: Record<number, PendingCall> = {}
   readonly #queue = new FairQueue<Turn>()
   /** In the order in which the thread runs them. */
-  readonly #dispatched: Dispatched[] = []
+  readonly #dispatched: DispatchedTurn[] = []
   /** Number of unfinished calls, by script. */
   readonly #unfinished = new Map<number, number>()
   /** Scripts whose unfinished calls move to the slower runner. */
   readonly #slow = new Set<number>()
   readonly #costs = new BoundedMap<number, { msPerByte: number }>(KNOWN_SCRIPTS_MAX)
-  readonly #compiling = new Map<number, Compiling>()
+  readonly #compiling = new Map<number, PendingCompile>()
   #lastCall = 0
   #outbox: ToScripts[] = []
   #isDue = false
-  #looking: NodeJS.Timeout | null = null
+  #pollTimer: NodeJS.Timeout | null = null
   /** The run seen at the last check, and the thread's CPU time then. */
   #seen: { readonly runs: number; readonly cpuMs: number } | null = null
   #isClosed = false
@@ -138,7 +138,7 @@ export class ScriptRunner {
   }
 
   /** Number of unfinished calls of a script. */
-  callsOf(script: number): number {
+  countCalls(script: number): number {
     return this.#unfinished.get(script) ?? 0
   }
 
@@ -163,25 +163,25 @@ export class ScriptRunner {
 
   async close(): Promise<void> {
     this.#isClosed = true
-    this.#stopLooking()
+    this.#stopPolling()
     await this.#thread?.terminate()
     this.#thread = null
   }
 
-  #add(pending: Pending): void {
+  #add(pending: PendingCall): void {
     const { script } = pending.given
-    this.#unfinished.set(script, this.callsOf(script) + 1)
+    this.#unfinished.set(script, this.countCalls(script) + 1)
     this.#enqueue(pending, null)
   }
 
-  #remove({ given: { script } }: Pending): void {
-    const left = this.callsOf(script) - 1
+  #remove({ given: { script } }: PendingCall): void {
+    const left = this.countCalls(script) - 1
     if (left > 0) return void this.#unfinished.set(script, left)
     this.#unfinished.delete(script)
     this.#slow.delete(script)
   }
 
-  #enqueue(pending: Pending, fetched: Turn['fetched']): void {
+  #enqueue(pending: PendingCall, fetched: Turn['fetched']): void {
     const { given, requester } = pending
     const bytes = OVERHEAD_BYTES + ((fetched ?? given).body?.length ?? 0)
     this.#queue.add(given.api, requester.caller, { pending, fetched, bytes })
@@ -199,7 +199,7 @@ export class ScriptRunner {
   #dispatch(): void {
     let batchMs = this.#dispatched.reduce((sum, { expectedMs }) => sum + expectedMs, 0)
     while (batchMs < SCRIPTS_BATCH_MS) {
-      const next = this.#queue.take()
+      const next = this.#queue.dequeue()
       if (next === null) return
       const { item: turn, charge } = next
       const message = this.#messageFor(turn)
@@ -266,7 +266,7 @@ export class ScriptRunner {
     this.#outbox = []
     if (this.#isClosed || messages.length === 0) return
     this.#thread ??= this.#start()
-    this.#looking ??= setInterval(() => void this.#look(), LOOK_MS).unref()
+    this.#pollTimer ??= setInterval(() => void this.#checkCpuTime(), POLL_MS).unref()
     this.#thread.postMessage(messages, [])
   }
 
@@ -282,14 +282,14 @@ export class ScriptRunner {
       if (this.#thread !== thread) return
       for (const time of turns) this.#settle(time)
       if (!this.#queue.isEmpty) this.#flushSoon()
-      for (const message of messages) this.#hear(message)
+      for (const message of messages) this.#handleMessage(message)
     })
     thread.on('error', (error) => this.#lose(thread, describeError(error)))
     thread.on('exit', () => this.#lose(thread, 'its thread ended'))
     return thread
   }
 
-  #hear(message: FromScripts): void {
+  #handleMessage(message: FromScripts): void {
     switch (message.type) {
       case 'compiled':
       case 'unusable':
@@ -323,23 +323,27 @@ export class ScriptRunner {
     const response = fetched.get(request.id) ?? this.#dependencies.fetch(request, given.source)
     fetched.set(request.id, response)
     // Never rejects.
-    void this.#giveResponse(call, pending, response)
+    void this.#deliverResponse(call, pending, response)
   }
 
-  async #giveResponse(call: number, pending: Pending, response: Promise<Fetched>): Promise<void> {
+  async #deliverResponse(
+    call: number,
+    pending: PendingCall,
+    response: Promise<FetchResponse>,
+  ): Promise<void> {
     const { answer, body } = await response
     this.#enqueue(pending, { type: 'fetched', call, answer, body: portable(body) })
   }
 
-  #stopLooking(): void {
-    if (this.#looking !== null) clearInterval(this.#looking)
-    this.#looking = null
+  #stopPolling(): void {
+    if (this.#pollTimer !== null) clearInterval(this.#pollTimer)
+    this.#pollTimer = null
     this.#seen = null
   }
 
   /** Terminates the thread when one run uses too much CPU time. A wall-clock limit would abort well-behaved scripts on a busy machine. */
-  async #look(): Promise<void> {
-    if (this.#dispatched.length === 0 && this.#compiling.size === 0) return this.#stopLooking()
+  async #checkCpuTime(): Promise<void> {
+    if (this.#dispatched.length === 0 && this.#compiling.size === 0) return this.#stopPolling()
     const thread = this.#thread
     const runs = Atomics.load(this.#state, RUNS)
     if (thread === null || Atomics.load(this.#state, RUNNING) === 0) {

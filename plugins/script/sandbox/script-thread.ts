@@ -28,7 +28,7 @@ import {
   type Flavor,
   type CompiledScript,
   type Outcome,
-  type Run,
+  type RunInput,
   type ScriptBody,
   type ScriptFault,
 } from './sandbox.ts'
@@ -48,7 +48,7 @@ const LARGE_BYTES = 4 * 1_024 * 1_024
 const RENEWAL_MS = 30
 
 /** A call that waits for responses. */
-type Waiting = {
+type SuspendedCall = {
   readonly given: ScriptCall
   readonly image: Image
   readonly host: CallHost
@@ -57,7 +57,7 @@ type Waiting = {
 
 /** Ordered from least to most recently called. */
 const compiled = new BoundedMap<number, CompiledScript>(SCRIPT_IMAGES_MAX)
-const waiting = new Map<number, Waiting>()
+const waiting = new Map<number, SuspendedCall>()
 const queue: ToScripts[] = []
 /** Queued calls that go back to the owner without running. */
 const returned = new WeakSet<ToScripts>()
@@ -120,7 +120,7 @@ function returnCalls(): void {
 }
 
 /** Waking the other thread costs more than a small script, so messages are batched. */
-function tell(message: FromScripts): void {
+function post(message: FromScripts): void {
   outbox.messages.push(message)
 }
 
@@ -146,8 +146,8 @@ function handle(sandbox: Sandbox, message: ToScripts): TurnTime | null {
 }
 
 function announce(script: number, result: CompiledScript | ScriptFault): void {
-  if (result.type === 'failed') tell({ type: 'unusable', script, reason: reasonOf(result) })
-  else tell({ type: 'compiled', script, functions: result.functions })
+  if (result.type === 'failed') post({ type: 'unusable', script, reason: describeReason(result) })
+  else post({ type: 'compiled', script, functions: result.functions })
 }
 
 function compile(
@@ -165,12 +165,12 @@ function begin(sandbox: Sandbox, call: number, given: ScriptCall): TurnTime {
   const ready = compile(sandbox, given)
   const compileMs = isCompiled ? 0 : sandbox.runCpuMs
   if (ready.type === 'failed') {
-    tell({ type: 'failed', call, reason: reasonOf(ready), cpuMs: 0 })
+    post({ type: 'failed', call, reason: describeReason(ready), cpuMs: 0 })
     return [compileMs, compileMs]
   }
   const host = new CallHost(secrets, {
-    fetch: (request) => tell({ type: 'fetch', call, ...request }),
-    log: (level, text) => tell({ type: 'log', script, api, level, text }),
+    fetch: (request) => post({ type: 'fetch', call, ...request }),
+    log: (level, text) => post({ type: 'log', script, api, level, text }),
   })
   const held = { given, image: ready.image, host, cpuMs: SCRIPT_CPU_MS_MAX }
   const [cpuMs, elapsedMs] = go(sandbox, call, held, (run) => sandbox.call({ input, body, ...run }))
@@ -191,8 +191,8 @@ function resume(
 function go(
   sandbox: Sandbox,
   call: number,
-  { given, image, host, cpuMs: leftMs }: Waiting,
-  run: (run: Omit<Run, 'input' | 'body'>) => Outcome,
+  { given, image, host, cpuMs: leftMs }: SuspendedCall,
+  run: (run: Omit<RunInput, 'input' | 'body'>) => Outcome,
 ): TurnTime {
   const [startMs, beforeBytes] = [performance.now(), sandbox.memoryBytes]
   const outcome = running(call, () =>
@@ -207,9 +207,15 @@ function go(
     waiting.set(call, { given, image: outcome.image, host, cpuMs: Math.max(0, leftMs - usedMs) })
     return time
   }
-  const opened = resultOf(outcome, given, host)
-  if (opened.type === 'done') tell({ ...opened, call, cpuMs: spentMs })
-  else tell({ type: 'failed', call, reason: host.secrets.named(reasonOf(opened)), cpuMs: spentMs })
+  const opened = toResult(outcome, given, host)
+  if (opened.type === 'done') post({ ...opened, call, cpuMs: spentMs })
+  else
+    post({
+      type: 'failed',
+      call,
+      reason: host.secrets.named(describeReason(opened)),
+      cpuMs: spentMs,
+    })
   return time
 }
 
@@ -223,7 +229,7 @@ function hasRoom(script: number, { ownBytes }: Image): boolean {
   return own <= SCRIPT_WAITING_BYTES_MAX && all <= SCRIPTS_WAITING_BYTES_MAX
 }
 
-function resultOf(
+function toResult(
   outcome: Outcome,
   given: ScriptCall,
   host: CallHost,
@@ -268,7 +274,7 @@ function running<T>(what: number, run: () => T): T {
   }
 }
 
-function reasonOf({ reason, place }: ScriptFault): string {
+function describeReason({ reason, place }: ScriptFault): string {
   return place === '' ? reason : `${reason} (line ${place.replace(':', ', column ')})`
 }
 

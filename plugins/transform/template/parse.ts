@@ -10,7 +10,7 @@ import {
 
 const BODY_TEMPLATE_DEPTH_MAX = 32
 
-type Parsed =
+type ParseResult =
   | { readonly ok: true; readonly template: BodyTemplate }
   | { readonly ok: false; readonly reason: string }
 
@@ -25,7 +25,7 @@ const OTHER_NAMES: Readonly<Record<string, FunctionName>> = {
  * Parses a template in the syntax of Go's text/template, as Tyk uses it, without `define` and `template`. On failure returns the
  * reason in one sentence.
  */
-export function parseBodyTemplate(text: string, format: OutputFormat): Parsed {
+export function parseBodyTemplate(text: string, format: OutputFormat): ParseResult {
   try {
     return { ok: true, template: { format, nodes: new Parser(text, format).template() } }
   } catch (error) {
@@ -83,12 +83,12 @@ class Parser {
         this.#depth--
         return { nodes, end: 'template' }
       }
-      this.#take(OPEN)
-      if (this.#take(COMMENT) !== null) {
+      this.#consume(OPEN)
+      if (this.#consume(COMMENT) !== null) {
         this.#close()
         continue
       }
-      const end = this.#takeWord('end', 'else')
+      const end = this.#consumeWord('end', 'else')
       if (end !== null) {
         this.#depth--
         return { nodes, end }
@@ -114,13 +114,13 @@ class Parser {
   }
 
   #action(): TemplateNode {
-    const type = this.#takeWord('if', 'with', 'range')
+    const type = this.#consumeWord('if', 'with', 'range')
     if (type === 'range') return this.#range()
     if (type !== null) {
       const of = this.#pipeline()
       return { type, of, ...this.#branches([]) }
     }
-    const assigned = this.#take(ASSIGNMENT)
+    const assigned = this.#consume(ASSIGNMENT)
     if (assigned !== null) {
       const [, name = '', sign] = assigned
       const isNew = sign === ':='
@@ -137,7 +137,7 @@ class Parser {
   }
 
   #range(): TemplateNode {
-    const [, key = null, item = null] = this.#take(RANGE_VARIABLES) ?? []
+    const [, key = null, item = null] = this.#consume(RANGE_VARIABLES) ?? []
     const of = this.#pipeline()
     const names = [key, item].filter((name) => name !== null)
     return { type: 'range', of, key, item, ...this.#branches(names) }
@@ -160,7 +160,7 @@ class Parser {
       this.#close()
       return { body, otherwise: [] }
     }
-    const type = this.#takeWord('if', 'with')
+    const type = this.#consumeWord('if', 'with')
     if (type !== null) {
       const of = this.#pipeline()
       return { body, otherwise: [{ type, of, ...this.#branches([]) }] }
@@ -183,19 +183,19 @@ class Parser {
   /** `a | f x | g`: the result of each part is the last value of the next. */
   #pipeline(): Expression {
     let result = this.#command(null)
-    while (this.#takeText('|')) result = this.#command(result)
+    while (this.#consumeText('|')) result = this.#command(result)
     return result
   }
 
   #command(piped: Expression | null): Expression {
     const word = this.#peekWord()
-    const name = word === null ? null : functionOf(word)
+    const name = word === null ? null : findFunction(word)
     if (name === null) {
       const value = this.#operand()
       if (piped !== null) throw this.#fault(`has a "|" before something that is not a function`)
       return value
     }
-    this.#take(WORD)
+    this.#consume(WORD)
     const values: Expression[] = []
     while (!this.#isAtEnd()) values.push(this.#operand())
     if (piped !== null) values.push(piped)
@@ -208,21 +208,21 @@ class Parser {
   }
 
   #operand(): Expression {
-    if (this.#takeText('(')) {
+    if (this.#consumeText('(')) {
       if (++this.#depth > BODY_TEMPLATE_DEPTH_MAX)
         throw this.#fault(`nests deeper than ${BODY_TEMPLATE_DEPTH_MAX}`)
       const inner = this.#pipeline()
       this.#depth--
-      if (!this.#takeText(')')) throw this.#fault('has a "(" that is never closed')
+      if (!this.#consumeText(')')) throw this.#fault('has a "(" that is never closed')
       return inner
     }
-    const text = this.#take(STRING)
-    if (text !== null) return { type: 'constant', value: this.#stringOf(text[0]) }
-    const number = this.#take(NUMBER)
+    const text = this.#consume(STRING)
+    if (text !== null) return { type: 'constant', value: this.#unquote(text[0]) }
+    const number = this.#consume(NUMBER)
     if (number !== null) return { type: 'constant', value: Number(number[0]) }
-    const word = this.#take(WORD)
+    const word = this.#consume(WORD)
     if (word !== null) return this.#named(word[0])
-    const [all = '', variable, fields = ''] = this.#take(PATH) ?? []
+    const [all = '', variable, fields = ''] = this.#consume(PATH) ?? []
     if (all === '') throw this.#fault('has something that is not a value')
     if (variable !== undefined) this.#check(variable.slice(1))
     return {
@@ -248,7 +248,7 @@ class Parser {
     return { type: 'request', variable }
   }
 
-  #stringOf(quoted: string): string {
+  #unquote(quoted: string): string {
     if (quoted.startsWith('`')) return quoted.slice(1, -1)
     try {
       return String(JSON.parse(quoted.replaceAll('\t', String.raw`\t`)))
@@ -279,14 +279,14 @@ class Parser {
     return WORD.exec(this.#text)?.[0] ?? null
   }
 
-  #takeWord<Word extends string>(...words: readonly Word[]): Word | null {
+  #consumeWord<Word extends string>(...words: readonly Word[]): Word | null {
     const next = this.#peekWord()
     const found = words.find((word) => word === next) ?? null
-    if (found !== null) this.#take(WORD)
+    if (found !== null) this.#consume(WORD)
     return found
   }
 
-  #takeText(text: string): boolean {
+  #consumeText(text: string): boolean {
     if (!this.#text.startsWith(text, this.#at)) return false
     this.#at += text.length
     this.#skipSpace()
@@ -294,7 +294,7 @@ class Parser {
   }
 
   /** Consumes what the expression matches here, and the white space after it. */
-  #take(expression: RegExp): RegExpExecArray | null {
+  #consume(expression: RegExp): RegExpExecArray | null {
     expression.lastIndex = this.#at
     const found = expression.exec(this.#text)
     if (found === null) return null
@@ -315,7 +315,7 @@ class Parser {
   }
 }
 
-function functionOf(word: string): FunctionName | null {
+function findFunction(word: string): FunctionName | null {
   if (Object.hasOwn(OTHER_NAMES, word)) return OTHER_NAMES[word] ?? null
   return Object.hasOwn(FUNCTIONS, word) ? (word as FunctionName) : null
 }

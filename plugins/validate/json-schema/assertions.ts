@@ -1,11 +1,11 @@
 // The keywords that test a value without applying a subschema.
-import { isObject, memberOf, type JsonObject } from 'raftway/content'
+import { isObject, getOwnMember, type JsonObject } from 'raftway/content'
 import { hasFormat } from './formats.ts'
 import { hasChars, type Pattern } from './pattern.ts'
-import { LIGHT_STEP, type Run } from './run.ts'
+import { LIGHT_STEP, type ValidationRun } from './run.ts'
 
 /** Whether a value satisfies one keyword. */
-export type Assertion = (value: unknown, run: Run) => boolean
+export type Assertion = (value: unknown, run: ValidationRun) => boolean
 
 /** By keyword. Each gets the parsed value of its keyword. */
 export const ASSERTIONS: Readonly<Record<string, (given: never) => Assertion>> = {
@@ -26,9 +26,9 @@ export const ASSERTIONS: Readonly<Record<string, (given: never) => Assertion>> =
   required: (names: readonly string[]) => (value, run) =>
     !isObject(value) || hasAll(value, names, run),
   minProperties: (min: number) => (value, run) =>
-    !isObject(value) || run.namesOf(value).length >= min,
+    !isObject(value) || run.listNames(value).length >= min,
   maxProperties: (max: number) => (value, run) =>
-    !isObject(value) || run.namesOf(value).length <= max,
+    !isObject(value) || run.listNames(value).length <= max,
   dependentRequired,
   dependentNames: dependentRequired,
   minItems: (min: number) => (value) => !Array.isArray(value) || value.length >= min,
@@ -43,9 +43,9 @@ function isCompound(value: unknown): value is object {
 
 function oneOfValues(values: readonly unknown[]): Assertion {
   const scalars = new Set(values.filter((value) => !isCompound(value)))
-  const compounds = new Set(values.filter(isCompound).map((value) => identityOf(value, null)))
+  const compounds = new Set(values.filter(isCompound).map((value) => canonicalText(value, null)))
   return (value, run) => {
-    if (isCompound(value)) return compounds.size > 0 && compounds.has(identityOf(value, run))
+    if (isCompound(value)) return compounds.size > 0 && compounds.has(canonicalText(value, run))
     if (typeof value === 'string') run.spend(value.length >> 7)
     return scalars.has(value)
   }
@@ -58,7 +58,7 @@ function isMultiple(value: number, step: number): boolean {
   return Math.abs(quotient - Math.round(quotient)) <= Math.abs(quotient) * 2 ** -50
 }
 
-function hasAll(object: JsonObject, names: readonly string[], run: Run): boolean {
+function hasAll(object: JsonObject, names: readonly string[], run: ValidationRun): boolean {
   for (const name of names) {
     run.spend(LIGHT_STEP)
     if (!Object.hasOwn(object, name)) return false
@@ -76,11 +76,11 @@ function dependentRequired(given: Readonly<Record<string, readonly string[]>>): 
 }
 
 /** Compares only the elements whose hashes collide. The hashes are sorted, because clients could make them collide in a Set too. */
-function isUnique(list: readonly unknown[], run: Run): boolean {
+function isUnique(list: readonly unknown[], run: ValidationRun): boolean {
   if (list.length < 2) return true
   run.spend(4 + list.length)
   const hashes = new Int32Array(list.length)
-  for (let at = 0; at < list.length; at++) hashes[at] = hashOf(list[at], run)
+  for (let at = 0; at < list.length; at++) hashes[at] = hashValue(list[at], run)
   const repeated = hashes.toSorted().filter((hash, at, all) => hash === all[at + 1])
   if (repeated.length === 0) return true
   run.spend(8 * repeated.length)
@@ -88,14 +88,14 @@ function isUnique(list: readonly unknown[], run: Run): boolean {
   const isSuspect = (hash = 0): boolean =>
     repeated.length < 64 ? repeated.includes(hash) : suspects.has(`#${hash}`)
   const alike = list.filter((_, at) => isSuspect(hashes[at]))
-  return new Set(alike.map((element) => identityOf(element, run))).size === alike.length
+  return new Set(alike.map((element) => canonicalText(element, run))).size === alike.length
 }
 
 const FLOAT = new Float64Array(1)
 const FLOAT_HALVES = new Int32Array(FLOAT.buffer)
 
 /** Equal values have equal hashes, whatever the order of their members. */
-function hashOf(value: unknown, run: Run): number {
+function hashValue(value: unknown, run: ValidationRun): number {
   if (typeof value === 'number') {
     // Adding 0 turns -0 into 0.
     FLOAT[0] = value + 0
@@ -104,10 +104,10 @@ function hashOf(value: unknown, run: Run): number {
   let hash = 2
   if (Array.isArray(value)) {
     run.spend((1 + value.length) * LIGHT_STEP)
-    for (const element of value) hash = mix(hash, hashOf(element, run))
+    for (const element of value) hash = mix(hash, hashValue(element, run))
   } else if (isObject(value)) {
-    for (const name of run.namesOf(value))
-      hash = (hash + mix(hashOf(name, run), hashOf(value[name], run))) | 0
+    for (const name of run.listNames(value))
+      hash = (hash + mix(hashValue(name, run), hashValue(value[name], run))) | 0
   } else {
     const text = String(value)
     run.spend(text.length / 32)
@@ -122,7 +122,7 @@ function mix(hash: number, part: number): number {
 }
 
 /** Returns JSON with sorted members, which only equal values share. `run` is null for a value in a schema. */
-export function identityOf(value: unknown, run: Run | null): string {
+export function canonicalText(value: unknown, run: ValidationRun | null): string {
   if (typeof value === 'string') {
     run?.spend(value.length >> 5)
     return JSON.stringify(value)
@@ -131,9 +131,9 @@ export function identityOf(value: unknown, run: Run | null): string {
   const names = Array.isArray(value) ? [] : Object.keys(value).toSorted()
   run?.spend(2 + 2 * (Array.isArray(value) ? value.length : names.length))
   const member = (name: string): string =>
-    `${identityOf(name, run)}:${identityOf(memberOf(value, name), run)}`
+    `${canonicalText(name, run)}:${canonicalText(getOwnMember(value, name), run)}`
   const text = Array.isArray(value)
-    ? `[${value.map((element) => identityOf(element, run)).join()}]`
+    ? `[${value.map((element) => canonicalText(element, run)).join()}]`
     : `{${names.map(member).join()}}`
   // Each level copies the text of its contents.
   run?.spend(text.length >> 4)

@@ -44,7 +44,7 @@ const DIALECTS: readonly (readonly [RegExp, Dialect])[] = [
 ]
 
 /** Returns the dialect that `$schema` or `jsonSchemaDialect` names. Null: unknown. */
-export function dialectOf(uri: string): Dialect | null {
+export function findDialect(uri: string): Dialect | null {
   return DIALECTS.find(([pattern]) => pattern.test(uri))?.[1] ?? null
 }
 

@@ -15,7 +15,7 @@ import {
 import { assert, sliced } from 'raftway/util'
 import { FailureCollector } from './failures.ts'
 import { Instance } from './instance.ts'
-import type { Run } from './run.ts'
+import type { ValidationRun } from './run.ts'
 import { reachableSchemas, SchemaNode, type SchemaSet } from './schema.ts'
 import { verdictOf } from './verdict.ts'
 import { DIALECT, isReplaced, Program } from './vocabulary.ts'
@@ -48,7 +48,7 @@ async function compileInto(program: Program, roots: readonly SchemaNode[]): Prom
   for await (const schema of sliced(reachableSchemas(roots))) {
     if (schemas.has(schema.uri)) continue
     verdictOf(schema).compile()
-    const entry = { schema, steps: stepsOf(schema) }
+    const entry = { schema, steps: countSteps(schema) }
     schemas.set(schema.uri, entry)
     if (schema.parse().isNullable) schemas.set(`${schema.uri}/nullable`, entry)
     if (schema.parse().keywords.size === 0) {
@@ -87,7 +87,7 @@ function linked(value: unknown): unknown {
 }
 
 /** The cost of a schema, without the loops over the value. */
-function stepsOf(schema: SchemaNode): number {
+function countSteps(schema: SchemaNode): number {
   const { keywords, inPlace } = schema.parse()
   const names = ['required', 'dependentRequired', 'dependentNames'].flatMap((name) =>
     Object.entries(keywords.get(name) ?? {}).flat(2),
@@ -111,7 +111,12 @@ function stepCounter({ ast, schemas }: Program): EvaluationPlugin {
   }
 }
 
-function evaluate({ ast }: Program, schema: SchemaNode, value: unknown, run: Run): boolean {
+function evaluate(
+  { ast }: Program,
+  schema: SchemaNode,
+  value: unknown,
+  run: ValidationRun,
+): boolean {
   if (verdictOf(schema).accepts(value, run, 0)) return true
   if (run.issues.length >= run.issuesMax) return false
   const collector = new FailureCollector(run.issuesMax)

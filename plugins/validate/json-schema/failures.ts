@@ -1,5 +1,5 @@
 import type { EvaluationPlugin, ValidationContext } from '@hyperjump/json-schema/experimental'
-import { identityOf } from './assertions.ts'
+import { canonicalText } from './assertions.ts'
 import { formatWords } from './formats.ts'
 import type { Instance } from './instance.ts'
 import type { Pattern } from './pattern.ts'
@@ -9,7 +9,7 @@ import { TooMuchToCheck } from './run.ts'
 type Failure = { readonly path: readonly (string | number)[]; readonly message: string }
 
 /** A failure before its path is computed. Most are discarded, because another alternative matches. */
-type Finding = {
+type PendingFailure = {
   readonly instance: Instance
   readonly message: string
   /** The name of a missing member. */
@@ -19,11 +19,11 @@ type Finding = {
 }
 
 type Context = ValidationContext & {
-  findings?: Finding[]
+  findings?: PendingFailure[]
   /** The value that the keyword applies to. */
   subject?: object
   /** For a keyword whose subschemas may fail, such as `anyOf`: the findings of each. */
-  attempts?: Finding[][] | null
+  attempts?: PendingFailure[][] | null
 }
 
 /** Ends an evaluation that has found enough failures. */
@@ -38,7 +38,7 @@ const TAGS_TRIED_MAX = 3
 
 /** An evaluation plugin that explains in plain words why a value is invalid. */
 export class FailureCollector implements EvaluationPlugin<Context> {
-  readonly #findings: Finding[] = []
+  readonly #findings: PendingFailure[] = []
   readonly #max: number
 
   constructor(max: number) {
@@ -53,7 +53,7 @@ export class FailureCollector implements EvaluationPlugin<Context> {
       if (error !== ENOUGH && !(error instanceof TooMuchToCheck)) throw error
     }
     return this.#findings.length > 0
-      ? this.#findings.map(failureOf)
+      ? this.#findings.map(toFailure)
       : [{ path: [], message: 'does not match its schema' }]
   }
 
@@ -87,7 +87,7 @@ export class FailureCollector implements EvaluationPlugin<Context> {
   }
 
   /** Returns whether the list has room for more. */
-  #add(finding: Finding, { findings = this.#findings }: Context): boolean {
+  #add(finding: PendingFailure, { findings = this.#findings }: Context): boolean {
     finding.instance.run.spend(FINDING_STEPS)
     if (findings.length < this.#max) findings.push(finding)
     if (this.#findings.length >= this.#max) throw ENOUGH
@@ -99,7 +99,7 @@ type Hook<Name extends 'beforeKeyword' | 'afterKeyword'> = Parameters<
   Required<EvaluationPlugin<Context>>[Name]
 >
 
-function failureOf({ instance, member, message }: Finding): Failure {
+function toFailure({ instance, member, message }: PendingFailure): Failure {
   const path: (string | number)[] = member === undefined ? [] : [member]
   for (let at = instance; at.owner !== null; at = at.owner) path.unshift(at.key)
   const prefix = instance.isName ? 'has a name that is not permitted: it ' : ''
@@ -140,12 +140,16 @@ const MESSAGES: Readonly<Record<string, (value: never) => string>> = {
 }
 
 /** Yields the findings for a keyword of the innermost schema, which has failed. */
-function* explain(name: string, instance: Instance, attempts: Finding[][]): Generator<Finding> {
+function* explain(
+  name: string,
+  instance: Instance,
+  attempts: PendingFailure[][],
+): Generator<PendingFailure> {
   const keywords = instance.run.stack.at(-1)?.parse().keywords
   const value = keywords?.get(name) as never
   const matches = attempts.flatMap(({ length }, at) => (length === 0 ? at + 1 : []))
   const isMissing = (member: string): boolean => !Object.hasOwn(instance.value ?? {}, member)
-  if (name === 'enum' || name === 'const') yield { instance, ...choicesOf(value) }
+  if (name === 'enum' || name === 'const') yield { instance, ...describeChoices(value) }
   else if (name === 'required' || name.startsWith('dependent')) {
     const lists = Object.entries<string[]>(name === 'required' ? {} : value)
     const names =
@@ -169,12 +173,12 @@ function* explain(name: string, instance: Instance, attempts: Finding[][]): Gene
   } else yield { instance, message: MESSAGES[name]?.(value) ?? 'has a form that is not permitted' }
 }
 
-const CHOICES = new WeakMap<object, Pick<Finding, 'message' | 'choices'>>()
+const CHOICES = new WeakMap<object, Pick<PendingFailure, 'message' | 'choices'>>()
 
-function choicesOf(values: readonly unknown[]): Pick<Finding, 'message' | 'choices'> {
+function describeChoices(values: readonly unknown[]): Pick<PendingFailure, 'message' | 'choices'> {
   const known = CHOICES.get(values)
   if (known !== undefined) return known
-  const quoted = values.slice(0, QUOTED_MAX).map((value) => identityOf(value, null))
+  const quoted = values.slice(0, QUOTED_MAX).map((value) => canonicalText(value, null))
   const shown = quoted.join(', ').slice(0, QUOTED_CHARS_MAX)
   const more = values.length > QUOTED_MAX || shown.length === QUOTED_CHARS_MAX ? ' …' : ''
   const message = `must be ${values.length > 1 ? 'one of ' : ''}${shown}${more}`
@@ -183,8 +187,11 @@ function choicesOf(values: readonly unknown[]): Pick<Finding, 'message' | 'choic
 }
 
 /** Returns the findings of the alternative that was probably meant: it has the right type and tag, and the fewest findings. */
-function closest(attempts: readonly Finding[][], instance: Instance): readonly Finding[] {
-  const isOtherType = ([first, ...others]: readonly Finding[]): boolean =>
+function closest(
+  attempts: readonly PendingFailure[][],
+  instance: Instance,
+): readonly PendingFailure[] {
+  const isOtherType = ([first, ...others]: readonly PendingFailure[]): boolean =>
     others.length === 0 && first?.instance === instance && first.message.startsWith('must be ')
   const close = attempts.filter((findings) => !isOtherType(findings))
   const [best] = withMatchingTag(close, instance).toSorted((a, b) => a.length - b.length)
@@ -197,8 +204,11 @@ function closest(attempts: readonly Finding[][], instance: Instance): readonly F
  * Drops the alternatives that expect another value of the tag. The tag is the member whose `const` or `enum` fails most often.
  * Constants count double, because other members have an `enum` too.
  */
-function withMatchingTag(attempts: readonly Finding[][], owner: Instance): readonly Finding[][] {
-  const tagOf = ({ choices, instance }: Finding): unknown =>
+function withMatchingTag(
+  attempts: readonly PendingFailure[][],
+  owner: Instance,
+): readonly PendingFailure[][] {
+  const tagOf = ({ choices, instance }: PendingFailure): unknown =>
     choices !== undefined && instance.owner === owner ? instance.key : undefined
   const weights = new Map<unknown, number>()
   for (const finding of attempts.flat()) {

@@ -1,5 +1,5 @@
 import { parseAddress } from 'raftway/http'
-import type { Run } from './run.ts'
+import type { ValidationRun } from './run.ts'
 
 /** Longer strings match no format. The expressions below take linear time. */
 const TEXT_CHARS_MAX = 64 * 1024
@@ -67,7 +67,7 @@ const INTEGER_BITS: ReadonlyMap<string, number> = new Map([
 ])
 
 /** Whether a value has a format. An unknown format allows every value. */
-export function hasFormat(value: unknown, name: string, run: Run): boolean {
+export function hasFormat(value: unknown, name: string, run: ValidationRun): boolean {
   if (typeof value === 'number') {
     const bits = INTEGER_BITS.get(name)
     if (bits === undefined || (bits === 64 && value === 2 ** 63 && run.hasRoundedInt64()))

@@ -1,10 +1,10 @@
 import type { JsonNode } from '@hyperjump/json-schema/instance/experimental'
-import type { Run } from './run.ts'
+import type { ValidationRun } from './run.ts'
 
 /** A value as the library sees it. Unlike the nodes of the library, it creates its children on demand, and charges for loops. */
 export class Instance implements JsonNode {
   readonly value: unknown
-  readonly run: Run
+  readonly run: ValidationRun
   /** The object or array that contains the value under `key`. */
   readonly owner: Instance | null
   readonly key: string | number
@@ -18,7 +18,7 @@ export class Instance implements JsonNode {
   declare readonly root: JsonNode
   declare readonly annotations: JsonNode['annotations']
 
-  constructor(value: unknown, run: Run, owner: Instance | null, key: string | number) {
+  constructor(value: unknown, run: ValidationRun, owner: Instance | null, key: string | number) {
     this.value = value
     this.run = run
     this.owner = owner

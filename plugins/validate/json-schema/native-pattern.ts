@@ -82,7 +82,7 @@ class Analysis {
         return before | first
       }, 0n)
     }
-    if (term.type !== 'repeat') return this.#charsOf(term)
+    if (term.type !== 'repeat') return this.#compileChars(term)
     const { of, min, max, isPossessive, source } = term
     // RE2 reads `{01}` as text.
     ensure(!isPossessive && max > 0 && of.type !== 'repeat' && !/[{,]0\d/.test(source))
@@ -100,14 +100,14 @@ class Analysis {
     let first = 0n
     for (const term of terms) {
       if (term.type === 'repeat') first |= this.#first([term.of])
-      else if (term.type !== 'group') first |= this.#charsOf(term)
+      else if (term.type !== 'group') first |= this.#compileChars(term)
       else for (const each of term.alternatives) first |= this.#first(each)
       if (!mayBeEmpty(term)) break
     }
     return first
   }
 
-  #charsOf(term: RegexTerm): Chars {
+  #compileChars(term: RegexTerm): Chars {
     const { type, source } = term
     const known = this.#chars.get(source)
     if (known !== undefined) return known

@@ -9,7 +9,7 @@ import {
   type RegexTerm,
 } from 'raftway/content'
 import { nativePattern, type NativePattern } from './native-pattern.ts'
-import { LIGHT_STEP, type Run } from './run.ts'
+import { LIGHT_STEP, type ValidationRun } from './run.ts'
 
 /** Total size of the regular expressions in the schemas of one plugin. @limit Request validation */
 const SCHEMA_REGEX_SIZE_MAX = 20_000
@@ -25,7 +25,7 @@ export type Pattern = {
   readonly source: string
   /** With repetitions written out. */
   readonly size: number
-  readonly test: (text: string, run: Run) => boolean
+  readonly test: (text: string, run: ValidationRun) => boolean
   /** Whether it is certain that no matching text contains a comma. */
   readonly excludesComma: () => boolean
 }
@@ -71,7 +71,7 @@ export function compilePattern(source: string): CompiledPattern {
   let analysis: NativePattern | null | undefined
   const analyzed = (): NativePattern | null =>
     analysis === undefined ? (analysis = nativePattern(source)) : analysis
-  const test = (text: string, run: Run): boolean => {
+  const test = (text: string, run: ValidationRun): boolean => {
     const native =
       analysis ?? ((uses += 1 + (text.length >> 4)) < NATIVE_AFTER_USES ? null : analyzed())
     const work = text.length * (native?.width ?? 0)
@@ -88,7 +88,7 @@ export function compilePattern(source: string): CompiledPattern {
 }
 
 /** Whether a text has at least `count` code points. */
-export function hasChars(text: string, count: number, run: Run): boolean {
+export function hasChars(text: string, count: number, run: ValidationRun): boolean {
   if (text.length < count) return false
   if (text.length >= 2 * count) return true
   run.spend(text.length >> 4)
@@ -100,7 +100,7 @@ export function hasChars(text: string, count: number, run: Run): boolean {
 type Condition = { readonly source: string; readonly isWanted: boolean }
 
 /** Conditions on a text and its length that together are equivalent to one expression. */
-type Simplified = {
+type SimplifiedPattern = {
   readonly conditions: readonly Condition[]
   readonly charsMin: number
   readonly charsMax: number
@@ -110,7 +110,7 @@ type Simplified = {
  * Rewrites what RE2 does not support, or what would be large there. Lookaheads at the start become separate conditions:
  * `^(?=.*[0-9])(?=.*[A-Z]).{8,}$`. So does a lookbehind at the end: `(?<!-)$`. `^[a-z]{1,4096}$` becomes `^[a-z]*$` with a length.
  */
-function simplified(given: string): Simplified {
+function simplified(given: string): SimplifiedPattern {
   // Without an anchor at the end, the fewest repetitions are enough.
   const source = given.replace(/\{(\d+),\d+\}$/, '{$1}')
   const [only = [], ...others] = source.length > SCHEMA_REGEX_SIZE_MAX ? [] : parseRegex(source)

@@ -1,5 +1,5 @@
 import type { Issue } from 'raftway/plugin'
-import { Matching } from './matching.ts'
+import { PatternRunner } from './pattern-runner.ts'
 
 /** Steps that the validation of one value may take, for each MiB of `bodyBytesMax`. Most keywords take a fraction of a step. @limit Request validation */
 export const SCHEMA_STEPS_MAX = 300_000
@@ -27,7 +27,7 @@ export class TooMuchToCheck extends Error {
  * The validation of one part of a request: its current path, its issues, and its remaining steps. Every loop spends steps,
  * so no schema and no value can block the thread.
  */
-export class Run {
+export class ValidationRun {
   /** Whether `format` is checked. */
   checksFormats = true
   /** Whether the values were sent as text: in a URL, a header or a form. */
@@ -35,7 +35,7 @@ export class Run {
   readonly issuesMax: number
   /** The schemas that are being evaluated, outermost first. Verdicts add only those that `$dynamicRef` may need. */
   readonly stack: OpenSchema[] = []
-  readonly matching: Matching
+  readonly matching: PatternRunner
   readonly #path: (string | number)[]
   #issues: Issue[] = []
   // Not a small integer at first, so that V8 stores the field as a double.
@@ -50,7 +50,7 @@ export class Run {
     path: readonly string[],
     issuesMax: number,
     stepsMax = SCHEMA_STEPS_MAX,
-    matching = new Matching(),
+    matching = new PatternRunner(),
   ) {
     this.#steps = stepsMax
     this.matching = matching
@@ -78,7 +78,7 @@ export class Run {
   }
 
   /** Returns the names of an object's members, and spends the steps for one loop over them. */
-  namesOf(object: object): readonly string[] {
+  listNames(object: object): readonly string[] {
     const known = this.#names?.get(object)
     const names = known ?? Object.keys(object)
     const isSlow = isSlowToList(names.length, names[0] ?? '')

@@ -48,7 +48,7 @@ export function* schemaIssues(
   for (const schema of compiled) {
     yield
     if (issues.length >= ISSUES_MAX) break
-    const weight = weightOf(schema, weights, 0)
+    const weight = computeWeight(schema, weights, 0)
     if (weight === null)
       issues.push({ path: schema.pathTo(), message: 'refers to itself in an endless loop' })
     else if (weight > SCHEMA_FORMS_MAX) {
@@ -74,7 +74,7 @@ function misspeltKeywords(node: SchemaNode): readonly Issue[] {
 const OPEN = -1
 
 /** Returns how many schemas check a value because of this one, at most. Null: unbounded. */
-function weightOf(
+function computeWeight(
   schema: SchemaNode,
   weights: Map<SchemaNode, number>,
   level: number,
@@ -85,7 +85,7 @@ function weightOf(
   weights.set(schema, OPEN)
   let weight: number | null = 1
   for (const node of schema.parse().inPlace) {
-    const inner = weightOf(node, weights, level + 1)
+    const inner = computeWeight(node, weights, level + 1)
     if (inner === null) {
       weight = null
       break

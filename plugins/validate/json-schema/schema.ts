@@ -1,9 +1,9 @@
-import { isObject, memberOf, resolvePointer, type JsonObject } from 'raftway/content'
+import { isObject, getOwnMember, resolvePointer, type JsonObject } from 'raftway/content'
 import type { Issue } from 'raftway/plugin'
 import { assert } from 'raftway/util'
-import { DIALECT_WORDS, dialectOf, DRAFT_2020, type Dialect } from './dialect.ts'
+import { DIALECT_WORDS, findDialect, DRAFT_2020, type Dialect } from './dialect.ts'
 import { PatternSet } from './pattern.ts'
-import type { Run } from './run.ts'
+import type { ValidationRun } from './run.ts'
 
 /** Values of one `enum`, and members of one `properties`. */
 const SCHEMA_ENTRIES_MAX = 10_000
@@ -56,7 +56,7 @@ export class SchemaNode {
   }
 
   /** Validates a value, and records its issues in `run`. Requires `compileSchemas`. Throws TooMuchToCheck and OutOfTime. */
-  check(value: unknown, run: Run): boolean {
+  check(value: unknown, run: ValidationRun): boolean {
     assert(this.set.evaluate !== null, 'a schema is compiled before it is used')
     return this.set.evaluate(this, value, run)
   }
@@ -72,7 +72,7 @@ export class SchemaNode {
   /** Returns the subschema at a path such as `items`, or `properties` and a name. Null if there is none. */
   partAt(keyword: string, name = ''): SchemaNode | null {
     const value = this.parse().keywords.get(keyword)
-    const part = value instanceof Map ? value.get(name) : (memberOf(value, name) ?? value)
+    const part = value instanceof Map ? value.get(name) : (getOwnMember(value, name) ?? value)
     return part instanceof SchemaNode ? part : null
   }
 }
@@ -89,7 +89,7 @@ type SchemaSetOptions = {
 export class SchemaSet {
   readonly options: SchemaSetOptions
   /** Set by `compileSchemas`. Nodes only parse schemas, and do not load the library that evaluates them. */
-  evaluate: ((schema: SchemaNode, value: unknown, run: Run) => boolean) | null = null
+  evaluate: ((schema: SchemaNode, value: unknown, run: ValidationRun) => boolean) | null = null
   /** Whether a schema in it has a `$dynamicAnchor`. */
   hasDynamicAnchors = false
   readonly #root: unknown
@@ -147,7 +147,7 @@ export class SchemaSet {
   /** Returns the schemas that have a `$dynamicAnchor`. */
   dynamicTargets(): readonly SchemaNode[] {
     return [...this.#byUrl.values()].flatMap((schema) => {
-      const name = memberOf(schema, '$dynamicAnchor')
+      const name = getOwnMember(schema, '$dynamicAnchor')
       return typeof name === 'string' ? this.node(schema, [`#${name}`]) : []
     })
   }
@@ -231,8 +231,8 @@ function parseSchema(node: SchemaNode): ParsedSchema {
     isNullable: false,
   }
   const { schema } = node
-  const version = memberOf(schema, '$schema')
-  const dialect = typeof version === 'string' ? dialectOf(version) : node.location.dialect
+  const version = getOwnMember(schema, '$schema')
+  const dialect = typeof version === 'string' ? findDialect(version) : node.location.dialect
   if (dialect === null) parsed.issues.push({ path: node.pathTo('$schema'), message: DIALECT_WORDS })
   else if (isObject(schema)) {
     const isRefAlone = dialect.isRefAlone && typeof schema['$ref'] === 'string'
@@ -275,7 +275,7 @@ class Keyword {
   }
 
   sibling(name: string): unknown {
-    return memberOf(this.node.schema, name)
+    return getOwnMember(this.node.schema, name)
   }
 
   issue(message: string, ...path: readonly string[]): undefined {
@@ -293,7 +293,7 @@ class Keyword {
     const { node, dialect } = this
     const path = [keyword, ...steps]
     const location = { parent: node, path, dialect, resource: node.location.resource }
-    return this.use(node.set.nodeAt(path.reduce(memberOf, node.schema), location))
+    return this.use(node.set.nodeAt(path.reduce(getOwnMember, node.schema), location))
   }
 
   use(schema: SchemaNode): SchemaNode {
@@ -405,7 +405,7 @@ const required: Parser = (given, keyword) => {
   if (!keyword.node.set.options.isOfRequests) return given
   // OpenAPI 3.0.4, 4.7.24: a read-only property is required only in responses.
   const properties = keyword.sibling('properties')
-  return given.filter((name) => memberOf(memberOf(properties, name), 'readOnly') !== true)
+  return given.filter((name) => getOwnMember(getOwnMember(properties, name), 'readOnly') !== true)
 }
 
 /** Before 2019-09, `dependentRequired` and `dependentSchemas` were one keyword. */
@@ -445,7 +445,7 @@ const reference: Parser = (given, keyword) => {
 const recursiveReference: Parser = (given, keyword) => {
   const message = 'is not supported: use $dynamicRef of JSON Schema 2020-12'
   let target = given === '#' ? keyword.node.location.parent : null
-  while (target !== null && memberOf(target.schema, '$recursiveAnchor') !== true)
+  while (target !== null && getOwnMember(target.schema, '$recursiveAnchor') !== true)
     target = target.location.parent
   if (target === null) return keyword.issue(message)
   keyword.flaw(message, 'it is read as a $ref to the enclosing $recursiveAnchor')

@@ -1,7 +1,7 @@
-import { isObject, memberOf } from 'raftway/content'
+import { isObject, getOwnMember } from 'raftway/content'
 import { getOrCreate } from 'raftway/util'
 import type { Pattern } from './pattern.ts'
-import type { Run } from './run.ts'
+import type { ValidationRun } from './run.ts'
 import { SchemaNode } from './schema.ts'
 import { verdictOf } from './verdict.ts'
 
@@ -21,26 +21,26 @@ const BOOLEANS: ReadonlyMap<string, boolean> = new Map([
  * Converts a string to the value that it represents. `7` is a number if the schema expects one, and a string otherwise. A string that
  * matches none of the expected types is left unchanged, so that the schema rejects it.
  */
-export function valueOfTexts(schema: SchemaNode | null, texts: Texts, run: Run): unknown {
+export function valueOfTexts(schema: SchemaNode | null, texts: Texts, run: ValidationRun): unknown {
   run.spend(1)
   if (typeof texts === 'string') return valueOfText(schema, texts, run)
   if (texts instanceof Map) {
     return Object.fromEntries(
       [...texts].map(([name, text]: [string, Texts]) => {
-        return [name, valueOfTexts(propertyOf(schema, name), text, run)]
+        return [name, valueOfTexts(findPropertySchema(schema, name), text, run)]
       }),
     )
   }
-  const elements = partOf(schema, 'items')
+  const elements = findSubschema(schema, 'items')
   return (texts as readonly Texts[]).map((text, at) =>
-    valueOfTexts(partOf(schema, 'prefixItems', String(at)) ?? elements, text, run),
+    valueOfTexts(findSubschema(schema, 'prefixItems', String(at)) ?? elements, text, run),
   )
 }
 
-function valueOfText(schema: SchemaNode | null, text: string, run: Run): unknown {
+function valueOfText(schema: SchemaNode | null, text: string, run: ValidationRun): unknown {
   if (schema === null) return text
   run.readNumbers(text)
-  const types = typesOf(schema)
+  const types = collectTypes(schema)
   const values: unknown[] = []
   if ((types.has('integer') || types.has('number')) && NUMBER.test(text)) values.push(Number(text))
   if (types.has('boolean') && BOOLEANS.has(text)) values.push(BOOLEANS.get(text))
@@ -55,7 +55,7 @@ function valueOfText(schema: SchemaNode | null, text: string, run: Run): unknown
 const TYPES = new WeakMap<SchemaNode, ReadonlySet<string>>()
 
 /** Returns the types that a schema, and those for the same value, permit. Empty: any. */
-export function typesOf(schema: SchemaNode): ReadonlySet<string> {
+export function collectTypes(schema: SchemaNode): ReadonlySet<string> {
   const known = TYPES.get(schema)
   if (known !== undefined) return known
   const types = new Set<string>()
@@ -66,8 +66,8 @@ export function typesOf(schema: SchemaNode): ReadonlySet<string> {
     // Without a type, infer it from the permitted values.
     for (const each of Array.isArray(values) ? values : value === undefined ? [] : [value])
       types.add(each === null ? 'null' : typeof each)
-    if (memberOf(given, 'properties') !== undefined) types.add('object')
-    if (memberOf(given, 'items') !== undefined) types.add('array')
+    if (getOwnMember(given, 'properties') !== undefined) types.add('object')
+    if (getOwnMember(given, 'items') !== undefined) types.add('array')
   }
   TYPES.set(schema, types)
   return types
@@ -95,8 +95,8 @@ export function excludesComma(schema: SchemaNode | null): boolean {
 }
 
 /** Returns the schema for a member. Null: there is none. */
-export function propertyOf(schema: SchemaNode | null, name: string): SchemaNode | null {
-  return partOf(schema, 'properties', name) ?? partOf(schema, 'additionalProperties')
+export function findPropertySchema(schema: SchemaNode | null, name: string): SchemaNode | null {
+  return findSubschema(schema, 'properties', name) ?? findSubschema(schema, 'additionalProperties')
 }
 
 /** Returns the names of members that a schema mentions. */
@@ -111,7 +111,7 @@ export function memberNames(schema: SchemaNode): ReadonlySet<string> {
 }
 
 /** Returns the first schema at a path within those that check the same value. Null: there is none. */
-export function partOf(
+export function findSubschema(
   schema: SchemaNode | null,
   keyword: string,
   name?: string,
@@ -125,7 +125,7 @@ export function partOf(
 }
 
 /** Maximum number of schemas inspected to find the type of a string. */
-const ASKED_MAX = 100
+const INSPECTED_MAX = 100
 const SAME_VALUE = new WeakMap<SchemaNode, ReadonlySet<SchemaNode>>()
 
 function sameValueSchemas(schema: SchemaNode): ReadonlySet<SchemaNode> {
@@ -134,7 +134,7 @@ function sameValueSchemas(schema: SchemaNode): ReadonlySet<SchemaNode> {
   const found = new Set([schema])
   // The set grows while the loop runs.
   for (const each of found) {
-    for (const node of each.parse().inPlace) if (found.size < ASKED_MAX) found.add(node)
+    for (const node of each.parse().inPlace) if (found.size < INSPECTED_MAX) found.add(node)
   }
   SAME_VALUE.set(schema, found)
   return found

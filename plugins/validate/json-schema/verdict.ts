@@ -1,18 +1,18 @@
 // Decides whether a value is valid. Each schema is compiled to closures that return only true or false, so a valid value costs no
 // messages or paths. No code is generated.
-import { isObject, memberOf } from 'raftway/content'
+import { isObject, getOwnMember } from 'raftway/content'
 import { getOrCreate } from 'raftway/util'
 import { ASSERTIONS } from './assertions.ts'
 import type { Pattern } from './pattern.ts'
-import { isSlowToList, LIGHT_STEP, type Run } from './run.ts'
+import { isSlowToList, LIGHT_STEP, type ValidationRun } from './run.ts'
 import type { SchemaNode } from './schema.ts'
 
 /** Stands for all members or elements of a value. */
 const ALL = -1
 
 /** The names and indexes in a value that keywords have evaluated so far. Null: no `unevaluated…` keyword needs them. */
-type Evaluated = (string | number)[] | null
-type Test = (value: unknown, run: Run, depth: number, evaluated: Evaluated) => boolean
+type EvaluatedKeys = (string | number)[] | null
+type Test = (value: unknown, run: ValidationRun, depth: number, evaluated: EvaluatedKeys) => boolean
 
 /** One bit for each type. `number` includes `integer`. */
 const TYPE_BITS = { null: 1, boolean: 2, string: 4, integer: 8, number: 24, array: 32, object: 64 }
@@ -66,7 +66,12 @@ export class Verdict {
   }
 
   /** `depth` counts the enclosing schemas. Throws TooMuchToCheck and OutOfTime. */
-  accepts(value: unknown, run: Run, depth: number, evaluated: Evaluated = null): boolean {
+  accepts(
+    value: unknown,
+    run: ValidationRun,
+    depth: number,
+    evaluated: EvaluatedKeys = null,
+  ): boolean {
     run.spend(this.#steps, depth)
     if (value === null && this.#isNullable) return true
     if ((this.#types & typeBit(value)) === 0) return false
@@ -79,7 +84,12 @@ export class Verdict {
     return true
   }
 
-  #acceptsInContext(value: unknown, run: Run, depth: number, outer: Evaluated): boolean {
+  #acceptsInContext(
+    value: unknown,
+    run: ValidationRun,
+    depth: number,
+    outer: EvaluatedKeys,
+  ): boolean {
     const others = isObject(value)
       ? this.#otherMembers
       : Array.isArray(value)
@@ -101,10 +111,17 @@ export class Verdict {
     return isValid
   }
 
-  #acceptsRest(value: object, done: NonNullable<Evaluated>, run: Run, depth: number): boolean {
+  #acceptsRest(
+    value: object,
+    done: NonNullable<EvaluatedKeys>,
+    run: ValidationRun,
+    depth: number,
+  ): boolean {
     run.spend(1 + done.length / 2)
     const skipped = new Set(done)
-    const keys: Iterable<string | number> = Array.isArray(value) ? value.keys() : run.namesOf(value)
+    const keys: Iterable<string | number> = Array.isArray(value)
+      ? value.keys()
+      : run.listNames(value)
     for (const key of keys)
       if (!skipped.has(key) && !this.accepts(Reflect.get(value, key), run, depth)) return false
     return true
@@ -138,7 +155,7 @@ const APPLICATORS: Readonly<Record<string, (given: never, owner: SchemaNode) => 
   propertyNames(schema: SchemaNode) {
     const verdict = verdictOf(schema)
     return (value, run, depth) =>
-      !isObject(value) || run.namesOf(value).every((name) => verdict.accepts(name, run, depth))
+      !isObject(value) || run.listNames(value).every((name) => verdict.accepts(name, run, depth))
   },
   dependentSchemas,
   dependencies: dependentSchemas,
@@ -222,7 +239,7 @@ export function prefixLength(schema: SchemaNode): number {
 export type PatternSchemas = readonly (readonly [Pattern, SchemaNode])[]
 
 /** A name that `properties` or `required` mentions. */
-type Named = {
+type NamedProperty = {
   readonly name: string
   readonly verdict: Verdict | null
   readonly isRequired: boolean
@@ -238,7 +255,7 @@ function membersTest(schema: SchemaNode): Test | null {
   const additional = subschema(schema, 'additionalProperties')
   if (properties.size + byPattern.length === 0 && additional === null) return null
   const required = new Set(keywords.get('required') as readonly string[] | undefined)
-  const byName = new Map<string, Named>()
+  const byName = new Map<string, NamedProperty>()
   for (const name of [...required, ...properties.keys()]) {
     const part = properties.get(name)
     byName.set(name, {
@@ -283,7 +300,7 @@ function membersTest(schema: SchemaNode): Test | null {
 function testPatterns(
   patterns: readonly { readonly pattern: Pattern; readonly verdict: Verdict }[],
   [name, member]: readonly [string, unknown],
-  run: Run,
+  run: ValidationRun,
   depth: number,
 ): boolean | null {
   if (patterns.length > FEW_PATTERNS) run.spend(4 * patterns.length)
@@ -334,19 +351,19 @@ export function discriminator<T>(
   owner: SchemaNode,
   choices: readonly T[],
 ): ((value: unknown) => T | undefined) | null {
-  const given = memberOf(owner.schema, 'discriminator')
-  const [property, mapping] = ['propertyName', 'mapping'].map((name) => memberOf(given, name))
+  const given = getOwnMember(owner.schema, 'discriminator')
+  const [property, mapping] = ['propertyName', 'mapping'].map((name) => getOwnMember(given, name))
   if (typeof property !== 'string') return null
   const byName = new Map<string, T | undefined>()
   for (const [at, each] of schemas.entries()) {
-    const reference = memberOf(each.schema, '$ref')
+    const reference = getOwnMember(each.schema, '$ref')
     if (typeof reference === 'string') byName.set(lastSegment(reference), choices[at])
   }
   const byValue = new Map(byName)
   for (const [value, reference] of Object.entries(isObject(mapping) ? mapping : {}))
     byValue.set(value, byName.get(lastSegment(String(reference))) ?? byName.get(value))
   return (value) => {
-    const tag = memberOf(value, property)
+    const tag = getOwnMember(value, property)
     return isObject(tag) || Array.isArray(tag) ? undefined : byValue.get(String(tag))
   }
 }
@@ -359,10 +376,10 @@ function lastSegment(reference: string): string {
 export function dynamicTarget(
   target: SchemaNode,
   { schema, set }: SchemaNode,
-): (run: Run) => SchemaNode {
-  const name = String(memberOf(schema, '$dynamicRef')).replace(/^[^#]*#/, '')
+): (run: ValidationRun) => SchemaNode {
+  const name = String(getOwnMember(schema, '$dynamicRef')).replace(/^[^#]*#/, '')
   const isAnchored = (node: SchemaNode | null): boolean =>
-    memberOf(node?.schema, '$dynamicAnchor') === name
+    getOwnMember(node?.schema, '$dynamicAnchor') === name
   if (!isAnchored(target)) return () => target
   const anchors = new Map<unknown, SchemaNode | null>()
   return (run) => {

@@ -11,11 +11,11 @@ import {
   type ValidationContext,
 } from '@hyperjump/json-schema/experimental'
 import { entries } from '@hyperjump/json-schema/instance/experimental'
-import { memberOf } from 'raftway/content'
+import { getOwnMember } from 'raftway/content'
 import { assert, yieldToEventLoop } from 'raftway/util'
 import { ASSERTIONS } from './assertions.ts'
 import { Instance } from './instance.ts'
-import type { Run } from './run.ts'
+import type { ValidationRun } from './run.ts'
 import type { SchemaNode } from './schema.ts'
 import {
   discriminator,
@@ -120,7 +120,7 @@ for (const [name, compile] of Object.entries(ASSERTIONS)) {
 }
 
 /** The library is slow, so it gets only the invalid parts of a large value. */
-function isAccepted(schema: SchemaNode, value: unknown, run: Run): boolean {
+function isAccepted(schema: SchemaNode, value: unknown, run: ValidationRun): boolean {
   return verdictOf(schema).accepts(value, run, run.stack.length)
 }
 
@@ -141,7 +141,7 @@ function items(schema: SchemaNode, owner: SchemaNode): Test {
 }
 
 /** Applies schemas to the members of an object, depending on their names. */
-function forMembers(schemasOf: (name: string, run: Run) => readonly SchemaNode[]): Test {
+function forMembers(schemasOf: (name: string, run: ValidationRun) => readonly SchemaNode[]): Test {
   return (instance, context) => {
     let isValid = true
     for (const [, member] of entries(instance)) {
@@ -166,10 +166,10 @@ function patternProperties(patterns: PatternSchemas): Test {
 }
 
 function additionalProperties(schema: SchemaNode, owner: SchemaNode): Test {
-  const properties = memberOf(owner.schema, 'properties')
+  const properties = getOwnMember(owner.schema, 'properties')
   const patterns = (owner.parse().keywords.get('patternProperties') ?? []) as PatternSchemas
   return forMembers((name, run) =>
-    memberOf(properties, name) !== undefined || patterns.some(([each]) => each.test(name, run))
+    getOwnMember(properties, name) !== undefined || patterns.some(([each]) => each.test(name, run))
       ? []
       : [schema],
   )

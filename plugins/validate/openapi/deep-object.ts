@@ -1,5 +1,10 @@
 import type { SchemaNode } from '../json-schema/schema.ts'
-import { partOf, propertyOf, typesOf, type Texts } from '../json-schema/text-values.ts'
+import {
+  findSubschema,
+  findPropertySchema,
+  collectTypes,
+  type Texts,
+} from '../json-schema/text-values.ts'
 
 /** A value and the names in brackets before it: `[0][price]=7`. */
 export type DeepPair = { readonly steps: readonly string[]; readonly text: string }
@@ -22,7 +27,7 @@ export function stepsAfter(name: string, key: string): readonly string[] | null 
 export function deepTexts(pairs: readonly DeepPair[], schema: SchemaNode | null): Texts | null {
   const plain = pairs.filter(({ steps }) => steps.length === 0).map(({ text }) => text)
   if (plain.length > 0 && plain.length < pairs.length) return null
-  const types = schema === null ? new Set() : typesOf(schema)
+  const types = schema === null ? new Set() : collectTypes(schema)
   const wantsList = types.has('array')
   if (plain.length > 0)
     return plain.length > 1 || (wantsList && types.size === 1) ? plain : (plain[0] ?? '')
@@ -33,7 +38,10 @@ export function deepTexts(pairs: readonly DeepPair[], schema: SchemaNode | null)
   const members = new Map<string, Texts>()
   for (const [name, group] of groups) {
     const inner = group.map(({ steps, text }) => ({ steps: steps.slice(1), text }))
-    const texts = deepTexts(inner, isList ? partOf(schema, 'items') : propertyOf(schema, name))
+    const texts = deepTexts(
+      inner,
+      isList ? findSubschema(schema, 'items') : findPropertySchema(schema, name),
+    )
     if (texts === null) return null
     members.set(name, texts)
   }

@@ -1,10 +1,10 @@
-import { isObject, memberOf } from 'raftway/content'
+import { isObject, getOwnMember } from 'raftway/content'
 import { deref, type OpenApi, type Operation } from 'raftway/openapi'
 import type { Issue } from 'raftway/plugin'
 import { ISSUES_MAX } from 'raftway/util'
 import {
   DIALECT_WORDS,
-  dialectOf,
+  findDialect,
   DRAFT_2020,
   OPENAPI_30,
   type Dialect,
@@ -12,8 +12,8 @@ import {
 import { PatternSet } from '../json-schema/pattern.ts'
 import { schemaIssues } from '../json-schema/schema-issues.ts'
 import { SCHEMA_ANCHORS_MAX, SchemaSet, type SchemaNode } from '../json-schema/schema.ts'
-import { parametersOf, type Parameter } from './parameters.ts'
-import { requestBodyOf, type RequestBodyRules } from './request-body.ts'
+import { compileParameters, type Parameter } from './parameters.ts'
+import { compileRequestBody, type RequestBodyRules } from './request-body.ts'
 
 const OPENAPI_MEDIA_TYPES_MAX = 500
 /** Parameters of one OpenAPI operation. @limit Request validation */
@@ -36,7 +36,7 @@ export class RulesOfDocument {
 
   constructor(openApi: OpenApi, patterns = new PatternSet()) {
     this.#openApi = openApi
-    const named = openApi.hasAnchors ? [memberOf(openApi.root, 'components')] : []
+    const named = openApi.hasAnchors ? [getOwnMember(openApi.root, 'components')] : []
     this.#schemas = new SchemaSet(openApi.root, named, {
       dialect: dialectFor(openApi) ?? DRAFT_2020,
       isOfRequests: true,
@@ -52,8 +52,8 @@ export class RulesOfDocument {
     const known = this.#rules.get(operation)
     if (known !== undefined) return known
     const rules = {
-      parameters: parametersOf(this.#openApi, operation, this.#schemas),
-      body: requestBodyOf(this.#openApi, operation, this.#schemas),
+      parameters: compileParameters(this.#openApi, operation, this.#schemas),
+      body: compileRequestBody(this.#openApi, operation, this.#schemas),
     }
     this.#rules.set(operation, rules)
     return rules
@@ -95,7 +95,7 @@ export function* requestIssues(
       issues.push({ path: 'paths', message: `have more than ${bound}, counted for each operation` })
       break
     }
-    if (issues.length === 0) schemas.push(...schemasOf(rules.of(operation)))
+    if (issues.length === 0) schemas.push(...listSchemas(rules.of(operation)))
   }
   if (issues.length > 0) return issues.slice(0, ISSUES_MAX)
   return yield* schemaIssues(schemas, { findsMisspelt: false, notes })
@@ -110,14 +110,14 @@ function countInputs(
   readonly mediaTypes: number
 } {
   const lists = [item['parameters'], value['parameters']].filter(Array.isArray)
-  const content = memberOf(deref(root, value['requestBody']), 'content')
+  const content = getOwnMember(deref(root, value['requestBody']), 'content')
   return {
     parameters: lists.reduce((count, { length }) => count + length, 0),
     mediaTypes: isObject(content) ? Object.keys(content).length : 0,
   }
 }
 
-function schemasOf({ parameters, body }: OperationRules): readonly SchemaNode[] {
+function listSchemas({ parameters, body }: OperationRules): readonly SchemaNode[] {
   const media = [...(body?.media.values() ?? [])]
   return [
     ...parameters.map(({ schema }) => schema),
@@ -129,5 +129,5 @@ function schemasOf({ parameters, body }: OperationRules): readonly SchemaNode[] 
 function dialectFor({ root, version }: OpenApi): Dialect | null {
   if (version === '3.0') return OPENAPI_30
   const { jsonSchemaDialect: given } = root
-  return typeof given === 'string' ? dialectOf(given) : DRAFT_2020
+  return typeof given === 'string' ? findDialect(given) : DRAFT_2020
 }

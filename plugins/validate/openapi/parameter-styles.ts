@@ -43,18 +43,18 @@ export function splitValue(
     shape === 'list' ? splitsEscapedCommas === true : !isExploded && !raw.includes(',')
   const parts = raw === '' ? [] : raw.split(SEPARATORS.get(style) ?? (isEscaped ? /,|%2C/i : /,/))
   if (shape === 'list') return parts.map(decoded)
-  const members = isExploded ? parts.map(pairOf) : pairsOf(parts)
+  const members = isExploded ? parts.map(parsePair) : parsePairs(parts)
   return new Map(members.map(([name, value]) => [decoded(name), decoded(value)]))
 }
 
 /** `R=100` */
-function pairOf(text: string): readonly [string, string] {
+function parsePair(text: string): readonly [string, string] {
   const equals = text.indexOf('=')
   return equals < 0 ? [text, ''] : [text.slice(0, equals), text.slice(equals + 1)]
 }
 
 /** `R,100,G,200` */
-function pairsOf(parts: readonly string[]): readonly (readonly [string, string])[] {
+function parsePairs(parts: readonly string[]): readonly (readonly [string, string])[] {
   return parts.flatMap((name, at) => (at % 2 === 0 ? [[name, parts[at + 1] ?? ''] as const] : []))
 }
 
@@ -67,7 +67,7 @@ export function readPathValue(raw: string, name: string, style: Style, shape: Sh
   }
   if (style.style !== 'matrix') return splitValue(raw, style, shape)
   if (!raw.startsWith(';')) return null
-  const pairs = raw.slice(1).split(';').map(pairOf)
+  const pairs = raw.slice(1).split(';').map(parsePair)
   if (shape === 'object' && style.isExploded) {
     return new Map(pairs.map(([key, value]) => [decodeText(key, false), decodeText(value, false)]))
   }

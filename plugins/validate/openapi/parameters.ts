@@ -1,13 +1,13 @@
-import { isObject, memberOf, tryParseJson, type JsonObject } from 'raftway/content'
+import { isObject, getOwnMember, tryParseJson, type JsonObject } from 'raftway/content'
 import { deref, type OpenApi, type Operation } from 'raftway/openapi'
-import type { Run } from '../json-schema/run.ts'
+import type { ValidationRun } from '../json-schema/run.ts'
 import type { SchemaNode, SchemaSet } from '../json-schema/schema.ts'
 import { checkMemberCase, spellingCheck, type SpellingCheck } from '../other-spellings.ts'
 import {
   excludesComma,
   memberNames,
-  partOf,
-  typesOf,
+  findSubschema,
+  collectTypes,
   valueOfTexts,
   type Texts,
 } from '../json-schema/text-values.ts'
@@ -35,11 +35,11 @@ export type Parameter = {
   /** Null: any value is accepted. */
   readonly schema: SchemaNode | null
   /** Checks a request. Issues begin with `path`, `query`, `headers` or `cookies`. */
-  readonly check: (request: RequestParts, run: Run) => boolean
+  readonly check: (request: RequestParts, run: ValidationRun) => boolean
 }
 
 /** A parameter, and where a request has it. */
-type Located = Parameter & {
+type LocatedParameter = Parameter & {
   /** The first step of its issues. */
   readonly place: string
   readonly isDeep: boolean
@@ -49,7 +49,7 @@ type Located = Parameter & {
 
 /** Values that cannot be read as their style requires. */
 const MALFORMED = Symbol('malformed')
-type Read = Texts | undefined | typeof MALFORMED
+type ReadResult = Texts | undefined | typeof MALFORMED
 
 type Description = {
   readonly name: string
@@ -71,12 +71,12 @@ const ROOMS: ReadonlyMap<unknown, string> = new Map([
 const NO_PARAMETERS = ['accept', 'content-type', 'authorization']
 
 /** Returns the parameters of an operation. Its own replace those of its path with the same name and location. */
-export function parametersOf(
+export function compileParameters(
   { root }: OpenApi,
   { item, value, place }: Operation,
   schemas: SchemaSet,
 ): readonly Parameter[] {
-  const found = new Map<string, Located>()
+  const found = new Map<string, LocatedParameter>()
   for (const [holder, at] of [
     [item, place.slice(0, place.lastIndexOf('.'))],
     [value, place],
@@ -96,9 +96,13 @@ export function parametersOf(
 }
 
 /** Returns the check for other spellings of the parameters in one place, if there are any. */
-function spellingsIn(place: 'query' | 'cookies', all: readonly Located[]): readonly Parameter[] {
+function spellingsIn(
+  place: 'query' | 'cookies',
+  all: readonly LocatedParameter[],
+): readonly Parameter[] {
   const here = all.filter((each) => each.place === place)
-  const namesOf = (some: readonly Located[]): string[] => some.flatMap(({ names }) => [...names()])
+  const namesOf = (some: readonly LocatedParameter[]): string[] =>
+    some.flatMap(({ names }) => [...names()])
   let checkNames: SpellingCheck | null = null
   const check: Parameter['check'] = ({ cookies, queryValues }, run) => {
     checkNames ??= spellingCheck(namesOf(here), namesOf(here.filter(({ isDeep }) => isDeep)))
@@ -110,23 +114,27 @@ function spellingsIn(place: 'query' | 'cookies', all: readonly Located[]): reado
   return here.length === 0 ? [] : [{ schema: null, check }]
 }
 
-function compileParameter(given: JsonObject, place: string, schemas: SchemaSet): Located | null {
+function compileParameter(
+  given: JsonObject,
+  place: string,
+  schemas: SchemaSet,
+): LocatedParameter | null {
   const { name, in: room, content } = given
   const placeOfIssues = ROOMS.get(room)
   if (typeof name !== 'string' || placeOfIssues === undefined) return null
   const [media] = Object.entries(isObject(content) ? content : {})
-  const described = media === undefined ? given['schema'] : memberOf(media[1], 'schema')
+  const described = media === undefined ? given['schema'] : getOwnMember(media[1], 'schema')
   const below = media === undefined ? ['schema'] : ['content', media[0], 'schema']
   const schema = described === undefined ? null : schemas.node(described, [place, ...below])
   const isJson = media !== undefined && /[/+]json\b/i.test(media[0])
-  const style = styleOf(given, String(room))
-  let reader: ((request: RequestParts) => Read) | null = null
+  const style = resolveStyle(given, String(room))
+  let reader: ((request: RequestParts) => ReadResult) | null = null
   // Its shape depends on compiled schemas, which are slow to build.
-  const shape = (): Shape => (isJson || schema === null ? 'text' : shapeOf(schema))
+  const shape = (): Shape => (isJson || schema === null ? 'text' : expectedShape(schema))
   const isDeep = style.style === 'deepObject'
   const isSpread = room === 'querystring' || (style.isExploded && !isDeep)
-  const read = (request: RequestParts): Read => {
-    reader ??= readerOf(String(room), {
+  const read = (request: RequestParts): ReadResult => {
+    reader ??= createReader(String(room), {
       name,
       style: styleFor(style, schema),
       shape: shape(),
@@ -150,7 +158,7 @@ function compileParameter(given: JsonObject, place: string, schemas: SchemaSet):
         if (texts === undefined) return !isRequired || run.fail('is required')
         if (texts === MALFORMED) return run.fail('is malformed')
         if (schema === null || (mayBeEmpty && texts === '')) return true
-        const value = isJson ? jsonOf(texts, run) : valueOfTexts(schema, texts, run)
+        const value = isJson ? parseJson(texts, run) : valueOfTexts(schema, texts, run)
         if (value === undefined) return run.fail('must be JSON')
         return schema.check(value, run) && checkMemberCase(schema, value, run)
       })()
@@ -162,13 +170,13 @@ function compileParameter(given: JsonObject, place: string, schemas: SchemaSet):
 }
 
 /** Undefined: it is not JSON. */
-function jsonOf(texts: Texts, run: Run): unknown {
+function parseJson(texts: Texts, run: ValidationRun): unknown {
   if (typeof texts !== 'string') return undefined
   run.readNumbers(texts)
   return tryParseJson(texts)
 }
 
-function styleOf({ style, explode }: JsonObject, room: string): Style {
+function resolveStyle({ style, explode }: JsonObject, room: string): Style {
   const usual = room === 'query' || room === 'cookie' ? 'form' : 'simple'
   const name = typeof style === 'string' ? style : usual
   return { style: name, isExploded: typeof explode === 'boolean' ? explode : name === 'form' }
@@ -176,18 +184,24 @@ function styleOf({ style, explode }: JsonObject, room: string): Style {
 
 /** Completes a style with what the schema of its value permits. */
 export function styleFor(style: Style, schema: SchemaNode | null): Style {
-  const isTuple = partOf(schema, 'prefixItems', '0') !== null
-  return { ...style, splitsEscapedCommas: !isTuple && excludesComma(partOf(schema, 'items')) }
+  const isTuple = findSubschema(schema, 'prefixItems', '0') !== null
+  return {
+    ...style,
+    splitsEscapedCommas: !isTuple && excludesComma(findSubschema(schema, 'items')),
+  }
 }
 
 /** Returns the shape that a schema expects in a location where all values are strings. */
-export function shapeOf(schema: SchemaNode): Shape {
-  const types = typesOf(schema)
+export function expectedShape(schema: SchemaNode): Shape {
+  const types = collectTypes(schema)
   if (types.has('array')) return 'list'
   return types.has('object') ? 'object' : 'text'
 }
 
-function readerOf(room: string, description: Description): (request: RequestParts) => Read {
+function createReader(
+  room: string,
+  description: Description,
+): (request: RequestParts) => ReadResult {
   const { name, shape, style } = description
   switch (room) {
     case 'path':
@@ -205,7 +219,7 @@ function readerOf(room: string, description: Description): (request: RequestPart
     case 'querystring':
       return ({ query, queryValues }) => {
         if (query === '') return undefined
-        return shape === 'text' ? decodeText(query, true) : membersOf(queryValues, () => true)
+        return shape === 'text' ? decodeText(query, true) : collectMembers(queryValues, () => true)
       }
     case 'cookie':
       return ({ cookies }) => readNamed(cookies, description)
@@ -224,7 +238,7 @@ function trimmed(raw: string, { style, shape }: Description): Texts {
 function readNamed(
   given: ReadonlyMap<string, readonly string[]>,
   { name, style, shape, schema }: Description,
-): Read {
+): ReadResult {
   if (shape !== 'text' && style.style === 'deepObject') return deepMembers(given, name, schema)
   if (shape === 'object' && style.isExploded) return explodedMembers(given, schema)
   const raw = given.get(name)
@@ -242,7 +256,7 @@ function deepMembers(
   given: ReadonlyMap<string, readonly string[]>,
   name: string,
   schema: SchemaNode | null,
-): Read {
+): ReadResult {
   const pairs = [...given].flatMap(([key, values]) => {
     const steps = stepsAfter(name, key)
     return steps === null ? [] : values.map((raw) => ({ steps, text: decodeText(raw, true) }))
@@ -254,14 +268,14 @@ function deepMembers(
 function explodedMembers(
   given: ReadonlyMap<string, readonly string[]>,
   schema: SchemaNode | null,
-): Read {
-  return membersOf(given, (key) => schema?.partAt('properties', key) !== null)
+): ReadResult {
+  return collectMembers(given, (key) => schema?.partAt('properties', key) !== null)
 }
 
-function membersOf(
+function collectMembers(
   given: ReadonlyMap<string, readonly string[]>,
   isOne: (key: string) => boolean,
-): Read {
+): ReadResult {
   const members = new Map<string, Texts>()
   for (const [key, raw] of given) {
     if (!isOne(key)) continue

@@ -1,4 +1,4 @@
-import { isObject, memberOf, type JsonObject } from 'raftway/content'
+import { isObject, getOwnMember, type JsonObject } from 'raftway/content'
 import { parseMediaType } from 'raftway/http'
 import { deref, type OpenApi, type Operation } from 'raftway/openapi'
 import type { SchemaNode, SchemaSet } from '../json-schema/schema.ts'
@@ -23,7 +23,7 @@ export type BodyMedia = {
 const NOTHING: JsonObject = {}
 
 /** Returns the bodies that an operation accepts. Null if it describes none. */
-export function requestBodyOf(
+export function compileRequestBody(
   { root }: OpenApi,
   { value, place }: Operation,
   schemas: SchemaSet,
@@ -36,7 +36,7 @@ export function requestBodyOf(
     const described = deref(root, given) ?? NOTHING
     const at = [place, 'requestBody', 'content', range]
     const schemaOf = (name: string): SchemaNode | null => {
-      const schema = memberOf(described, name)
+      const schema = getOwnMember(described, name)
       return schema === undefined ? null : schemas.node(schema, [...at, name])
     }
     const encoding = described['encoding']

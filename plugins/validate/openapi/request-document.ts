@@ -1,6 +1,6 @@
 import {
   isObject,
-  memberOf,
+  getOwnMember,
   resolvePointer,
   setOwn,
   splitPointer,
@@ -105,7 +105,7 @@ function withSharedSchemas(root: unknown, texts: ReadonlyMap<unknown, string>): 
     if (
       text.length < SHARED_CHARS_MIN ||
       uses.get(text)?.length === 1 ||
-      memberOf(copy, 'readOnly')
+      getOwnMember(copy, 'readOnly')
     )
       return copy
     if (!indexes.has(text)) indexes.set(text, shared.push(copy) - 1)
@@ -148,7 +148,7 @@ function strippedDocument(
     steps.reduce((holder, step, at) => {
       if (isObject(holder) && !Object.hasOwn(holder, step))
         setOwn(holder, step, at === steps.length - 1 ? value : {})
-      return memberOf(holder, step)
+      return getOwnMember(holder, step)
     }, document)
   }
   return document
@@ -164,7 +164,7 @@ function stripped(value: unknown, kind: Kind, walk: Walk): unknown {
     walk.references.set(reference, kind)
   return mapMembers(value, (member, name) => {
     if (name === '$ref') return member
-    const field = memberOf(FIELDS[kind], name) as Field | undefined
+    const field = getOwnMember(FIELDS[kind], name) as Field | undefined
     if (field === undefined) return undefined
     if (typeof field === 'string') return stripped(member, field, walk)
     if (!isObject(member)) return member

@@ -12,7 +12,7 @@ const ACCESS_MEMBERS = [
 ] as const
 
 /** Returns the spec with the access fields of another version of the Consumer. Canonical if both are. */
-export function withAccessOf(spec: ConsumerSpec, other: ConsumerSpec): ConsumerSpec {
+export function withAccessFrom(spec: ConsumerSpec, other: ConsumerSpec): ConsumerSpec {
   const access = Object.fromEntries(ACCESS_MEMBERS.map((member) => [member, other[member]]))
   // Fields that `other` lacks become undefined, and `canonical` omits them.
   return canonical({ ...spec, ...access }) as ConsumerSpec
@@ -62,7 +62,7 @@ export function credentialTerms({ credentials = {} }: ConsumerSpec): readonly Cr
     endMs,
   })
   return [
-    ...keys.map((key, at) => term('keys', at, key.hash, key.enabled === false ? 0 : endOf(key))),
+    ...keys.map((key, at) => term('keys', at, key.hash, key.enabled === false ? 0 : expiryMs(key))),
     ...basic.map(({ hash }, at) => term('basic', at, hash)),
     ...hmac.map(({ secret }, at) => term('hmac', at, secret)),
     ...certificates.map(({ fingerprint }, at) => term('certificates', at, fingerprint)),
@@ -88,8 +88,8 @@ export function regainedCredentials(
   after: ConsumerSpec | null,
   nowMs: number,
 ): readonly CredentialName[] {
-  const known = new Map(entriesOf(before).map((entry) => [entry.proof, entry]))
-  return entriesOf(after)
+  const known = new Map(listEntries(before).map((entry) => [entry.proof, entry]))
+  return listEntries(after)
     .filter(({ proof, endMs, apis }) => {
       const old = known.get(proof)
       const isWider =
@@ -108,7 +108,7 @@ export function lostCredentials(
   nowMs: number,
 ): readonly CredentialName[] {
   const openBy = (spec: ConsumerSpec | null): readonly CredentialName[] =>
-    entriesOf(spec).flatMap(({ name, endMs }) => (endMs > nowMs ? [name] : []))
+    listEntries(spec).flatMap(({ name, endMs }) => (endMs > nowMs ? [name] : []))
   const open = new Set(openBy(after).map((name) => JSON.stringify(name)))
   const lost = openBy(before).filter((name) => !open.has(JSON.stringify(name)))
   const whole = lost.find((name) => Object.keys(name).length === 0)
@@ -123,10 +123,10 @@ type Entry = {
   readonly apis?: readonly string[] | undefined
 }
 
-function entriesOf(spec: ConsumerSpec | null): readonly Entry[] {
+function listEntries(spec: ConsumerSpec | null): readonly Entry[] {
   if (spec === null || spec.enabled === false) return []
   const { credentials = {}, emailVerified = false, allow = null } = spec
-  const consumerEndMs = endOf(spec)
+  const consumerEndMs = expiryMs(spec)
   const entry = (name: CredentialName, proof: unknown, endMs = Infinity): Entry => ({
     name,
     proof: JSON.stringify([name, proof, emailVerified, allow]),
@@ -138,7 +138,7 @@ function entriesOf(spec: ConsumerSpec | null): readonly Entry[] {
     ...keys.flatMap((key) =>
       key.enabled === false
         ? []
-        : [{ ...entry({ key: key.name }, key.hash, endOf(key)), apis: key.apis }],
+        : [{ ...entry({ key: key.name }, key.hash, expiryMs(key)), apis: key.apis }],
     ),
     ...basic.map(({ username, hash }) => entry({ username }, hash)),
     ...hmac.map(({ keyId, secret }) => entry({ keyId }, secret)),
@@ -147,6 +147,6 @@ function entriesOf(spec: ConsumerSpec | null): readonly Entry[] {
   ]
 }
 
-function endOf({ expiresAt }: { readonly expiresAt?: string | undefined }): number {
+function expiryMs({ expiresAt }: { readonly expiresAt?: string | undefined }): number {
   return expiresAt === undefined ? Infinity : Date.parse(expiresAt)
 }

@@ -97,21 +97,21 @@ const subjectSchema = z.strictObject({
 })
 
 /** A list of credentials, up to the limit for a Consumer. */
-function manyOf<T extends z.ZodType>(schema: T): z.ZodOptional<z.ZodArray<T>> {
+function credentialList<T extends z.ZodType>(schema: T): z.ZodOptional<z.ZodArray<T>> {
   return z.array(schema).max(CREDENTIALS_PER_CONSUMER_MAX).optional()
 }
 
 const credentialsSchema = z.strictObject({
-  keys: manyOf(keySchema).refine(
+  keys: credentialList(keySchema).refine(
     (keys = []) => new Set(keys.map(({ name }) => name)).size === keys.length,
     'lists a key twice',
   ),
-  basic: manyOf(basicSchema).describe('User names and passwords for `basic-auth`.'),
-  hmac: manyOf(hmacSchema).describe('Secrets for signed requests (`hmac`).'),
-  certificates: manyOf(
+  basic: credentialList(basicSchema).describe('User names and passwords for `basic-auth`.'),
+  hmac: credentialList(hmacSchema).describe('Secrets for signed requests (`hmac`).'),
+  certificates: credentialList(
     z.strictObject({ fingerprint: hexSchema.describe('SHA-256 of the certificate, in hex.') }),
   ).describe('Client certificates for `mtls`.'),
-  subjects: manyOf(subjectSchema).describe(
+  subjects: credentialList(subjectSchema).describe(
     'Tokens with one of these subjects belong to the Consumer.',
   ),
 })

@@ -27,4 +27,4 @@ export const COUNTED_FIELDS = {
 }
 
 /** What a limit or quota counts. */
-export type Counted = z.infer<z.ZodObject<typeof COUNTED_FIELDS>>
+export type CountedUnit = z.infer<z.ZodObject<typeof COUNTED_FIELDS>>

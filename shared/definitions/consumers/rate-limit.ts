@@ -155,28 +155,28 @@ const rateLimitSchema = z
       .describe('X-RateLimit-* headers show this limit. Default: the one with the least left.'),
   })
   .superRefine((limit, context) => {
-    const say = (path: string, message: string): void =>
+    const report = (path: string, message: string): void =>
       context.addIssue({ code: 'custom', path: [path], message })
     if (limit.unlimited === true) {
       for (const field of COUNTED) {
-        if (limit[field] !== undefined) say(field, 'cannot be combined with `unlimited`')
+        if (limit[field] !== undefined) report(field, 'cannot be combined with `unlimited`')
       }
       return
     }
-    if (limit.limit === undefined) say('limit', 'is required, unless `unlimited` is set')
+    if (limit.limit === undefined) report('limit', 'is required, unless `unlimited` is set')
     const isConcurrency = limit.algorithm === 'concurrency'
-    if (limit.windowMs === undefined && !isConcurrency) say('windowMs', 'is required')
+    if (limit.windowMs === undefined && !isConcurrency) report('windowMs', 'is required')
     if (limit.burst !== undefined && limit.algorithm !== 'token-bucket') {
-      say('burst', 'applies only to algorithm token-bucket')
+      report('burst', 'applies only to algorithm token-bucket')
     }
-    if (countsTokens(limit) && limit.cost !== undefined) say('cost', 'does not apply to tokens')
+    if (countsTokens(limit) && limit.cost !== undefined) report('cost', 'does not apply to tokens')
     if (countsQueryCost(limit) && limit.cost !== undefined)
-      say('cost', 'does not apply to query-cost')
+      report('cost', 'does not apply to query-cost')
     if (!isConcurrency) return
     if (countsTokens(limit) || countsQueryCost(limit))
-      say('count', 'must be requests for algorithm concurrency')
-    if (limit.windowMs !== undefined) say('windowMs', 'does not apply to algorithm concurrency')
-    if (limit.cost !== undefined) say('cost', 'does not apply to algorithm concurrency')
+      report('count', 'must be requests for algorithm concurrency')
+    if (limit.windowMs !== undefined) report('windowMs', 'does not apply to algorithm concurrency')
+    if (limit.cost !== undefined) report('cost', 'does not apply to algorithm concurrency')
   })
 
 export type RateLimitSpec = z.infer<typeof rateLimitSchema>

@@ -1,5 +1,5 @@
 import { catalog } from '../../plugins/catalog.ts'
-import { memberOf } from '../../text/json.ts'
+import { getOwnMember } from '../../text/json.ts'
 import { EXTENSION_KINDS } from '../kinds.ts'
 
 /** The loaders of the checks in `documents` of all kinds, by the name of the member. */
@@ -24,9 +24,9 @@ export function documentsIn(
   spec: unknown,
   path: readonly string[] = ['spec'],
 ): readonly GivenDocument[] {
-  const ofPlugins = pluginsIn(spec, path).flatMap(documentsOf)
+  const ofPlugins = pluginsIn(spec, path).flatMap(listDocuments)
   const ofKind = [...KIND_DOCUMENTS.keys()].flatMap((name) => {
-    const value = memberOf(spec, name)
+    const value = getOwnMember(spec, name)
     return value === undefined
       ? []
       : [{ path: [...path, name], plugin: '', value, options: spec, isSchema: false }]
@@ -38,16 +38,16 @@ type Part = { readonly value: unknown; readonly path: readonly string[] }
 
 /** Finds the options of all plugins in a `spec`. Each path ends with the name of its plugin. */
 export function pluginsIn(spec: unknown, path: readonly string[] = ['spec']): readonly Part[] {
-  return [{ value: spec, path }, ...partsOf(spec, 'routes', path)].flatMap((holder) =>
-    partsOf(holder.value, 'plugins', holder.path),
+  return [{ value: spec, path }, ...listParts(spec, 'routes', path)].flatMap((holder) =>
+    listParts(holder.value, 'plugins', holder.path),
   )
 }
 
-function documentsOf({ value, path }: Part): readonly GivenDocument[] {
+function listDocuments({ value, path }: Part): readonly GivenDocument[] {
   const plugin = path.at(-1) ?? ''
   const { documentOptions = [], schemaOptions = [] } = catalog().rules.get(plugin) ?? {}
   return [...documentOptions, ...schemaOptions].flatMap((name) => {
-    const given = memberOf(value, name)
+    const given = getOwnMember(value, name)
     const isSchema = schemaOptions.includes(name)
     return given === undefined
       ? []
@@ -56,8 +56,12 @@ function documentsOf({ value, path }: Part): readonly GivenDocument[] {
 }
 
 /** Returns the members or elements of a member's value. */
-export function partsOf(value: unknown, name: string, at: readonly string[] = []): readonly Part[] {
-  const holder = memberOf(value, name)
+export function listParts(
+  value: unknown,
+  name: string,
+  at: readonly string[] = [],
+): readonly Part[] {
+  const holder = getOwnMember(value, name)
   if (holder === null || typeof holder !== 'object') return []
   return Object.entries(holder).map(([key, part]) => ({ value: part, path: [...at, name, key] }))
 }

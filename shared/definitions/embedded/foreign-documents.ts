@@ -1,5 +1,5 @@
-import { documentsIn, partsOf } from './documents.ts'
-import { isJsonLike, memberOf } from '../../text/json.ts'
+import { documentsIn, listParts } from './documents.ts'
+import { isJsonLike, getOwnMember } from '../../text/json.ts'
 
 /** A document in a definition that gateways cannot use yet. */
 type ForeignDocument = {
@@ -14,9 +14,9 @@ type ForeignDocument = {
  * as JSON, because YAML takes a hundred times as long to read. `value` is a definition, or the body of a call with several.
  */
 export function foreignDocumentsIn(value: unknown): readonly ForeignDocument[] {
-  const lists = ['operations', 'definitions'].flatMap((name) => partsOf(value, name))
+  const lists = ['operations', 'definitions'].flatMap((name) => listParts(value, name))
   return [{ value, path: [] }, ...lists].flatMap((definition) =>
-    documentsIn(memberOf(definition.value, 'spec'), [...definition.path, 'spec']).flatMap(
+    documentsIn(getOwnMember(definition.value, 'spec'), [...definition.path, 'spec']).flatMap(
       ({ path, value: text, isSchema }) =>
         typeof text === 'string' && (isSchema || !isJsonLike(text))
           ? [{ path, text, isSchema }]
@@ -32,7 +32,7 @@ export function withPart(
   part: unknown,
 ): unknown {
   if (name === undefined) return part
-  const member = withPart(memberOf(value, name), rest, part)
+  const member = withPart(getOwnMember(value, name), rest, part)
   if (Array.isArray(value)) return value.with(Number(name), member)
   return { ...(value as object), [name]: member }
 }

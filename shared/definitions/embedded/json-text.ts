@@ -4,7 +4,7 @@ import { describeError, type Issue } from '../../errors.ts'
 import { BODY_DEPTH_MAX, DEFINITION_BYTES_MAX } from '../../limits.ts'
 import { boundsIssue } from '../bounds.ts'
 import { documentsIn, pluginsIn } from './documents.ts'
-import { memberOf } from '../../text/json.ts'
+import { getOwnMember } from '../../text/json.ts'
 import { DECLARATIONS } from '../../plugins/declared.ts'
 import { foreignDocumentsIn, withPart } from './foreign-documents.ts'
 import { withoutSource, yamlFaults } from '../../text/yaml-message.ts'
@@ -28,7 +28,7 @@ export function withJsonDocuments(definition: unknown): {
   let value = definition
   const issues: Issue[] = []
   for (const { path, text, isSchema } of foreignDocumentsIn(definition)) {
-    const read = jsonTextOf(text)
+    const read = yamlToJsonText(text)
     if (read.ok) value = withPart(value, path, isSchema ? JSON.parse(read.json) : read.json)
     else issues.push({ path: path.join('.'), message: read.reason })
   }
@@ -37,20 +37,20 @@ export function withJsonDocuments(definition: unknown): {
   return { value: smaller.value, issues, notes: [...selected.notes, ...smaller.notes] }
 }
 
-type Reduced = { readonly value: unknown; readonly notes: readonly Issue[] }
+type ReducedValue = { readonly value: unknown; readonly notes: readonly Issue[] }
 
 /** Lets plugins keep only the parts of their documents that their options select. */
-function withSelections(definition: unknown): Reduced {
+function withSelections(definition: unknown): ReducedValue {
   let value = definition
   const notes: Issue[] = []
-  for (const { path: at, value: options } of pluginsIn(memberOf(definition, 'spec'))) {
+  for (const { path: at, value: options } of pluginsIn(getOwnMember(definition, 'spec'))) {
     const plugin = at.at(-1) ?? ''
     const {
       selectFromDocument: select,
       documentOption = catalog().rules.get(plugin)?.documentOptions?.[0],
     } = DECLARATIONS.get(plugin) ?? {}
     if (select === undefined || documentOption === undefined) continue
-    const [path, text] = [[...at, documentOption], memberOf(options, documentOption)]
+    const [path, text] = [[...at, documentOption], getOwnMember(options, documentOption)]
     if (typeof text !== 'string') continue
     const selection = select(text, options)
     if (selection === null || selection.text === text) continue
@@ -61,8 +61,8 @@ function withSelections(definition: unknown): Reduced {
 }
 
 /** Lets plugins shrink their documents if the definition is too large. */
-function withSmallerDocuments(definition: unknown): Reduced {
-  const documents = documentsIn(memberOf(definition, 'spec')).flatMap(
+function withSmallerDocuments(definition: unknown): ReducedValue {
+  const documents = documentsIn(getOwnMember(definition, 'spec')).flatMap(
     ({ plugin, path, value: text, isSchema }) => {
       const shrink = plugin === '' ? withoutIndentation : DECLARATIONS.get(plugin)?.shrinkDocument
       return shrink && !isSchema && typeof text === 'string' ? [{ path, text, shrink }] : []
@@ -93,7 +93,7 @@ function withoutIndentation(json: string): string {
 }
 
 /** Turns a YAML text into JSON. Slow: a megabyte takes more than a second. Nodes use a thread for it. */
-function jsonTextOf(yaml: string): JsonText {
+function yamlToJsonText(yaml: string): JsonText {
   const lineCounter = new LineCounter()
   try {
     const document = parseDocument(yaml, { lineCounter, prettyErrors: false, merge: true })

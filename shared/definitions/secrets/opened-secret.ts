@@ -1,14 +1,14 @@
 import {
-  keyIdOf,
+  parseKeyId,
   openSecret,
   type SealKeys,
   type SecretLocation,
   type SealKey,
   sealSecret,
 } from './seal.ts'
-import { isSealed, type Sealed, mapSecrets } from './secret-values.ts'
+import { isSealed, type SealedSecret, mapSecrets } from './secret-values.ts'
 import { KIND_NAMES, secretPathsOf } from '../kinds.ts'
-import { membersOf, tryParseJson } from '../../text/json.ts'
+import { asObject, tryParseJson } from '../../text/json.ts'
 
 /**
  * Returns the plain text of a secret in a definition. It may be sealed, or plain text from a definitions directory.
@@ -29,8 +29,8 @@ export function openFailure(keys: SealKeys, what: string, value: unknown): strin
   if (value === undefined) return `the ${what} has not been read from its store yet`
   if (!isSealed(value)) return `the ${what} is redacted: provide the actual value`
   if (value.resealed === null) return null
-  const keyId = keyIdOf(value.sealed)
-  if (keys.some(({ id }) => id === keyId || id === keyIdOf(value.resealed ?? ''))) return null
+  const keyId = parseKeyId(value.sealed)
+  if (keys.some(({ id }) => id === keyId || id === parseKeyId(value.resealed ?? ''))) return null
   return (
     `the ${what} was sealed with ${keyId}, which --seal-key does not have, and no node has sent it: nodes send secrets only over ` +
     'https or loopback'
@@ -66,27 +66,30 @@ export function committedText(text: string): string {
 /** Every text with a sealed secret contains this. */
 export const SEALED_MARK = '"sealed":'
 
-function mapSealed(text: string, change: (value: Sealed, place: SecretLocation) => Sealed): string {
-  const definition = text.includes(SEALED_MARK) ? membersOf(tryParseJson(text)) : {}
+function mapSealed(
+  text: string,
+  change: (value: SealedSecret, place: SecretLocation) => SealedSecret,
+): string {
+  const definition = text.includes(SEALED_MARK) ? asObject(tryParseJson(text)) : {}
   const kind = KIND_NAMES.find((each) => each === definition['kind'])
   if (kind === undefined) return text
   const name = String(definition['name'])
   const spec = mapSecrets(definition['spec'], secretPathsOf(kind), (value, path) =>
     isSealed(value)
-      ? change(value, locationOf({ kind, name, spec: definition['spec'] }, path))
+      ? change(value, secretLocation({ kind, name, spec: definition['spec'] }, path))
       : value,
   )
   return spec === definition['spec'] ? text : JSON.stringify({ ...definition, spec })
 }
 
 /** A staged secret is sealed for the location that it has after the rollout. */
-export function locationOf(
+export function secretLocation(
   { kind, name, spec }: Pick<SecretLocation, 'kind' | 'name'> & { readonly spec: unknown },
   path: string,
 ): SecretLocation {
   if (kind !== 'StagedChange') return { kind, name, path }
   // It was validated when the rollout started.
-  const staged = membersOf(spec)['definition'] as Pick<SecretLocation, 'kind' | 'name'>
+  const staged = asObject(spec)['definition'] as Pick<SecretLocation, 'kind' | 'name'>
   return { kind: staged.kind, name: staged.name, path: path.replace('spec.definition.', '') }
 }
 

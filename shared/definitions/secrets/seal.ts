@@ -30,7 +30,7 @@ export type KeysRead =
   /** `message` never quotes the input. */
   | { readonly ok: false; readonly message: string }
 
-export type Opened =
+export type OpenResult =
   | { readonly ok: true; readonly value: string }
   /** `no-key`: none of these keys sealed it. `damaged`: it was changed, or sealed for another field. */
   | { readonly ok: false; readonly reason: 'no-key' | 'damaged'; readonly keyId: string }
@@ -50,7 +50,7 @@ export function readSealKeys(text: string): KeysRead {
       const message = `line ${at + 1} is not a key: expected 32 bytes as base64 or hex`
       return { ok: false, message }
     }
-    const key = sealKeyOf(bytes)
+    const key = deriveSealKey(bytes)
     if (keys.some(({ id }) => id === key.id))
       return { ok: false, message: `line ${at + 1} repeats key ${key.id}` }
     keys.push(key)
@@ -69,20 +69,20 @@ export function readSealKeys(text: string): KeysRead {
  */
 export function sealSecret(key: SealKey, place: SecretLocation, value: string): string {
   const nonce = createHmac('sha256', key.nonce)
-    .update(contextOf(place))
+    .update(sealContext(place))
     .update('\0')
     .update(value)
     .digest()
     .subarray(0, NONCE_BYTES)
   const cipher = createCipheriv('aes-256-gcm', key.encryption, nonce)
-  cipher.setAAD(Buffer.from(contextOf(place)))
+  cipher.setAAD(Buffer.from(sealContext(place)))
   const sealed = Buffer.concat([nonce, cipher.update(value, 'utf8'), cipher.final()])
   return `${key.id}.${Buffer.concat([sealed, cipher.getAuthTag()]).toString('base64url')}`
 }
 
 /** Opens a text that `sealSecret` created. */
-export function openSecret(keys: SealKeys, place: SecretLocation, sealed: string): Opened {
-  const keyId = keyIdOf(sealed)
+export function openSecret(keys: SealKeys, place: SecretLocation, sealed: string): OpenResult {
+  const keyId = parseKeyId(sealed)
   const key = keys.find(({ id }) => id === keyId)
   if (key === undefined) return { ok: false, reason: 'no-key', keyId }
   const bytes = Buffer.from(sealed.slice(keyId.length + 1), 'base64url')
@@ -91,7 +91,7 @@ export function openSecret(keys: SealKeys, place: SecretLocation, sealed: string
   const decipher = createDecipheriv('aes-256-gcm', key.encryption, nonce, {
     authTagLength: TAG_BYTES,
   })
-  decipher.setAAD(Buffer.from(contextOf(place)))
+  decipher.setAAD(Buffer.from(sealContext(place)))
   decipher.setAuthTag(bytes.subarray(-TAG_BYTES))
   try {
     const plain = [decipher.update(bytes.subarray(NONCE_BYTES, -TAG_BYTES)), decipher.final()]
@@ -102,7 +102,7 @@ export function openSecret(keys: SealKeys, place: SecretLocation, sealed: string
 }
 
 /** Returns the id of the key that sealed a text. */
-export function keyIdOf(sealed: string): string {
+export function parseKeyId(sealed: string): string {
   return sealed.slice(0, Math.max(0, sealed.indexOf('.')))
 }
 
@@ -114,7 +114,7 @@ function keyBytes(word: string): Buffer | null {
 }
 
 /** Derives a seal key from 32 bytes. Each use gets a separate key (RFC 5869). */
-export function sealKeyOf(bytes: Buffer): SealKey {
+export function deriveSealKey(bytes: Buffer): SealKey {
   const derive = (use: string): KeyObject =>
     createSecretKey(Buffer.from(hkdfSync('sha256', bytes, '', `raftway secret ${use}`, KEY_BYTES)))
   const id = hash('sha256', Buffer.concat([Buffer.from('raftway seal key id\0'), bytes]), 'hex')
@@ -126,6 +126,6 @@ export function sealKeyOf(bytes: Buffer): SealKey {
   }
 }
 
-function contextOf({ kind, name, path }: SecretLocation): string {
+function sealContext({ kind, name, path }: SecretLocation): string {
   return ['raftway secret', kind, name, path].join('\0')
 }

@@ -1,4 +1,4 @@
-import { socketPathOf } from '../../addresses/socket-url.ts'
+import { parseSocketPath } from '../../addresses/socket-url.ts'
 
 /** A parsed entry of a Secret's `hosts`: where the Secret may be sent. */
 type SecretHost = {
@@ -46,7 +46,7 @@ export function maySendTo(
   const target = URL.parse(url)
   if (target === null) return false
   const entries = hosts.flatMap((text) => parseSecretHost(text) ?? [])
-  const socketPath = socketPathOf(url)
+  const socketPath = parseSocketPath(url)
   const isAllowed =
     socketPath === null
       ? entries.some(
@@ -55,7 +55,7 @@ export function maySendTo(
             entry.port === target.port &&
             hasHost(entry, target),
         )
-      : hosts.some((text) => socketPathOf(text) === socketPath)
+      : hosts.some((text) => parseSocketPath(text) === socketPath)
   return (
     isAllowed &&
     names.every((name) => {

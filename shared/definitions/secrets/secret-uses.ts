@@ -5,7 +5,7 @@ import type { NamedSecret } from '../../plugins/definition.ts'
 import { listPluginRules } from '../../plugins/sections.ts'
 import { findMember, type FoundMember, type SpecMember } from '../spec-member.ts'
 import { DISCOVERY_PROVIDERS } from '../upstreams/discovery-providers.ts'
-import { placesOf, placesOfStream } from '../upstreams/upstream-locations.ts'
+import { listUpstreamLocations, placesOfStream } from '../upstreams/upstream-locations.ts'
 
 // No schemas here, so that gateways can load this file.
 
@@ -32,7 +32,7 @@ export const NAMED_UPSTREAM = 'upstream:'
 type SentTo = { readonly url: string; readonly path: string }
 
 /** Finds the Secrets that a definition references. */
-export function secretUsesOf(definition: Definition | DefinitionInput): readonly SecretUse[] {
+export function findSecretUses(definition: Definition | DefinitionInput): readonly SecretUse[] {
   const uses: SecretUse[] = []
   const { kind, spec } = definition
   if (kind === 'Certificate') return usesOfMember(findMember(CERTIFICATE_ISSUERS, spec), 'spec')
@@ -57,7 +57,7 @@ export function secretUsesOf(definition: Definition | DefinitionInput): readonly
   collectPlugins({ value: spec.plugins, path: 'spec.plugins' }, targetsOfApi(spec), uses)
   collectUpstream(spec.upstream, 'spec.upstream', uses)
   for (const [at, route] of spec.routes.entries()) {
-    for (const { path, upstream } of placesOf(route))
+    for (const { path, upstream } of listUpstreamLocations(route))
       collectUpstream(upstream, `spec.routes.${at}.${path}`, uses)
     if (route.plugins === undefined) continue
     const path = `spec.routes.${at}`
@@ -67,9 +67,9 @@ export function secretUsesOf(definition: Definition | DefinitionInput): readonly
   return uses
 }
 
-/** Like `secretUsesOf`, without the Secrets that only nodes use. */
-export function gatewaySecretUsesOf(definition: DefinitionInput): readonly SecretUse[] {
-  return secretUsesOf(definition).filter(({ isForNodes }) => isForNodes !== true)
+/** Like `findSecretUses`, without the Secrets that only nodes use. */
+export function findGatewaySecretUses(definition: DefinitionInput): readonly SecretUse[] {
+  return findSecretUses(definition).filter(({ isForNodes }) => isForNodes !== true)
 }
 
 /** The key of a client certificate stays in the gateway, but `hosts` still decide which targets may see the identity. */
@@ -108,19 +108,19 @@ type RoutePart = ApiPart & { readonly split?: unknown }
 function targetsOfApi(spec: ApiPart & { readonly routes: readonly RoutePart[] }): SentTo[] {
   const isPlain = ({ plugins, split, upstream }: RoutePart): boolean =>
     plugins === undefined && split === undefined && upstream === undefined
-  return alwaysResponds(spec.plugins) || !spec.routes.some(isPlain) ? [] : targetsOf(spec, 'spec')
+  return alwaysResponds(spec.plugins) || !spec.routes.some(isPlain) ? [] : listTargets(spec, 'spec')
 }
 
 function targetsOfRoute(route: RoutePart, path: string, api: ApiPart): SentTo[] {
   if (alwaysResponds({ ...api.plugins, ...route.plugins }) || route.split !== undefined) return []
-  return route.upstream === undefined ? targetsOf(api, 'spec') : targetsOf(route, path)
+  return route.upstream === undefined ? listTargets(api, 'spec') : listTargets(route, path)
 }
 
 function alwaysResponds(plugins: object | undefined): boolean {
   return listPluginRules(plugins).some(({ rules, options }) => rules.fixedResponse?.(options))
 }
 
-function targetsOf({ upstream }: ApiPart, path: string): SentTo[] {
+function listTargets({ upstream }: ApiPart, path: string): SentTo[] {
   if (upstream === undefined) return []
   if (typeof upstream === 'string')
     return [{ url: `${NAMED_UPSTREAM}${upstream}`, path: `${path}.upstream` }]
@@ -133,7 +133,7 @@ function targetsOf({ upstream }: ApiPart, path: string): SentTo[] {
 
 /** `targets` receive the request headers. */
 function collectPlugins(
-  { value: plugins, path }: Placed,
+  { value: plugins, path }: LocatedValue,
   targets: readonly SentTo[],
   uses: SecretUse[],
 ): void {
@@ -147,14 +147,17 @@ function collectPlugins(
     if (named === undefined) collectAll({ value, path: at }, uses)
     for (const { path: inner, secret, sentTo, ...traits } of named ?? []) {
       if (secret === undefined) continue
-      const servers = sentTo === 'targets' ? targets : serversOf(sentTo, at)
+      const servers = sentTo === 'targets' ? targets : listServers(sentTo, at)
       const use = { secret, path: `${at}.${inner}`, sentTo: null, ...traits }
       sendTo(servers, [sentTo === 'targets' ? { ...use, isForTargets: true } : use], uses)
     }
   }
 }
 
-function serversOf(sentTo: Exclude<NamedSecret['sentTo'], string>, at: string): readonly SentTo[] {
+function listServers(
+  sentTo: Exclude<NamedSecret['sentTo'], string>,
+  at: string,
+): readonly SentTo[] {
   if (sentTo === undefined) return []
   const url = 'upstream' in sentTo ? NAMED_UPSTREAM + sentTo.upstream : sentTo.url
   return url === undefined ? [] : [{ url, path: `${at}.${sentTo.path}` }]
@@ -172,7 +175,7 @@ function sendTo(servers: readonly SentTo[], found: readonly SecretUse[], uses: S
  * Finds every `{secret: NAME}` in the options of a plugin whose manifest does not list them. Operators' own plugins may use one
  * anywhere.
  */
-function collectAll({ value, path }: Placed, uses: SecretUse[]): void {
+function collectAll({ value, path }: LocatedValue, uses: SecretUse[]): void {
   if (value === null || typeof value !== 'object') return
   for (const [key, member] of Object.entries(value)) {
     if (key === 'secret' && typeof member === 'string') {
@@ -181,4 +184,4 @@ function collectAll({ value, path }: Placed, uses: SecretUse[]): void {
   }
 }
 
-type Placed = { readonly value: unknown; readonly path: string }
+type LocatedValue = { readonly value: unknown; readonly path: string }

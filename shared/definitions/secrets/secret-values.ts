@@ -3,14 +3,14 @@ import { hash } from 'node:crypto'
 // No schemas here, so that gateways can load this file.
 
 /** A stored secret: the id of its key, and the encrypted bytes. */
-export type Sealed = {
+export type SealedSecret = {
   readonly sealed: string
   /** Only on the way to a gateway, and there: the same value under a key that the gateway has. Null: it does not need the value. */
   readonly resealed?: string | null
 }
 
 /** A secret as shown to callers. They can tell whether it changed, but cannot guess it. */
-type Redacted = { readonly redacted: string }
+type RedactedSecret = { readonly redacted: string }
 
 /** The path of a secret below `spec`, with `*` for every element or member. */
 export type SecretPath = readonly string[]
@@ -19,15 +19,15 @@ export type SecretPath = readonly string[]
  * Returns the digits shown for a redacted secret. The same sealed bytes give the same digits. They reveal nothing
  * without the key.
  */
-export function fingerprintOf({ sealed }: Sealed): string {
+export function secretFingerprint({ sealed }: SealedSecret): string {
   return hash('sha256', sealed, 'hex').slice(0, 32)
 }
 
-export function isSealed(value: unknown): value is Sealed {
+export function isSealed(value: unknown): value is SealedSecret {
   return hasText(value, 'sealed')
 }
 
-export function isRedacted(value: unknown): value is Redacted {
+export function isRedacted(value: unknown): value is RedactedSecret {
   return hasText(value, 'redacted')
 }
 

@@ -5,7 +5,7 @@ import type { Specs } from '../kind-spec.ts'
 import { listExtensionKinds } from '../../registry.ts'
 import type { ManagedStatus } from '../managed-status.ts'
 import { secretSourceSchema } from './source.ts'
-import { socketPathOf } from '../../addresses/socket-url.ts'
+import { parseSocketPath } from '../../addresses/socket-url.ts'
 import { parseSecretHost } from './secret-hosts.ts'
 
 /** The largest secret in UTF-8, sealed and encoded as base64. */
@@ -54,7 +54,7 @@ const hostsSchema = z
       .string()
       .max(HOST_CHARS_MAX)
       .refine(
-        (text) => parseSecretHost(text) !== null || socketPathOf(text) !== null,
+        (text) => parseSecretHost(text) !== null || parseSocketPath(text) !== null,
         'must be a host such as id.example.com, *.example.com for subdomains, or 10.0.0.7:8443; with "http://" before it where ' +
           'there is no TLS; or unix:/run/app.sock',
       ),

@@ -13,7 +13,11 @@ export type UpstreamLocation = {
 }
 
 /** Lists the upstreams of a route: its own, the branches of its split, and its mirrors. */
-export function placesOf({ upstream, split, mirror }: RouteSpec): readonly UpstreamLocation[] {
+export function listUpstreamLocations({
+  upstream,
+  split,
+  mirror,
+}: RouteSpec): readonly UpstreamLocation[] {
   // Most routes have at most one.
   const own = upstream === undefined ? NOWHERE : [{ path: 'upstream', suffix: '', upstream }]
   if (split === undefined && mirror === undefined) return own

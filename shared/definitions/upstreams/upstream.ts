@@ -1,6 +1,6 @@
 import { catalog } from '../../plugins/catalog.ts'
 import { z } from 'zod'
-import { SOCKET_URL_FORM, socketPathOf } from '../../addresses/socket-url.ts'
+import { SOCKET_URL_FORM, parseSocketPath } from '../../addresses/socket-url.ts'
 import {
   HOST_CHARS_MAX,
   TARGETS_PER_UPSTREAM_MAX,
@@ -15,7 +15,7 @@ import { breakerSchema, retriesSchema } from './retries.ts'
 import { stickySchema } from './sticky.ts'
 import { upstreamTlsSchema } from './upstream-tls.ts'
 import type { ProtocolName } from '../../registry.ts'
-import { memberOf } from '../../text/json.ts'
+import { getOwnMember } from '../../text/json.ts'
 
 /** The options that select the plugin for a protocol. */
 const PROTOCOL_OPTIONS = Object.fromEntries(
@@ -256,7 +256,7 @@ export const upstreamSpecSchema = z
   .superRefine((spec, context) => {
     for (const name of spec.sticky === undefined ? [] : catalog().protocols.keys()) {
       const message = `cannot be combined with \`${name}: true\`, which already keeps sessions with their target`
-      if (memberOf(spec, name) === true)
+      if (getOwnMember(spec, name) === true)
         context.addIssue({ code: 'custom', path: ['sticky'], message })
     }
   })
@@ -327,7 +327,7 @@ function isHost(text: string): boolean {
 }
 
 function isTargetUrl(text: string): boolean {
-  if (PLAIN_TARGET.test(text) || socketPathOf(text) !== null) return true
+  if (PLAIN_TARGET.test(text) || parseSocketPath(text) !== null) return true
   if (!isHost(text)) return false
   const isTcp = /^tcp:\/\//i.test(text)
   // `URL` drops the default port of a scheme, so the text itself must have one.

@@ -1,4 +1,4 @@
-import { catalog, refusalOf } from '../../plugins/catalog.ts'
+import { catalog, findRefusingOptions } from '../../plugins/catalog.ts'
 import { DEFAULTS_KEY } from '../../changes.ts'
 import { QUARANTINE_REASON_CHARS_MAX } from '../../limits.ts'
 import { adoptStreams, streamsUsing } from './apply-streams.ts'
@@ -13,17 +13,17 @@ import { issuesOfReturnPaths } from './return-paths.ts'
 import {
   compileDefaults,
   NO_DEFAULTS,
-  pluginsOf,
+  effectivePlugins,
   type CompiledDefaults,
 } from './compile-defaults.ts'
 import { compileApi } from './compile-api.ts'
 import {
-  apiOf,
+  findApi,
   isHeld,
-  pendingOf,
+  listQuarantined,
   TableDraft,
-  usersOf,
-  type Pending,
+  listUpstreamUsers,
+  type QuarantinedChange,
   type RoutingTable,
 } from './draft.ts'
 import { sameJson } from '../same-json.ts'
@@ -32,15 +32,15 @@ import type {
   CompileIssue,
   Definition,
   DefinitionChange,
-  Quarantined,
+  QuarantinedDefinition,
   RoutingChange,
 } from '../types.ts'
 import { runToEnd } from '../../steps.ts'
 
-export type Adopted = {
+export type AdoptionResult = {
   readonly table: RoutingTable
   /** All currently quarantined definitions, regardless of which change caused it. Ordered by kind and name. */
-  readonly quarantined: readonly Quarantined[]
+  readonly quarantined: readonly QuarantinedDefinition[]
   /** Keys of upstreams that were added, changed or removed. */
   readonly upstreamsChanged: readonly string[]
   /** The subset that must start before their first request. */
@@ -58,7 +58,10 @@ export type Adopted = {
  *
  * Unreachable routes are accepted, because they do no harm.
  */
-export function adoptChanges(table: RoutingTable, changes: readonly DefinitionChange[]): Adopted {
+export function adoptChanges(
+  table: RoutingTable,
+  changes: readonly DefinitionChange[],
+): AdoptionResult {
   return runToEnd(adoptInSteps(table, changes))
 }
 
@@ -66,11 +69,11 @@ export function adoptChanges(table: RoutingTable, changes: readonly DefinitionCh
 export function* adoptInSteps(
   table: RoutingTable,
   changes: readonly DefinitionChange[],
-): Generator<undefined, Adopted> {
+): Generator<undefined, AdoptionResult> {
   const draft = new TableDraft(table)
   const latest = lastOfEach(changes)
   const work = new Map<string, RoutingChange>(latest)
-  for (const { key, change, waitsForOthers } of pendingOf(table)) {
+  for (const { key, change, waitsForOthers } of listQuarantined(table)) {
     if (waitsForOthers && !work.has(key)) work.set(key, change)
   }
   // An Upstream is added before the APIs that need it, and removed after them.
@@ -132,7 +135,7 @@ function* adoptOne(
   draft: TableDraft,
   key: string,
   change: OneByOne,
-): Generator<undefined, Pending | null> {
+): Generator<undefined, QuarantinedChange | null> {
   const { table } = draft
   if (change.op === 'delete') {
     if (change.kind === 'Api') {
@@ -151,7 +154,7 @@ function* adoptOne(
       draft.replaceDefaults(NO_DEFAULTS)
       return null
     }
-    const [user] = usersOf(table, change.name).map((name) => `Api "${name}"`)
+    const [user] = listUpstreamUsers(table, change.name).map((name) => `Api "${name}"`)
     const [stream] = streamsUsing(table, change.name).map(({ name }) => `Stream "${name}"`)
     const needing = user ?? stream
     if (needing !== undefined) {
@@ -168,7 +171,8 @@ function* adoptOne(
   }
   if (definition.kind === 'Defaults') {
     const { defaults, issues } = compileDefaults(definition, table.defaults)
-    if (issues.length > 0) return { key, change, reason: reasonOf(issues), waitsForOthers: false }
+    if (issues.length > 0)
+      return { key, change, reason: formatReason(issues), waitsForOthers: false }
     draft.replaceDefaults(defaults)
     return null
   }
@@ -180,18 +184,18 @@ function* adoptOne(
       waitsForOthers: true,
     }
   }
-  const { api, issues: own } = yield* compileApi(definition, apiOf(table, definition.name))
+  const { api, issues: own } = yield* compileApi(definition, findApi(table, definition.name))
   const issues = [...own, ...issuesOfReturnPaths(api, table.defaults)]
   const missing = [...missingUpstreams(table, api), ...unfitUpstreams(table, api)]
   if (issues.length + missing.length === 0) {
     draft.replaceApi(definition.name, api)
     return null
   }
-  const reason = reasonOf([...issues, ...missing])
+  const reason = formatReason([...issues, ...missing])
   return { key, change, reason, waitsForOthers: issues.length === 0 }
 }
 
-function reasonOf(issues: readonly CompileIssue[]): string {
+function formatReason(issues: readonly CompileIssue[]): string {
   const all = issues.map(({ path, message }) => `${path}: ${message}`)
   return all.join('; ').slice(0, QUARANTINE_REASON_CHARS_MAX)
 }
@@ -203,10 +207,10 @@ function reasonOf(issues: readonly CompileIssue[]): string {
 function dropUnprotected(draft: TableDraft, before: CompiledDefaults): void {
   const { defaults } = draft.table
   if (defaults.plugins === before.plugins || !before.isGuard) return
-  for (const { change } of pendingOf(draft.table)) {
+  for (const { change } of listQuarantined(draft.table)) {
     if (change.op !== 'put' || change.definition.kind !== 'Api') continue
     const { name } = change.definition
-    const routes = apiOf(draft.table, name)?.routes ?? []
+    const routes = findApi(draft.table, name)?.routes ?? []
     if (routes.some((route) => losesProtection(route, before, defaults)))
       draft.replaceApi(name, null)
   }
@@ -217,16 +221,16 @@ function losesProtection(
   before: CompiledDefaults,
   after: CompiledDefaults,
 ): boolean {
-  const old = pluginsOf(before, route) ?? {}
-  const now: Readonly<Record<string, unknown>> = pluginsOf(after, route) ?? {}
+  const old = effectivePlugins(before, route) ?? {}
+  const now: Readonly<Record<string, unknown>> = effectivePlugins(after, route) ?? {}
   return catalog().refusing.some((name) => {
-    const options = refusalOf(old, name)
+    const options = findRefusingOptions(old, name)
     return options !== undefined && !sameJson(options, now[name])
   })
 }
 
-function quarantinedIn(table: RoutingTable): readonly Quarantined[] {
-  return pendingOf(table).map(({ change, reason }) => {
+function quarantinedIn(table: RoutingTable): readonly QuarantinedDefinition[] {
+  return listQuarantined(table).map(({ change, reason }) => {
     const { kind, name } = change.op === 'put' ? change.definition : change
     return { kind, name, reason }
   })

@@ -2,10 +2,10 @@ import { definitionKey } from '../../changes.ts'
 import type { ApiSpec } from '../../definitions/api.ts'
 import { API_CALLS_MAX, ISSUES_MAX, SUGGESTION_NAMES_MAX } from '../../limits.ts'
 import { suggest } from '../../text/suggest.ts'
-import { valuesOf } from '../hash-map.ts'
+import { iterateValues } from '../hash-map.ts'
 import type { CompileIssue, RoutingChange } from '../types.ts'
-import { apiOf, callersOf, type RoutingTable } from './draft.ts'
-import { placesOf } from '../../definitions/upstreams/upstream-locations.ts'
+import { findApi, listApiCallers, type RoutingTable } from './draft.ts'
+import { listUpstreamLocations } from '../../definitions/upstreams/upstream-locations.ts'
 
 type Changes = ReadonlyMap<string, RoutingChange>
 
@@ -20,8 +20,8 @@ export function issuesOfCalls(table: RoutingTable, latest: Changes): readonly Co
     if (issues.length >= ISSUES_MAX) break
     const { kind, name } = change.op === 'put' ? change.definition : change
     if (kind !== 'Api') continue
-    const callers = callersOf(table, name)
-    const calls = apiOf(table, name)?.calls ?? []
+    const callers = listApiCallers(table, name)
+    const calls = findApi(table, name)?.calls ?? []
     if (calls.length + callers.length === 0) continue
     issues.push(...issuesOfApi(table, name))
     for (const caller of callers) {
@@ -34,14 +34,14 @@ export function issuesOfCalls(table: RoutingTable, latest: Changes): readonly Co
 function issuesOfApi(table: RoutingTable, name: string): readonly CompileIssue[] {
   const impossible = impossibleCalls(table, name)
   if (impossible.length > 0) return impossible
-  const below = callsFrom(name, (api) => apiOf(table, api)?.calls ?? [])
-  const above = callsFrom(name, (api) => callersOf(table, api))
+  const below = callsFrom(name, (api) => findApi(table, api)?.calls ?? [])
+  const above = callsFrom(name, (api) => listApiCallers(table, api))
   if (below + above <= API_CALLS_MAX) return []
   const message =
     below === Infinity
       ? 'leads back to this API, so requests would loop forever'
       : `makes a chain of more than ${API_CALLS_MAX} calls from API to API (API_CALLS_MAX)`
-  const path = placesOfCalls(apiOf(table, name)?.definition.spec)[0]?.path ?? 'spec.internal'
+  const path = placesOfCalls(findApi(table, name)?.definition.spec)[0]?.path ?? 'spec.internal'
   return [{ kind: 'Api', name, path, message }]
 }
 
@@ -57,8 +57,8 @@ function callsFrom(name: string, next: (api: string) => readonly string[]): numb
 }
 
 function impossibleCalls(table: RoutingTable, name: string): readonly CompileIssue[] {
-  return placesOfCalls(apiOf(table, name)?.definition.spec).flatMap(({ path, api }) => {
-    const called = apiOf(table, api)
+  return placesOfCalls(findApi(table, name)?.definition.spec).flatMap(({ path, api }) => {
+    const called = findApi(table, api)
     if (called?.definition.spec.internal === true) return []
     const message =
       called === undefined
@@ -70,7 +70,7 @@ function impossibleCalls(table: RoutingTable, name: string): readonly CompileIss
 
 function guessApi(table: RoutingTable, name: string): string {
   const known: string[] = []
-  for (const { definition } of valuesOf(table.apis)) {
+  for (const { definition } of iterateValues(table.apis)) {
     if (definition.spec.internal === true) known.push(definition.name)
     if (known.length === SUGGESTION_NAMES_MAX) break
   }
@@ -85,7 +85,7 @@ export function placesOfCalls(
   if (spec === undefined) return []
   const own = typeof spec.upstream === 'object' ? (spec.upstream.api ?? null) : null
   const ofRoutes = spec.routes.flatMap((route, at) =>
-    placesOf(route).flatMap(({ path, upstream }) =>
+    listUpstreamLocations(route).flatMap(({ path, upstream }) =>
       typeof upstream === 'object' && upstream.api !== undefined
         ? [{ path: `spec.routes.${at}.${path}.api`, api: upstream.api }]
         : [],

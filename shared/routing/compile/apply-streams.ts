@@ -1,16 +1,16 @@
 import { definitionKey } from '../../changes.ts'
 import { ISSUES_MAX, QUARANTINE_REASON_CHARS_MAX, SUGGESTION_NAMES_MAX } from '../../limits.ts'
-import { upstreamAt, type Pending, type RoutingTable, type TableDraft } from './draft.ts'
+import { upstreamAt, type QuarantinedChange, type RoutingTable, type TableDraft } from './draft.ts'
 import {
   compileStream,
-  conflictsOf,
+  findConflicts,
   issuesOfStream,
   type CompiledStream,
   type StreamDefinition,
 } from '../streams.ts'
 import type { CompileIssue, RoutingChange } from '../types.ts'
 import { suggest } from '../../text/suggest.ts'
-import { valuesOf } from '../hash-map.ts'
+import { iterateValues } from '../hash-map.ts'
 import { placesOfStream } from '../../definitions/upstreams/upstream-locations.ts'
 
 type StreamsByPort = ReadonlyMap<number, readonly CompiledStream[]>
@@ -26,7 +26,7 @@ export function issuesOfStreams(
     const stream = table.streams.get(name)
     if (stream === undefined) continue
     issues.push(...issuesOfStream(stream), ...missingUpstream(table, stream))
-    issues.push(...conflictsOf(stream, others(byPort, stream)))
+    issues.push(...findConflicts(stream, others(byPort, stream)))
     if (issues.length >= ISSUES_MAX) break
   }
   return issues
@@ -98,7 +98,7 @@ function adoptStream(
     readonly definition: StreamDefinition
   },
   before: CompiledStream | undefined,
-): Pending | null {
+): QuarantinedChange | null {
   const { key, change, definition } = put
   const stream = compileStream(definition, before)
   const own = issuesOfStream(stream)
@@ -116,7 +116,7 @@ function whyNot(table: RoutingTable, stream: CompiledStream): readonly CompileIs
   const company = [...table.streams.values()].filter(
     ({ name, port }) => port === stream.port && name !== stream.name,
   )
-  return [...missingUpstream(table, stream), ...conflictsOf(stream, company)]
+  return [...missingUpstream(table, stream), ...findConflicts(stream, company)]
 }
 
 function missingUpstream(
@@ -149,7 +149,7 @@ function others(byPort: StreamsByPort, stream: CompiledStream): readonly Compile
 export function guessUpstream(table: RoutingTable, name: string): string {
   const prefix = definitionKey('Upstream', '')
   const known: string[] = []
-  for (const { key } of valuesOf(table.upstreams)) {
+  for (const { key } of iterateValues(table.upstreams)) {
     known.push(key.slice(prefix.length))
     if (known.length === SUGGESTION_NAMES_MAX) break
   }

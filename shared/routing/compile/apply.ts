@@ -2,21 +2,21 @@ import { definitionKey } from '../../changes.ts'
 import type { Definition } from '../../definitions/kinds.ts'
 import { describeError } from '../../errors.ts'
 import { ISSUES_MAX } from '../../limits.ts'
-import { valuesOf } from '../hash-map.ts'
+import { iterateValues } from '../hash-map.ts'
 import { sameJson } from '../same-json.ts'
 import { compileStream } from '../streams.ts'
 import type { CompiledUpstream, CompileIssue, DefinitionChange, RoutingChange } from '../types.ts'
 import { runToEnd } from '../../steps.ts'
 import { pathsOf } from '../match/host-index.ts'
 import type { HostPattern } from '../match/hosts.ts'
-import { neighboursOf } from '../match/path-index.ts'
+import { findNeighbours } from '../match/path-index.ts'
 import type { RouteEntry } from '../match/route-entry.ts'
-import { compareRoutes, compareText, takesAllOf } from '../match/routes.ts'
+import { compareRoutes, compareText, shadows } from '../match/routes.ts'
 import { issuesOfCalls } from './api-calls.ts'
 import { guessUpstream, issuesOfStreams, neededByStreams } from './apply-streams.ts'
 import {
   compileApi,
-  referencesOf,
+  listUpstreamReferences,
   type CompiledApi,
   type UpstreamDefinition,
 } from './compile-api.ts'
@@ -24,10 +24,10 @@ import { haveNewReturnPaths, issuesOfReturnPaths } from './return-paths.ts'
 import { compileDefaults, NO_DEFAULTS } from './compile-defaults.ts'
 import { compileUpstream } from './compile-upstream.ts'
 import {
-  apiOf,
+  findApi,
   TableDraft,
   upstreamAt,
-  usersOf,
+  listUpstreamUsers,
   type PlacedRoute,
   type RoutingTable,
 } from './draft.ts'
@@ -40,7 +40,7 @@ import { portConflicts, sharePort } from '../listeners.ts'
  * The table after a transaction, or every reason to refuse it. `upstreamsChanged` has the keys that were added, changed
  * or removed.
  */
-export type Applied =
+export type ApplyResult =
   | {
       readonly ok: true
       readonly table: RoutingTable
@@ -52,7 +52,10 @@ export type Applied =
  * Applies a transaction, all or nothing. Only the final state is checked, so the order of changes does not matter. The
  * cost depends on the size of the changes, not of the table.
  */
-export function applyChanges(table: RoutingTable, changes: readonly DefinitionChange[]): Applied {
+export function applyChanges(
+  table: RoutingTable,
+  changes: readonly DefinitionChange[],
+): ApplyResult {
   return runToEnd(applyInSteps(table, changes))
 }
 
@@ -63,7 +66,7 @@ export function applyChanges(table: RoutingTable, changes: readonly DefinitionCh
 export function* applyInSteps(
   table: RoutingTable,
   changes: readonly DefinitionChange[],
-): Generator<undefined, Applied> {
+): Generator<undefined, ApplyResult> {
   const draft = new TableDraft(table)
   const issues: CompileIssue[] = []
   const apis: CompiledApi[] = []
@@ -73,7 +76,7 @@ export function* applyInSteps(
     yield
     draft.hold(key, null)
     if (change.op === 'delete') {
-      takeAway(draft, key, change)
+      removeDefinition(draft, key, change)
       continue
     }
     const { definition } = change
@@ -93,7 +96,7 @@ export function* applyInSteps(
       draft.replaceDefaults(compiled.defaults)
       continue
     }
-    const before = apiOf(table, definition.name)
+    const before = findApi(table, definition.name)
     const compiled = yield* tryCompileApi(definition, before, issues)
     if (compiled === null) return { ok: false, issues }
     issues.push(...compiled.issues)
@@ -104,7 +107,7 @@ export function* applyInSteps(
     apis.push(compiled.api)
   }
   const affectsAll = haveNewReturnPaths(table.defaults, draft.table.defaults)
-  for (const api of affectsAll ? valuesOf(draft.table.apis) : apis) {
+  for (const api of affectsAll ? iterateValues(draft.table.apis) : apis) {
     yield
     if (issues.length >= ISSUES_MAX) break
     issues.push(...issuesOfReturnPaths(api, draft.table.defaults))
@@ -157,7 +160,7 @@ export function putSelfContained(draft: TableDraft, definition: SelfContained): 
     draft.replaceUpstream(definitionKey(kind, name), compileNamedUpstream(definition, draft.table))
 }
 
-function takeAway(
+function removeDefinition(
   draft: TableDraft,
   key: string,
   { kind, name }: Extract<RoutingChange, { op: 'delete' }>,
@@ -210,7 +213,7 @@ export function missingUpstreams(table: RoutingTable, api: CompiledApi): readonl
   if (missing.length === 0) return NO_ISSUES
   const { name, spec } = api.definition
   const hints = new Map(missing.map((upstream) => [upstream, guessUpstream(table, upstream)]))
-  return referencesOf(spec)
+  return listUpstreamReferences(spec)
     .filter(({ upstream }) => hints.has(upstream))
     .map(({ path, upstream }) => {
       const message = `no Upstream "${upstream}"${hints.get(upstream) ?? ''}`
@@ -245,7 +248,7 @@ export function unfitUpstreams(table: RoutingTable, api: CompiledApi): readonly 
   const unfit = new Set(api.references.filter(isUnfit))
   if (unfit.size === 0) return NO_ISSUES
   const { name, spec } = api.definition
-  return referencesOf(spec)
+  return listUpstreamReferences(spec)
     .filter(({ upstream }) => unfit.has(upstream))
     .map(({ path, upstream }) => {
       const message = `Upstream "${upstream}" has a target with ${NOT_FOR_APIS}`
@@ -264,7 +267,9 @@ function unfitForApis(
     const { name, spec } = change.definition
     const at = tcpTargetAt(spec)
     if (at === -1) continue
-    const user = usersOf(table, name).find((api) => !latest.has(definitionKey('Api', api)))
+    const user = listUpstreamUsers(table, name).find(
+      (api) => !latest.has(definitionKey('Api', api)),
+    )
     if (user === undefined) continue
     const message = `${NOT_FOR_APIS}, and Api "${user}" sends requests here`
     issues.push({ kind: 'Upstream', name, path: `spec.targets.${at}.url`, message })
@@ -282,11 +287,11 @@ function neededUpstreams(
   const issues: CompileIssue[] = []
   for (const change of latest.values()) {
     if (change.op === 'put' || change.kind !== 'Upstream') continue
-    for (const name of usersOf(table, change.name)) {
+    for (const name of listUpstreamUsers(table, change.name)) {
       // Changed APIs were already checked for missing Upstreams.
       if (latest.has(definitionKey('Api', name))) continue
-      const spec = apiOf(table, name)?.definition.spec
-      for (const { path, upstream } of spec === undefined ? [] : referencesOf(spec)) {
+      const spec = findApi(table, name)?.definition.spec
+      for (const { path, upstream } of spec === undefined ? [] : listUpstreamReferences(spec)) {
         if (upstream !== change.name) continue
         const message = `no Upstream "${upstream}": it would be deleted, but is needed here`
         issues.push({ kind: 'Api', name, path, message })
@@ -317,16 +322,16 @@ function* unreachableRoutes(
     if (known !== undefined && compareRoutes(known.first, shadow.first) <= 0) return
     found.set(shadow.later.id, shadow)
   }
-  const groupsOf = ({ api }: RouteEntry) => apiOf(table, api)?.definition.spec.groups
+  const groupsOf = ({ api }: RouteEntry) => findApi(table, api)?.definition.spec.groups
   for (const { route, host } of newcomers) {
     yield
     const groups = groupsOf(route)
-    for (const other of neighboursOf(pathsOf(table.hosts, host), route)) {
+    for (const other of findNeighbours(pathsOf(table.hosts, host), route)) {
       if (other === route || (other.api !== route.api && !shareGroup(groups, groupsOf(other))))
         continue
       if (!sharePort(route.traits.ports, other.traits.ports)) continue
-      if (takesAllOf(other, route)) note({ later: route, first: other, host })
-      else if (takesAllOf(route, other)) note({ later: other, first: route, host })
+      if (shadows(other, route)) note({ later: route, first: other, host })
+      else if (shadows(route, other)) note({ later: other, first: route, host })
       else if (areSameDefault(route, other)) {
         const [first, later] = [route, other].toSorted(compareRoutes)
         if (first !== undefined && later !== undefined)
@@ -334,7 +339,7 @@ function* unreachableRoutes(
       }
     }
   }
-  return [...defaults.values(), ...[...found.values()].sort(byPlace).map(issueOf)]
+  return [...defaults.values(), ...[...found.values()].sort(byPlace).map(toIssue)]
 }
 
 /** Whether two routes of different versions differ only in their version, and both claim unversioned requests. */
@@ -382,7 +387,7 @@ function byPlace(a: Shadow, b: Shadow): number {
   return compareText(a.later.api, b.later.api) || a.later.at - b.later.at
 }
 
-function issueOf({ later, first, host }: Shadow): CompileIssue {
+function toIssue({ later, first, host }: Shadow): CompileIssue {
   const where = host.type === 'any' ? '' : ` on ${host.text}`
   const message =
     `can never be reached${where}: ` +

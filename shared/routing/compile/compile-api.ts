@@ -11,7 +11,7 @@ import type { CompiledUpstream, CompileIssue, OwnPlugins, Report } from '../type
 import { ANY_HOST, internalHost, parseHost, type HostPattern } from '../match/hosts.ts'
 import { sizeOfRegex, sizeOfRegexesIn } from './regex-size.ts'
 import type { RouteEntry } from '../match/route-entry.ts'
-import { keyAt, placesOf } from '../../definitions/upstreams/upstream-locations.ts'
+import { keyAt, listUpstreamLocations } from '../../definitions/upstreams/upstream-locations.ts'
 import { sameJson } from '../same-json.ts'
 import { NOT_FOR_APIS, tcpTargetAt } from './tcp-targets.ts'
 
@@ -77,13 +77,13 @@ export function* compileApi(
   checkPlugins(spec.plugins, report)
   checkHosts(spec, report)
   const ownPlugins = ownPluginsOfApi(spec, before)
-  const settings = settingsOf(definition, before)
+  const settings = compileSettings(definition, before)
   // Avoids `push`: a growing array reserves space for 17 elements.
   const { routes: routeSpecs } = spec
   const compiled: (RouteEntry | null)[] = Array.from(routeSpecs, () => null)
   let regexSize = sizeOfRegexesIn(spec.plugins)
   for (const [at, route] of routeSpecs.entries()) {
-    const isPlain = saysOnlyPath(route)
+    const isPlain = hasOnlyPath(route)
     if (!isPlain || at % ROUTES_AT_ONCE === ROUTES_AT_ONCE - 1) yield
     if (!isPlain) regexSize += sizeOfRegexesIn(route) + sizeOfPath(route)
     if (regexSize > REGEX_SIZE_PER_API_MAX) {
@@ -97,7 +97,7 @@ export function* compileApi(
     }
     const own = ownPluginsOfRoute(route, ownPlugins, before?.routes[at]?.ownPlugins)
     const reportHere = within(report, at)
-    const upstreamKey = upstreamKeyOf(route, at, settings)
+    const upstreamKey = resolveUpstreamKey(route, at, settings)
     if (upstreamKey === null && needsUpstream(own.merged)) {
       reportHere('upstream', 'is required: neither the route nor its API has an upstream')
     }
@@ -125,7 +125,7 @@ export function* compileApi(
 }
 
 /** Returns the previous object if nothing changed, so that caches keyed by it stay valid. */
-function errorsOf({ errors }: ApiSpec, before: CompiledApi | undefined): ApiErrors | null {
+function compileErrors({ errors }: ApiSpec, before: CompiledApi | undefined): ApiErrors | null {
   if (errors === undefined) return null
   const isSame = before !== undefined && sameJson(before.ownErrors, errors)
   return isSame ? before.ownErrors : errors
@@ -136,7 +136,7 @@ function sizeOfPath({ match, path }: RouteSpec): number {
 }
 
 /** Loops without creating a list of the fields, because there may be a hundred thousand routes. */
-function saysOnlyPath(route: RouteSpec): boolean {
+function hasOnlyPath(route: RouteSpec): boolean {
   for (const field in route) if (field !== 'path') return false
   return true
 }
@@ -146,7 +146,7 @@ function isThere(route: RouteEntry | null): route is RouteEntry {
 }
 
 /** Lists every location where an API references an Upstream. */
-export function referencesOf(
+export function listUpstreamReferences(
   spec: ApiSpec,
 ): readonly { readonly path: string; readonly upstream: string }[] {
   const references: { path: string; upstream: string }[] = []
@@ -155,7 +155,7 @@ export function referencesOf(
   }
   references.push(...upstreamsOfPlugins(spec.plugins, 'spec.plugins'))
   for (const [at, route] of spec.routes.entries()) {
-    for (const { path, upstream } of placesOf(route)) {
+    for (const { path, upstream } of listUpstreamLocations(route)) {
       if (typeof upstream !== 'string') continue
       references.push({ path: `spec.routes.${at}.${path}`, upstream })
     }
@@ -168,7 +168,7 @@ export function referencesOf(
 const NO_NAMES: readonly string[] = []
 
 function namesIn(spec: ApiSpec): readonly string[] {
-  const references = referencesOf(spec)
+  const references = listUpstreamReferences(spec)
   if (references.length === 0) return NO_NAMES
   return [...new Set(references.map(({ upstream }) => upstream))]
 }
@@ -189,7 +189,7 @@ function checkHosts({ hosts }: ApiSpec, report: Report): void {
 
 const ANY_HOSTS: readonly HostPattern[] = [ANY_HOST]
 
-function settingsOf(definition: ApiDefinition, before: CompiledApi | undefined): ApiSettings {
+function compileSettings(definition: ApiDefinition, before: CompiledApi | undefined): ApiSettings {
   const { name, spec } = definition
   const { ambiguousPaths, errors, https, ports, records, upstream, version } = spec
   const isPlain =
@@ -212,7 +212,7 @@ function settingsOf(definition: ApiDefinition, before: CompiledApi | undefined):
     isHttpsOnly: https === 'redirect',
     ambiguousPaths: ambiguousPaths ?? 'refuse',
     version,
-    ownErrors: errorsOf(spec, before),
+    ownErrors: compileErrors(spec, before),
     traits: isPlain ? PLAIN_TRAITS : new Map(),
   }
 }
@@ -242,9 +242,9 @@ function reused(
 }
 
 /** The route's own upstream, the first branch of its split, or the upstream of the API. A mirror does not answer requests. */
-function upstreamKeyOf(route: RouteSpec, at: number, api: ApiSettings): string | null {
+function resolveUpstreamKey(route: RouteSpec, at: number, api: ApiSettings): string | null {
   if (route.upstream === undefined && route.split === undefined) return api.upstreamKey
-  const [own] = placesOf(route)
+  const [own] = listUpstreamLocations(route)
   return own === undefined ? api.upstreamKey : keyAt({ api: api.name, at }, own)
 }
 
@@ -260,7 +260,7 @@ function inlineUpstreams(
   }
   const upstreams = isInline(spec.upstream) ? [inline(upstreamKey ?? '', spec.upstream)] : []
   for (const [at, route] of spec.routes.entries()) {
-    for (const place of placesOf(route)) {
+    for (const place of listUpstreamLocations(route)) {
       if (!isInline(place.upstream)) continue
       upstreams.push(inline(keyAt({ api: name, at }, place), place.upstream))
     }
@@ -276,7 +276,8 @@ function checkTargets(spec: ApiSpec, report: Report): void {
   }
   check('upstream', spec.upstream)
   for (const [at, route] of spec.routes.entries()) {
-    for (const { path, upstream } of placesOf(route)) check(`routes.${at}.${path}`, upstream)
+    for (const { path, upstream } of listUpstreamLocations(route))
+      check(`routes.${at}.${path}`, upstream)
   }
 }
 

@@ -66,7 +66,7 @@ export function compileDefaults(
 }
 
 /** Returns the plugins that apply to a route: its own, those of its API, and those of Defaults. Null: none. */
-export function pluginsOf(
+export function effectivePlugins(
   { plugins, joined }: CompiledDefaults,
   { ownPlugins }: Pick<CompiledRoute, 'ownPlugins'>,
 ): PluginSet | null {
@@ -80,7 +80,7 @@ export function pluginsOf(
 }
 
 /** Returns the identity headers of a route's API, including those of the plugins that the API inherits from Defaults. */
-export function identityHeadersOf(
+export function collectIdentityHeaders(
   { plugins }: CompiledDefaults,
   { ownPlugins: { api, identityHeaders, isInternal } }: Pick<CompiledRoute, 'ownPlugins'>,
 ): IdentityHeaders {

@@ -32,17 +32,17 @@ export function discoveredTarget(
   const { host, port, weight, name } = found
   const scheme = isTls ? 'https' : 'http'
   return {
-    origin: `${scheme}://${authorityOf(host, port, isTls)}`,
+    origin: `${scheme}://${formatAuthority(host, port, isTls)}`,
     isTls,
     host,
     port,
     serverName: name ?? host,
-    authority: authorityOf(name ?? host, port, isTls),
+    authority: formatAuthority(name ?? host, port, isTls),
     weight,
   }
 }
 
-function authorityOf(host: string, port: number, isTls: boolean): string {
+function formatAuthority(host: string, port: number, isTls: boolean): string {
   const bracketed = host.includes(':') ? `[${host}]` : host
   return port === (isTls ? 443 : 80) ? bracketed : `${bracketed}:${port}`
 }

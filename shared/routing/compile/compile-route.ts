@@ -11,7 +11,7 @@ import { conditionMark } from '../../definitions/route-name.ts'
 import { compileRegex } from './regex.ts'
 import { encodeRequestTarget, withoutTrailingSlash } from './rewrite.ts'
 import { parseTemplate } from './template.ts'
-import { keyAt, placesOf } from '../../definitions/upstreams/upstream-locations.ts'
+import { keyAt, listUpstreamLocations } from '../../definitions/upstreams/upstream-locations.ts'
 
 /** Distinct settings that routes of an API share in memory. */
 const SHARED_TRAITS_MAX = 256
@@ -84,7 +84,7 @@ function compileTraits(
   const headers = compilePredicates(spec.headers, 'headers', report)
   const query = compilePredicates(spec.query, 'query', report)
   const rewritten = compiledPath === null ? null : compileRewrite(spec, compiledPath, report)
-  const keys = placesOf(spec).map((place) => keyAt({ api: api.name, at }, place))
+  const keys = listUpstreamLocations(spec).map((place) => keyAt({ api: api.name, at }, place))
   const split = spec.split === undefined ? null : compileSplit(spec.split, keys, report)
   if (compiledPath === null || headers === null || query === null || rewritten === null) {
     return null
@@ -103,7 +103,7 @@ function compileTraits(
     ports: api.ports,
     end: compiledPath.end,
     regex: compiledPath.regex,
-    methods: methodsOf(spec),
+    methods: compileMethods(spec),
     headers: withVersion(headers, version, 'header'),
     query: withVersion(query, version, 'query'),
     timeouts: spec.timeouts ?? null,
@@ -199,7 +199,7 @@ function compileTemplatePath(path: string, report: Report): CompiledPath | null 
 }
 
 /** HEAD is GET without the body (RFC 9110 9.3.2), so by default allowing GET allows HEAD. */
-function methodsOf({ methods, implicitHead = true }: RouteSpec): readonly string[] | null {
+function compileMethods({ methods, implicitHead = true }: RouteSpec): readonly string[] | null {
   const addsHead = implicitHead && methods?.includes('GET') === true && !methods.includes('HEAD')
   return addsHead ? [...methods, 'HEAD'] : (methods ?? null)
 }

@@ -1,6 +1,6 @@
 import { catalog } from '../../plugins/catalog.ts'
-import { memberOf } from '../../text/json.ts'
-import { socketPathOf } from '../../addresses/socket-url.ts'
+import { getOwnMember } from '../../text/json.ts'
+import { parseSocketPath } from '../../addresses/socket-url.ts'
 import type { TargetSpec, UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
 import { CONNECT_MS_DEFAULT } from '../../limits.ts'
 import { internalHost } from '../match/hosts.ts'
@@ -32,7 +32,7 @@ const RETRIES_DEFAULT = 1
 
 /** Compiles an upstream. Cannot fail, because the schema has checked every URL. */
 export function compileUpstream(key: string, spec: UpstreamSpec): CompiledUpstream {
-  const selected = [...catalog().protocols].find(([name]) => memberOf(spec, name) === true)
+  const selected = [...catalog().protocols].find(([name]) => getOwnMember(spec, name) === true)
   const defaults = selected?.[1].defaults
   // A target creates such an id after the first request has been load-balanced, so only the plugin can provide session affinity for it.
   const headers = [spec.sticky?.header, spec.hashOn?.header].map((name) => name?.toLowerCase())
@@ -63,7 +63,7 @@ export function compileUpstream(key: string, spec: UpstreamSpec): CompiledUpstre
     connectionAgeMs: spec.keepAlive?.maxAgeMs ?? CONNECTION_AGE_MS_DEFAULT,
     hostHeader: spec.hostHeader ?? defaults?.hostHeader ?? 'client',
     redirects: spec.redirects ?? 'translate',
-    cookieFlags: cookieFlagsOf(spec),
+    cookieFlags: compileCookieFlags(spec),
     proxyProtocol: spec.proxyProtocol ?? 'none',
     responses: {
       strict: spec.strict ?? false,
@@ -112,7 +112,7 @@ function compileTarget(target: TargetSpec): CompiledTarget {
   const plain = PLAIN.exec(target.url)
   if (plain !== null) return compilePlainTarget(target, plain)
   if (/^tcp:/i.test(target.url)) return compileTcpTarget(target)
-  const socketPath = socketPathOf(target.url)
+  const socketPath = parseSocketPath(target.url)
   if (socketPath !== null)
     return { ...ON_SOCKET, origin: `unix:${socketPath}`, socketPath, weight: target.weight ?? 1 }
   const url = new URL(target.url)
@@ -185,7 +185,7 @@ function compileSticky(spec: StickySpec | undefined): StickyOptions | null {
 const NO_FLAGS: readonly string[] = []
 const SAME_SITE = { strict: 'SameSite=Strict', lax: 'SameSite=Lax', none: 'SameSite=None' }
 
-function cookieFlagsOf({ cookieFlags }: UpstreamSpec): readonly string[] {
+function compileCookieFlags({ cookieFlags }: UpstreamSpec): readonly string[] {
   if (cookieFlags === undefined) return NO_FLAGS
   const { secure, httpOnly, sameSite } = cookieFlags
   return [

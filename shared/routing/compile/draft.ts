@@ -1,17 +1,17 @@
 import { definitionKey } from '../../changes.ts'
 import type { ApiSpec } from '../../definitions/api.ts'
 import type { PlanSpec } from '../../definitions/consumers/plan.ts'
-import { hashOf } from '../bytes.ts'
+import { hashText } from '../bytes.ts'
 import { hostsServed, type CompiledApi, type InlineUpstream } from './compile-api.ts'
 import type { CompiledDefaults } from './compile-defaults.ts'
 import { compileUpstream, isWatched } from './compile-upstream.ts'
-import { find, newEdit, update, valuesOf, type Edit, type HashMap } from '../hash-map.ts'
+import { find, newEdit, update, iterateValues, type Edit, type HashMap } from '../hash-map.ts'
 import { updateHost, type HostIndex } from '../match/host-index.ts'
 import type { HostPattern } from '../match/hosts.ts'
 import { insertRoute, removeRoute, swapRoute, type PathIndex } from '../match/path-index.ts'
 import {
   NO_READINGS,
-  readingsOf,
+  countReadings,
   replaceReadings,
   type ReadingCounts,
 } from '../match/reading-counts.ts'
@@ -23,7 +23,7 @@ import type { CompiledUpstream, RoutingChange } from '../types.ts'
 import type { ListenerDefinition } from '../listeners.ts'
 
 /** A quarantined change, and what it waits for. */
-export type Pending = {
+export type QuarantinedChange = {
   /** Key of the definition. */
   readonly key: string
   readonly change: RoutingChange
@@ -58,7 +58,7 @@ export type RoutingTable = {
   /** By name. The map is replaced when a Plan changes, and only then. */
   readonly plans: ReadonlyMap<string, PlanSpec>
   /** Quarantined changes by definition key. Only tables of gateways have any. */
-  readonly pending: HashMap<Pending>
+  readonly pending: HashMap<QuarantinedChange>
   /** Caches lookups in `upstreams`. Starts empty with each table. */
   readonly upstreamMemo: Map<string, CompiledUpstream>
   /** Caches lookups in `hosts` by requested host, in order of precedence. Starts empty with each table. */
@@ -69,8 +69,8 @@ export type RoutingTable = {
 type Users = { readonly upstream: string; readonly apis: HashMap<{ readonly name: string }> }
 
 /** Returns an API by name. */
-export function apiOf(table: RoutingTable, name: string): CompiledApi | undefined {
-  return find(table.apis, hashOf(name), (api) => api.definition.name === name)
+export function findApi(table: RoutingTable, name: string): CompiledApi | undefined {
+  return find(table.apis, hashText(name), (api) => api.definition.name === name)
 }
 
 /** Returns an upstream by key, named or inline. */
@@ -79,10 +79,11 @@ export function upstreamAt(table: RoutingTable, key: string): CompiledUpstream |
     const [, name = ''] = key.split('/')
     return table.streams.get(name)?.inlines.find((upstream) => upstream.key === key)
   }
-  if (!key.startsWith(INLINE)) return find(table.upstreams, hashOf(key), (each) => each.key === key)
+  if (!key.startsWith(INLINE))
+    return find(table.upstreams, hashText(key), (each) => each.key === key)
   // `Api/petstore` or `Api/petstore/2`. Names have no slash.
   const end = key.indexOf('/', INLINE.length)
-  const api = apiOf(table, key.slice(INLINE.length, end < 0 ? key.length : end))
+  const api = findApi(table, key.slice(INLINE.length, end < 0 ? key.length : end))
   const inline = api?.upstreams.find((upstream) => upstream.key === key)
   return inline === undefined ? undefined : compiledInline(inline)
 }
@@ -97,32 +98,32 @@ const INLINE_STREAM = definitionKey('Stream', '')
 
 /** Lists every upstream, named and inline, in order of key. */
 export function allUpstreams(table: RoutingTable): CompiledUpstream[] {
-  const apis = [...valuesOf(table.apis)]
+  const apis = [...iterateValues(table.apis)]
   const inline = apis.flatMap(({ upstreams }) => upstreams.map(compiledInline))
   for (const stream of table.streams.values()) inline.push(...stream.inlines)
-  return [...valuesOf(table.upstreams), ...inline].sort((a, b) => compareText(a.key, b.key))
+  return [...iterateValues(table.upstreams), ...inline].sort((a, b) => compareText(a.key, b.key))
 }
 
 /** Names of the APIs that use an Upstream, in order. */
-export function usersOf(table: RoutingTable, upstream: string): string[] {
-  const users = find(table.users, hashOf(upstream), (each) => each.upstream === upstream)
+export function listUpstreamUsers(table: RoutingTable, upstream: string): string[] {
+  const users = find(table.users, hashText(upstream), (each) => each.upstream === upstream)
   if (users === undefined) return []
-  return Array.from(valuesOf(users.apis), ({ name }) => name).sort(compareText)
+  return Array.from(iterateValues(users.apis), ({ name }) => name).sort(compareText)
 }
 
 /** Names of the APIs that call an internal API, in order. */
-export function callersOf(table: RoutingTable, api: string): string[] {
-  return usersOf(table, definitionKey('Api', api))
+export function listApiCallers(table: RoutingTable, api: string): string[] {
+  return listUpstreamUsers(table, definitionKey('Api', api))
 }
 
 /** Lists all quarantined changes in order of key. */
-export function pendingOf(table: RoutingTable): Pending[] {
-  return [...valuesOf(table.pending)].sort((a, b) => compareText(a.key, b.key))
+export function listQuarantined(table: RoutingTable): QuarantinedChange[] {
+  return [...iterateValues(table.pending)].sort((a, b) => compareText(a.key, b.key))
 }
 
 /** Whether the newest version of a definition is in quarantine. */
 export function isHeld({ pending }: RoutingTable, key: string): boolean {
-  return find(pending, hashOf(key), (each) => each.key === key) !== undefined
+  return find(pending, hashText(key), (each) => each.key === key) !== undefined
 }
 
 /** A route on one of its hosts. */
@@ -182,7 +183,7 @@ export class TableDraft {
       return after ?? undefined
     }
     const isMeant = (api: CompiledApi) => api.definition.name === name
-    table.apis = update(table.apis, { hash: hashOf(name), isMeant }, change, this.#edit)
+    table.apis = update(table.apis, { hash: hashText(name), isMeant }, change, this.#edit)
     this.#moveRoutes(before, after)
     this.#noteUpstreams(before, after)
     this.#moveReferences(name, before, after)
@@ -204,7 +205,7 @@ export class TableDraft {
     const before = upstreamAt(table, key) ?? null
     const isMeant = (upstream: CompiledUpstream) => upstream.key === key
     const change = () => after ?? undefined
-    table.upstreams = update(table.upstreams, { hash: hashOf(key), isMeant }, change, this.#edit)
+    table.upstreams = update(table.upstreams, { hash: hashText(key), isMeant }, change, this.#edit)
     if (before !== after) {
       this.#changedKeys.push(key)
       if (after?.isWatched === true) this.#watchedKeys.push(key)
@@ -253,12 +254,12 @@ export class TableDraft {
   }
 
   /** Quarantines a change. Null ends the quarantine. */
-  hold(key: string, pending: Pending | null): void {
+  hold(key: string, pending: QuarantinedChange | null): void {
     const table = this.#table
     if (table.pending === null && pending === null) return
-    const isMeant = (each: Pending) => each.key === key
+    const isMeant = (each: QuarantinedChange) => each.key === key
     const change = () => pending ?? undefined
-    table.pending = update(table.pending, { hash: hashOf(key), isMeant }, change, this.#edit)
+    table.pending = update(table.pending, { hash: hashText(key), isMeant }, change, this.#edit)
   }
 
   #moveRoutes(before: CompiledApi | null, after: CompiledApi | null): void {
@@ -335,13 +336,13 @@ export class TableDraft {
 
   #setUser(upstream: string, api: string, user: { readonly name: string } | undefined): void {
     const table = this.#table
-    const key = { hash: hashOf(api), isMeant: (each: { name: string }) => each.name === api }
+    const key = { hash: hashText(api), isMeant: (each: { name: string }) => each.name === api }
     const change = (before: Users | undefined): Users | undefined => {
       const apis = update(before?.apis ?? null, key, () => user, this.#edit)
       return apis === null ? undefined : { upstream, apis }
     }
     const isMeant = (each: Users) => each.upstream === upstream
-    table.users = update(table.users, { hash: hashOf(upstream), isMeant }, change, this.#edit)
+    table.users = update(table.users, { hash: hashText(upstream), isMeant }, change, this.#edit)
   }
 }
 
@@ -356,7 +357,7 @@ function hostsOfApi(api: CompiledApi | null): readonly HostPattern[] {
 }
 
 function readingsOfApi(api: CompiledApi | null): ReadingCounts {
-  return api === null ? NO_READINGS : readingsOf(api.routes, hostsOfApi(api), api.calls)
+  return api === null ? NO_READINGS : countReadings(api.routes, hostsOfApi(api), api.calls)
 }
 
 function routeCount(api: CompiledApi | null): number {

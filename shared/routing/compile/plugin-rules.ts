@@ -20,7 +20,7 @@ export function needsUpstream(plugins: PluginSet | null): boolean {
 }
 
 /** Returns the response that a plugin sends to every client at a time. Null: the request may reach a target. */
-export function fixedResponseOf(
+export function findFixedResponse(
   plugins: PluginSet | null,
   atMs: number | undefined,
 ): ExplainedResponse | null {

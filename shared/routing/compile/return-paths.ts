@@ -2,12 +2,12 @@ import { catalog } from '../../plugins/catalog.ts'
 import { optionsOf } from '../../plugins/sections.ts'
 import { sameJson } from '../same-json.ts'
 import { endOfLiterals } from '../bytes.ts'
-import { acceptsRest, walkOf } from '../match/match.ts'
+import { acceptsRest, startWalk } from '../match/match.ts'
 import type { CompileIssue } from '../types.ts'
 import type { RouteEntry } from '../match/route-entry.ts'
 import { acceptsRequest, compareRoutes } from '../match/routes.ts'
 import type { CompiledApi } from './compile-api.ts'
-import { pluginsOf, type CompiledDefaults } from './compile-defaults.ts'
+import { effectivePlugins, type CompiledDefaults } from './compile-defaults.ts'
 
 function listReturning() {
   return [...catalog().rules].flatMap(([plugin, { returnPaths }]) =>
@@ -38,7 +38,7 @@ function issuesOfPlugin(
   defaults: CompiledDefaults,
 ): readonly CompileIssue[] {
   const optionsAt = (route: RouteEntry) =>
-    optionsOf(pluginsOf(defaults, route), plugin) as Record<string, string> | undefined
+    optionsOf(effectivePlugins(defaults, route), plugin) as Record<string, string> | undefined
   const faultOf = (path: string, option: string, options: object): string | null => {
     const taker = routeFor(path, routes)
     if (taker === undefined) return 'matches no route of this API'
@@ -77,7 +77,7 @@ function issuesOfPlugin(
 
 /** Returns the route of an Api that serves a GET of this path. */
 function routeFor(path: string, routes: readonly RouteEntry[]): RouteEntry | undefined {
-  const walk = walkOf({ method: 'GET', host: '', path, query: '', header: () => undefined })
+  const walk = startWalk({ method: 'GET', host: '', path, query: '', header: () => undefined })
   return routes.toSorted(compareRoutes).find((route) => {
     const at = endOfLiterals(route, walk.path)
     return at >= 0 && acceptsRest(route, walk, at) && acceptsRequest(route, walk.request)

@@ -27,8 +27,11 @@ export function replaceSegments(length: number, replacement: string): PathRewrit
   return {
     rewritePath: (path) => base + pathBehind(path, length) || '/',
     restorePath: (path, called) =>
-      restored(path, { client: frontOf(called, length), target: base, isBelow: isBelowSegments }) ||
-      '/',
+      restored(path, {
+        client: pathPrefix(called, length),
+        target: base,
+        isBelow: isBelowSegments,
+      }) || '/',
   }
 }
 
@@ -38,7 +41,7 @@ export function replaceText(length: number, replacement: string): PathRewrite {
     rewritePath: (path) => replacement + pathBehind(path, length),
     restorePath: (path, called) =>
       restored(path, {
-        client: frontOf(called, length),
+        client: pathPrefix(called, length),
         target: replacement,
         isBelow: isBelowText,
       }),
@@ -64,7 +67,7 @@ export function replaceMatch(regex: Regex, replacement: string): PathRewrite {
       const end = regex.endOfMatch(normalPath(called))
       if (end < 0) return path
       return restored(path, {
-        client: frontOf(called, end),
+        client: pathPrefix(called, end),
         target: replacement,
         isBelow: isBelowText,
       })
@@ -92,7 +95,7 @@ function restored(path: string, { client, target, isBelow }: Prefixes): string {
   return isClients ? path : client + pathBehind(path, ofTarget.length)
 }
 
-function frontOf(path: string, length: number): string {
+function pathPrefix(path: string, length: number): string {
   return path.slice(0, placeInPath(path, length))
 }
 

@@ -85,14 +85,14 @@ function assemble(pieces: readonly Piece[]): Template {
     }
     const next = pieces[at + 1]
     if (next !== undefined && !next.text.startsWith('/')) {
-      return { texts, end: 'expression', expression: expressionOf(pieces) }
+      return { texts, end: 'expression', expression: buildExpression(pieces) }
     }
     texts.push('')
   }
   return { texts, end: 'end', expression: null }
 }
 
-function expressionOf(pieces: readonly Piece[]): string {
+function buildExpression(pieces: readonly Piece[]): string {
   const kinds = { text: quoteRegex, parameter: () => '([^/]+)', rest: () => '((?s:.*))' }
   return `^${pieces.map((piece) => kinds[piece.type](piece.text)).join('')}\\z`
 }
@@ -107,15 +107,15 @@ const READERS_MAX = 1_000
 const READERS = new BoundedMap<string, Reader>(READERS_MAX)
 
 /** Returns the names of a template's parameters, without `*`. */
-export function parametersOf(template: string): readonly string[] {
-  return readerOf(template).names
+export function listTemplateParameters(template: string): readonly string[] {
+  return createReader(template).names
 }
 
 /**
  * Returns the value of a parameter in a path that matches the template, as the client sent it. Null: the template has no such parameter.
  */
 export function rawPathValue(template: string, path: string, name: string): string | null {
-  const { names, placesIn } = readerOf(template)
+  const { names, placesIn } = createReader(template)
   const at = names.indexOf(name)
   const place = at < 0 ? undefined : placesIn(normalPath(path))[at]
   return place === undefined ? null : partOfPath(path, place)
@@ -141,7 +141,7 @@ export function decodedPart(text: string): string {
   }
 }
 
-function readerOf(template: string): Reader {
+function createReader(template: string): Reader {
   return READERS.get(template) ?? READERS.set(template, makeReader(template))
 }
 

@@ -23,7 +23,7 @@ export function isCredential(definition: DefinitionInput | undefined): definitio
 }
 
 /** The groups that may receive credentials without `groups`, given the Defaults. */
-export function credentialGroupsOf(defaults: DefinitionInput | undefined): readonly string[] {
+export function defaultCredentialGroups(defaults: DefinitionInput | undefined): readonly string[] {
   return (defaults?.kind === 'Defaults' && defaults.spec.credentialGroups) || DEFAULT_GROUPS
 }
 
@@ -39,7 +39,7 @@ export function allowedGroups({ groups, plans = [] }: Audience, find: FindDefini
   })
   return inherited.length > 0
     ? unionOfGroups(inherited.flat())
-    : credentialGroupsOf(find('Defaults', 'default'))
+    : defaultCredentialGroups(find('Defaults', 'default'))
 }
 
 /** Whether nodes may use a Secret for a Certificate. Its `groups`, if it has any, must include one of the Certificate's. */
@@ -54,7 +54,7 @@ export function allowsCertificate(
  * Returns the members `groups` and `plans` in the canonical text of a Consumer. Consumers with the same key are valid in the same
  * groups. There may be a million, so the text is not parsed: no other member of these names holds a list.
  */
-export function audienceKeyOf(text: string | Buffer): string {
+export function extractAudienceKey(text: string | Buffer): string {
   const [groups, plans] = [listIn(text, '"groups":['), listIn(text, '"plans":[')]
   return groups === '' || plans === '' ? groups + plans : `${groups},${plans}`
 }
@@ -69,7 +69,7 @@ function listIn(text: string | Buffer, start: string): string {
     : text.toString('latin1', from, to)
 }
 
-/** Reads a key of `audienceKeyOf`. */
+/** Reads a key of `extractAudienceKey`. */
 export function parseAudience(key: string): Audience {
   return JSON.parse(`{${key}}`) as Audience // It is a part of a validated spec.
 }

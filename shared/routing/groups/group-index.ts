@@ -11,7 +11,7 @@ import {
 import { ALL_GROUPS, commonGroups } from '../../groups.ts'
 import {
   allowedGroups,
-  credentialGroupsOf,
+  defaultCredentialGroups,
   isCredential,
   type Audience,
   type FindDefinition,
@@ -22,10 +22,10 @@ import {
   keysOfPlugins,
   kindKey,
   referencedKeys,
-  selectorOf,
+  apiSelector,
   selects,
   type ApiSelector,
-  groupsOf,
+  servingGroups,
 } from './references.ts'
 
 /** A definition with its canonical text, and the SHA-256 of that text as `ConfigHash` needs it. */
@@ -44,7 +44,11 @@ export type Placement = {
 }
 
 /** A key whose definition or groups have changed. */
-export type Moved = { readonly key: string; readonly before: Placement; readonly after: Placement }
+export type MovedKey = {
+  readonly key: string
+  readonly before: Placement
+  readonly after: Placement
+}
 
 type Entry = {
   readonly key: string
@@ -131,7 +135,7 @@ export class GroupIndex {
   }
 
   /** Applies the changes of one revision, and yields in between. Queries return the old state until the last step. */
-  *apply(changes: Iterable<DefinitionChange<HashedDefinition>>): Generator<undefined, Moved[]> {
+  *apply(changes: Iterable<DefinitionChange<HashedDefinition>>): Generator<undefined, MovedKey[]> {
     for (const change of changes) {
       const { kind, name } = change.op === 'put' ? change.definition : change
       if (kind === 'Consumer') continue
@@ -139,7 +143,7 @@ export class GroupIndex {
       const entry = this.#entry(definitionKey(kind, name))
       if (entry.definition !== null) this.total.removeDigest(entry.definition.digest)
       if (definition !== null) this.total.addDigest(definition.digest)
-      yield* this.#put(entry, definition, definition && selectorOf(definition.value))
+      yield* this.#put(entry, definition, definition && apiSelector(definition.value))
       if (splitterOf(kind) !== null) yield* this.#putParts(kind, definition?.value)
       const keys = this.#keysByKind.get(kind)
       keys?.[definition === null ? 'delete' : 'add'](entry.key)
@@ -159,10 +163,10 @@ export class GroupIndex {
     for (const [needed, group] of stagedNeeds(value)) this.#hold(needed, group)
     for (const [needed, group] of stagedNeeds(entry.definition?.value)) this.#release(needed, group)
     entry.definition = definition
-    entry.roots = selector === 'all' ? EVERY_GROUP : ((value && groupsOf(value)) ?? NONE)
+    entry.roots = selector === 'all' ? EVERY_GROUP : ((value && servingGroups(value)) ?? NONE)
     this.#dirty.add(entry)
     this.#apis[value?.kind === 'Api' ? 'add' : 'delete'](entry)
-    this.#setNeeds(entry, this.#needsOf(value))
+    this.#setNeeds(entry, this.#listNeeds(value))
     for (const group of entry.roots) this.#hold(key, group)
     for (const group of roots) this.#release(key, group)
 
@@ -171,7 +175,7 @@ export class GroupIndex {
     else this.#selectors.set(key, selector)
     selectors.push(this.#selectors.get(key))
     for (const api of this.#apisAffected(key, selectors)) {
-      this.#setNeeds(api, this.#needsOf(api.definition?.value))
+      this.#setNeeds(api, this.#listNeeds(api.definition?.value))
       yield
     }
   }
@@ -201,7 +205,7 @@ export class GroupIndex {
     this.#partKeys.set(kind, [...parts.keys()])
   }
 
-  #needsOf(definition: Definition | undefined): readonly string[] {
+  #listNeeds(definition: Definition | undefined): readonly string[] {
     try {
       return definition === undefined ? NONE : this.#findNeeds(definition)
     } catch {
@@ -258,13 +262,13 @@ export class GroupIndex {
     return entry
   }
 
-  #publish(): Moved[] {
+  #publish(): MovedKey[] {
     const defaults = this.#entries.get(DEFAULTS_KEY)?.definition?.value
-    const fallback = credentialGroupsOf(defaults)
-    if (fallback.join() !== credentialGroupsOf(this.find('Defaults', 'default')).join())
+    const fallback = defaultCredentialGroups(defaults)
+    if (fallback.join() !== defaultCredentialGroups(this.find('Defaults', 'default')).join())
       for (const entry of this.#entries.values())
         if (credentialIn(entry.definition) !== null) this.#dirty.add(entry)
-    const moved: Moved[] = []
+    const moved: MovedKey[] = []
     for (const entry of this.#dirty) {
       const { key, definition, counts, needs, placement: before } = entry
       const needing = counts.has(ALL_GROUPS) ? EVERY_GROUP : [...counts.keys()]

@@ -1,6 +1,6 @@
 import { hasGroup } from '../../groups.ts'
 import { TableDraft, type RoutingTable } from '../compile/draft.ts'
-import { valuesOf } from '../hash-map.ts'
+import { iterateValues } from '../hash-map.ts'
 import { EMPTY_TABLE } from '../table.ts'
 
 /**
@@ -11,7 +11,7 @@ export function* tableOfGroup(
   table: RoutingTable,
   group: string,
 ): Generator<undefined, RoutingTable> {
-  const apis = [...valuesOf(table.apis)]
+  const apis = [...iterateValues(table.apis)]
   const own = apis.filter(
     ({ definition: { spec } }) => spec.internal === true || hasGroup(spec.groups, group),
   )

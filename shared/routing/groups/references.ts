@@ -3,11 +3,11 @@ import { listRateLimits } from '../../callers/plugin-limits.ts'
 import { definitionKey } from '../../changes.ts'
 import type { ApiSpec, RouteSpec } from '../../definitions/api.ts'
 import { KIND_RULES, subscriptionOf, type DefinitionInput } from '../../definitions/kinds.ts'
-import { gatewaySecretUsesOf } from '../../definitions/secrets/secret-uses.ts'
+import { findGatewaySecretUses } from '../../definitions/secrets/secret-uses.ts'
 import { FLEET_EVENTS, QUOTA_EVENT } from '../../events.ts'
 import { listPluginRules } from '../../plugins/sections.ts'
 import { placesOfCalls } from '../compile/api-calls.ts'
-import { referencesOf } from '../compile/compile-api.ts'
+import { listUpstreamReferences } from '../compile/compile-api.ts'
 import { mergePlugins } from '../compile/compile-plugins.ts'
 import { upstreamsOfPlugins } from '../compile/plugin-rules.ts'
 import { DEFAULT_GROUP } from '../../groups.ts'
@@ -41,7 +41,7 @@ export function selects({ apis, labels }: ApiSelector, api: DefinitionInput): bo
  * Returns the groups that serve a definition, or null if it has none of its own. Internal APIs and the other kinds go to the groups
  * of the definitions that refer to them.
  */
-export function groupsOf({ kind, spec }: DefinitionInput): readonly string[] | null {
+export function servingGroups({ kind, spec }: DefinitionInput): readonly string[] | null {
   if (kind === 'StagedChange' || (kind === 'Rollout' && spec.state === 'running'))
     return spec.groups
   if (kind !== 'Api' && kind !== 'Listener' && kind !== 'Stream' && kind !== 'Certificate')
@@ -52,7 +52,7 @@ export function groupsOf({ kind, spec }: DefinitionInput): readonly string[] | n
 
 /** Returns the keys of the Upstreams, internal APIs and Secrets that gateways need for a definition. May contain duplicates. */
 export function referencedKeys(definition: DefinitionInput): string[] {
-  const secrets = gatewaySecretUsesOf(definition).map(({ secret }) =>
+  const secrets = findGatewaySecretUses(definition).map(({ secret }) =>
     definitionKey('Secret', secret),
   )
   return [...secrets, ...calledKeys(definition)]
@@ -69,10 +69,10 @@ export function calledKeys({ kind, spec }: DefinitionInput): string[] {
       if (typeof upstream === 'string') add([{ upstream }])
   }
   if (kind === 'Defaults') add(upstreamsOfPlugins(spec.plugins, ''))
-  if (kind === 'Defaults') add(optionalUpstreamsOf(spec))
+  if (kind === 'Defaults') add(listOptionalUpstreams(spec))
   if (kind !== 'Api') return keys
-  for (const each of [spec, ...spec.routes]) add(optionalUpstreamsOf(each))
-  add(referencesOf(spec))
+  for (const each of [spec, ...spec.routes]) add(listOptionalUpstreams(each))
+  add(listUpstreamReferences(spec))
   for (const { api } of placesOfCalls(spec)) keys.push(definitionKey('Api', api))
   return keys
 }
@@ -91,7 +91,7 @@ export function isolateRoute(
   return { kind: 'Api', name, spec: isolated }
 }
 
-function optionalUpstreamsOf({ plugins }: Pick<ApiSpec, 'plugins'>) {
+function listOptionalUpstreams({ plugins }: Pick<ApiSpec, 'plugins'>) {
   return listPluginRules(plugins)
     .flatMap(({ rules, options }) => rules.optionalUpstreams?.(options) ?? [])
     .map((upstream) => ({ upstream }))
@@ -128,7 +128,7 @@ const NODE_EVENTS: readonly string[] = [...FLEET_EVENTS, QUOTA_EVENT]
  * Returns the APIs whose gateways need a definition, although they do not refer to it. `all`: every gateway needs it. Null: only
  * references decide.
  */
-export function selectorOf(definition: DefinitionInput): ApiSelector | 'all' | null {
+export function apiSelector(definition: DefinitionInput): ApiSelector | 'all' | null {
   if (definition.kind === 'Defaults') return 'all'
   const subscription = subscriptionOf(definition)
   if (subscription === null) return null

@@ -1,10 +1,10 @@
 import { definitionKey } from '../../changes.ts'
 import { SUBSCRIBER_KINDS, type DefinitionInput, type Kind } from '../../definitions/kinds.ts'
-import { gatewaySecretUsesOf } from '../../definitions/secrets/secret-uses.ts'
+import { findGatewaySecretUses } from '../../definitions/secrets/secret-uses.ts'
 import { getOrCreate } from '../../get-or-create.ts'
 import { groupsOutside, groupsText, unionOfGroups } from '../../groups.ts'
 import { allowedGroups, groupsLine, type FindDefinition } from './credential-groups.ts'
-import { calledKeys, groupsOf, isolateRoute, selectorOf, selects } from './references.ts'
+import { calledKeys, servingGroups, isolateRoute, apiSelector, selects } from './references.ts'
 
 type Api = Extract<DefinitionInput, { kind: 'Api' }>
 
@@ -34,7 +34,7 @@ export function findWithheldSecrets(
   find: FindDefinition,
   observers: readonly DefinitionInput[],
 ): readonly WithheldSecret[] {
-  const groups = groupsOf(served)
+  const groups = servingGroups(served)
   if (groups === null || (served.kind !== 'Api' && served.kind !== 'Stream')) return []
   const withheld = (references: readonly Reference[]): WithheldSecret[] =>
     references.flatMap((reference) => {
@@ -87,7 +87,7 @@ export function describeWithheld(
 }
 
 function observes(observer: DefinitionInput, served: DefinitionInput): boolean {
-  const selector = selectorOf(observer)
+  const selector = apiSelector(observer)
   if (selector === null) return false
   return selector === 'all' || (served.kind === 'Api' && selects(selector, served))
 }
@@ -113,7 +113,7 @@ function reachedFrom(start: DefinitionInput, find: FindDefinition): Reference[] 
 
 function readReferences(holder: DefinitionInput) {
   // A Secret has one use for each target that it is sent to.
-  const uses = new Map(gatewaySecretUsesOf(holder).map((use) => [use.secret, use.path]))
+  const uses = new Map(findGatewaySecretUses(holder).map((use) => [use.secret, use.path]))
   return {
     secrets: Array.from(uses, ([secret, path]) => ({ secret, holder, path })),
     others: [...new Set(calledKeys(holder))],

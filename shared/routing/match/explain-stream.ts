@@ -1,6 +1,6 @@
 import { EXPLAIN_CANDIDATES_MAX } from '../../limits.ts'
 import type { RoutingTable } from '../compile/draft.ts'
-import { describeUpstreams, patternsOf, type CompiledStream } from '../streams.ts'
+import { describeUpstreams, listPatterns, type CompiledStream } from '../streams.ts'
 
 /** A connection: its port, and the server name that the client requests. Null: no name, or no TLS. */
 export type StreamView = { readonly port: number; readonly serverName: string | null }
@@ -42,11 +42,11 @@ export function explainStream(
   const streams = [...table.streams.values()]
     .filter((stream) => stream.port === port)
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
-  const fitting = [...patternsOf(serverName)].flatMap((host) =>
+  const fitting = [...listPatterns(serverName)].flatMap((host) =>
     streams.flatMap((stream) => (hasHost(stream, host) ? [{ stream, host }] : [])),
   )
   const [winner, ...later] = fitting
-  const asked =
+  const requested =
     serverName === null ? 'the client requests no name' : `${serverName} is a different name`
   const losers = [
     ...later.map(({ stream, host }) => ({
@@ -59,7 +59,7 @@ export function explainStream(
       .map(({ name, hosts }) => ({
         stream: name,
         host: hosts.map(({ text }) => text).join(),
-        reason: asked,
+        reason: requested,
       })),
   ]
   return {

@@ -1,8 +1,8 @@
 import { catalog } from '../../plugins/catalog.ts'
 import { EXPLAIN_CANDIDATES_MAX, PATH_CHARS_MAX } from '../../limits.ts'
 import { upstreamAt, type RoutingTable } from '../compile/draft.ts'
-import { pluginsOf, type CompiledDefaults } from '../compile/compile-defaults.ts'
-import { notesByPlugins, fixedResponseOf } from '../compile/plugin-rules.ts'
+import { effectivePlugins, type CompiledDefaults } from '../compile/compile-defaults.ts'
+import { notesByPlugins, findFixedResponse } from '../compile/plugin-rules.ts'
 import { branchByCondition, describeSplit } from '../split.ts'
 import type {
   CompiledRoute,
@@ -24,13 +24,13 @@ import { encoded } from '../rewrite/address.ts'
 import { rewriteAddress, type WriteVariable } from '../rewrite/address-rewrite.ts'
 import { pathValue } from '../compile/template.ts'
 import { internalHost, isInternalHost } from './hosts.ts'
-import { acceptsRest, walkOf, type Walk } from './match.ts'
+import { acceptsRest, startWalk, type Walk } from './match.ts'
 import { isStricter, otherRoutes } from './other-readings.ts'
 import { explainPattern, matchesAnyValue, matchesPattern } from './predicates.ts'
 import { queryValues } from './query-parameters.ts'
 import type { RouteEntry } from './route-entry.ts'
 import { acceptsPort, compareRoutes, explainOrder } from './routes.ts'
-import { hostsOf, levelsOf, type HostIndex } from './host-index.ts'
+import { iterateHosts, matchHostLevels, type HostIndex } from './host-index.ts'
 import { routesAt, routesIn, type PathIndex, type Slot } from './path-index.ts'
 
 /** A route whose host and literal texts match a request. */
@@ -62,8 +62,8 @@ export function* explainInSteps(
 ): Generator<undefined, Explanation> {
   let matched: Candidate | null = null
   const losers: ExplainedCandidate[] = []
-  const walk = walkOf(request)
-  for (const candidate of candidatesOf(table.hosts, walk)) {
+  const walk = startWalk(request)
+  for (const candidate of listCandidates(table.hosts, walk)) {
     yield
     const reason = whyNot(candidate, walk)
     if (reason === null && matched === null) matched = candidate
@@ -82,15 +82,15 @@ export function* explainInSteps(
   const settings = explainSettings(table.defaults, route)
   const stricter = stricterRoute(table, request, route)
   const called = upstreamAt(table, upstream)?.spec.api
-  const plugins = pluginsOf(table.defaults, route)
-  const response = fixedResponseOf(plugins, request.atMs)
+  const plugins = effectivePlugins(table.defaults, route)
+  const response = findFixedResponse(plugins, request.atMs)
   const keys = route.traits.split?.branches.map(({ upstreamKey }) => upstreamKey) ?? [upstream]
   const upstreamPlugins = keys.flatMap((key) => upstreamAt(table, key)?.plugin ?? [])
   const notes = notesByPlugins(plugins, { header: (name) => request.header(name), upstreamPlugins })
   const next =
     called === undefined || response !== null
       ? null
-      : yield* explainInSteps(table, callOf(request, called, address))
+      : yield* explainInSteps(table, toInternalRequest(request, called, address))
   return {
     matched: {
       ...described(matched, ''),
@@ -114,9 +114,9 @@ export function possibleRoutes(
   table: RoutingTable,
   request: RequestView,
 ): readonly (RouteEntry | null)[] {
-  const walk = walkOf(request)
+  const walk = startWalk(request)
   const routes: RouteEntry[] = []
-  for (const { route, at } of candidatesOf(table.hosts, walk)) {
+  for (const { route, at } of listCandidates(table.hosts, walk)) {
     const { methods, headers, ports, query } = route.traits
     if (!acceptsRest(route, walk, at) || methods?.includes(request.method) === false) continue
     routes.push(route)
@@ -126,7 +126,7 @@ export function possibleRoutes(
 }
 
 /** Returns the request as an internal API receives it. Plugins may have changed it on the way. */
-function callOf(
+function toInternalRequest(
   request: ExplainedRequest,
   api: string,
   {
@@ -224,14 +224,14 @@ function explainSettings(
     { from: 'Api', plugins: ownPlugins.api },
     { from: 'route', plugins: ownPlugins.route },
   ]
-  const settings = catalog().names.flatMap((name) => settingOf(name, layers))
+  const settings = catalog().names.flatMap((name) => explainSetting(name, layers))
   if (ownErrors !== null) settings.push({ name: 'errors', from: ['Api'] })
   else if (defaults.errors !== null) settings.push({ name: 'errors', from: ['Defaults'] })
   if (isHttpsOnly) settings.push({ name: 'https', from: ['Api'] })
   return settings
 }
 
-function settingOf(plugin: string, layers: readonly Layer[]): readonly ExplainedSetting[] {
+function explainSetting(plugin: string, layers: readonly Layer[]): readonly ExplainedSetting[] {
   const name = `plugins.${plugin}`
   let from: readonly SettingSource[] = []
   let isOff = false
@@ -256,8 +256,8 @@ function settingOf(plugin: string, layers: readonly Layer[]): readonly Explained
  * Yields the routes that `matchRoute` would try, in the same order, without stopping at a match. For explanations, not
  * for serving.
  */
-function* candidatesOf(hosts: HostIndex, walk: Walk): Generator<Candidate> {
-  for (const { host, paths } of levelsOf(hosts, walk.request.host)) {
+function* listCandidates(hosts: HostIndex, walk: Walk): Generator<Candidate> {
+  for (const { host, paths } of matchHostLevels(hosts, walk.request.host)) {
     const routes = new Set(routesAlong(paths, walk, 0))
     for (const route of [...routes].sort(compareRoutes)) {
       const at = endOfLiterals(route, walk.path)
@@ -294,7 +294,7 @@ function* routesFrom(place: Slot | undefined, walk: Walk, at: number): Generator
 }
 
 /** Checking more routes would block a node for too long. */
-const ROUTES_LOOKED_AT_MAX = 20_000
+const ROUTES_CHECKED_MAX = 20_000
 
 /**
  * Finds the route closest to a request that has no candidate. Prefers routes for the request's host, then the most similar path.
@@ -304,11 +304,11 @@ function closestTo(
   { hosts }: RoutingTable,
   { host, path }: RequestView,
 ): ExplainedCandidate | null {
-  const fitting = new Set(levelsOf(hosts, host).map((level) => level.host))
+  const fitting = new Set(matchHostLevels(hosts, host).map((level) => level.host))
   let best: { readonly route: RouteEntry; readonly host: string; readonly score: number } | null =
     null
-  let left = ROUTES_LOOKED_AT_MAX
-  for (const [pattern, paths] of hostsOf(hosts)) {
+  let left = ROUTES_CHECKED_MAX
+  for (const [pattern, paths] of iterateHosts(hosts)) {
     if (isInternalHost(pattern.name) && pattern.name !== host) continue
     const isHosts = fitting.has(pattern.text)
     for (const route of routesIn(paths)) {
@@ -344,20 +344,20 @@ function likeness(a: string, b: string): number {
   return before + behind - a.length / PATH_CHARS_MAX
 }
 
-type Explained = Pick<
+type ExplainedRewrite = Pick<
   NonNullable<Explanation['matched']>,
   'targetPath' | 'targetQuery' | 'targetMethod'
 >
 
 /** Returns the address that the target would receive. Variables that only a gateway can resolve are left as written. */
-function explainAddress(route: CompiledRoute, request: RequestView): Explained {
+function explainAddress(route: CompiledRoute, request: RequestView): ExplainedRewrite {
   const { rewrite, rewritePath } = route.traits
   const { method, path, query } = request
   if (rewrite === null) return explained(rewritePath(path), query, null)
   const write = (isWhole: boolean): WriteVariable => {
     return (variable) => {
-      const value = valueOf(variable, route, request)
-      if (value === undefined || (value === null && isWhole)) return textOf(variable)
+      const value = resolveValue(variable, route, request)
+      if (value === undefined || (value === null && isWhole)) return formatMatch(variable)
       return value === null ? null : encoded(value)
     }
   }
@@ -371,7 +371,7 @@ function explainAddress(route: CompiledRoute, request: RequestView): Explained {
   return explained(targetPath, targetQuery, isOther ? rewrite.method : null)
 }
 
-function explained(path: string, query: string, method: string | null): Explained {
+function explained(path: string, query: string, method: string | null): ExplainedRewrite {
   return {
     targetPath: path,
     ...(query !== '' && { targetQuery: query }),
@@ -380,7 +380,7 @@ function explained(path: string, query: string, method: string | null): Explaine
 }
 
 /** Returns the value of a variable. Null: the request has none. Undefined: only a gateway knows it. */
-function valueOf(
+function resolveValue(
   { name, of }: TemplateVariable,
   { path: template, traits: { match } }: CompiledRoute,
   request: RequestView,
@@ -403,6 +403,6 @@ function valueOf(
   }
 }
 
-function textOf({ name, of }: TemplateVariable): string {
+function formatMatch({ name, of }: TemplateVariable): string {
   return `{{${of === '' ? name : `${name}.${of}`}}}`
 }

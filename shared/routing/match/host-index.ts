@@ -1,5 +1,5 @@
-import { hashOf } from '../bytes.ts'
-import { find, update, valuesOf, type Edit, type HashMap } from '../hash-map.ts'
+import { hashText } from '../bytes.ts'
+import { find, update, iterateValues, type Edit, type HashMap } from '../hash-map.ts'
 import { ANY_HOST, isInternalHost, type HostPattern } from './hosts.ts'
 import type { PathIndex } from './path-index.ts'
 import { compareText } from './routes.ts'
@@ -48,13 +48,13 @@ export function updateHost(
     return isEmpty ? undefined : after
   }
   const isMeant = (entry: HostEntry) => entry.name === name
-  const named = update(hosts.named, { hash: hashOf(name), isMeant }, changeEntry, edit)
+  const named = update(hosts.named, { hash: hashText(name), isMeant }, changeEntry, edit)
   const dots = type === 'exact' ? -1 : name.split('.').length - 1
   return { any: hosts.any, named, dotsMax: named === null ? -1 : Math.max(hosts.dotsMax, dots) }
 }
 
 /** Returns the patterns that match a host, the most specific first. */
-export function levelsOf(hosts: HostIndex, host: string): readonly HostLevel[] {
+export function matchHostLevels(hosts: HostIndex, host: string): readonly HostLevel[] {
   const levels: HostLevel[] = []
   const add = (text: string, paths: PathIndex): void => {
     if (paths !== null) levels.push({ host: text, paths })
@@ -86,11 +86,11 @@ export function pathsOf(hosts: HostIndex, host: HostPattern): PathIndex {
 }
 
 /** Yields every host pattern that has routes. Names are ordered from their last character, and `any` comes last. */
-export function* hostsOf(
+export function* iterateHosts(
   hosts: HostIndex,
 ): Generator<readonly [host: HostPattern, paths: PathIndex]> {
   const marks = { exact: '', below: '*.', suffix: '.' }
-  const entries = [...valuesOf(hosts.named)]
+  const entries = [...iterateValues(hosts.named)]
   for (const entry of entries.sort((a, b) => compareText(backwards(a.name), backwards(b.name)))) {
     const { name } = entry
     for (const type of ['exact', 'below', 'suffix'] as const) {
@@ -101,7 +101,7 @@ export function* hostsOf(
 }
 
 function entryOf(hosts: HostIndex, name: string): HostEntry | undefined {
-  return find(hosts.named, hashOf(name), (entry) => entry.name === name)
+  return find(hosts.named, hashText(name), (entry) => entry.name === name)
 }
 
 function backwards(text: string): string {

@@ -8,7 +8,7 @@ import {
   type Leniency,
 } from '../bytes.ts'
 import { find } from '../hash-map.ts'
-import { levelsOf, type HostIndex } from './host-index.ts'
+import { matchHostLevels, type HostIndex } from './host-index.ts'
 import { normalPath } from './normal-path.ts'
 import type { PathIndex, PathNode, Slot } from './path-index.ts'
 import type { RouteEntry } from './route-entry.ts'
@@ -38,7 +38,7 @@ export type Walk = {
 const NOBODY: RequestView = { method: '', host: '', path: '', query: '', header: () => undefined }
 
 /** Creates the state for a request and loads its path. */
-export function walkOf(request: RequestView): Walk {
+export function startWalk(request: RequestView): Walk {
   const text = normalPath(request.path)
   const path = new ByteScratch()
   path.load(text)
@@ -46,7 +46,7 @@ export function walkOf(request: RequestView): Walk {
 }
 
 /** Reused for each request, because matching is synchronous and never nested. */
-const walk = walkOf(NOBODY)
+const walk = startWalk(NOBODY)
 
 const SLASH = 47
 
@@ -108,7 +108,7 @@ function findByHost(hosts: HostIndex, memo: Hosts['hostMemo']): RouteEntry | nul
 
 /** Returns the routes for a host, and caches them while the cache has capacity. */
 function resolved(hosts: HostIndex, memo: Hosts['hostMemo'], host: string): readonly PathIndex[] {
-  const levels = levelsOf(hosts, host).map(({ paths }) => paths)
+  const levels = matchHostLevels(hosts, host).map(({ paths }) => paths)
   if (memo.size < HOST_MEMO_MAX) memo.set(detachText(host), levels)
   return levels
 }

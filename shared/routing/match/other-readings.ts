@@ -1,10 +1,10 @@
 import { listPluginRules } from '../../plugins/sections.ts'
-import { catalog, refusalOf } from '../../plugins/catalog.ts'
+import { catalog, findRefusingOptions } from '../../plugins/catalog.ts'
 import type { Leniency } from '../bytes.ts'
-import { pluginsOf } from '../compile/compile-defaults.ts'
-import { apiOf, type RoutingTable } from '../compile/draft.ts'
+import { effectivePlugins } from '../compile/compile-defaults.ts'
+import { findApi, type RoutingTable } from '../compile/draft.ts'
 import { isGuardItself } from './reading-counts.ts'
-import { levelsOf } from './host-index.ts'
+import { matchHostLevels } from './host-index.ts'
 import { findAs, matchesLeniently } from './match.ts'
 import {
   normalPath,
@@ -38,7 +38,7 @@ export function otherRoutes(
   const { unusual } = table.readings
   if (!hasGuards(table) || (unusual === 0 && !isUnusual(request.path))) return NONE
   const found = new Set<CompiledRoute>()
-  for (const text of textsOf(normalPath(request.path))) {
+  for (const text of listReadings(normalPath(request.path))) {
     for (const leniency of LENIENCIES) {
       if (leniency.ignoresCase && unusual === 0 && !/[A-Z]/.test(text)) continue
       if (leniency.ignoresSlash && unusual === 0 && !text.endsWith('/')) continue
@@ -64,7 +64,7 @@ const LENIENCIES: readonly Leniency[] = [
 const MOST_LENIENT: Leniency = { ignoresCase: true, ignoresSlash: true }
 
 /** Returns the texts that a path may be read as, with every combination of the lenient steps: at most 16. */
-function textsOf(path: string): ReadonlySet<string> {
+function listReadings(path: string): ReadonlySet<string> {
   const texts = new Set([path])
   if (!isAmbiguousPath(path)) return texts
   for (const step of LENIENT_STEPS) {
@@ -80,10 +80,10 @@ function* oddRoutes(table: RoutingTable, request: RequestView): Generator<RouteE
   if (odd.length === 0) return
   const text = toLenientPath(normalPath(request.path))
   const winner = findAs(table, request, text, MOST_LENIENT)
-  const asked = new Set(levelsOf(table.hosts, request.host).map(({ host }) => host))
+  const requested = new Set(matchHostLevels(table.hosts, request.host).map(({ host }) => host))
   for (const { route, hosts, read, isGuard } of odd) {
     if (!isGuard && !table.defaults.isGuard) continue
-    const isHere = hosts.some((host) => asked.has(host.text))
+    const isHere = hosts.some((host) => requested.has(host.text))
     if (!isHere || (winner !== null && compareRoutes(winner, read) < 0)) continue
     if (matchesLeniently(read, request, text, MOST_LENIENT)) yield route
   }
@@ -96,7 +96,7 @@ export function isStricter(
   table: RoutingTable,
 ): boolean {
   const { defaults } = table
-  const own = pluginsOf(defaults, chosen)
+  const own = effectivePlugins(defaults, chosen)
   // A redirect forwards no request, so `/admin` may redirect to a protected `/admin/`.
   if (listPluginRules(own).some(({ rules, options }) => rules.redirects?.(options))) return false
   if (other.traits.isHttpsOnly && !chosen.traits.isHttpsOnly) return true
@@ -111,11 +111,11 @@ export function isStricter(
     )
   )
     return true
-  const plugins = pluginsOf(defaults, other)
+  const plugins = effectivePlugins(defaults, other)
   const others: Readonly<Record<string, unknown>> = own ?? {}
   if (plugins === null || plugins === others) return false
   return catalog().refusing.some((name) => {
-    const options = refusalOf(plugins, name)
+    const options = findRefusingOptions(plugins, name)
     return options !== undefined && !sameJson(options, others[name])
   })
 }
@@ -125,7 +125,7 @@ function apisCalledBy(
   table: RoutingTable,
   { api, traits, upstreamKey }: CompiledRoute,
 ): readonly string[] {
-  const { calls = [], upstreams = [] } = apiOf(table, api) ?? {}
+  const { calls = [], upstreams = [] } = findApi(table, api) ?? {}
   if (calls.length === 0) return calls
   const keys = traits.split?.branches.map((branch) => branch.upstreamKey) ?? [upstreamKey]
   return upstreams.flatMap(({ key, spec }) => (keys.includes(key) ? (spec.api ?? []) : []))
@@ -133,6 +133,6 @@ function apisCalledBy(
 
 /** Whether an internal API, or one that it calls, can refuse requests. Chains of calls are short, and have no cycles. */
 function isGuarded(table: RoutingTable, name: string): boolean {
-  const { calls = [], routes = [] } = apiOf(table, name) ?? {}
+  const { calls = [], routes = [] } = findApi(table, name) ?? {}
   return routes.some(isGuardItself) || calls.some((each) => isGuarded(table, each))
 }

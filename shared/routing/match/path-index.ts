@@ -1,5 +1,5 @@
 import { ByteScratch, hashOfRange } from '../bytes.ts'
-import { find, sizeOf, update, valuesOf, type Edit, type HashMap } from '../hash-map.ts'
+import { find, countValues, update, iterateValues, type Edit, type HashMap } from '../hash-map.ts'
 import type { RouteEntry } from './route-entry.ts'
 import { compareRoutes } from './routes.ts'
 
@@ -87,7 +87,7 @@ export function swapRoute(
 }
 
 /** Returns the routes that share the slot of `route`. All routes with the same paths are among them. */
-export function neighboursOf(index: PathIndex, route: RouteEntry): readonly RouteEntry[] {
+export function findNeighbours(index: PathIndex, route: RouteEntry): readonly RouteEntry[] {
   let here = index
   for (let level = 0; level <= route.further.length; level++) {
     if (here === null) return []
@@ -110,7 +110,7 @@ export function* routesIn(index: PathIndex): Generator<RouteEntry> {
     return
   }
   for (const map of [index.bounded, index.loose]) {
-    for (const place of valuesOf(map)) {
+    for (const place of iterateValues(map)) {
       yield* routesAt(place)
       if (place.end === 'several') yield* routesIn(place.wild)
     }
@@ -181,8 +181,8 @@ function removeFromSlot(before: Slot, change: Change, level: number): Slot | und
 
 /** Replaces a node that has only one route with that route. */
 function tidiedNode(node: PathNode): PathIndex {
-  if (sizeOf(node.bounded) + sizeOf(node.loose) > 1) return node
-  for (const place of valuesOf(node.bounded ?? node.loose)) {
+  if (countValues(node.bounded) + countValues(node.loose) > 1) return node
+  for (const place of iterateValues(node.bounded ?? node.loose)) {
     return place.end === 'several' ? node : place
   }
   return null

@@ -26,7 +26,7 @@ type OddRoute = {
 export const NO_READINGS: ReadingCounts = { guards: 0, unusual: 0, odd: [] }
 
 /** Returns the statistics for the routes of an API on these hosts. `calls`: the internal APIs that it calls, which may refuse requests for it. */
-export function readingsOf(
+export function countReadings(
   routes: readonly RouteEntry[],
   hosts: readonly HostPattern[],
   calls: readonly string[],

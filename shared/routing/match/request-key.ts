@@ -13,7 +13,7 @@ export function compileKeySource(spec: KeySourceSpec | undefined): KeySource | n
 }
 
 /** Returns the part of a request that a key source selects, or undefined if it is missing. */
-export function keyOf(source: KeySource, request: RequestView): string | undefined {
+export function extractRequestKey(source: KeySource, request: RequestView): string | undefined {
   switch (source.type) {
     case 'header':
       return request.header(source.name)

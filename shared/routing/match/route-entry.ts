@@ -1,5 +1,5 @@
 import { unreachable } from '../../assert.ts'
-import { literalsOf, type Literals } from '../bytes.ts'
+import { packLiterals, type Literals } from '../bytes.ts'
 import type { Pattern, Predicate } from './predicates.ts'
 import type { Regex } from '../compile/regex.ts'
 import { routeName } from '../../definitions/route-name.ts'
@@ -59,7 +59,7 @@ export class RouteEntry implements CompiledRoute, Literals {
     texts: readonly [string, ...string[]],
     traits: RouteTraits,
   ) {
-    const { slab, from } = literalsOf(texts)
+    const { slab, from } = packLiterals(texts)
     const { end, headers, methods, query } = traits
     this.end = end
     this.slab = slab
@@ -93,7 +93,7 @@ export class RouteEntry implements CompiledRoute, Literals {
    * parameter, and the rest last. Empty for other matches.
    */
   get shape(): string {
-    this.#shape ??= this.traits.match === 'template' ? shapeOf(this.path) : ''
+    this.#shape ??= this.traits.match === 'template' ? templateShape(this.path) : ''
     return this.#shape
   }
 
@@ -103,12 +103,12 @@ export class RouteEntry implements CompiledRoute, Literals {
    */
   get conditions(): string {
     // Cached: among a thousand routes with the same path, each is compared with most others.
-    this.#conditions ??= conditionsOf(this.traits)
+    this.#conditions ??= serializeConditions(this.traits)
     return this.#conditions
   }
 }
 
-function conditionsOf({ methods, headers, query }: RouteTraits): string {
+function serializeConditions({ methods, headers, query }: RouteTraits): string {
   const all = [...(methods ?? [])].sort()
   const print = (kind: string, predicates: readonly Predicate[]): readonly string[] =>
     predicates.map(({ name, pattern }) => `${kind} ${name} ${sortedPattern(pattern)}`).sort()
@@ -137,7 +137,7 @@ function sortedPattern(pattern: Pattern): string {
   }
 }
 
-function shapeOf(template: string): string {
+function templateShape(template: string): string {
   const kinds = template.split('/').map((segment) => {
     if (!segment.includes('{')) return '0'
     if (segment.endsWith('*}')) return '3'

@@ -75,8 +75,8 @@ export function acceptsRequest(route: RouteEntry, request: RequestView): boolean
 }
 
 /** Whether `first` already matches every request that could reach `later` on the same host. */
-export function takesAllOf(first: RouteEntry, later: RouteEntry): boolean {
-  if (!takeSamePaths(first, later) || compareRoutes(first, later) >= 0) return false
+export function shadows(first: RouteEntry, later: RouteEntry): boolean {
+  if (!matchSamePaths(first, later) || compareRoutes(first, later) >= 0) return false
   return (
     coversMethods(first.traits.methods, later.traits.methods) &&
     coversAll(first.traits.headers, later.traits.headers) &&
@@ -85,7 +85,7 @@ export function takesAllOf(first: RouteEntry, later: RouteEntry): boolean {
 }
 
 /** Compares as far as possible without analysing expressions. Parameter names in templates do not matter. */
-function takeSamePaths(a: RouteEntry, b: RouteEntry): boolean {
+function matchSamePaths(a: RouteEntry, b: RouteEntry): boolean {
   return (
     a.traits.match === b.traits.match &&
     a.end === b.end &&

@@ -93,7 +93,7 @@ function newAddress(
   const [start, end] = places[0] ?? NOWHERE
   const whole = partOfPath(path, [0, start]) + middle + pathBehind(path, end)
   const first = parameters.map((parameter) =>
-    pairOf(parameter, (part) =>
+    renderPair(parameter, (part) =>
       typeof part === 'number' ? encoded(decodedPart(groupOf(part))) : write(part),
     ),
   )
@@ -104,7 +104,7 @@ function newAddress(
 const NOWHERE: Range = [0, 0]
 
 /** Fills in the values of a parameter. It is omitted if it has variables, and all of them are empty. */
-function pairOf(parameter: Parameter, write: WritePart): Pair {
+function renderPair(parameter: Parameter, write: WritePart): Pair {
   return { name: parameter.name, text: fillParameter(parameter, write) }
 }
 
@@ -122,12 +122,12 @@ function editQuery(
   let pairs: readonly Pair[] = [...first, ...pairsIn(query).filter(isKept)]
   for (const parameter of edits.replace) {
     const isThere = pairs.some(({ name }) => name === parameter.name)
-    if (isThere) pairs = withSet(pairs, pairOf(parameter, write))
+    if (isThere) pairs = withSet(pairs, renderPair(parameter, write))
   }
-  for (const parameter of edits.set) pairs = withSet(pairs, pairOf(parameter, write))
+  for (const parameter of edits.set) pairs = withSet(pairs, renderPair(parameter, write))
   for (const parameter of edits.default) {
     const isThere = pairs.some(({ name, text }) => name === parameter.name && text !== null)
-    if (!isThere) pairs = [...pairs, pairOf(parameter, write)]
+    if (!isThere) pairs = [...pairs, renderPair(parameter, write)]
   }
   return pairs.flatMap(({ text }) => text ?? []).join('&')
 }

@@ -24,7 +24,7 @@ export type AddressTemplate = {
   readonly parameters: readonly Parameter[]
 }
 
-type Parsed<T> =
+type ParseResult<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly reason: string }
 
@@ -32,10 +32,13 @@ type Parsed<T> =
  * Parses an address, or returns what is wrong with it, in one sentence. `groupCount`: groups that it may reference as `$1`. Null:
  * there is no regular expression.
  */
-export function parseAddress(text: string, groupCount: number | null): Parsed<AddressTemplate> {
+export function parseAddress(
+  text: string,
+  groupCount: number | null,
+): ParseResult<AddressTemplate> {
   const parsed = parseValueTemplate(text)
   if (!parsed.ok) return parsed
-  const reason = faultOf(text, parsed.template, groupCount)
+  const reason = findFault(text, parsed.template, groupCount)
   if (reason !== null) return { ok: false, reason }
   const parts = parsed.template.flatMap((part) =>
     typeof part === 'string' ? groupsIn(part) : part,
@@ -46,7 +49,7 @@ export function parseAddress(text: string, groupCount: number | null): Parsed<Ad
   const parameters: Parameter[] = []
   for (const pair of splitParts(query, '&')) {
     if (pair.length === 0) continue
-    const parameter = parameterOf(pair)
+    const parameter = compileParameter(pair)
     if (parameter === null)
       return { ok: false, reason: 'has a query parameter without a fixed name' }
     parameters.push(parameter)
@@ -55,7 +58,7 @@ export function parseAddress(text: string, groupCount: number | null): Parsed<Ad
 }
 
 /** Parses the value of a query parameter. Its text is plain: `a b` becomes `a%20b`. */
-export function parseParameter(name: string, template: string): Parsed<Parameter> {
+export function parseParameter(name: string, template: string): ParseResult<Parameter> {
   const parsed = parseValueTemplate(template)
   if (!parsed.ok) return parsed
   if (hasSecret(parsed.template)) return { ok: false, reason: NO_SECRETS }
@@ -100,7 +103,7 @@ function hasSecret(template: readonly Part[]): boolean {
   return template.some((part) => typeof part === 'object' && part.name === 'secret')
 }
 
-function faultOf(
+function findFault(
   text: string,
   template: readonly Part[],
   groupCount: number | null,
@@ -142,7 +145,7 @@ function splitParts(parts: readonly Part[], separator: string): readonly (readon
   return lists
 }
 
-function parameterOf(pair: readonly Part[]): Parameter | null {
+function compileParameter(pair: readonly Part[]): Parameter | null {
   const [first, ...rest] = pair
   if (typeof first !== 'string') return null
   const equals = first.indexOf('=')

@@ -14,7 +14,7 @@ import {
   replaceText,
   type PathRewrite,
 } from '../compile/rewrite.ts'
-import { parametersOf } from '../compile/template.ts'
+import { listTemplateParameters } from '../compile/template.ts'
 
 /** The compiled path of the route. */
 type OfPath = { readonly texts: readonly [string, ...string[]]; readonly regex: Regex | null }
@@ -145,7 +145,7 @@ function checkNames(
   parts: readonly Part[],
   report: (reason: string) => void,
 ): void {
-  const known = match === 'template' ? parametersOf(path) : []
+  const known = match === 'template' ? listTemplateParameters(path) : []
   for (const part of parts) {
     if (typeof part !== 'object' || part.name !== 'path' || known.includes(part.of)) continue
     const cure =

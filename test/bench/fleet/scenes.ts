@@ -1,7 +1,7 @@
 // Scenarios for a fleet. Each scene returns its figures.
 import { setTimeout as pause } from 'node:timers/promises'
 import { describeError } from '#shared/errors.ts'
-import { USAGE_ASK_MS } from '#gateway/callers/quotas/usage-book.ts'
+import { USAGE_POLL_MS } from '#gateway/callers/quotas/usage-book.ts'
 import { USAGE_REPORT_MS } from '#gateway/process/worker-counts.ts'
 import { COUNTS_MS } from '#shared/limits.ts'
 import { type Json, type Process } from '../../processes/processes.ts'
@@ -29,7 +29,7 @@ export const SCENES: Readonly<Record<string, (stage: Stage) => Promise<Figures>>
   changes,
   wait,
   limits,
-  quotas: (stage) => quotas(stage, { used: 0, everyMs: USAGE_ASK_MS }),
+  quotas: (stage) => quotas(stage, { used: 0, everyMs: USAGE_POLL_MS }),
   'quotas-used': (stage) => quotas(stage, { used: 1, everyMs: USAGE_REPORT_MS }),
   failover,
   cold,

@@ -3,7 +3,7 @@
 import type { MetricsLevel } from '#gateway/base/metrics/slots.ts'
 import { makeMetrics, WorkerMetrics } from '#gateway/base/metrics/worker-metrics.ts'
 import type { Recorder } from '#gateway/request/records/recorder.ts'
-import type { Recorded } from '#gateway/request/records/request-record.ts'
+import type { RecordedRequest } from '#gateway/request/records/request-record.ts'
 import type { RequestContext } from '#gateway/request/context.ts'
 import { recorderWith } from '../../gateway/request/records/support.ts'
 import { percentile } from '../figures.ts'
@@ -45,7 +45,7 @@ export function recordCost(format: string): number {
   const batch: Recorder = recorderWith({
     log: { format, sample: 1 },
     epochMs: () => Date.now(),
-    sendLines: ({ bytes }) => batch.lines.taken(bytes),
+    sendLines: ({ bytes }) => batch.lines.release(bytes),
   })
   return costOf((at) => batch.add(endedRequest(at), (at % 60) / 10))
 }
@@ -55,14 +55,14 @@ export function blockCost(): number {
   const recorder: Recorder = recorderWith({
     isOn: true,
     epochMs: () => Date.now(),
-    sendBlock: ({ bytes }) => recorder.blocks.taken(bytes),
+    sendBlock: ({ bytes }) => recorder.blocks.release(bytes),
   })
   return costOf((at) => recorder.add(endedRequest(at), (at % 60) / 10))
 }
 
 /** The parts of a finished request that a record reads. */
 function endedRequest(at: number): RequestContext {
-  const context: Recorded = {
+  const context: RecordedRequest = {
     exchange: EXCHANGE,
     route: ROUTE,
     requestId: `0123456789abcdef01-${at.toString(36)}`,

@@ -4,14 +4,14 @@
  * way.
  */
 import { expect, test } from 'vitest'
-import { groupsOf, loadCommands, type CommandTree } from '#cli/parse/command-tree.ts'
+import { describeGroups, loadCommands, type CommandTree } from '#cli/parse/command-tree.ts'
 import type { Command, OptionSpec } from '#shared/command/command.ts'
 import { parseArguments } from '#cli/parse/parser.ts'
 import { readPlainLine } from '#cli/parse/plain-line.ts'
 import { Random } from '#shared/random.ts'
 
 const commands = await loadCommands(undefined)
-const tree: CommandTree = { commands, groups: groupsOf(commands), version: '9.9.9' }
+const tree: CommandTree = { commands, groups: describeGroups(commands), version: '9.9.9' }
 const SEED = Number(process.env['RAFTWAY_LINES_SEED'] ?? 1)
 const LINES = Number(process.env['RAFTWAY_LINES'] ?? 300)
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { accessOf, addressText, targetText } from '#console/apis/api-summary.ts'
+import { summarizeAccess, addressText, targetText } from '#console/apis/api-summary.ts'
 
 const KNOWN = ['key-auth', 'jwt'].map((name) => ({ name, isAuthenticator: true, isMerged: false }))
 
@@ -12,8 +12,8 @@ test('an API without a target does not claim a split', () => {
 test('an internal API has no address, and is not public', () => {
   const spec = { internal: true, routes: [{ path: '/' }], upstream: 'pets' }
   expect(addressText(spec)).toBe('from other APIs')
-  expect(accessOf(spec, KNOWN)).toEqual({ type: 'internal' })
-  expect(accessOf({ ...spec, plugins: { 'key-auth': {} } }, KNOWN)).toMatchObject({
+  expect(summarizeAccess(spec, KNOWN)).toEqual({ type: 'internal' })
+  expect(summarizeAccess({ ...spec, plugins: { 'key-auth': {} } }, KNOWN)).toMatchObject({
     type: 'protected',
   })
 })

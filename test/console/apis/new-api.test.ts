@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { curlText } from '#console/apis/curl-text.ts'
-import { draftApi, exampleOf, type NewApi } from '#console/apis/new-api.ts'
-import { accessOf, addressText, targetText } from '#console/apis/api-summary.ts'
+import { draftApi, buildExample, type NewApi } from '#console/apis/new-api.ts'
+import { summarizeAccess, addressText, targetText } from '#console/apis/api-summary.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 
 const KNOWN = ['key-auth', 'jwt'].map((name) => ({ name, isAuthenticator: true, isMerged: false }))
@@ -34,9 +34,9 @@ describe('a new API', () => {
   })
 
   test('shows what the target gets', () => {
-    expect(exampleOf(API)).toEqual({ from: '/shop/x', to: 'http://10.0.0.7:9000/shop/x' })
+    expect(buildExample(API)).toEqual({ from: '/shop/x', to: 'http://10.0.0.7:9000/shop/x' })
     const moved = { ...API, address: 'a.example.com/s', target: 'http://t:1/v2/' }
-    expect(exampleOf(moved)).toEqual({ from: 'a.example.com/s/x', to: 'http://t:1/v2/x' })
+    expect(buildExample(moved)).toEqual({ from: 'a.example.com/s/x', to: 'http://t:1/v2/x' })
   })
 })
 
@@ -64,9 +64,9 @@ describe('the summary of an API', () => {
   const open = { routes: [{ path: '/a' }, { path: '/b', plugins: { jwt: false as const } }] }
 
   test('shows who has access, taking Defaults and route overrides into account', () => {
-    expect(accessOf(open, KNOWN)).toEqual({ type: 'open' })
-    expect(accessOf(open, KNOWN, { jwt: {} })).toEqual({ type: 'partly', by: ['jwt'] })
-    expect(accessOf({ ...open, plugins: { 'key-auth': {} } }, KNOWN)).toEqual({
+    expect(summarizeAccess(open, KNOWN)).toEqual({ type: 'open' })
+    expect(summarizeAccess(open, KNOWN, { jwt: {} })).toEqual({ type: 'partly', by: ['jwt'] })
+    expect(summarizeAccess({ ...open, plugins: { 'key-auth': {} } }, KNOWN)).toEqual({
       type: 'protected',
       by: ['key-auth'],
     })

@@ -1,7 +1,7 @@
 // Goal: every field of every kind has a usable input. Method: walk through all real schemas.
 import { expect, test } from 'vitest'
-import { formsOf, type Schema } from '#console/editor/schema/schema.ts'
-import { alternativesOf, firstValue, shapeOf } from '#console/editor/schema/shape.ts'
+import { listAlternatives, type Schema } from '#console/editor/schema/schema.ts'
+import { listChoices, firstValue, classifyShape } from '#console/editor/schema/shape.ts'
 import { KIND_NAMES, writerOf } from '#shared/definitions/kinds.ts'
 import { SPEC_SCHEMAS } from '#shared/definitions/spec-schemas.ts'
 import { SCHEMAS } from './schemas.ts'
@@ -9,8 +9,8 @@ import { SCHEMAS } from './schemas.ts'
 /** Calls `look` with every schema below one, each once. */
 function walk(schema: Schema, path: string, look: (schema: Schema, path: string) => void): void {
   look(schema, path)
-  for (const form of formsOf(SCHEMAS, schema)) {
-    const shape = shapeOf(form)
+  for (const form of listAlternatives(SCHEMAS, schema)) {
+    const shape = classifyShape(form)
     if (shape.type === 'fields') {
       for (const field of shape.fields) walk(field.schema, `${path}.${field.name}`, look)
     }
@@ -24,10 +24,10 @@ test('only values without a schema are edited as YAML, and all forms of a value 
   const alike: string[] = []
   for (const kind of KIND_NAMES.filter((each) => writerOf(each) === null)) {
     walk(SCHEMAS[`${kind}Spec`] ?? {}, kind, (schema, path) => {
-      const forms = formsOf(SCHEMAS, schema)
-      if (forms.some((form) => shapeOf(form).type === 'anything'))
+      const forms = listAlternatives(SCHEMAS, schema)
+      if (forms.some((form) => classifyShape(form).type === 'anything'))
         raw.add(path.replace(/^.*\./, ''))
-      const objects = alternativesOf(forms).filter(({ form }) => form.type === 'object')
+      const objects = listChoices(forms).filter(({ form }) => form.type === 'object')
       const given = forms.filter(({ type, required = [] }) => {
         return type === 'object' && !['sealed', 'redacted'].includes(required[0] ?? '')
       })
@@ -40,7 +40,7 @@ test('only values without a schema are edited as YAML, and all forms of a value 
 
 test('a plugin that is added from the list is valid immediately', () => {
   const { plugins } = SCHEMAS['DefaultsSpec']?.properties ?? {}
-  const fields = Object.entries(formsOf(SCHEMAS, plugins ?? {})[0]?.properties ?? {})
+  const fields = Object.entries(listAlternatives(SCHEMAS, plugins ?? {})[0]?.properties ?? {})
   expect(fields.length).toBeGreaterThan(20)
   for (const [name, schema] of fields) {
     const spec = { plugins: { [name]: firstValue(SCHEMAS, schema) } }
@@ -53,7 +53,8 @@ test('an OpenAPI document gets an input with several lines, so that pasted YAML 
   for (const kind of KIND_NAMES) {
     walk(SCHEMAS[`${kind}Spec`] ?? {}, kind, (schema, path) => {
       if (!path.endsWith('.openapi')) return
-      for (const form of formsOf(SCHEMAS, schema)) shapes.add(JSON.stringify(shapeOf(form)))
+      for (const form of listAlternatives(SCHEMAS, schema))
+        shapes.add(JSON.stringify(classifyShape(form)))
     })
   }
   expect([...shapes]).toEqual(['{"type":"text","isLong":true}'])

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import {
-  authorOf,
+  resolveAuthor,
   decodeCaller,
   encodeCaller,
   localCaller,
@@ -29,8 +29,8 @@ test('a damaged header, or one with an unknown role, is rejected', () => {
 })
 
 test('a claimed author never replaces the authenticated name', () => {
-  expect(authorOf(CALLER, null)).toBe('token:ci')
-  expect(authorOf(CALLER, 'alice')).toBe('alice via token:ci')
-  expect(authorOf(localCaller('127.0.0.1'), 'alice')).toBe('alice')
-  expect(authorOf(localCaller('127.0.0.1'), null)).toBe('anonymous')
+  expect(resolveAuthor(CALLER, null)).toBe('token:ci')
+  expect(resolveAuthor(CALLER, 'alice')).toBe('alice via token:ci')
+  expect(resolveAuthor(localCaller('127.0.0.1'), 'alice')).toBe('alice')
+  expect(resolveAuthor(localCaller('127.0.0.1'), null)).toBe('anonymous')
 })

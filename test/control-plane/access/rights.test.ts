@@ -2,7 +2,7 @@
 /* oxlint-disable vitest/valid-expect */
 import { expect, test } from 'vitest'
 import { mayRead, missingRight } from '#control-plane/access/rights.ts'
-import type { Need, Right } from '#shared/api/contract.ts'
+import type { RequiredRight, Right } from '#shared/api/contract.ts'
 import { ROLES, type Role } from '#shared/definitions/consumers/access.ts'
 import { KIND_NAMES } from '#shared/definitions/kinds.ts'
 
@@ -23,7 +23,7 @@ const TABLE: Readonly<Record<Right, readonly Role[]>> = {
   operate: ['admin'],
 }
 
-function needOf(right: Right): Need {
+function needOf(right: Right): RequiredRight {
   return right === 'follow' || right === 'report' ? { right, gateway: 'gw1' } : { right }
 }
 

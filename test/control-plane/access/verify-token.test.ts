@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
 import {
-  accessViewOf,
+  createAccessView,
   stillHolds,
   verifyToken,
   type AccessView,
@@ -144,7 +144,7 @@ test('a view of definitions finds tokens by name, and revocations by the token t
     ...numbers,
   }
   const withDefinitions = (all: readonly Definition[]): AccessView =>
-    accessViewOf(
+    createAccessView(
       {
         get: (kind, name) => all.find((each) => each.kind === kind && each.name === name),
         view: (kind) => all.filter((each) => each.kind === kind),

@@ -1,7 +1,11 @@
 import { X509Certificate } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { openAuthority } from '#control-plane/cluster/authority.ts'
-import { fingerprintOf, judgeCertificate, readCertificate } from '#shared/callers/certificate.ts'
+import {
+  computeFingerprint,
+  verifyCertificate,
+  readCertificate,
+} from '#shared/callers/certificate.ts'
 import { anAuthority, aPair } from '../tls/certificates.ts'
 
 const NOW = Date.now()
@@ -35,7 +39,7 @@ describe('an authority', () => {
     const changed = Buffer.from(certificate.raw)
     changed[100] = (changed[100] ?? 0) ^ 1
     expect(fingerprint).toMatch(/^[0-9a-f]{40}$/)
-    expect(fingerprintOf(changed)).not.toBe(fingerprint)
+    expect(computeFingerprint(changed)).not.toBe(fingerprint)
   })
 })
 
@@ -49,7 +53,7 @@ describe('a certificate', () => {
       hosts: ['api.example.com', 'localhost', '10.0.0.7', '::1'],
     })
     const certificate = new X509Certificate(cert)
-    expect(judgeCertificate(certificate, authority.certificate, NOW)).toMatchObject({
+    expect(verifyCertificate(certificate, authority.certificate, NOW)).toMatchObject({
       ok: true,
       identity: { role: 'node', name: 'n1.eu', nodeId: 281_474_976_710_655, clusterId: 'c0ffee' },
     })
@@ -75,7 +79,7 @@ describe('a certificate', () => {
       validToMs: NOW + 10_000,
     })
     const certificate = new X509Certificate(cert)
-    const at = (ms: number, by = authority) => judgeCertificate(certificate, by.certificate, ms).ok
+    const at = (ms: number, by = authority) => verifyCertificate(certificate, by.certificate, ms).ok
     expect([at(NOW - 20_000), at(NOW), at(NOW + 20_000), at(NOW, other)]).toEqual([
       false,
       true,
@@ -86,7 +90,7 @@ describe('a certificate', () => {
 
   test('of the authority itself has no holder', async () => {
     const { certificate } = await anAuthority()
-    expect(judgeCertificate(certificate, certificate, NOW)).toEqual({
+    expect(verifyCertificate(certificate, certificate, NOW)).toEqual({
       ok: false,
       reason: 'its certificate has no known role',
     })

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { differenceOf } from '#control-plane/cluster/common-options.ts'
+import { describeDifference } from '#control-plane/cluster/common-options.ts'
 
 test.each([
   { what: 'no keys at all', a: [], b: [], difference: null },
@@ -32,8 +32,10 @@ test.each([
     difference: 'a runs without --seal-key, and b with seal key k1',
   },
 ])('two nodes with $what', ({ a, b, difference }) => {
-  expect(differenceOf({ name: 'a', sealKeyIds: a }, { name: 'b', sealKeyIds: b })).toBe(difference)
-  expect(differenceOf({ name: 'b', sealKeyIds: b }, { name: 'a', sealKeyIds: a }) === null).toBe(
-    difference === null,
+  expect(describeDifference({ name: 'a', sealKeyIds: a }, { name: 'b', sealKeyIds: b })).toBe(
+    difference,
   )
+  expect(
+    describeDifference({ name: 'b', sealKeyIds: b }, { name: 'a', sealKeyIds: a }) === null,
+  ).toBe(difference === null)
 })

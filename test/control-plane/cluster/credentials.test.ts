@@ -185,14 +185,14 @@ describe('a certificate', () => {
     if (credentials === null) throw new Error('the pair is good')
     opened.push(credentials)
     expect(credentials.seed).toBeNull()
-    await expect(credentials.takeSeed(randomBytes(32))).rejects.toMatchObject({
+    await expect(credentials.storeSeed(randomBytes(32))).rejects.toMatchObject({
       code: 'PEER_REFUSED',
     })
     const done = renewed(credentials)
     clock.pass(LIFETIME_MS * 0.8)
     await credentials.describe(SUBJECT)
     expect(log.has('no member has sent the cluster authority yet')).toBe(true)
-    await credentials.takeSeed(SEED)
+    await credentials.storeSeed(SEED)
     clock.pass(2_000)
     await done
     expect(credentials.seed).toEqual(SEED)
@@ -215,7 +215,7 @@ describe('a certificate', () => {
     }
     const credentials = lend()
     const described = credentials.describe(moved)
-    await credentials.takeSeed(SEED)
+    await credentials.storeSeed(SEED)
     await described
     expect(new X509Certificate(credentials.pair.cert).checkHost('n1.test')).toBe('n1.test')
     const ending = lend()

@@ -346,7 +346,7 @@ describe('the responder', () => {
     const [a, b] = [1, 2].map((id) => ({ id, name: `n${id}`, api: '', peer: `n${id}:7401` }))
     if (a === undefined || b === undefined) throw new Error('two nodes')
     const list = new Map([a, b, self].map((node) => [node.peer, node.id]))
-    responder.look({ expect: 2, list, sees: [1, 2], hasCluster: false })
+    responder.observe({ expect: 2, list, sees: [1, 2], hasCluster: false })
     const propose = (from: typeof a, clusterId: string) =>
       responder.onCall(
         { ...from, clusterId: null },

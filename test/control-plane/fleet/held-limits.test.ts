@@ -6,7 +6,7 @@ import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
-import { entitledOf } from '#shared/callers/entitlements.ts'
+import { mergeEntitlements } from '#shared/callers/entitlements.ts'
 import { HeldLimits } from '#control-plane/fleet/held-limits.ts'
 
 const MINUTE = { name: 'minute', limit: 60, windowMs: 60_000 }
@@ -22,7 +22,7 @@ type Around = {
 function held(spec: ConsumerSpec, { plan, labels = {}, apis = {} }: Around = {}): string[] {
   const plans = new Map(plan === undefined ? [] : [['gold', plan] as const])
   const caller = { name: 'ada', labels, spec: { plans: [...plans.keys()], ...spec } }
-  const limits = new HeldLimits(caller, entitledOf(caller.spec, plans))
+  const limits = new HeldLimits(caller, mergeEntitlements(caller.spec, plans))
   for (const [name, api] of Object.entries(apis)) {
     limits.addApi(name, { routes: [{ path: '/' }], plugins: KNOWN, ...api }, null)
   }

@@ -31,9 +31,9 @@ export function linkedExchanges(): readonly [LinkedExchange, LinkedExchange] {
     }
     const call = () => {
       const from = { ...other().self, clusterId: null }
-      return Promise.resolve({ from, body: other().gateways.onAsked() })
+      return Promise.resolve({ from, body: other().gateways.onRequest() })
     }
-    const transport = { sendNote, call, learned: () => null }
+    const transport = { sendNote, call, reportedAddress: () => null }
     const gateways = new GatewayExchange()
     gateways.connect({
       self,

@@ -24,7 +24,7 @@ test('silent gateways are awaited until the timeout, with a bounded number of re
       },
     },
     gateways: {
-      tell(lineOf) {
+      broadcast(lineOf) {
         lines.push(String(lineOf('default')))
         return new Map([
           ['gw1', 'default'],
@@ -37,10 +37,10 @@ test('silent gateways are awaited until the timeout, with a bounded number of re
   await expect(service.read([])).rejects.toMatchObject({ code: 'OVERLOADED' })
 
   const asks = lines.map((line) => JSON.parse(line).ask as string)
-  service.answered(asks[0] ?? '', { gateway: 'gw1', readings: [] })
-  service.answered(asks[0] ?? '', { gateway: 'gw2', readings: [] })
+  service.recordResponse(asks[0] ?? '', { gateway: 'gw1', readings: [] })
+  service.recordResponse(asks[0] ?? '', { gateway: 'gw2', readings: [] })
   expect(await reading[0]).toHaveLength(2)
-  service.answered(asks[1] ?? '', { gateway: 'gw1', readings: [] })
+  service.recordResponse(asks[1] ?? '', { gateway: 'gw1', readings: [] })
   for (const over of timers.splice(0)) over()
   expect((await Promise.all(reading)).map(({ length }) => length).slice(0, 3)).toEqual([2, 1, 0])
 

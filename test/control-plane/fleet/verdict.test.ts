@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { judge, type Verdict } from '#control-plane/fleet/rollouts/verdict.ts'
+import { evaluateStep, type Verdict } from '#control-plane/fleet/rollouts/verdict.ts'
 import type { RolloutSpec } from '#shared/definitions/rollout.ts'
+import { addCounts, COUNT, type MeasuredTraffic } from '#shared/protocols/rollout-protocol.ts'
 import { Random } from '#shared/random.ts'
 import {
   BAD_CHANGES,
@@ -39,7 +40,7 @@ function rollOut(random: Random, plan: Plan): Verdict {
         return gateway.measure('1', step)
       })
       const sides = { canaries: measured.slice(0, count), others: measured.slice(count) }
-      verdict = judge([{ group: 'default', ...sides }], rules)
+      verdict = evaluateStep([{ group: 'default', ...sides }], rules)
       if (verdict.type === 'worse') return verdict
       if (verdict.type === 'same' && second * 1_000 >= BAKE_MS) break
     }
@@ -121,10 +122,36 @@ function alone(group: string, changed: Behaviour, perSecond: number, pastMs: num
 test('failures never pass for lack of a reference, or because another group is busy', () => {
   const rules = { expect: [], bakeMs: BAKE_MS, isNew: false }
   const halfLost: Behaviour = (random) => (random.below(2) ? ['orders', 200, 3] : [null, 404, 1])
-  expect(judge([alone('a', halfLost, 100, 0)], rules).type).toBe('unknown')
-  expect(judge([alone('a', STEADY, 100, 0)], rules).type).toBe('same')
+  expect(evaluateStep([alone('a', halfLost, 100, 0)], rules).type).toBe('unknown')
+  expect(evaluateStep([alone('a', STEADY, 100, 0)], rules).type).toBe('same')
   const busy = alone('busy', STEADY, 100, 10_000)
   const quiet = (pastMs: number) => alone('quiet', () => ['orders', 502, 1], 2, pastMs)
-  expect(judge([busy, quiet(0)], rules).type).toBe('unknown')
-  expect(judge([busy, quiet(5_000)], rules).type).toBe('worse')
+  expect(evaluateStep([busy, quiet(0)], rules).type).toBe('unknown')
+  expect(evaluateStep([busy, quiet(5_000)], rules).type).toBe('worse')
+})
+
+function measure(failures: number, requests: number): MeasuredTraffic {
+  const counts = addCounts([], [])
+  counts[COUNT.requests] = requests
+  counts[COUNT.latency] = requests
+  counts[COUNT.errors] = failures
+  const none = addCounts([], [])
+  return {
+    now: { ms: BAKE_MS, all: counts, affected: counts },
+    past: { ms: 0, all: none, affected: none },
+  }
+}
+
+test.each([
+  [30, 100, 'worse'],
+  [5, 100, 'unknown'],
+  [0, 20, 'unknown'],
+  [2, 200, 'same'],
+])('beside 1 percent of failures, %i of %i on the canaries is %s', (failures, requests, type) => {
+  const cohorts = {
+    group: 'a',
+    canaries: [measure(failures, requests)],
+    others: [measure(10, 1_000)],
+  }
+  expect(evaluateStep([cohorts], { expect: [], bakeMs: BAKE_MS, isNew: false }).type).toBe(type)
 })

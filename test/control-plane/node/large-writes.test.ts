@@ -79,7 +79,7 @@ function leaderOn(clock: Clock, state: ReplicatedState): Proposals {
     isClosed: () => false,
     assertWritable: () => {},
     wake: () => queueMicrotask(() => proposals.flush()),
-    gate: () => ({ admits: () => true, assertAdmitted: () => {}, taken: () => {} }),
+    gate: () => ({ admits: () => true, assertAdmitted: () => {}, markProposed: () => {} }),
     confirm: () => Promise.resolve(),
     whileBusy: (work) => work(),
   })

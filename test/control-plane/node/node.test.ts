@@ -349,7 +349,7 @@ test('history can be read during writes, and contains every applied write', asyn
   const writes = Array.from({ length: 20 }, async (_, at) => {
     for (let n = 0; n < 20; n++) {
       const { revision } = await leader.node.write(putApi(`w-${at}-${n}`))
-      expect((await state.historyOf({ limit: 1 }))[0]?.revision).toBeGreaterThanOrEqual(revision)
+      expect((await state.readHistory({ limit: 1 }))[0]?.revision).toBeGreaterThanOrEqual(revision)
       expect(await state.configAt(revision)).toHaveLength(revision)
     }
   })

@@ -40,7 +40,7 @@ function setUp(): {
     whileBusy: (work) => work(),
     gate: () => ({
       assertAdmitted: () => {},
-      taken: () => {},
+      markProposed: () => {},
     }),
     confirm: (revision) =>
       new Promise((resolve, reject) => {

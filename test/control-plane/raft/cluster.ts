@@ -98,7 +98,7 @@ export class Replica {
   }
 
   /** Returns all messages that this replica sends now, after its writes. */
-  say(): Message[] {
+  drainMessages(): Message[] {
     const said: Message[] = []
     while (this.raw.hasReady() || this.appendWork.length > 0 || this.applyWork.length > 0) {
       if (this.raw.hasReady()) said.push(...this.takeReady())
@@ -263,7 +263,7 @@ export class Cluster {
 
   /** Processes every Ready and every write of one replica. */
   work(id: NodeId): void {
-    this.#send(this.get(id).say())
+    this.#send(this.get(id).drainMessages())
   }
 
   /** Delivers messages and processes work until nothing is left. */

@@ -4,12 +4,12 @@ import { expect, test } from 'vitest'
 import type { MemberChange } from '#control-plane/raft/conf-change.ts'
 import {
   changeSimply,
-  confStateOf,
+  toConfState,
   enterJoint,
   leaveJoint,
   NO_MEMBERS,
   restoreMembers,
-  type Changed,
+  type ChangeResult,
   type Members,
 } from '#control-plane/raft/membership.ts'
 
@@ -31,7 +31,7 @@ const operation = fc.oneof(
 
 type Operation = typeof operation extends fc.Arbitrary<infer T> ? T : never
 
-function run(members: Members, step: Operation): Changed {
+function run(members: Members, step: Operation): ChangeResult {
   if (step.kind === 'simple') return changeSimply(members, step.changes, NEWCOMER)
   if (step.kind === 'leave') return leaveJoint(members, NEWCOMER)
   return enterJoint(members, step.changes, { autoLeave: step.autoLeave, newcomer: NEWCOMER })
@@ -130,7 +130,7 @@ test('a stored membership restores to itself, joint or not', () => {
         const changed = run(members, step)
         if (changed.ok) members = changed.members
       }
-      const restored = restoreMembers(confStateOf(members.membership), NEWCOMER)
+      const restored = restoreMembers(toConfState(members.membership), NEWCOMER)
       expect(restored.ok && summary(restored.members)).toEqual(summary(members))
     }),
     { numRuns: 2_000 },

@@ -30,7 +30,7 @@ function voteRequest(from: NodeId, to: NodeId, term: number, last: EntryId): Mes
 
 function saidOf<T extends Message['type']>(replica: Replica, type: T): (Message & { type: T })[] {
   const is = (message: Message): message is Message & { type: T } => message.type === type
-  return replica.say().filter(is)
+  return replica.drainMessages().filter(is)
 }
 
 function change(...changes: ConfChange['changes']): ConfChange {
@@ -56,7 +56,7 @@ describe('3.3 terms', () => {
     replica.rewrite([2], { term: 5 })
     const entries = entriesOf(2, 3, 3)
     replica.raw.step(append(2, 1, { term: 3, prev: { term: 1, index: 1 }, entries, commit: 3 }))
-    replica.say()
+    replica.drainMessages()
     expect(replica.terms()).toEqual([2])
     expect([replica.raw.term, replica.raw.commit, replica.raw.leader]).toEqual([5, 1, 0])
   })
@@ -66,7 +66,7 @@ describe('3.4 elections', () => {
   test('3.4: a follower without a leader campaigns in the next term and votes for itself', () => {
     const { raw, log, ...rest } = cluster1()
     for (let i = 0; i < 20; i++) raw.tick()
-    rest.replica.say()
+    rest.replica.drainMessages()
     expect(raw.role).toBe('candidate')
     expect(log.initialState().hardState).toMatchObject({ term: 1, vote: 1 })
   })
@@ -94,7 +94,7 @@ describe('3.4 elections', () => {
     const cluster = new Cluster({ voters: [1, 2, 3, 4, 5] })
     const replica = cluster.get(1)
     replica.raw.campaign()
-    replica.say()
+    replica.drainMessages()
     const vote = (from: NodeId): Message => {
       return { type: 'vote-resp', from, to: 1, term: 1, reject: false }
     }
@@ -108,7 +108,7 @@ describe('3.4 elections', () => {
   test('3.4: a candidate that a majority refuses becomes a follower again', () => {
     const replica = three().get(1)
     replica.raw.campaign()
-    replica.say()
+    replica.drainMessages()
     for (const from of [2, 3]) {
       replica.raw.step({ type: 'vote-resp', from, to: 1, term: 1, reject: true })
     }
@@ -118,7 +118,7 @@ describe('3.4 elections', () => {
   test("3.4: a candidate steps down on an append of its term's leader", () => {
     const replica = three().get(1)
     replica.raw.campaign()
-    replica.say()
+    replica.drainMessages()
     replica.raw.step(append(2, 1, { term: 1, prev: { term: 1, index: 1 } }))
     expect([replica.raw.role, replica.raw.term, replica.raw.leader]).toEqual(['follower', 1, 2])
   })
@@ -235,7 +235,7 @@ describe('3.5 log replication', () => {
     replica.rewrite([2, 2, 2, 2], { term: 3 })
     const entries = entriesOf(3, 4)
     replica.raw.step(append(2, 1, { term: 4, prev: { term: 2, index: 2 }, entries }))
-    replica.say()
+    replica.drainMessages()
     expect(replica.terms()).toEqual([2, 4])
   })
 
@@ -244,7 +244,7 @@ describe('3.5 log replication', () => {
     const prev = { term: 1, index: 1 }
     replica.raw.step(append(2, 1, { term: 2, prev, entries: entriesOf(2, 2, 2, 2) }))
     replica.raw.step(append(2, 1, { term: 2, prev, entries: entriesOf(2, 2) }))
-    replica.say()
+    replica.drainMessages()
     expect(replica.terms()).toEqual([2, 2, 2])
   })
 
@@ -266,7 +266,7 @@ describe('3.5 log replication', () => {
       cluster.get(3).rewrite([], { term: 7 })
       const leader = cluster.get(1)
       leader.raw.campaign()
-      leader.say()
+      leader.drainMessages()
       leader.raw.step({ type: 'vote-resp', from: 3, to: 1, term: 8, reject: false })
       expect(leader.raw.role).toBe('leader')
       cluster.work(1)
@@ -321,12 +321,12 @@ describe('3.6 safety', () => {
     cluster.get(2).rewrite([2], { term: 3 })
     const leader = cluster.get(1)
     leader.raw.campaign()
-    leader.say()
+    leader.drainMessages()
     for (const from of [2, 3]) {
       leader.raw.step({ type: 'vote-resp', from, to: 1, term: 4, reject: false })
     }
     expect(leader.raw.role).toBe('leader')
-    leader.say()
+    leader.drainMessages()
     const hint = { term: 0, index: 0 }
     const accept = (from: NodeId, index: number): Message => {
       return { type: 'app-resp', from, to: 1, term: 4, index, reject: false, hint }
@@ -344,9 +344,9 @@ describe('3.6 safety', () => {
     const replica = three().get(1)
     replica.rewrite([1, 1], { term: 1 })
     replica.raw.campaign()
-    replica.say()
+    replica.drainMessages()
     replica.raw.step({ type: 'vote-resp', from: 2, to: 1, term: 2, reject: false })
-    replica.say()
+    replica.drainMessages()
     replica.raw.applyConfChange(change({ type: 'remove', id: 3 }))
     replica.raw.applyConfChange(change({ type: 'remove', id: 2 }))
     expect(replica.raw.commit, 'the own entry of the new term is on the only disk').toBe(4)
@@ -385,7 +385,7 @@ describe('3.8 persisted state', () => {
     const replica = three().get(1)
     const last = { term: 1, index: 1 }
     replica.raw.step(voteRequest(2, 1, 5, last))
-    replica.say()
+    replica.drainMessages()
     replica.restart()
     expect(replica.raw.term).toBe(5)
     replica.raw.step(voteRequest(3, 1, 5, last))
@@ -401,7 +401,7 @@ describe('3.8 persisted state', () => {
     const replica = three().get(1)
     // The log of the first candidate is too short, so it raises the term and gets no vote.
     replica.raw.step(voteRequest(2, 1, 5, { term: 0, index: 0 }))
-    replica.say()
+    replica.drainMessages()
     replica.raw.step(voteRequest(2, 1, 5, { term: 1, index: 1 }))
     expect(saidOf(replica, 'vote-resp').map(({ reject }) => reject)).toEqual([false])
     replica.restart()
@@ -538,10 +538,10 @@ describe('4 membership changes', () => {
     cluster.get(1).rewrite([1], { term: 1 })
     const leader = cluster.get(1)
     leader.raw.campaign()
-    leader.say()
+    leader.drainMessages()
     leader.raw.step({ type: 'vote-resp', from: 2, to: 1, term: 2, reject: false })
     leader.raw.proposeConfChange(change({ type: 'remove', id: 3 }))
-    leader.say()
+    leader.drainMessages()
     expect(leader.entries().map(({ type }) => type)).toEqual(['normal', 'normal', 'normal'])
   })
 
@@ -576,7 +576,7 @@ describe('4 membership changes', () => {
     expect(learner.raw.role).toBe('follower')
     const candidate = cluster.get(1)
     candidate.raw.campaign()
-    candidate.say()
+    candidate.drainMessages()
     for (const from of [4, 5]) {
       candidate.raw.step({ type: 'vote-resp', from, to: 1, term: 1, reject: false })
     }
@@ -733,14 +733,14 @@ describe('5 log compaction', () => {
     const { confState } = replica
     const snapshot = { term: 2, index: 3, confState }
     replica.raw.step({ type: 'snap', from: 1, to: 3, term: 3, snapshot })
-    replica.say()
+    replica.drainMessages()
     expect([replica.terms(), replica.raw.commit]).toEqual([[2, 2, 2], 3])
   })
 
   test('5: an old snapshot, or an old append, does not change committed entries', () => {
     const replica = three().get(3)
     replica.rewrite([2, 2, 2], { term: 2, commit: 4 })
-    replica.say()
+    replica.drainMessages()
     replica.compact()
     const { confState } = replica
     const snapshot = { term: 2, index: 3, confState }
@@ -824,10 +824,10 @@ describe('6 clients', () => {
     leader.raw.readIndex('first')
     const [beat] = saidOf(leader, 'heartbeat')
     leader.raw.readIndex('second')
-    leader.say()
+    leader.drainMessages()
     const context = beat?.context ?? ''
     leader.raw.step({ type: 'heartbeat-resp', from: 2, to: 1, term: 1, context })
-    leader.say()
+    leader.drainMessages()
     expect(leader.readStates.map((state) => state.context)).toEqual(['first'])
   })
 

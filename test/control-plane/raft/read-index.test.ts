@@ -10,7 +10,7 @@ function reads(...contexts: string[]): ReadIndex {
 }
 
 function taken(queue: ReadIndex, voters = VOTERS): string[] {
-  return queue.takeConfirmed(voters).map(({ context }) => context)
+  return queue.dequeueConfirmed(voters).map(({ context }) => context)
 }
 
 test('one heartbeat quorum confirms all earlier reads, in order and once', () => {
@@ -65,7 +65,7 @@ test('a joint membership needs both majorities to confirm a read', () => {
   const queue = reads('a')
   const joint = { incoming: [1, 2, 3], outgoing: [4, 5, 6] }
   for (const id of [1, 2, 4]) queue.acknowledge(id, queue.heartbeatContext())
-  expect(queue.takeConfirmed(joint)).toEqual([])
+  expect(queue.dequeueConfirmed(joint)).toEqual([])
   queue.acknowledge(5, queue.heartbeatContext())
-  expect(queue.takeConfirmed(joint)).toHaveLength(1)
+  expect(queue.dequeueConfirmed(joint)).toHaveLength(1)
 })

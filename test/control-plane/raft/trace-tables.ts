@@ -4,7 +4,7 @@ import {
   enterJoint,
   leaveJoint,
   NO_MEMBERS,
-  type Changed,
+  type ChangeResult,
   type Members,
 } from '#control-plane/raft/membership.ts'
 import type { NodeId } from '#control-plane/raft/messages.ts'
@@ -37,7 +37,7 @@ export class ConfChangeTable {
     return [describeMembership(membership), ...lines].join('\n')
   }
 
-  #change(trace: TraceCase): Changed {
+  #change(trace: TraceCase): ChangeResult {
     const lastIndex = this.#lastIndex
     const newcomer = { lastIndex, inflightMessagesMax: 10, inflightBytesMax: 0 }
     const changes = parseChanges(trace.input)

@@ -2,7 +2,7 @@
 // applied writes are compared with a search through the definitions.
 import { hash } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { credentialsOf } from '#control-plane/state-machine/credentials.ts'
+import { listCredentials } from '#control-plane/state-machine/credentials.ts'
 import { WritePlanner } from '#control-plane/state-machine/propose.ts'
 import { ReplicatedState } from '#control-plane/state-machine/state.ts'
 import type { Operation, WriteCommand, WriteRequest } from '#control-plane/ports.ts'
@@ -46,7 +46,7 @@ function take(asked: WriteRequest, at: readonly Definition[] | null = null): Wri
     configAtRollback: at,
   })
   if (command === null) throw new Error('nothing to propose')
-  planner.taken(command)
+  planner.markProposed(command)
   return command
 }
 
@@ -207,7 +207,7 @@ test('a restored state knows the owner of each credential', () => {
     ['3', 'b'],
     ['4', null],
   ] as const) {
-    const [credential] = credentialsOf(keyed('x', key))
+    const [credential] = listCredentials(keyed('x', key))
     expect(restored.ownerOf(credential?.digest ?? '')).toBe(owner)
   }
 })
@@ -215,6 +215,6 @@ test('a restored state knows the owner of each credential', () => {
 test('a committed write is applied even if it has duplicate credentials', () => {
   state.apply(write([put(keyed('a', '1')), put(keyed('b', '1'))]), 1)
   state.apply(write([{ op: 'delete', kind: 'Consumer', name: 'a', ifRevision: null }]), 2)
-  const [credential] = credentialsOf(keyed('x', '1'))
+  const [credential] = listCredentials(keyed('x', '1'))
   expect(state.ownerOf(credential?.digest ?? '')).toBe('b')
 })

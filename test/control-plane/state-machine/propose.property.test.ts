@@ -90,7 +90,7 @@ test('the predicted result of a plan equals the applied one', () => {
             : planner.plan(step.request, context)
           planned++
           if (command === null || step.isDry) continue
-          planner.taken(command)
+          planner.markProposed(command)
           inFlight.push({ command, predicted })
         } catch (error) {
           if (!isRaftwayError(error)) throw error

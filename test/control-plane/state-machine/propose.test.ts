@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { beforeEach, expect, test } from 'vitest'
-import { fingerprintOf, WritePlanner } from '#control-plane/state-machine/propose.ts'
+import { computeFingerprint, WritePlanner } from '#control-plane/state-machine/propose.ts'
 import { ReplicatedState } from '#control-plane/state-machine/state.ts'
 import type { Operation, WriteCommand, WriteRequest } from '#control-plane/ports.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
@@ -32,7 +32,7 @@ function ops(...operations: readonly Operation[]): WriteRequest {
 function propose(asked: WriteRequest, more: Parameters<typeof context>[0] = {}): WriteCommand {
   const { command } = planner.plan(asked, context(more))
   if (command === null) throw new Error('nothing to propose')
-  planner.taken(command)
+  planner.markProposed(command)
   return command
 }
 
@@ -64,7 +64,7 @@ test('a plan contains the request and predicts the applied result', () => {
     message: 'why',
   })
   expect(unchanged).toBe(false)
-  planner.taken(command as WriteCommand)
+  planner.markProposed(command as WriteCommand)
   expect(settle(command as WriteCommand)).toMatchObject({ ok: true, ...predicted })
 })
 
@@ -222,7 +222,7 @@ test('a pending key is proposed again with the first prediction, and applied onc
     context({ key: 'mine' }),
   )
   expect(predicted).toMatchObject({ revision: 1 })
-  planner.taken(again as WriteCommand)
+  planner.markProposed(again as WriteCommand)
   expect(planner.revision).toBe(1)
   expect(refused(ops(), { key: 'mine', fingerprint: 'other' }).code).toBe('IDEMPOTENCY_KEY_REUSED')
   const next = propose(ops(put(api('b'))))
@@ -268,7 +268,7 @@ test('a plan in steps gives the same result, even if pending writes are applied 
   const { command, predicted } = toEnd(steps)
   expect(predicted.revision).toBe(2)
   if (command === null) throw new Error('nothing to propose')
-  planner.taken(command)
+  planner.markProposed(command)
   expect(settle(command)).toMatchObject({ ok: true, revision: 2 })
   expect(state.table.routeCount).toBe(3)
 })
@@ -350,7 +350,7 @@ test('the fingerprint of a long request is the hash of its JSON too', () => {
   ] as const) {
     const asked = request(action, { message: 'why' })
     const text = JSON.stringify({ action, ifConfigRevision: null, message: 'why' })
-    expect(fingerprintOf(asked)).toBe(hash('sha256', text, 'hex'))
+    expect(computeFingerprint(asked)).toBe(hash('sha256', text, 'hex'))
   }
 })
 
@@ -368,7 +368,7 @@ test('the fingerprint of a write is the hash of its request as JSON', () => {
   const asked = request({ type: 'operations', operations }, { message: 'why' })
   const { action, ifConfigRevision, message } = asked
   const text = JSON.stringify({ action, ifConfigRevision, message })
-  expect(fingerprintOf(asked)).toBe(hash('sha256', text, 'hex'))
+  expect(computeFingerprint(asked)).toBe(hash('sha256', text, 'hex'))
 })
 
 test("a team's rollout holds its groups against other teams for one hour", () => {

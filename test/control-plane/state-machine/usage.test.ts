@@ -106,9 +106,9 @@ test('Consumers that share a count add up, and each of them can adjust it', () =
   const adjustments = [{ consumer: 'ada', quota, amount: 2 }]
   const { records } = usage.apply({ ...command(), adjustments })
   const kept = records.flatMap((record) => (record.type === 'usage-count' ? [record.count] : []))
-  expect(new Usage({ usageCounts: kept }).totalsOf([{ consumer: 'ada', quota }])).toMatchObject([
-    { consumer: 'ada', used: 7 },
-  ])
+  expect(
+    new Usage({ usageCounts: kept }).computeTotals([{ consumer: 'ada', quota }]),
+  ).toMatchObject([{ consumer: 'ada', used: 7 }])
 })
 
 test('the name of a key may look like a shared count', () => {

@@ -75,7 +75,7 @@ test('a snapshot makes another store equal, with history, keys and members', asy
     expect(await each.past.history({ after: 0, upTo: 9, limit: 9 })).toEqual(
       await applying.store.past.history({ after: 0, upTo: 9, limit: 9 }),
     )
-    expect((await each.past.historyOf({ kind: 'Api', name: 'a', limit: 9 })).length).toBe(2)
+    expect((await each.past.readHistory({ kind: 'Api', name: 'a', limit: 9 })).length).toBe(2)
     expect(await each.past.configAt(0, state)).toEqual([])
   }
 })

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
 import type { Disk } from '#control-plane/storage/disk.ts'
-import { suffixOf } from '#control-plane/storage/keys.ts'
+import { keySuffix } from '#control-plane/storage/keys.ts'
 import { LevelDisk } from '#control-plane/storage/level-disk.ts'
 import { loadState } from '#control-plane/storage/state-records.ts'
 import { StateStore } from '#control-plane/storage/state-store.ts'
@@ -36,7 +36,7 @@ test('a definition that changes again before it is written is written once, in i
       const batch = () => {
         const writes = job.batch()
         for (const { type, key } of writes) {
-          const suffix = suffixOf(key).toString()
+          const suffix = keySuffix(key).toString()
           if (suffix.startsWith('d')) written.push(`${type} ${suffix.slice(1)}`)
         }
         return writes

@@ -98,10 +98,10 @@ test('64 MiB reach a slow receiver completely, with little data in flight at any
 test('a receiver that does not read pauses the sender', async () => {
   const [a, b] = await pair()
   const source = new Source()
-  let goOn = (): void => {}
+  let resume = (): void => {}
   b.handler.takeSnapshot = async (_message, chunks) => {
     await new Promise<void>((resolve) => {
-      goOn = resolve
+      resume = resolve
     })
     for await (const chunk of chunks) expect(chunk).toHaveLength(SNAPSHOT_CHUNK_BYTES)
   }
@@ -116,7 +116,7 @@ test('a receiver that does not read pauses the sender', async () => {
   // Other messages are not delayed.
   a.transport.sendNote(2, { type: 'beside', body: null })
   await until('the note arrived', () => b.handler.notes.length === 1)
-  goOn()
+  resume()
   await sending
   expect(source.taken).toBe(CHUNKS)
 })

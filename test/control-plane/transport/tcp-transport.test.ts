@@ -281,18 +281,18 @@ describe('a link', () => {
       a.transport.send(beat(a, moved, 5))
       return moved.handler.messages.length > 0
     })
-    expect(a.transport.learned(2)).toMatchObject({ peer: moved.address.peer })
+    expect(a.transport.reportedAddress(2)).toMatchObject({ peer: moved.address.peer })
     // The address in the log is older than the announced one.
     a.transport.setPeers([at(b, '127.0.0.1:1')])
-    expect(a.transport.learned(2)).toMatchObject({ peer: moved.address.peer })
+    expect(a.transport.reportedAddress(2)).toMatchObject({ peer: moved.address.peer })
     a.transport.setPeers([moved.address])
-    expect(a.transport.learned(2)).toBeNull()
+    expect(a.transport.reportedAddress(2)).toBeNull()
     await moved.transport.close()
     await until('it hung up', () => a.handler.unreachable.includes(2))
     const last = await nodes.open(2)
-    a.transport.learn(moved.address)
-    a.transport.learn({ ...last.address, id: 9 })
-    expect(a.transport.learned(9)).toBeNull()
+    a.transport.updateAddress(moved.address)
+    a.transport.updateAddress({ ...last.address, id: 9 })
+    expect(a.transport.reportedAddress(9)).toBeNull()
     a.transport.setPeers([last.address])
     await until('membership decides where nobody speaks', () => {
       a.transport.send(beat(a, last, 6))
@@ -314,7 +314,7 @@ describe('a link', () => {
       a.transport.send(beat(a, leader, 6))
       return leader.handler.messages.length > 0
     })
-    expect(a.transport.learned(2)).toMatchObject({ peer: leader.address.peer })
+    expect(a.transport.reportedAddress(2)).toMatchObject({ peer: leader.address.peer })
   })
 
   test('finds a member whose address in the log is outdated', async () => {
@@ -325,7 +325,7 @@ describe('a link', () => {
       a.transport.send(beat(a, b, 6))
       return b.handler.messages.length > 0
     })
-    expect(a.transport.learned(2)).toMatchObject({ peer: b.address.peer })
+    expect(a.transport.reportedAddress(2)).toMatchObject({ peer: b.address.peer })
   })
 
   test('to a host name resolves it again for every attempt', async () => {

@@ -5,7 +5,7 @@ import { connect as connectTls } from 'node:tls'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { Authority } from '#control-plane/cluster/authority.ts'
 import { TCP_LINKS } from '#control-plane/transport/links.ts'
-import { fingerprintOf } from '#shared/callers/certificate.ts'
+import { computeFingerprint } from '#shared/callers/certificate.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import {
   anAuthority,
@@ -306,7 +306,7 @@ describe('a node without a certificate that knows the fingerprint of the authori
     const fake = await nodes.open(1, {
       links: linksOf({ credentials: new TestCredentials(other, pair) }),
     })
-    const calls = caller(fingerprintOf(real.certificate.raw))
+    const calls = caller(computeFingerprint(real.certificate.raw))
     const refusal = await refusalOf(
       calls.call(fake.transport.address, { type: 'enrol', body: {} }, 5_000),
     )

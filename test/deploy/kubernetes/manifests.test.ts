@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
-import { groupsOf, loadCommands } from '#cli/parse/command-tree.ts'
+import { describeGroups, loadCommands } from '#cli/parse/command-tree.ts'
 import { parseArguments } from '#cli/parse/parser.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import { pathOf } from '../../programs.ts'
@@ -48,7 +48,7 @@ test.each(FILES)('%s starts raftway with valid options', async (file) => {
     .filter((words) => words.length > 0)
   expect(lines.length).toBeGreaterThan(0)
   const commands = await loadCommands(undefined)
-  const tree = { commands, groups: groupsOf(commands), version: '' }
+  const tree = { commands, groups: describeGroups(commands), version: '' }
   for (const argv of lines)
     expect(await parseArguments({ argv, env: {} }, tree)).toMatchObject({ type: 'run' })
 })

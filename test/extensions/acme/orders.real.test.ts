@@ -6,7 +6,7 @@ import { json } from 'node:stream/consumers'
 import { pipeline } from 'node:stream'
 import { parse } from 'yaml'
 import { expect, onTestFinished, test, type TestContext } from 'vitest'
-import { renewalIdOf } from '#extensions/acme/x509.ts'
+import { computeRenewalId } from '#extensions/acme/x509.ts'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
 import { readSealKeys } from '#shared/definitions/secrets/seal.ts'
 import { SILENT } from '#shared/logger.ts'
@@ -230,7 +230,7 @@ test('the window of the authority decides the renewal', async (context) => {
   await served('ari.example.com', first)
   expect(relay.calls('new-order').map(({ payload }) => payload?.['replaces'])).toEqual([
     undefined,
-    renewalIdOf(Certificate),
+    computeRenewalId(Certificate),
   ])
 })
 

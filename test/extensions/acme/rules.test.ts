@@ -5,9 +5,9 @@ import {
   pauseAfterRefusalMs,
   renewalByLifetime,
   renewalInWindow,
-  validityOf,
+  readValidity,
 } from '#extensions/acme/schedule.ts'
-import { serverNameOf } from '#extensions/acme/x509.ts'
+import { toServerName } from '#extensions/acme/x509.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import { createSelfSigned } from '#shared/net/self-signed.ts'
 
@@ -33,7 +33,7 @@ test('the renewal is within the window, unless the window ends after the certifi
   const chosenMs = renewalInWindow(cert, { fromMs: DAY_MS, toMs: 2 * DAY_MS })
   expect([chosenMs >= DAY_MS, chosenMs <= 2 * DAY_MS]).toEqual([true, true])
   expect(renewalInWindow(cert, { fromMs: 100 * DAY_MS, toMs: 101 * DAY_MS })).toBeLessThan(
-    validityOf(cert).toMs - 8 * DAY_MS,
+    readValidity(cert).toMs - 8 * DAY_MS,
   )
 })
 
@@ -52,7 +52,7 @@ test.each([
   ['192.0.2.1', '1.2.0.192.in-addr.arpa'],
   ['2001:db8::1', `1.${'0.'.repeat(23)}8.b.d.0.1.0.0.2.ip6.arpa`],
 ])('%s is validated with the server name %s', (host, name) => {
-  expect(serverNameOf(host)).toBe(name)
+  expect(toServerName(host)).toBe(name)
 })
 
 const acme = { agreeTerms: true }

@@ -1,6 +1,6 @@
 // Goal: nodes use a Secret only for the Certificates of the groups that may receive it.
 import { expect, test } from 'vitest'
-import { authorizationOf } from '#control-plane/base/secret-values.ts'
+import { resolveAuthorization } from '#control-plane/base/secret-values.ts'
 import { SEAL_KEYS } from '../../nodes/watched-node.ts'
 import { secret, start } from '../../nodes/group-writes.ts'
 
@@ -15,7 +15,7 @@ test('nodes no longer use a withdrawn Secret for the Certificate of a group', as
   })
   await put(secret({ groups: ['a', 'b'] }), certificate('b.example.com'))
   const read = () =>
-    authorizationOf(
+    resolveAuthorization(
       { ...dns, groups: ['b'] },
       { state: cluster.node(0).state, sealKeys: SEAL_KEYS },
     )

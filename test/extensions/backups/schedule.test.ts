@@ -11,7 +11,7 @@ import { until } from '../../kit/until.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 
 const HOUR_MS = 3_600_000
-const SPACE = { freeBytes: Infinity, look: () => 'plenty' as const, onRoom: () => () => {} }
+const SPACE = { freeBytes: Infinity, level: () => 'plenty' as const, onRoom: () => () => {} }
 
 /** An hourly schedule that keeps two backups. The folder has some from `hours` hours from now. */
 async function hourly(context: TestContext, hours: readonly number[]) {

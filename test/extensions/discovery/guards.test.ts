@@ -17,10 +17,10 @@ async function start(
   definitions: readonly DefinitionInput[],
 ): Promise<RunningGateway> {
   const root = temporaryFolder()
-  const definitionsDir = join(root, 'apis.json')
-  await writeFile(definitionsDir, JSON.stringify(definitions))
+  const definitionSource = join(root, 'apis.json')
+  await writeFile(definitionSource, JSON.stringify(definitions))
   const places = { http: '127.0.0.1:0', status: '127.0.0.1:0', dataDir: join(root, 'data') }
-  const gateway = await startGateway({ ...places, definitionsDir, workers: 1, network }, SILENT)
+  const gateway = await startGateway({ ...places, definitionSource, workers: 1, network }, SILENT)
   onTestFinished(() => gateway.stop())
   return gateway
 }

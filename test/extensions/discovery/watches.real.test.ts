@@ -350,7 +350,7 @@ describe('discovery', () => {
     const { discover, kubeconfig, namespace, publish } = await cluster(context)
     const pod = await startPod('one', context)
     await Promise.all([publish('cart', pod), publish('other', pod)])
-    const [port, definitionsDir] = [await freePort(), join(folder, 'definitions')]
+    const [port, definitionSource] = [await freePort(), join(folder, 'definitions')]
     const plugins = { headers: { request: { set: { 'X-Key': '{{secret.key}}' } } } }
     const upstream = (service: string) => ({
       ...discover(service),
@@ -370,15 +370,15 @@ describe('discovery', () => {
         spec: { port, upstream: { ...discover('cart'), ...PATIENT } },
       },
     ]
-    mkdirSync(definitionsDir)
+    mkdirSync(definitionSource)
     writeFileSync(
-      join(definitionsDir, 'all.yaml'),
+      join(definitionSource, 'all.yaml'),
       definitions.map((each) => JSON.stringify(each)).join('\n---\n'),
     )
     const options = {
       name: 'gw',
       discovery: { kubeconfig },
-      definitionsDir,
+      definitionSource,
       dataDir: join(folder, 'data'),
       http: '127.0.0.1:0',
       status: '127.0.0.1:0',

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import { pathOf, RESOURCES, type KindName } from '#extensions/kubernetes/objects.ts'
+import { resourcePath, RESOURCES, type KindName } from '#extensions/kubernetes/objects.ts'
 import { KubernetesClient, readConnection } from '#extensions/discovery/kubernetes/client.ts'
 import { FOLDER } from '../../deploy/kubernetes/manifests.ts'
 import { pasteWell, ROOT } from '../../processes/command.ts'
@@ -78,7 +78,7 @@ endpoints: [{addresses: [${ADDRESS}], conditions: {ready: true}}]`)
   }
 
   #pathOf({ kind, metadata }: Manifest): string {
-    return pathOf(PATHS[kind] ?? ['v1', kind], metadata)
+    return resourcePath(PATHS[kind] ?? ['v1', kind], metadata)
   }
 }
 

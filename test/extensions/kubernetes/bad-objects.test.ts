@@ -6,7 +6,7 @@ import { DefinitionWriter } from '#extensions/kubernetes/controller/definitions.
 import type { Output } from '#extensions/kubernetes/translate/output.ts'
 import { Translator } from '#extensions/kubernetes/translate/translator.ts'
 import { withPart } from '#shared/definitions/embedded/foreign-documents.ts'
-import { matchRoute, pluginsOf } from '#shared/routing/table.ts'
+import { matchRoute, effectivePlugins } from '#shared/routing/table.ts'
 import { startCluster } from '../../nodes/cluster.ts'
 import { request } from '../../shared/routing/samples.ts'
 import { BASE, manifestsOf, objectsOf, tableOf, type Manifest } from './support.ts'
@@ -82,13 +82,13 @@ test('a route that cannot be translated says why, and no other route gets its re
   expect(output.events.at(-1)).toMatchObject({ kind: 'HTTPRoute', message })
   const table = tableOf(output)
   const route = matchRoute(table, request('/admin', { headers: { a: 'b' } }))
-  expect(route && pluginsOf(table.defaults, route)?.reply?.status).toBe(500)
+  expect(route && effectivePlugins(table.defaults, route)?.reply?.status).toBe(500)
 })
 
 test('a RoutePlugins that nodes would refuse says why, and the other routes are written', async () => {
   const cluster = await startCluster(1)
   onTestFinished(() => cluster.close())
-  const client = new ControlClient({ urls: [cluster.url(0)], token: null, say: () => {} })
+  const client = new ControlClient({ urls: [cluster.url(0)], token: null, log: () => {} })
   onTestFinished(() => client.close())
   const writer = new DefinitionWriter(client)
   const mail = { url: 'smtp://mail\\x', from: 'a@example.com' }
@@ -107,5 +107,5 @@ test('a RoutePlugins that nodes would refuse says why, and the other routes are 
     await writer.write(output.definitions, new AbortController().signal)
     expect(writer.faults).toEqual(new Map())
   }
-  expect(writer.revisionOf('HTTPRoute shop/good', 'shop.edge')).toBeGreaterThan(0)
+  expect(writer.requiredRevision('HTTPRoute shop/good', 'shop.edge')).toBeGreaterThan(0)
 })

@@ -35,7 +35,7 @@ beforeAll(async () => {
   cluster = await startCluster(1, { sealKeys: SEAL_KEYS })
   stack.defer(() => cluster.close())
   ports = [await freePort(), await freePort()]
-  const control = new ControlClient({ urls: [cluster.url(0)], token: null, say: () => {} })
+  const control = new ControlClient({ urls: [cluster.url(0)], token: null, log: () => {} })
   stack.defer(() => control.close())
   for (const log of [new LineLogger(), new LineLogger()]) {
     const controller = new Controller({
@@ -298,7 +298,7 @@ spec:
   template: {metadata: {labels: {app: __NAME__}}, spec: {containers: [{name: gateway, image: raftway}]}}
 ---
 {apiVersion: v1, kind: Service, metadata: {name: __NAME__}, spec: {type: LoadBalancer}}`
-  const control = new ControlClient({ urls: [cluster.url(0)], token: null, say: () => {} })
+  const control = new ControlClient({ urls: [cluster.url(0)], token: null, log: () => {} })
   stack.defer(() => control.close())
   const options = { client: api.client, control, namespace: 'default', leaseSeconds: 8 }
   const countOf = async (group: string): Promise<number> => {

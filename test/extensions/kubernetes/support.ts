@@ -3,7 +3,7 @@ import { RESOURCES, type Objects } from '#extensions/kubernetes/objects.ts'
 import { translateGateways } from '#extensions/kubernetes/translate/gateways.ts'
 import { Output } from '#extensions/kubernetes/translate/output.ts'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
-import { keyOf, type KubeObject } from '#extensions/discovery/kubernetes/informer.ts'
+import { objectKey, type KubeObject } from '#extensions/discovery/kubernetes/informer.ts'
 import { compileTable, type RoutingTable } from '#shared/routing/table.ts'
 
 /** An object as it is written in a manifest. */
@@ -29,7 +29,7 @@ export function objectsOf(manifests: readonly Manifest[]): Objects {
   }))
   const maps = Object.keys(RESOURCES).map((kind) => [
     kind,
-    new Map(aged.filter((each) => each.kind === kind).map((each) => [keyOf(each), each])),
+    new Map(aged.filter((each) => each.kind === kind).map((each) => [objectKey(each), each])),
   ])
   return Object.fromEntries(maps) as Objects
 }

@@ -5,7 +5,7 @@ import { apiSpecSchema } from '#shared/definitions/api.ts'
 import { REGEX_SIZE_PER_API_MAX } from '#shared/limits.ts'
 import { sizeOfRegexesIn } from '#shared/routing/compile/regex-size.ts'
 import { isStricter, otherRoutes } from '#shared/routing/match/other-readings.ts'
-import { matchRoute, pluginsOf } from '#shared/routing/table.ts'
+import { matchRoute, effectivePlugins } from '#shared/routing/table.ts'
 import { TestAuthority } from '../../gateway/support/test-authority.ts'
 import { request } from '../../shared/routing/samples.ts'
 import { BASE, manifestsOf, tableOf, translated, type Manifest } from './support.ts'
@@ -33,7 +33,7 @@ function guard(plugins: object): Manifest {
 function outcome(manifests: readonly Manifest[], path: string, headers = {}): string {
   const table = tableOf(translated([...BASE, ...manifests]))
   const found = matchRoute(table, request(path, { headers, host: 'a.example.com' }))
-  const status = found && pluginsOf(table.defaults, found)?.reply?.status
+  const status = found && effectivePlugins(table.defaults, found)?.reply?.status
   return `${/\.(\w+)-/.exec(found?.api ?? '')?.[1]} ${status ?? ''}`.trim()
 }
 

@@ -4,8 +4,8 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { stringify } from 'yaml'
 import { nextStatus } from '#extensions/kubernetes/controller/status.ts'
-import { conditionOf } from '#extensions/kubernetes/translate/output.ts'
-import { matchRoute, pluginsOf } from '#shared/routing/table.ts'
+import { buildCondition } from '#extensions/kubernetes/translate/output.ts'
+import { matchRoute, effectivePlugins } from '#shared/routing/table.ts'
 import { request } from '../../shared/routing/samples.ts'
 import { BASE, manifestsOf, tableOf, translated } from './support.ts'
 
@@ -24,7 +24,7 @@ test.each(globSync('*.in.yaml', { cwd: GOLDEN }))(
     const brief = (key: string, value: unknown): unknown => {
       if (key === 'supportedFeatures' || key === 'supportedKinds') return undefined
       if (key !== 'conditions') return value
-      const all = value as ReturnType<typeof conditionOf>[]
+      const all = value as ReturnType<typeof buildCondition>[]
       return all.flatMap(({ type, status, reason, message }) =>
         message === '' ? [] : `${type}=${status} ${reason}: ${message}`,
       )
@@ -137,7 +137,8 @@ test('gateways choose the route that the precedence of the Gateway API chooses',
           localPort: 80,
         })
         const chosen =
-          route && /route-(\d+)/.exec(pluginsOf(table.defaults, route)?.reply?.redirect ?? '')?.[1]
+          route &&
+          /route-(\d+)/.exec(effectivePlugins(table.defaults, route)?.reply?.redirect ?? '')?.[1]
         expect(chosen === null ? undefined : Number(chosen)).toBe(winnerOf(routes, asked))
       }
     },
@@ -162,12 +163,12 @@ test('a status keeps the entries and conditions of others, and is stable', () =>
     ],
   }
   const wanted = {
-    parents: [{ parentRef: { name: 'edge' }, conditions: [conditionOf('Accepted')] }],
+    parents: [{ parentRef: { name: 'edge' }, conditions: [buildCondition('Accepted')] }],
   }
   const at = (now: string, before: object) =>
     nextStatus(source, wanted, before, { now, settle: (each) => each, addressesOf: () => [] })
   const accepted = {
-    ...conditionOf('Accepted'),
+    ...buildCondition('Accepted'),
     observedGeneration: 2,
     lastTransitionTime: 'first',
   }

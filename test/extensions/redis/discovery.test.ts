@@ -5,7 +5,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { slotOf } from '#extensions/redis/client/topology.ts'
+import { hashSlot } from '#extensions/redis/client/topology.ts'
 import { freePort } from '../../free-port.ts'
 import { needs } from '../../skips/needs.ts'
 import { admitted, charge, connectTo } from './redis-charges.ts'
@@ -118,6 +118,6 @@ describe('the URL of --redis', needs('redis-server'), () => {
       'x{ä\n}{c}',
       'raftway:{9}:probe',
     ])
-      expect([key, slotOf(key)]).toEqual([key, await client.cluster('KEYSLOT', key)])
+      expect([key, hashSlot(key)]).toEqual([key, await client.cluster('KEYSLOT', key)])
   })
 })

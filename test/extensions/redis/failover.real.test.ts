@@ -9,7 +9,7 @@ import { connect, createServer, type AddressInfo } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
 import type { StoreCharge } from '#gateway/callers/limits/limit-store.ts'
-import { slotOf } from '#extensions/redis/client/topology.ts'
+import { hashSlot } from '#extensions/redis/client/topology.ts'
 import { benchOf } from '../../gateway/support/plugin-bench.ts'
 import { needs } from '../../skips/needs.ts'
 import {
@@ -203,7 +203,7 @@ describe('a cluster', needs('valkey-server'), () => {
     const link = await connectTo(url)
     const on = (name: string, limit = MANY): StoreCharge => charge(limit, {}, keyOnShard(0, name))
     const charges = [on('a'), on('b')] as const
-    const slot = slotOf(charges[0].key)
+    const slot = hashSlot(charges[0].key)
     expect(await source.cluster('KEYSLOT', charges[0].key)).toBe(slot)
     const traffic = load(link, charges)
     const step = async (action: Promise<unknown>): Promise<void> => {

@@ -25,7 +25,10 @@ afterEach(async () => {
 
 function options(name: string, directory: string, redis: string): GatewayOptions {
   const ports = { http: '127.0.0.1:0', status: '127.0.0.1:0' }
-  const places = { dataDir: join(directory, name), definitionsDir: join(directory, 'definitions') }
+  const places = {
+    dataDir: join(directory, name),
+    definitionSource: join(directory, 'definitions'),
+  }
   return {
     name,
     controlUrls: [],

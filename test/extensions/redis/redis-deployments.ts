@@ -1,4 +1,4 @@
-import { slotOf, SLOTS } from '#extensions/redis/client/topology.ts'
+import { hashSlot, SLOTS } from '#extensions/redis/client/topology.ts'
 import { freePort } from '../../free-port.ts'
 import { until } from '../../kit/until.ts'
 import { RedisServer, type ServerOptions } from './redis-server.ts'
@@ -107,7 +107,7 @@ export async function promoted({ client }: RedisServer): Promise<void> {
 /** Returns a key of the primary at this position in a cluster. Keys of one shard share a slot. */
 export function keyOnShard(shard: number, name: string): string {
   for (let tag = 0; ; tag++) {
-    const slot = slotOf(`${tag}`)
+    const slot = hashSlot(`${tag}`)
     if (slot >= firstSlotOf(shard) && slot < firstSlotOf(shard + 1)) return `{${tag}}${name}`
   }
 }

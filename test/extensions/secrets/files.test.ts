@@ -82,7 +82,7 @@ test('a rotation reaches gateways without an apply, and the last value outlasts 
   await write('mounted/token', 'third-value')
   await becomes('token', 'third-value')
   const offline = await start({
-    definitionsDir: join(cluster.node(0).dataDir, 'definitions'),
+    definitionSource: join(cluster.node(0).dataDir, 'definitions'),
     sealKeys: SEAL_KEYS,
   })
   await offline('third-value')

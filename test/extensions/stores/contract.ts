@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test, type TestContext } from 'vitest'
 import { prepareSet } from '#extensions/stores/definition-set.ts'
 import { StoreFollower } from '#extensions/stores/follower.ts'
-import { decodeHead, encodeHead, linesOf, readChunk } from '#extensions/stores/generation.ts'
+import { decodeHead, encodeHead, splitLines, readChunk } from '#extensions/stores/generation.ts'
 import { publish } from '#extensions/stores/publish.ts'
 import { HEAD, type Store, type Write } from '#extensions/stores/store.ts'
 import { Alarms } from '#shared/alarms.ts'
@@ -316,7 +316,7 @@ function damageTests(fresh: ServerOf): void {
       const value = encodeHead({ ...decodeHead(put!.value)!, version: '99.0.0' })
       return store.write({ ifHead, put: { name: HEAD, value } })
     })
-    await publish(newer, { lines, keys: [], isDryRun: false, check() {}, say() {} })
+    await publish(newer, { lines, keys: [], isDryRun: false, check() {}, log() {} })
     await gateway.serves('/b', 'two')
     expect((await gateway.get('/a')).text).toBe('one')
     expect(await gateway.status()).toMatchObject({ quarantined: [{ kind: 'Api', name: 'a' }] })
@@ -460,7 +460,7 @@ function write(store: Store, set: readonly object[]): ReturnType<typeof publish>
     keys: [],
     isDryRun: false,
     check() {},
-    say() {},
+    log() {},
   })
 }
 
@@ -489,7 +489,7 @@ async function textsIn(store: Store): Promise<readonly string[]> {
   const head = decodeHead(await store.get(HEAD))!
   const chunks = await Promise.all(head.chunks.map((name) => readChunk(store, name)))
   expect(chunks).not.toContain(null)
-  return chunks.flatMap((chunk) => linesOf(chunk!).map(({ text }) => text))
+  return chunks.flatMap((chunk) => splitLines(chunk!).map(({ text }) => text))
 }
 
 /** How many APIs respond with each body. */

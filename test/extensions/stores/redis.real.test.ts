@@ -1,7 +1,7 @@
 // Goal: a gateway misses no change when Redis restarts or fails over, and the contract holds in a cluster. Method: real servers.
 import { describe, expect, onTestFinished, test, type TestContext } from 'vitest'
 import { Redis } from 'ioredis'
-import { primaryOf, RedisLocator, slotOf } from '#extensions/redis/client/topology.ts'
+import { findPrimary, RedisLocator, hashSlot } from '#extensions/redis/client/topology.ts'
 import { parseRedisUrl } from '#extensions/redis/client/url.ts'
 import { Invalid } from '#shared/process/options.ts'
 import { freePort } from '../../free-port.ts'
@@ -108,7 +108,7 @@ describe('a cluster', () => {
     const location = parseRedisUrl(url, '')
     if (location instanceof Invalid) throw new Error(location.reason)
     const locator = new RedisLocator(location)
-    const primary = primaryOf(await locator.locate(), slotOf('raftway:definitions'))
+    const primary = findPrimary(await locator.locate(), hashSlot('raftway:definitions'))
     locator.disconnect()
     const { pid } = members.find((each) => each.url.endsWith(`:${primary?.port}`))!
     process.kill(pid, 'SIGSTOP')

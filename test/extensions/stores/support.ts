@@ -77,8 +77,8 @@ export async function publishTo(url: string, set: readonly object[], ...more: st
   return ran
 }
 
-/** Starts a gateway that stops after the test. Without `definitionsDir`, it needs `controlUrls`. */
-export async function follow(definitionsDir: string | undefined, options: GatewayOptions = {}) {
+/** Starts a gateway that stops after the test. Without `definitionSource`, it needs `controlUrls`. */
+export async function follow(definitionSource: string | undefined, options: GatewayOptions = {}) {
   const log: string[] = []
   const keep = (fields: object, message: string) =>
     void log.push(`${message} ${JSON.stringify(fields)}`)
@@ -86,7 +86,7 @@ export async function follow(definitionsDir: string | undefined, options: Gatewa
   const running = await startGateway(
     {
       ...ports,
-      ...(definitionsDir && { definitionsDir }),
+      ...(definitionSource && { definitionSource }),
       dataDir: temporaryFolder(),
       workers: 1,
       drainMs: 0,

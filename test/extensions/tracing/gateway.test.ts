@@ -20,11 +20,11 @@ test('after a stop the collector has the spans of every worker', async () => {
   const behind = await startTarget((_request, response) => response.end('x'))
   onTestFinished(() => behind.close())
   const directory = temporaryFolder()
-  const definitionsDir = join(directory, 'a.json')
-  await writeFile(definitionsDir, JSON.stringify(api('a', '/', targets(behind.url))))
+  const definitionSource = join(directory, 'a.json')
+  await writeFile(definitionSource, JSON.stringify(api('a', '/', targets(behind.url))))
   const places = { http: '127.0.0.1:0', status: '127.0.0.1:0', dataDir: join(directory, 'data') }
   const gateway = await startGateway(
-    { ...places, definitionsDir, workers: 2, tracing: { url: collector.url } },
+    { ...places, definitionSource, workers: 2, tracing: { url: collector.url } },
     SILENT,
   )
   onTestFinished(() => gateway.stop())

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import {
   FLEET_EVENTS_WAITING_MAX,
   nextMemory,
-  type Delivered,
+  type RecentDeliveries,
   type FleetView,
 } from '#extensions/webhooks/node/next-memory.ts'
 import type { FleetEventState } from '#control-plane/ports.ts'
@@ -23,7 +23,7 @@ const QUIET: FleetView = {
   backups: [],
   webhooks: [{ name: 'on-call', revision: 5, events: FLEET_EVENTS }],
 }
-const NOTHING = (): Delivered => ({ ids: new Set(), revision: 0, dropped: 0 })
+const NOTHING = (): RecentDeliveries => ({ ids: new Set(), revision: 0, dropped: 0 })
 const BASE = nextMemory(null, QUIET, NOTHING)
 
 function eventsOf({ waiting }: FleetEventState) {
@@ -117,7 +117,7 @@ test('an event is kept for each subscribed Webhook until it is delivered or the 
   const memory = nextMemory(nextMemory(null, { ...QUIET, webhooks }, NOTHING), view, NOTHING)
   expect(memory.waiting.map((each) => each.for)).toEqual([['a', 'b']])
   const [event] = eventsOf(memory)
-  const hasIt = (name: string): Delivered =>
+  const hasIt = (name: string): RecentDeliveries =>
     name === 'a' ? { ids: new Set([event!.id]), revision: 0, dropped: 0 } : NOTHING()
   const left = nextMemory(memory, view, hasIt)
   expect(left.waiting.map((each) => each.for)).toEqual([['b']])

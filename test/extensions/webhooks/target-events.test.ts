@@ -27,22 +27,22 @@ function look(
 test('a target is reported when it goes down and when it is back, not in between', () => {
   const events = new TargetEvents()
   const about = { upstream: 'Upstream/pets', target: URL }
-  expect(events.look(look('up'))).toEqual([])
-  expect(events.look(look('down', null, 'status 500'))).toEqual([
+  expect(events.poll(look('up'))).toEqual([])
+  expect(events.poll(look('down', null, 'status 500'))).toEqual([
     { ...about, event: 'target-down', reason: 'status 500' },
   ])
-  const denied = new TargetEvents().look(look('down', null, 'status 500', 'it may not be called'))
+  const denied = new TargetEvents().poll(look('down', null, 'status 500', 'it may not be called'))
   expect(denied).toMatchObject([{ event: 'target-down', reason: 'it may not be called' }])
-  expect(events.look(look('ejected'))).toEqual([])
-  expect(events.look(look('starting'))).toEqual([{ ...about, event: 'target-up', reason: null }])
-  expect(events.look(look('out'))).toEqual([])
+  expect(events.poll(look('ejected'))).toEqual([])
+  expect(events.poll(look('starting'))).toEqual([{ ...about, event: 'target-up', reason: null }])
+  expect(events.poll(look('out'))).toEqual([])
 })
 
 test('a target that is down at the first check is reported, and a deleted one is forgotten', () => {
   const events = new TargetEvents()
-  expect(events.look(look('down'))).toHaveLength(1)
-  expect(events.look([])).toEqual([])
-  expect(events.look(look('up'))).toEqual([])
+  expect(events.poll(look('down'))).toHaveLength(1)
+  expect(events.poll([])).toEqual([])
+  expect(events.poll(look('up'))).toEqual([])
 })
 
 test('a breaker is reported when it opens and when it closes, not while it is half open', () => {
@@ -50,7 +50,7 @@ test('a breaker is reported when it opens and when it closes, not while it is ha
   const seen = (
     ['closed', 'open', 'half-open', 'open', 'half-open', 'closed', 'half-open'] as const
   )
-    .flatMap((breaker) => events.look(look('up', breaker)))
+    .flatMap((breaker) => events.poll(look('up', breaker)))
     .map(({ event, target }) => [event, target])
   expect(seen).toEqual([
     ['breaker-open', null],

@@ -2,7 +2,7 @@
 import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { watchLateness } from '#gateway/process/lateness.ts'
-import { Shedding } from '#gateway/callers/limits/shedding.ts'
+import { LoadShedder } from '#gateway/callers/limits/load-shedder.ts'
 import { api, targets } from '../support/definitions.ts'
 import { startImpatientWorker } from '../support/one-worker.ts'
 import { sendRaw } from '../support/raw-client.ts'
@@ -12,8 +12,8 @@ import { consumer, plan, withKey } from '../support/plugin-bench.ts'
 
 /** The statuses of requests by path, while a worker sheds this share of its load. */
 async function statuses(looksTooLate: number): Promise<Record<string, string>> {
-  const shedding = new Shedding(50)
-  for (let i = 0; i < looksTooLate; i++) shedding.looked(51)
+  const shedding = new LoadShedder(50)
+  for (let i = 0; i < looksTooLate; i++) shedding.recordLag(51)
   const target = await startRawTarget((socket) => {
     socket.write('HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok')
   })

@@ -27,7 +27,7 @@ afterEach(() => void vi.useRealTimers())
 function cutOff(): void {
   catchUp.started(5)
   catchUp.listening()
-  catchUp.answered(5, false)
+  catchUp.onResponse(5, false)
   catchUp.alone()
   expect(isHeld).toBe(false)
   told = []
@@ -35,7 +35,7 @@ function cutOff(): void {
 
 test('requests wait from the response of a node until its newest revision is served', () => {
   cutOff()
-  catchUp.answered(8, false)
+  catchUp.onResponse(8, false)
   expect(isHeld).toBe(true)
   catchUp.applied(7)
   expect(isHeld).toBe(true)
@@ -45,17 +45,17 @@ test('requests wait from the response of a node until its newest revision is ser
 
 test('requests do not wait if no change was missed, or while no node responds', () => {
   cutOff()
-  catchUp.answered(5, false)
+  catchUp.onResponse(5, false)
   catchUp.applied(6)
   expect(told).toEqual([])
-  catchUp.answered(8, false)
+  catchUp.onResponse(8, false)
   catchUp.alone()
   expect(told).toEqual([true, false])
 })
 
 test('a gateway that never had a config delays no request', () => {
   catchUp.started(null)
-  catchUp.answered(8, false)
+  catchUp.onResponse(8, false)
   expect(told).toEqual([])
 })
 
@@ -66,7 +66,7 @@ test('a gateway with a saved config waits a second for a node, and then for the 
   expect(isHeld).toBe(true)
   catchUp.listening()
   vi.advanceTimersByTime(900)
-  catchUp.answered(8, false)
+  catchUp.onResponse(8, false)
   vi.advanceTimersByTime(900)
   expect(told).toEqual([true])
   catchUp.applied(5)
@@ -81,12 +81,12 @@ test('a gateway with a saved config waits a second for a node, and then for the 
 
 test('a cluster restored from a backup also has changes to load', () => {
   cutOff()
-  catchUp.answered(3, false)
+  catchUp.onResponse(3, false)
   catchUp.applied(5)
   expect(isHeld).toBe(true)
   catchUp.applied(3)
   expect(isHeld).toBe(false)
-  catchUp.answered(3, true)
+  catchUp.onResponse(3, true)
   expect(isHeld).toBe(true)
   catchUp.applied(3)
   expect(isHeld).toBe(false)
@@ -95,24 +95,24 @@ test('a cluster restored from a backup also has changes to load', () => {
 test('a node that never sends its changes delays requests for 5 s in all, however often it responds', () => {
   cutOff()
   for (let at = 0; at < 4; at++) {
-    catchUp.answered(8, false)
+    catchUp.onResponse(8, false)
     vi.advanceTimersByTime(1_000)
     catchUp.alone()
     vi.advanceTimersByTime(60_000)
   }
-  catchUp.answered(8, false)
+  catchUp.onResponse(8, false)
   vi.advanceTimersByTime(500)
   // Another node does not restart the time limit.
-  catchUp.answered(9, false)
+  catchUp.onResponse(9, false)
   vi.advanceTimersByTime(499)
   expect(isHeld).toBe(true)
   vi.advanceTimersByTime(1)
   expect(isHeld).toBe(false)
   expect(warnings).toHaveLength(1)
-  catchUp.answered(9, false)
+  catchUp.onResponse(9, false)
   expect(isHeld).toBe(false)
   // Once the gateway has caught up, requests may wait again.
   catchUp.applied(9)
-  catchUp.answered(10, false)
+  catchUp.onResponse(10, false)
   expect(isHeld).toBe(true)
 })

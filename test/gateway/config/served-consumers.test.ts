@@ -143,7 +143,7 @@ test('a saved step names each Consumer once', () => {
     ],
   })
   if (stepped?.ok !== true) throw new Error('refused')
-  expect(served.config.changeOf(stepped.delta)).toEqual({
+  expect(served.config.toLastGoodChange(stepped.delta)).toEqual({
     revision: 9,
     hash: hash.toHex(),
     puts: [a('2')],

@@ -9,7 +9,7 @@ import {
   readReadingRequest,
   readUsageResponse,
 } from '#gateway/control/node-responses.ts'
-import { columnsOf, totalsOf } from '#gateway/callers/quotas/usage-columns.ts'
+import { packColumns, unpackTotals } from '#gateway/callers/quotas/usage-columns.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import { UsageReporter, type UsageReceiver } from '#gateway/callers/quotas/usage-reporter.ts'
 import { SILENT } from '#shared/logger.ts'
@@ -96,9 +96,9 @@ test('usage is sent until a node responds, and only a valid response counts', as
   const learnt: unknown[] = []
   reporter.follow(node.url)
   const worker: UsageReceiver = {
-    learnUsage: (totals, through) => learnt.push([totalsOf(totals), through]),
+    applyUsage: (totals, through) => learnt.push([unpackTotals(totals), through]),
   }
-  reporter.add(worker, 7, columnsOf([{ ...TOTAL, used: 1, periodMs: 1_000 }]))
+  reporter.add(worker, 7, packColumns([{ ...TOTAL, used: 1, periodMs: 1_000 }]))
   await until('it is answered', () => learnt[0] ?? null)
   expect(learnt).toEqual([[[TOTAL], 7]])
   expect(node.requests).toHaveLength(3)

@@ -35,7 +35,7 @@ test.each([true, false])(
   'a port accepts its backlog before it closes (shared: %s)',
   async (isShared) => {
     const { port, number, seen } = await crowdedPort(2, isShared)
-    await port.takeBacklog(60_000)
+    await port.drainBacklog(60_000)
     await port.close()
     expect(seen.accepted).toBe(CLIENTS)
     await expect(once(connect(number, HOST), 'connect')).rejects.toThrow('ECONNREFUSED')
@@ -44,7 +44,7 @@ test.each([true, false])(
 
 test('a port does not wait for its backlog beyond the given time', async () => {
   const { port, seen } = await crowdedPort(1, true)
-  await port.takeBacklog(0)
+  await port.drainBacklog(0)
   expect(seen.accepted).toBeLessThan(CLIENTS)
 })
 

@@ -7,7 +7,7 @@ import { USUAL_CLIENTS } from '../support/settings.ts'
 import { Deadlines } from '#gateway/base/deadlines.ts'
 import type { HttpExchange } from '#gateway/http/exchange.ts'
 import { Http1Listener } from '#gateway/downstream/http1.ts'
-import { http2DependenciesOf } from '#gateway/downstream/http2-dependencies.ts'
+import { createHttp2Dependencies } from '#gateway/downstream/http2-dependencies.ts'
 import { ClientCount } from '#gateway/base/metrics/client-count.ts'
 import { makeMetrics } from '#gateway/base/metrics/worker-metrics.ts'
 import { ERROR } from '#gateway/http/http2/frames.ts'
@@ -42,7 +42,7 @@ async function serve(bounds: Partial<ClientBounds>, pieceBytes = 60_000): Promis
     nextRequestId: () => 'id',
     onRefused: () => {},
     onTooMany: () => {},
-    http2: http2DependenciesOf('on', { count: () => {} }).http,
+    http2: createHttp2Dependencies('on', { count: () => {} }).http,
     clients,
     deadlines,
     bounds: { ...USUAL_CLIENTS, ...bounds },

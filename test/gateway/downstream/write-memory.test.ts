@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { connect, createServer, type TLSSocket } from 'node:tls'
 import { expect, onTestFinished, test } from 'vitest'
-import { takeWriteBuffer, writeAndReuse } from '#gateway/http/write-batcher.ts'
+import { acquireWriteBuffer, writeAndReuse } from '#gateway/http/write-batcher.ts'
 import { TestAuthority } from '../support/test-authority.ts'
 
 const PIECE_BYTES = 70_000
@@ -30,7 +30,7 @@ test('pieces over TLS arrive as they were written, from a few buffers', async ()
   const sent: Buffer[] = []
   for (let round = 0; round < 50; round++) {
     for (let i = 0; i < 3; i++) {
-      const buffer = takeWriteBuffer(PIECE_BYTES).fill(sent.length)
+      const buffer = acquireWriteBuffer(PIECE_BYTES).fill(sent.length)
       sent.push(Buffer.alloc(PIECE_BYTES, sent.length))
       used.add(buffer)
       writeAndReuse(near, buffer, PIECE_BYTES)

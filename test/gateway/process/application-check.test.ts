@@ -22,7 +22,7 @@ async function aSidecar(check: string, upstream: object = {}) {
   const readyCheck = check.replace('PORT', String(port))
   const ports = { http: '127.0.0.1:0', status: '127.0.0.1:0' }
   const gateway = await startGateway(
-    { ...ports, controlUrls: [], definitionsDir: file, dataDir, workers: 1, readyCheck },
+    { ...ports, controlUrls: [], definitionSource: file, dataDir, workers: 1, readyCheck },
     SILENT,
   )
   onTestFinished(async () => {

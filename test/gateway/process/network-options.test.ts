@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { trustedProxiesOf } from '#gateway/downstream/network-options.ts'
+import { buildTrustedProxies } from '#gateway/downstream/network-options.ts'
 import type { GatewayOptions } from '#gateway/process/options.ts'
 import { TRUSTED_NETWORKS_MAX } from '#shared/addresses/denied-targets.ts'
 import { OWN_HOSTS_MAX } from '#shared/limits.ts'
@@ -12,7 +12,7 @@ function issuesOf(network: GatewayOptions['network']): readonly string[] {
 test('without options no proxy is trusted', () => {
   const settings = settingsWith({}).network
   expect(settings).toMatchObject({ trustedProxies: [], proxyProtocol: 'off' })
-  expect(trustedProxiesOf(settings)).toBeNull()
+  expect(buildTrustedProxies(settings)).toBeNull()
 })
 
 test('every invalid network is named', () => {

@@ -22,7 +22,7 @@ test('a stopping gateway keeps serving for a while, and reports that it is not r
     {
       name: 'gw1',
       controlUrls: [],
-      definitionsDir: file,
+      definitionSource: file,
       http: '127.0.0.1:0',
       status: '127.0.0.1:0',
       dataDir,

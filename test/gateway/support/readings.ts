@@ -1,5 +1,5 @@
 import { HeldLimits } from '#control-plane/fleet/held-limits.ts'
-import { entitledOf } from '#shared/callers/entitlements.ts'
+import { mergeEntitlements } from '#shared/callers/entitlements.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
@@ -12,7 +12,7 @@ export async function readingsOf(
 ): Promise<string[]> {
   const held = new HeldLimits(
     { name: 'ada', spec: ada },
-    entitledOf(ada, new Map([['gold', gold]])),
+    mergeEntitlements(ada, new Map([['gold', gold]])),
   )
   held.addApi('shop', { routes: [{ path: '/' }], ...api }, null)
   const asked = held

@@ -6,7 +6,7 @@ import { retryDelayMs, mayRetryStatus } from '#gateway/upstream/retry-policy.ts'
 
 function taken(budget: RetryBudget, asked: number, nowMs: number): number {
   let count = 0
-  for (let i = 0; i < asked; i++) if (budget.take(nowMs)) count += 1
+  for (let i = 0; i < asked; i++) if (budget.spend(nowMs)) count += 1
   return count
 }
 

@@ -4,7 +4,7 @@ import {
   Identity,
   IDENTITY_FIELDS,
   removeForgedHeaders,
-  type Authenticated,
+  type AuthenticationResult,
 } from 'raftway/callers'
 import { definePlugin, errorReply, type Reply, type RequestContext } from 'raftway/plugin'
 
@@ -51,7 +51,7 @@ export default definePlugin({
       return undefined
     }
 
-    function decide(context: RequestContext, result: Authenticated): Reply | undefined {
+    function decide(context: RequestContext, result: AuthenticationResult): Reply | undefined {
       const caller = result ?? findAnonymous()
       if (caller instanceof Identity) return admit(context, caller)
       return caller ?? authenticator?.missing ?? errorReply('CREDENTIALS_MISSING')

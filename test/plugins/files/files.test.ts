@@ -331,7 +331,7 @@ test('a plugin that changes the body gets the whole plain file, also through an 
 })
 
 test('a malformed --files is an error in the options', () => {
-  const options = { definitionsDir: '.', pluginOptions: { files: { 'a/b': '/srv' } } }
+  const options = { definitionSource: '.', pluginOptions: { files: { 'a/b': '/srv' } } }
   expect(() => readGatewayOptions(options)).toThrow('must be like site=/srv/www, not "a/b=/srv"')
 })
 

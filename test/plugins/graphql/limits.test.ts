@@ -3,7 +3,7 @@ import { getIntrospectionQuery } from 'graphql'
 import { expect, test } from 'vitest'
 import { api, consumer, plan, targets, withKey } from 'raftway/testing'
 import { analyze } from '#plugins/graphql/analysis.ts'
-import { costOf } from '#plugins/graphql/cost.ts'
+import { computeCost } from '#plugins/graphql/cost.ts'
 import { schema, type GraphqlOptions } from '#plugins/graphql/options.ts'
 import { graphqlBench } from './support.ts'
 
@@ -237,7 +237,7 @@ test('fragments and variables change neither the cost nor the depth of a query',
       const root = write(tree)
       const settings = { tokensMax: 20_000, sizePaths: [['first']], schema: null }
       const { cost, depth } = analyze(`{ ${root} ${root} } ${fragments.join(' ')}`, '', settings)
-      expect(costOf(cost, { n1: 1, n2: 2, n3: 3, n4: 4, n5: 5 })).toBe(2 * plainCost(tree))
+      expect(computeCost(cost, { n1: 1, n2: 2, n3: 3, n4: 4, n5: 5 })).toBe(2 * plainCost(tree))
       expect(depth).toBe(plainDepth(tree))
     }),
   )

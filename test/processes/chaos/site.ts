@@ -98,7 +98,7 @@ export class Site {
       'token-file': undefined,
       ca: undefined,
     }
-    await withClient(args, { env: {}, say() {} }, (client) =>
+    await withClient(args, { env: {}, log() {} }, (client) =>
       client.call({ route: `POST ${path}`, response: null }),
     )
   }

@@ -27,8 +27,8 @@ test.each([
   ['gw1.internal', '10.1.2.3', true],
   ['gw1.internal', '10.1.2.4', false],
 ])('its own port on %s is denied at %s: %s', (host, address, isDenied) => {
-  expect(denied(host).reasonOf(address, 8081)).toBe(isDenied ? `${address}:8081 is ours` : null)
-  expect(denied(host).reasonOf(address, 8082)).toBeNull()
+  expect(denied(host).denialReason(address, 8081)).toBe(isDenied ? `${address}:8081 is ours` : null)
+  expect(denied(host).denialReason(address, 8082)).toBeNull()
 })
 
 test.each([
@@ -36,10 +36,10 @@ test.each([
   ['::ffff:0.0.0.0', '127.0.0.1'],
   ['::', '127.0.0.1'],
 ])('%s is treated as the address that the system connects to', (address, taken) => {
-  expect(denied('127.0.0.1').reasonOf(address, 8081)).toBe(`${taken}:8081 is ours`)
-  expect(denied('10.1.2.3').reasonOf(address, 8081)).toBeNull()
-  expect(denied('10.1.2.3', ['127.0.0.0/8']).reasonOf(address, 1)).toContain(taken)
-  expect(denied('10.1.2.3', ['::1']).reasonOf(address, 1)).toContain('::1')
+  expect(denied('127.0.0.1').denialReason(address, 8081)).toBe(`${taken}:8081 is ours`)
+  expect(denied('10.1.2.3').denialReason(address, 8081)).toBeNull()
+  expect(denied('10.1.2.3', ['127.0.0.0/8']).denialReason(address, 1)).toContain(taken)
+  expect(denied('10.1.2.3', ['::1']).denialReason(address, 1)).toContain('::1')
 })
 
 test.each([
@@ -54,6 +54,6 @@ test.each([
   ['10.0.0.1', false],
   ['fd00::1', false],
 ])('by default, %s is denied: %s', (address, isDenied) => {
-  const reason = denied('127.0.0.1', DENIED_NETWORKS).reasonOf(address, 80)
+  const reason = denied('127.0.0.1', DENIED_NETWORKS).denialReason(address, 80)
   expect(reason?.includes('--deny-targets') ?? false).toBe(isDenied)
 })

@@ -3,7 +3,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
-import { entitledOf } from '#shared/callers/entitlements.ts'
+import { mergeEntitlements } from '#shared/callers/entitlements.ts'
 
 const limit = (name: string, most: number) => ({ name, limit: most, windowMs: 1_000 })
 
@@ -14,7 +14,7 @@ test('the limit of the Consumer comes first, then the Plan with the highest prio
     ['top', { limits: [limit('z', 3)], priority: 1 }],
   ])
   const spec = { limits: [limit('x', 0)], roles: ['own', 'r'], plans: ['b', 'a', 'none', 'top'] }
-  const { limits, roles, access, plans: told } = entitledOf(spec, plans)
+  const { limits, roles, access, plans: told } = mergeEntitlements(spec, plans)
   expect(limits.map(({ limit: { name, limit: most }, from }) => [name, most, from])).toEqual([
     ['x', 0, { type: 'consumer' }],
     ['z', 3, { type: 'plan', name: 'top' }],
@@ -39,7 +39,7 @@ test('access rules add up; without Plans every API is open, and with only missin
     ['b', { access: [{ api: 'two', methods: ['GET'] }] }],
   ])
   const rulesOf = (names: readonly string[]) =>
-    entitledOf(null, plans, names).access?.map(({ rule }) => rule) ?? null
+    mergeEntitlements(null, plans, names).access?.map(({ rule }) => rule) ?? null
   expect(rulesOf([])).toBeNull()
   expect(rulesOf(['none'])).toEqual([])
   expect(rulesOf(['b', 'a'])).toEqual([{ api: 'one' }, { api: 'two', methods: ['GET'] }])
@@ -59,7 +59,7 @@ test('limits and quotas agree with a search by name', () => {
     fc.property(given, plansOf, (own, named) => {
       const { priority: _, ...consumer } = spec(own)
       const plans = new Map(Object.entries(named).map(([key, each]) => [key, spec(each)]))
-      const merged = entitledOf({ ...consumer, plans: [...plans.keys()] }, plans)
+      const merged = mergeEntitlements({ ...consumer, plans: [...plans.keys()] }, plans)
       for (const key of ['a', 'b', 'c']) {
         const holders = Array.from(plans).filter(([, { limits: all }]) =>
           all.some((each) => each.name === key),

@@ -1,7 +1,7 @@
 import '../../kit/test-plugins.ts'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { KIND_NAMES, kindOf, KINDS } from '#shared/definitions/kinds.ts'
+import { KIND_NAMES, parseKind, KINDS } from '#shared/definitions/kinds.ts'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
 import { DEFINITION_BYTES_MAX, HOSTS_PER_API_MAX, ROUTES_PER_API_MAX } from '#shared/limits.ts'
 
@@ -233,11 +233,11 @@ test('values at a limit pass, and values one beyond it fail', () => {
 
 test('a kind is found by its name in any case, and by its plural', () => {
   for (const kind of KIND_NAMES) {
-    expect(kindOf(kind)).toBe(kind)
-    expect(kindOf(kind.toUpperCase())).toBe(kind)
-    expect(kindOf(KINDS[kind].plural)).toBe(kind)
+    expect(parseKind(kind)).toBe(kind)
+    expect(parseKind(kind.toUpperCase())).toBe(kind)
+    expect(parseKind(KINDS[kind].plural)).toBe(kind)
   }
-  expect(kindOf('apiss')).toBeNull()
+  expect(parseKind('apiss')).toBeNull()
 })
 
 test.for([

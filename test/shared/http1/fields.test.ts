@@ -1,6 +1,6 @@
 import { USUAL_BOUNDS } from '#shared/http1/head-bounds.ts'
 import { expect, test } from 'vitest'
-import { FIELD, fieldIdOf } from '#shared/http1/field-names.ts'
+import { FIELD, identifyField } from '#shared/http1/field-names.ts'
 import type { Fields } from '#shared/http1/fields.ts'
 import { HeadReader } from '#shared/http1/head-reader.ts'
 import { RequestHead } from '#shared/http1/request-head.ts'
@@ -14,7 +14,7 @@ function fieldsOf(lines: string): Fields {
 
 function idOf(name: string): number {
   const bytes = Buffer.from(`..${name}..`)
-  return fieldIdOf(bytes, 2, 2 + name.length)
+  return identifyField(bytes, 2, 2 + name.length)
 }
 
 test('every known field name is recognized in any case, and no other name is', () => {

@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks'
 import { expect, test } from 'vitest'
 import { parseBody } from '#control-plane/api/bodies/body-syntax.ts'
-import { yieldToEventLoop, takeTurn } from '#shared/process/turns.ts'
+import { yieldToEventLoop, runInTurn } from '#shared/process/turns.ts'
 
 const WORK_MS = 3
 /** Calls that fit into one event-loop turn, plus the one that begins just before its end. */
@@ -36,7 +36,7 @@ test('the event loop turns between calls, however many arrive at once', async ()
   const most = await mostInOneTurn((done) => {
     const asks = Array.from({ length: 50 }, (_, at) => {
       const { promise, resolve } = Promise.withResolvers<void>()
-      takeTurn(() => {
+      runInTurn(() => {
         done()
         order.push(at)
         resolve()

@@ -13,9 +13,9 @@ test('counts of one key add up, and are returned once', () => {
   sum.add(first)
   sum.add(counted(1, 3))
   sum.add(counted(2))
-  expect(sum.take()).toEqual([counted(1, 5), counted(2)])
+  expect(sum.drain()).toEqual([counted(1, 5), counted(2)])
   expect(first).toEqual(counted(1, 2))
-  expect(sum.take()).toEqual([])
+  expect(sum.drain()).toEqual([])
 })
 
 test('the number of keys is bounded, but counts of known keys still add up', () => {
@@ -24,7 +24,7 @@ test('the number of keys is bounded, but counts of known keys still add up', () 
   expect(sum.add(counted(COUNTS_MAX))).toBe(false)
   expect(sum.add(counted(0))).toBe(true)
   expect(sum.size).toBe(COUNTS_MAX)
-  expect(sum.take()[0]).toEqual(counted(0, 2))
+  expect(sum.drain()[0]).toEqual(counted(0, 2))
 })
 
 test('keys that clients choose freely leave capacity for others', () => {
@@ -32,7 +32,7 @@ test('keys that clients choose freely leave capacity for others', () => {
   const added = Array.from({ length: COUNTS_MAX }, (_, i) => sum.add(counted(asMadeUp(i << 16, 0))))
   expect(added.filter(Boolean)).toHaveLength(COUNTS_MAX / 2)
   expect(sum.add(counted(1))).toBe(true)
-  sum.take()
+  sum.drain()
   expect(sum.add(counted(asMadeUp(COUNTS_MAX << 16, 0)))).toBe(true)
 })
 

@@ -1,5 +1,5 @@
 import { RECORD_FIELDS, type AccessRecord } from '#shared/records/access-record.ts'
-import { outcomeOf } from '#shared/records/outcome.ts'
+import { classifyOutcome } from '#shared/records/outcome.ts'
 
 /** Some fields of a record. Those of a plugin need no type, so that tests compile without the plugin. */
 export type WithFields<Fields> = Partial<Fields> & Readonly<Record<string, unknown>>
@@ -31,7 +31,9 @@ export function accessRecord(fields: WithFields<AccessRecord>): AccessRecord {
     protocol: 'HTTP/1.1',
     status: 200,
     grpcStatus: null,
-    outcome: outcomeOf(fields.code && (fields.status ?? 200) < 400 ? 502 : (fields.status ?? 200)),
+    outcome: classifyOutcome(
+      fields.code && (fields.status ?? 200) < 400 ? 502 : (fields.status ?? 200),
+    ),
     code: null,
     reason: null,
     revision: 1,

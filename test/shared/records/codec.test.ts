@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { isRaftwayError } from '#shared/errors.ts'
 import { RECORD_TEXT_CHARS_MAX } from '#shared/limits.ts'
 import { RECORD_FIELDS, type AccessRecord } from '#shared/records/access-record.ts'
-import { decodeRecords, encodeRecords, recordsOf } from '#shared/records/codec.ts'
+import { decodeRecords, encodeRecords, columnsToRecords } from '#shared/records/codec.ts'
 import {
   BLOCK_HEAD_BYTES,
   FIRST_KNOWN,
@@ -38,19 +38,19 @@ const records: fc.Arbitrary<AccessRecord> = fc.record(
 test('records round-trip unchanged', () => {
   fc.assert(
     fc.property(fc.array(records, { maxLength: 20 }), (given) => {
-      expect(recordsOf(decodeRecords(encodeRecords(given)))).toEqual(given)
+      expect(columnsToRecords(decodeRecords(encodeRecords(given)))).toEqual(given)
     }),
   )
 })
 
 test('records with more distinct strings than a block caches round-trip too', () => {
   const given = Array.from({ length: 3_000 }, (_, at) => accessRecord({ path: `/${at % 1_500}` }))
-  expect(recordsOf(decodeRecords(encodeRecords(given)))).toEqual(given)
+  expect(columnsToRecords(decodeRecords(encodeRecords(given)))).toEqual(given)
 })
 
 test('a long text is cut off at its limit', () => {
   const given = accessRecord({ path: 'é'.repeat(RECORD_TEXT_CHARS_MAX + 1) })
-  const [record] = recordsOf(decodeRecords(encodeRecords([given])))
+  const [record] = columnsToRecords(decodeRecords(encodeRecords([given])))
   expect(record?.path).toBe('é'.repeat(RECORD_TEXT_CHARS_MAX))
 })
 
@@ -75,13 +75,13 @@ test.each([
   ['upstreamMs', 'futureTime', { upstreamMs: null, path: '/a' }],
   ['method', 'future', { method: '', path: '/a' }],
 ])('a node reads the records of a gateway that sends %s as %s', (from, to, expected) => {
-  expect(recordsOf(decodeRecords(renamed(from, to)))[0]).toMatchObject(expected)
+  expect(columnsToRecords(decodeRecords(renamed(from, to)))[0]).toMatchObject(expected)
 })
 
 test("a plugin's field of another type is ignored, and the record is kept", () => {
   const block = zstdDecompressSync(encodeRecords([accessRecord({ testAmount: 1, path: '/a' })]))
   block[block.indexOf('\x0atestAmount') - 1] = WIRE_KINDS.millis
-  const [record] = recordsOf(decodeRecords(zstdCompressSync(block)))
+  const [record] = columnsToRecords(decodeRecords(zstdCompressSync(block)))
   expect(record).toMatchObject({ testAmount: 0, path: '/a' })
 })
 

@@ -3,7 +3,7 @@
 import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import type { DefinitionChange } from '#shared/changes.ts'
-import { kindOf, type Definition, type Kind } from '#shared/definitions/kinds.ts'
+import { parseKind, type Definition, type Kind } from '#shared/definitions/kinds.ts'
 import { Random } from '#shared/random.ts'
 import { GroupIndex, hashed, type HashedDefinition } from '#shared/routing/groups/group-index.ts'
 import { tableOfGroup } from '#shared/routing/groups/group-table.ts'
@@ -26,7 +26,7 @@ const KINDS = [
   'Sink',
   'Webhook',
   'Plan',
-].flatMap((name) => kindOf(name) ?? [])
+].flatMap((name) => parseKind(name) ?? [])
 
 function api(name: string, spec: object = {}): object {
   return { kind: 'Api', name, spec: { routes: [{ path: '/' }], upstream: TARGETS, ...spec } }

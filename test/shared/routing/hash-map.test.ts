@@ -1,12 +1,12 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { hashOf } from '#shared/routing/bytes.ts'
+import { hashText } from '#shared/routing/bytes.ts'
 import {
   find,
   newEdit,
-  sizeOf,
+  countValues,
   update,
-  valuesOf,
+  iterateValues,
   type Edit,
   type HashMap,
 } from '#shared/routing/hash-map.ts'
@@ -41,8 +41,8 @@ const batches = fc.array(fc.array(step, { maxLength: 12 }), { maxLength: 6 })
 
 test.each([
   ['names that share hashes', badHash],
-  ['names that hardly do', hashOf],
-])('a map of %s agrees with a Map, and earlier versions stay unchanged', (_, hashOf) => {
+  ['names that hardly do', hashText],
+])('a map of %s agrees with a Map, and earlier versions stay unchanged', (_, hashText) => {
   fc.assert(
     fc.property(batches, (batches) => {
       let map: HashMap<Named> = null
@@ -51,18 +51,19 @@ test.each([
       for (const batch of batches) {
         const edit = newEdit()
         for (const { name, value } of batch) {
-          map = set(map, { name, value }, hashOf(name), edit)
+          map = set(map, { name, value }, hashText(name), edit)
           if (value === undefined) model.delete(name)
           else model.set(name, { name, value })
-          expect(valueOf(map, name, hashOf(name))).toBe(value)
+          expect(valueOf(map, name, hashText(name))).toBe(value)
         }
         history.push({ map, expected: sorted(model.values()) })
       }
       for (const { map, expected } of history) {
-        expect(sorted(valuesOf(map))).toEqual(expected)
-        expect(sizeOf(map)).toBe(expected.length)
+        expect(sorted(iterateValues(map))).toEqual(expected)
+        expect(countValues(map)).toBe(expected.length)
         expect(map === null).toBe(expected.length === 0)
-        for (const { name, value } of expected) expect(valueOf(map, name, hashOf(name))).toBe(value)
+        for (const { name, value } of expected)
+          expect(valueOf(map, name, hashText(name))).toBe(value)
       }
     }),
     { numRuns: 500 },
@@ -74,16 +75,18 @@ test('a large map keeps its values, and drops removed ones', () => {
   const names = Array.from({ length: 5_000 }, (_, at) => `name-${at}`)
   let map: HashMap<Named> = null
   const edit = newEdit()
-  for (const [value, name] of names.entries()) map = set(map, { name, value }, hashOf(name), edit)
+  for (const [value, name] of names.entries()) map = set(map, { name, value }, hashText(name), edit)
   const full = map
   for (const name of names.slice(100)) {
-    map = set(map, { name, value: undefined }, hashOf(name), newEdit())
+    map = set(map, { name, value: undefined }, hashText(name), newEdit())
   }
-  expect(sizeOf(full)).toBe(5_000)
-  expect(names.map((name) => valueOf(full, name, hashOf(name)))).toEqual([...names.keys()])
-  expect(sorted(valuesOf(map)).map((each) => each.name)).toEqual(names.slice(0, 100).toSorted())
+  expect(countValues(full)).toBe(5_000)
+  expect(names.map((name) => valueOf(full, name, hashText(name)))).toEqual([...names.keys()])
+  expect(sorted(iterateValues(map)).map((each) => each.name)).toEqual(
+    names.slice(0, 100).toSorted(),
+  )
   for (const name of names.slice(0, 100)) {
-    map = set(map, { name, value: undefined }, hashOf(name), newEdit())
+    map = set(map, { name, value: undefined }, hashText(name), newEdit())
   }
   expect(map).toBeNull()
 })
@@ -98,9 +101,9 @@ test('a change without effect returns the same map', () => {
 test('a change copies one shard and shares the others', () => {
   let map: HashMap<Named> = null
   for (let value = 0; value < 5_000; value++) {
-    map = set(map, { name: `name-${value}`, value }, hashOf(`name-${value}`), newEdit())
+    map = set(map, { name: `name-${value}`, value }, hashText(`name-${value}`), newEdit())
   }
   const before = new Set(map?.shards)
-  const after = set(map, { name: 'name-777', value: -1 }, hashOf('name-777'), newEdit())
+  const after = set(map, { name: 'name-777', value: -1 }, hashText('name-777'), newEdit())
   expect(after?.shards.filter((shard) => !before.has(shard))).toHaveLength(1)
 })

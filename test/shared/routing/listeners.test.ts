@@ -2,7 +2,7 @@ import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
 import { portOfUrl } from '#shared/routing/listeners.ts'
-import { outsideOf, readPlaces } from '#shared/routing/served-paths.ts'
+import { findUnservedParts, readPlaces } from '#shared/routing/served-paths.ts'
 import {
   applyChanges,
   compileTable,
@@ -125,5 +125,7 @@ test('explain reports the port of the URL', () => {
 })
 
 test('a token that is limited to hosts cannot write a Listener', () => {
-  expect(outsideOf(listener('a'), readPlaces(['a.x']))).toMatchObject([{ path: 'spec.port' }])
+  expect(findUnservedParts(listener('a'), readPlaces(['a.x']))).toMatchObject([
+    { path: 'spec.port' },
+  ])
 })

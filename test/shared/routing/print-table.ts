@@ -1,5 +1,5 @@
-import { allUpstreams, pendingOf, type RoutingTable } from '#shared/routing/compile/draft.ts'
-import { hostsOf } from '#shared/routing/match/host-index.ts'
+import { allUpstreams, listQuarantined, type RoutingTable } from '#shared/routing/compile/draft.ts'
+import { iterateHosts } from '#shared/routing/match/host-index.ts'
 import { describePattern, type Pattern, type Predicate } from '#shared/routing/match/predicates.ts'
 import { routesIn } from '#shared/routing/match/path-index.ts'
 import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
@@ -12,7 +12,7 @@ import { unreachable } from '#shared/assert.ts'
 /** Prints the whole table for golden files and debugging: hosts with their routes in order, then upstreams. */
 export function printTable(table: RoutingTable): string {
   const lines = [`${table.routeCount} routes of ${table.definitionCount} definitions`]
-  for (const [host, paths] of hostsOf(table.hosts)) {
+  for (const [host, paths] of iterateHosts(table.hosts)) {
     lines.push('', `host ${host.text}`)
     for (const route of [...routesIn(paths)].sort(compareRoutes))
       lines.push(`  ${printRoute(route)}`)
@@ -23,7 +23,7 @@ export function printTable(table: RoutingTable): string {
   const upstreams = allUpstreams(table).map((upstream) => `  ${printUpstream(upstream)}`)
   if (upstreams.length > 0) lines.push('', 'upstreams', ...upstreams)
   if (table.pending !== null) lines.push('', 'quarantined')
-  for (const { key, reason } of pendingOf(table)) lines.push(`  ${key}: ${reason}`)
+  for (const { key, reason } of listQuarantined(table)) lines.push(`  ${key}: ${reason}`)
   return `${lines.join('\n')}\n`
 }
 

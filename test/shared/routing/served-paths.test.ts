@@ -3,7 +3,7 @@
 import '../../kit/test-plugins.ts'
 import * as fc from 'fast-check'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { outsideOf, readPlaces } from '#shared/routing/served-paths.ts'
+import { findUnservedParts, readPlaces } from '#shared/routing/served-paths.ts'
 import { MATCHES, type RouteSpec } from '#shared/definitions/api.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
@@ -12,7 +12,9 @@ import { api, request } from './samples.ts'
 import { anAuthority, aPair } from '../../control-plane/tls/certificates.ts'
 
 function pathsOutside(definition: DefinitionInput, hosts: readonly string[]): readonly string[] {
-  return outsideOf(definition, readPlaces(hosts)).map(({ path }) => path.replace('spec.', ''))
+  return findUnservedParts(definition, readPlaces(hosts)).map(({ path }) =>
+    path.replace('spec.', ''),
+  )
 }
 
 describe('a host', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { RouteSpec } from '#shared/definitions/api.ts'
-import { compileKeySource, keyOf } from '#shared/routing/match/request-key.ts'
+import { compileKeySource, extractRequestKey } from '#shared/routing/match/request-key.ts'
 import { branchByCondition, branchByWeight } from '#shared/routing/split.ts'
 import {
   applyChanges,
@@ -41,7 +41,7 @@ test.for([
 ] as const)('a key by %j', ([spec, key]) => {
   const source = compileKeySource(spec)
   const asked = request({ 'x-tenant': 'h', cookie: 'c=1' }, 'q=z&q=y')
-  expect(source === null ? null : keyOf(source, asked)).toBe(key)
+  expect(source === null ? null : extractRequestKey(source, asked)).toBe(key)
   expect(compileKeySource({ client: true })).toBeNull()
 })
 

@@ -1,5 +1,5 @@
 import { BODY_BYTES_BOUND_MAX } from '#shared/limits.ts'
-import { networkOf } from '../../parts/network.ts'
+import { normalizeNetwork } from '../../parts/network.ts'
 import type { Login } from '../draft.ts'
 import { textAt, type Fields } from '../read/fields.ts'
 import type { PluginReader } from '../plugin-reader.ts'
@@ -30,7 +30,7 @@ export const readKeyAuth: PluginReader = (config, draft, site) => {
   draft.plugins['key-auth'] = {
     header: config.flag('key_in_header') !== false && (others.length === 0 ? first : names),
     ...(isInQuery && { query: first }),
-    ...keepOf(config),
+    ...convertKeep(config),
   }
   addLogin('key-auth', config, draft, site)
   config.ignore('identity_realms', 'realm')
@@ -39,7 +39,7 @@ export const readKeyAuth: PluginReader = (config, draft, site) => {
 /** `basic-auth`: user names and passwords. */
 export const readBasicAuth: PluginReader = (config, draft, site) => {
   const realm = config.text('realm')?.replaceAll(/[^\x20\x21\x23-\x5b\x5d-\x7e]+/g, '')
-  draft.plugins['basic-auth'] = { realm: realm || 'service', ...keepOf(config) }
+  draft.plugins['basic-auth'] = { realm: realm || 'service', ...convertKeep(config) }
   addLogin('basic-auth', config, draft, site)
 }
 
@@ -122,7 +122,7 @@ export const readMtlsAuth: PluginReader = (config, draft, site) => {
   draft.plugins.mtls = { authorities: `${pems.join('\n')}\n`, rules }
 }
 
-function keepOf(config: Fields): { readonly keep?: true } {
+function convertKeep(config: Fields): { readonly keep?: true } {
   return config.flag('hide_credentials') === true ? {} : { keep: true }
 }
 
@@ -157,20 +157,20 @@ export const readAcl: PluginReader = (config, draft, { callers, place, remarks }
 
 /** `ip-restriction`: addresses and networks. */
 export const readIpRestriction: PluginReader = (config, draft) => {
-  const { allow, deny } = addressListsOf(config)
+  const { allow, deny } = readAddressLists(config)
   if (allow.length > 0) draft.plugins['ip-allow'] = { networks: allow }
   if (deny.length > 0) draft.plugins['ip-deny'] = { networks: deny }
   config.ignore('status', 'message')
 }
 
 /** Returns the lists of `ip-restriction`, by their old and new names. */
-export function addressListsOf(config: Fields): Readonly<Record<'allow' | 'deny', string[]>> {
+export function readAddressLists(config: Fields): Readonly<Record<'allow' | 'deny', string[]>> {
   // A variable often holds several networks.
   const listOf = (...names: readonly string[]): string[] =>
     names
       .flatMap((name) => config.texts(name))
       .flatMap((text) => text.split(','))
-      .map((text) => networkOf(text) ?? text)
+      .map((text) => normalizeNetwork(text) ?? text)
   return { allow: listOf('allow', 'whitelist'), deny: listOf('deny', 'blacklist') }
 }
 

@@ -18,7 +18,7 @@ export const readAiProxy: PluginReader = (config, draft, { extras, place, remark
   const [auth, model] = [config.group('auth'), config.group('model')]
   const options = model.group('options')
   const path = PATHS[config.text('route_type') ?? '']
-  const url = path === undefined ? null : URL.parse(addressOf(model, options, path))
+  const url = path === undefined ? null : URL.parse(resolveAddress(model, options, path))
   const isTranslated = (config.text('llm_format') ?? 'openai') !== 'openai'
   if (path === undefined || url === null || isTranslated || auth.text('param_name') !== undefined) {
     remarks.lost(
@@ -32,7 +32,7 @@ export const readAiProxy: PluginReader = (config, draft, { extras, place, remark
   config.ignore('max_request_body_size')
   const [header = 'Authorization', key] = [auth.text('header_name'), auth.text('header_value')]
   const name = model.text('name')
-  const source = sourceOf(name, options)
+  const source = buildScript(name, options)
   if (config.missing.length > 0) return
   if (source !== null) {
     remarks.note(
@@ -58,7 +58,7 @@ export const readAiProxy: PluginReader = (config, draft, { extras, place, remark
 }
 
 /** Returns an empty string for providers whose format Kong translates. */
-function addressOf(model: Fields, options: Fields, path: string): string {
+function resolveAddress(model: Fields, options: Fields, path: string): string {
   const provider = model.text('provider') ?? ''
   const own = options.text('upstream_url')
   if (provider === 'openai') return own ?? `https://api.openai.com/v1${path}`
@@ -78,7 +78,7 @@ function addressOf(model: Fields, options: Fields, path: string): string {
 }
 
 /** Returns a script that writes the model and its options into each call, as Kong does. Null: there are none. */
-function sourceOf(name: string | undefined, options: Fields): string | null {
+function buildScript(name: string | undefined, options: Fields): string | null {
   const lines = [
     ...(name === undefined ? [] : [`  body.model ??= ${JSON.stringify(name)}`]),
     ...['max_tokens', 'temperature', 'top_p'].flatMap((option) => {

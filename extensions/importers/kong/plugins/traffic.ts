@@ -3,7 +3,7 @@ import type { PluginSet } from '#shared/plugins/schema.ts'
 import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
 import { missingIn } from '../read/placeholders.ts'
 import type { Fields } from '../read/fields.ts'
-import { limitsOf } from '../limits.ts'
+import { convertLimits } from '../limits.ts'
 import type { KongPlugin } from '../read/entities.ts'
 import type { PluginReader } from '../plugin-reader.ts'
 
@@ -15,10 +15,10 @@ export const readCors: PluginReader = (config, draft, { place, remarks }) => {
   const credentials = config.flag('credentials') === true
   const given = config.texts('origins')
   const isAny = given.length === 0 || given.includes('*')
-  const origins = given.flatMap((text) => originsOf(text, (why) => remarks.lost(place, why)))
-  const methods = wordsIn(config.texts('methods')).map((method) => method.toUpperCase())
-  const headers = wordsIn(config.texts('headers'))
-  const exposed = wordsIn(config.texts('exposed_headers'))
+  const origins = given.flatMap((text) => convertOrigins(text, (why) => remarks.lost(place, why)))
+  const methods = splitNames(config.texts('methods')).map((method) => method.toUpperCase())
+  const headers = splitNames(config.texts('headers'))
+  const exposed = splitNames(config.texts('exposed_headers'))
   const seconds = config.number('max_age')
   if (config.flag('preflight_continue') === true) {
     remarks.changed(place, 'the gateway now responds to preflight requests, instead of the target')
@@ -59,12 +59,12 @@ export function keepsWholePath({ name, config }: KongPlugin): boolean {
 }
 
 /** Users put several names into one item, and Kong passes it on unchanged. */
-function wordsIn(texts: readonly string[]): readonly string[] {
+function splitNames(texts: readonly string[]): readonly string[] {
   return texts.flatMap((text) => text.split(/[\s,]+/)).filter((word) => word !== '')
 }
 
 /** An origin with special characters is a regex for the whole origin. Returns none if it cannot be parsed. */
-function originsOf(
+function convertOrigins(
   text: string,
   lose: (why: string) => void,
 ): NonNullable<PluginSet['cors']>['origins'] {
@@ -84,7 +84,7 @@ export const readRateLimiting: PluginReader = (config, draft, site) => {
   const { plugin, place, remarks, buckets } = site
   const onChanged = (text: string): void => remarks.changed(place, text)
   const bucket = buckets.get(place)
-  const { limits, quotas, isHidden } = limitsOf(plugin.name, config, { bucket, onChanged })
+  const { limits, quotas, isHidden } = convertLimits(plugin.name, config, { bucket, onChanged })
   if (plugin.name !== 'rate-limiting') {
     onChanged('only its limits and windows carry over; refused requests do not count here')
   }

@@ -1,8 +1,8 @@
 import { isEditable } from '../../parts/editable.ts'
-import type { Computed, Edits, RouteDraft } from '../draft.ts'
+import type { ComputedValue, Edits, RouteDraft } from '../draft.ts'
 import type { Fields } from '../read/fields.ts'
-import { templatesOf, type Alternatives } from '../read/lua.ts'
-import { scriptOf } from '../read/lua-script.ts'
+import { translateToTemplates, type Alternatives } from '../read/lua.ts'
+import { translateToScript } from '../read/lua-script.ts'
 import { missingIn } from '../read/placeholders.ts'
 import type { PluginReader, PluginSite } from '../plugin-reader.ts'
 
@@ -14,16 +14,16 @@ type Steps = Readonly<Record<(typeof STEPS)[number], Fields>>
 /** `request-transformer`: headers, the query, the path and the method of requests. */
 export const readRequestTransformer: PluginReader = (config, draft, site) => {
   const { extras, place, pathNames, remarks } = site
-  const steps = stepsOf(config)
+  const steps = readSteps(config)
   const lose = (text: string): void => remarks.lost(place, text)
   const host = pairsIn(steps.replace, 'headers').find(([name]) => name.toLowerCase() === 'host')
   if (host !== undefined && /^[\w.-]+(:\d+)?$/.test(host[1])) draft.hostHeader = host[1]
   else if (host !== undefined) lose(`the value of Host: ${host[1]}`)
-  const compute: Editing['compute'] = (target, values) => {
+  const compute: EditContext['compute'] = (target, values) => {
     const [ifPresent, ifAbsent] = values.map((text) =>
       text === undefined
         ? undefined
-        : scriptOf(text, (value) => extras.add('Secret', 'header-value', { value })),
+        : translateToScript(text, (value) => extras.add('Secret', 'header-value', { value })),
     )
     if (ifPresent === null || ifAbsent === null) return false
     draft.computed.push({ ...target, ifPresent, ifAbsent })
@@ -44,7 +44,7 @@ export const readRequestTransformer: PluginReader = (config, draft, site) => {
 /** `response-transformer`: headers of responses. */
 export const readResponseTransformer: PluginReader = (config, draft, site) => {
   const { place, remarks } = site
-  const steps = stepsOf(config)
+  const steps = readSteps(config)
   const lose = (text: string): void => remarks.lost(place, text)
   editHeaders(steps, draft.response, {
     pathNames: NO_NAMES,
@@ -110,7 +110,7 @@ export const readCorrelationId: PluginReader = (config, draft) => {
   draft.response.default[name] = '{{request.id}}'
 }
 
-function stepsOf(config: Fields): Steps {
+function readSteps(config: Fields): Steps {
   const group = (step: string): Fields => config.group(step).ignore('json_types')
   return {
     remove: group('remove'),
@@ -121,23 +121,23 @@ function stepsOf(config: Fields): Steps {
   }
 }
 
-type Editing = {
+type EditContext = {
   readonly pathNames: ReadonlySet<string>
   readonly lose: (text: string) => void
   /** Computes a value in a script, from the Lua of `replace` and `add`. Returns false if that is not possible either. */
   readonly compute: (
-    target: Pick<Computed, 'field' | 'name'>,
+    target: Pick<ComputedValue, 'field' | 'name'>,
     values: readonly (string | undefined)[],
   ) => boolean
   /** Returns the template for what the client sent. Null: these are edits of a response, which templates cannot read. */
   readonly variable: ((name: string) => string) | null
 }
 
-function editHeaders(steps: Steps, edits: Edits, editing: Editing): void {
+function editHeaders(steps: Steps, edits: Edits, editing: EditContext): void {
   const { pathNames, lose } = editing
   edit(steps, edits, { ...editing, field: 'headers' })
   for (const [name, value] of pairsIn(steps.append, 'headers')) {
-    const values = templatesOf(value, pathNames)
+    const values = translateToTemplates(value, pathNames)
     const before = edits.add[name]
     if (!isEditable(name) || values?.length !== 1) lose(`the header ${name}: ${value}`)
     else edits.add[name] = before === undefined ? values[0] : `${before}, ${values[0]}`
@@ -145,7 +145,7 @@ function editHeaders(steps: Steps, edits: Edits, editing: Editing): void {
 }
 
 /** Kong removes, renames, replaces and adds in this order. So do our edits. */
-function edit(steps: Steps, edits: Edits, given: Editing & Pick<Computed, 'field'>): void {
+function edit(steps: Steps, edits: Edits, given: EditContext & Pick<ComputedValue, 'field'>): void {
   const { field, pathNames, lose, variable } = given
   const isKnown = (name: string): boolean => field !== 'headers' || isEditable(name)
   const idOf = (name: string): string => (field === 'headers' ? name.toLowerCase() : name)
@@ -170,7 +170,7 @@ function edit(steps: Steps, edits: Edits, given: Editing & Pick<Computed, 'field
     const replace = replaced.findLast(([each]) => idOf(each) === id)?.[1]
     const add = added.find(([each]) => idOf(each) === id)?.[1]
     const [ofReplace, ofAdd] = [replace, add].map((value) =>
-      value === undefined ? undefined : templatesOf(value, pathNames),
+      value === undefined ? undefined : translateToTemplates(value, pathNames),
     )
     const own = variable?.(name) ?? null
     const isRead = ofReplace !== null && ofAdd !== null

@@ -1,8 +1,8 @@
-import { isObject, memberOf, membersOf, type JsonObject } from '#shared/text/json.ts'
+import { isObject, getOwnMember, asObject, type JsonObject } from '#shared/text/json.ts'
 import { parseAllDocuments } from 'yaml'
 import { describeError } from '#shared/errors.ts'
 import { ImportFault, type ImportInput } from '../../source.ts'
-import { textAt, words, type Item } from './fields.ts'
+import { textAt, splitNames, type Item } from './fields.ts'
 import { fillPlaceholders, protectDeck } from './placeholders.ts'
 import type { Remarks } from '../../parts/remarks.ts'
 
@@ -24,7 +24,7 @@ export type KongPlugin = Item & {
 }
 
 /** Something that belongs to another entity: a key to a consumer, a target to an upstream. */
-export type Owned<T> = Item & { readonly owner: T }
+export type WithOwner<T> = Item & { readonly owner: T }
 
 /** All entities in the files, at any nesting level. */
 export type KongConfig = {
@@ -39,23 +39,23 @@ export type KongConfig = {
   readonly plugins: readonly KongPlugin[]
   readonly consumers: readonly KongConsumer[]
   readonly groups: readonly KongGroup[]
-  readonly members: readonly Owned<KongConsumer>[]
+  readonly members: readonly WithOwner<KongConsumer>[]
   readonly upstreams: readonly KongUpstream[]
-  readonly targets: readonly Owned<KongUpstream>[]
+  readonly targets: readonly WithOwner<KongUpstream>[]
   readonly certificates: readonly Item[]
-  readonly snis: readonly Owned<Item>[]
+  readonly snis: readonly WithOwner<Item>[]
   readonly authorities: readonly Item[]
   /** By the name of their list, such as `keyauth_credentials`. */
-  readonly credentials: ReadonlyMap<string, readonly Owned<KongConsumer>[]>
+  readonly credentials: ReadonlyMap<string, readonly WithOwner<KongConsumer>[]>
 }
 
-const CREDENTIALS = words(`
+const CREDENTIALS = splitNames(`
   acls keyauth_credentials keyauth_enc_credentials basicauth_credentials jwt_secrets
   hmacauth_credentials oauth2_credentials oauth2_tokens mtls_auth_credentials
 `)
 
 /** Entity lists that the reader parses. */
-const ENTITIES = words(`
+const ENTITIES = splitNames(`
   services routes consumers consumer_groups upstreams targets plugins
   certificates snis ca_certificates filter_chains
 `)
@@ -103,8 +103,8 @@ function kongDocumentsIn(
       const isDeck = expressions.length > 0 || DECK_MARKS.some((mark) => Object.hasOwn(value, mark))
       return { value, isDeck }
     }
-    const files = { ConfigMap: 'data', Secret: 'stringData' }[String(memberOf(value, 'kind'))]
-    return Object.entries(membersOf(files && memberOf(value, files))).flatMap(([key, file]) =>
+    const files = { ConfigMap: 'data', Secret: 'stringData' }[String(getOwnMember(value, 'kind'))]
+    return Object.entries(asObject(files && getOwnMember(value, files))).flatMap(([key, file]) =>
       typeof file === 'string' && /^\W*(?:_format_version|services)"?\s*:/m.test(file)
         ? kongDocumentsIn(`${name}#${key}`, file, env)
         : [],
@@ -224,7 +224,7 @@ class Reader {
     const reference = item.value[field]
     if (reference === undefined || reference === null) return null
     const wanted = isObject(reference) ? Object.values(reference) : [reference]
-    const index = this.#indexes.get(owners) ?? indexOf(owners)
+    const index = this.#indexes.get(owners) ?? buildIndex(owners)
     this.#indexes.set(owners, index)
     const [found] = wanted.flatMap((name) => index.get(name) ?? [])
     if (found === undefined) {
@@ -271,7 +271,7 @@ class Reader {
   #members(
     groups: readonly KongGroup[],
     consumers: readonly KongConsumer[],
-  ): readonly Owned<KongConsumer>[] {
+  ): readonly WithOwner<KongConsumer>[] {
     const listed = (holder: Item, field: string, all: readonly Item[]): readonly Item[] =>
       itemsIn(holder, `${field}s`).flatMap(
         ({ place, value }) => this.#refer({ place, value: { [field]: value } }, field, all) ?? [],
@@ -299,7 +299,7 @@ class Reader {
 }
 
 /** Indexes entities by every key that a reference may use. An id wins over a name, and a user name over a custom id. */
-function indexOf(items: readonly Item[]): ReadonlyMap<unknown, Item> {
+function buildIndex(items: readonly Item[]): ReadonlyMap<unknown, Item> {
   return new Map(
     ['custom_id', 'username', 'name', 'id'].flatMap((field) =>
       items.flatMap((item) => (isGiven(item.value[field]) ? [[item.value[field], item]] : [])),

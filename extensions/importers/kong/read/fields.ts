@@ -24,7 +24,7 @@ export class Fields {
 
   /** Returns a text. Numbers and booleans of YAML count, too. */
   text(name: string): string | undefined {
-    return this.#textOf(this.#take(name))
+    return this.#toText(this.#consume(name))
   }
 
   /** Returns a number, even if a placeholder gave it as a text. */
@@ -42,14 +42,14 @@ export class Fields {
 
   /** Returns a list of texts. A single text is a list of one. */
   texts(name: string): readonly string[] {
-    const value = this.#take(name)
+    const value = this.#consume(name)
     const values: readonly unknown[] = Array.isArray(value) ? value : [value]
-    return values.flatMap((each) => this.#textOf(each) ?? [])
+    return values.flatMap((each) => this.#toText(each) ?? [])
   }
 
   /** Returns a group of fields. Empty if it is absent. */
   group(name: string): Fields {
-    const value = this.#take(name)
+    const value = this.#consume(name)
     const item = { place: `${this.place}.${name}`, value: isObject(value) ? value : {} }
     return new Fields(item, this.#missing)
   }
@@ -94,12 +94,12 @@ export class Fields {
     return [...this.#missing]
   }
 
-  #take(name: string): unknown {
+  #consume(name: string): unknown {
     this.#known.add(name)
     return this.#value[name]
   }
 
-  #textOf(value: unknown): string | undefined {
+  #toText(value: unknown): string | undefined {
     if (typeof value === 'number' || typeof value === 'boolean') return String(value)
     if (typeof value !== 'string') return undefined
     for (const what of missingIn(value)) this.#missing.add(what)
@@ -114,6 +114,6 @@ export function textAt(value: JsonObject, name: string): string {
 }
 
 /** Splits a string into a list of names. */
-export function words(text: string): readonly string[] {
+export function splitNames(text: string): readonly string[] {
   return text.trim().split(/\s+/)
 }

@@ -14,7 +14,7 @@ const TOKENS_MAX = 500
 const TOKEN = /'[^'\\]*'|"[^"\\]*"|[A-Za-z_]\w*|\d+|==|~=|\.\.|\S/g
 
 /** Returns JavaScript for a value such as `$(headers.a == 'x' and 'y')`. Null: it has other Lua. */
-export function scriptOf(value: string, secretFor: SecretFor): string | null {
+export function translateToScript(value: string, secretFor: SecretFor): string | null {
   const [, expression] = /^\$\((.*)\)$/s.exec(value.trim()) ?? []
   if (expression === undefined || missingIn(value).length > 0) return null
   const tokens = expression.match(TOKEN) ?? []
@@ -35,7 +35,7 @@ class Parser {
   }
 
   read(): string | null {
-    const text = this.#valueOf(this.#or())
+    const text = this.#translateValue(this.#or())
     return this.#isValid && this.#at === this.#tokens.length ? text : null
   }
 
@@ -44,7 +44,7 @@ class Parser {
     if (!this.#skip('or')) return left
     const right = this.#or()
     if (left.isBoolean && right.isBoolean) return condition(`(${left.text} || ${right.text})`)
-    return value(`(${this.#valueOf(left)} ?? ${this.#valueOf(right)})`)
+    return value(`(${this.#translateValue(left)} ?? ${this.#translateValue(right)})`)
   }
 
   #and(): Code {
@@ -52,8 +52,8 @@ class Parser {
     while (this.#skip('and')) {
       const right = this.#comparison()
       left = right.isBoolean
-        ? condition(`${testOf(left)} && ${right.text}`)
-        : value(`(${testOf(left)} ? ${this.#valueOf(right)} : null)`)
+        ? condition(`${translateTest(left)} && ${right.text}`)
+        : value(`(${translateTest(left)} ? ${this.#translateValue(right)} : null)`)
     }
     return left
   }
@@ -75,11 +75,13 @@ class Parser {
   #joined(): Code {
     const left = this.#operand()
     if (!this.#skip('..')) return left
-    return value(`${this.#valueOf(left)}.concat(${this.#valueOf(this.#joined())}.toString())`)
+    return value(
+      `${this.#translateValue(left)}.concat(${this.#translateValue(this.#joined())}.toString())`,
+    )
   }
 
   #operand(): Code {
-    if (this.#skip('not')) return condition(`!(${testOf(this.#operand())})`)
+    if (this.#skip('not')) return condition(`!(${translateTest(this.#operand())})`)
     let code = this.#primary()
     while (this.#skip(':')) code = this.#method(code)
     return code
@@ -123,7 +125,7 @@ class Parser {
     return value(`${text}.${name === 'lower' ? 'toLowerCase' : 'toUpperCase'}()`)
   }
 
-  #valueOf({ text, isBoolean, literal = '' }: Code): string {
+  #translateValue({ text, isBoolean, literal = '' }: Code): string {
     if (isBoolean) return `(${text} || null)`
     return literal.length > PLAIN_CHARS_MAX ? `secret('${this.#secretFor(literal)}')` : text
   }
@@ -152,6 +154,6 @@ function condition(text: string): Code {
 }
 
 /** In Lua, the empty string is true. */
-function testOf({ text, isBoolean }: Code): string {
+function translateTest({ text, isBoolean }: Code): string {
   return isBoolean ? text : `${text} !== null`
 }

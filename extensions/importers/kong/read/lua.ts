@@ -12,18 +12,23 @@ const CAPTURE = /^uri_captures(?:\.([A-Za-z_]\w*)|\[\s*["']?(\w+)["']?\s*\])$/
  * Translates a value with expressions into templates. `pathNames` are the parameters of the route's path. Null: it has Lua that no
  * template can express.
  */
-export function templatesOf(text: string, pathNames: ReadonlySet<string>): Alternatives | null {
+export function translateToTemplates(
+  text: string,
+  pathNames: ReadonlySet<string>,
+): Alternatives | null {
   if (text.includes('{{') || missingIn(text).length > 0) return null
   const [, only] = /^\$\((.*)\)$/.exec(text.trim()) ?? []
   if (only !== undefined && !only.includes('$(')) {
-    const operands = only.split(/\s+or\s+/).map((operand) => variableOf(operand.trim(), pathNames))
+    const operands = only
+      .split(/\s+or\s+/)
+      .map((operand) => convertVariable(operand.trim(), pathNames))
     const [first, ...others] = operands.filter((operand) => operand !== null)
     if (first === undefined || others.length + 1 < operands.length) return null
     return [first, ...others]
   }
   let isKnown = true
   const template = text.replaceAll(EXPRESSION, (_all, expression: string) => {
-    const variable = variableOf(expression.trim(), pathNames)
+    const variable = convertVariable(expression.trim(), pathNames)
     isKnown &&= variable !== null
     return variable ?? ''
   })
@@ -31,7 +36,7 @@ export function templatesOf(text: string, pathNames: ReadonlySet<string>): Alter
 }
 
 /** Returns `{{header.NAME}}` and the like. A constant text stays. */
-function variableOf(operand: string, pathNames: ReadonlySet<string>): string | null {
+function convertVariable(operand: string, pathNames: ReadonlySet<string>): string | null {
   const [, kind, dotted, quoted] =
     /^(headers|query_params)(?:\.([A-Za-z_]\w*)|\[\s*["']([^"']+)["']\s*\])$/.exec(operand) ?? []
   const name = dotted ?? quoted
@@ -40,12 +45,12 @@ function variableOf(operand: string, pathNames: ReadonlySet<string>): string | n
     return `{{header.${name.toLowerCase().replaceAll('_', '-')}}}`
   }
   if (kind === 'query_params' && name !== undefined) return `{{query.${name}}}`
-  const capture = captureOf(operand)
+  const capture = convertCapture(operand)
   if (capture !== null && pathNames.has(capture)) return `{{path.${capture}}}`
   return /^(["'])([^"'{}]*)\1$/.exec(operand)?.[2] ?? null
 }
 
-function captureOf(operand: string): string | null {
+function convertCapture(operand: string): string | null {
   const [, dotted, quoted] = CAPTURE.exec(operand) ?? []
   return dotted ?? quoted ?? null
 }
@@ -60,7 +65,7 @@ export function pathWithCaptures(
 ): string | null {
   let isKnown = true
   const path = text.replaceAll(EXPRESSION, (_all, expression: string) => {
-    const capture = captureOf(expression.trim())
+    const capture = convertCapture(expression.trim())
     const written = capture === null ? null : write(capture)
     isKnown &&= written !== null
     return written ?? ''

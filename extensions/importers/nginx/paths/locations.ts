@@ -1,7 +1,7 @@
 import { asRegExp, below, parseExpression, type Expression } from '../../parts/expression.ts'
 import type { Directive } from '../read/parse.ts'
 import type { Remarks } from '../../parts/remarks.ts'
-import { partOf, within, type Scope } from '../read/scope.ts'
+import { nestScope, within, type Scope } from '../read/scope.ts'
 
 /** A `location`. */
 export type Location = {
@@ -20,14 +20,14 @@ export type Location = {
 }
 
 /** Reads the locations of a server, including nested ones. The first one is the server itself. */
-export function locationsOf(server: Scope, remarks: Remarks): readonly Location[] {
+export function readLocations(server: Scope, remarks: Remarks): readonly Location[] {
   const root: Location = {
     kind: 'prefix',
     text: '',
     expression: null,
     isFinal: false,
     // The server's own directives have already been evaluated.
-    scope: partOf(server, []),
+    scope: nestScope(server, []),
     outer: null,
     directive: null,
   }

@@ -1,6 +1,6 @@
 import type { RouteSpec } from '#shared/definitions/api.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
-import { both, Unsupported, weightOf, type Conditions } from '../conditions.ts'
+import { both, UnsupportedError, countConditions, type Conditions } from '../conditions.ts'
 import { asRegExp, below, literalPrefix, type Expression } from '../../parts/expression.ts'
 import { same } from '../../parts/values.ts'
 
@@ -22,7 +22,7 @@ export type Item<T> = {
 /** The matching fields of a route, without its behavior. */
 type RouteMatch = Pick<RouteSpec, 'path' | 'match' | 'methods' | 'headers' | 'query' | 'priority'>
 
-export type Placed<T> = { readonly spot: RouteMatch; readonly value: T }
+export type Placement<T> = { readonly spot: RouteMatch; readonly value: T }
 
 type Entry<T> = {
   readonly index: number
@@ -41,7 +41,7 @@ export function place<T>(
   text: string,
   items: readonly Item<T>[],
   isOurs: (longer: string) => boolean,
-): readonly Placed<T>[] {
+): readonly Placement<T>[] {
   /** Keyed by the literal prefix of the route's paths. */
   const groups = new Map<string, Entry<T>[]>([[text, []]])
   const add = (index: number, at: string): void => {
@@ -49,7 +49,7 @@ export function place<T>(
     if (item === undefined) return
     const source = item.path === null ? null : sourceBelow(item.path, at)
     if (source === undefined) return
-    const literal = source === null ? at : literalOf(source, at)
+    const literal = source === null ? at : commonPrefix(source, at)
     if (!isOurs(literal)) return
     const group = groups.get(literal) ?? []
     groups.set(literal, group)
@@ -59,7 +59,7 @@ export function place<T>(
   // A route with a longer literal would win over earlier items, so those are repeated there. New groups are visited as well.
   for (const [longer, group] of groups) {
     if (groups.size > GROUPS_MAX)
-      throw new Unsupported(items[0]?.place ?? '', 'has too many expressions')
+      throw new UnsupportedError(items[0]?.place ?? '', 'has too many expressions')
     if (longer === text) continue
     const last = Math.max(...group.map(({ index }) => index))
     for (let index = 0; index < last; index++) add(index, longer)
@@ -68,7 +68,7 @@ export function place<T>(
 }
 
 /** Places a list for a single path. */
-export function placeExact<T>(path: string, items: readonly Item<T>[]): readonly Placed<T>[] {
+export function placeExact<T>(path: string, items: readonly Item<T>[]): readonly Placement<T>[] {
   const fitting = items.filter(
     (item) => item.path === null || asRegExp(item.path)?.test(path) !== false,
   )
@@ -83,18 +83,18 @@ function sourceBelow(path: Expression, text: string): string | null | undefined 
   return found.takes === 'all' ? null : undefined
 }
 
-function literalOf(source: string, text: string): string {
+function commonPrefix(source: string, text: string): string {
   const literal = literalPrefix(source) ?? ''
   return literal.length > text.length ? literal : text
 }
 
-function placeGroup<T>(text: string, group: readonly Entry<T>[]): readonly Placed<T>[] {
+function placeGroup<T>(text: string, group: readonly Entry<T>[]): readonly Placement<T>[] {
   const ordered = group.toSorted((a, b) => a.index - b.index)
   const lastExpression = ordered.findLastIndex(({ source }) => source !== null)
   const expressions = ordered.slice(0, lastExpression + 1)
   const prefixes = ordered.slice(lastExpression + 1)
   // Items after an unconditional prefix are unreachable.
-  const end = prefixes.findIndex(({ item }) => weightOf(item.conditions) === 0)
+  const end = prefixes.findIndex(({ item }) => countConditions(item.conditions) === 0)
   return [
     ...arranged(expressions, ({ source }) => ({
       path: source ?? `^${quoteRegex(text)}`,
@@ -112,13 +112,13 @@ const ARRANGED_MAX = 500
 function arranged<T>(
   entries: readonly Entry<T>[],
   pathOf: (entry: Entry<T>) => Pick<RouteMatch, 'path' | 'match'>,
-): readonly Placed<T>[] {
+): readonly Placement<T>[] {
   let list = entries.map((entry) => ({ entry, conditions: entry.item.conditions }))
   for (let isOrdered = false; !isOrdered;) {
     isOrdered = true
     for (const [at, later] of list.entries()) {
       const copies = list.slice(0, at).flatMap(({ entry, conditions }) => {
-        if (weightOf(conditions) >= weightOf(later.conditions)) return []
+        if (countConditions(conditions) >= countConditions(later.conditions)) return []
         const shared = both(conditions, later.conditions, entry.item.place)
         const isThere = list.some(
           (other) => other.entry === entry && same(other.conditions, shared),
@@ -131,7 +131,7 @@ function arranged<T>(
       break
     }
     if (list.length > ARRANGED_MAX)
-      throw new Unsupported(entries[0]?.item.place ?? '', 'has too many conditions')
+      throw new UnsupportedError(entries[0]?.item.place ?? '', 'has too many conditions')
   }
   return list.map(({ entry, conditions }, at) => {
     const rivals = list.slice(at + 1).filter((other) => isRival(conditions, other.conditions))
@@ -142,7 +142,7 @@ function arranged<T>(
 
 /** Whether only `priority` decides between two routes that can match the same request. */
 function isRival(a: Conditions, b: Conditions): boolean {
-  if (weightOf(a) !== weightOf(b)) return false
+  if (countConditions(a) !== countConditions(b)) return false
   try {
     return both(withHead(a), withHead(b), '') !== null
   } catch {

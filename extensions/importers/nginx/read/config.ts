@@ -112,7 +112,9 @@ class IncludeReader {
   /** An existing folder without matching files loses nothing: nginx includes nothing either. */
   #hasFolder(pattern: string): boolean {
     const folder = posix.dirname(pattern)
-    return folder === '.' || endsOf(folder).some((end) => this.#input.hasFolder?.(end) === true)
+    return (
+      folder === '.' || pathSuffixes(folder).some((end) => this.#input.hasFolder?.(end) === true)
+    )
   }
 
   /** Files that match a pattern and cannot be read have no text. */
@@ -120,7 +122,7 @@ class IncludeReader {
     path: string,
     open: readonly string[],
   ): readonly { readonly name: string; readonly text: string | undefined }[] {
-    for (const end of endsOf(path)) {
+    for (const end of pathSuffixes(path)) {
       const isPattern = PATTERN.test(end)
       const found = (isPattern ? this.#fitting(end, path) : [end]).flatMap((name) => {
         if (open.includes(name)) return []
@@ -152,7 +154,7 @@ class IncludeReader {
 }
 
 /** A configuration is often copied without its folder, so the end of an absolute path may be enough. */
-function endsOf(path: string): readonly string[] {
+function pathSuffixes(path: string): readonly string[] {
   if (!path.startsWith('/')) return [path]
   const parts = path.split('/').filter((part) => part !== '')
   return [...parts.map((_, at) => parts.slice(at).join('/')), path]

@@ -37,7 +37,7 @@ const CHANGING =
   /^(?:sub_filter|addition_|add_(?:before|after)_body|add_trailer|mirror|ssi|image_filter|slice|pagespeed|proxy_store|limit_rate)/
 
 /** `known`: nothing is lost. `changing`: something is, but no protection. `unknown`: it may have restricted access. */
-export function meaningOf(name: string): 'known' | 'changing' | 'unknown' {
+export function classifyDirective(name: string): 'known' | 'changing' | 'unknown' {
   const isKnown = [...READ, ...HARMLESS].some((pattern) => pattern.test(name))
   if (isKnown) return 'known'
   return CHANGING.test(name) ? 'changing' : 'unknown'

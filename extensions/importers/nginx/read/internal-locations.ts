@@ -28,13 +28,14 @@ export function reportTargetRedirects(server: readonly Directive[], remarks: Rem
     if (addresses.some((address) => leadsTo(address, args))) continue
     const own = flatten(block ?? []).find(({ name }) => name === 'proxy_pass')
     // Such a location more likely hides a path of the application.
-    const isSameTarget = own !== undefined && passes.some((each) => hostOf(each) === hostOf(own))
+    const isSameTarget =
+      own !== undefined && passes.some((each) => readHost(each) === readHost(own))
     if (isSameTarget) remarks.note(`${place}: ${NOT_FOLLOWED} if a target names this location`)
     else remarks.lost(place, `${NOT_FOLLOWED}. Let the target send these files itself`)
   }
 }
 
-function hostOf({ args: [url = ''] }: Directive): string | undefined {
+function readHost({ args: [url = ''] }: Directive): string | undefined {
   return url.split('/')[2]
 }
 

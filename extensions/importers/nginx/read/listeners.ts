@@ -43,7 +43,7 @@ export function readServer(directive: Directive, outer: Scope | null): ServerBlo
     directive,
     scope: within(outer, block),
     ports: ports.length > 0 ? ports : [{ port: 80, isTls, isDefault: false, reach }],
-    names: names.flatMap(keysOf),
+    names: names.flatMap(hostKeys),
     firstName: names[0] ?? '',
   }
 }
@@ -59,13 +59,13 @@ function readListen(
       port: Number(port ?? 80),
       isTls: isTls || options.includes('ssl'),
       isDefault: options.includes('default_server') || options.includes('default'),
-      reach: reachOf(host),
+      reach: classifyReach(host),
     },
   ]
 }
 
 /** Classifies an address or network. */
-export function reachOf(address: string): Reach {
+export function classifyReach(address: string): Reach {
   if (/^(?:127\.|localhost$|\[?::1\]?$)/.test(address)) return 'loopback'
   const isPrivate =
     /^(?:10\.|192\.168\.|172\.(?:1[6-9]|2\d|3[01])\.|100\.(?:6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.|\[?f[cd]\w\w:)/i
@@ -73,11 +73,11 @@ export function reachOf(address: string): Reach {
 }
 
 /** `_` and similar names match no request. */
-function keysOf(name: string): readonly HostKey[] {
+function hostKeys(name: string): readonly HostKey[] {
   const text = name.toLowerCase()
   if (name.startsWith('~')) {
     const words = expressionWords(name.slice(1))
-    return words === null ? [{ type: 'expression', text: name.slice(1) }] : words.flatMap(keysOf)
+    return words === null ? [{ type: 'expression', text: name.slice(1) }] : words.flatMap(hostKeys)
   }
   if (text.endsWith('.*')) return [{ type: 'prefix', text: text.slice(0, -1) }]
   const plain = text.replace(/^\*?\./, '')
@@ -100,10 +100,13 @@ export function serverFor(
     .flatMap((server) => server.names.map((name) => ({ server, name })))
     .filter(({ name }) => covers(name, key))
     .toSorted((a, b) => rank(b.name) - rank(a.name) || b.name.text.length - a.name.text.length)
-  return fitting[0]?.server ?? defaultOf(port, here)
+  return fitting[0]?.server ?? findDefaultServer(port, here)
 }
 
-export function defaultOf(port: number, servers: readonly ServerBlock[]): ServerBlock | undefined {
+export function findDefaultServer(
+  port: number,
+  servers: readonly ServerBlock[],
+): ServerBlock | undefined {
   const here = servers.filter(({ ports }) => ports.some((each) => each.port === port))
   return (
     here.find(({ ports }) => ports.some((each) => each.port === port && each.isDefault)) ?? here[0]

@@ -13,7 +13,7 @@ export type Access =
     }
 
 /** Converts first-match rules to two lists. Null: a rule cannot be parsed. */
-export function accessOf(rules: readonly Directive[]): Access | null {
+export function convertAccessRules(rules: readonly Directive[]): Access | null {
   const end = rules.findIndex(({ args }) => args[0] === 'all')
   const isOpen = rules[end]?.name !== 'deny'
   const allowed: Network[] = []

@@ -12,7 +12,7 @@ export function within(outer: Scope | null, block: readonly Directive[] | null):
   return { directives: block ?? [], outer, isPart: false }
 }
 
-export function partOf(outer: Scope, block: readonly Directive[] | null): Scope {
+export function nestScope(outer: Scope, block: readonly Directive[] | null): Scope {
   return { directives: block ?? [], outer, isPart: true }
 }
 

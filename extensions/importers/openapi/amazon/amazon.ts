@@ -1,11 +1,11 @@
-import { membersOf, type JsonObject } from '#shared/text/json.ts'
+import { asObject, type JsonObject } from '#shared/text/json.ts'
 import type { ImportInput } from '../../source.ts'
-import { addressOf, upstreamOf, type Address } from '../address.ts'
-import { checksOf, type Fault, type Plugins, type Scheme } from '../checks.ts'
+import { parseAddress, buildUpstream, type Address } from '../address.ts'
+import { convertSecurity, type Fault, type Plugins, type Scheme } from '../checks.ts'
 import { followed, schemeAt, type ApiDocument, type Operation } from '../document.ts'
 import { routePath, type RoutePath } from '../route-path.ts'
-import type { Reading, Served } from '../served.ts'
-import { listOf, pathOfServer, textOf } from '../servers.ts'
+import type { DocumentReader, ConvertedOperation } from '../served.ts'
+import { toList, pathOfServer, toText } from '../servers.ts'
 
 const PREFIX = 'x-amazon-apigateway-'
 
@@ -39,17 +39,17 @@ export function readAmazon(
   document: ApiDocument,
   operations: readonly Operation[],
   input: ImportInput,
-): Reading {
+): DocumentReader {
   const { root, placeOf } = document
   const base = pathOfServer(document)
   const ofAll = strangeExtensions(root, placeOf)
   const losses: Fault[] = [...ofAll]
 
-  function served(operation: Operation): readonly Served[] {
+  function served(operation: Operation): readonly ConvertedOperation[] {
     const { method, place, value } = operation
     const path = routePath(base, operation.path)
     if (path === null) return []
-    const lost = (faults: readonly Fault[], refusedFor: string): readonly Served[] => {
+    const lost = (faults: readonly Fault[], refusedFor: string): readonly ConvertedOperation[] => {
       losses.push(...faults)
       return [{ path, method, upstream: null, plugins: {}, refusedFor }]
     }
@@ -57,19 +57,19 @@ export function readAmazon(
     const own = strangeExtensions(value, (name) => `${place}.${name}`)
     const [strange] = [...ofAll, ...own]
     if (strange !== undefined) return lost(own, strange.place)
-    const checks = checksOf(document, operation, (name) => amazonScheme(document, name))
+    const checks = convertSecurity(document, operation, (name) => amazonScheme(document, name))
     if (!checks.ok) return lost(checks.faults, checks.faults.at(-1)?.place ?? place)
     losses.push(...checks.faults)
     const name = `${PREFIX}integration`
     const given = followed(value[name], document, input) ?? {}
-    const integration = integrationOf(given, path, method, `${place}.${name}`)
+    const integration = convertIntegration(given, path, method, `${place}.${name}`)
     if ('text' in integration) return lost([integration], integration.place)
     const { address, rewrite } = integration
-    const upstream = upstreamOf(address, { timeouts: { requestMs: integration.timeoutMs } })
+    const upstream = buildUpstream(address, { timeouts: { requestMs: integration.timeoutMs } })
     return [{ path, method, upstream, rewrite, plugins: checks.plugins }]
   }
 
-  return { served: operations.flatMap(served), plugins: corsOf(root), losses, notes: [] }
+  return { served: operations.flatMap(served), plugins: convertCors(root), losses, notes: [] }
 }
 
 function strangeExtensions(
@@ -84,9 +84,9 @@ function strangeExtensions(
     }))
 }
 
-function corsOf(root: JsonObject): Plugins {
-  const cors = membersOf(root[`${PREFIX}cors`])
-  const list = (name: string): readonly string[] => listOf(cors[name]).map(String)
+function convertCors(root: JsonObject): Plugins {
+  const cors = asObject(root[`${PREFIX}cors`])
+  const list = (name: string): readonly string[] => toList(cors[name]).map(String)
   const origins = list('allowOrigins')
   if (origins.length === 0) return {}
   const methods = list('allowMethods').filter((method) => method !== '*')
@@ -108,18 +108,18 @@ function corsOf(root: JsonObject): Plugins {
 /** Returns what a security scheme required at Amazon's API Gateway. */
 function amazonScheme(document: ApiDocument, name: string): Scheme {
   const { scheme, place } = schemeAt(document, name)
-  const authorizer = membersOf(scheme['x-amazon-apigateway-authorizer'])
-  if (textOf(authorizer['type']).toLowerCase() === 'jwt') {
-    const { issuer, audience } = membersOf(authorizer['jwtConfiguration'])
-    const audiences = listOf(audience).map(String)
-    const source = textOf(authorizer['identitySource']).toLowerCase()
+  const authorizer = asObject(scheme['x-amazon-apigateway-authorizer'])
+  if (toText(authorizer['type']).toLowerCase() === 'jwt') {
+    const { issuer, audience } = asObject(authorizer['jwtConfiguration'])
+    const audiences = toList(audience).map(String)
+    const source = toText(authorizer['identitySource']).toLowerCase()
     const isUsual = source === '' || source === '$request.header.authorization'
     if (typeof issuer === 'string' && audiences.length > 0 && isUsual) {
       const jwks = `${issuer.replace(/\/$/, '')}/.well-known/jwks.json`
       return { type: 'token', token: { issuer, jwks, audiences, places: {} } }
     }
   }
-  const isKey = scheme['type'] === 'apiKey' && textOf(scheme['name']).toLowerCase() === 'x-api-key'
+  const isKey = scheme['type'] === 'apiKey' && toText(scheme['name']).toLowerCase() === 'x-api-key'
   const isPlain = !Object.keys(scheme).some((field) => field.startsWith('x-amazon-'))
   if (isKey && isPlain) return { type: 'key', in: 'header', name: 'x-api-key' }
   return {
@@ -138,13 +138,13 @@ type Integration = {
 const TIMEOUT_MS = 29_000
 
 /** Returns the target URL of an operation, with its path parameters, or the reason why there is none. `own` is the operation's method. */
-function integrationOf(
+function convertIntegration(
   given: JsonObject,
   path: RoutePath,
   own: string | null,
   place: string,
 ): Integration | Fault {
-  const type = textOf(given['type']).toLowerCase()
+  const type = toText(given['type']).toLowerCase()
   if (type !== 'http_proxy') {
     const text =
       type === ''
@@ -152,12 +152,12 @@ function integrationOf(
         : `an integration of type ${type} is not an HTTP target`
     return { place, text }
   }
-  if (Object.keys(membersOf(given['responseParameters'])).length > 0) {
+  if (Object.keys(asObject(given['responseParameters'])).length > 0) {
     const text = 'may remove headers of responses, and is not imported: write the plugin `headers`'
     return { place: `${place}.responseParameters`, text }
   }
-  const uri = textOf(given['uri'])
-  const parameters = parametersOf(membersOf(given['requestParameters']), path)
+  const uri = toText(given['uri'])
+  const parameters = mapParameters(asObject(given['requestParameters']), path)
   if (parameters === null) {
     return {
       place: `${place}.requestParameters`,
@@ -170,7 +170,7 @@ function integrationOf(
     const as = parameters.get(name)
     return as === undefined ? variable : `~${names.push(as) - 1}~`
   })
-  const address = addressOf(parsed)
+  const address = parseAddress(parsed)
   if (address === null || /~\d+~/.test(address.origin) || path.match === 'regex') {
     const text = `${uri} is not a usable target address. Write the real one into the document`
     return { place: `${place}.uri`, text }
@@ -180,23 +180,23 @@ function integrationOf(
     /~(\d+)~/g,
     (_, at: string) => `{{path.${names[Number(at)] ?? ''}}}`,
   )
-  const method = textOf(given['httpMethod']).toUpperCase()
+  const method = toText(given['httpMethod']).toUpperCase()
   const isOther = !['', 'ANY', 'HEAD', own].includes(method)
   const timeoutMs = Number(given['timeoutInMillis'] ?? TIMEOUT_MS)
   return { address, rewrite: { to, ...(isOther && { method }) }, timeoutMs }
 }
 
 /** The names of parameters in the URL, with those in the path of the route. Null: other parts of requests change, too. */
-function parametersOf(mapping: JsonObject, { parameters }: RoutePath): Map<string, string> | null {
+function mapParameters(mapping: JsonObject, { parameters }: RoutePath): Map<string, string> | null {
   const own = new Map(parameters.map(({ name, as }) => [name, as]))
   const found = new Map(own)
   for (const [to, from] of Object.entries(mapping)) {
     const [, name] = /^integration\.request\.path\.(.+)$/.exec(to) ?? []
-    const [, source] = /^method\.request\.path\.(.+)$/.exec(textOf(from)) ?? []
+    const [, source] = /^method\.request\.path\.(.+)$/.exec(toText(from)) ?? []
     const as = own.get(source ?? '')
     if (name !== undefined && as !== undefined) found.set(name, as)
     // Queries and headers pass anyway.
-    else if (!isSameElsewhere(to, textOf(from))) return null
+    else if (!isSameElsewhere(to, toText(from))) return null
   }
   return found
 }

@@ -1,12 +1,12 @@
-import { isObject, memberOf, membersOf, type JsonObject } from '#shared/text/json.ts'
+import { isObject, getOwnMember, asObject, type JsonObject } from '#shared/text/json.ts'
 import type { ImportInput } from '../../source.ts'
-import { checksOf, type Fault, type Plugins } from '../checks.ts'
+import { convertSecurity, type Fault, type Plugins } from '../checks.ts'
 import type { ApiDocument, Operation } from '../document.ts'
 import { routePath, type RoutePath } from '../route-path.ts'
-import { withFront, type Reading, type Served } from '../served.ts'
-import { listOf, pathOfServer, textOf, urlOf } from '../servers.ts'
+import { withFront, type DocumentReader, type ConvertedOperation } from '../served.ts'
+import { toList, pathOfServer, toText, expandUrl } from '../servers.ts'
 import { allowedName } from '../../parts/names.ts'
-import { addressOf, upstreamOf, type Address } from '../address.ts'
+import { parseAddress, buildUpstream, type Address } from '../address.ts'
 import { googleScheme } from './schemes.ts'
 
 /** Where Google's gateway sends the requests of an operation. */
@@ -35,12 +35,12 @@ const KNOWN = new Set([
 /** Whether a document configures Google's API gateway or Endpoints. */
 export function isForGoogle(root: JsonObject, operations: readonly Operation[]): boolean {
   const schemes = {
-    ...membersOf(root['securityDefinitions']),
-    ...membersOf(membersOf(root['components'])['securitySchemes']),
+    ...asObject(root['securityDefinitions']),
+    ...asObject(asObject(root['components'])['securitySchemes']),
   }
-  const holders = [root, ...listOf(root['servers']), ...Object.values(schemes)]
+  const holders = [root, ...toList(root['servers']), ...Object.values(schemes)]
   return [...holders, ...operations.flatMap(({ item, value }) => [item, value])]
-    .flatMap((holder) => Object.keys(membersOf(holder)))
+    .flatMap((holder) => Object.keys(asObject(holder)))
     .some((name) => name.startsWith('x-google-'))
 }
 
@@ -51,16 +51,16 @@ export function readGoogle(
   document: ApiDocument,
   operations: readonly Operation[],
   { input, api }: { readonly input: ImportInput; readonly api: string },
-): Reading {
+): DocumentReader {
   const { root, placeOf } = document
   const losses: Fault[] = []
   const base = pathOfServer(document)
-  const quotaOf = quotasOf(document, operations, api)
+  const quotaOf = convertQuotas(document, operations, api)
   const unknown = unknownExtensions(root, placeOf)
   losses.push(...unknown)
 
   /** Why an operation is refused, or its plugins. */
-  function pluginsOf(operation: Operation): Plugins | string {
+  function convertPlugins(operation: Operation): Plugins | string {
     if (operation.isLost === true) return operation.place
     const own = [operation.item, operation.value].flatMap((holder) =>
       unknownExtensions(holder, (name) => `${operation.place}.${name}`),
@@ -68,18 +68,24 @@ export function readGoogle(
     losses.push(...own)
     const [strange] = [...unknown, ...own]
     if (strange !== undefined) return strange.place
-    const checks = checksOf(document, operation, (name) => googleScheme(document, input, name))
+    const checks = convertSecurity(document, operation, (name) =>
+      googleScheme(document, input, name),
+    )
     losses.push(...checks.faults)
     if (!checks.ok) return checks.faults.at(-1)?.place ?? operation.place
     return { ...checks.plugins, ...quotaOf(operation) }
   }
 
   const backends: Backend[] = []
-  function served(operation: Operation, path: RoutePath, plugins: Plugins | string): Served {
+  function served(
+    operation: Operation,
+    path: RoutePath,
+    plugins: Plugins | string,
+  ): ConvertedOperation {
     const at = { path, method: operation.method }
     if (typeof plugins === 'string')
       return { ...at, upstream: null, plugins: {}, refusedFor: plugins }
-    const backend = backendOf(document, input.options, operation)
+    const backend = resolveBackend(document, input.options, operation)
     if ('place' in backend) {
       losses.push(backend)
       return { ...at, upstream: null, plugins, refusedFor: backend.place }
@@ -89,24 +95,26 @@ export function readGoogle(
     return { ...at, upstream: upstreamOfBackend(backend), rewrite, plugins }
   }
 
-  const asked = operations.flatMap((operation): RoutedOperation[] => {
+  const requested = operations.flatMap((operation): RoutedOperation[] => {
     const path = routePath(base, withWildcards(operation.path))
     return path === null ? [] : [{ operation, path }]
   })
-  const all = asked.map(({ operation, path }) => served(operation, path, pluginsOf(operation)))
+  const all = requested.map(({ operation, path }) =>
+    served(operation, path, convertPlugins(operation)),
+  )
   const preflights = allowsCors(document)
-    ? unanswered(asked).map(({ operation, path }) =>
+    ? unanswered(requested).map(({ operation, path }) =>
         served({ ...operation, method: 'OPTIONS' }, path, {}),
       )
     : []
-  const routes = [...all, ...preflights, ...restOf(document, input.options)]
+  const routes = [...all, ...preflights, ...convertUnlistedPaths(document, input.options)]
   const { keepErrors } = input.options
   const refusesOthers = keepErrors && root['x-google-allow'] !== 'all'
   const hasTokens = all.some(({ plugins }) => 'jwt' in plugins)
   return {
     served: refusesOthers ? [...routes, ...wrongMethods(routes)] : routes,
-    plugins: toldToTargets(hasTokens, backends),
-    hosts: hostsOf(document),
+    plugins: buildTargetHeaders(hasTokens, backends),
+    hosts: readHosts(document),
     errors: keepErrors ? googleErrors() : undefined,
     losses,
     notes: notesOn(all, backends),
@@ -122,9 +130,9 @@ function unknownExtensions(
     .map((name) => ({ place: placeOf(name), text: 'has no counterpart here' }))
 }
 
-function hostsOf({ root, version }: ApiDocument): readonly string[] | undefined {
+function readHosts({ root, version }: ApiDocument): readonly string[] | undefined {
   const url =
-    version === '2.0' ? `http://${textOf(root['host'])}` : urlOf(listOf(root['servers'])[0])
+    version === '2.0' ? `http://${toText(root['host'])}` : expandUrl(toList(root['servers'])[0])
   const host = URL.parse(url)?.hostname ?? ''
   return host === '' ? undefined : [host]
 }
@@ -132,27 +140,30 @@ function hostsOf({ root, version }: ApiDocument): readonly string[] | undefined 
 /** Whether preflight requests go to the targets without a check. */
 function allowsCors({ root }: ApiDocument): boolean {
   const endpoints = [
-    ...listOf(root['x-google-endpoints']),
-    ...listOf(root['servers']).map((server) => memberOf(server, 'x-google-endpoint')),
+    ...toList(root['x-google-endpoints']),
+    ...toList(root['servers']).map((server) => getOwnMember(server, 'x-google-endpoint')),
     root['x-google-api-management'],
   ]
-  return endpoints.some((endpoint) => memberOf(endpoint, 'allowCors') === true)
+  return endpoints.some((endpoint) => getOwnMember(endpoint, 'allowCors') === true)
 }
 
 /** The first operation of each path that has none for OPTIONS. */
-function unanswered(asked: readonly RoutedOperation[]): readonly RoutedOperation[] {
+function unanswered(requested: readonly RoutedOperation[]): readonly RoutedOperation[] {
   const paths = new Map<string, RoutedOperation>()
-  for (const each of asked) if (!paths.has(each.path.shape)) paths.set(each.path.shape, each)
-  for (const { operation, path } of asked) {
+  for (const each of requested) if (!paths.has(each.path.shape)) paths.set(each.path.shape, each)
+  for (const { operation, path } of requested) {
     if (operation.method === 'OPTIONS') paths.delete(path.shape)
   }
   return [...paths.values()]
 }
 
 /** With `x-google-allow: all`, requests that the document does not name pass without a check. */
-function restOf(document: ApiDocument, options: ImportInput['options']): readonly Served[] {
+function convertUnlistedPaths(
+  document: ApiDocument,
+  options: ImportInput['options'],
+): readonly ConvertedOperation[] {
   if (document.root['x-google-allow'] !== 'all') return []
-  const backend = backendOf(document, options)
+  const backend = resolveBackend(document, options)
   // The document has no target for them, so there is nothing to forward them to.
   if ('place' in backend) return []
   const path = { path: '/', match: 'prefix', parameters: [], shape: '/*' } as const
@@ -161,7 +172,7 @@ function restOf(document: ApiDocument, options: ImportInput['options']): readonl
 }
 
 /** The headers that targets of Google's gateway expect. */
-function toldToTargets(hasTokens: boolean, backends: readonly Backend[]): Plugins {
+function buildTargetHeaders(hasTokens: boolean, backends: readonly Backend[]): Plugins {
   const isMoved = backends.some(({ hasOwnToken }) => hasOwnToken)
   if (!hasTokens) return {}
   const set = {
@@ -172,7 +183,10 @@ function toldToTargets(hasTokens: boolean, backends: readonly Backend[]): Plugin
   return { headers: { request: { set } } }
 }
 
-function notesOn(served: readonly Served[], backends: readonly Backend[]): readonly string[] {
+function notesOn(
+  served: readonly ConvertedOperation[],
+  backends: readonly Backend[],
+): readonly string[] {
   const hasKeys = served.some(({ plugins }) => 'key-auth' in plugins)
   const isKnown = backends.some(
     ({ address, hasOwnToken }) => hasOwnToken && address.origin.startsWith('https:'),
@@ -222,10 +236,10 @@ function googleErrors(): object {
 }
 
 /** A route for each path that answers all other methods with 405. */
-function wrongMethods(served: readonly Served[]): readonly Served[] {
+function wrongMethods(served: readonly ConvertedOperation[]): readonly ConvertedOperation[] {
   const paths = new Map(served.map((route) => [route.path.shape, route]))
   for (const { method, path } of served) if (method === null) paths.delete(path.shape)
-  return [...paths.values()].map(({ path }): Served => {
+  return [...paths.values()].map(({ path }): ConvertedOperation => {
     const message = `The current request is matched to the defined url template "${path.path}" but its http method is not allowed`
     const reply = {
       status: 405,
@@ -239,15 +253,15 @@ function wrongMethods(served: readonly Served[]): readonly Served[] {
 type Limit = { readonly name: string; readonly metric: string; readonly perMinute: number }
 
 /** Per-key limits from `x-google-management` and `x-google-quota`. They apply across all gateways. */
-function quotasOf(
+function convertQuotas(
   { root }: ApiDocument,
   operations: readonly Operation[],
   api: string,
 ): (operation: Operation) => JsonObject | null {
-  const limits = limitsOf(root)
+  const limits = readLimits(root)
   const costsOf = ({ value }: Pick<Operation, 'value'>): JsonObject => {
-    const quota = membersOf(value['x-google-quota'] ?? root['x-google-quota'])
-    return membersOf(quota['metricCosts'] ?? quota)
+    const quota = asObject(value['x-google-quota'] ?? root['x-google-quota'])
+    return asObject(quota['metricCosts'] ?? quota)
   }
   const costs = new Set(operations.map((operation) => JSON.stringify(costsOf(operation))))
   // Without a bucket, each route would count separately.
@@ -264,19 +278,19 @@ function quotasOf(
   }
 }
 
-function limitsOf(root: JsonObject): readonly Limit[] {
-  const old = membersOf(membersOf(root['x-google-management'])['quota'])['limits']
-  const now = membersOf(membersOf(root['x-google-api-management'])['quota'])['limits']
-  const named = Object.entries(membersOf(now)).map(([name, limit]) => ({
-    ...membersOf(limit),
+function readLimits(root: JsonObject): readonly Limit[] {
+  const old = asObject(asObject(root['x-google-management'])['quota'])['limits']
+  const now = asObject(asObject(root['x-google-api-management'])['quota'])['limits']
+  const named = Object.entries(asObject(now)).map(([name, limit]) => ({
+    ...asObject(limit),
     name,
   }))
-  return [...listOf(old), ...named].filter(isObject).map((limit, at) => {
+  return [...toList(old), ...named].filter(isObject).map((limit, at) => {
     const { name, metric, values } = limit
     const perMinute = isObject(values) ? values['STANDARD'] : values
     return {
-      name: allowedName(textOf(name)) || `limit-${at + 1}`,
-      metric: textOf(metric),
+      name: allowedName(toText(name)) || `limit-${at + 1}`,
+      metric: toText(metric),
       perMinute: Number(perMinute ?? 0),
     }
   })
@@ -289,7 +303,7 @@ const WILDCARD = '_any'
 const FIRST_BYTE_MS = 30_000
 
 /** Returns the backend of an operation, or else of the document, or why there is none. */
-function backendOf(
+function resolveBackend(
   { root, placeOf }: ApiDocument,
   { target }: ImportInput['options'],
   operation?: Pick<Operation, 'value' | 'place'>,
@@ -299,13 +313,13 @@ function backendOf(
   const given = own ?? root[name]
   const place = own === undefined ? placeOf(name) : `${operation?.place}.${name}`
   if (given === undefined) return localBackend(target, placeOf(name))
-  const named = memberOf(membersOf(root['x-google-api-management'])['backends'], textOf(given))
+  const named = getOwnMember(asObject(root['x-google-api-management'])['backends'], toText(given))
   const at =
     typeof given === 'string' ? placeOf(`x-google-api-management.backends.${given}`) : place
-  const backend = membersOf(typeof given === 'string' ? named : given)
-  const text = textOf(backend['address'])
+  const backend = asObject(typeof given === 'string' ? named : given)
+  const text = toText(backend['address'])
   // A backend without an address runs next to the gateway.
-  const address = addressOf(text || (target ?? ''))
+  const address = parseAddress(text || (target ?? ''))
   if (address === null) {
     const why = text === '' ? 'there is no address' : `${text} is not a usable target address`
     return { place: `${at}.address`, text: `${why}. Write the real one into the document` }
@@ -328,7 +342,7 @@ function backendOf(
 
 /** Without `x-google-backend`, the API runs beside the gateway, at an address that only the command line has. */
 function localBackend(target: string | undefined, place: string): Backend | Fault {
-  const address = addressOf(target ?? '')
+  const address = parseAddress(target ?? '')
   if (address === null) {
     return {
       place,
@@ -342,7 +356,7 @@ function localBackend(target: string | undefined, place: string): Backend | Faul
 function upstreamOfBackend({ address, deadlineMs }: Backend): object {
   const isLong = deadlineMs > FIRST_BYTE_MS
   const timeouts = { requestMs: deadlineMs, ...(isLong && { firstByteMs: deadlineMs }) }
-  return upstreamOf(address, { timeouts })
+  return buildUpstream(address, { timeouts })
 }
 
 /** Writes the segments `*` and `**` of a path as parameters. */

@@ -1,8 +1,8 @@
-import { memberOf, membersOf, type JsonObject } from '#shared/text/json.ts'
+import { getOwnMember, asObject, type JsonObject } from '#shared/text/json.ts'
 import type { ImportInput } from '../../source.ts'
 import type { Scheme } from '../checks.ts'
 import { schemeAt, type ApiDocument } from '../document.ts'
-import { listOf, textOf } from '../servers.ts'
+import { toList, toText } from '../servers.ts'
 
 /** Where Google's gateway looks for a token by default. Our plugin always reads `Authorization`. */
 const USUAL_LOCATIONS = { query: 'access_token' }
@@ -23,16 +23,16 @@ export function googleScheme(document: ApiDocument, input: ImportInput, name: st
       : { type: 'key', in: known, name: field }
   }
   const given = tokenFields(scheme)
-  const issuer = textOf(given.issuer)
+  const issuer = toText(given.issuer)
   if (issuer === '')
     return unknown('the document does not specify how these credentials are checked')
-  const jwks = textOf(given.jwks) || keysOf(issuer, input)
+  const jwks = toText(given.jwks) || resolveKeySource(issuer, input)
   if (jwks === '') return unknown('the document does not specify where the keys of the issuer are')
-  const audiences = audiencesOf(given.audiences, document)
+  const audiences = parseAudiences(given.audiences, document)
   if (audiences.length === 0) {
     return unknown('the document does not specify the audiences of tokens. Add them to it')
   }
-  const places = placesOf(listOf(given.locations))
+  const places = convertTokenLocations(toList(given.locations))
   if (places === null)
     return unknown('the plugin jwt cannot read tokens from there', given.locationsAt)
   return { type: 'token', token: { issuer, jwks, audiences, places } }
@@ -50,7 +50,7 @@ type TokenFields = {
 function tokenFields(scheme: JsonObject): TokenFields {
   const auth = scheme['x-google-auth']
   if (auth !== undefined) {
-    const { issuer, jwksUri: jwks, audiences, jwtLocations: locations } = membersOf(auth)
+    const { issuer, jwksUri: jwks, audiences, jwtLocations: locations } = asObject(auth)
     return { issuer, jwks, audiences, locations, locationsAt: '.x-google-auth.jwtLocations' }
   }
   return {
@@ -63,34 +63,34 @@ function tokenFields(scheme: JsonObject): TokenFields {
 }
 
 /** Google's gateway finds the keys of an issuer by OpenID Connect Discovery, and those of its own service accounts by their name. */
-function keysOf(issuer: string, input: ImportInput): string {
+function resolveKeySource(issuer: string, input: ImportInput): string {
   if (/^[^/]+@[^/]+$/.test(issuer)) {
     return `https://www.googleapis.com/service_accounts/v1/metadata/x509/${issuer}`
   }
   const url = /^https?:\/\//.test(issuer) ? issuer : `https://${issuer}`
   const found = input.document(`${url.replace(/\/$/, '')}/.well-known/openid-configuration`)
-  return textOf(memberOf(found, 'jwks_uri'))
+  return toText(getOwnMember(found, 'jwks_uri'))
 }
 
 /** A comma-separated string, or a list. If absent, tokens must be issued for the service itself. */
-function audiencesOf(given: unknown, { root, version }: ApiDocument): readonly string[] {
-  const texts = Array.isArray(given) ? given.map(String) : textOf(given).split(',')
+function parseAudiences(given: unknown, { root, version }: ApiDocument): readonly string[] {
+  const texts = Array.isArray(given) ? given.map(String) : toText(given).split(',')
   const audiences = texts.map((text) => text.trim()).filter((text) => text !== '')
   if (audiences.length > 0) return audiences
-  const server = URL.parse(textOf(memberOf(listOf(root['servers'])[0], 'url')))
-  const host = version === '2.0' ? textOf(root['host']) : (server?.host ?? '')
+  const server = URL.parse(toText(getOwnMember(toList(root['servers'])[0], 'url')))
+  const host = version === '2.0' ? toText(root['host']) : (server?.host ?? '')
   return host === '' ? [] : [`https://${host}`]
 }
 
 /** Null: tokens in several headers or parameters, or with a prefix other than Bearer. */
-function placesOf(
+function convertTokenLocations(
   locations: readonly unknown[],
 ): { readonly header?: string | false; readonly query?: string } | null {
   if (locations.length === 0) return USUAL_LOCATIONS
   const headers = new Set<string>()
   const queries = new Set<string>()
-  for (const location of locations.map(membersOf)) {
-    const prefix = textOf(location['value_prefix'] ?? location['valuePrefix'])
+  for (const location of locations.map(asObject)) {
+    const prefix = toText(location['value_prefix'] ?? location['valuePrefix'])
       .trim()
       .toLowerCase()
     const { header, query } = location

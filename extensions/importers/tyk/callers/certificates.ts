@@ -40,12 +40,12 @@ export function certificateConsumers(
   taken: readonly ImportedDefinition[],
 ): readonly ImportedDefinition[] {
   const names = new Names()
-  for (const { name } of taken) names.take(name, '')
+  for (const { name } of taken) names.allocate(name, '')
   return Array.from(new Set([...certificates.values()].flat()), (fingerprint) => {
     const roles = [...certificates].flatMap(([role, all]) =>
       all.includes(fingerprint) ? role : [],
     )
-    const name = names.take(`certificate-${fingerprint.slice(0, 12)}`, '')
+    const name = names.allocate(`certificate-${fingerprint.slice(0, 12)}`, '')
     return {
       kind: 'Consumer',
       name,

@@ -8,17 +8,17 @@ import { allowedName, Names } from '../../parts/names.ts'
 import type { ImportedDefinition } from '../../source.ts'
 import type { Context } from '../context.ts'
 import type { Field } from '../field.ts'
-import { membersOf, tryParseJson } from '#shared/text/json.ts'
+import { asObject, tryParseJson } from '#shared/text/json.ts'
 import { COUNT_MAX } from '../common-plugins.ts'
-import { accessOf, allowanceOf, NOTHING, rateOf, type MadeApis } from './plans.ts'
-import { idOf, type Policy } from './policies.ts'
+import { convertAccess, convertAllowance, NOTHING, computeRate, type MadeApis } from './plans.ts'
+import { resolveApiId, type Policy } from './policies.ts'
 import { withoutEmpty } from '../../parts/values.ts'
 
 /** A key as Tyk's API shows it, with its session. */
 export type Session = { readonly key: string; readonly field: Field }
 
 /** The Apis, and the Plans of policies. */
-type Made = MadeApis & { readonly plans: readonly ImportedDefinition[] }
+type ConvertedApis = MadeApis & { readonly plans: readonly ImportedDefinition[] }
 
 type ApiKey = NonNullable<NonNullable<ConsumerSpec['credentials']>['keys']>[number]
 
@@ -26,24 +26,24 @@ type ApiKey = NonNullable<NonNullable<ConsumerSpec['credentials']>['keys']>[numb
 const LAST_SECOND = 253_402_300_799
 
 /** Returns the policies of a session. */
-export function policiesOf({ field }: Session): readonly string[] {
+export function listPolicies({ field }: Session): readonly string[] {
   const listed = field.at('apply_policies').texts
   const only = field.at('apply_policy_id').text
   return listed.length > 0 || only === '' ? listed : [only]
 }
 
 /** Turns keys into Consumers. A key without a policy for its rights gets its own Plan. */
-export function consumersOf(
+export function convertConsumers(
   sessions: readonly Session[],
-  made: Made,
+  made: ConvertedApis,
   context: Context,
 ): readonly ImportedDefinition[] {
   const names = new Names()
-  const owners = ownersOf(sessions, context.settings.keyHash)
+  const owners = findOwners(sessions, context.settings.keyHash)
   return sessions.flatMap((session): readonly ImportedDefinition[] => {
     const { key, field } = session
-    const name = names.take(field.at('alias').text, 'caller')
-    const spellings = spellingsOf(session, context.settings.keyHash).filter(
+    const name = names.allocate(field.at('alias').text, 'caller')
+    const spellings = listSpellings(session, context.settings.keyHash).filter(
       (each) => owners.get(each.key) === key,
     )
     const password = field.at('basic_auth_data', 'password')
@@ -56,19 +56,19 @@ export function consumersOf(
     if (!field.at('jwt_data', 'secret').isEmpty) {
       context.remarks.lost(field.at('jwt_data'), `the secret of ${name} does not sign tokens here`)
     }
-    const { spec, own } = rightsOf(session, name, { made, context })
+    const { spec, own } = convertRights(session, name, { made, context })
     // For a user with a password, the key is only the user name.
-    const keys = password.isEmpty ? spellings.map((each) => keyOf(each, field, context)) : []
+    const keys = password.isEmpty ? spellings.map((each) => convertKey(each, field, context)) : []
     const secret = field.at('hmac_enabled').isOn ? field.at('hmac_string').text : ''
     const hmac = secret === '' ? [] : spellings.map((each) => ({ keyId: each.key, secret }))
     // A signing secret has no state of its own, so the Consumer gets that of the key.
-    const { enabled, expiresAt } = keyOf({ name, key }, field, context)
+    const { enabled, expiresAt } = convertKey({ name, key }, field, context)
     const state = hmac.length > 0 && {
       ...(enabled === false && { enabled }),
       ...(expiresAt && { expiresAt }),
     }
-    const labels = labelsOf(field, context)
-    const metadata = metadataOf(field)
+    const labels = convertLabels(field, context)
+    const metadata = convertMetadata(field)
     const consumer: ConsumerSpec = {
       ...spec,
       ...state,
@@ -79,16 +79,17 @@ export function consumersOf(
   })
 }
 
-function rightsOf(
+function convertRights(
   session: Session,
   name: string,
-  { made, context }: { readonly made: Made; readonly context: Context },
+  { made, context }: { readonly made: ConvertedApis; readonly context: Context },
 ): { readonly spec: ConsumerSpec; readonly own: readonly ImportedDefinition[] } {
   const { field } = session
   // Without a policy file, use the rights that the policies copied into the session.
-  const policies = context.policies.all === null ? [] : policiesOf(session)
+  const policies = context.policies.all === null ? [] : listPolicies(session)
   const known = policies.flatMap((id) => context.policies.byId(id) ?? [])
-  const isBlank = policies.length < policiesOf(session).length && field.at('access_rights').isEmpty
+  const isBlank =
+    policies.length < listPolicies(session).length && field.at('access_rights').isEmpty
   if (policies.length > known.length || isBlank) {
     context.remarks.lost(
       field.at('apply_policies'),
@@ -102,15 +103,15 @@ function rightsOf(
     partitions.every((each) => each.members.some(([, { isOn }]) => isOn) && !each.at(part).isOn)
   const isFree = policies.length === 0
   const options = { callerClaim: null, isRanked: false, isOwn: isFree }
-  const { limits, quotas } = allowanceOf(field, options, made)
+  const { limits, quotas } = convertAllowance(field, options, made)
   const access =
     isFree || (known.length > 0 && leaves('acl'))
-      ? accessOf(field.at('access_rights'), made)
+      ? convertAccess(field.at('access_rights'), made)
       : undefined
   const plan =
     access === undefined
       ? null
-      : { kind: 'Plan', name: context.policies.names.take(name, 'caller'), spec: { access } }
+      : { kind: 'Plan', name: context.policies.names.allocate(name, 'caller'), spec: { access } }
   const narrowed = narrowedPlans(known, made, context)
   const plans = [
     ...known.map((policy) => narrowed.get(policy.id)?.name ?? policy.plan),
@@ -131,12 +132,12 @@ function rightsOf(
  */
 function narrowedPlans(
   policies: readonly Policy[],
-  { apis, plans }: Made,
+  { apis, plans }: ConvertedApis,
   { policies: { names } }: Context,
 ): ReadonlyMap<string, ImportedDefinition> {
   const limited = policies
     .flatMap(({ field }) => field.at('access_rights').members)
-    .flatMap(([key, right]) => (right.at('allowed_urls').isEmpty ? [] : idOf(key, right)))
+    .flatMap(([key, right]) => (right.at('allowed_urls').isEmpty ? [] : resolveApiId(key, right)))
   const isTooWide = ({ api, routes }: AccessRule): boolean =>
     routes === undefined &&
     apis.some(({ id, definition }) => definition.name === api && limited.includes(id))
@@ -149,7 +150,11 @@ function narrowedPlans(
       return [
         [
           id,
-          { kind: 'Plan', name: names.take(`${plan}-limited`, 'plan'), spec: { ...spec, access } },
+          {
+            kind: 'Plan',
+            name: names.allocate(`${plan}-limited`, 'plan'),
+            spec: { ...spec, access },
+          },
         ],
       ]
     }),
@@ -157,14 +162,14 @@ function narrowedPlans(
 }
 
 /** One way to write a key. */
-type Spelling = { readonly name: string; readonly key: string }
+type KeySpelling = { readonly name: string; readonly key: string }
 
 /**
  * Tyk accepts a key in three forms, and clients use any of them: base64 of organisation and id, both concatenated, and the id alone.
  * Source: Tyk, `storage.GenerateToken` and `SessionDetail`.
  */
-function spellingsOf({ key, field }: Session, hash: string): readonly Spelling[] {
-  const inside = insideOf(key)
+function listSpellings({ key, field }: Session, hash: string): readonly KeySpelling[] {
+  const inside = decodeKey(key)
   const org = inside?.org ?? field.at('org_id').text
   const id = inside?.id ?? (org !== '' && key.startsWith(org) ? key.slice(org.length) : key)
   if (id === '') return [{ name: 'tyk', key }]
@@ -177,16 +182,16 @@ function spellingsOf({ key, field }: Session, hash: string): readonly Spelling[]
   return all.filter((each, at) => all.findIndex((other) => other.key === each.key) === at)
 }
 
-function insideOf(key: string): { readonly org: string; readonly id: string } | null {
-  const { id, org = '' } = membersOf(tryParseJson(Buffer.from(key, 'base64').toString('utf8')))
+function decodeKey(key: string): { readonly org: string; readonly id: string } | null {
+  const { id, org = '' } = asObject(tryParseJson(Buffer.from(key, 'base64').toString('utf8')))
   return typeof id === 'string' && typeof org === 'string' ? { org, id } : null
 }
 
 /** Finds the session of each text. Keys of two organisations can share an id, which then belongs to neither. */
-function ownersOf(sessions: readonly Session[], hash: string): ReadonlyMap<string, string> {
+function findOwners(sessions: readonly Session[], hash: string): ReadonlyMap<string, string> {
   const owners = new Map<string, string>()
   for (const session of sessions) {
-    for (const { key } of spellingsOf(session, hash)) {
+    for (const { key } of listSpellings(session, hash)) {
       const other = owners.get(key)
       owners.set(key, other === undefined || other === session.key ? session.key : '')
     }
@@ -196,11 +201,11 @@ function ownersOf(sessions: readonly Session[], hash: string): ReadonlyMap<strin
   return owners
 }
 
-function keyOf({ name, key }: Spelling, field: Field, { policies }: Context): ApiKey {
+function convertKey({ name, key }: KeySpelling, field: Field, { policies }: Context): ApiKey {
   const expires = field.at('expires').number
   const isInactive =
     field.at('is_inactive').isOn ||
-    policiesOf({ key, field }).some((id) => policies.byId(id)?.field.at('is_inactive').isOn)
+    listPolicies({ key, field }).some((id) => policies.byId(id)?.field.at('is_inactive').isOn)
   return {
     name,
     hash: hashApiKey(key),
@@ -219,7 +224,7 @@ function textsIn(meta: Field): readonly (readonly [string, string])[] {
   })
 }
 
-function metadataOf(field: Field): Record<string, string> {
+function convertMetadata(field: Field): Record<string, string> {
   const texts = textsIn(field.at('meta_data')).filter(([name]) =>
     /^[A-Za-z0-9_.-]{1,63}$/.test(name),
   )
@@ -227,7 +232,7 @@ function metadataOf(field: Field): Record<string, string> {
 }
 
 /** Headers can send labels to targets, but not metadata. */
-function labelsOf(field: Field, { labels, remarks }: Context): Record<string, string> {
+function convertLabels(field: Field, { labels, remarks }: Context): Record<string, string> {
   const used = textsIn(field.at('meta_data')).filter(([name]) => labels.has(name))
   const fitting = used.filter(([name, text]) => {
     if (labelsSchema.safeParse({ [name]: text }).success) return true
@@ -247,9 +252,9 @@ function bestAllowance(policies: readonly Policy[], made: MadeApis): Allowance {
   const isWhole = ({ field }: Policy): boolean => field.at('partitions').isEmpty
   if (policies.length < 2 || !policies.every(isWhole)) return {}
   const of = ({ field }: Policy): Allowance =>
-    allowanceOf(field, { callerClaim: null, isRanked: false }, made)
-  const rates = winnersOf(policies, made, ({ field }) => rateOf(field))
-  const quotas = winnersOf(policies, made, ({ field }) => {
+    convertAllowance(field, { callerClaim: null, isRanked: false }, made)
+  const rates = selectWinners(policies, made, ({ field }) => computeRate(field))
+  const quotas = selectWinners(policies, made, ({ field }) => {
     const most = field.at('quota_max').number
     return most < 0 ? Infinity : most
   })
@@ -274,7 +279,7 @@ function bestAllowance(policies: readonly Policy[], made: MadeApis): Allowance {
 /** A policy, and the names of the APIs where it applies. */
 type Winner = readonly [policy: Policy, apis: readonly string[]]
 
-function winnersOf(
+function selectWinners(
   policies: readonly Policy[],
   { apis }: MadeApis,
   rankOf: (policy: Policy) => number,
@@ -282,7 +287,7 @@ function winnersOf(
   const bestFirst = policies.toSorted((a, b) => Math.sign(rankOf(b) - rankOf(a)) || 0)
   const byPolicy = Map.groupBy(apis, ({ id }) =>
     bestFirst.find(({ field }) =>
-      field.at('access_rights').members.some(([key, right]) => idOf(key, right) === id),
+      field.at('access_rights').members.some(([key, right]) => resolveApiId(key, right) === id),
     ),
   )
   return [...byPolicy].flatMap(([policy, own]): readonly Winner[] =>

@@ -3,7 +3,7 @@ import type { Context } from '../context.ts'
 import { fromBase64 } from '../effects.ts'
 import type { Field } from '../field.ts'
 import type { Login, Plugins, TokenPolicies } from '../model.ts'
-import { memberOf } from '#shared/text/json.ts'
+import { getOwnMember } from '#shared/text/json.ts'
 
 /** As in the plugin `hmac`. */
 const SIGNATURE_AGE_SECONDS_MAX = 86_400
@@ -19,7 +19,7 @@ export type Locations = {
 
 /** Returns the login by API key. */
 export function keyLogin(locations: Locations): Login {
-  const { header, ...others } = locationsOf(locations)
+  const { header, ...others } = convertLocations(locations)
   const plugins: Plugins = {
     'key-auth': locations.header.toLowerCase() === 'x-api-key' ? others : { header, ...others },
     // Clients keep sending old keys after a migration. That must not lock out their address.
@@ -74,7 +74,7 @@ const HMAC_ALGORITHMS = ['hmac-sha256', 'hmac-sha384', 'hmac-sha512'] as const
 type Jwt = Exclude<Plugins['jwt'], false | undefined>
 type TokenKey = NonNullable<Jwt['keys']>[number]
 
-function locationsOf({ header, query, cookie, keep }: Locations) {
+function convertLocations({ header, query, cookie, keep }: Locations) {
   return {
     // Tyk also accepts tokens without "Bearer".
     header: header !== '' && header,
@@ -97,7 +97,7 @@ export function openIdLogin(
   context: Context,
 ): Login | string {
   const keys: TokenKey[] = []
-  const named = plansOf(
+  const named = findPlans(
     providers.flatMap((provider) => provider.clients),
     context,
   )
@@ -105,7 +105,7 @@ export function openIdLogin(
   for (const { issuer } of providers) {
     const base = issuer.text.replace(/\/$/, '')
     const found = context.input.document(`${base}/.well-known/openid-configuration`)
-    const uri = memberOf(found, 'jwks_uri')
+    const uri = getOwnMember(found, 'jwks_uri')
     if (typeof uri !== 'string') {
       context.remarks.lost(
         issuer,
@@ -118,7 +118,7 @@ export function openIdLogin(
   const byIssuer = Map.groupBy(providers, ({ issuer }) => issuer.text)
   const plansByIssuer = Object.fromEntries(
     Array.from(byIssuer, ([issuer, same]) => {
-      const own = plansOf(
+      const own = findPlans(
         same.flatMap(({ clients }) => clients),
         context,
       )
@@ -127,7 +127,7 @@ export function openIdLogin(
   )
   if (keys.length === 0 || named.ids.length === 0) return 'a login without providers or clients'
   const jwt: Jwt = {
-    ...locationsOf(places),
+    ...convertLocations(places),
     keys,
     issuers: providers.map(({ issuer }) => issuer.text),
     // Tyk's clients send ID tokens.
@@ -142,7 +142,7 @@ const WITHOUT_POLICIES = 'a login by policies that are in no file'
 type NamedPlans = { readonly plans: Record<string, string>; readonly ids: readonly string[] }
 
 /** Finds the Plans of policies. As in Tyk, a policy that does not exist grants no access. */
-function plansOf(
+function findPlans(
   policies: readonly (readonly [value: string, policy: string])[],
   { policies: known }: Context,
 ): NamedPlans | string {
@@ -186,8 +186,8 @@ export function jwtLogin(
   if (policyClaim !== '' && context.policies.all === null) return WITHOUT_POLICIES
   // Any policy for the API may be in a token.
   const inTokens = context.policies.forApi(api).map(({ id }) => [id, id] as const)
-  const named = plansOf(policyClaim === '' ? Object.entries(scopes.policies) : inTokens, context)
-  const usual = plansOf(
+  const named = findPlans(policyClaim === '' ? Object.entries(scopes.policies) : inTokens, context)
+  const usual = findPlans(
     defaultPolicies.slice(0, 1).map((id) => ['', id] as const),
     context,
   )
@@ -197,7 +197,7 @@ export function jwtLogin(
   const byDefault = usual.plans['']
   if (named.ids.length === 0 && byDefault === undefined) return 'a login by tokens without a policy'
   const jwt: Jwt = {
-    ...locationsOf(places),
+    ...convertLocations(places),
     keys,
     ...given.checks,
     scopes: {

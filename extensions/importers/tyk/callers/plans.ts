@@ -4,10 +4,10 @@ import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
 import { allowedName } from '../../parts/names.ts'
 import type { MadeApi } from '../api.ts'
-import { COUNT_MAX, isLimit, limitOf, REFUSE } from '../common-plugins.ts'
+import { COUNT_MAX, isLimit, buildLimit, REFUSE } from '../common-plugins.ts'
 import type { EndpointPath } from '../routes/endpoint-path.ts'
 import type { Field } from '../field.ts'
-import { idOf } from './policies.ts'
+import { resolveApiId } from './policies.ts'
 import { withoutEmpty } from '../../parts/values.ts'
 
 /** The Apis of an import, and how each reads the paths that policies name. */
@@ -17,9 +17,11 @@ export type MadeApis = {
 }
 
 /** Returns what a policy or key may call. Undefined: everything, as in Tyk if it has no access rights at all. */
-export function accessOf(rights: Field, made: MadeApis): PlanSpec['access'] {
+export function convertAccess(rights: Field, made: MadeApis): PlanSpec['access'] {
   if (rights.members.length === 0) return undefined
-  const rules = rights.members.flatMap(([key, right]) => rulesFor(idOf(key, right), right, made))
+  const rules = rights.members.flatMap(([key, right]) =>
+    rulesFor(resolveApiId(key, right), right, made),
+  )
   // A Plan cannot express "no access", but it can list an API that does not exist.
   return rules.length === 0 ? [...NOTHING] : rules
 }
@@ -28,13 +30,13 @@ export function accessOf(rights: Field, made: MadeApis): PlanSpec['access'] {
 export const NOTHING = [{ api: 'no-api' }] as const
 
 /** Returns a part of an access right that refuses requests and has no equivalent: limits of endpoints. */
-export function lostPartOf(right: Field): Field | undefined {
+export function findUnsupportedPart(right: Field): Field | undefined {
   const endpoints = right.at('endpoints')
   return endpoints.isEmpty ? undefined : endpoints
 }
 
 function rulesFor(id: string, right: Field, { apis, pathFor }: MadeApis): readonly AccessRule[] {
-  if (lostPartOf(right) !== undefined) return []
+  if (findUnsupportedPart(right) !== undefined) return []
   const versions = right.at('versions').texts
   const served = apis.filter(
     (api) => api.id === id && (api.version === '' || versions.includes(api.version)),
@@ -69,7 +71,11 @@ export type LimitOptions = {
 }
 
 /** Returns the limits and quotas of a policy or key, for all APIs together or for single ones. */
-export function allowanceOf(source: Field, options: LimitOptions, { apis }: MadeApis): Allowance {
+export function convertAllowance(
+  source: Field,
+  options: LimitOptions,
+  { apis }: MadeApis,
+): Allowance {
   const partitions = source.at('partitions')
   const isPartitioned = partitions.members.some(([, { isOn }]) => isOn)
   const parts = {
@@ -81,7 +87,7 @@ export function allowanceOf(source: Field, options: LimitOptions, { apis }: Made
   const isPerApi = hasOwn || partitions.at('per_api').isOn
   if (!isPerApi) return oneAllowance(source, '', { ...options, ...parts })
   const all = rights.map(([key, right]): Allowance => {
-    const id = idOf(key, right)
+    const id = resolveApiId(key, right)
     const only = apis.flatMap((api) => (api.id === id ? { api: api.definition.name } : []))
     const limit = right.at('limit')
     const own = oneAllowance(limit.isEmpty ? source : limit, `-${allowedName(id.slice(0, 50))}`, {
@@ -118,7 +124,7 @@ function oneAllowance(
   const limits = !hasRate
     ? []
     : isLimit(rate, per)
-      ? [{ ...limitOf(name, rate, per), ...by }]
+      ? [{ ...buildLimit(name, rate, per), ...by }]
       : isRanked
         ? [{ name, unlimited: true as const }]
         : []
@@ -126,20 +132,20 @@ function oneAllowance(
   const quota: QuotaSpec = {
     name: `quota${suffix}`,
     limit: Math.min(most, COUNT_MAX),
-    ...periodOf(source.at('quota_renewal_rate').number),
+    ...convertPeriod(source.at('quota_renewal_rate').number),
   }
   const quotas = hasQuota && most > 0 && callerClaim === null ? [quota] : []
   return withoutEmpty({ limits, quotas })
 }
 
 /** A period begins with the first use, as in Tyk. */
-function periodOf(seconds: number): Pick<QuotaSpec, 'everyMs' | 'period'> {
+function convertPeriod(seconds: number): Pick<QuotaSpec, 'everyMs' | 'period'> {
   if (seconds <= 0) return { period: 'forever' }
   return { everyMs: Math.min(QUOTA_PERIOD_MS_MAX, Math.max(QUOTA_PERIOD_MS_MIN, seconds * 1_000)) }
 }
 
 /** Returns the requests per second. Among several policies the highest wins: -1 is the highest, and 0 means unset. */
-export function rateOf(source: Field): number {
+export function computeRate(source: Field): number {
   const [rate, per] = [source.at('rate').number, source.at('per').number]
   if (rate < 0) return Infinity
   return isLimit(rate, per) ? rate / per : 0

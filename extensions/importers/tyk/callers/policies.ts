@@ -26,8 +26,8 @@ export class Policies {
   ) {
     this.all =
       fields?.map(([id, field]) => {
-        const plan = this.names.take(planName(id, field), 'plan')
-        const tokenPlan = keyed.has(id) ? this.names.take(`${plan}-tokens`, 'tokens') : plan
+        const plan = this.names.allocate(planName(id, field), 'plan')
+        const tokenPlan = keyed.has(id) ? this.names.allocate(`${plan}-tokens`, 'tokens') : plan
         return { id, plan, tokenPlan, field }
       }) ?? null
     this.#byId = new Map(this.all?.map((policy) => [policy.id, policy]))
@@ -40,13 +40,13 @@ export class Policies {
   /** Returns the policies that give access to an API. */
   forApi(api: string): readonly Policy[] {
     return (this.all ?? []).filter(({ field }) =>
-      field.at('access_rights').members.some(([id, right]) => idOf(id, right) === api),
+      field.at('access_rights').members.some(([id, right]) => resolveApiId(id, right) === api),
     )
   }
 }
 
 /** The id of the API that an access right is for. */
-export function idOf(key: string, right: Field): string {
+export function resolveApiId(key: string, right: Field): string {
   return right.at('api_id').text || key
 }
 

@@ -41,7 +41,7 @@ const LISTS: Readonly<Record<string, Reader>> = {
       endpoint: entry.at('path').text,
       pattern: entry.at('match_pattern').text,
       to: entry.at('rewrite_to'),
-      triggers: entry.at('triggers').items.map(triggerOf),
+      triggers: entry.at('triggers').items.map(readTrigger),
     }
     return rewriteEffect(given, place, place.context)
   },
@@ -121,7 +121,7 @@ export function classicEndpoints(version: Field, place: EndpointContext): readon
       const effect = field.at('disabled').isOn ? null : read(field, place)
       if (effect === null) return []
       return [
-        { path: pathOf(field, field.at('path').text), method: methodOf(field), field, effect },
+        { path: pathOf(field, field.at('path').text), method: readMethod(field), field, effect },
       ]
     }),
   )
@@ -133,7 +133,7 @@ export function classicEndpoints(version: Field, place: EndpointContext): readon
   return [...endpoints, ...others, ...cached]
 }
 
-function methodOf(entry: Field): string | null {
+function readMethod(entry: Field): string | null {
   return entry.at('method').text.toUpperCase() || null
 }
 
@@ -144,7 +144,7 @@ function accessEffects(
   context: Context,
 ): readonly Pick<Endpoint, 'method' | 'effect'>[] {
   const actions = entry.at('method_actions').members
-  if (actions.length === 0) return [{ method: methodOf(entry), effect: { type } }]
+  if (actions.length === 0) return [{ method: readMethod(entry), effect: { type } }]
   return actions.map(([method, action]) => {
     const kind = action.at('action').text
     if (kind === 'no_action' || kind === '') return { method, effect: { type } }
@@ -204,7 +204,7 @@ function newerSchema({ $schema: _version, ...schema }: JsonObject): JsonObject {
 const CONDITIONS = { header_matches: 'headers', query_val_matches: 'query' } as const
 const OTHER_CONDITIONS = ['path_part_matches', 'session_meta_matches', 'request_context_matches']
 
-function triggerOf(field: Field): GivenTrigger {
+function readTrigger(field: Field): GivenTrigger {
   const options = field.at('options')
   const known = Object.entries(CONDITIONS).flatMap(([list, part]) =>
     options.at(list).members.map(([name, match]) => ({

@@ -51,7 +51,7 @@ function loginBy(method: string, field: Field, context: Context): Login | string
   const api = field.at('api_id').text
   switch (method) {
     case 'enable_jwt':
-      return jwtLogin(classicJwt(field), api, { places: placesOf('jwt', field), context })
+      return jwtLogin(classicJwt(field), api, { places: readLocations('jwt', field), context })
     case 'use_openid': {
       const providers = field.at('openid_options', 'providers').items.map((provider) => ({
         issuer: provider.at('issuer'),
@@ -59,7 +59,7 @@ function loginBy(method: string, field: Field, context: Context): Login | string
           .at('client_ids')
           .members.map(([id, policy]) => [decoded(id), policy.text] as const),
       }))
-      return openIdLogin(providers, placesOf('oidc', field), context)
+      return openIdLogin(providers, readLocations('oidc', field), context)
     }
     case 'enable_signature_checking': {
       const [algorithms, skew] = [
@@ -74,21 +74,21 @@ function loginBy(method: string, field: Field, context: Context): Login | string
       context.remarks.lost(field.at('use_basic_auth'), WITHOUT_USERS)
       return basicLogin(!field.at('strip_auth_data').isOn)
     default: {
-      const config = configOf('authToken', field)
+      const config = readConfig('authToken', field)
       if (config.at('use_certificate').isOn) return 'the login by client certificates'
       if (config.at('validate_signature').isOn) return 'the signature in addition to the key'
-      return keyLogin(placesOf('authToken', field))
+      return keyLogin(readLocations('authToken', field))
     }
   }
 }
 
-function configOf(type: string, field: Field): Field {
+function readConfig(type: string, field: Field): Field {
   const own = field.at('auth_configs', type)
   return own.isEmpty ? field.at('auth') : own
 }
 
-function placesOf(type: string, field: Field): Locations {
-  const config = configOf(type, field)
+function readLocations(type: string, field: Field): Locations {
+  const config = readConfig(type, field)
   const header = config.at('auth_header_name').text || 'Authorization'
   const query = config.at('param_name').text
   const cookie = config.at('cookie_name').text

@@ -1,4 +1,4 @@
-import { addressLists, cacheFor, corsOf, apiLimit } from '../common-plugins.ts'
+import { addressLists, cacheFor, convertCors, apiLimit } from '../common-plugins.ts'
 import { certificatePlugins } from '../callers/certificates.ts'
 import type { Context } from '../context.ts'
 import { sizeEffect, headersEffect } from '../effects.ts'
@@ -53,7 +53,7 @@ export function classicApi(field: Field, context: Context): TykApi {
     target,
     login,
     plugins: { ...commonPlugins(field, login, place), ...certificates },
-    ...versionsOf(field, place),
+    ...readVersions(field, place),
     refusals: refusals.all,
   }
 }
@@ -171,26 +171,28 @@ function commonPlugins(field: Field, login: Login, { cache, context }: EndpointC
       blocked ? field.at('blacklisted_ips') : null,
       remarks,
     ),
-    ...(field.at('CORS', 'enable').isOn ? corsOf((name) => field.at('CORS', name), remarks) : {}),
+    ...(field.at('CORS', 'enable').isOn
+      ? convertCors((name) => field.at('CORS', name), remarks)
+      : {}),
     ...(!limit.at('disabled').isOn && apiLimit(limit.at('rate').number, limit.at('per').number)),
     ...(isCached && cacheFor(cache)),
     ...(login.type !== 'none' && field.at('disable_quota').isOn ? { quota: { cost: 0 } } : {}),
   }
 }
 
-function versionsOf(
+function readVersions(
   field: Field,
   place: VersionContext,
 ): { readonly versions: readonly TykVersion[]; readonly choice: VersionChoice | null } {
   const data = field.at('version_data')
   const all = data.at('versions').members
-  const versions = all.map(([name, version]) => versionOf(name, version, place))
+  const versions = all.map(([name, version]) => readVersion(name, version, place))
   const unversioned = data.at('not_versioned').value
   const isVersioned = unversioned === undefined ? all.length > 1 : !unversioned && all.length > 0
   if (!isVersioned) {
     // Then Tyk does not look at `expires` of the version.
-    const only = versions[0] ?? versionOf('', data.at('versions', 'Default'), place)
-    const endsAt = endOf(field.at('expiration').text)
+    const only = versions[0] ?? readVersion('', data.at('versions', 'Default'), place)
+    const endsAt = parseExpiry(field.at('expiration').text)
     return { versions: [{ ...only, name: '', endsAt }], choice: null }
   }
   const definition = field.at('definition')
@@ -202,14 +204,14 @@ function versionsOf(
     fallsBack: definition.at('fallback_to_default').isOn,
     isStripped: definition.at('strip_path').isOn || definition.at('strip_versioning_data').isOn,
   }
-  const last = endOf(field.at('expiration').text)
+  const last = parseExpiry(field.at('expiration').text)
   const ending = versions.map((each) =>
     last !== null && (each.endsAt ?? last) >= last ? { ...each, endsAt: last } : each,
   )
   return { versions: ending, choice }
 }
 
-function versionOf(name: string, version: Field, place: VersionContext): TykVersion {
+function readVersion(name: string, version: Field, place: VersionContext): TykVersion {
   const { context, definition, refusals } = place
   const override = version.at('override_target')
   const given = {
@@ -232,7 +234,7 @@ function versionOf(name: string, version: Field, place: VersionContext): TykVers
   ])
   const targetPath = target?.path ?? place.targetPath
   const endpoints = classicEndpoints(version, { ...place, targetPath })
-  return { name, endsAt: endOf(version.at('expires').text), target, plugins, endpoints }
+  return { name, endsAt: parseExpiry(version.at('expires').text), target, plugins, endpoints }
 }
 
 /** Returns the edits of all responses: those of the version, and those in the options of the processor. */
@@ -252,7 +254,7 @@ function responseHeaders(version: Field, place: VersionContext): GivenHeaders {
 }
 
 /** Reads `2026-01-31 00:00`. Null: the version does not expire. */
-export function endOf(text: string): string | null {
+export function parseExpiry(text: string): string | null {
   const [, day, time = '00:00'] = /^(\d{4}-\d{2}-\d{2})(?:[ T](\d{2}:\d{2}))?/.exec(text) ?? []
   const moment = `${day}T${time}:00Z`
   return day === undefined || Number.isNaN(Date.parse(moment)) ? null : moment

@@ -1,5 +1,5 @@
 import { stringify } from 'yaml'
-import { secondsOf } from '../common-plugins.ts'
+import { parseSeconds } from '../common-plugins.ts'
 import type { Context } from '../context.ts'
 import {
   breakerEffect,
@@ -21,7 +21,7 @@ import type { Field } from '../field.ts'
 import type { Effect, Endpoint, Plugins } from '../model.ts'
 import { rewriteEffect, type GivenTrigger } from '../routes/url-rewrite.ts'
 import type { Refusals } from '../refusals.ts'
-import { membersOf } from '#shared/text/json.ts'
+import { asObject } from '#shared/text/json.ts'
 
 /** An operation of the document. */
 type Operation = {
@@ -47,7 +47,7 @@ const READERS: Readonly<Record<string, Reader>> = {
       endpoint: path,
       pattern: entry.at('pattern').text,
       to: entry.at('rewriteTo'),
-      triggers: entry.at('triggers').items.map(triggerOf),
+      triggers: entry.at('triggers').items.map(readTrigger),
     }
     return rewriteEffect(given, place, place.context)
   },
@@ -63,7 +63,7 @@ const READERS: Readonly<Record<string, Reader>> = {
   mockResponse: (entry, place, operation) => mockEffect(entry, operation, place),
   circuitBreaker: (entry) => breakerEffect(entry, 'threshold', 'sampleSize', 'coolDownPeriod'),
   requestSizeLimit: (entry) => sizeEffect(entry.at('value')),
-  rateLimit: (entry) => limitEffect(entry.at('rate').number, secondsOf(entry.at('per'))),
+  rateLimit: (entry) => limitEffect(entry.at('rate').number, parseSeconds(entry.at('per'))),
 }
 
 /** Members of an operation that do nothing to requests. */
@@ -76,7 +76,7 @@ export function oasEndpoints(
   refusals: Refusals,
 ): readonly Endpoint[] {
   const operations = definition.at('x-tyk-api-gateway', 'middleware', 'operations')
-  return operationsOf(definition).flatMap(([id, operation]) =>
+  return listOperations(definition).flatMap(([id, operation]) =>
     operations.at(id).members.flatMap(([name, entry]): readonly Endpoint[] => {
       if (SILENT.has(name) || !isOn(entry)) return []
       const read = READERS[name]
@@ -102,7 +102,7 @@ function isOn(entry: Field): boolean {
 
 const METHODS = ['get', 'put', 'post', 'delete', 'options', 'head', 'patch', 'trace']
 
-function operationsOf(document: Field): readonly (readonly [id: string, Operation])[] {
+function listOperations(document: Field): readonly (readonly [id: string, Operation])[] {
   return document.at('paths').members.flatMap(([path, item]) =>
     METHODS.flatMap((method) => {
       const id = item.at(method, 'operationId').text
@@ -143,7 +143,7 @@ function mockEffect(
   { context, listenPath }: EndpointContext,
 ): Effect {
   const examples = entry.at('fromOASExamples')
-  const given = examples.at('enabled').isOn ? exampleOf(examples, operation) : null
+  const given = examples.at('enabled').isOn ? findExample(examples, operation) : null
   if (given === null && examples.at('enabled').isOn) {
     // The plugin makes an example from the schema, as Tyk does.
     const { document, path, method } = operation
@@ -161,7 +161,7 @@ function mockEffect(
 type Example = Pick<Parameters<typeof replyEffect>[0], 'status' | 'body' | 'headers'>
 
 /** Returns the response that the document has as an example. Null: none is written out. */
-function exampleOf(wanted: Field, { path, method, document }: Operation): Example | null {
+function findExample(wanted: Field, { path, method, document }: Operation): Example | null {
   const responses = document.at('paths', path, method.toLowerCase(), 'responses')
   const code = String(wanted.at('code').number || 200)
   const content = responses.at(code, 'content')
@@ -176,7 +176,7 @@ function exampleOf(wanted: Field, { path, method, document }: Operation): Exampl
   return { status: Number(code), body, headers: [['Content-Type', type]] }
 }
 
-function triggerOf(field: Field): GivenTrigger {
+function readTrigger(field: Field): GivenTrigger {
   return {
     field,
     to: field.at('rewriteTo'),
@@ -213,7 +213,7 @@ function validateOptions(given: Operation, listenPath: string): Validate {
     !/"(?:\$ref|nullable|exclusiveMinimum|exclusiveMaximum|discriminator|example)"/.test(
       JSON.stringify(schema.value) ?? '"$ref"',
     )
-  if (isPlain && schema.members.length > 0) return { body: membersOf(schema.value) }
+  if (isPlain && schema.members.length > 0) return { body: asObject(schema.value) }
   const part = {
     parameters: parameters.value,
     requestBody: requestBody.value,

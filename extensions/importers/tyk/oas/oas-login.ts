@@ -54,7 +54,7 @@ function loginBy(
   keep: boolean,
   { document, context }: { readonly document: Field; readonly context: Context },
 ): Login | string {
-  const places = placesOf(scheme, component, keep)
+  const places = readLocations(scheme, component, keep)
   if (component === null) {
     const providers = scheme.at('providers').items.map((provider) => ({
       issuer: provider.at('issuer'),
@@ -113,7 +113,7 @@ function oasJwt(scheme: Field): Parameters<typeof jwtLogin>[0] {
 }
 
 /** Only enabled locations are used. If there are none, the document specifies where the key is. */
-function placesOf(scheme: Field, component: Field | null, keep: boolean): Locations {
+function readLocations(scheme: Field, component: Field | null, keep: boolean): Locations {
   const fallback = component?.at('name').text || 'Authorization'
   const placeIn = (part: 'header' | 'query' | 'cookie'): string => {
     const place = scheme.at(part)

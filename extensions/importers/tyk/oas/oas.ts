@@ -1,5 +1,5 @@
-import { addressLists, cacheFor, corsOf, secondsOf, apiLimit } from '../common-plugins.ts'
-import { endOf } from '../classic/classic.ts'
+import { addressLists, cacheFor, convertCors, parseSeconds, apiLimit } from '../common-plugins.ts'
+import { parseExpiry } from '../classic/classic.ts'
 import type { EndpointContext } from '../classic/classic-endpoints.ts'
 import { certificatePlugins } from '../callers/certificates.ts'
 import type { Context } from '../context.ts'
@@ -48,7 +48,7 @@ export function oasApi(field: Field, context: Context, base: Field = field): Tyk
   }
   const version: TykVersion = {
     name: '',
-    endsAt: endOf(tyk.at('info', 'expiration').text),
+    endsAt: parseExpiry(tyk.at('info', 'expiration').text),
     target: null,
     plugins: {},
     endpoints: oasEndpoints(field, place, refusals),
@@ -58,7 +58,7 @@ export function oasApi(field: Field, context: Context, base: Field = field): Tyk
     name: tyk.at('info', 'name').text || field.at('info', 'title').text,
     listenPath,
     stripsListenPath: place.strips,
-    host: hostOf(server.at('customDomain')),
+    host: convertHost(server.at('customDomain')),
     groups: context.groupsOf(field),
     target,
     login,
@@ -69,7 +69,7 @@ export function oasApi(field: Field, context: Context, base: Field = field): Tyk
   }
 }
 
-function hostOf(domain: Field): string {
+function convertHost(domain: Field): string {
   return domain.at('enabled').value === false ? '' : domain.at('name').text || domain.text
 }
 
@@ -153,8 +153,9 @@ function commonPlugins(tyk: Field, { cache, context }: EndpointContext): Plugins
   ]
   const plugins: Plugins = {
     ...(access.at('enabled').isOn && addressLists(access.at('allow'), access.at('block'), remarks)),
-    ...(isOn('cors') && corsOf((name) => global.at('cors', camelCase(name)), remarks)),
-    ...(limit.at('enabled').isOn && apiLimit(limit.at('rate').number, secondsOf(limit.at('per')))),
+    ...(isOn('cors') && convertCors((name) => global.at('cors', camelCase(name)), remarks)),
+    ...(limit.at('enabled').isOn &&
+      apiLimit(limit.at('rate').number, parseSeconds(limit.at('per')))),
     ...(isOn('cache') && global.at('cache', 'cacheAllSafeRequests').isOn && cacheFor(cache)),
   }
   return withEffects(plugins, effects)

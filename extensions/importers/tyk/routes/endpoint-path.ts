@@ -59,13 +59,13 @@ export class EndpointPath {
     this.isAnchored = prepared.startsWith('^')
     this.hasTail = front !== body && front.endsWith('/')
     this.isEnded = isEnded && front === body
-    this.segments = segmentsOf(front)
+    this.segments = splitSegments(front)
     const slash = /^\w/.test(prepared) || prepared.startsWith(`(${ANY_SEGMENT})`) ? '/' : ''
-    this.meant = segmentsOf(`${slash}${front}`)
-    this.#strip = stripOf(listenPath)
+    this.meant = splitSegments(`${slash}${front}`)
+    this.#strip = createPathStripper(listenPath)
     const flags = reading.ignoresCase ? '(?i)' : ''
-    this.#search = regexOf(`${flags}${prepared}`)
-    this.#whole = regexOf(`${flags}^(?:${slash}${body})$`)
+    this.#search = parseRegex(`${flags}${prepared}`)
+    this.#whole = parseRegex(`${flags}^(?:${slash}${body})$`)
   }
 
   get isReadable(): boolean {
@@ -92,17 +92,17 @@ export class EndpointPath {
   }
 }
 
-function stripOf(listenPath: string): (path: string) => string {
+function createPathStripper(listenPath: string): (path: string) => string {
   if (!listenPath.includes('{')) {
     return (path) => (path.startsWith(listenPath) ? path.slice(listenPath.length) : path)
   }
-  const regex = regexOf(
+  const regex = parseRegex(
     `^${listenPath.replaceAll(/\{[^{}]*(?:\{[^{}]*\}[^{}]*)*\}/g, ANY_SEGMENT)}`,
   )
   return (path) => path.slice(Math.max(0, regex?.endOfMatch(path) ?? 0))
 }
 
-function regexOf(source: string): Regex | null {
+function parseRegex(source: string): Regex | null {
   const compiled = compileRegex(source)
   return compiled.ok ? compiled.regex : null
 }
@@ -120,13 +120,13 @@ function preparedExpression(source: string, { isPrefix, isSuffix }: PathReading)
 }
 
 /** Splits an expression, or a plain path, at slashes that are in no group or class. */
-function segmentsOf(expression: string): readonly Segment[] {
+function splitSegments(expression: string): readonly Segment[] {
   const pieces = splitAtSlashes(expression.replace(/^\.\*(?=\/)/, ''))
   const [first = '', ...others] = pieces
   // Without a slash at its beginning, an expression may begin within a segment.
   const whole = first === `(${ANY_SEGMENT})` ? first : `[^/]*${first}`
   const sources = first === '' ? others : [whole, ...others]
-  return sources.length === 1 && sources[0] === '' ? [] : sources.map(segmentOf)
+  return sources.length === 1 && sources[0] === '' ? [] : sources.map(parseSegment)
 }
 
 function splitAtSlashes(expression: string): readonly string[] {
@@ -141,7 +141,7 @@ function splitAtSlashes(expression: string): readonly string[] {
   return pieces
 }
 
-function segmentOf(source: string): Segment {
+function parseSegment(source: string): Segment {
   const bare = source.replace(/^\((?!\?)([^()|]*)\)$/, '$1')
   const plain = source.replaceAll(/\\([^A-Za-z0-9])/g, '$1')
   const isText = !/[\\^$*+?()[\]{}|]/.test(source.replaceAll(/\\[^A-Za-z0-9]/g, ''))

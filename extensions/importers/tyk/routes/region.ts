@@ -26,7 +26,7 @@ const SAMPLES = [
 ]
 
 /** Returns the regions that begin with the path of an endpoint: the path alone, and what is below it. */
-export function regionsOf(path: EndpointPath, listen: Region): readonly Region[] {
+export function findRegions(path: EndpointPath, listen: Region): readonly Region[] {
   const isWhole =
     path.meant.length > listen.segments.length &&
     listen.segments.every(({ source }, at) => path.meant[at]?.source === source)
@@ -42,8 +42,8 @@ export function regionsOf(path: EndpointPath, listen: Region): readonly Region[]
 }
 
 /** Returns the other regions in which Tyk finds an endpoint: `/users` is also in `/users.json` and in `/7/users`. */
-export function widerRegionsOf(path: EndpointPath, listen: Region): readonly Region[] {
-  const [own] = regionsOf(path, listen)
+export function findWiderRegions(path: EndpointPath, listen: Region): readonly Region[] {
+  const [own] = findRegions(path, listen)
   if (own === undefined) return []
   const end = path.isEnded ? 'alone' : 'text'
   const further = { segments: [...listen.segments, BETWEEN, ...path.meant], end } as const
@@ -53,7 +53,11 @@ export function widerRegionsOf(path: EndpointPath, listen: Region): readonly Reg
 }
 
 /** Returns the parts of a region in which Tyk finds an endpoint. It can begin within the segments of the region, or behind them. */
-export function overlapsOf(path: EndpointPath, region: Region, listen: Region): readonly Region[] {
+export function findOverlaps(
+  path: EndpointPath,
+  region: Region,
+  listen: Region,
+): readonly Region[] {
   const { segments } = region
   const end = path.isEnded ? 'alone' : 'text'
   const last = segments.at(-1)?.text ?? null
@@ -63,7 +67,7 @@ export function overlapsOf(path: EndpointPath, region: Region, listen: Region): 
     ? [0, listen.segments.length]
     : [...segments.keys(), ...(isOpenEnded ? [] : [segments.length])]
   const isIn = (each: Region): boolean => {
-    const [sample] = samplesOf(each)
+    const [sample] = generateSamples(each)
     return path.fits(sample) && contains(region, sample)
   }
   const within = starts.flatMap((start): readonly Region[] => {
@@ -91,7 +95,7 @@ export function overlapsOf(path: EndpointPath, region: Region, listen: Region): 
   return [...all, ...spannedBy(path, region)].flatMap((each) => {
     if (isIn(each)) return [each]
     // An expression of the region may allow only some texts behind that of the endpoint.
-    const exact = { ...each, segments: each.segments.map(bareOf) }
+    const exact = { ...each, segments: each.segments.map(stripFreeText) }
     return isIn(exact) ? [each, exact] : []
   })
 }
@@ -119,7 +123,7 @@ function spannedBy(
 }
 
 /** Returns a segment without the free text before or behind its own. */
-function bareOf(segment: Segment): Segment {
+function stripFreeText(segment: Segment): Segment {
   if (segment.isDeep) return segment
   const text = segment.start ?? /^\[\^\/\]\*([\w-]+)$/.exec(segment.source)?.[1]
   return text === undefined ? segment : textSegment(text)
@@ -133,12 +137,12 @@ function beginning(start: string, isDeep: boolean): Segment {
  * Returns sample paths that represent the region. For paths below a region, the first sample has an empty segment, so it is not in a
  * region such as `/books/{id}`.
  */
-export function samplesOf(region: Region): readonly [string, ...string[]] {
-  const usual = samplesWith(region, sampleOf)
+export function generateSamples(region: Region): readonly [string, ...string[]] {
+  const usual = samplesWith(region, generateSample)
   if (!region.segments.some(({ isDeep }) => isDeep)) return usual
   const spanning = (segment: Segment): string => {
     const compiled = compileRegex(`^(?:${segment.source})$`)
-    return compiled.ok && compiled.regex.test(SEVERAL) ? SEVERAL : sampleOf(segment)
+    return compiled.ok && compiled.regex.test(SEVERAL) ? SEVERAL : generateSample(segment)
   }
   return [...usual, ...samplesWith(region, spanning)]
 }
@@ -166,7 +170,7 @@ function samplesWith(
   ]
 }
 
-function sampleOf({ text, source, start }: Segment): string {
+function generateSample({ text, source, start }: Segment): string {
   if (text !== null) return text
   if (start !== undefined) return `${start}${OTHER}`
   const compiled = compileRegex(`^(?:${source})$`)
@@ -195,7 +199,7 @@ function written(source: string): string {
 export function contains(region: Region, path: string): boolean {
   let test = TESTS.get(region)
   if (test === undefined) {
-    const compiled = compileRegex(expressionOf(region))
+    const compiled = compileRegex(toExpression(region))
     test = compiled.ok ? compiled.regex.test : () => false
     TESTS.set(region, test)
   }
@@ -206,7 +210,7 @@ export function contains(region: Region, path: string): boolean {
 const TESTS = new WeakMap<Region, (path: string) => boolean>()
 
 /** Returns the text with which all paths of the region begin. */
-export function literalOf({ segments }: Region): string {
+export function literalPrefix({ segments }: Region): string {
   const at = segments.findIndex(({ text }) => text === null)
   const texts = segments.slice(0, at < 0 ? segments.length : at).map(({ text }) => `/${text}`)
   return `${texts.join('')}${at < 0 ? '' : `/${segments[at]?.start ?? ''}`}`
@@ -228,8 +232,8 @@ export function pathOfRegion(
     if (end === 'below') return { path }
     return { path, match: end === 'alone' ? 'exact' : 'text-prefix' }
   }
-  if (mayBeTemplate && isTemplate(region)) return { path: templateOf(segments), match: 'template' }
-  return { path: expressionOf(region), match: 'regex' }
+  if (mayBeTemplate && isTemplate(region)) return { path: toTemplate(segments), match: 'template' }
+  return { path: toExpression(region), match: 'regex' }
 }
 
 /** Whether the region can be a template such as `/books/{id}`. */
@@ -237,7 +241,7 @@ function isTemplate({ segments, end }: Region): boolean {
   return end === 'alone' && segments.every((each) => each.text !== null || isAnySegment(each))
 }
 
-function templateOf(segments: readonly Segment[]): string {
+function toTemplate(segments: readonly Segment[]): string {
   let count = 0
   return segments
     .map(({ text }) => {
@@ -260,7 +264,7 @@ function grouped(source: string): string {
   return source.includes('|') && !/^\([^()]*\)$/.test(source) ? `(${source})` : source
 }
 
-function expressionOf({ segments, end }: Region): string {
+function toExpression({ segments, end }: Region): string {
   const start = `^${expressionOfSegments(segments)}`
   if (end === 'text') return start
   if (end === 'alone') return `${start}$`

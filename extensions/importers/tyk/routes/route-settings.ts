@@ -1,7 +1,7 @@
 import type { RouteSpec } from '#shared/definitions/api.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import type { Effect, Endpoint, Plugins, UrlRewrite } from '../model.ts'
-import { expressionOfSegments, isLiteral, literalOf, type Region } from './region.ts'
+import { expressionOfSegments, isLiteral, literalPrefix, type Region } from './region.ts'
 
 /** The prefix of target paths. */
 export type TargetPath = {
@@ -14,7 +14,7 @@ export type TargetPath = {
 type Rewrite = NonNullable<RouteSpec['rewrite']>
 
 /** Returns the `rewrite` that gives a route the paths of its target. Empty if paths stay as they are. */
-export function addressOf(
+export function buildRewrite(
   region: Region,
   { match }: Pick<RouteSpec, 'match'>,
   { listen, target }: { readonly listen: Region; readonly target: TargetPath },
@@ -26,7 +26,7 @@ export function addressOf(
     const regex = `^${expressionOfSegments(region.segments.slice(0, cut))}`
     return { rewrite: { regex, to: path } }
   }
-  const kept = literalOf({ ...region, segments: region.segments.slice(cut) })
+  const kept = literalPrefix({ ...region, segments: region.segments.slice(cut) })
   const prefix = `${path}${isLiteral(region) || kept !== '' ? kept : '/'}`
   return { rewrite: { prefix: prefix === '' ? '/' : prefix } }
 }

@@ -10,21 +10,21 @@ import { methodsAt, outcomeAt, type Outcome, type Rules, type Samples } from './
 import {
   contains,
   isLiteral,
-  literalOf,
-  overlapsOf,
+  literalPrefix,
+  findOverlaps,
   pathOfRegion,
-  regionsOf,
-  samplesOf,
-  widerRegionsOf,
+  findRegions,
+  generateSamples,
+  findWiderRegions,
   type Region,
 } from './region.ts'
-import { addressOf, routesWith, type TargetPath } from './route-settings.ts'
+import { buildRewrite, routesWith, type TargetPath } from './route-settings.ts'
 
 // Tyk searches the endpoints of each list, while Raftway selects one route per request. So for each endpoint path, we compute what Tyk
 // would do, and write a route where that differs from the enclosing route.
 
 /** The paths of an API, or of one of its versions. */
-export type Served = Rules & {
+export type ServedPaths = Rules & {
   readonly listen: Region
   /** The listen path as it was written. */
   readonly listenPath: string
@@ -47,15 +47,15 @@ export type PlacedRoute = {
 /** Requests to a region that are treated alike. `methods` null: all that no other group has. */
 type Group = { readonly methods: readonly string[] | null; readonly outcome: Outcome }
 
-type Written = {
+type RouteRegion = {
   readonly region: Region
   readonly samples: Samples
   readonly groups: readonly Group[]
 }
 
 /** Returns the routes of an API. The first one takes the whole listen path. */
-export function routesOf(served: Served): readonly PlacedRoute[] {
-  const { written, gaps } = writtenOf(served)
+export function buildRoutes(served: ServedPaths): readonly PlacedRoute[] {
+  const { written, gaps } = planRegions(served)
   const [base = [], ...others] = written.map((each) =>
     each.groups.flatMap((group) => routesOfGroup(each, group, { served, written })),
   )
@@ -71,38 +71,42 @@ export function routesOf(served: Served): readonly PlacedRoute[] {
 const OVERLAPS_MAX = 400
 
 /** A region whose routes would take requests to a filter without applying it, and the parts of it where that happens. */
-type Gap = { readonly each: Written; readonly filter: Endpoint; readonly parts: readonly Region[] }
+type Gap = {
+  readonly each: RouteRegion
+  readonly filter: Endpoint
+  readonly parts: readonly Region[]
+}
 
 /** Returns the regions that need routes, with those where a filter meets another path. `gaps`: overlaps that have no region. */
-function writtenOf(served: Served): {
-  readonly written: readonly Written[]
+function planRegions(served: ServedPaths): {
+  readonly written: readonly RouteRegion[]
   readonly gaps: readonly Gap[]
 } {
-  const found = new Map(allRegions(served).map((region) => [idOf(region), region]))
+  const found = new Map(allRegions(served).map((region) => [regionId(region), region]))
   const sizeMax = found.size + OVERLAPS_MAX
   const parents = new Map<Region, Region>()
   for (;;) {
     const regions = [...found.values()]
-    const written = regions.flatMap((region): readonly Written[] => {
-      const samples = samplesOf(region)
+    const written = regions.flatMap((region): readonly RouteRegion[] => {
+      const samples = generateSamples(region)
       const around =
         region === served.listen
           ? null
           : (parents.get(region) ?? regionAround(region, samples, regions))
-      const groups = groupsOf(samples, around === null ? null : samplesOf(around), served)
+      const groups = findGroups(samples, around === null ? null : generateSamples(around), served)
       return groups.length === 0 ? [] : [{ region, samples, groups }]
     })
     const gaps = written.flatMap((each) =>
       served.endpoints.flatMap((filter): readonly Gap[] => {
         if (!isMissing(filter, each)) return []
-        const all = overlapsOf(filter.path, each.region, served.listen)
-        const parts = all.filter((part) => !found.has(idOf(part)))
+        const all = findOverlaps(filter.path, each.region, served.listen)
+        const parts = all.filter((part) => !found.has(regionId(part)))
         return parts.length === 0 ? [] : [{ each, filter, parts }]
       }),
     )
     for (const { each, parts } of gaps) {
       for (const part of parts) {
-        found.set(idOf(part), part)
+        found.set(regionId(part), part)
         parents.set(part, each.region)
       }
     }
@@ -111,7 +115,7 @@ function writtenOf(served: Served): {
 }
 
 /** Whether an endpoint checks or filters messages, and a route of the region serves its method without one of that kind. */
-function isMissing(endpoint: Endpoint, { groups }: Written): boolean {
+function isMissing(endpoint: Endpoint, { groups }: RouteRegion): boolean {
   const { effect, method } = endpoint
   if (effect.type !== 'plugins' || !isGuard(endpoint)) return false
   const { headers, transform, validate } = effect.plugins
@@ -127,7 +131,7 @@ function isMissing(endpoint: Endpoint, { groups }: Written): boolean {
 }
 
 /** Returns the region of the listen path, then those of endpoints, of their rewrites, and of paths that policies name. */
-function allRegions({ listen, listenPath, endpoints, ruled }: Served): readonly Region[] {
+function allRegions({ listen, listenPath, endpoints, ruled }: ServedPaths): readonly Region[] {
   const reading = { isPrefix: false, isSuffix: false, ignoresCase: false }
   const paths = endpoints.flatMap(({ path, effect }) => {
     if (effect.type === 'block') return []
@@ -135,12 +139,13 @@ function allRegions({ listen, listenPath, endpoints, ruled }: Served): readonly 
     const expressions = new Set(rewrites.map(({ rewrite }) => rewrite.regex ?? ''))
     return [path, ...Array.from(expressions, (each) => new EndpointPath(each, reading, listenPath))]
   })
-  const found = new Map([[idOf(listen), listen]])
+  const found = new Map([[regionId(listen), listen]])
   const regions = [
-    ...[...paths, ...ruled].flatMap((path) => regionsOf(path, listen)),
-    ...endpoints.filter(isGuard).flatMap(({ path }) => widerRegionsOf(path, listen)),
+    ...[...paths, ...ruled].flatMap((path) => findRegions(path, listen)),
+    ...endpoints.filter(isGuard).flatMap(({ path }) => findWiderRegions(path, listen)),
   ]
-  for (const region of regions) if (!found.has(idOf(region))) found.set(idOf(region), region)
+  for (const region of regions)
+    if (!found.has(regionId(region))) found.set(regionId(region), region)
   return [...found.values()]
 }
 
@@ -152,7 +157,7 @@ export function isGuard({ effect }: Endpoint): boolean {
   return (headers.request ?? headers.response)?.remove !== undefined
 }
 
-function idOf({ segments, end }: Region): string {
+function regionId({ segments, end }: Region): string {
   return JSON.stringify([segments.map(({ source }) => source), end])
 }
 
@@ -166,7 +171,7 @@ function regionAround(region: Region, [sample]: Samples, regions: readonly Regio
 
 /** Whether the route of another region would win, as Raftway orders routes. */
 function isWider(region: Region, other: Region): boolean {
-  const less = literalOf(region).length - literalOf(other).length
+  const less = literalPrefix(region).length - literalPrefix(other).length
   if (less !== 0) return less < 0
   const fewer = region.segments.length - other.segments.length
   return fewer === 0
@@ -177,7 +182,7 @@ function isWider(region: Region, other: Region): boolean {
 const WIDEST_FIRST = ['text', 'below', 'alone']
 
 /** Returns the groups that are treated differently from the enclosing region. Null: there is no enclosing region. */
-function groupsOf(samples: Samples, around: Samples | null, rules: Rules): readonly Group[] {
+function findGroups(samples: Samples, around: Samples | null, rules: Rules): readonly Group[] {
   const methods = [
     ...methodsAt(samples, rules),
     ...(around === null ? [] : methodsAt(around, rules)),
@@ -203,21 +208,21 @@ function groupsOf(samples: Samples, around: Samples | null, rules: Rules): reado
   return [...(isWhole ? [{ methods: null, outcome: others }] : []), ...byKey.values()]
 }
 
-type Context = { readonly served: Served; readonly written: readonly Written[] }
+type Context = { readonly served: ServedPaths; readonly written: readonly RouteRegion[] }
 
 function routesOfGroup(
-  each: Written,
+  each: RouteRegion,
   { methods, outcome }: Group,
   { served, written }: Context,
 ): readonly PlacedRoute[] {
   const { region, samples } = each
   const hasBlocks = served.endpoints.some(({ effect }) => effect.type === 'block')
-  const precedence = precedenceOf(each, written)
+  const precedence = computePrecedence(each, written)
   const hasCauses = served.endpoints.some(
     ({ effect }) => effect.type === 'block' && effect.cause !== undefined,
   )
   const mayBeTemplate = (outcome.isOpen && !hasCauses) || (!hasBlocks && !precedence.hasPeers)
-  const path = pathOf(region, mayBeTemplate, { served, written })
+  const path = buildPath(region, mayBeTemplate, { served, written })
   const priority = precedence.priority === 0 ? {} : { priority: precedence.priority }
   const named =
     methods === null && precedence.methods.length > 0 ? [null, precedence.methods] : [methods]
@@ -226,14 +231,14 @@ function routesOfGroup(
     if (outcome.type === 'closed') return [{ route: { ...taken, plugins: CLOSED }, samples }]
     if (outcome.type !== 'served') return [{ route: { ...taken, plugins: REFUSE }, samples }]
     const isReplied = outcome.endpoints.some(({ effect }) => effect.type === 'reply')
-    const bare = { ...taken, ...(isReplied ? {} : addressOf(region, path, served)) }
+    const bare = { ...taken, ...(isReplied ? {} : buildRewrite(region, path, served)) }
     const plugins = outcome.isOpen ? served.withoutLogin : {}
     const routes = routesWith(outcome.endpoints, bare, { plugins, upstream: served.upstream })
     return routes.map((route) => ({ route, samples }))
   })
 }
 
-function pathOf(
+function buildPath(
   region: Region,
   mayBeTemplate: boolean,
   { served: { listen, listenPath }, written }: Context,
@@ -245,7 +250,8 @@ function pathOf(
     region.end === 'below' &&
     written.some(
       (each) =>
-        each.region.end === 'alone' && idOf({ ...each.region, end: 'below' }) === idOf(region),
+        each.region.end === 'alone' &&
+        regionId({ ...each.region, end: 'below' }) === regionId(region),
     )
   return hasTwin && path.match === undefined ? { path: `${path.path}/` } : path
 }
@@ -254,7 +260,7 @@ function pathOf(
  * Tyk drops a trailing slash behind the path of the target: the listen path `/x/` itself reaches `/base`. Returns routes that do the same.
  */
 function finalSlash(
-  { listen, listenPath, target }: Served,
+  { listen, listenPath, target }: ServedPaths,
   base: readonly PlacedRoute[],
 ): readonly PlacedRoute[] {
   const isKept = !target.strips && listen.segments.length > 0
@@ -287,20 +293,22 @@ type Block = {
 
 /** Returns routes that refuse what is blocked. Each region needs its own, since longer paths win. */
 function blocks(
-  written: readonly Written[],
+  written: readonly RouteRegion[],
   gaps: readonly Gap[],
-  served: Served,
+  served: ServedPaths,
 ): readonly PlacedRoute[] {
   const found = new Map<string, Block>()
   const closed = [...Map.groupBy(gaps, ({ each }) => each)].flatMap(([each, own]) => {
     const all = own.flatMap(({ filter }) =>
-      blocksOf({ ...filter, effect: { type: 'block', cause: 'lost' } }, [each], served.listen).map(
-        (block): Block => ({ ...block, lost: filter }),
-      ),
+      buildBlocks(
+        { ...filter, effect: { type: 'block', cause: 'lost' } },
+        [each],
+        served.listen,
+      ).map((block): Block => ({ ...block, lost: filter })),
     )
     return joined(all, each.region)
   })
-  const blocked = served.endpoints.flatMap((each) => blocksOf(each, written, served.listen))
+  const blocked = served.endpoints.flatMap((each) => buildBlocks(each, written, served.listen))
   for (const block of [...closed, ...blocked]) {
     const { expression, methods } = block
     const id = JSON.stringify([expression, methods === null])
@@ -308,7 +316,7 @@ function blocks(
     const isFirst = block.isFirst && found.get(id)?.isFirst !== false
     found.set(id, { ...block, isFirst, methods: methods && [...new Set([...before, ...methods])] })
   }
-  const top = 1 + Math.max(...written.map((each) => precedenceOf(each, written).priority))
+  const top = 1 + Math.max(...written.map((each) => computePrecedence(each, written).priority))
   return [...found.values()].map(({ expression, methods, samples, isFirst, plugins, lost }) => {
     const only = methods === null ? {} : { methods: [...methods] }
     const priority = isFirst ? {} : { priority: top }
@@ -319,7 +327,7 @@ function blocks(
 
 /** Joins blocks of one region into few expressions, since an Api has a limited number of routes. */
 function joined(all: readonly Block[], region: Region): readonly Block[] {
-  const front = `^${quoteRegex(literalOf(region))}`
+  const front = `^${quoteRegex(literalPrefix(region))}`
   const result: Block[] = []
   for (const same of Map.groupBy(all, ({ methods }) => String(methods)).values()) {
     let rests: string[] = []
@@ -343,9 +351,9 @@ function joined(all: readonly Block[], region: Region): readonly Block[] {
   return result
 }
 
-function blocksOf(
+function buildBlocks(
   { path, method, effect }: Endpoint,
-  written: readonly Written[],
+  written: readonly RouteRegion[],
   listen: Region,
 ): readonly Block[] {
   if (effect.type !== 'block') return []
@@ -399,11 +407,12 @@ type Precedence = {
 const FIRST: Precedence = { priority: 0, methods: [], hasPeers: false }
 
 /** Raftway orders expressions by their literal prefix. If two have the same prefix, the narrower one must win. */
-function precedenceOf(each: Written, all: readonly Written[]): Precedence {
+function computePrecedence(each: RouteRegion, all: readonly RouteRegion[]): Precedence {
   if (isLiteral(each.region)) return FIRST
-  const literal = literalOf(each.region)
+  const literal = literalPrefix(each.region)
   const peers = all.filter(
-    (other) => other !== each && !isLiteral(other.region) && literalOf(other.region) === literal,
+    (other) =>
+      other !== each && !isLiteral(other.region) && literalPrefix(other.region) === literal,
   )
   const wider = peers.filter((other) => isWithin(each, other) && !isWithin(other, each))
   const own = new Set(each.groups.flatMap(({ methods }) => methods ?? []))
@@ -415,6 +424,6 @@ function precedenceOf(each: Written, all: readonly Written[]): Precedence {
   }
 }
 
-function isWithin({ samples }: Written, { region }: Written): boolean {
+function isWithin({ samples }: RouteRegion, { region }: RouteRegion): boolean {
   return samples.every((sample) => contains(region, sample))
 }

@@ -96,7 +96,7 @@ function oneRewrite(
     return name === undefined ? group : `{{query.${name}}}`
   })
   const address =
-    text === undefined ? null : (loopOf(text, place, context) ?? addressOf(text, place))
+    text === undefined ? null : (parseLoop(text, place, context) ?? parseAddress(text, place))
   if (address === null) return null
   const remove = droppedParameters(pattern, to.text, parameters)
   const when: RouteSpec['query'] = Object.fromEntries(
@@ -141,7 +141,9 @@ function wholeQueryRewrite(
   // No route can put the whole query into the path, or into the value of a parameter.
   const isLeft = [...text.matchAll(/\$(\d+)/g)].some(([, number = '']) => isQuery(number))
   const address =
-    isLeft || text.endsWith('=') ? null : (loopOf(text, place, context) ?? addressOf(text, place))
+    isLeft || text.endsWith('=')
+      ? null
+      : (parseLoop(text, place, context) ?? parseAddress(text, place))
   if (address === null) return null
   // A greedy group before an optional query captures the query too.
   const keepsQuery =
@@ -209,7 +211,7 @@ type Address = {
 }
 
 /** Reads `tyk://API/PATH`. Tyk removes the parameters that control the loop. */
-function loopOf(to: string, { definition }: RewriteContext, { loops }: Context): Address | null {
+function parseLoop(to: string, { definition }: RewriteContext, { loops }: Context): Address | null {
   const [front = '', query = ''] = to.split('?', 2)
   const found = loops.resolve(front, definition)
   if (found === null) return null
@@ -225,7 +227,10 @@ function loopOf(to: string, { definition }: RewriteContext, { loops }: Context):
   }
 }
 
-function addressOf(to: string, { listenPath, strips, targetPath }: RewriteContext): Address | null {
+function parseAddress(
+  to: string,
+  { listenPath, strips, targetPath }: RewriteContext,
+): Address | null {
   const [, origin, rest = ''] = /^(https?:\/\/[^/?$]+)(.*)$/.exec(to) ?? []
   if (origin !== undefined) {
     const upstream = {

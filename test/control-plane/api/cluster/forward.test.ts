@@ -6,7 +6,7 @@ import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { localCaller } from '#control-plane/access/caller.ts'
 import { Forwarder } from '#control-plane/api/cluster/forward.ts'
 import { LeaderClient } from '#control-plane/api/cluster/leader-client.ts'
-import { problemOf } from '#control-plane/api/problem.ts'
+import { toProblem } from '#control-plane/api/problem.ts'
 import { SYSTEM_CLOCK } from '#control-plane/system-clock.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { SILENT } from '#shared/logger.ts'
@@ -181,7 +181,7 @@ test('a forwarded write that may have happened stays uncertain when the retry is
   await start(SHORT_SEARCH)
   for (const code of REFUSALS) {
     let attempts = 0
-    const problem = problemOf(new RaftwayError(code, 'not now'))
+    const problem = toProblem(new RaftwayError(code, 'not now'))
     const text = JSON.stringify(problem)
     const head = `HTTP/1.1 ${problem.status} Refused\r\nRaftway-Revision: 0\r\nConnection: close`
     intercept((socket) => {

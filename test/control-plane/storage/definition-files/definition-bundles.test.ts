@@ -6,17 +6,17 @@ import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import type { AppliedChange, Operation } from '#control-plane/ports.ts'
 import { ReplicatedState } from '#control-plane/state-machine/state.ts'
-import { bundleOf } from '#control-plane/storage/definition-files/definition-bundles.ts'
+import { bundleName } from '#control-plane/storage/definition-files/definition-bundles.ts'
 import {
   DefinitionFiles,
-  type Followed,
+  type DefinitionFeed,
 } from '#control-plane/storage/definition-files/definition-files.ts'
 import { DefinitionsDirectory } from '#gateway/config/definitions-dir.ts'
 import { SILENT } from '#shared/logger.ts'
 import { TestDiskSpace } from '../../rooms.ts'
 import { put, upstream, write } from '../../state-machine/samples.ts'
 import { AUTHENTICATING_API, storedAt } from '#test/shared/routing/group-indexes.ts'
-import { inputOf } from '#shared/definitions/kinds.ts'
+import { toDefinitionInput } from '#shared/definitions/kinds.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'
 
 const OWN_FILES_MAX = 100
@@ -34,7 +34,7 @@ beforeEach(async () => {
 })
 
 function follow(): void {
-  const plane: Followed = {
+  const plane: DefinitionFeed = {
     state,
     onApplied(listener) {
       tell = listener
@@ -71,10 +71,10 @@ test('definitions share files only above the limit for separate files', async ()
   await apply(consumer('last', 'silver'))
   const shared = await readdir(join(dir, 'consumer'))
   expect(shared.filter((name) => !name.startsWith('_'))).toEqual([])
-  expect(shared).toContain(bundleOf('last'))
+  expect(shared).toContain(bundleName('last'))
   expect(await readdir(join(dir, 'upstream'))).toEqual(['u.json'])
 
-  const path = join(dir, 'consumer', bundleOf('last'))
+  const path = join(dir, 'consumer', bundleName('last'))
   const listed = JSON.parse(await readFile(path, 'utf8')) as { name: string }[]
   expect(listed.find(({ name }) => name === 'last')).toEqual(state.get('Consumer', 'last'))
   await apply(gone('last'))
@@ -96,7 +96,7 @@ test('shared files follow changes, and are equal on a node with another history'
   await files.flushed(state.revision)
   expect(await texts()).toEqual(mine)
 
-  const path = join(dir, 'consumer', bundleOf('c7'))
+  const path = join(dir, 'consumer', bundleName('c7'))
   const whole = await readFile(path, 'utf8')
   await writeFile(path, whole.replace('silver', 'bronze'))
   await files.close()
@@ -108,7 +108,10 @@ test('shared files follow changes, and are equal on a node with another history'
 
 test('a gateway without a control plane reads them', async () => {
   const spec = { ...AUTHENTICATING_API.spec, upstream: 'http://127.0.0.1:9' }
-  await apply(...consumers(MANY), put(inputOf(storedAt({ ...AUTHENTICATING_API, spec }, 1))))
+  await apply(
+    ...consumers(MANY),
+    put(toDefinitionInput(storedAt({ ...AUTHENTICATING_API, spec }, 1))),
+  )
   await files.close()
   const hashes: string[] = []
   const reader = new DefinitionsDirectory(dir, SILENT, ({ hash }) => void hashes.push(hash))

@@ -6,7 +6,7 @@ import type { AppliedChange, Operation } from '#control-plane/ports.ts'
 import {
   DefinitionFiles,
   restMs,
-  type Followed,
+  type DefinitionFeed,
 } from '#control-plane/storage/definition-files/definition-files.ts'
 import { SILENT, type Logger } from '#shared/logger.ts'
 import { TestDiskSpace } from '../../rooms.ts'
@@ -14,7 +14,7 @@ import { api, del, put, upstream, write } from '../../state-machine/samples.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'
 
 /** The part of a node that files follow: its state, and events for every change. */
-class Plane implements Followed {
+class Plane implements DefinitionFeed {
   state = new ReplicatedState()
   #index = 0
   readonly #onApplied = new Set<(change: AppliedChange) => void>()

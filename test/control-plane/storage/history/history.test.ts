@@ -67,16 +67,16 @@ test('history has the first keys of the database', async () => {
 })
 
 test('history can be read for one definition, for a kind, or for everything, newest first', async () => {
-  expect(revisions(await store.past.historyOf({ limit: 2 }))).toEqual([5, 4])
-  expect(revisions(await store.past.historyOf({ limit: 9, before: 3 }))).toEqual([2, 1])
-  expect(revisions(await store.past.historyOf({ kind: 'Upstream', limit: 9 }))).toEqual([5, 1])
-  expect(revisions(await store.past.historyOf({ kind: 'Api', name: 'a', limit: 9 }))).toEqual([
+  expect(revisions(await store.past.readHistory({ limit: 2 }))).toEqual([5, 4])
+  expect(revisions(await store.past.readHistory({ limit: 9, before: 3 }))).toEqual([2, 1])
+  expect(revisions(await store.past.readHistory({ kind: 'Upstream', limit: 9 }))).toEqual([5, 1])
+  expect(revisions(await store.past.readHistory({ kind: 'Api', name: 'a', limit: 9 }))).toEqual([
     5, 3, 1,
   ])
   expect(
-    revisions(await store.past.historyOf({ kind: 'Api', name: 'b', limit: 1, before: 4 })),
+    revisions(await store.past.readHistory({ kind: 'Api', name: 'b', limit: 1, before: 4 })),
   ).toEqual([3])
-  expect(await store.past.historyOf({ kind: 'Api', name: 'never', limit: 9 })).toEqual([])
+  expect(await store.past.readHistory({ kind: 'Api', name: 'never', limit: 9 })).toEqual([])
 })
 
 test('history of one definition equals a search through all history, from any start', async () => {
@@ -94,7 +94,7 @@ test('history of one definition equals a search through all history, from any st
     })
     await applying.apply(...commands)
   }
-  const all = await store.past.historyOf({ limit: 9_999 })
+  const all = await store.past.readHistory({ limit: 9_999 })
   expect(all.length).toBeGreaterThan(400)
   for (const compactedRevision of [0, 200]) {
     await store.compactHistory(compactedRevision)
@@ -105,7 +105,7 @@ test('history of one definition equals a search through all history, from any st
       )
       for (const before of [9_999, 400, 385, 384, 383, 290, 210, 201, 1]) {
         const limit = 12
-        const found = await store.past.historyOf({ kind: 'Api', name, before, limit })
+        const found = await store.past.readHistory({ kind: 'Api', name, before, limit })
         const expected = changed.filter(({ revision }) => revision < before)
         expect(found).toEqual(expected.slice(0, limit))
       }
@@ -115,7 +115,7 @@ test('history of one definition equals a search through all history, from any st
 
 test('definitions whose names begin the same do not appear in the history of one definition', async () => {
   await applying.apply(write([put(api('a.b'))]))
-  expect(revisions(await store.past.historyOf({ kind: 'Api', name: 'a', limit: 9 }))).toEqual([
+  expect(revisions(await store.past.readHistory({ kind: 'Api', name: 'a', limit: 9 }))).toEqual([
     5, 3, 1,
   ])
 })
@@ -147,8 +147,8 @@ test('compacted history is refused, and the rest is complete, before and after a
       extra: { compactedRevision: 2 },
     })
     expect(revisions(await each.past.history({ after: 2, upTo: 9, limit: 9 }))).toEqual([3, 4, 5])
-    expect(revisions(await each.past.historyOf({ limit: 9 }))).toEqual([5, 4, 3])
-    expect(revisions(await each.past.historyOf({ kind: 'Api', name: 'a', limit: 9 }))).toEqual([
+    expect(revisions(await each.past.readHistory({ limit: 9 }))).toEqual([5, 4, 3])
+    expect(revisions(await each.past.readHistory({ kind: 'Api', name: 'a', limit: 9 }))).toEqual([
       5, 3,
     ])
     await expect(each.past.configAt(1, applying.state)).rejects.toMatchObject({
@@ -166,7 +166,7 @@ test('compacted history is refused, and the rest is complete, before and after a
 test('all history may be compacted, and later changes are kept', async () => {
   await store.compactHistory(99)
   await applying.apply(write([put(api('new'))]))
-  expect(revisions(await store.past.historyOf({ limit: 9 }))).toEqual([6])
+  expect(revisions(await store.past.readHistory({ limit: 9 }))).toEqual([6])
   expect(revisions(await store.past.history({ after: 5, upTo: 9, limit: 9 }))).toEqual([6])
 })
 

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { LevelDisk } from '#control-plane/storage/level-disk.ts'
 import { putMeta } from '#control-plane/storage/meta.ts'
 import { openStoreIn } from '#control-plane/storage/open-store.ts'
-import { writerOf } from '#control-plane/storage/log/written-by.ts'
+import { readWriter } from '#control-plane/storage/log/written-by.ts'
 import { SILENT } from '#shared/logger.ts'
 import { VERSION } from '#shared/version.ts'
 import { bootstrapped } from '../samples.ts'
@@ -25,7 +25,7 @@ test('a store names the version that wrote it last', async () => {
   const store = await bootstrapped(dir)
   await store.close()
   const disk = await LevelDisk.open(join(dir, 'db'))
-  expect(await writerOf(disk)).toEqual({ version: VERSION, format: 1 })
+  expect(await readWriter(disk)).toEqual({ version: VERSION, format: 1 })
   await disk.close()
 })
 

@@ -6,7 +6,7 @@ import { CLOSED_FILE_SQL } from '#extensions/analytics/store/archive.ts'
 import { StoreClient } from '#extensions/analytics/store/store-client.ts'
 import { RecordStore } from '#extensions/analytics/store/record-store.ts'
 import { RECORD_COLUMNS } from '#extensions/analytics/store/record-table.ts'
-import { checksumOf } from '#extensions/analytics/store/sources.ts'
+import { computeChecksum } from '#extensions/analytics/store/sources.ts'
 import { rollUp } from '#extensions/analytics/store/rollup.ts'
 import type { TotalsQuery } from '#extensions/analytics/store/traffic-query.ts'
 import { Alarms } from '#shared/alarms.ts'
@@ -46,7 +46,7 @@ async function benchIngestion(dir: string): Promise<void> {
   const store = new StoreClient(storeOptions(dir), OBSERVERS)
   const batches = Array.from({ length: 10 }, (_, at) => madeBatch(at))
   const add = (at: number): Promise<null> =>
-    store.ask('add', {
+    store.call('add', {
       id: `b${at}`,
       bytes: batches[at % batches.length] ?? new Uint8Array(0),
       gateway: 'gw1',
@@ -116,14 +116,14 @@ async function benchQueries(dir: string): Promise<void> {
   const day = { fromMs: endMs - DAY_MS + 1, toMs: endMs, filters: [], apis: null }
   for (const [name, query] of Object.entries(QUERIES)) {
     const asked: TotalsQuery = { ...day, by: [], everyMs: null, groupsMax: 5_000, ...query }
-    await measured(store, name, () => store.ask('totals', asked))
+    await measured(store, name, () => store.call('totals', asked))
   }
   const failed = [{ field: 'status', isNot: false, type: 'between', from: 500, to: 599 }] as const
   await measured(store, 'the last 100 requests', () =>
-    store.ask('records', { ...day, limit: 100, before: null }),
+    store.call('records', { ...day, limit: 100, before: null }),
   )
   await measured(store, 'the last 100 failed requests', () =>
-    store.ask('records', { ...day, filters: failed, limit: 100, before: null }),
+    store.call('records', { ...day, filters: failed, limit: 100, before: null }),
   )
   await store.close()
 }
@@ -188,7 +188,7 @@ async function fillFile(
   const records = `read_parquet('${path}')`
   await connection.run(`INSERT INTO files (id, from_ms, to_ms, records, bytes, has_totals, checksum, columns)
     SELECT nextval('file_ids'), min("time"), max("time"), count(*), 1, FALSE,
-      ${await checksumOf(path)}, '${Object.keys(RECORD_COLUMNS).join()}' FROM ${records}`)
+      ${await computeChecksum(path)}, '${Object.keys(RECORD_COLUMNS).join()}' FROM ${records}`)
   await rollUp(connection, { file, records: count, source: records })
 }
 

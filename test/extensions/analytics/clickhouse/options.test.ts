@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ANALYTICS_OPTIONS, clickhouseOf } from '#extensions/analytics/options.ts'
+import { ANALYTICS_OPTIONS, parseClickhouseSettings } from '#extensions/analytics/options.ts'
 import type { Issue } from '#shared/errors.ts'
 import { readOptions } from '#shared/process/options.ts'
 
@@ -19,7 +19,7 @@ test.each([
   ],
   ['clickhouse://host:80/', { url: 'http://host:80', database: 'raftway' }],
 ])('--analytics %s selects ClickHouse', (store, settings) => {
-  expect(clickhouseOf(read({ store }).options)).toMatchObject(settings)
+  expect(parseClickhouseSettings(read({ store }).options)).toMatchObject(settings)
 })
 
 test.each([
@@ -52,7 +52,7 @@ test.each([
   ['ca', { store: 'clickhouse://host' }, { ca: 'PEM' }],
 ])('%s is rejected where it would have no effect', (name, given, files) => {
   const issues = [expect.objectContaining({ path: `analytics.${name}` })]
-  expect(() => clickhouseOf({ ...read(given).options, ...files })).toThrow(
+  expect(() => parseClickhouseSettings({ ...read(given).options, ...files })).toThrow(
     expect.objectContaining({ issues }),
   )
 })

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { stepsOf } from '#extensions/analytics/console/view.ts'
+import { listSteps } from '#extensions/analytics/console/view.ts'
 
 function stepsBetween(from: string, to: string, everySeconds: number) {
   const totals = { from: `2026-01-01T${from}Z`, to: `2026-01-01T${to}Z`, rows: [], missing: [] }
-  return stepsOf(totals, everySeconds, Date.parse(totals.to)).map(
+  return listSteps(totals, everySeconds, Date.parse(totals.to)).map(
     ({ time, seconds }) => `${new Date(time * 1_000).toISOString().slice(11, 16)} ${seconds}`,
   )
 }

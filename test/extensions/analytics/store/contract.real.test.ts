@@ -55,7 +55,7 @@ type Given = WithFields<AccessRecord>
 /** A batch with an id may be a repeat. */
 function add(records: readonly Given[], id?: string): Promise<null> {
   const bytes = encodeRecords(records.map((each) => accessRecord({ time: START, ...each })))
-  return store.ask('add', {
+  return store.call('add', {
     id: id ?? `b${++ids}`,
     gateway: 'gw1',
     isRepeat: id !== undefined,
@@ -66,19 +66,19 @@ function add(records: readonly Given[], id?: string): Promise<null> {
 
 async function totals(query: Partial<TotalsQuery> = {}) {
   const asked = { ...ALL, by: [], everyMs: null, groupsMax: 1_000, ...query }
-  return (await runInSlices(mergeTotals([await store.ask('totals', asked)], asked))).rows
+  return (await runInSlices(mergeTotals([await store.call('totals', asked)], asked))).rows
 }
 
 function records(query: Partial<RecordsQuery> = {}) {
-  return store.ask('records', { ...ALL, limit: 1_000, before: null, ...query })
+  return store.call('records', { ...ALL, limit: 1_000, before: null, ...query })
 }
 
 async function scanned(scan: Scan): Promise<{ id: number; requests: number; rows: unknown[][] }> {
-  const { id, requests, rows: count } = await store.ask('scan', scan)
+  const { id, requests, rows: count } = await store.call('scan', scan)
   const rows: unknown[][] = []
   while (rows.length < count)
     rows.push(
-      ...(JSON.parse(await store.ask('readScan', { id, from: rows.length })) as unknown[][]),
+      ...(JSON.parse(await store.call('readScan', { id, from: rows.length })) as unknown[][]),
     )
   return { id, requests, rows }
 }
@@ -216,7 +216,7 @@ describe.for(['DuckDB', 'ClickHouse'])('%s', (name) => {
     for (const text of FILTERS)
       await expectTotals(all, { ...ALL, filters: [filterOf(text)], by: [], everyMs: null })
     for (const untilMs of [START + 1_234, START + 1_234, START - HOUR_MS, START + HOUR_MS + 1])
-      await store.ask('forget', { consumer: 'ada', untilMs })
+      await store.call('forget', { consumer: 'ada', untilMs })
     const late = fc.sample(anyRecord, 100)
     await add(late)
     all = [...all, ...late].filter(
@@ -235,7 +235,7 @@ describe.for(['DuckDB', 'ClickHouse'])('%s', (name) => {
       await open(context)
       await add([{}], 'one')
       await add([{}], 'two')
-      expect([await store.ask('claim', 'one'), await store.ask('claim', 'three')]).toEqual([
+      expect([await store.call('claim', 'one'), await store.call('claim', 'three')]).toEqual([
         true,
         false,
       ])
@@ -249,7 +249,7 @@ describe.for(['DuckDB', 'ClickHouse'])('%s', (name) => {
         doubt: null,
         bytes: Buffer.from('x'),
       }
-      await expect(store.ask('add', damaged)).rejects.toMatchObject({ code: 'INVALID_REQUEST' })
+      await expect(store.call('add', damaged)).rejects.toMatchObject({ code: 'INVALID_REQUEST' })
     },
   )
 
@@ -267,7 +267,7 @@ describe.for(['DuckDB', 'ClickHouse'])('%s', (name) => {
     expect(await agents(filterOf('userAgent:a*b'))).toHaveLength(
       ODD.filter((text) => /^a.*b$/s.test(text)).length,
     )
-    await store.ask('forget', { consumer: "');", untilMs: START + 1 })
+    await store.call('forget', { consumer: "');", untilMs: START + 1 })
     const left = (await totals({ by: ['consumer'] })).map(({ consumer }) => consumer)
     expect(new Set(left)).toEqual(new Set(ODD.filter((text) => text !== "');")))
   })
@@ -313,8 +313,8 @@ describe.for(['DuckDB', 'ClickHouse'])('%s', (name) => {
       { api: null, requests: 3 },
       { api: 'b' },
     ])
-    expect((await store.ask('totals', { ...query, groupsMax: 3 })).hasMore).toBe(true)
-    expect((await store.ask('totals', { ...query, groupsMax: 4 })).hasMore).toBe(false)
+    expect((await store.call('totals', { ...query, groupsMax: 3 })).hasMore).toBe(true)
+    expect((await store.call('totals', { ...query, groupsMax: 4 })).hasMore).toBe(false)
     const apis = Array.from({ length: 20_000 }, (_, at) => ({ name: `api-${at}`, sinceMs: 0 }))
     expect(await totals({ apis })).toMatchObject([{ requests: 1 }])
   })
@@ -328,7 +328,7 @@ describe.for(['DuckDB', 'ClickHouse'])('%s', (name) => {
       call,
       { ...call, consumer: 'bob', firstTokenMs: 9 },
     ])
-    await store.ask('forget', { consumer: 'bob', untilMs: START + 1 })
+    await store.call('forget', { consumer: 'bob', untilMs: START + 1 })
     for (const by of [['api'], ['api', 'path']]) {
       const [chat, other] = await totals({ by })
       expect(chat).toMatchObject({ inputTokens: 20, outputTokens: 0, cost: 0.5 })
@@ -346,7 +346,7 @@ describe.for(['DuckDB', 'ClickHouse'])('%s', (name) => {
     await add([...given, { api: 'other' }])
     const exported = async (format: 'csv' | 'jsonl' | 'parquet'): Promise<string> => {
       const path = join(dir, `export-${format}`)
-      await store.ask('export', {
+      await store.call('export', {
         ...ALL,
         filters: [filterOf('api:petstore')],
         format,
@@ -433,8 +433,8 @@ describe.for(['DuckDB', 'ClickHouse'])('%s', (name) => {
         9,
       ],
     ])
-    await store.ask('dropScan', paths.id)
-    await store.ask('forget', { consumer: 'ada', untilMs: START + 1 })
+    await store.call('dropScan', paths.id)
+    await store.call('forget', { consumer: 'ada', untilMs: START + 1 })
     expect((await scanned({ ...ALL, type: 'keys' })).rows).toEqual([
       [0, 'bob', 'main', START + HOUR_MS],
     ])

@@ -4,7 +4,7 @@ import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promise
 import { join } from 'node:path'
 import { DuckDBInstance } from '@duckdb/node-api'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { checksumOf } from '#extensions/analytics/store/sources.ts'
+import { computeChecksum } from '#extensions/analytics/store/sources.ts'
 import type { StoreOptions } from '#extensions/analytics/store/protocol.ts'
 import { RecordStore } from '#extensions/analytics/store/record-store.ts'
 import type { AccessRecord } from '#shared/records/access-record.ts'
@@ -190,7 +190,7 @@ test('tables and files that another release wrote with other columns keep workin
   await alter(`ALTER TABLE live DROP COLUMN team; ALTER TABLE doubtful DROP COLUMN team;
     ALTER TABLE live DROP COLUMN "group"; DROP TABLE totals_900000_group_api_status_grpcStatus_outcome_code;
     ALTER TABLE live ADD COLUMN later INTEGER; ALTER TABLE files ADD COLUMN later INTEGER;
-    UPDATE files SET checksum = ${await checksumOf(file)},
+    UPDATE files SET checksum = ${await computeChecksum(file)},
       columns = (SELECT string_agg(column_name, ',') FROM (DESCRIBE SELECT * FROM '${file}'))`)
   await addFile({ path: '/3', team: 'shop' })
   const { rows } = await store.totals({ ...ALL, by: ['team'], everyMs: null, groupsMax: 10 })

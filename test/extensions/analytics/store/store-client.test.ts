@@ -21,12 +21,12 @@ afterEach(async () => {
 })
 
 test('a batch that a crashed store may have written is not reported as rejected, and the store restarts automatically', async () => {
-  await store.ask('doubts')
+  await store.call('doubts')
   const pid = store.pid ?? 0
   process.kill(pid, 'SIGSTOP')
   const bytes = encodeRecords([accessRecord({})])
-  const added = store.ask('add', { id: 'a', gateway: 'gw1', bytes, isRepeat: false, doubt: null })
-  const asked = store.ask('doubts')
+  const added = store.call('add', { id: 'a', gateway: 'gw1', bytes, isRepeat: false, doubt: null })
+  const asked = store.call('doubts')
   process.kill(pid, 'SIGKILL')
   // Gateways treat OVERLOADED as a guarantee that nothing was stored.
   await Promise.all([

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { parseHosts } from '#extensions/discovery/dns/resolver.ts'
-import { namesToAsk, parseResolvConf } from '#extensions/discovery/dns/resolv-conf.ts'
+import { searchNames, parseResolvConf } from '#extensions/discovery/dns/resolv-conf.ts'
 
 test('a resolv.conf is read as in resolv.conf(5)', () => {
   const text = [
@@ -47,7 +47,7 @@ test.for([
   ['db.', ['db']],
 ] as const)('%s is queried as %j', ([name, expected]) => {
   const conf = parseResolvConf('search a.example b.example\noptions ndots:2')
-  expect(namesToAsk(name, conf)).toEqual(expected)
+  expect(searchNames(name, conf)).toEqual(expected)
 })
 
 test('a hosts file gives every address of a name, in any case', () => {

@@ -43,7 +43,7 @@ describe('the client', () => {
   test('uses TCP for a response that did not fit', async () => {
     const many = Array.from({ length: 200 }, (_, i) => a('big.example', `10.0.${i}.1`, 60))
     const server = await dns(() => ({ answers: many, isTruncated: true }))
-    const outcome = await client(server).ask({ name: 'big.example', type: 'A' }, soon())
+    const outcome = await client(server).query({ name: 'big.example', type: 'A' }, soon())
     expect(outcome).toMatchObject({ type: 'found', ttlMs: 60_000 })
     expect(outcome.type === 'found' && outcome.found).toHaveLength(200)
     expect(server.questions).toEqual(['udp A big.example', 'tcp A big.example'])
@@ -60,7 +60,7 @@ describe('the client', () => {
       if (what === 'is silent') return null
       return what === 'refuses' ? { rcode: 5 } : { answers: all }
     })
-    const outcome = await client(server).ask({ name: 'big.example', type: 'A' }, soon())
+    const outcome = await client(server).query({ name: 'big.example', type: 'A' }, soon())
     expect(outcome.type === 'found' && outcome.found).toHaveLength(count)
   })
 
@@ -69,23 +69,23 @@ describe('the client', () => {
     const broken = await dns(() => ({ rcode: 2 }))
     const good = await dns(({ name }) => ({ answers: [a(name, '10.0.0.1', 9)] }))
     const question = { name: 'x.example', type: 'A' } as const
-    expect(await client(silent, broken, good).ask(question, soon())).toMatchObject({
+    expect(await client(silent, broken, good).query(question, soon())).toMatchObject({
       type: 'found',
       found: ['10.0.0.1'],
     })
-    expect(await client(silent).ask(question, soon())).toEqual({
+    expect(await client(silent).query(question, soon())).toEqual({
       type: 'failed',
       reason: 'no response in time',
     })
     expect(silent.questions).toHaveLength(3)
-    expect(await client(broken).ask(question, soon())).toEqual({
+    expect(await client(broken).query(question, soon())).toEqual({
       type: 'failed',
       reason: 'SERVFAIL',
     })
     const gone = await dns(() => null)
     await gone.close()
     closing.pop()
-    expect(await client(gone).ask(question, soon())).toMatchObject({ type: 'failed' })
+    expect(await client(gone).query(question, soon())).toMatchObject({ type: 'failed' })
   })
 
   test('skips a server that this machine cannot reach', async () => {
@@ -96,7 +96,7 @@ describe('the client', () => {
       { host: '127.0.0.1', port: good.port },
     ]
     const asked = new DnsClient({ servers, timeoutMs: 60_000, attempts: 1 })
-    const outcome = await asked.ask({ name: 'x.example', type: 'A' }, soon())
+    const outcome = await asked.query({ name: 'x.example', type: 'A' }, soon())
     expect(outcome).toMatchObject({ type: 'found', found: ['10.0.0.1'] })
   })
 
@@ -104,8 +104,8 @@ describe('the client', () => {
     const server = await dns(() => ({ answers: [] }))
     const asked = await dns(() => null)
     // The other server's response comes from a wrong port, and is ignored.
-    void client(server).ask({ name: 'other.example', type: 'A' }, soon())
-    const outcome = await client(asked).ask({ name: 'x.example', type: 'A' }, soon())
+    void client(server).query({ name: 'other.example', type: 'A' }, soon())
+    const outcome = await client(asked).query({ name: 'x.example', type: 'A' }, soon())
     expect(outcome).toEqual({ type: 'failed', reason: 'no response in time' })
   })
 })

@@ -4,11 +4,11 @@ import { nameSchema } from '#shared/definitions/common.ts'
 
 test('names stay close to the original, and are unique', () => {
   const names = new Names()
-  expect(names.take('Orders API (v2)', 'api')).toBe('orders-api-v2')
-  expect(names.take('orders api v2', 'api')).toBe('orders-api-v2-2')
-  expect(names.take('…', 'api')).toBe('api')
-  expect(names.take('x'.repeat(80), 'api')).toBe('x'.repeat(63))
-  const second = names.take('x'.repeat(80), 'api')
+  expect(names.allocate('Orders API (v2)', 'api')).toBe('orders-api-v2')
+  expect(names.allocate('orders api v2', 'api')).toBe('orders-api-v2-2')
+  expect(names.allocate('…', 'api')).toBe('api')
+  expect(names.allocate('x'.repeat(80), 'api')).toBe('x'.repeat(63))
+  const second = names.allocate('x'.repeat(80), 'api')
   expect(second).toMatch(/^x+-2$/)
   expect(nameSchema.safeParse(second).success).toBe(true)
 })

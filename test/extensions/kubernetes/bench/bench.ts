@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'
-import { pathOf, RESOURCES } from '#extensions/kubernetes/objects.ts'
+import { resourcePath, RESOURCES } from '#extensions/kubernetes/objects.ts'
 import type { KubeObject } from '#extensions/discovery/kubernetes/informer.ts'
 import { percentile, printFigure } from '#test/bench/figures.ts'
 import { freePort } from '#test/free-port.ts'
@@ -160,7 +160,7 @@ type Route = KubeObject & {
 async function hasAllStatuses({ client }: ApiServer, controllerName: string): Promise<boolean> {
   const { items } = await client.call<{ readonly items: readonly Route[] }>(
     'GET',
-    pathOf(RESOURCES.HTTPRoute),
+    resourcePath(RESOURCES.HTTPRoute),
   )
   const entriesOf = ({ status }: Route) =>
     status?.parents.filter((each) => each.controllerName === controllerName) ?? []
@@ -171,7 +171,7 @@ async function hasAllStatuses({ client }: ApiServer, controllerName: string): Pr
     const body = { ...route, status: { parents: [...entries, ...(route.status?.parents ?? [])] } }
     // After a conflict, the next call tries again.
     await client
-      .call('PUT', `${pathOf(RESOURCES.HTTPRoute, route.metadata)}/status`, { body })
+      .call('PUT', `${resourcePath(RESOURCES.HTTPRoute, route.metadata)}/status`, { body })
       .catch(() => {})
   }
   return missing.length === 0

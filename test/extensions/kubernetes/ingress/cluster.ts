@@ -9,7 +9,7 @@ import { Output } from '#extensions/kubernetes/translate/output.ts'
 import { withSecretGroups } from '#extensions/kubernetes/translate/secret-groups.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
-import { keyOf, type KubeObject } from '#extensions/discovery/kubernetes/informer.ts'
+import { objectKey, type KubeObject } from '#extensions/discovery/kubernetes/informer.ts'
 import { compileTable } from '#shared/routing/table.ts'
 import { startImpatientWorker } from '#test/gateway/support/one-worker.ts'
 import { startTarget } from '#test/gateway/support/target.ts'
@@ -120,12 +120,12 @@ export function translate(...given: readonly Given[]) {
   const all = [
     ...given.toReversed(),
     ...CLUSTER.filter(
-      (each) => !given.some((own) => own.kind === each.kind && keyOf(own) === keyOf(each)),
+      (each) => !given.some((own) => own.kind === each.kind && objectKey(own) === objectKey(each)),
     ),
   ]
   const maps = Object.keys(RESOURCES).map((kind) => [
     kind,
-    new Map(all.filter((each) => each.kind === kind).map((each) => [keyOf(each), each])),
+    new Map(all.filter((each) => each.kind === kind).map((each) => [objectKey(each), each])),
   ])
   const output = new Output()
   translateIngresses(Object.fromEntries(maps) as Objects, output)

@@ -3,7 +3,7 @@
 import { array, assert, constant, constantFrom, oneof, property, record } from 'fast-check'
 import { expect, test } from 'vitest'
 import {
-  SERIES_GONE_LOOKS,
+  SERIES_GONE_CHECKS,
   makeSeries,
   OTHER,
   SeriesTable,
@@ -61,12 +61,12 @@ test('a deleted name stays readable for a few more collections; a name that retu
   const memory = makeSeries(1, SHAPE)
   const table = new SeriesTable(memory, 0, SHAPE)
   for (const name of ['stays', 'goes', 'returns']) count(table, name, 1)
-  for (let look = 1; look < SERIES_GONE_LOOKS; look++) {
-    table.look((name) => name === 'stays')
+  for (let look = 1; look < SERIES_GONE_CHECKS; look++) {
+    table.prune((name) => name === 'stays')
     expect([...sumSeries(memory, SHAPE).keys()]).toEqual([OTHER, 'stays', 'goes', 'returns'])
   }
-  table.look((name) => name !== 'goes')
-  table.look((name) => name === 'stays')
+  table.prune((name) => name !== 'goes')
+  table.prune((name) => name === 'stays')
   const sums = sumSeries(memory, SHAPE)
   expect([...sums.keys()]).toEqual([OTHER, 'stays', 'returns'])
   // Its counts are not added to `other`.

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { prometheusText } from '#gateway/base/metrics/prometheus.ts'
 import { ROUTE_SERIES_MAX, type MetricsLevel } from '#gateway/base/metrics/slots.ts'
 import { makeMetrics, WorkerMetrics } from '#gateway/base/metrics/worker-metrics.ts'
-import { SERIES_GONE_LOOKS } from '#gateway/base/metrics/series.ts'
+import { SERIES_GONE_CHECKS } from '#gateway/base/metrics/series.ts'
 
 const GAUGES = {
   version: '1.0.0',
@@ -132,7 +132,7 @@ test('1,700 APIs are created, used and deleted: their series disappear a few col
     if (at % 10 === 0) worker.configChanged(at * 1_000, names)
     there.clear()
   }
-  for (let look = 0; look < SERIES_GONE_LOOKS; look++) worker.look(names)
+  for (let look = 0; look < SERIES_GONE_CHECKS; look++) worker.prune(names)
   const text = prometheusText(memory, GAUGES)
   expect(text).not.toContain('api-')
   expect(text.length).toBeLessThan(before + 10_000)

@@ -63,12 +63,12 @@ test('threads read the Consumers of their own step while later steps are written
       if (step === STEPS && threads.every(({ at }) => at === STEPS)) resolve()
     })
   }
-  function goOn(): void {
+  function resume(): void {
     change()
     for (const which of threads) give(which)
-    if (step < STEPS) setImmediate(goOn)
+    if (step < STEPS) setImmediate(resume)
   }
-  goOn()
+  resume()
   await promise
   await Promise.all(threads.map(({ thread }) => thread.terminate()))
   expect(wrong).toEqual([])

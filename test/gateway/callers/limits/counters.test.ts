@@ -73,7 +73,7 @@ describe('a decision', () => {
     times(4, () => ask(table, one, beganMs))
     ask(table, one, beganMs)
     const counted = table.counted()
-    table.takeBack(counted, beganMs, beganMs + ms)
+    table.refund(counted, beganMs, beganMs + ms)
     expect(counted[0]?.remaining).toBe(left)
     expect(ask(table, one, beganMs + ms)).toBe(-1)
     expect(table.at(0).remaining).toBe(left - 1)
@@ -148,7 +148,7 @@ describe('counter capacity', () => {
     const { hold } = table.at(0)
     for (let i = 1; i < COUNTERS_PER_PAGE; i++) ask(table, { [`key ${i}`]: rule(5) })
     expect([ask(table, { another: rule(1) }), table.uncounted]).toEqual([-1, 1])
-    table.giveBack(hold)
+    table.release(hold)
     expect([ask(table, { another: rule(1) }), table.uncounted]).toEqual([-1, 0])
   })
 
@@ -295,8 +295,8 @@ test('a hold is released once', () => {
   ask(table, CONCURRENT_TWO)
   const { hold } = table.at(0)
   ask(table, CONCURRENT_TWO)
-  table.giveBack(hold)
-  table.giveBack(hold)
+  table.release(hold)
+  table.release(hold)
   expect(times(2, () => ask(table, CONCURRENT_TWO))).toEqual([-1, 0])
 })
 

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import { ControlAccess } from '#gateway/control/control-access.ts'
-import { columnsOf } from '#gateway/callers/quotas/usage-columns.ts'
+import { packColumns } from '#gateway/callers/quotas/usage-columns.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import { UsageReporter } from '#gateway/callers/quotas/usage-reporter.ts'
 import { SILENT } from '#shared/logger.ts'
@@ -25,14 +25,14 @@ test('unsent usage stays a few reports, however often sending fails', async () =
   const reporter = new UsageReporter({ name: 'gw', access: () => access, file, logger: SILENT })
   await reporter.open()
   reporter.follow(await deadUrl())
-  const worker = { learnUsage: () => {} }
+  const worker = { applyUsage: () => {} }
   const kept = (): Promise<readonly UsageReport[]> =>
     new KeptList<UsageReport>(path, 'usage', SILENT).read()
   const usedIn = (reports: readonly UsageReport[]): number =>
     reports.flatMap(({ counts }) => counts).reduce((sum, { used }) => sum + used, 0)
   const count = { consumer: 'ada', quota: 'calls', used: 1, startMs: 0, periodMs: 1_000 }
   for (let batch = 1; batch <= 4; batch++) {
-    reporter.add(worker, batch, columnsOf([count]))
+    reporter.add(worker, batch, packColumns([count]))
     await until('it is kept', async () => (usedIn(await kept()) === batch ? true : null))
   }
   await reporter.close(10)

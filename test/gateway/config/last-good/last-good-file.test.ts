@@ -42,7 +42,7 @@ const consumerStore = new ConsumerStore()
 
 function decodeLastGood(file: Buffer): ReturnType<LastGoodDecoder['finish']> {
   const decoder = new LastGoodDecoder(consumerStore)
-  return decoder.finish(file.length - decoder.take(file))
+  return decoder.finish(file.length - decoder.consume(file))
 }
 
 async function save(...configs: readonly SavedConfig[]): Promise<LastGoodFile> {

@@ -100,7 +100,7 @@ export class Peer {
   /** Drains the output. */
   collect(): this {
     while (this.engine.writer.size > 0) {
-      const bytes = Buffer.from(this.engine.writer.take())
+      const bytes = Buffer.from(this.engine.writer.flush())
       let at = bytes.subarray(0, PREFACE.length).equals(PREFACE) ? PREFACE.length : 0
       while (at < bytes.length) {
         const end = at + 9 + bytes.readUIntBE(at, 3)

@@ -69,7 +69,7 @@ class Pair {
   /** Moves up to `size` bytes from one engine to the other. Returns whether there were any. */
   carry(from: 0 | 1, size: number): boolean {
     const sender = this.engines[from]
-    const wire = Buffer.concat([this.#wires[from] ?? Buffer.alloc(0), sender.writer.take()])
+    const wire = Buffer.concat([this.#wires[from] ?? Buffer.alloc(0), sender.writer.flush()])
     sender.onWritten()
     this.#wires[from] = wire.subarray(size)
     this.engines[from === 0 ? 1 : 0].receive(wire, Math.min(size, wire.length))

@@ -29,7 +29,7 @@ test('each kind of refusal becomes one event, with a count and the credentials',
   await bench.get()
   const place = { api: 'shop', route: 'shop/0', client: '127.0.0.1' }
   const known = { ...place, credential: 'main' }
-  expect(bench.worker.events.take()).toEqual({
+  expect(bench.worker.events.drain()).toEqual({
     events: [
       { ...known, event: 'over-rate-limit', code: 'OVER_RATE_LIMIT', consumer: 'ada', count: 2 },
       { ...known, event: 'key-expired', code: 'API_KEY_EXPIRED', consumer: 'bob', count: 1 },
@@ -46,7 +46,7 @@ test('each kind of refusal becomes one event, with a count and the credentials',
     ],
     dropped: 0,
   })
-  expect(bench.worker.events.take()).toBeNull()
+  expect(bench.worker.events.drain()).toBeNull()
 })
 
 test('only subscribed events are collected, up to a limit', () => {
@@ -59,9 +59,9 @@ test('only subscribed events are collected, up to a limit', () => {
     }
   }
   refuse(1)
-  expect(events.take()).toBeNull()
+  expect(events.drain()).toBeNull()
   wanted.fill(-1)
   refuse(EVENTS_GATHERED_MAX + 5)
-  const taken = events.take()
+  const taken = events.drain()
   expect([taken?.events.length, taken?.dropped]).toEqual([EVENTS_GATHERED_MAX, 5])
 })

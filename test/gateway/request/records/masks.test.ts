@@ -50,7 +50,7 @@ test('times are written in the formats of JSON and the Common Log Format', () =>
   const lines = new RecordLines()
   const written = (write: () => void): string => {
     write()
-    return Buffer.from(lines.take()).toString()
+    return Buffer.from(lines.flush()).toString()
   }
   const iso = (at: number): string => written(() => moments.iso(lines, at))
   const ms = Date.UTC(2026, 0, 31, 23, 59, 59, 7)

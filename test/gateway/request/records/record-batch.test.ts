@@ -18,7 +18,7 @@ function batchOf(sample: number): {
   const batch = recorderWith({
     log: { format: '{method} {path}', sample },
     sendLines: ({ bytes: lines, records }) => {
-      const taken = (): void => batch.lines.taken(lines)
+      const taken = (): void => batch.lines.release(lines)
       sent.push({ lines: Buffer.from(lines).toString(), records, taken })
     },
     later: (_ms, run) => timers.push(run),

@@ -91,7 +91,7 @@ test('a supervisor that accepts no blocks causes dropped records, which are coun
   }
   const bytes = sent.reduce((sum, block) => sum + block.bytes.length, 0)
   expect(bytes).toBeLessThan(RECORD_BLOCK_BYTES_WAITING_MAX + 300_000)
-  for (const block of sent.splice(0)) recorder.blocks.taken(block.bytes)
+  for (const block of sent.splice(0)) recorder.blocks.release(block.bytes)
   recorder.addRefused(refused, 1)
   recorder.flush()
   expect(sent[0]?.dropped).toBeGreaterThan(1_000)

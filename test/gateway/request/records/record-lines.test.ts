@@ -8,7 +8,7 @@ import { LogFormat } from '#gateway/request/records/log-format.ts'
 import {
   recordedQuery,
   requestRecord,
-  type Recorded,
+  type RecordedRequest,
 } from '#gateway/request/records/request-record.ts'
 import { RecordLines } from '#gateway/request/records/record-lines.ts'
 import type { BlockSettings } from '#gateway/request/records/settings.ts'
@@ -75,7 +75,7 @@ function requestOf(random: Random): RequestContext {
     ...Object.fromEntries(PLUGIN_FIELDS.map(({ name, type }) => [name, values[type]()])),
     ...(random.below(2) === 0 && { upstream: 'Upstream/openai' }),
   }
-  const context: Recorded = {
+  const context: RecordedRequest = {
     exchange: exchange as RequestContext['exchange'],
     route: orNull(random, route as RequestContext['route']),
     access: { presented: orNull(random, shown as Identity) },
@@ -125,7 +125,7 @@ test('lines of random requests equal those of a plain implementation, byte for b
       `"${referenceShown(exchange.header('referer'))}" ${context.response.bytes} ` +
       `${referenceMillis(durationMs)} ${upstreamMs === null ? '-' : referenceMillis(upstreamMs)}\n`
     if (at % 7 !== 0) continue
-    expect(Buffer.from(lines.take()).toString(), `seed ${SEED}, record ${at}`).toBe(expected)
+    expect(Buffer.from(lines.flush()).toString(), `seed ${SEED}, record ${at}`).toBe(expected)
     expected = ''
   }
 })
@@ -144,14 +144,14 @@ test('each parameter of a query is masked', () => {
 test('lines longer than a batch are complete, and returned memory is reused', () => {
   const lines = new RecordLines()
   lines.plain('x'.repeat(200_000))
-  const taken = lines.take()
+  const taken = lines.flush()
   expect([lines.length, taken.length]).toEqual([0, 200_000])
   lines.text('é')
   expect(Buffer.from(taken).toString()).toBe('x'.repeat(200_000))
-  lines.giveBack(taken)
-  const { buffer } = lines.take()
+  lines.recycle(taken)
+  const { buffer } = lines.flush()
   expect(buffer).not.toBe(taken.buffer)
   lines.text('é')
-  const again = lines.take()
+  const again = lines.flush()
   expect([again.buffer, Buffer.from(again).toString()]).toEqual([taken.buffer, 'é'])
 })

@@ -21,7 +21,7 @@ test.each(['API', 'caller'])(
           for (let n = 0; n < connections; n++) add(at)
         const usedMs = parties.map(() => 0)
         for (let turn = 0; turn < 500; turn++) {
-          const { item, charge } = queue.take()!
+          const { item, charge } = queue.dequeue()!
           const { stepMs } = parties[item.party]!
           usedMs[item.party] = (usedMs[item.party] ?? 0) + stepMs
           add(item.party)
@@ -39,7 +39,7 @@ test('an API that returns after a long step waits until the others have had as m
   queue.add('long', '', { party: 0, bytes: 1 })
   for (let n = 0; n < 20; n++) queue.add('short', '', { party: 1, bytes: 1 })
   for (let turn = 0; turn < 12; turn++) {
-    const { item, charge } = queue.take()!
+    const { item, charge } = queue.dequeue()!
     order.push(item.party)
     charge(item.party === 0 ? 10 : 1)
     if (item.party === 0) queue.add('long', '', item)
@@ -51,7 +51,7 @@ test('thousands of callers are all served, and leave nothing behind', () => {
   const queue = new FairQueue<Item>()
   for (let at = 0; at < 2_000; at++) queue.add('one', `${at}`, { party: at, bytes: 2 })
   const served = new Set<number>()
-  for (let next = queue.take(); next !== null; next = queue.take()) {
+  for (let next = queue.dequeue(); next !== null; next = queue.dequeue()) {
     served.add(next.item.party)
     next.charge(1)
   }

@@ -27,12 +27,12 @@ async function listen<T extends Server>(server: T, path: string): Promise<T> {
 const hello = () => createServer(({ headers }, response) => response.end(`hello ${headers.host}`))
 
 async function gatewayIn(root: string, definitions: readonly object[], network: object) {
-  const definitionsDir = join(root, 'apis.json')
-  await writeFile(definitionsDir, JSON.stringify(definitions))
+  const definitionSource = join(root, 'apis.json')
+  await writeFile(definitionSource, JSON.stringify(definitions))
   const ports = { http: '127.0.0.1:0', status: '127.0.0.1:0' }
   const options = { name: 'gw1', dataDir: join(root, 'open/data'), workers: 1, ...ports }
   const gateway = await startGateway(
-    { ...options, controlUrls: [], definitionsDir, network },
+    { ...options, controlUrls: [], definitionSource, network },
     SILENT,
   )
   onTestFinished(() => gateway.stop())

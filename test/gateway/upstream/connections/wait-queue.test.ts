@@ -38,7 +38,7 @@ test('calls are dequeued in order; a replayed one goes first, and a cancelled on
   calls.addFirst(c)
   calls.forget(a)
   expect(calls.length).toBe(2)
-  expect([calls.take(), calls.take(), calls.take()]).toEqual([c, b, undefined])
+  expect([calls.dequeue(), calls.dequeue(), calls.dequeue()]).toEqual([c, b, undefined])
   calls.close()
 })
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { compileHealth } from '#shared/routing/compile/compile-upstream.ts'
 import type { ActiveCheck } from '#shared/routing/types.ts'
-import { takeVerdict } from '#gateway/upstream/health/health-verdict.ts'
+import { recordVerdict } from '#gateway/upstream/health/health-verdict.ts'
 import { LONG_AGO, newTargetState } from '#gateway/upstream/target-state.ts'
 
 const CHECK = compileHealth({ active: { unhealthyAfter: 3, healthyAfter: 2 } }, {})
@@ -14,7 +14,7 @@ function course(checks: string): string {
     .split('')
     .map((check, nowMs) => {
       const failure = check === '+' ? null : 'status 503'
-      const isTurn = takeVerdict(state, CHECK, { failure, nowMs })
+      const isTurn = recordVerdict(state, CHECK, { failure, nowMs })
       const letter = state.isUp ? 'u' : 'd'
       return isTurn ? letter.toUpperCase() : letter
     })
@@ -34,11 +34,11 @@ test.for([
 
 test('a target that comes back has no ejection left, and starts now', () => {
   const state = newTargetState(LONG_AGO)
-  for (let nowMs = 0; nowMs < 3; nowMs++) takeVerdict(state, CHECK, { failure: 'x', nowMs })
+  for (let nowMs = 0; nowMs < 3; nowMs++) recordVerdict(state, CHECK, { failure: 'x', nowMs })
   state.ejectedUntilMs = 50_000
   state.failuresInRow = 4
-  takeVerdict(state, CHECK, { failure: null, nowMs: 10 })
-  takeVerdict(state, CHECK, { failure: null, nowMs: 20 })
+  recordVerdict(state, CHECK, { failure: null, nowMs: 10 })
+  recordVerdict(state, CHECK, { failure: null, nowMs: 20 })
   expect(state).toMatchObject({ isUp: true, upSinceMs: 20, ejectedUntilMs: 0, failuresInRow: 0 })
   expect(state.checkFailure).toBeNull()
 })

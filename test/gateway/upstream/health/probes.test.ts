@@ -5,7 +5,7 @@ import type { HealthSpec } from '#shared/definitions/upstreams/health.ts'
 import type { UpstreamTls } from '#shared/definitions/upstreams/upstream-tls.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { compileUpstream } from '#shared/routing/compile/compile-upstream.ts'
-import { frameOf, verdictOf } from '#gateway/upstream/health/grpc-probe.ts'
+import { encodeCheckRequest, decodeCheckResponse } from '#gateway/upstream/health/grpc-probe.ts'
 import { targetProbe } from '#gateway/upstream/health/probes.ts'
 import { OPEN_GUARD } from '../../support/open-guard.ts'
 import { startSecureTarget } from '../../support/secure-target.ts'
@@ -201,14 +201,14 @@ describe('grpc', () => {
   })
 
   test('encodes and decodes protocol buffer frames', () => {
-    expect(frameOf('x'.repeat(200)).subarray(0, 8)).toEqual(
+    expect(encodeCheckRequest('x'.repeat(200)).subarray(0, 8)).toEqual(
       Buffer.from([0, 0, 0, 0, 203, 0x0a, 0xc8, 0x01]),
     )
-    expect(verdictOf(Buffer.from([0, 0, 0, 0, 2, 8, 1]))).toBeNull()
-    expect(verdictOf(Buffer.from([0, 0, 0, 0, 0]))).toBe('UNKNOWN')
-    expect(verdictOf(Buffer.from([0, 0, 0, 0, 2, 8, 3]))).toBe('SERVICE_UNKNOWN')
+    expect(decodeCheckResponse(Buffer.from([0, 0, 0, 0, 2, 8, 1]))).toBeNull()
+    expect(decodeCheckResponse(Buffer.from([0, 0, 0, 0, 0]))).toBe('UNKNOWN')
+    expect(decodeCheckResponse(Buffer.from([0, 0, 0, 0, 2, 8, 3]))).toBe('SERVICE_UNKNOWN')
     for (const bad of [[], [1, 0, 0, 0, 2, 8, 1], [0, 0, 0, 0, 3, 8, 1], [0, 0, 0, 0, 2, 9, 1]]) {
-      expect(verdictOf(Buffer.from(bad))).toBe('malformed response')
+      expect(decodeCheckResponse(Buffer.from(bad))).toBe('malformed response')
     }
   })
 })

@@ -26,38 +26,43 @@ test('a nonce is accepted once by all workers, until its signature expires', () 
   const memory = makeCounterMemory(1_024, 2, [1, 2])
   const [one, other] = [new Nonces(memory, 0), new Nonces(memory, 1)]
   const at = (nowMs: number): { forMs: number; nowMs: number } => ({ forMs: 361_000, nowMs })
-  expect(one.take('ada', 'n', at(NOW))).toBe('taken')
-  expect(other.take('ada', 'n', at(NOW))).toBe('used')
-  expect(other.take('ada', 'n', at(NOW + 360_000))).toBe('used')
-  expect(other.take('bob', 'n', at(NOW))).toBe('taken')
+  expect(one.consume('ada', 'n', at(NOW))).toBe('taken')
+  expect(other.consume('ada', 'n', at(NOW))).toBe('used')
+  expect(other.consume('ada', 'n', at(NOW + 360_000))).toBe('used')
+  expect(other.consume('bob', 'n', at(NOW))).toBe('taken')
   // The boundary between key id and nonce matters.
-  expect(other.take('ad', 'an', at(NOW))).toBe('taken')
-  expect(other.take('ada', 'n', at(NOW + 361_000))).toBe('taken')
-  expect(one.take('ada', 'n', at(NOW + 361_000))).toBe('used')
+  expect(other.consume('ad', 'an', at(NOW))).toBe('taken')
+  expect(other.consume('ada', 'n', at(NOW + 361_000))).toBe('taken')
+  expect(one.consume('ada', 'n', at(NOW + 361_000))).toBe('used')
 })
 
 test('when the table is full, no nonce is accepted and none is forgotten', () => {
   const nonces = new Nonces(makeCounterMemory(64, 1, [1, 2]), 0)
   const at = { forMs: 1_000, nowMs: NOW }
-  for (let i = 0; i < 64; i++) expect(nonces.take('ada', `n${i}`, at)).toBe('taken')
-  expect(nonces.take('ada', 'more', at)).toBe('full')
-  expect(nonces.take('ada', 'n0', at)).toBe('used')
-  expect(nonces.take('ada', 'more', { ...at, nowMs: NOW + 1_000 })).toBe('taken')
+  for (let i = 0; i < 64; i++) expect(nonces.consume('ada', `n${i}`, at)).toBe('taken')
+  expect(nonces.consume('ada', 'more', at)).toBe('full')
+  expect(nonces.consume('ada', 'n0', at)).toBe('used')
+  expect(nonces.consume('ada', 'more', { ...at, nowMs: NOW + 1_000 })).toBe('taken')
 })
 
 test('a replayed request on other connections passes only once', async () => {
   const directory = temporaryFolder()
   const target = await startTarget((_request, response) => response.end('ok'))
   closing.push(() => target.close())
-  const definitionsDir = join(directory, 'definitions')
-  await mkdir(definitionsDir)
+  const definitionSource = join(directory, 'definitions')
+  await mkdir(definitionSource)
   const secret = 'a secret that never travels'
   const ada = { credentials: { hmac: [{ keyId: 'ada-1', secret }] } }
   const shop = api('shop', '/', targets(target.url), { plugins: { hmac: {} } })
   for (const definition of [{ kind: 'Consumer', name: 'ada', spec: ada }, shop]) {
-    await writeFile(join(definitionsDir, `${definition.name}.json`), JSON.stringify(definition))
+    await writeFile(join(definitionSource, `${definition.name}.json`), JSON.stringify(definition))
   }
-  const places = { http: '127.0.0.1:0', status: '127.0.0.1:0', dataDir: directory, definitionsDir }
+  const places = {
+    http: '127.0.0.1:0',
+    status: '127.0.0.1:0',
+    dataDir: directory,
+    definitionSource,
+  }
   const gateway = await startGateway(
     { name: 'gw1', controlUrls: [], workers: 4, ...places },
     SILENT,

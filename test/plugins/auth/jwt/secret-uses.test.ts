@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
+import { findSecretUses } from '#shared/definitions/secrets/secret-uses.ts'
 import { api } from '#test/shared/routing/samples.ts'
 
 test('a claim named `secret` is not a Secret', () => {
   const jwt = { keys: [{ pem: 'x' }], claims: { secret: 'yes' } }
-  expect(secretUsesOf(api('a', { routes: [{ path: '/' }], plugins: { jwt } }))).toEqual([])
+  expect(findSecretUses(api('a', { routes: [{ path: '/' }], plugins: { jwt } }))).toEqual([])
 })

@@ -18,7 +18,7 @@ import {
 } from 'raftway/testing'
 import plugin from '#plugins/auth/mtls/plugin.ts'
 import {
-  clientCertificateOf,
+  toClientCertificate,
   readCertificateHeader,
   readXfcc,
 } from '#plugins/auth/mtls/client-certificate.ts'
@@ -460,7 +460,7 @@ describe('behind a proxy', () => {
 
 describe('certificate parsing', () => {
   test('a comma in a name does not split it', () => {
-    const read = clientCertificateOf({
+    const read = toClientCertificate({
       subject: 'C=DE\nCN=ada\nCN=two',
       fingerprint: 'AB:01',
       alternativeNames:
@@ -483,7 +483,7 @@ describe('certificate parsing', () => {
 
   test('unreadable names are ignored', () => {
     const facts = { subject: '', fingerprint: '', alternativeNames: 'DNS:a.test, "x' }
-    expect(clientCertificateOf(facts).dns).toEqual([])
+    expect(toClientCertificate(facts).dns).toEqual([])
   })
 
   test('an invalid certificate is ignored', () => {

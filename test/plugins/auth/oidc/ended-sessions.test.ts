@@ -16,8 +16,8 @@ function toldFrom(
   nowMs = NOW,
 ): { readonly next: number; readonly heard: readonly number[] } {
   const sum = new CountSum()
-  const next = ended.tell(position, sum, nowMs)
-  const counts = sum.take()
+  const next = ended.exportCounts(position, sum, nowMs)
+  const counts = sum.drain()
   expect(countsReportSchema.safeParse({ counts }).success).toBe(true)
   return { next, heard: counts.map((counted) => endedSessionIn(counted, nowMs)?.a ?? -1) }
 }
@@ -37,8 +37,8 @@ test('a report has the remaining time and not the end, because clocks differ', (
   const ended = new EndedSessions()
   ended.add({ a: 1, b: 2, untilMs: NOW + 60_000 })
   const sum = new CountSum()
-  ended.tell(0, sum, NOW + 10_000)
-  const [counted] = sum.take()
+  ended.exportCounts(0, sum, NOW + 10_000)
+  const [counted] = sum.drain()
   expect(counted && endedSessionIn(counted, 5)).toEqual({ a: 1, b: 2, untilMs: 50_005 })
   expect(endedSessionIn([1, 2, 0, 10, 1_000, 10, 3], 5)).toBeNull()
 })

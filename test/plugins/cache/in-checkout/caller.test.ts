@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { fromLines } from '#gateway/http/headers.ts'
 import { Identity } from '#gateway/callers/consumers/identity.ts'
 import { Grants } from '#gateway/callers/consumers/grants.ts'
-import { callerOf } from '#plugins/cache/caller.ts'
+import { callerKey } from '#plugins/cache/caller.ts'
 
 function identity(key: string, claims: Record<string, unknown> = {}, told = ''): Identity {
   const parts = { consumer: null, credential: null, key, claims, validity: () => Infinity }
@@ -17,7 +17,7 @@ function identity(key: string, claims: Record<string, unknown> = {}, told = ''):
 
 function caller(...identities: readonly Identity[]): string | null {
   const [first = null, ...others] = identities
-  return callerOf({ identity: first, access: { others } })
+  return callerKey({ identity: first, access: { others } })
 }
 
 test('a request without credentials has no caller', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { CacheFiles, fileStorageOf } from '#plugins/cache/store/cache-files.ts'
+import { CacheFiles, createFileStorage } from '#plugins/cache/store/cache-files.ts'
 import { makeCacheMemory } from '#plugins/cache/store/cache-memory.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'
 import { normalizedMs } from '#test/processor-time.ts'
@@ -8,7 +8,7 @@ import { fillTable } from '../store/support.ts'
 const MIB = 1_048_576
 
 test('a large file that evicts thousands of small ones does not block its worker', () => {
-  const storage = fileStorageOf(temporaryFolder(), 3 * MIB)!
+  const storage = createFileStorage(temporaryFolder(), 3 * MIB)!
   let nowMs = 0
   const memory = makeCacheMemory(MIB, [1, 2], storage)
   const files = new CacheFiles(memory, storage, { worker: 0, nowMs: () => ++nowMs })

@@ -1,5 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { answerFor, meetsDemands, notModifiedHeaders } from '#plugins/cache/policy/conditions.ts'
+import {
+  applyConditions,
+  meetsDemands,
+  notModifiedHeaders,
+} from '#plugins/cache/policy/conditions.ts'
 import { linesOf, parseHeaders, request, stored } from './support.ts'
 
 const MODIFIED = 'Thu, 01 Jan 2026 10:00:00 GMT'
@@ -43,18 +47,18 @@ describe('a client that has a copy', () => {
     ],
     ['RFC 9110 13.2.2', 'If-None-Match: "a" | Range: bytes=0-9', 'ETag: "a"', 'not-modified'],
   ])('%s: %s, stored with %s → %s', (_section, asked, text, type) => {
-    expect(answerFor(request(asked), stored(text))).toEqual({ type })
+    expect(applyConditions(request(asked), stored(text))).toEqual({ type })
   })
 
   test('RFC 9110 13.2.1: conditions do not count for a stored 404', () => {
-    expect(answerFor(request('If-None-Match: *'), stored('ETag: "a"', 100, 404))).toEqual({
+    expect(applyConditions(request('If-None-Match: *'), stored('ETag: "a"', 100, 404))).toEqual({
       type: 'whole',
     })
   })
 
   test('RFC 9110 13.1.2: HEAD has conditions, too', () => {
     const asked = request('If-None-Match: "a"', { method: 'HEAD' })
-    expect(answerFor(asked, stored('ETag: "a"'))).toEqual({ type: 'not-modified' })
+    expect(applyConditions(asked, stored('ETag: "a"'))).toEqual({ type: 'not-modified' })
   })
 })
 
@@ -78,7 +82,7 @@ describe('ranges of a stored body of 100 bytes', () => {
     ['lines=0-9', whole],
     ['bytes=0-1,5-9', whole],
   ])('RFC 9110 14.1.2: %s', (range, expected) => {
-    expect(answerFor(request(`Range: ${range}`), stored(''))).toEqual(expected)
+    expect(applyConditions(request(`Range: ${range}`), stored(''))).toEqual(expected)
   })
 
   const versioned = `ETag: "a" | Last-Modified: ${MODIFIED} | Date: Thu, 01 Jan 2026 11:00:00 GMT`
@@ -94,16 +98,20 @@ describe('ranges of a stored body of 100 bytes', () => {
     ['"a"', 'X-A: 1', whole],
   ])('RFC 9110 13.1.5: If-Range: %s', (version, text, expected) => {
     const asked = request(`Range: bytes=0-9 | If-Range: ${version}`)
-    expect(answerFor(asked, stored(text))).toEqual(expected)
+    expect(applyConditions(asked, stored(text))).toEqual(expected)
   })
 
   test('RFC 9110 14.2: only GET has ranges, and only a 200', () => {
-    expect(answerFor(request('Range: bytes=0-9', { method: 'HEAD' }), stored(''))).toEqual(whole)
-    expect(answerFor(request('Range: bytes=0-9'), stored('', 100, 404))).toEqual(whole)
+    expect(applyConditions(request('Range: bytes=0-9', { method: 'HEAD' }), stored(''))).toEqual(
+      whole,
+    )
+    expect(applyConditions(request('Range: bytes=0-9'), stored('', 100, 404))).toEqual(whole)
   })
 
   test('RFC 9110 14.1.2: an empty body has no ranges', () => {
-    expect(answerFor(request('Range: bytes=0-'), stored('', 0))).toEqual({ type: 'no-such-part' })
+    expect(applyConditions(request('Range: bytes=0-'), stored('', 0))).toEqual({
+      type: 'no-such-part',
+    })
   })
 })
 

@@ -3,7 +3,7 @@ import {
   ageSeconds,
   isFor,
   isErrorStatus,
-  mayAnswerOnError,
+  mayServeOnError,
   mayLookUp,
   reuse,
   wantsOnlyStored,
@@ -131,7 +131,7 @@ describe('stale responses', () => {
     const rules = rulesOf(`ETag: "a" | Cache-Control: ${directives}`)
     const later = NOW + seconds * 1_000
     expect(reuse(rules, request(), OPTIONS, later)).toBe(expected)
-    expect(mayAnswerOnError(rules, OPTIONS, later)).toBe(onError)
+    expect(mayServeOnError(rules, OPTIONS, later)).toBe(onError)
   })
 
   test.each([
@@ -147,7 +147,7 @@ describe('stale responses', () => {
     (_section, directives, seconds, may) => {
       const options = { ...OPTIONS, staleIfErrorSeconds: config }
       const rules = rulesOf(`ETag: "a" | Cache-Control: ${directives}`, request(), options)
-      expect(mayAnswerOnError(rules, options, NOW + seconds * 1_000)).toBe(may)
+      expect(mayServeOnError(rules, options, NOW + seconds * 1_000)).toBe(may)
     },
   )
 
@@ -160,7 +160,7 @@ describe('stale responses', () => {
   test('a response that was never fresh is kept for errors', () => {
     const options = { ...OPTIONS, staleIfErrorSeconds: config }
     expect(
-      mayAnswerOnError(rulesOf('Cache-Control: max-age=0', request(), options), options, NOW),
+      mayServeOnError(rulesOf('Cache-Control: max-age=0', request(), options), options, NOW),
     ).toBe(true)
   })
 })

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { settingsOf } from '#plugins/cache/settings.ts'
+import { compileSettings } from '#plugins/cache/settings.ts'
 import { mayStore } from '#plugins/cache/policy/storage.ts'
 import { DATE, fate, NOW, OPTIONS, request, response } from './support.ts'
 
@@ -184,7 +184,7 @@ describe('statuses', () => {
     [200, 'Content-Type: text/html | Cache-Control: max-age=60', 'type'],
     [200, '', 'type'],
   ])('with `statuses` and `types`: %i, %s → %s', (status, text, expected) => {
-    const options = settingsOf({
+    const options = compileSettings({
       defaultSeconds: 5,
       statuses: [200, 404],
       types: ['image/*', 'application/json'],

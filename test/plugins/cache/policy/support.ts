@@ -2,7 +2,7 @@ import { headerReader, type FieldReader } from 'raftway/http'
 import { HttpHeaders } from 'raftway/plugin'
 import { reuse } from '#plugins/cache/policy/reuse.ts'
 import { mayStore } from '#plugins/cache/policy/storage.ts'
-import { settingsOf } from '#plugins/cache/settings.ts'
+import { compileSettings } from '#plugins/cache/settings.ts'
 import type {
   CacheRequest,
   PolicyOptions,
@@ -16,7 +16,7 @@ const EPOCH = Date.UTC(2026, 0, 1, 12)
 /** The same moment as a Date field. */
 export const DATE = 'Thu, 01 Jan 2026 12:00:00 GMT'
 
-export const OPTIONS: PolicyOptions = settingsOf({})
+export const OPTIONS: PolicyOptions = compileSettings({})
 
 /** Fields as written in the tables: `ETag: "a" | Age: 5`. */
 export function fields(text: string): FieldReader {

@@ -2,7 +2,7 @@ import { mkdtemp, readFile, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import { CacheFiles, clearFiles, fileStorageOf } from '#plugins/cache/store/cache-files.ts'
+import { CacheFiles, clearFiles, createFileStorage } from '#plugins/cache/store/cache-files.ts'
 import { makeCacheMemory } from '#plugins/cache/store/cache-memory.ts'
 import { releaseCache } from '#plugins/cache/service.ts'
 import { until } from '../support.ts'
@@ -20,7 +20,7 @@ beforeEach(async () => {
 /** The files of two workers, with a limit of 3 MiB. */
 function bench() {
   let nowMs = 0
-  const files = fileStorageOf(dataDir, 3 * MIB)!
+  const files = createFileStorage(dataDir, 3 * MIB)!
   const memory = makeCacheMemory(MIB, [1, 2], files)
   const ofWorker = (worker: number) =>
     new CacheFiles(memory, files, { worker, nowMs: () => ++nowMs })

@@ -4,7 +4,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { SETTLE_LOOK_MS } from '#shared/process/settle-heap.ts'
+import { SETTLE_POLL_MS } from '#shared/process/settle-heap.ts'
 import { percentile, printFigure } from '#test/bench/figures.ts'
 import { BenchServer } from '#test/bench/proxy/bench-server.ts'
 import { apply, type Load } from '#test/bench/proxy/loads.ts'
@@ -35,7 +35,7 @@ export async function run(): Promise<void> {
     servers.push(await startNginx(program, 'sendfile on; tcp_nopush on;'))
     servers.push(await startNginx(program, 'sendfile off;'))
     // A new worker collects its heap in its first quiet second. After the warm-up, V8 would have to optimize again.
-    await pause(3 * SETTLE_LOOK_MS)
+    await pause(3 * SETTLE_POLL_MS)
     for (const server of servers) await warmUp(server, wrk)
     const rounds: Turn[][] = []
     while (rounds.length < Number(process.env['BENCH_ROUNDS'] ?? 5)) {

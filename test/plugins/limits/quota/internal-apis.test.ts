@@ -14,7 +14,7 @@ test("a request uses the Consumer's quota once, and also the quota of the intern
   const ask = () => fetch(worker.url, { headers: { 'X-Api-Key': KEY } })
   const answers = [await ask(), await ask(), await ask()]
   expect(answers.map(({ status }) => status)).toEqual([200, 200, 429])
-  const used = worker.usage.take(0)?.counts.map(({ quota, used: n }) => [quota, n])
+  const used = worker.usage.collect(0)?.counts.map(({ quota, used: n }) => [quota, n])
   expect(used).toEqual([
     ['calls', 3],
     ['orders@orders', 2],

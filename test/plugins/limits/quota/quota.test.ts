@@ -81,7 +81,7 @@ test('a refused request uses none of several quotas', async () => {
   )
   for (let at = 0; at < 5; at++) await gateway.get(GIVEN)
   const used = workerOf(gateway)
-    .usage.take(START_MS)
+    .usage.collect(START_MS)
     ?.counts.map(({ quota, used: n }) => [quota, n])
   expect(used).toEqual([
     ['wide', 1],
@@ -146,7 +146,7 @@ test('a request refused by a quota counts for no rate limit, and vice versa', as
     consumer('ada', { ...withKey('k'), quotas: [{ name: 'calls', limit: 9, period: 'hour' }] }),
   )
   expect(await codes(4)).toEqual([null, null, 'OVER_RATE_LIMIT', 'OVER_RATE_LIMIT'])
-  expect(workerOf(gateway).usage.take(START_MS)?.counts).toMatchObject([{ used: 5 }])
+  expect(workerOf(gateway).usage.collect(START_MS)?.counts).toMatchObject([{ used: 5 }])
 })
 
 test("a client's quotas apply on every route with authentication, unless the request is free", async () => {
@@ -167,7 +167,7 @@ test("a client's quotas apply on every route with authentication, unless the req
   const { usage } = workerOf(gateway)
   // Other gateways have exceeded it.
   const total = { consumer: 'ada', quota: 'calls', startMs: START_MS, used: 9 }
-  usage.learn([total], usage.take(START_MS)?.batch ?? 0)
+  usage.applyTotals([total], usage.collect(START_MS)?.batch ?? 0)
   expect([await statusOf('/free'), await statusOf('/')]).toEqual([200, 429])
 })
 
@@ -193,7 +193,7 @@ test('two APIs may use the same quota name, and count separately', async () => {
   expect(await statuses('/cart')).toEqual([502, 502, 502, 429])
   // The cluster keeps one period per name.
   const counts = workerOf(gateway)
-    .usage.take(START_MS)
+    .usage.collect(START_MS)
     ?.counts.map(({ quota, used }) => [quota, used])
   expect(counts).toEqual([
     ['calls@shop', 2],
@@ -218,7 +218,7 @@ test('a quota for certain requests leaves all others to the route’s quota of t
   }
   expect([await passing('GET'), await passing('PUT')]).toEqual([3, 1])
   const counts = workerOf(gateway)
-    .usage.take(START_MS)
+    .usage.collect(START_MS)
     ?.counts.map(({ quota, used }) => [quota, used])
   expect(counts).toEqual([
     ['calls@shop', 3],
@@ -251,7 +251,7 @@ test('Consumers with the same label share a quota; one without the label has its
   expect([await passing('eve', 4), await passing('sam', 1), await passing('tom', 4)]).toEqual([
     3, 1, 3,
   ])
-  const taken = workerOf(gateway).usage.take(START_MS)
+  const taken = workerOf(gateway).usage.collect(START_MS)
   expect(taken?.counts.map(({ consumer: who, quota, used }) => [who, quota, used])).toEqual([
     ['ada', 'calls@shop:org=x', 3],
     ['eve', 'calls@shop:org=y', 3],
@@ -260,7 +260,7 @@ test('Consumers with the same label share a quota; one without the label has its
   ])
   // A total for one of the Consumers applies to the other.
   const total = { consumer: 'bob', quota: 'calls@shop:org=x', startMs: START_MS, used: 1 }
-  workerOf(gateway).usage.learn([total], taken?.batch ?? 0)
+  workerOf(gateway).usage.applyTotals([total], taken?.batch ?? 0)
   expect(await passing('ada', 3)).toBe(2)
 })
 
@@ -284,7 +284,7 @@ test('the cost of a request, and a quota that only counts', async () => {
   expect((await gateway.get(GIVEN)).status).toBe(200)
   expect((await gateway.get(GIVEN)).status).toBe(429)
   const used = workerOf(gateway)
-    .usage.take(START_MS)
+    .usage.collect(START_MS)
     ?.counts.map(({ quota, used: n }) => [quota, n])
   expect(used).toEqual([
     ['soft', 3],
@@ -302,13 +302,13 @@ test("the cluster's count applies here", async () => {
     },
   )
   expect((await gateway.get(GIVEN)).status).toBe(200)
-  const taken = workerOf(gateway).usage.take(START_MS)
-  workerOf(gateway).usage.learn(
+  const taken = workerOf(gateway).usage.collect(START_MS)
+  workerOf(gateway).usage.applyTotals(
     [{ consumer: 'ada', quota: 'calls', startMs: START_MS, used: 10 }],
     taken?.batch ?? 0,
   )
   expect((await gateway.get(GIVEN)).status).toBe(429)
-  workerOf(gateway).usage.learn(
+  workerOf(gateway).usage.applyTotals(
     [{ consumer: 'ada', quota: 'calls', startMs: START_MS, used: 0 }],
     0,
   )

@@ -52,16 +52,16 @@ test("quotas, with the cluster's current totals", async () => {
   ])
   const { usage } = workerOf(bench)
   await bench.get('X-Api-Key: k')
-  usage.take(START_MS)
+  usage.collect(START_MS)
   const asking = told(bench)
-  const { batch, counts } = await until('a question', () => usage.take(START_MS))
+  const { batch, counts } = await until('a question', () => usage.collect(START_MS))
   expect(counts).toMatchObject([
     { quota: 'calls', used: 0 },
     { quota: 'burst', used: 0 },
   ])
   // Other gateways have used them too.
   const total = { consumer: 'ada', startMs: START_MS }
-  usage.learn(
+  usage.applyTotals(
     [
       { ...total, quota: 'calls', used: 70 },
       { ...total, quota: 'burst', used: 3 },

@@ -8,7 +8,7 @@ import { assert, asyncProperty, uniqueArray } from 'fast-check'
 import { test } from 'vitest'
 import { jsonSchema } from '#plugins/validate/json-schema/schema.ts'
 import { compileSchemas } from '#plugins/validate/json-schema/evaluation.ts'
-import { Run } from '#plugins/validate/json-schema/run.ts'
+import { ValidationRun } from '#plugins/validate/json-schema/run.ts'
 import { schemasWith, value } from './random-schemas.ts'
 
 const schema = schemasWith(() => [])
@@ -37,7 +37,7 @@ test('ajv returns the same result', async () => {
     await compileSchemas([ours])
     for (const each of values) {
       const wanted = byAjv(validate, each)
-      const isValid = ours.check(each, new Run(['value'], 20))
+      const isValid = ours.check(each, new ValidationRun(['value'], 20))
       if (wanted !== null && isValid !== wanted)
         throw new Error(`${JSON.stringify(each)} is valid: ${isValid}`)
     }

@@ -9,7 +9,7 @@ import {
 import { array, assert, asyncProperty, constant, constantFrom, tuple } from 'fast-check'
 import { expect, test } from 'vitest'
 import { compileSchemas } from '#plugins/validate/json-schema/evaluation.ts'
-import { Run } from '#plugins/validate/json-schema/run.ts'
+import { ValidationRun } from '#plugins/validate/json-schema/run.ts'
 import { jsonSchema } from '#plugins/validate/json-schema/schema.ts'
 import { object, schemasWith, value } from './random-schemas.ts'
 
@@ -61,7 +61,7 @@ test('hyperjump returns the same verdict, and an invalid value has an issue', as
       const ours = jsonSchema(JSON.parse(text) as SchemaObject)
       await compileSchemas([ours])
       for (const each of all) {
-        const run = new Run([], 20)
+        const run = new ValidationRun([], 20)
         const { valid } = theirs(each as never)
         expect([each, ours.check(each, run), run.issues.length === 0]).toEqual([each, valid, valid])
       }

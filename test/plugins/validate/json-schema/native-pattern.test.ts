@@ -4,7 +4,7 @@ import { array, assert, constantFrom, letrec, oneof, property, tuple } from 'fas
 import { expect, test } from 'vitest'
 import { nativePattern } from '#plugins/validate/json-schema/native-pattern.ts'
 import { compilePattern } from '#plugins/validate/json-schema/pattern.ts'
-import { Run } from '#plugins/validate/json-schema/run.ts'
+import { ValidationRun } from '#plugins/validate/json-schema/run.ts'
 import { parseRegex, type RegexTerm } from '#shared/text/regex-syntax.ts'
 
 const CHARACTERS =
@@ -43,7 +43,7 @@ test('both engines match the same texts', () => {
     compared++
     // A new pattern runs its first 200 matches on RE2.
     for (const text of [...SHORT_TEXTS, ...more.map((letters) => letters.join(''))]) {
-      const isMatch = compiled.pattern.test(text, new Run([], 1))
+      const isMatch = compiled.pattern.test(text, new ValidationRun([], 1))
       if (
         native.regex.test(text) !== isMatch ||
         (isMatch && native.excludesComma && text.includes(','))

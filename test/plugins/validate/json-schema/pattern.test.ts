@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
-import { OutOfTime } from '#plugins/validate/json-schema/matching.ts'
+import { OutOfTime } from '#plugins/validate/json-schema/pattern-runner.ts'
 import { compilePattern } from '#plugins/validate/json-schema/pattern.ts'
-import { Run } from '#plugins/validate/json-schema/run.ts'
+import { ValidationRun } from '#plugins/validate/json-schema/run.ts'
 import { processorMs } from '#test/processor-time.ts'
 
 function matcherOf(source: string): (text: string) => boolean {
   const compiled = compilePattern(source)
   if (!compiled.ok) throw new Error(compiled.reason)
-  return (text) => compiled.pattern.test(text, new Run([], 1))
+  return (text) => compiled.pattern.test(text, new ValidationRun([], 1))
 }
 
 test('an aborted match leaves its pattern usable, and does not slow down other patterns', async () => {

@@ -5,7 +5,7 @@ import { jsonSchemaIssues } from '#plugins/validate/json-schema/schema-issues.ts
 import { compileSchemas } from '#plugins/validate/json-schema/evaluation.ts'
 import { PatternSet } from '#plugins/validate/json-schema/pattern.ts'
 import { runToEnd } from '#shared/steps.ts'
-import { Run, TooMuchToCheck } from '#plugins/validate/json-schema/run.ts'
+import { ValidationRun, TooMuchToCheck } from '#plugins/validate/json-schema/run.ts'
 import { jsonSchema, SchemaSet } from '#plugins/validate/json-schema/schema.ts'
 
 type Schema = Readonly<Record<string, unknown>>
@@ -16,7 +16,7 @@ async function issuesOf(
   value: unknown,
   dialect: Dialect = DRAFT_2020,
 ): Promise<readonly string[]> {
-  const run = new Run(['v'], 20)
+  const run = new ValidationRun(['v'], 20)
   const options = { dialect, isOfRequests: false, patterns: new PatternSet() }
   const root = new SchemaSet(schema, [schema], options).node(schema, [])
   await compileSchemas([root])
@@ -261,6 +261,6 @@ test('schemas leave nothing in the registry of the library, and may be compiled 
     jsonSchema({ $id: 'https://shop.example/a', $vocabulary: {}, items: { type } }),
   )
   await Promise.all([...roots, ...roots].map((root) => compileSchemas([root])))
-  expect(roots.map((root) => root.check(['a'], new Run([], 1)))).toEqual([true, false])
+  expect(roots.map((root) => root.check(['a'], new ValidationRun([], 1)))).toEqual([true, false])
   expect(getAllRegisteredSchemaUris()).toEqual(before)
 })

@@ -5,7 +5,7 @@ import { isAccessKind, KIND_NAMES, secretPathsOf } from '#shared/definitions/kin
 import { registered } from '#shared/registry.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import {
-  fingerprintOf,
+  secretFingerprint,
   isRedacted,
   isSealed,
   mapSecrets,
@@ -100,10 +100,10 @@ test('secrets are found by path, and nothing else is copied', () => {
 
 test('a fingerprint distinguishes sealed values', () => {
   const one = { sealed: `${'0'.repeat(16)}.AAAA` }
-  expect(fingerprintOf(one)).toMatch(/^[0-9a-f]{32}$/)
-  expect(fingerprintOf({ sealed: `${'0'.repeat(16)}.AAAB` })).not.toBe(fingerprintOf(one))
+  expect(secretFingerprint(one)).toMatch(/^[0-9a-f]{32}$/)
+  expect(secretFingerprint({ sealed: `${'0'.repeat(16)}.AAAB` })).not.toBe(secretFingerprint(one))
   expect(isSealed(one)).toBe(true)
-  expect(isRedacted({ redacted: fingerprintOf(one) })).toBe(true)
+  expect(isRedacted({ redacted: secretFingerprint(one) })).toBe(true)
   expect([isSealed('x'), isSealed(null), isRedacted(one)]).toEqual([false, false, false])
 })
 

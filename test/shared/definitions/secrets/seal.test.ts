@@ -4,7 +4,7 @@ import { createCipheriv, hkdfSync, randomBytes } from 'node:crypto'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
-  keyIdOf,
+  parseKeyId,
   openSecret,
   readSealKeys,
   sealSecret,
@@ -121,6 +121,6 @@ describe('a sealed secret', () => {
     const parts = [nonce, cipher.update('by hand'), cipher.final(), cipher.getAuthTag()]
     const text = `${key.id}.${Buffer.concat(parts).toString('base64url')}`
     expect(openSecret([key], PLACE, text)).toEqual({ ok: true, value: 'by hand' })
-    expect(keyIdOf(text)).toBe(key.id)
+    expect(parseKeyId(text)).toBe(key.id)
   })
 })

@@ -7,12 +7,12 @@ import { expect, test } from 'vitest'
 import { z } from 'zod'
 import {
   KIND_NAMES,
-  kindOf,
+  parseKind,
   writerOf,
   type DefinitionInput,
   type Kind,
 } from '#shared/definitions/kinds.ts'
-import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
+import { findSecretUses } from '#shared/definitions/secrets/secret-uses.ts'
 import { KINDS_NAMING_SECRETS, isSecretSchema } from '#shared/definitions/secrets/secret.ts'
 import { SPEC_SCHEMAS } from '#shared/definitions/spec-schemas.ts'
 import { secretNameSchema } from '#shared/definitions/common.ts'
@@ -71,14 +71,16 @@ function placeOf({ kind, path }: { kind: Kind; path: readonly string[] }): strin
 test('every field that references a Secret is listed with its path', () => {
   const naming = FIELDS.filter(({ schema }) => schema === SECRET_NAME)
   // Only an extension gives Certificates such fields.
-  const kinds = KINDS_NAMING_SECRETS.filter((kind) => kind !== 'Certificate' || kindOf('AcmeOrder'))
+  const kinds = KINDS_NAMING_SECRETS.filter(
+    (kind) => kind !== 'Certificate' || parseKind('AcmeOrder'),
+  )
   expect(new Set(naming.map(({ kind }) => kind))).toEqual(new Set(kinds))
   const found = naming.map(({ kind, path }) => [
     placeOf({ kind, path }),
     // A field is listed once for each of its recipients.
     [
       ...new Set(
-        secretUsesOf(namingAt(kind, path)).map(
+        findSecretUses(namingAt(kind, path)).map(
           ({ secret, path: at }) => `${at}.secret = ${secret}`,
         ),
       ),
@@ -107,5 +109,5 @@ test('other fields with a member called secret are not matched', () => {
   const plugins = { 'test-token': { claims: { secret: 'yes' } } }
   const routes = [{ path: '/', plugins: { 'test-token': false } }]
   const api = { kind: 'Api', name: 'a', spec: { plugins, routes } }
-  expect(secretUsesOf(api as unknown as DefinitionInput)).toEqual([])
+  expect(findSecretUses(api as unknown as DefinitionInput)).toEqual([])
 })

@@ -11,7 +11,7 @@ import {
   isStricter,
   matchRoute,
   otherRoutes,
-  pluginsOf,
+  effectivePlugins,
   type RoutingTable,
 } from '#shared/routing/table.ts'
 import { adopt, api, put, request, tableOf } from '../samples.ts'
@@ -23,7 +23,7 @@ function defaults(spec: DefaultsSpec): Definition {
 function pluginsAt(table: RoutingTable, path: string): PluginSet | null {
   const route = matchRoute(table, request(path))
   if (route === null) throw new Error(`no route takes ${path}`)
-  return pluginsOf(table.defaults, route)
+  return effectivePlugins(table.defaults, route)
 }
 
 describe('the plugins of a route', () => {

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { HOST_MEMO_MAX } from '#shared/routing/match/match.ts'
-import { hashOf } from '#shared/routing/bytes.ts'
+import { hashText } from '#shared/routing/bytes.ts'
 import { adoptChanges, EMPTY_TABLE, explain, matchRoute } from '#shared/routing/table.ts'
 import { anyRequest, apiDefinition } from '../arbitraries.ts'
 import { dumbMatch } from '../dumb-table.ts'
@@ -176,7 +176,7 @@ test('an expression that would hang a backtracking engine is fast', async () => 
 function textsWithOneHash(text: (at: number) => string): readonly [string, string] {
   const seen = new Map<number, string>()
   for (let at = 0; at < 2_000_000; at++) {
-    const hash = hashOf(text(at))
+    const hash = hashText(text(at))
     const other = seen.get(hash)
     if (other !== undefined) return [other, text(at)]
     seen.set(hash, text(at))

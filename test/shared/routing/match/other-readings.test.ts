@@ -3,7 +3,7 @@ import '#test/kit/test-plugins.ts'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { RouteSpec } from '#shared/definitions/api.ts'
-import { isStricter, matchRoute, otherRoutes, pluginsOf } from '#shared/routing/table.ts'
+import { isStricter, matchRoute, otherRoutes, effectivePlugins } from '#shared/routing/table.ts'
 import { api, request, routes, tableOf } from '../samples.ts'
 
 const KEY: RouteSpec['plugins'] = { 'test-key': {} }
@@ -17,7 +17,7 @@ function judged(specs: readonly RouteSpec[], path: string, host = ''): string {
   const { defaults } = table
   const others = otherRoutes(table, asked, route)
   if (others.some((other) => isStricter(other, route, table))) return 'ambiguous'
-  return pluginsOf(defaults, route) === null ? 'open' : 'protected'
+  return effectivePlugins(defaults, route) === null ? 'open' : 'protected'
 }
 
 describe('with an open / and a protected', () => {

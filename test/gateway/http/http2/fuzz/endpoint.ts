@@ -3,7 +3,7 @@ import { HostCache } from '#gateway/downstream/host-cache.ts'
 import { readHttp2Request } from '#gateway/downstream/http2-request.ts'
 import { contentLength } from '#gateway/http/http2/content-length.ts'
 import { isRefused, readFields, readTrailers } from '#gateway/http/http2/raw-fields.ts'
-import { statusOf } from '#gateway/upstream/connections/http2-status.ts'
+import { parseStatus } from '#gateway/upstream/connections/http2-status.ts'
 import { headBounds } from '#shared/http1/head-bounds.ts'
 import { Http2Engine } from '#gateway/http/http2/connection.ts'
 import { ERROR, type RawFields, type Role } from '#gateway/http/http2/frames.ts'
@@ -79,7 +79,7 @@ export class OurEndpoint implements Endpoint {
     const paused = this.#paused
     this.#paused = []
     for (const stream of paused) stream.resume()
-    const output = Buffer.from(this.#engine.writer.take())
+    const output = Buffer.from(this.#engine.writer.flush())
     this.#engine.onWritten()
     return output
   }
@@ -121,7 +121,7 @@ export class OurEndpoint implements Endpoint {
       onHeaders: (fields, isEnd) => {
         const length = this.#lengthOf(fields, isEnd)
         if (typeof length === 'string') return this.#refuse(id, length)
-        if ((statusOf(fields) ?? 200) < 200) return void message.interims.push([...fields])
+        if ((parseStatus(fields) ?? 200) < 200) return void message.interims.push([...fields])
         message.head = [...fields]
         this.#streams.get(id)!.expectLength(length)
         if (isEnd) onEnd(null)
@@ -151,7 +151,7 @@ export class OurEndpoint implements Endpoint {
     }
     const fields = readFields(head, BOUNDS)
     if (isRefused(fields)) return fields.message
-    const status = statusOf(head)
+    const status = parseStatus(head)
     if (status === null) return 'no valid status'
     const length = status === 204 || status === 304 ? 0 : contentLength(fields)
     return length === null || (isEnd && (length ?? 0) > 0) ? 'a wrong length' : (length ?? Infinity)

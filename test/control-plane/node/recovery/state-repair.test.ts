@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { Level } from 'level'
 import { expect, onTestFinished, test } from 'vitest'
 import { seal, sealJson, SEAL_BYTES } from '#control-plane/storage/seal.ts'
-import { suffixOf } from '#control-plane/storage/keys.ts'
+import { keySuffix } from '#control-plane/storage/keys.ts'
 import { ConfigHash } from '#shared/config-hash.ts'
 import { foundCluster, leaderOf, putApi, TestNode } from '../cluster.ts'
 import { until } from '#test/kit/until.ts'
@@ -19,7 +19,7 @@ async function forge(dir: string): Promise<void> {
   const marks: Buffer[] = []
   for await (const [key, value] of db.iterator()) {
     if (key[0] !== 0x73) continue
-    const suffix = suffixOf(key)
+    const suffix = keySuffix(key)
     if (suffix[0] === 0x61) marks.push(key)
     if (suffix[0] !== 0x64) continue
     const forged = value.subarray(SEAL_BYTES).toString().replaceAll('127.0.0.1:9', '127.0.0.1:6')
@@ -28,7 +28,7 @@ async function forge(dir: string): Promise<void> {
   }
   for (const key of marks) {
     const mark = JSON.parse((await db.get(key))?.subarray(SEAL_BYTES).toString() ?? '')
-    await db.put(key, sealJson(suffixOf(key), { ...mark, hash: sum.toHex() }))
+    await db.put(key, sealJson(keySuffix(key), { ...mark, hash: sum.toHex() }))
   }
   await db.close()
 }

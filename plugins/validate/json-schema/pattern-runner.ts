@@ -1,7 +1,7 @@
 // Bounds the time of matches on RE2. Most take a fraction of the worst case, which is the size of the pattern multiplied by that of the
 // text. So their time is measured, not estimated.
 import { createContext, Script, type Context } from 'node:vm'
-import { memberOf } from 'raftway/content'
+import { getOwnMember } from 'raftway/content'
 import { getOrCreate } from 'raftway/util'
 
 /** Processor time for matches in one turn, for each MiB of `bodyBytesMax`. */
@@ -25,7 +25,7 @@ export class OutOfTime extends Error {
 }
 
 /** Runs the matches of one request. */
-export class Matching {
+export class PatternRunner {
   readonly #scale: number
   /** By pattern and text. Null in the first turn, which is enough for almost all requests. */
   #results: Map<Matcher, Map<string, boolean>> | null = null
@@ -103,5 +103,5 @@ function withDeadline<T>(ms: number, work: () => T): { readonly result: T } | nu
 
 /** The error belongs to the other context, so it is not an instance of this context's `Error`. */
 function isTimeout(error: unknown): boolean {
-  return memberOf(error, 'code') === 'ERR_SCRIPT_EXECUTION_TIMEOUT'
+  return getOwnMember(error, 'code') === 'ERR_SCRIPT_EXECUTION_TIMEOUT'
 }

@@ -8,7 +8,7 @@ import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
 const ROLLOUTS_WAITING_MAX = 10_000
 
 /** The progress of a write on the gateways that may serve requests. Returned for `?wait=applied`. */
-export type Rollout = {
+export type Propagation = {
   readonly revision: number
   readonly gateways: number
   readonly applied: number
@@ -20,7 +20,7 @@ export type Rollout = {
 /** A gateway that does not serve the write, and the reason. `revision`: what it serves; 0 if unknown. */
 type Behind = { readonly name: string; readonly revision: number; readonly reason: string }
 
-export type RolloutRequest = {
+export type PropagationRequest = {
   readonly revision: number
   /** Keys of the written definitions. A gateway that quarantined one of them has not applied the write. */
   readonly definitions: ReadonlySet<string>
@@ -31,7 +31,7 @@ export type RolloutRequest = {
   readonly isCurrent?: (status: GatewayStatus) => boolean
 }
 
-export type RolloutBoardOptions = {
+export type PropagationOptions = {
   readonly gateways: GatewayRegistry
   readonly hashAt: (revision: number, group: string) => string | null
 }
@@ -41,12 +41,12 @@ type Verdict =
   /** `isFinal`: waiting longer will not change the result. */
   | { readonly type: 'behind'; readonly isFinal: boolean; readonly behind: Behind }
 
-type Waiting = {
-  readonly request: RolloutRequest
+type PendingWait = {
+  readonly request: PropagationRequest
   readonly verdicts: Map<string, Verdict>
   /** Gateways that may still apply the write. */
   readonly pending: Set<string>
-  readonly settle: (rollout: Rollout) => void
+  readonly settle: (rollout: Propagation) => void
   readonly timer: NodeJS.Timeout | null
 }
 
@@ -54,15 +54,15 @@ type Waiting = {
 const RECONNECT_MS_MAX = 2_000
 
 /** Writes that wait for gateways. Each gateway report updates them, without polling. */
-export class RolloutBoard {
-  readonly #options: RolloutBoardOptions
-  readonly #waiting = new Set<Waiting>()
+export class PropagationTracker {
+  readonly #options: PropagationOptions
+  readonly #waiting = new Set<PendingWait>()
   readonly #startedAt = performance.now()
   readonly #stop: () => void
   /** Number of known gateways when the last wait began. */
   #fleetSize = 0
 
-  constructor(options: RolloutBoardOptions) {
+  constructor(options: PropagationOptions) {
     this.#options = options
     this.#stop = options.gateways.onChange((name, status) => this.#onGateway(name, status))
   }
@@ -75,22 +75,22 @@ export class RolloutBoard {
    * Resolves when every connected gateway has applied the revision or cannot apply it, or on timeout. Disconnected gateways that may
    * still serve requests are listed, but not waited for.
    */
-  wait(request: RolloutRequest): Promise<Rollout> {
-    const { promise, resolve } = Promise.withResolvers<Rollout>()
+  wait(request: PropagationRequest): Promise<Propagation> {
+    const { promise, resolve } = Promise.withResolvers<Propagation>()
     const verdicts = new Map<string, Verdict>()
     const pending = new Set<string>()
     const statuses = this.#options.gateways.statuses()
     this.#fleetSize = statuses.length
     for (const status of statuses) {
       if (!isConcerned(status, request) || (!status.connected && !mayServe(status))) continue
-      note({ verdicts, pending }, status.name, this.#verdictOf(status, request))
+      note({ verdicts, pending }, status.name, this.#evaluateGateway(status, request))
     }
     const mayWait = request.timeoutMs > 0 && this.#waiting.size < ROLLOUTS_WAITING_MAX
     if (pending.size === 0 || !mayWait) {
-      resolve(this.#outcomeOf(request, verdicts))
+      resolve(this.#buildOutcome(request, verdicts))
       return promise
     }
-    const waiting: Waiting = {
+    const waiting: PendingWait = {
       request,
       verdicts,
       pending,
@@ -114,7 +114,7 @@ export class RolloutBoard {
       if (status?.connected !== true && !verdicts.has(name)) continue
       if (status === null || status.gone !== undefined || !isConcerned(status, request))
         dismiss(waiting, name)
-      else note(waiting, name, this.#verdictOf(status, request))
+      else note(waiting, name, this.#evaluateGateway(status, request))
       if (waiting.pending.size === 0) this.#settle(waiting)
     }
   }
@@ -128,8 +128,8 @@ export class RolloutBoard {
     const leftMs =
       RECONNECT_MS_MAX + reconnectSpreadMs(this.#fleetSize) - Math.min(lastReportMs, upMs)
     if (leftMs > 0) {
-      const look = (): void => this.#onGateway(name, this.#options.gateways.status(name))
-      setTimeout(look, leftMs + 1).unref()
+      const check = (): void => this.#onGateway(name, this.#options.gateways.status(name))
+      setTimeout(check, leftMs + 1).unref()
       return behind(name, revision, 'is changing nodes', false)
     }
     const isOfOtherCluster = report?.otherCluster !== undefined
@@ -142,13 +142,13 @@ export class RolloutBoard {
     return behind(name, revision, reason, true)
   }
 
-  #settle(waiting: Waiting): void {
+  #settle(waiting: PendingWait): void {
     if (waiting.timer !== null) clearTimeout(waiting.timer)
     this.#waiting.delete(waiting)
-    waiting.settle(this.#outcomeOf(waiting.request, waiting.verdicts))
+    waiting.settle(this.#buildOutcome(waiting.request, waiting.verdicts))
   }
 
-  #outcomeOf(request: RolloutRequest, verdicts: ReadonlyMap<string, Verdict>): Rollout {
+  #buildOutcome(request: PropagationRequest, verdicts: ReadonlyMap<string, Verdict>): Propagation {
     const stopped = this.#options.gateways
       .statuses()
       .filter(
@@ -157,10 +157,10 @@ export class RolloutBoard {
       )
       .map(({ name, report }) => ({ name, revision: report?.revision ?? 0 }))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
-    return { ...rolloutOf(request, verdicts), ...(stopped.length > 0 && { stopped }) }
+    return { ...buildRollout(request, verdicts), ...(stopped.length > 0 && { stopped }) }
   }
 
-  #verdictOf(status: GatewayStatus, request: RolloutRequest): Verdict {
+  #evaluateGateway(status: GatewayStatus, request: PropagationRequest): Verdict {
     const { name, report } = status
     const isReached = hasReached(status, request)
     if (!status.connected && !isReached) return this.#verdictOfAbsent(status)
@@ -191,12 +191,12 @@ export class RolloutBoard {
 
 function isConcerned(
   { group = DEFAULT_GROUP }: GatewayStatus,
-  { groups }: RolloutRequest,
+  { groups }: PropagationRequest,
 ): boolean {
   return groups === undefined || hasGroup(groups, group)
 }
 
-function hasReached(status: GatewayStatus, { revision, isCurrent }: RolloutRequest): boolean {
+function hasReached(status: GatewayStatus, { revision, isCurrent }: PropagationRequest): boolean {
   return (
     status.report !== null && (hasApplied(status.report, revision) || isCurrent?.(status) === true)
   )
@@ -208,13 +208,16 @@ function mayServe({ gone, report }: GatewayStatus): boolean {
 }
 
 /** The gateway no longer serves requests. If it had applied the write before, it still counts. */
-function dismiss({ verdicts, pending }: Pick<Waiting, 'verdicts' | 'pending'>, name: string): void {
+function dismiss(
+  { verdicts, pending }: Pick<PendingWait, 'verdicts' | 'pending'>,
+  name: string,
+): void {
   pending.delete(name)
   if (verdicts.get(name)?.type === 'behind') verdicts.delete(name)
 }
 
 function note(
-  waiting: Pick<Waiting, 'verdicts' | 'pending'>,
+  waiting: Pick<PendingWait, 'verdicts' | 'pending'>,
   name: string,
   verdict: Verdict,
 ): void {
@@ -227,7 +230,10 @@ function behind(name: string, revision: number, reason: string, isFinal: boolean
   return { type: 'behind', isFinal, behind: { name, revision, reason } }
 }
 
-function rolloutOf(request: RolloutRequest, verdicts: ReadonlyMap<string, Verdict>): Rollout {
+function buildRollout(
+  request: PropagationRequest,
+  verdicts: ReadonlyMap<string, Verdict>,
+): Propagation {
   const list: Behind[] = []
   for (const verdict of verdicts.values()) if (verdict.type === 'behind') list.push(verdict.behind)
   return {

@@ -3,11 +3,11 @@
  * fewer.
  */
 import { expect, test } from 'vitest'
-import { Shedding } from '#gateway/callers/limits/shedding.ts'
+import { LoadShedder } from '#gateway/callers/limits/load-shedder.ts'
 
 /** Reports several timers, each with this delay. */
-function after(looks: number, lateMs: number, shedding = new Shedding(50)): Shedding {
-  for (let i = 0; i < looks; i++) shedding.looked(lateMs)
+function after(looks: number, lateMs: number, shedding = new LoadShedder(50)): LoadShedder {
+  for (let i = 0; i < looks; i++) shedding.recordLag(lateMs)
   return shedding
 }
 

@@ -11,7 +11,11 @@ const NODE_MS_MAX = 60_000
 const RETRY_MS = 10_000
 
 /** Records that a node still has to delete. */
-type Pending = { readonly node: string; readonly consumer: string; readonly untilMs: number }
+type PendingDeletion = {
+  readonly node: string
+  readonly consumer: string
+  readonly untilMs: number
+}
 
 export type ForgettingOptions = {
   readonly nodes: NodeCalls
@@ -24,11 +28,11 @@ export type ForgettingOptions = {
 }
 
 /** Instructs other nodes to delete records. Unavailable nodes are notified when they return. */
-export class Forgetting {
+export class RecordDeletion {
   readonly #options: ForgettingOptions
-  readonly #kept: KeptList<Pending> | null
+  readonly #kept: KeptList<PendingDeletion> | null
   readonly #stop: () => void
-  #pending: readonly Pending[] = []
+  #pending: readonly PendingDeletion[] = []
   #opening: Promise<void> | null = null
 
   constructor(options: ForgettingOptions) {
@@ -39,10 +43,10 @@ export class Forgetting {
   }
 
   /** Returns the names of the nodes that will delete the records later. */
-  async tellAll(forgotten: Omit<Pending, 'node'>): Promise<readonly string[]> {
+  async notifyAll(forgotten: Omit<PendingDeletion, 'node'>): Promise<readonly string[]> {
     await this.#open()
-    const told = this.#options.nodes.others().map(({ name }) => ({ ...forgotten, node: name }))
-    const left = await this.#tell(told)
+    const reported = this.#options.nodes.others().map(({ name }) => ({ ...forgotten, node: name }))
+    const left = await this.#notify(reported)
     this.#pending = [...this.#pending, ...left]
     await this.#kept?.write(this.#pending)
     return left.map(({ node }) => node)
@@ -61,17 +65,17 @@ export class Forgetting {
 
   async #retry(): Promise<void> {
     await this.#open()
-    const asked = this.#pending
-    if (asked.length === 0) return
-    const left = await this.#tell(asked)
-    this.#pending = [...left, ...this.#pending.filter((each) => !asked.includes(each))]
+    const requested = this.#pending
+    if (requested.length === 0) return
+    const left = await this.#notify(requested)
+    this.#pending = [...left, ...this.#pending.filter((each) => !requested.includes(each))]
     await this.#kept?.write(this.#pending)
   }
 
   /** Returns what is left to do. The records of a removed member are gone. */
-  async #tell(all: readonly Pending[]): Promise<readonly Pending[]> {
+  async #notify(all: readonly PendingDeletion[]): Promise<readonly PendingDeletion[]> {
     const { nodes, headers, logger } = this.#options
-    const left = all.map(async (pending): Promise<readonly Pending[]> => {
+    const left = all.map(async (pending): Promise<readonly PendingDeletion[]> => {
       const node = nodes.others().find(({ name }) => name === pending.node)
       if (node === undefined) return []
       const until = new Date(pending.untilMs).toISOString()

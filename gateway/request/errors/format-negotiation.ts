@@ -28,8 +28,12 @@ const MEDIA: readonly Media[] = [
 /**
  * Chooses the format of an error: by the extension of the path, else by the first `?format=`, else by Accept, else JSON.
  */
-export function formatOf(path: string, query: string, accept: string | undefined): ChosenFormat {
-  const byPath = named(extensionOf(path))
+export function negotiateFormat(
+  path: string,
+  query: string,
+  accept: string | undefined,
+): ChosenFormat {
+  const byPath = named(pathExtension(path))
   if (byPath !== undefined) return { ...byPath, isNegotiated: false }
   if (query.includes('format')) {
     const [format] = queryValues(query, 'format')
@@ -50,7 +54,7 @@ function named(format: string): Media | undefined {
 }
 
 /** The text after the last dot of the last segment. Empty without a dot. */
-function extensionOf(path: string): string {
+function pathExtension(path: string): string {
   const dot = path.lastIndexOf('.')
   return dot < 0 || path.includes('/', dot) ? '' : path.slice(dot + 1)
 }
@@ -61,9 +65,9 @@ function accepted(accept: string): Media | null {
   let bestWeight = 0
   for (const item of listElements(accept)) {
     const [range = '', ...parameters] = item.split(';')
-    const weight = weightOf(parameters)
+    const weight = parseWeight(parameters)
     if (weight <= bestWeight) continue
-    const media = mediaOf(range.trim().toLowerCase())
+    const media = parseMediaRange(range.trim().toLowerCase())
     if (media === undefined) continue
     best = media
     bestWeight = weight
@@ -71,13 +75,13 @@ function accepted(accept: string): Media | null {
   return best
 }
 
-function mediaOf(range: string): Media | undefined {
+function parseMediaRange(range: string): Media | undefined {
   if (range === '*/*') return JSON_FORMAT
   return MEDIA.find((media) => media.type === range) ?? MEDIA.find((media) => media.range === range)
 }
 
 /** The weight of a range. 1 if it is missing or malformed. */
-function weightOf(parameters: readonly string[]): number {
+function parseWeight(parameters: readonly string[]): number {
   for (const parameter of parameters) {
     const weight = /^\s*q\s*=\s*([0-9.]+)\s*$/i.exec(parameter)?.[1]
     if (weight !== undefined) return Number.isNaN(Number(weight)) ? 1 : Math.min(1, Number(weight))

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { formatOf } from '#gateway/request/errors/format-of.ts'
+import { negotiateFormat } from '#gateway/request/errors/format-negotiation.ts'
 
 test.each<[string, string, string | undefined, string]>([
   ['/a', '', undefined, 'application/json'],
@@ -33,5 +33,5 @@ test.each<[string, string, string | undefined, string]>([
   ['/a', '', ',;,', 'application/json'],
   ['/a', '', 'text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8', 'text/html'],
 ])('%s ?%s with Accept %s gets the format %s', (path, query, accept, type) => {
-  expect(formatOf(path, query, accept).type).toBe(type)
+  expect(negotiateFormat(path, query, accept).type).toBe(type)
 })

@@ -1,9 +1,9 @@
 import { headerReader, type FieldReader } from 'raftway/http'
 import type { ReadonlyHeaders } from 'raftway/plugin'
 import { containsAddresses, type FetchedHead } from 'raftway/routing'
-import { CONSUMED, directivesOf } from '../policy/directives.ts'
+import { CONSUMED, parseDirectives } from '../policy/directives.ts'
 import { bornAt } from '../policy/freshness.ts'
-import { isErrorStatus, mayAnswerOnError } from '../policy/reuse.ts'
+import { isErrorStatus, mayServeOnError } from '../policy/reuse.ts'
 import { mayStore } from '../policy/storage.ts'
 import type { StorageDecision, TargetResponse } from '../policy/types.ts'
 import { isValidated, updatedHeaders } from '../policy/validation.ts'
@@ -11,7 +11,7 @@ import type { LookupRequest } from './lookup-request.ts'
 import type { Reason, StoredHead } from './stored-entry.ts'
 
 /** How a response is handled. */
-export type Judged =
+export type StoreDecision =
   /** `ownHeaders`: the headers for the client whose request was sent. */
   | { readonly type: 'store'; readonly head: StoredHead; readonly ownHeaders: ReadonlyHeaders }
   | {
@@ -39,7 +39,7 @@ export type Judged =
 type SentRequest = {
   readonly lookup: LookupRequest
   readonly stale: StoredHead | null
-  readonly askedAtMs: number
+  readonly requestedAtMs: number
   readonly purge: number
 }
 
@@ -50,15 +50,19 @@ const OF_ONE_CLIENT = ['age', 'x-request-id', ...CONSUMED]
 const RULES = ['cache-control', 'expires', 'vary', ...CONSUMED, 'cdn-cache-control']
 
 /** Decides how to handle a response once its head has arrived. */
-export function judge(question: SentRequest, fetched: FetchedHead, nowMs: number): Judged {
-  const { lookup, stale, askedAtMs } = question
+export function decideStorage(
+  question: SentRequest,
+  fetched: FetchedHead,
+  nowMs: number,
+): StoreDecision {
+  const { lookup, stale, requestedAtMs } = question
   const { status, headers } = fetched
   const { options } = lookup.route
   const get = headerReader(fetched.receivedHeaders)
   const response = {
     status,
     get,
-    requestedAtMs: askedAtMs,
+    requestedAtMs: requestedAtMs,
     respondedAtMs: nowMs,
     epochMs: Date.now(),
   }
@@ -66,7 +70,7 @@ export function judge(question: SentRequest, fetched: FetchedHead, nowMs: number
     if (status === 304 && isValidated({ get: headerReader(stale.headers) }, get)) {
       return refreshed(stale, question, response, fetched)
     }
-    if (isErrorStatus(status) && mayAnswerOnError(stale.rules, options, nowMs)) {
+    if (isErrorStatus(status) && mayServeOnError(stale.rules, options, nowMs)) {
       return { type: 'stale', head: stale }
     }
   }
@@ -83,7 +87,7 @@ export function judge(question: SentRequest, fetched: FetchedHead, nowMs: number
   return {
     type: 'store',
     ownHeaders,
-    head: headOf(question, { status, rules, headers: headers.omit(dropped), get }),
+    head: buildHead(question, { status, rules, headers: headers.omit(dropped), get }),
   }
 }
 
@@ -118,7 +122,7 @@ function refreshed(
   question: SentRequest,
   response: TargetResponse,
   fetched: FetchedHead,
-): Extract<Judged, { type: 'validated' }> {
+): Extract<StoreDecision, { type: 'validated' }> {
   const given = fetched.headers.omit(OF_ONE_CLIENT)
   const updated = updatedHeaders(stale.headers, given)
   // The fields meant for this cache are not in the stored headers.
@@ -127,7 +131,7 @@ function refreshed(
     return (name) => (CONSUMED.includes(name) ? response.get(name) : read(name))
   }
   // Cookies and private fields are for the client whose request was sent.
-  const own = ['set-cookie', ...directivesOf(reading(updated)).directives.privateFields]
+  const own = ['set-cookie', ...parseDirectives(reading(updated)).directives.privateFields]
   const ownHeaders = given.pick(own)
   const headers = updated.omit(own)
   const get = reading(headers)
@@ -138,12 +142,12 @@ function refreshed(
   const aged = { ...stale.rules, bornAtMs: bornAt(response) }
   const rules = hasRules && decision.type === 'store' ? decision.rules : aged
   const refusal = hasRules && decision.type === 'pass' ? decision.reason : null
-  const head = headOf(question, { status, rules, headers, get })
+  const head = buildHead(question, { status, rules, headers, get })
   return { type: 'validated', head, ownHeaders, refusal }
 }
 
-function headOf(
-  { askedAtMs, purge }: SentRequest,
+function buildHead(
+  { requestedAtMs, purge }: SentRequest,
   {
     get,
     ...head
@@ -151,5 +155,5 @@ function headOf(
 ): StoredHead {
   const tags = (get('cache-tag') ?? '').split(/[\s,]+/).filter((tag) => tag !== '')
   const hasAddresses = containsAddresses(head.headers)
-  return { type: 'response', ...head, hasAddresses, askedAtMs, purge, tags }
+  return { type: 'response', ...head, hasAddresses, requestedAtMs, purge, tags }
 }

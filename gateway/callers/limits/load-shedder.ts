@@ -10,7 +10,7 @@ const SHED_STEP_DOWN = 1
  *     priority of the client   below 0   0 (unknown, or no Plan sets it)   above 0
  *     share that is refused    2 × s     s                                 2 × s − 1
  */
-export class Shedding {
+export class LoadShedder {
   readonly #lateMsMax: number
   /** In steps, from 0 to SHED_STEPS. */
   #level = 0
@@ -26,7 +26,7 @@ export class Shedding {
   }
 
   /** Reports how late the timer fired. */
-  looked(lateMs: number): void {
+  recordLag(lateMs: number): void {
     const step = lateMs > this.#lateMsMax ? SHED_STEP_UP : -SHED_STEP_DOWN
     this.#level = Math.min(SHED_STEPS, Math.max(0, this.#level + step))
   }

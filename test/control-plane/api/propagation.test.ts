@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { GatewayRegistry } from '#control-plane/fleet/gateway-registry.ts'
-import { RolloutBoard, type Rollout } from '#control-plane/fleet/rollout.ts'
+import { PropagationTracker, type Propagation } from '#control-plane/fleet/propagation.ts'
 import { SILENT } from '#shared/logger.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { linkedExchanges, type LinkedExchange } from '../fleet/linked-exchanges.ts'
@@ -12,7 +12,7 @@ let nodes: Station[] = []
 
 class Station {
   readonly gateways: GatewayRegistry
-  readonly rollouts: RolloutBoard
+  readonly rollouts: PropagationTracker
   readonly node: LinkedExchange
   readonly errors: object[] = []
 
@@ -21,7 +21,7 @@ class Station {
     const logger = { ...SILENT, error: (fields: object) => this.errors.push(fields) }
     this.node = node
     this.gateways = new GatewayRegistry({ plane: node, logger, hashAt })
-    this.rollouts = new RolloutBoard({ gateways: this.gateways, hashAt })
+    this.rollouts = new PropagationTracker({ gateways: this.gateways, hashAt })
   }
 }
 
@@ -57,7 +57,7 @@ function reportOf(revision: number, more: Partial<GatewayReport> = {}): GatewayR
   return { revision, hash: HASH, version: '1', quarantined: [], ...more }
 }
 
-function wait(at: number, revision: number, timeoutMs = 1_000): Promise<Rollout> {
+function wait(at: number, revision: number, timeoutMs = 1_000): Promise<Propagation> {
   return station(at).rollouts.wait({ revision, definitions: new Set(['Api/x']), timeoutMs })
 }
 

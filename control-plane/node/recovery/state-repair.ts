@@ -46,7 +46,7 @@ export type HealingOptions = {
  * The majority decides which node is wrong. A follower that differs from the leader requests the leader's state, unless a majority of
  * the voters agrees with the follower. A leader that differs from a majority transfers leadership, and is then repaired as a follower.
  */
-export class Healing {
+export class StateRepair {
   readonly #options: HealingOptions
   readonly #stop: () => void
   /** Since when this follower has been known to differ from the leader. */
@@ -81,7 +81,7 @@ export class Healing {
     if (applier.index < index)
       throw new RaftwayError('TIMEOUT', `index ${index} is not applied yet`)
     // Never rejects. The member that requested the state waits for it, and notices a failure itself.
-    void snapshots.give(from, raw.term)
+    void snapshots.sendRequested(from, raw.term)
     return null
   }
 
@@ -155,12 +155,12 @@ export class Healing {
     const { applier, clock, raw, snapshots, store, transport } = this.#options
     const before = applier.index
     const deadlineMs = clock.monotonic() + HEAL_MS_MAX
-    const asked = snapshots.expectFrom(leader.id)
+    const requested = snapshots.expectFrom(leader.id)
     try {
       const call = { type: 'heal', body: { index: before } }
       await transport.call(leader.peer, call, 2 * MEMBER_CALL_MS_MAX)
-      let staged = asked.staged()
-      for (; staged === null; staged = asked.staged()) await this.#wait(deadlineMs)
+      let staged = requested.staged()
+      for (; staged === null; staged = requested.staged()) await this.#wait(deadlineMs)
       const { index } = staged.meta
       // The log must contain the entries of the copy, so that a restart finds both.
       while (raw.commit < index || store.log.lastIndex() < index) await this.#wait(deadlineMs)
@@ -169,7 +169,7 @@ export class Healing {
       }
       this.#options.adopt(await store.replaceState(staged.incoming))
     } finally {
-      await asked.end()
+      await requested.end()
     }
   }
 

@@ -14,7 +14,10 @@ function textsIn(language: string): readonly string[] {
 }
 
 test('every definition in the pages is valid, and so is every fragment of an API', () => {
-  const documents = textsIn('yaml').flatMap((text) => parseAllDocuments(text))
+  // These need the guide's extension. custom-extensions.test.ts applies them.
+  const custom = blocksOf('docs/guides/custom-extensions.md').map(({ text }) => text)
+  const texts = textsIn('yaml').filter((text) => !custom.includes(text))
+  const documents = texts.flatMap((text) => parseAllDocuments(text))
   const values = documents.map((document) => document.toJS() as Readonly<Record<string, unknown>>)
   // Definitions may reference OpenAPI documents as files.
   // Others are the file of --secret-stores, values of the chart, or Kubernetes objects.

@@ -24,7 +24,13 @@ export const rolloutOptionsSchema = z.strictObject({
     .default(BAKE_MS_DEFAULT)
     .describe('The shortest duration of each step.'),
   expect: z
-    .array(z.literal(COMPARED_STATUSES))
+    .array(
+      // Generators of clients reject an enum that mixes numbers and strings.
+      z.union([
+        z.literal(COMPARED_STATUSES.filter((each) => typeof each === 'number')),
+        z.enum(COMPARED_STATUSES.filter((each) => typeof each === 'string')),
+      ]),
+    )
     .max(COMPARED_STATUSES.length)
     .default([])
     .describe('Statuses that the change is meant to cause more often.'),

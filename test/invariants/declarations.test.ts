@@ -41,12 +41,15 @@ function codesIn(path: string, seen = new Set<string>()): ReadonlySet<string> {
   if (seen.has(path) || !existsSync(join(ROOT, path))) return codes
   seen.add(path)
   const text = readFileSync(join(ROOT, path), 'utf8')
-  for (const [, code = ''] of text.matchAll(/error(?:Reply|Message)\(\s*'(\w+)/g)) codes.add(code)
+  for (const [, code = ''] of text.matchAll(/(?:errorReply|errorMessage|ownError)\(\s*'(\w+)/g))
+    codes.add(code)
   for (const [, names = '', from = ''] of text.matchAll(/import \{([^}]*)\} from '([^']+)'/g)) {
     const target = from.startsWith('#') ? from.slice(1) : normalize(join(dirname(path), from))
     if (from.startsWith('raftway/')) {
       for (const name of names.split(/[\s,]+/)) if (name in ERROR_CODES) codes.add(name)
       if (/\brateLimit\b/.test(names)) codes.add('OVER_RATE_LIMIT')
+      if (/\bauthorize\b/.test(names))
+        for (const code of codesIn('sdk/callers/authorize.ts', seen)) codes.add(code)
       if (/\bbodyTooLarge\b/.test(names)) codes.add('BODY_TOO_LARGE')
     }
     // Their errors do not reject the requests of this plugin's routes.

@@ -36,7 +36,8 @@ async function planStart(call: IncomingCall, body: unknown = {}) {
   return {
     ...plan,
     rollout: { steps, bakeMs, expect, ifUnknown },
-    answer: (written: WriteResponse) => buildResponse(call.api, written, String(written.revision)),
+    buildResponse: (written: WriteResponse) =>
+      buildResponse(call.api, written, String(written.revision)),
   }
 }
 

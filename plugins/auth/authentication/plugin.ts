@@ -11,6 +11,7 @@ export default definePlugin({
     'CONSUMER_EXPIRED',
     'CREDENTIALS_INVALID',
     'CREDENTIALS_MISSING',
+    'MISDIRECTED_REQUEST',
     'PLUGIN_UNUSABLE',
     'TOO_MANY_ATTEMPTS',
   ],

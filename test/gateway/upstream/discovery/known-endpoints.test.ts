@@ -17,8 +17,8 @@ function hosts(known: KnownEndpoints): string[] | null {
 
 test('a result is valid until its lifetime ends, and a different order is not a change', () => {
   const known = new KnownEndpoints()
-  expect(known.update(found('b', 'a'), MOMENT)).toEqual({ isChanged: true, askAfterMs: 5_000 })
-  expect(known.update(found('a', 'b'), MOMENT)).toEqual({ isChanged: false, askAfterMs: 5_000 })
+  expect(known.update(found('b', 'a'), MOMENT)).toEqual({ isChanged: true, refreshAfterMs: 5_000 })
+  expect(known.update(found('a', 'b'), MOMENT)).toEqual({ isChanged: false, refreshAfterMs: 5_000 })
   expect(known.update(found('a', 'c'), MOMENT).isChanged).toBe(true)
   expect(hosts(known)).toEqual(['a', 'c'])
   const short = { ...MOMENT, ttlMsMin: 9_000 }
@@ -45,7 +45,7 @@ describe('an empty result', () => {
   test('is accepted after three times in a row', () => {
     const known = new KnownEndpoints()
     known.update(found('a'), MOMENT)
-    expect(known.update(NOTHING, MOMENT)).toEqual({ isChanged: false, askAfterMs: 2_000 })
+    expect(known.update(NOTHING, MOMENT)).toEqual({ isChanged: false, refreshAfterMs: 2_000 })
     known.update(NOTHING, MOMENT)
     known.update(found('a'), MOMENT)
     known.update(NOTHING, MOMENT)

@@ -1,10 +1,11 @@
 // Goal: measure what a gateway costs in every pod. Method: the bundle with one worker, one API and TLS, beside Caddy, Traefik and nginx.
 // Each runs on the first core. They take turns, and each figure is the median of its rounds. It builds the bundle first.
 //
-// BENCH_BEFORE=DIR     another checkout with its packages, which runs from its sources with a warm compile cache
+// BENCH_BEFORE=DIR     another checkout with its packages, which runs from its sources with a warm compile cache, or a dist/raftway
 // BENCH_ROUNDS=5       rounds of each figure
 // BENCH_SERVERS=a,b    only these servers, besides ours
 // BENCH_ONLY=a,b       only these parts: consumers, help, start, idle or load
+import { existsSync } from 'node:fs'
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { mkdir } from 'node:fs/promises'
@@ -62,8 +63,10 @@ export async function run(): Promise<void> {
   }
   const builds: Build[] = [{ name: 'raftway', launcher }]
   const before = env['BENCH_BEFORE']
-  if (before !== undefined)
-    builds.push({ name: 'before', launcher: join(before, 'bin/raftway.js') })
+  if (before !== undefined) {
+    const ofBundle = join(before, 'bin/raftway')
+    builds.push({ name: 'before', launcher: existsSync(ofBundle) ? ofBundle : `${ofBundle}.js` })
+  }
   await using stack = new AsyncDisposableStack()
   const target = await startTarget(nginx)
   stack.defer(() => target.close())

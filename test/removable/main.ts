@@ -1,9 +1,10 @@
 // npm run test:removable -- [NAME …]: proves that optional parts can be deleted. Each is removed from a copy of the
 // checkout, with its tests and its line in the list. The rest must type-check, start and proxy a request.
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
-import { globSync } from 'node:fs'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { copyFileSync, globSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { temporaryFolder } from '../kit/folders.ts'
 import { Fleet } from '../processes/processes.ts'
 import { Checkout, proxyOnce } from './checkout.ts'
 import { CORE_TESTS } from './core-tests.ts'
@@ -56,9 +57,20 @@ async function checkWithout(part: string): Promise<void> {
     await fleet.close()
   }
   if (part !== 'core') return
+  checkLoneAuthenticator(checkout)
   const vitest = join(checkout.dir, 'node_modules/.bin/vitest')
   execFileSync(vitest, ['run', '--project', '!slow:*', ...CORE_TESTS], {
     cwd: checkout.dir,
     stdio: 'inherit',
   })
+}
+
+/** Without the plugin that runs authenticators, their routes would be open. So such a process must not start. */
+function checkLoneAuthenticator({ dir, launcher }: Checkout): void {
+  const plugins = temporaryFolder()
+  copyFileSync(join(dir, 'test/kit/plugins/test-key.ts'), join(plugins, 'test-key.ts'))
+  const args = [launcher, 'schema', 'api', '--plugins', plugins]
+  const { status, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })
+  assert.notEqual(status, 0)
+  assert.match(stderr, /"test-key" needs a plugin with the role "authentication"/)
 }

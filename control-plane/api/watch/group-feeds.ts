@@ -331,8 +331,8 @@ export class GroupFeeds {
         changes.push({ op: 'delete', kind: old.kind, name: old.name })
     }
     if (changes.length === 0) return
-    const change = encodeChange({ ...this.#currentPoint(group), changes }, (text) =>
-      this.#resealed(feed, text),
+    const change = encodeChange({ ...this.#currentPoint(group), changes }, ({ kind, text }) =>
+      this.#resealed(feed, text, kind !== 'Consumer' || this.receives(group, CONSUMER_SECRETS)),
     )
     feed.recent.push(change)
     this.#store(feed, change)
@@ -372,18 +372,16 @@ export class GroupFeeds {
     return {
       count: own.length + consumers.count,
       textAt: (at) =>
-        this.#resealed(feed, own[at]?.text ?? consumers.textAt(at - own.length), hasSecrets),
+        at < own.length
+          ? this.#resealed(feed, own[at]?.text ?? '', true)
+          : this.#resealed(feed, consumers.textAt(at - own.length), hasSecrets),
     }
   }
 
-  #resealed(
-    feed: GroupFeed,
-    text: string,
-    hasSecrets = this.receives(feed.group, CONSUMER_SECRETS),
-  ): string {
-    const isWithheld = !hasSecrets && text.startsWith('{"kind":"Consumer"')
+  /** Seals the secrets in a text with the group's key, or withholds them. */
+  #resealed(feed: GroupFeed, text: string, hasSecrets: boolean): string {
     return resealText(text, this.#options.sealKeys, () =>
-      isWithheld ? null : this.keyOf(feed).seal,
+      hasSecrets ? this.keyOf(feed).seal : null,
     )
   }
 }

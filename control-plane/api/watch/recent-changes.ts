@@ -31,7 +31,7 @@ export type EncodedChange = {
 /** Encodes a change for all watchers. `mapText` may add to the text of each definition. */
 export function encodeChange(
   change: ConfigPoint & { readonly changes: readonly DefinitionChange<HashedDefinition>[] },
-  mapText = (text: string): string => text,
+  toText = ({ text }: HashedDefinition): string => text,
 ): EncodedChange {
   const { revision, hash, changes } = change
   const parts = [`{"type":"change","revision":${revision},"hash":"${hash}","changes":[`]
@@ -39,7 +39,7 @@ export function encodeChange(
     const comma = parts.length === 1 ? '' : ','
     // A definition is sent as the exact text that was hashed.
     if (each.op === 'put')
-      parts.push(`${comma}{"op":"put","definition":`, mapText(each.definition.text), '}')
+      parts.push(`${comma}{"op":"put","definition":`, toText(each.definition), '}')
     else parts.push(comma + JSON.stringify(each))
   }
   parts.push(']}\n')

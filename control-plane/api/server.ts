@@ -142,7 +142,7 @@ async function serve(options: ApiOptions): Promise<ApiServer> {
   })
   server.on('upgrade', (request: IncomingMessage, _socket, first: Buffer) => {
     const response = acceptUpgrade(request, first)
-    runInTurn(() => void app(request, response))
+    if (response !== null) runInTurn(() => void app(request, response))
   })
   server.maxConnections = API_CONNECTIONS_MAX + api.bounds.strangersMax
   // The code that reads the body sends `100 Continue`.

@@ -55,15 +55,22 @@ export function requestsLink({ method, url = '', headers }: IncomingMessage): bo
 
 /**
  * Takes over the connection of a request that `requestsLink`, and returns a response with which the app can serve it like any other.
- * A refusal closes the connection. `first` is the data that arrived after the request.
+ * A refusal closes the connection. `first` is the data that arrived after the request. Null: the request was pipelined behind an
+ * unfinished response, and the connection is closed.
  */
-export function acceptUpgrade(request: IncomingMessage, first: Buffer): ServerResponse {
+export function acceptUpgrade(request: IncomingMessage, first: Buffer): ServerResponse | null {
   const { socket } = request
   for (const event of ['error', 'end']) socket.on(event, () => socket.destroy())
   UPGRADES.set(request, first)
   const response = new ServerResponse(request)
   response.shouldKeepAlive = false
-  response.assignSocket(socket)
+  try {
+    response.assignSocket(socket)
+  } catch {
+    // ERR_HTTP_SOCKET_ASSIGNED. node:http no longer times this connection out.
+    socket.destroy()
+    return null
+  }
   response.once('finish', () => socket.destroySoon())
   return response
 }

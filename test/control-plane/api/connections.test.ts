@@ -108,6 +108,19 @@ test('a pipelined request sees the effects of the earlier ones, and not those of
   line.socket.destroy()
 })
 
+test.each([
+  ['a call', ''],
+  ['a request that node:http refuses itself', 'Expect: nothing\r\n'],
+])('an upgrade that is pipelined behind %s closes the connection', async (_what, header) => {
+  const line = open()
+  const upgrade = 'Connection: Upgrade\r\nUpgrade: raftway-link\r\n'
+  const head = (target: string, more: string) =>
+    `GET ${target} HTTP/1.1\r\nHost: 127.0.0.1\r\n${more}\r\n`
+  line.socket.write(head('/v1/apis', header) + head('/v1/watch?gateway=a', upgrade))
+  await expect.poll(() => line.isClosed).toBe(true)
+  expect(await ask(bytes('GET', '/v1/cluster'))).not.toContain('internal-error')
+})
+
 test('a request that arrives byte by byte is answered', async () => {
   const line = open()
   for (const byte of bytes('PUT', '/v1/apis/a', SPEC)) {

@@ -1,5 +1,5 @@
 import type { Command } from './command/command.ts'
-import type { ExtensionKinds } from './definitions/kind-spec.ts'
+import type { ExtensionKinds, ExtensionKindSpec, Specs } from './definitions/kind-spec.ts'
 import type { Plugin } from './plugins/definition.ts'
 
 /**
@@ -42,7 +42,11 @@ const DEFINED = new WeakSet<object>()
  *   }),
  * })
  */
-export function defineExtension(extension: Extension): Extension {
+export function defineExtension(
+  extension: Extension & {
+    readonly kinds?: { readonly [K in keyof Specs]?: ExtensionKindSpec<Specs[K]> }
+  },
+): Extension {
   DEFINED.add(extension)
   return extension
 }

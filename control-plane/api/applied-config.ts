@@ -1,6 +1,7 @@
 import { definitionKey } from '#shared/changes.ts'
 import type { Config, ConfigChange } from '#shared/definitions/config-watch.ts'
 import type { Definition, Kind } from '#shared/definitions/kinds.ts'
+import { withParsedSpec } from '#shared/plugins/custom-kinds.ts'
 import type { ControlPlane } from '../ports.ts'
 
 type Source = Pick<ControlPlane, 'state' | 'onApplied' | 'onReset'>
@@ -26,7 +27,7 @@ export function appliedConfig(
           known.set(definitionKey(kind, name), { kind, name, revision })
         const puts = written.filter(({ kind }) => kinds.some((each) => each === kind))
         const change: ConfigChange<Kind> = {
-          puts,
+          puts: puts.map(withParsedSpec),
           deletes: deletes.map(({ kind, name }) => ({ kind, name })),
         }
         try {

@@ -6,6 +6,8 @@ import { startParts, type ExtensionPart, type ServiceRegistry } from '#shared/ex
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { registered } from '#shared/registry.ts'
 import type { Config } from '#shared/definitions/config-watch.ts'
+import { KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { findRuleIssues, isCustomKind } from '#shared/plugins/custom-kinds.ts'
 import type { Logger } from '#shared/logger.ts'
 import { runAsLeader } from '../base/leader-task.ts'
 import type { CheckedServerOptions } from '../options.ts'
@@ -74,10 +76,24 @@ export async function startExtensions(
     logger: api.logger,
     repeatAsLeader: (...task) => tasks.defer(repeatAsLeader(api, ...task)),
   }
+  logFailingRules(host)
   const loaders = NODE_PARTS.map((part) => () => part)
   stack.use(await startParts(loaders, host))
   stack.use(tasks.move())
   for (const part of NODE_PARTS) part.addMetrics?.([api.metrics.registry], api)
+}
+
+/** Another version of an extension may have accepted a definition for which the rules of this one fail. */
+function logFailingRules({ api, config, logger }: NodeHost): void {
+  const kinds = KIND_NAMES.filter(isCustomKind)
+  if (kinds.length === 0) return
+  config.watch(kinds, ({ puts }) => {
+    for (const { kind, name } of puts) {
+      const [issue] = findRuleIssues(kind, api.plane.state.get(kind, name)?.spec, 'spec')
+      if (issue !== undefined)
+        logger.warn({ kind, name, reason: issue.message }, 'a rule fails for a stored definition')
+    }
+  })
 }
 
 function repeatAsLeader(

@@ -19,6 +19,7 @@ import {
   CONSUMER_SECRETS,
   CONSUMERS,
   keysOfPlugins,
+  kindKey,
   referencedKeys,
   apiSelector,
   selects,
@@ -193,7 +194,9 @@ function groupsAffectedBy(definition: Definition, rules: Rules): readonly string
   const events = subscription?.type === 'events' ? subscription.events : []
   // Events of the cluster concern everyone.
   if (events.some((event) => !(event in REQUEST_EVENTS))) return [ALL_GROUPS]
-  if (selector === null) return servingGroups(definition) ?? []
+  // A plugin may need all definitions of a kind, including new ones.
+  if (selector === null)
+    return [...(servingGroups(definition) ?? []), ...rules.receiving(kindKey(definition.kind))]
   // Labels and unused names may select APIs that other groups get later.
   if (selector === 'all' || selector.apis === undefined) return [ALL_GROUPS]
   return selector.apis.flatMap((name) => {

@@ -62,8 +62,13 @@ const listDowntime = defineCall(
     summary: 'List the maintenance windows that have not ended',
     need: { right: 'read', kind: 'Maintenance' },
     response: z.strictObject({ items: z.array(windowSchema) }),
+    isScoped: true,
   },
-  () => ({ items: [...windows.values()].filter(({ until }) => Date.parse(until) > Date.now()) }),
+  ({ maySee }) => ({
+    items: [...windows]
+      .filter(([name, { until }]) => maySee('Maintenance', name) && Date.parse(until) > Date.now())
+      .map(([, window]) => window),
+  }),
 )
 
 export default defineExtension({

@@ -1,5 +1,6 @@
 import type { Kind } from '#shared/definitions/kinds.ts'
 import type { Config, ConfigChange } from '#shared/definitions/config-watch.ts'
+import { withParsedSpec } from '#shared/plugins/custom-kinds.ts'
 import {
   kindOfText,
   parseChange,
@@ -10,7 +11,7 @@ import {
 type Watcher = {
   readonly kinds: readonly Kind[]
   readonly deletedKinds: readonly Kind[]
-  readonly listener: (change: ConfigChange<Kind>) => void
+  readonly listener: (change: ConfigChange<Kind>) => unknown
 }
 
 /** Passes config changes to watchers. */
@@ -19,7 +20,7 @@ export class ConfigWatchers implements Config {
   readonly #kinds = new Set<unknown>()
   readonly #onError: (error: unknown) => void
 
-  /** `onError` gets the exceptions of listeners, which do not keep the change from the others. */
+  /** `onError` gets the exceptions and rejections of listeners, which do not keep the change from the others. */
   constructor(onError: (error: unknown) => void) {
     this.#onError = onError
   }
@@ -38,10 +39,12 @@ export class ConfigWatchers implements Config {
 
   notify(change: ParsedChange): void {
     for (const { kinds, deletedKinds, listener } of this.#watchers) {
-      const puts = change.puts.filter(({ kind }) => kinds.includes(kind))
+      const puts = change.puts.filter(({ kind }) => kinds.includes(kind)).map(withParsedSpec)
       const deletes = change.deletes.filter(({ kind }) => deletedKinds.includes(kind))
+      if (puts.length === 0 && deletes.length === 0) continue
       try {
-        if (puts.length > 0 || deletes.length > 0) listener({ puts, deletes })
+        const result = listener({ puts, deletes })
+        if (result instanceof Promise) result.catch(this.#onError)
       } catch (error) {
         this.#onError(error)
       }

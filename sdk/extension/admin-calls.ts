@@ -17,9 +17,19 @@ import {
   type PositionalSpecs,
 } from '#shared/command/command.ts'
 import type { ExitCode } from '#shared/command/exit-codes.ts'
+import type { Kind } from '#shared/definitions/kinds.ts'
+import { RaftwayError } from '#shared/errors.ts'
+
+const WRITING: readonly string[] = ['write', 'replace', 'rollback']
 
 /** Describes a call. `query` has a zod schema for each parameter, and `body` and `response` are zod schemas. */
-type CallSpec = Pick<Contract, 'id' | 'route' | 'summary' | 'need' | 'query' | 'body' | 'response'>
+type CallSpec = Pick<
+  Contract,
+  'id' | 'route' | 'summary' | 'need' | 'query' | 'body' | 'response'
+> & {
+  /** The handler uses `maySee` for all that it returns or changes. Otherwise, tokens that are limited to a label get 403. */
+  readonly isScoped?: true
+}
 
 /**
  * Defines a call of the admin API, for `calls` of an extension's `node` part. The node that receives it checks the caller's right,
@@ -43,20 +53,39 @@ export function defineCall<const Spec extends CallSpec>(
     readonly params: ParamsOf<Spec>
     readonly query: FieldsOf<Spec, 'query'>
     readonly body: BodyOf<Spec>
+    /** Whether the caller's token may read the definition with this name. */
+    readonly maySee: (kind: Kind, name: string) => boolean
   }) => ResponseOf<Spec> | Promise<ResponseOf<Spec>>,
 ): Omit<Call, 'contract'> & { readonly contract: Spec & Pick<Contract, 'tag'> } {
   const contract = { ...spec, tag: CUSTOM_TAG }
   return {
     contract,
-    async handle(...args) {
+    async handle(api, request, response) {
+      refuseLimitedCaller(spec, api.authenticator.admitted(request).caller)
       const { localCall } = await import('#control-plane/api/calls.ts')
+      const { seenByName } = await import('#control-plane/api/definitions/shown.ts')
+      const maySee = seenByName(api, request)
       // The node has validated the input with these schemas.
       const call = localCall<Contract>(contract, ({ params, query }, body) =>
-        handler({ params, query, body } as never),
+        handler({ params, query, body, maySee } as never),
       )
-      await call.handle(...args)
+      await call.handle(api, request, response)
     },
   }
+}
+
+/** The core cannot tell which definitions a handler uses, so it cannot apply the labels or groups of a token. Throws FORBIDDEN. */
+function refuseLimitedCaller(
+  { need, isScoped }: CallSpec,
+  { scope, groups }: { readonly scope?: unknown; readonly groups?: unknown },
+): void {
+  const mayWrite = typeof need === 'function' || (need !== 'open' && WRITING.includes(need.right))
+  const limit =
+    (scope !== undefined && isScoped !== true && 'a label') ||
+    (groups !== undefined && mayWrite && 'gateway groups')
+  if (limit === false) return
+  const detail = `This call concerns all definitions, but the token is limited to ${limit}: use one without that limit.`
+  throw new RaftwayError('FORBIDDEN', detail)
 }
 
 /**

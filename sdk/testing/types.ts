@@ -63,7 +63,7 @@ export type TestGateway = AsyncDisposable & {
   /** Changes the options of these plugins in the API `shop`, and keeps its other plugins. Throws like `apply`. */
   configure(plugins: PluginOptions): void
   /** Returns the access records so far, with the fields of plugins. A request has one when its response is complete. */
-  records(): readonly AccessRecord[]
+  records(): readonly (AccessRecord & Readonly<Record<string, unknown>>)[]
   /** Returns the metrics of all plugins, by name and labels: `cache_requests_total{outcome="hit"}`. */
   metrics(): Readonly<Record<string, number>>
   /** Stops the gateway, the services of its plugins, and its target. Aborts requests after `drainMs`, by default at once. */

@@ -53,21 +53,22 @@ export type KindSpec = {
 export interface Specs {}
 
 /** A kind of an extension. `schema` loads the zod schema of `spec`. */
-type ExtensionKindSpec = KindSpec & KindRules & { readonly schema: () => Promise<z.ZodType> }
+export type ExtensionKindSpec<Spec = never> = KindSpec &
+  KindRules<Spec> & { readonly schema: () => Promise<z.ZodType> }
 
 /** What the core derives from the definitions of an extension's kind. Each function gets a valid `spec`. Paths begin at the definition. */
-export type KindRules = {
-  /** The servers that a definition connects to. The `targets` of a token and the `hosts` of a Secret limit them. */
-  readonly targets?: (spec: never) => readonly KindTarget[]
+export type KindRules<Spec = never> = {
+  /** The servers that a definition connects to. The `targets` of a token and the `hosts` of a Secret limit them. Default for an operator's kind: tokens limit every URL in `spec`. */
+  readonly targets?: (spec: Spec) => readonly KindTarget[]
   /** The spec may contain `{secret: NAME}` anywhere. `existing`: a write is refused if such a Secret does not exist. */
   readonly referencesSecrets?: 'any' | 'existing'
   /** The gateway groups that receive a definition. `['*']`: all. Default: only those whose plugins list the kind in `definition.kinds`. */
-  readonly groups?: (spec: never) => readonly string[]
+  readonly groups?: (spec: Spec) => readonly string[]
   /** What a definition receives. That decides which gateway groups get it, and which teams may write it. */
-  readonly subscription?: (spec: never) => Subscription
+  readonly subscription?: (spec: Spec) => Subscription
   /** The columns of `raftway get`, by heading. `abbreviate` joins the first items of a list. Default: the labels. */
   readonly columns?: Readonly<
-    Record<string, (spec: never, abbreviate: (items: readonly string[]) => string) => string>
+    Record<string, (spec: Spec, abbreviate: (items: readonly string[]) => string) => string>
   >
   /** One small definition, for the reference page. */
   readonly example?: { readonly name: string; readonly spec: object }

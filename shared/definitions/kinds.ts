@@ -1,3 +1,4 @@
+import { withParsedSpec } from '../plugins/custom-kinds.ts'
 import { listExtensionKinds } from '../registry.ts'
 import { ISSUER_SECRETS } from './certificate-issuers.ts'
 import type { KindRules, KindSpec, Specs, Subscription } from './kind-spec.ts'
@@ -102,17 +103,20 @@ export const CORE_KINDS = {
  * Every kind, in the order of exports. The schemas are in `spec-schemas.ts`: loading them takes a tenth of a second,
  * and most commands validate nothing.
  */
-export const KINDS = {
+export const KINDS: typeof CORE_KINDS & Readonly<Record<keyof Specs, KindSpec>> = {
   ...CORE_KINDS,
   ...(Object.fromEntries<KindSpec>(EXTENSION_KINDS) as Record<keyof Specs, KindSpec>),
-} as const satisfies Record<string, KindSpec>
+}
 
-export type Kind = keyof typeof KINDS
+/** The name of a kind. It refers to `Specs`, so that the declarations of the package include the kinds of operators. */
+export type Kind = keyof typeof CORE_KINDS | keyof Specs
 
 export const KIND_NAMES = Object.keys(KINDS) as readonly Kind[] // The keys of a constant object are its names.
 
 /** The kinds whose definitions receive access records or events. */
-export const SUBSCRIBER_KINDS = KIND_NAMES.filter((kind) => KIND_RULES.get(kind)?.subscription)
+export const SUBSCRIBER_KINDS: readonly Kind[] = KIND_NAMES.filter(
+  (kind) => KIND_RULES.get(kind)?.subscription,
+)
 
 type NamedDefinition<K extends Kind, Spec> = {
   readonly kind: K
@@ -175,9 +179,10 @@ export function splitterOf(kind: Kind): NonNullable<KindSpec['splitByApi']> | nu
 }
 
 /** The API that a definition belongs to. Null if its kind has no `belongsToApi`. */
-export function owningApiOf({ kind, spec }: DefinitionInput): string | null {
-  const { belongsToApi } = findSpec(kind)
-  return belongsToApi === true && 'api' in spec ? String(spec.api) : null
+export function owningApiOf(definition: DefinitionInput): string | null {
+  if (findSpec(definition.kind).belongsToApi !== true) return null
+  const { spec } = withParsedSpec(definition)
+  return 'api' in spec ? String(spec.api) : null
 }
 
 /** The access records or events that a definition receives. Null if its kind has no `subscription`. */

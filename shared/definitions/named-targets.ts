@@ -1,4 +1,5 @@
 import { catalog } from '../plugins/catalog.ts'
+import { isCustomKind } from '../plugins/custom-kinds.ts'
 import { CERTIFICATE_ISSUERS } from './certificate-issuers.ts'
 import type { QuotaSpec } from './consumers/quota.ts'
 import { KIND_RULES, type DefinitionInput } from './kinds.ts'
@@ -31,6 +32,7 @@ export function namedTargets({ kind, spec }: DefinitionInput): readonly NamedTar
   }
   if (kind !== 'Api') {
     const targets = KIND_RULES.get(kind)?.targets?.(spec as never) // The rules of a kind accept its spec.
+    if (targets === undefined && isCustomKind(kind)) return urlsIn(spec, 'spec')
     return (targets ?? []).flatMap(({ url, path }) => ofUrl(url, path))
   }
   return [
@@ -95,7 +97,7 @@ function ofPlugins(plugins: object | undefined, at: string): readonly NamedTarge
   })
 }
 
-/** An operator's plugin that does not list its targets may connect to any URL in its options. */
+/** An operator's plugin or kind that does not list its targets may connect to any URL in its options or `spec`. */
 function urlsIn(value: unknown, path: string): readonly NamedTarget[] {
   if (typeof value === 'string')
     return URL.parse(value)?.hostname || value.startsWith('unix:') ? ofUrl(value, path) : []

@@ -2,6 +2,7 @@ import type { z } from 'zod'
 import { canonical } from '../text/canonical-json.ts'
 import { describeError, type Issue } from '../errors.ts'
 import { DEFINITION_BYTES_MAX, ISSUES_MAX, NAME_CHARS_MAX } from '../limits.ts'
+import { findRuleIssues } from '../plugins/custom-kinds.ts'
 import { runToEnd } from '../steps.ts'
 import { suggest, unknownField } from '../text/suggest.ts'
 import { isObject } from '../text/json.ts'
@@ -78,6 +79,7 @@ function* parseBounded(
     kind === null ? null : withoutStoredContents(kind, withoutShortForms(kind, given['spec']))
   if (kind !== null) {
     checkWith(SPEC_SCHEMAS[kind], spec, join(at, 'spec'), issues)
+    if (issues.length === 0) issues.push(...findRuleIssues(kind, spec, join(at, 'spec')))
     const found = yield* documentIssues(spec, join(at, 'spec'))
     issues.push(...found.slice(0, ISSUES_MAX - issues.length))
     const { reservedNames, onlyName }: KindSpec = KINDS[kind]

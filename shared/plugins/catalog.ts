@@ -9,6 +9,7 @@ import {
   type UpstreamProtocol,
 } from './definition.ts'
 import { isEnforced } from './enforce.ts'
+import { withParsingRules } from './parsed-options.ts'
 
 type Catalog = {
   /** By name, in the order in which they handle a request. */
@@ -61,7 +62,7 @@ export function listBuiltInPlugins(): readonly Plugin[] {
   return [...extensions.flatMap((each) => each.plugins ?? []), ...plugins]
 }
 
-/** Returns the catalog. It does not change afterwards. Throws PLUGIN_UNUSABLE if no plugin runs the authenticators. */
+/** Returns the catalog. It does not change afterwards. Throws PLUGIN_UNUSABLE if no plugin runs the authenticators, or if two claim a role. */
 export function catalog(): Catalog {
   return (known ??= createCatalog())
 }
@@ -70,14 +71,18 @@ function createCatalog(): Catalog {
   const rankOf = ({ protocol, stage = 'access' }: Plugin): number =>
     protocol === undefined ? PLUGIN_STAGES.indexOf(stage) : -1
   const builtIn = listBuiltInPlugins()
-  const all = new Map([...builtIn, ...custom].map((plugin) => [plugin.name, plugin]))
+  const all = new Map(
+    [...builtIn, ...custom].map((plugin) => [plugin.name, withParsingRules(plugin)]),
+  )
+  const added = [...all.keys()].slice(builtIn.length)
+  for (const name of findReplaced([...all.values()], added)) all.delete(name)
   const sorted = [...all.values()].toSorted((a, b) => rankOf(a) - rankOf(b))
   const plugins = new Map(sorted.map((plugin) => [plugin.name, plugin]))
   const namesWhere = (isWanted: (plugin: Plugin) => boolean): readonly string[] =>
     [...plugins.values()].filter(isWanted).map(({ name }) => name)
   const byName = [...plugins.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
-  const authentication = namesWhere(({ role }) => role === 'authentication').at(-1) ?? ''
-  const limiter = namesWhere(({ role }) => role === 'limiter').at(-1) ?? ''
+  const authentication = namesWhere(({ role }) => role === 'authentication')[0] ?? ''
+  const limiter = namesWhere(({ role }) => role === 'limiter')[0] ?? ''
   const authenticators = namesWhere(({ role }) => role === 'authenticator')
   if (authentication === '' && authenticators.length > 0) {
     // Nothing would run them, so their routes would be open.
@@ -86,7 +91,7 @@ function createCatalog(): Catalog {
   }
   return {
     plugins,
-    custom: [...all.keys()].slice(builtIn.length),
+    custom: added,
     names: namesWhere(({ protocol }) => protocol === undefined),
     protocols: new Map(
       byName.flatMap(({ name, protocol }) => (protocol ? [[name, protocol]] : [])),
@@ -98,12 +103,28 @@ function createCatalog(): Catalog {
     limiter,
     authenticators,
     withCallers: namesWhere(
-      ({ name, role, ownLimits }) =>
-        name === authentication ||
-        (ownLimits !== undefined && (role !== 'limiter' || name === limiter)),
+      ({ name, ownLimits }) => name === authentication || ownLimits !== undefined,
     ),
     refusing: namesWhere(({ protocol, refuses }) => protocol === undefined && refuses !== false),
   }
+}
+
+/**
+ * Returns the built-in plugins whose role an operator's plugin takes. They cannot stay: without its role, a plugin would accept options
+ * such as `require: all`, and not enforce them. `added` has the names of the operator's plugins.
+ */
+function findReplaced(plugins: readonly Plugin[], added: readonly string[]): readonly string[] {
+  return ['authentication', 'limiter'].flatMap((role) => {
+    const holders = plugins.filter((plugin) => plugin.role === role)
+    const [last, previous] = [holders.at(-1), holders.at(-2)]
+    if (last === undefined || previous === undefined) return []
+    if (last.replacesBuiltIn === true && !added.includes(previous.name)) return previous.name
+    const remedy = added.includes(previous.name)
+      ? 'remove one of them'
+      : 'remove `role`, or set `replacesBuiltIn: true` to replace that plugin on all routes'
+    const detail = `the plugin "${last.name}" is invalid: "${previous.name}" already has the role "${role}": ${remedy}`
+    throw new RaftwayError('PLUGIN_UNUSABLE', detail)
+  })
 }
 
 /** Returns the options of a plugin if it may refuse requests with them. Undefined: it is absent, or never refuses. */

@@ -6,14 +6,15 @@ import { describeError, RaftwayError } from '../errors.ts'
 import { addCustomExtensions, registered } from '../registry.ts'
 import { isObject } from '../text/json.ts'
 import { addCustomPlugins, hasPlugin, listBuiltInPlugins } from './catalog.ts'
-import { PLUGIN_STAGES, type Plugin, type PluginError } from './definition.ts'
+import { guardKinds, loadKindSchemas } from './custom-kinds.ts'
+import { PLUGIN_ROLES, PLUGIN_STAGES, type Plugin, type PluginError } from './definition.ts'
 import { isText } from './sections.ts'
 import { isExtension, type Extension } from '../extension.ts'
 import { checkExtension, checkKindsAreFree, checkNeeds } from './custom-extensions.ts'
 
 const ENDINGS = ['.ts', '.js', '.mjs']
 const MEMBERS =
-  `name summary group since codes commands stage refuses role ownLimits appliesWithoutRoute errors fields metrics flags
+  `name summary group since codes commands stage refuses role replacesBuiltIn ownLimits appliesWithoutRoute errors fields metrics flags
   cookies options example form documents definition setup service load`.split(/\s+/)
 
 /**
@@ -33,7 +34,7 @@ export async function loadCustomPlugins(): Promise<void> {
       if (isExtension(value)) {
         checkExtension(value, [...extensions.values()])
         // Its plugins are an operator's too, which gateways trust less than built-in ones.
-        extensions.set(file, { ...value, plugins: [] })
+        extensions.set(file, { ...value, kinds: guardKinds(value.kinds ?? {}), plugins: [] })
       }
       for (const plugin of isExtension(value) ? (value.plugins ?? []) : [value]) {
         if ([...listBuiltInPlugins(), ...plugins].some((other) => other.name === plugin.name))
@@ -54,8 +55,10 @@ export async function loadCustomPlugins(): Promise<void> {
   addCustomExtensions(all)
   // This module derives its tables from the extensions, so it cannot load earlier.
   const { CORE_KINDS } = await import('../definitions/kinds.ts')
-  for (const [file, extension] of extensions)
+  for (const [file, extension] of extensions) {
     await checkFile(file, () => checkKindsAreFree(extension, CORE_KINDS))
+    await checkFile(file, () => loadKindSchemas(extension.kinds ?? {}))
+  }
 }
 
 /** Adds the file to the message of an exception. */
@@ -126,6 +129,8 @@ export function checkPlugin(plugin: Plugin): void {
     throw new Error('its name must be in kebab-case')
   if (plugin.stage !== undefined && !PLUGIN_STAGES.includes(plugin.stage))
     throw new Error(`stage must be one of ${PLUGIN_STAGES.join(', ')}`)
+  if (plugin.role !== undefined && !PLUGIN_ROLES.includes(plugin.role))
+    throw new Error(`role must be one of ${PLUGIN_ROLES.join(', ')}`)
   if (typeof plugin.setup !== 'function' && plugin.load?.setup === undefined)
     throw new Error('it needs the function `setup`')
   for (const [code, error] of Object.entries(plugin.errors ?? {})) {

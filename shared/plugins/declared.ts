@@ -30,9 +30,27 @@ async function loadDeclaration(plugin: Plugin): Promise<PluginDeclaration> {
       throw new Error(
         '`options`, or `schema` of the module in `load.options`, must be a zod schema',
       )
+    if (loaded !== undefined && catalog().custom.includes(plugin.name) && changesInput(options))
+      throw new Error(
+        'gateways do not load the schema in `load.options`, so it cannot have defaults or transforms: move it to `options`',
+      )
     return { ...plugin, ...documents, ...(form && { form }), example, options }
   } catch (error) {
     const detail = `the options of the plugin "${plugin.name}" cannot be loaded: ${describeError(error)}`
     throw new RaftwayError('PLUGIN_UNUSABLE', detail, { cause: error })
   }
+}
+
+/** Whether a schema has a default or a transform at any depth. */
+function changesInput(schema: z.ZodType): boolean {
+  const changing = [z.ZodDefault, z.ZodPrefault, z.ZodCatch, z.ZodTransform]
+  let isChanging = false
+  // Converting a schema is zod's only public way to visit its parts.
+  z.toJSONSchema(schema, {
+    unrepresentable: 'any',
+    override: ({ zodSchema }) => {
+      isChanging ||= changing.some((type) => zodSchema instanceof type)
+    },
+  })
+  return isChanging
 }

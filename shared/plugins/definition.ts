@@ -24,6 +24,9 @@ export const PLUGIN_GROUPS: readonly string[] = [
  */
 export const PLUGIN_STAGES = ['access', 'processing', 'content'] as const
 
+/** The values of `role`. */
+export const PLUGIN_ROLES = ['authenticator', 'authentication', 'limiter'] as const
+
 /** A plugin, as `definePlugin` returns it. Every process loads it, whether or not it runs the plugin. */
 export type Plugin = PluginFacts & {
   /** The schema of its options. Default: it has none. */
@@ -63,9 +66,11 @@ export type PluginFacts = {
   readonly refuses?: false | ((options: unknown) => boolean)
   /**
    * `authenticator`: it identifies callers. `authentication`: it runs the authenticators of a route. `limiter`: it counts requests, and
-   * waits for the body if another plugin has the phase `beforeLimits`. Of several plugins with one of these two roles, the last has it.
+   * waits for the body if another plugin has the phase `beforeLimits`. Only one plugin can have each of these two roles.
    */
-  readonly role?: 'authenticator' | 'authentication' | 'limiter'
+  readonly role?: (typeof PLUGIN_ROLES)[number]
+  /** It takes the role `authentication` or `limiter` on all routes. The built-in plugin with that role is removed, so definitions cannot use it. */
+  readonly replacesBuiltIn?: true
   /** It also applies the limits of Consumers and Plans, so it runs on every route with authentication. The option that lists its own. */
   readonly ownLimits?: string
   /** In Defaults, it also applies to requests that match no route. */

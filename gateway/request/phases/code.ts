@@ -1,6 +1,7 @@
 import { describeError, RaftwayError } from '#shared/errors.ts'
 import { catalog } from '#shared/plugins/catalog.ts'
 import type { Plugin } from '#shared/plugins/definition.ts'
+import { withParsedOptions } from '#shared/plugins/parsed-options.ts'
 import { getOwnMember } from '#shared/text/json.ts'
 import type { PluginService, SetupFunction } from './plugin.ts'
 
@@ -31,8 +32,12 @@ export async function loadPluginCode(
   names: Iterable<string> = plugins.keys(),
 ): Promise<PluginCode> {
   const all = [...names].map(async (name) => {
-    const setup = await loadMember(plugins.get(name) ?? { name }, 'setup')
-    if (typeof setup === 'function') return [name, setup as SetupFunction] as const // `definePlugin` has checked its type.
+    const plugin: Plugin = plugins.get(name) ?? { name }
+    const loaded = await loadMember(plugin, 'setup')
+    if (typeof loaded === 'function') {
+      const setup = loaded as SetupFunction // `definePlugin` has checked its type.
+      return [name, plugin.options ? withParsedOptions(plugin.options, setup) : setup] as const
+    }
     const detail = `the plugin "${name}" has no function \`setup\`: add it, or export it from the module in \`load.setup\``
     throw new RaftwayError('PLUGIN_UNUSABLE', detail)
   })

@@ -6,6 +6,7 @@ export default definePlugin({
   name: 'test-limit',
   stage: 'processing',
   role: 'limiter',
+  replacesBuiltIn: true,
   ownLimits: 'limits',
   load: { options: async () => ({ schema: (await import('../plugin-options.ts')).SCHEMAS.limit }) },
   definition: { rateLimits: ({ limits }) => limits },

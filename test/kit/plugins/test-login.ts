@@ -12,6 +12,7 @@ import { definePlugin, errorReply, type Reply, type RequestContext } from 'raftw
 export default definePlugin({
   name: 'test-login',
   role: 'authentication',
+  replacesBuiltIn: true,
   load: { options: async () => ({ schema: (await import('../plugin-options.ts')).SCHEMAS.login }) },
   definition: { login: ({ anonymous }) => ({ anonymous }) },
   setup({ anonymous }, host) {

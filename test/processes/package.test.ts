@@ -113,6 +113,21 @@ test('the example of the guide to testing passes with the package', async () => 
   expect(await pasteWell(`${process.execPath} --test`, project)).toMatch(/pass 6\n.* fail 0\n/)
 })
 
+test('the examples of the guides type-check against the package, with a kind of their own', async () => {
+  const project = join(folder, 'typed')
+  await mkdir(join(project, 'my-plugins'), { recursive: true })
+  await mkdir(join(project, 'node_modules/@types'), { recursive: true })
+  await symlink(join(ROOT, 'node_modules/@types/node'), join(project, 'node_modules/@types/node'))
+  await writeFile(join(project, 'package.json'), '{"type":"module"}')
+  for (const { mark, text } of blocksOf('docs/guides/testing-plugins.md'))
+    await writeFile(join(project, mark), text)
+  const example = await readFile(join(ROOT, 'examples/extensions/maintenance.ts'), 'utf8')
+  const withSpec = example.replace("groups: () => ['*']", 'groups: (spec) => [spec.api]')
+  expect(withSpec).not.toBe(example)
+  await writeFile(join(project, 'maintenance.ts'), withSpec)
+  await pasteWell(`${join(ROOT, 'node_modules/.bin/tsc')} --checkers 1`, project)
+})
+
 test('a plugin without installed packages gets zod and the entries, in its threads too', async () => {
   const plugins = temporaryFolder()
   await mkdir(join(plugins, 'threaded'))

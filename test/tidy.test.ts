@@ -220,7 +220,10 @@ const PURE = [
   'gateway/upstream/retry-budget.ts',
   'gateway/upstream/retry-policy.ts',
   'gateway/upstream/selector.ts',
+  'gateway/upstream/latency.ts',
+  'gateway/upstream/target-set.ts',
   'gateway/upstream/target-state.ts',
+  'gateway/upstream/zones.ts',
 ]
 /** Folders within pure ones that may use I/O. */
 const IO_ALLOWED = [

@@ -1,3 +1,4 @@
+import { ZONE_FORM, ZONE_NAME } from '#shared/zone.ts'
 import { registered } from '#shared/registry.ts'
 import { existsSync, readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
@@ -60,6 +61,11 @@ const OWN_OPTIONS = {
     default: DEFAULT_GROUP,
     parse: mustBe('1 to 63 characters of a-z, 0-9, "." and "-"', (name) => GROUP_NAME.test(name)),
     description: 'gateway group; the gateway serves only the definitions of this group',
+  },
+  zone: {
+    type: 'text',
+    parse: mustBe(ZONE_FORM, (name) => ZONE_NAME.test(name)),
+    description: 'availability zone of the gateway; it prefers targets in the same zone',
   },
   controlUrls: {
     flag: 'control',

@@ -156,7 +156,7 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>, given: Rep
   const sources = extensions.services.findAll('targetSources')
   const onFailure = (fields: object): void => warn(fields, 'a target failed')
   const dialing = { deadlines, guard, now, onFailure, random, secrets, sources }
-  const { connections, upstreams } = openUpstreams(dialing)
+  const { connections, upstreams } = openUpstreams({ ...dialing, zone: settings.zone })
   const adopter = new TableAdopter(current, upstreams)
 
   const counts = new WorkerCounts(start, supervisor, {

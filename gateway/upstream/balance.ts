@@ -1,6 +1,7 @@
 import { unreachable } from '#shared/assert.ts'
 import type { Random } from '#shared/random.ts'
 import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
+import { expectedLatencyMs } from './latency.ts'
 import type { TargetState } from './target-state.ts'
 
 /** The properties of a target that load balancing uses. */
@@ -18,6 +19,8 @@ export type Selection<T> = {
   key: string
   /** Targets that already failed this request. They are chosen again only if no other target is left. */
   tried: readonly T[]
+  /** The worker's clock. */
+  nowMs: number
   readonly random: Random
 }
 
@@ -47,7 +50,9 @@ function choose<T extends Candidate>(
     case 'hash':
       return byKey(targets, selection.key)
     case 'random-two-choices':
-      return twoChoices(targets, selection.random)
+      return twoChoices(targets, selection, load)
+    case 'latency':
+      return twoChoices(targets, selection, expectedWait)
     default:
       return unreachable(balance)
   }
@@ -112,13 +117,17 @@ function byKey<T extends Candidate>(targets: readonly T[], key: string): T | nul
   return best
 }
 
-/** Draws two targets by weight and takes the less loaded one. Source: Mitzenmacher 2001. */
-function twoChoices<T extends Candidate>(targets: readonly T[], random: Random): T | null {
+/** Draws two targets by weight and takes the one with the lower cost. Source: Mitzenmacher 2001. */
+function twoChoices<T extends Candidate>(
+  targets: readonly T[],
+  { random, nowMs }: Selection<T>,
+  cost: Cost,
+): T | null {
   const first = drawByWeight(targets, null, random)
   if (first === null) return null
   const second = drawByWeight(targets, first, random)
   if (second === null) return first
-  return load(second) < load(first) ? second : first
+  return cost(second, nowMs) < cost(first, nowMs) ? second : first
 }
 
 function drawByWeight<T extends Candidate>(
@@ -144,8 +153,17 @@ export function draw(random: Random, total: number): number {
   return (random.next() / 0x1_0000_0000) * total
 }
 
+/** Rates a target for one more request. Less is better. */
+export type Cost = (target: Candidate, nowMs: number) => number
+
+/** The calls in flight per weight. */
 export function load(target: Candidate): number {
   return target.state.inFlight / target.weight
+}
+
+/** The time that a new call would take if it had to wait for those in flight, in milliseconds per weight. */
+export function expectedWait({ state, weight }: Candidate, nowMs: number): number {
+  return (expectedLatencyMs(state, nowMs) * (state.inFlight + 1)) / weight
 }
 
 /** FNV-1a, 32 bits, then mixed so that similar texts get distant hashes. */

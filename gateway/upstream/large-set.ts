@@ -1,7 +1,16 @@
 import { unreachable } from '#shared/assert.ts'
 import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
 import type { Random } from '#shared/random.ts'
-import { draw, hashText, load, mix, type Candidate, type Selection } from './balance.ts'
+import {
+  draw,
+  expectedWait,
+  hashText,
+  load,
+  mix,
+  type Candidate,
+  type Cost,
+  type Selection,
+} from './balance.ts'
 import type { LoadOrder, TargetState } from './target-state.ts'
 
 // The algorithms of balance.ts for sets too large to scan on each request. Targets get the same shares, spread as smoothly, but in a
@@ -30,7 +39,9 @@ export function largeSet<T extends Candidate>(
     case 'hash':
       return new HashTable(targets)
     case 'random-two-choices':
-      return new TwoChoices(targets)
+      return new TwoChoices(targets, load)
+    case 'latency':
+      return new TwoChoices(targets, expectedWait)
     default:
       return unreachable(balance)
   }
@@ -173,8 +184,10 @@ class TwoChoices<T extends Candidate> implements Picker<T> {
   readonly #targets: readonly T[]
   /** Running sums: the weights up to and including each target. */
   readonly #sums: Float64Array
+  readonly #cost: Cost
 
-  constructor(targets: readonly T[]) {
+  constructor(targets: readonly T[], cost: Cost) {
+    this.#cost = cost
     this.#targets = targets
     this.#sums = new Float64Array(targets.length)
     let sum = 0
@@ -184,7 +197,7 @@ class TwoChoices<T extends Candidate> implements Picker<T> {
     })
   }
 
-  pick({ random }: Selection<T>): T {
+  pick({ random, nowMs }: Selection<T>): T {
     const total = this.#sums[this.#sums.length - 1] ?? 0
     const place = this.#search(draw(random, total))
     const first = at(this.#targets, place)
@@ -192,7 +205,7 @@ class TwoChoices<T extends Candidate> implements Picker<T> {
     const begin = (this.#sums[place] ?? 0) - first.weight
     const left = draw(random, total - first.weight)
     const second = at(this.#targets, this.#search(left < begin ? left : left + first.weight))
-    return load(second) < load(first) ? second : first
+    return this.#cost(second, nowMs) < this.#cost(first, nowMs) ? second : first
   }
 
   #search(sum: number): number {

@@ -67,6 +67,8 @@ export type LiveDependencies = {
   readonly now: () => number
   readonly watchTargets: WatchTargets
   readonly discover: Discover
+  /** The zone of the gateway. Null or omitted: it has none. */
+  readonly zone?: string | null
   readonly onFailure?: (failure: TargetFailure) => void
 }
 
@@ -190,13 +192,15 @@ export class LiveUpstreams {
     const byOrigin = new Map<string, LiveTarget>()
     for (const target of resolveTargets(compiled, discovery)) {
       const same = byOrigin.get(target.origin)
-      // The same address twice is one target with the sum of both weights.
-      if (same !== undefined) same.fullWeight += target.weight
-      else byOrigin.set(target.origin, this.#liveTarget(compiled, target, old))
+      // The same address twice is one target with the sum of both weights. As a backup of itself, it adds nothing.
+      if (same === undefined) byOrigin.set(target.origin, this.#liveTarget(compiled, target, old))
+      else if (same.isBackup === (target.isBackup ?? false)) same.fullWeight += target.weight
     }
     const targets = [...byOrigin.values()]
     const { random, watchTargets } = this.#dependencies
-    const selector = new Selector(compiled, targets, random)
+    const { balance, health, spec } = compiled
+    const zone = spec.preferZone === false ? null : (this.#dependencies.zone ?? null)
+    const selector = new Selector({ balance, health, zone }, targets, random)
     const live: LiveUpstream = {
       compiled,
       targets,
@@ -235,6 +239,8 @@ export class LiveUpstreams {
       connection: this.#open(target, compiled),
       fullWeight: target.weight,
       weight: target.weight,
+      isBackup: target.isBackup ?? false,
+      zone: target.zone ?? null,
       seed: hashText(target.origin),
       state: before?.state ?? newTargetState(upSinceMs),
     }
@@ -276,14 +282,17 @@ export class LiveUpstreams {
   }
 }
 
-/** The discovered targets, or the configured ones while discovery has found none. */
+/** The discovered targets, or the configured ones while discovery has found none. The backups follow in both cases. */
 function resolveTargets(
   compiled: CompiledUpstream,
   discovery: Discovery | null,
 ): readonly CompiledTarget[] {
   const endpoints = discovery?.endpoints ?? []
-  if (discovery === null || endpoints.length === 0) return compiled.targets
-  return endpoints.map((endpoint) => discoveredTarget(endpoint, discovery.options.isTls))
+  const primaries =
+    discovery === null || endpoints.length === 0
+      ? compiled.targets.filter(({ isBackup }) => isBackup !== true)
+      : endpoints.map((endpoint) => discoveredTarget(endpoint, discovery.options.isTls))
+  return [...primaries, ...compiled.targets.filter(({ isBackup }) => isBackup === true)]
 }
 
 /** Returns the targets of `live` that are the same as `earlier` ones, which may belong to a version that it replaced. */

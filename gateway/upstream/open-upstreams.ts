@@ -14,6 +14,7 @@ type Dependencies = {
   /** For client certificates. */
   readonly secrets?: ConstructorParameters<typeof Connections>[2]
   readonly sources: readonly TargetSources[]
+  readonly zone?: string | null
   readonly random: Random
   readonly now: () => number
   readonly onFailure?: (fields: object) => void

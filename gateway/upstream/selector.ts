@@ -2,25 +2,36 @@ import { backoffMs } from '#shared/backoff.ts'
 import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
 import type { Random } from '#shared/random.ts'
 import type { CompiledHealth } from '#shared/routing/types.ts'
-import { selectTarget, type Candidate, type Selection } from './balance.ts'
-import { largeSet, type Picker } from './large-set.ts'
+import { draw, type Candidate, type Selection } from './balance.ts'
+import { penalizeLatency, recordLatency } from './latency.ts'
+import { TargetSet } from './target-set.ts'
+import { isRemoteFaster, localShare } from './zones.ts'
 
 /** Steps in which a slow-starting target reaches its full share. */
 const SLOW_START_STEPS = 10
-/** With up to this many targets, each request scans all of them. Larger groups are kept sorted. */
-const TARGETS_SCANNED_MAX = 16
 
 /** A target whose weight follows its health. */
 export type HealthCandidate = Candidate & {
   /** The configured weight. 0 takes the target out of service. */
   readonly fullWeight: number
   weight: number
+  /** It gets requests only when the other targets fail. */
+  readonly isBackup: boolean
+  readonly zone: string | null
+}
+
+/** How a selector chooses. */
+type SelectorOptions = {
+  readonly balance: Balance
+  readonly health: CompiledHealth
+  /** The zone whose targets are preferred. Null or omitted: zones are ignored. */
+  readonly zone?: string | null
 }
 
 /**
- * Chooses the target of each request by balance, active checks, ejection and slow start. Requests only read the set of available
- * targets. The set is rebuilt when a target changes or when an ejection or slow-start step ends. If too few targets are healthy, all
- * of them receive requests (panic).
+ * Chooses the target of each request by balance, zone, active checks, ejection and slow start. Requests only read three sets of available
+ * targets: the preferred ones, those in other zones, and the backups. The sets are rebuilt when a target changes or when an ejection or
+ * slow-start step ends. If too few targets are healthy, the backups help out. Without those, all targets receive requests (panic).
  */
 export class Selector<T extends HealthCandidate> {
   readonly #balance: Balance
@@ -28,22 +39,25 @@ export class Selector<T extends HealthCandidate> {
   readonly #targets: readonly T[]
   /** One object, reused for all requests. */
   readonly #selection: Selection<T>
-  #choosable: readonly T[] = []
-  #large: Picker<T> | null = null
+  readonly #zone: string | null
+  #preferred: TargetSet<T>
+  #remote: TargetSet<T>
+  #standby: TargetSet<T>
+  /** The share of first attempts that goes to `#preferred`. The rest goes to `#remote`. */
+  #localShare = 1
   /** When the set must be rebuilt. 0: at the next request. */
   #dueAtMs = 0
   #isPanic = false
   #isRetired = false
 
-  constructor(
-    options: { readonly balance: Balance; readonly health: CompiledHealth },
-    targets: readonly T[],
-    random: Random,
-  ) {
+  constructor(options: SelectorOptions, targets: readonly T[], random: Random) {
     this.#balance = options.balance
     this.#health = options.health
     this.#targets = targets
-    this.#selection = { key: '', tried: [], random }
+    this.#selection = { key: '', tried: [], nowMs: 0, random }
+    // A hash must lead to the same target from every zone.
+    this.#zone = options.balance.endsWith('hash') ? null : (options.zone ?? null)
+    this.#preferred = this.#remote = this.#standby = new TargetSet<T>(options.balance, [])
   }
 
   /** Too few targets are healthy, so health is ignored. As of the last choice. */
@@ -57,18 +71,25 @@ export class Selector<T extends HealthCandidate> {
    */
   choose(key: string, tried: readonly T[], nowMs: number): T | null {
     if (nowMs >= this.#dueAtMs) this.#settle(nowMs)
-    if (this.#choosable.length < 2) return this.#choosable[0] ?? null
     const selection = this.#selection
     selection.key = key
-    if (this.#large !== null && tried.length === 0) return this.#large.pick(selection)
     selection.tried = tried
-    return selectTarget(this.#balance, this.#choosable, selection)
+    selection.nowMs = nowMs
+    if (tried.length > 0) return this.#chooseForRetry(selection)
+    if (this.#remote.targets.length > 0) return this.#chooseByZone(selection)
+    return this.#preferred.pick(selection)
   }
 
   /** Whether this target accepts requests. Used by sticky sessions. */
   mayChoose(target: T, nowMs: number): boolean {
     if (nowMs >= this.#dueAtMs) this.#settle(nowMs)
-    return target.weight > 0
+    return target.weight > 0 && !(target.isBackup && this.#standby.targets.includes(target))
+  }
+
+  /** Records how long a call took until the head of its response, which has this effective status. Refusals are fast, and do not count. */
+  responded({ state }: T, status: number, startedAtMs: number, nowMs: number): void {
+    if (this.#balance === 'latency' && status < 500 && status !== 429)
+      recordLatency(state, nowMs - startedAtMs, nowMs)
   }
 
   /** Records a successful call. */
@@ -81,9 +102,11 @@ export class Selector<T extends HealthCandidate> {
     const { state } = target
     state.failures += 1
     state.failuresInRow += 1
+    if (this.#balance === 'latency') penalizeLatency(state, nowMs)
     const { passive } = this.#health
     if (passive === null || state.failuresInRow < passive.failuresInRow) return
-    if (state.ejectedUntilMs > nowMs || !this.#mayEject(passive.ejectPercentMax, nowMs)) return
+    if (state.ejectedUntilMs > nowMs || !this.#mayEject(target, passive.ejectPercentMax, nowMs))
+      return
     // A quiet time as long as the longest ejection resets the count.
     const isLongAgo = nowMs - state.ejectedUntilMs > passive.ejectMsMax
     state.ejections = isLongAgo ? 1 : state.ejections + 1
@@ -104,11 +127,27 @@ export class Selector<T extends HealthCandidate> {
    */
   retire(): void {
     this.#isRetired = true
-    this.#large = null
+    this.changed()
     for (const { state } of this.#targets) state.order = null
   }
 
-  #mayEject(percentMax: number, nowMs: number): boolean {
+  #chooseByZone(selection: Selection<T>): T | null {
+    if (draw(selection.random, 1) >= this.#localShare) return this.#remote.pick(selection)
+    const local = this.#preferred.pick(selection)
+    if (local === null || this.#balance !== 'latency') return local
+    const remote = this.#remote.pick(selection) ?? local
+    return isRemoteFaster(local.state, remote.state, selection.nowMs) ? remote : local
+  }
+
+  #chooseForRetry(selection: Selection<T>): T | null {
+    const sets = [this.#preferred, this.#remote, this.#standby]
+    return (sets.find((set) => set.hasUntried(selection.tried)) ?? this.#preferred).pick(selection)
+  }
+
+  #mayEject(target: T, percentMax: number, nowMs: number): boolean {
+    const canReplace = ({ isBackup, fullWeight, state }: T): boolean =>
+      isBackup && fullWeight > 0 && state.isUp && state.ejectedUntilMs <= nowMs
+    if (!target.isBackup && this.#targets.some(canReplace)) return true
     let count = 0
     let ejected = 0
     for (const { fullWeight, state } of this.#targets) {
@@ -121,7 +160,6 @@ export class Selector<T extends HealthCandidate> {
   }
 
   #settle(nowMs: number): void {
-    const { panicPercent } = this.#health
     this.#dueAtMs = Number.POSITIVE_INFINITY
     const well: T[] = []
     const all: T[] = []
@@ -134,12 +172,37 @@ export class Selector<T extends HealthCandidate> {
       target.weight = this.#effectiveWeight(target, nowMs)
       well.push(target)
     }
-    this.#isPanic = panicPercent > 0 && well.length * 100 < Math.max(1, all.length * panicPercent)
+    const isPrimary = ({ isBackup }: T): boolean => !isBackup
+    const [primaries, wellPrimaries] = [all.filter(isPrimary), well.filter(isPrimary)]
+    const isShort =
+      wellPrimaries.length * 100 < Math.max(1, primaries.length * this.#health.panicPercent)
+    const hasBackup = well.length > wellPrimaries.length
+    this.#isPanic = isShort && !hasBackup && this.#health.panicPercent > 0
     if (this.#isPanic) for (const target of all) target.weight = target.fullWeight
-    this.#choosable = this.#isPanic ? all : well
-    const { length } = this.#choosable
-    const isLarge = length > TARGETS_SCANNED_MAX && !this.#isRetired
-    this.#large = isLarge ? largeSet(this.#balance, this.#choosable, this.#selection.random) : null
+    const available = this.#isPanic ? all : well
+    if (isShort) this.#arrange(available, [], all)
+    else
+      this.#arrange(
+        wellPrimaries,
+        well.filter(({ isBackup }) => isBackup),
+        primaries,
+      )
+  }
+
+  /** Builds the sets. `configured` are the targets that `inService` would have if all were healthy. */
+  #arrange(inService: readonly T[], standby: readonly T[], configured: readonly T[]): void {
+    const zone = this.#zone
+    const share = zone === null ? 0 : localShare(zone, inService, configured)
+    const isPreferred = (target: T): boolean => share === 0 || target.zone === zone
+    const toSet = (targets: readonly T[]): TargetSet<T> => {
+      const set = new TargetSet(this.#balance, targets)
+      if (!this.#isRetired) set.index(this.#selection.random)
+      return set
+    }
+    this.#localShare = share
+    this.#preferred = toSet(inService.filter(isPreferred))
+    this.#remote = toSet(inService.filter((target) => !isPreferred(target)))
+    this.#standby = toSet(standby)
   }
 
   #isWell({ state }: T, nowMs: number): boolean {

@@ -13,6 +13,9 @@ export type TargetState = {
   place: number
   /** When `order` last chose this target, counted in choices. */
   turn: number
+  /** For `balance: latency`: the average of latency.ts, and when it last changed. Null before the first response. */
+  latencyMs: number | null
+  latencyAtMs: number
   /** Attempts sent to this target since the worker started, and the failed ones among them. */
   requests: number
   failures: number
@@ -55,6 +58,8 @@ export function newTargetState(upSinceMs: number): TargetState {
     order: null,
     place: 0,
     turn: 0,
+    latencyMs: null,
+    latencyAtMs: 0,
     requests: 0,
     failures: 0,
     failuresInRow: 0,

@@ -215,6 +215,9 @@ export type CompiledTarget = {
   /** The Host header for this target. */
   readonly authority: string
   readonly weight: number
+  /** It gets requests only when the other targets fail. */
+  readonly isBackup?: boolean | undefined
+  readonly zone?: string | undefined
 }
 
 /** A compiled route. Immutable. A request keeps it until its end. */

@@ -47,7 +47,14 @@ function selectorOf(balance: Balance, size: number): Selector<HealthCandidate> {
   const targets = Array.from({ length: size }, (_, i): HealthCandidate => {
     const weight = (i % 3) + 1
     const seed = hashText(`http://10.1.${i >> 8}.${i & 255}:9000`)
-    return { weight, fullWeight: weight, seed, state: newTargetState(LONG_AGO) }
+    return {
+      weight,
+      fullWeight: weight,
+      isBackup: false,
+      zone: null,
+      seed,
+      state: newTargetState(LONG_AGO),
+    }
   })
   return new Selector({ balance, health: compileHealth(undefined, {}) }, targets, new Random(1))
 }

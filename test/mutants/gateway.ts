@@ -60,8 +60,8 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     name: 'panic-leaves-nobody',
     fatal: 'health checks that go wrong take a whole upstream away',
     file: 'gateway/upstream/selector.ts',
-    text: `this.#choosable = this.#isPanic ? all : well`,
-    replacement: `this.#choosable = well`,
+    text: `const available = this.#isPanic ? all : well`,
+    replacement: `const available = well`,
     suites: [SELECTOR],
   },
   {

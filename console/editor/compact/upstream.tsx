@@ -26,6 +26,7 @@ export const UPSTREAM_CONTROLS: readonly Control[] = [
       'round-robin': 'Round robin',
       'least-connections': 'Least connections',
       'random-two-choices': 'Best of two random targets',
+      latency: 'Lowest latency',
       'ip-hash': 'Hash of the client address',
       hash: 'Hash of a custom value',
     },

@@ -23,6 +23,7 @@ export type EndpointSlice = KubeObject & {
         readonly conditions?:
           | Readonly<Partial<Record<'ready' | 'serving' | 'terminating', boolean>>>
           | undefined
+        readonly zone?: string | undefined
         readonly targetRef?: { readonly uid?: string | undefined } | undefined
       }[]
     | null
@@ -52,7 +53,7 @@ export function joinSlices(
   for (const slice of slices) {
     // A named `targetPort` can have another number in each slice.
     const number = listPorts(slice).find((each) => (each.name ?? '') === wanted)?.port
-    for (const { addresses, conditions = {}, targetRef } of slice.endpoints ?? []) {
+    for (const { addresses, conditions = {}, targetRef, zone } of slice.endpoints ?? []) {
       const [host] = addresses
       // With `publishNotReadyAddresses`, a terminating pod stays ready.
       const [isUsable = true, into] = conditions.terminating
@@ -60,7 +61,7 @@ export function joinSlices(
         : [conditions.ready, ready]
       if (host === undefined || number === undefined || !isUsable) continue
       const key = `${targetRef?.uid ?? host} ${number}`
-      if (!into.has(key)) into.set(key, { host, port: number, weight: 1, name })
+      if (!into.has(key)) into.set(key, { host, port: number, weight: 1, name, zone })
     }
   }
   const endpoints = [...(ready.size > 0 ? ready : terminating).values()]

@@ -147,10 +147,11 @@ function trim({ metadata, addressType, ports, endpoints }: EndpointSlice): Endpo
     metadata: { ...metadata, annotations: {} },
     addressType,
     ports,
-    endpoints: endpoints?.map(({ addresses, conditions, targetRef }) => ({
+    endpoints: endpoints?.map(({ addresses, conditions, targetRef, zone }) => ({
       addresses,
       conditions,
       targetRef: { uid: targetRef?.uid },
+      zone,
     })),
   }
 }

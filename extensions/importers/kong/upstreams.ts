@@ -89,7 +89,7 @@ function convertBalance(
     return { sticky: { cookie: { name: stickyCookie } } }
   }
   if (algorithm === 'least-connections') return { balance: 'least-connections' }
-  if (algorithm === 'latency') return { balance: 'random-two-choices' }
+  if (algorithm === 'latency') return { balance: 'latency' }
   if (algorithm === 'round-robin' && hashOn === 'none') return {}
   if (hashOn === 'header' && header !== undefined) return { balance: 'hash', hashOn: { header } }
   if (hashOn === 'cookie' && cookie !== undefined) return { balance: 'hash', hashOn: { cookie } }

@@ -180,15 +180,10 @@ function convertPool(
 ): UpstreamSpec {
   const servers = (block ?? []).filter((directive) => directive.name === 'server')
   const active = servers.filter(({ args }) => !args.includes('down'))
-  const first = active.filter(({ args }) => !args.includes('backup'))
-  const used = first.length > 0 ? first : active
-  for (const { args, place: at } of active) {
-    if (used !== active && args.includes('backup')) {
-      remarks.note(`${at}: ${args[0]} is left out: Raftway has no backup targets`)
-    }
-  }
-  if (used.length === 0) throw new UnsupportedError(place, `has no server that accepts requests`)
-  const targets = used.map(({ args: [address = '', ...options], place: at }) => {
+  // If all others are down, the backups are the only servers.
+  const hasPrimary = active.some(({ args }) => !args.includes('backup'))
+  if (active.length === 0) throw new UnsupportedError(place, `has no server that accepts requests`)
+  const targets = active.map(({ args: [address = '', ...options], place: at }) => {
     refuseUnset(address, at)
     const weight = Number(parameter(options, 'weight') ?? 1)
     const hasPort = /:\d+$/.test(address)
@@ -196,12 +191,13 @@ function convertPool(
     const url = address.startsWith('unix:')
       ? socketUrl(address, scheme, at, remarks)
       : `${scheme}://${hasPort || scheme === 'http' ? address : `${address}:80`}`
-    return { url, ...(weight !== 1 && { weight }) }
+    const backup = hasPrimary && options.includes('backup')
+    return { url, ...(weight !== 1 && { weight }), ...(backup && { backup }) }
   })
   return {
     targets,
     ...convertBalance(block ?? [], `upstream ${name}`, remarks),
-    ...convertHealth(used),
+    ...convertHealth(active),
   }
 }
 
@@ -215,8 +211,8 @@ function convertBalance(
   remarks: Remarks,
 ): Pick<UpstreamSpec, 'balance' | 'hashOn'> {
   const names = block.map(({ name }) => name)
-  if (names.includes('least_conn') || names.includes('least_time'))
-    return { balance: 'least-connections' }
+  if (names.includes('least_conn')) return { balance: 'least-connections' }
+  if (names.includes('least_time')) return { balance: 'latency' }
   if (names.includes('ip_hash')) return { balance: 'ip-hash' }
   if (names.includes('random')) return { balance: 'random-two-choices' }
   const hash = block.find(({ name }) => name === 'hash')

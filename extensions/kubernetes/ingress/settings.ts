@@ -282,7 +282,7 @@ function readBalance(read: Annotations, fixed: Variables): object {
     return convertKeySource(name)
   })
   if (hashOn !== undefined) return { balance: 'hash', hashOn }
-  return balance === 'ewma' ? { balance: 'least-connections' } : {}
+  return balance === 'ewma' ? { balance: 'latency' } : {}
 }
 
 function convertKeySource(variable: string): object | Fault {

@@ -174,7 +174,9 @@ export class StreamConnection implements SpliceOwner {
     if (socket === null) return
     this.#dialled = socket
     socket.once('connect', () => {
-      if (socket === this.#dialled) this.#connected(socket, target)
+      if (socket !== this.#dialled) return
+      this.#live.selector.responded(target, 200, nowMs, this.#dependencies.deadlines.now())
+      this.#connected(socket, target)
     })
     socket.once('error', (error) => {
       if (socket === this.#dialled && this.#splice === null) {

@@ -108,13 +108,20 @@ export class Attempts {
     return stop
   }
 
-  /** Counts a failed attempt in the metrics and on the status page. `setOutcome` decides about the target's health. */
+  /** Records the time until the head of a response with this effective status, for `balance: latency`. */
+  recordLatency(status: number, ms: number): void {
+    const { startedAtMs } = this.#context.attempt
+    if (this.target !== null)
+      this.#live.selector.responded(this.target, status, startedAtMs, startedAtMs + ms)
+  }
+
+  /** Counts a failed attempt in the metrics and on the status page. `reportResult` decides about the target's health. */
   count(failure: UpstreamFailure): void {
     this.#services.metrics.upstreamFailed(this.#compiled.key, failure.code)
     this.#services.upstreams.noteFailure(this.#live, this.target, failure)
   }
 
-  /** Like `setOutcome`, for a response with this effective status. */
+  /** Like `reportResult`, for a response with this effective status. */
   reportStatus(status: number): void {
     const verdict = targetVerdict(status, this.#context)
     if (verdict === 'bad') {

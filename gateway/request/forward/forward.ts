@@ -142,6 +142,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
     this.#context.attempt.upstreamMs = firstByteMs
     const effective = this.#readStatus(status, fields)
     metrics.upstreamResponded(this.#compiled.key, effective, firstByteMs)
+    this.#attempts.recordLatency(effective, firstByteMs)
     if (effective >= 400 && this.#attempts.mayRetryStatus(effective, this.#isBodyGone)) {
       this.#call?.abort()
       this.#attempts.reportStatus(effective)

@@ -31,6 +31,7 @@ export class Mirror implements UpstreamHandler {
   readonly #context: RequestContext
   readonly #services: MirrorServices
   #target: LiveTarget | null = null
+  #startedAtMs = 0
   #call: UpstreamCall | null = null
   #isReady = false
   readonly #hasBody: boolean
@@ -107,6 +108,7 @@ export class Mirror implements UpstreamHandler {
   onStart(status: number): void {
     const { selector } = this.#live
     if (this.#target === null) return
+    selector.responded(this.#target, status, this.#startedAtMs, this.#services.now())
     if (classifyOutcome(status) !== 'failed') selector.succeeded(this.#target)
     else selector.failed(this.#target, this.#services.now())
   }
@@ -159,6 +161,7 @@ export class Mirror implements UpstreamHandler {
     const lines = this.#context.internal.requestLines ?? ''
     const { firstByteMs, idleMs } = compiled
     this.#target = target
+    this.#startedAtMs = this.#services.now()
     this.#live.mirroring.underWay += 1
     callBegan(target.state)
     const request = {

@@ -50,6 +50,7 @@ class Call implements UpstreamHandler {
   readonly #live: LiveUpstream
   readonly #pieces: Buffer[] = []
   #target: LiveTarget | null = null
+  #startedAtMs = 0
   #call: UpstreamCall | null = null
   #stopTimer: (() => void) | null = null
   #head: { readonly status: number; readonly headers: ReadonlyHeaders } | null = null
@@ -69,7 +70,8 @@ class Call implements UpstreamHandler {
   start(): void {
     const { body, headers, method, path, query, secrets, timeoutMs } = this.#request
     const { compiled, selector } = this.#live
-    const target = selector.choose('', [], this.#dependencies.now())
+    this.#startedAtMs = this.#dependencies.now()
+    const target = selector.choose('', [], this.#startedAtMs)
     if (target === null)
       return this.#end(failedResponse('refused', 'the Upstream has no available target'))
     this.#target = target
@@ -108,6 +110,13 @@ class Call implements UpstreamHandler {
   }
 
   onStart(status: number, fields: Fields): void {
+    if (this.#target !== null)
+      this.#live.selector.responded(
+        this.#target,
+        status,
+        this.#startedAtMs,
+        this.#dependencies.now(),
+      )
     this.#head = { status, headers: fromFields(this.#request.secrets?.redact(fields) ?? fields) }
   }
 

@@ -14,6 +14,8 @@ export type Endpoint = {
   readonly weight: number
   /** The name that led to this address, for TLS and Host. Null: use `host`. */
   readonly name: string | null
+  /** Its availability zone, if the source knows it. */
+  readonly zone?: string | undefined
 }
 
 /** Result of one lookup. */
@@ -58,23 +60,23 @@ export class KnownEndpoints {
     if (finding.type === 'failed') {
       this.#failure = finding.reason
       this.#failures += 1
-      const askAfterMs = backoffMs(
+      const refreshAfterMs = backoffMs(
         this.#failures - 1,
         DISCOVERY_RETRY_MS_MIN,
         DISCOVERY_RETRY_MS_MAX,
       )
-      return { isChanged: false, refreshAfterMs: askAfterMs }
+      return { isChanged: false, refreshAfterMs }
     }
     this.#failure = null
     this.#failures = 0
     this.#empty = finding.type === 'nothing' ? this.#empty + 1 : 0
-    const askAfterMs = Math.max(moment.ttlMsMin, finding.ttlMs)
+    const refreshAfterMs = Math.max(moment.ttlMsMin, finding.ttlMs)
     if (finding.type === 'nothing') {
       const isBelieved = this.#endpoints === null || this.#empty >= DISCOVERY_EMPTY_CONFIRMED
-      if (!isBelieved) return { isChanged: false, refreshAfterMs: askAfterMs }
-      return { isChanged: this.#become([], moment.nowMs), refreshAfterMs: askAfterMs }
+      if (!isBelieved) return { isChanged: false, refreshAfterMs }
+      return { isChanged: this.#become([], moment.nowMs), refreshAfterMs }
     }
-    return { isChanged: this.#become(finding.endpoints, moment.nowMs), refreshAfterMs: askAfterMs }
+    return { isChanged: this.#become(finding.endpoints, moment.nowMs), refreshAfterMs }
   }
 
   #become(endpoints: readonly Endpoint[], nowMs: number): boolean {
@@ -90,6 +92,6 @@ export class KnownEndpoints {
   }
 }
 
-function serializeEndpoints({ host, port, weight, name }: Endpoint): string {
-  return `${host} ${port} ${weight} ${name ?? ''}`
+function serializeEndpoints({ host, port, weight, name, zone }: Endpoint): string {
+  return `${host} ${port} ${weight} ${name ?? ''} ${zone ?? ''}`
 }

@@ -107,7 +107,9 @@ const passiveSchema = z.strictObject({
     .min(1)
     .max(100)
     .optional()
-    .describe('The largest share of targets that may be ejected at the same time. Default 50.'),
+    .describe(
+      'The largest share of targets that may be ejected at the same time, unless a healthy backup can replace them. Default 50.',
+    ),
 })
 
 /** Decides which targets receive requests. */
@@ -118,7 +120,7 @@ export const healthSchema = z.strictObject({
   passive: passiveSchema
     .optional()
     .describe(
-      'Passive checks: eject targets whose responses to clients fail. Omitted: targets are never ejected.',
+      'Passive checks: eject targets whose responses to clients fail. Omitted: targets are never ejected, unless there is a backup and no active check.',
     ),
   panicPercent: z
     .int()

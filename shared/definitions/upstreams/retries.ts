@@ -34,7 +34,7 @@ export const retriesSchema = z.strictObject({
     .max(RETRIES_MAX)
     .describe(
       'How often a failed request is retried, on another target if possible. If a target may have seen the request, it ' +
-        'is retried only if its method is idempotent and no body was sent. With 0, not even after a reused connection was found closed. Default 1.',
+        'is retried only if its method is idempotent and no body was sent. With 0, not even after a reused connection was found closed. Default 1, or with backups the number of other targets.',
     ),
   statuses: z
     .array(z.int().min(400).max(599))

@@ -1,3 +1,4 @@
+import { ZONE_FORM, ZONE_NAME } from '../../zone.ts'
 import { catalog } from '../../plugins/catalog.ts'
 import { z } from 'zod'
 import { SOCKET_URL_FORM, parseSocketPath } from '../../addresses/socket-url.ts'
@@ -37,6 +38,7 @@ const BALANCES = [
   'ip-hash',
   'hash',
   'random-two-choices',
+  'latency',
 ] as const
 
 const targetUrlSchema = z
@@ -56,6 +58,15 @@ const targetSchema = z
       .max(TARGET_WEIGHT_MAX)
       .optional()
       .describe('The share of requests, relative to the other targets. Default 1. 0: no requests.'),
+    backup: z
+      .boolean()
+      .optional()
+      .describe('It gets requests only when the other targets fail. Default false.'),
+    zone: z
+      .string()
+      .regex(ZONE_NAME, `must be ${ZONE_FORM}`)
+      .optional()
+      .describe('Its availability zone. Gateways with the same `--zone` prefer it.'),
   })
   .describe('One address of an upstream.')
 
@@ -124,7 +135,7 @@ export const upstreamSpecSchema = z
       .max(TARGETS_PER_UPSTREAM_MAX)
       .optional()
       .describe(
-        'Where requests go. Required unless there is `discover`. With `discover`, they are used while nothing is found.',
+        'Where requests go. Required unless there is `discover`. With `discover`, they are used while nothing is found, and backups also when the found ones fail.',
       ),
     api: nameSchema
       .optional()
@@ -139,6 +150,12 @@ export const upstreamSpecSchema = z
       .enum(BALANCES)
       .optional()
       .describe('How the next target is chosen. Default round-robin.'),
+    preferZone: z
+      .boolean()
+      .optional()
+      .describe(
+        'A gateway with `--zone` prefers the targets in that zone, unless `balance` is a hash. Default true.',
+      ),
     hashOn: keySourceSchema
       .optional()
       .describe(
@@ -244,6 +261,11 @@ export const upstreamSpecSchema = z
     path: ['api'],
     message: 'cannot be combined with other fields: the API has its own upstream',
   })
+  .refine(
+    ({ targets, discover }) =>
+      discover !== undefined || targets?.every(({ backup }) => backup) !== true,
+    { path: ['targets'], message: 'are all backups: add another target, or remove `backup`' },
+  )
   .refine(({ balance, hashOn }) => hashOn === undefined || balance === 'hash', {
     path: ['hashOn'],
     message: 'applies only to `balance: hash`',

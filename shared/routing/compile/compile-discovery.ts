@@ -26,10 +26,11 @@ export function discoveredTarget(
     readonly port: number
     readonly weight: number
     readonly name: string | null
+    readonly zone?: string | undefined
   },
   isTls: boolean,
 ): CompiledTarget {
-  const { host, port, weight, name } = found
+  const { host, port, weight, name, zone } = found
   const scheme = isTls ? 'https' : 'http'
   return {
     origin: `${scheme}://${formatAuthority(host, port, isTls)}`,
@@ -39,6 +40,7 @@ export function discoveredTarget(
     serverName: name ?? host,
     authority: formatAuthority(name ?? host, port, isTls),
     weight,
+    zone,
   }
 }
 

@@ -2,7 +2,7 @@ import { catalog } from '../../plugins/catalog.ts'
 import { getOwnMember } from '../../text/json.ts'
 import { parseSocketPath } from '../../addresses/socket-url.ts'
 import type { TargetSpec, UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
-import { CONNECT_MS_DEFAULT } from '../../limits.ts'
+import { CONNECT_MS_DEFAULT, RETRIES_MAX } from '../../limits.ts'
 import { internalHost } from '../match/hosts.ts'
 import { compileKeySource } from '../match/request-key.ts'
 import type {
@@ -56,7 +56,7 @@ export function compileUpstream(key: string, spec: UpstreamSpec): CompiledUpstre
     // An internal API retries its own targets.
     retries:
       spec.api === undefined
-        ? (spec.retries?.attempts ?? defaults?.retries.attempts ?? RETRIES_DEFAULT)
+        ? (spec.retries?.attempts ?? defaults?.retries.attempts ?? defaultRetries(spec))
         : 0,
     connectionsMax: spec.keepAlive?.connectionsMax ?? CONNECTIONS_PER_TARGET_DEFAULT,
     keepAliveMs: spec.keepAlive?.idleMs ?? KEEP_ALIVE_MS_DEFAULT,
@@ -77,7 +77,7 @@ export function compileUpstream(key: string, spec: UpstreamSpec): CompiledUpstre
     ),
     breaker: compileBreaker(spec.breaker),
     tls: spec.tls ?? null,
-    health: compileHealth(spec.health, spec),
+    health: compileHealth(withDefaultChecks(spec), spec),
     isWatched: isWatched(spec),
     spec,
   }
@@ -109,6 +109,25 @@ const ON_SOCKET = {
 }
 
 function compileTarget(target: TargetSpec): CompiledTarget {
+  const { backup: isBackup, zone } = target
+  const compiled = compileAddress(target)
+  return isBackup === true || zone !== undefined ? { ...compiled, isBackup, zone } : compiled
+}
+
+/** As in nginx, a request can try every primary target and then a backup. */
+function defaultRetries({ targets = [] }: UpstreamSpec): number {
+  if (!targets.some(({ backup }) => backup)) return RETRIES_DEFAULT
+  const primaries = targets.filter(({ backup }) => backup !== true).length
+  return Math.min(RETRIES_MAX, Math.max(RETRIES_DEFAULT, primaries))
+}
+
+/** Without any check, each request would wait for the failed targets before it reaches a backup. */
+function withDefaultChecks({ health, targets }: UpstreamSpec): HealthSpec | undefined {
+  if ((health?.active ?? health?.passive) !== undefined) return health
+  return targets?.some(({ backup }) => backup) === true ? { ...health, passive: {} } : health
+}
+
+function compileAddress(target: TargetSpec): CompiledTarget {
   const plain = PLAIN.exec(target.url)
   if (plain !== null) return compilePlainTarget(target, plain)
   if (/^tcp:/i.test(target.url)) return compileTcpTarget(target)

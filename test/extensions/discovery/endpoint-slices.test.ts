@@ -100,3 +100,9 @@ test('a wrong Service or port is explained', () => {
     fault: 'the Service shop/cart has no TCP port named "": set `port` to admin or http',
   })
 })
+
+test('an endpoint has the zone of its pod', () => {
+  const slices = [slice([{ ...pod('a'), zone: 'eu-west-1a' }, pod('b')])]
+  const { endpoints } = joinSlices(slices, { namespace: 'shop', service: 'cart', port: null })
+  expect(endpoints.map(({ zone }) => zone)).toEqual(['eu-west-1a', undefined])
+})

@@ -13,7 +13,7 @@ function candidate(name: string, weight = 1): Named {
 
 function pick(balance: Balance, targets: readonly Named[], client = '10.0.0.1', seed = 1): string {
   const random = new Random(seed)
-  return selectTarget(balance, targets, { key: client, tried: [], random })?.name ?? '-'
+  return selectTarget(balance, targets, { key: client, tried: [], nowMs: 0, random })?.name ?? '-'
 }
 
 const BALANCES: readonly Balance[] = [
@@ -105,7 +105,7 @@ test('random-two-choices takes the less loaded of two, and never the most loaded
   const counts = new Map<string, number>()
   const random = new Random(7)
   for (let i = 0; i < 3_000; i++) {
-    const selection = { key: 'x', tried: [], random }
+    const selection = { key: 'x', tried: [], nowMs: 0, random }
     const name = selectTarget('random-two-choices', targets, selection)?.name ?? '-'
     counts.set(name, (counts.get(name) ?? 0) + 1)
   }
@@ -118,7 +118,7 @@ test('random-two-choices spreads by weight when no target is busy', () => {
   const counts = new Map<string, number>()
   const random = new Random(11)
   for (let i = 0; i < 4_000; i++) {
-    const selection = { key: 'x', tried: [], random }
+    const selection = { key: 'x', tried: [], nowMs: 0, random }
     const name = selectTarget('random-two-choices', targets, selection)?.name ?? '-'
     counts.set(name, (counts.get(name) ?? 0) + 1)
   }
@@ -131,7 +131,8 @@ test('a target that failed this request is chosen again only if no other is left
     const [a, b, out] = [candidate('a'), candidate('b'), candidate('out', 0)]
     const targets = [a, b, out]
     const select = (tried: readonly Named[]): string =>
-      selectTarget(balance, targets, { key: 'x', tried, random: new Random(3) })?.name ?? '-'
+      selectTarget(balance, targets, { key: 'x', tried, nowMs: 0, random: new Random(3) })?.name ??
+      '-'
     for (let i = 0; i < 20; i++) expect(select([a])).toBe('b')
     expect(['a', 'b']).toContain(select([a, b]))
   }

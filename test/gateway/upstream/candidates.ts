@@ -10,6 +10,8 @@ export function candidate(name: string, weight = 1): Named {
     name,
     weight,
     fullWeight: weight,
+    isBackup: false,
+    zone: null,
     seed: hashText(name),
     state: newTargetState(LONG_AGO),
   }

@@ -10,7 +10,7 @@ import { callBegan, callEnded } from '#gateway/upstream/target-state.ts'
 import { candidates, type Named } from './candidates.ts'
 
 function selection(key = 'client', seed = 1): Selection<Named> {
-  return { key, tried: [], random: new Random(seed) }
+  return { key, tried: [], nowMs: 0, random: new Random(seed) }
 }
 
 function counted(balance: Balance, targets: readonly Named[], choices: number): number[] {

@@ -3,13 +3,11 @@
  * definitions with such documents, and the first request for each. Between two turns of its event loop, its thread may use only so
  * much processor time.
  */
-import { afterEach, expect, test } from 'vitest'
-import { stopAll, testGateway } from 'raftway/testing'
+import { expect, test } from 'vitest'
 import type { PluginSet } from '#shared/plugins/schema.ts'
+import { pluginBench } from '../../gateway/support/plugin-bench.ts'
 import { leastMs, longestTurnMs } from '../../processor-time.ts'
 import { SLOW_KINDS, slowValidation } from '../../slow-documents.ts'
-
-afterEach(stopAll)
 
 const HOLD_MS_MAX = 50
 
@@ -18,9 +16,10 @@ async function holdOf(makePlugins: () => PluginSet): Promise<number> {
   return leastMs(HOLD_MS_MAX, async () => {
     const plugins = makePlugins()
     return longestTurnMs(async () => {
-      const gateway = await testGateway({ plugins })
+      // `raftway/testing` would also validate the definition in this thread, which is the work of a node.
+      const gateway = await pluginBench(plugins)
       const json = 'Content-Type: application/json\r\nContent-Length: 2\r\n'
-      const { status } = await gateway.send(`POST / HTTP/1.1\r\n${json}`, '{}')
+      const { status } = await gateway.ask(`POST / HTTP/1.1\r\n${json}`, '{}')
       expect([200, 400, 404]).toContain(status)
     })
   })

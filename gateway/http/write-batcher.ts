@@ -127,7 +127,7 @@ const SPARE_WRITE_BYTES_MAX = 8 * 1024 * 1024
 const STEP_BYTES = 8_192
 
 /** Buffers of this thread that no write uses, by their size in steps. */
-const spare: Buffer[][] = []
+const spare: (Buffer[] | undefined)[] = []
 let spareBytes = 0
 
 /**
@@ -147,8 +147,19 @@ export function acquireWriteBuffer(size: number): Buffer {
 /** Writes `buffer[0, end)`. The buffer is reused when the socket is done with it. False: wait for `drain`. */
 export function writeAndReuse(socket: Writable, buffer: Buffer, end: number): boolean {
   return socket.write(buffer.subarray(0, end), (error) => {
-    if (error || spareBytes + buffer.length > SPARE_WRITE_BYTES_MAX) return
-    spareBytes += buffer.length
-    ;(spare[buffer.length / STEP_BYTES] ??= []).push(buffer)
+    if (!error) keepSpare(buffer)
   })
+}
+
+/** Buffers of other sizes make room. Otherwise those of earlier traffic would occupy the memory forever. */
+function keepSpare(buffer: Buffer): void {
+  if (buffer.length > SPARE_WRITE_BYTES_MAX) return
+  const same = (spare[buffer.length / STEP_BYTES] ??= [])
+  while (spareBytes + buffer.length > SPARE_WRITE_BYTES_MAX) {
+    const evicted = spare.find((other) => other !== same && (other?.length ?? 0) > 0)?.pop()
+    if (evicted === undefined) return
+    spareBytes -= evicted.length
+  }
+  spareBytes += buffer.length
+  same.push(buffer)
 }

@@ -1,6 +1,7 @@
 /** Goal: large writes over TLS reuse their memory, and no write changes another one. */
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
+import { Writable } from 'node:stream'
 import { connect, createServer, type TLSSocket } from 'node:tls'
 import { expect, onTestFinished, test } from 'vitest'
 import { acquireWriteBuffer, writeAndReuse } from '#gateway/http/write-batcher.ts'
@@ -25,6 +26,11 @@ async function openPair(): Promise<{ readonly near: TLSSocket; readonly far: TLS
 
 test('pieces over TLS arrive as they were written, from a few buffers', async () => {
   const { near, far } = await openPair()
+  // Earlier writes of another size have used up the memory for spare buffers.
+  const sink = new Writable({ write: (_chunk, _encoding, done) => done() })
+  const earlier = Array.from({ length: 2_000 }, () => acquireWriteBuffer(8_192))
+  for (const buffer of earlier) writeAndReuse(sink, buffer, 1)
+  await once(sink.end(), 'finish')
   const received = far.toArray()
   const used = new Set<Buffer>()
   const sent: Buffer[] = []

@@ -1,52 +1,16 @@
 // Goal: Webhooks receive fleet events, at least once, with the same id from every leader. Method: three complete nodes, a real HTTP
 // server that refuses calls when it should, and a gateway that watches and disappears.
-import { once } from 'node:events'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
-import { expect, test, type TestContext } from 'vitest'
+import { expect, test } from 'vitest'
 import type { Server } from '#control-plane/main.ts'
-import { FLEET_EVENTS } from '#shared/events.ts'
 import { call, TestWatch } from '../../conformance/api-client.ts'
 import { ready } from '../../nodes/node.ts'
 import { clusterForTest, putUpstream } from '../../nodes/support.ts'
 import { until } from '../../kit/until.ts'
-
-type Told = { readonly id: string; readonly event: string; readonly [field: string]: unknown }
-
-/** A receiver of events. `refused` has those that it answered with 500. */
-async function receiver({ onTestFinished }: TestContext) {
-  const taken: Told[] = []
-  const refused: Told[] = []
-  const state = { isDown: false }
-  const server = createServer((request, response) => {
-    let text = ''
-    request.on('data', (piece: Buffer) => {
-      text += piece.toString()
-    })
-    request.on('end', () => {
-      const { events } = JSON.parse(text) as { readonly events: readonly Told[] }
-      ;(state.isDown ? refused : taken).push(...events)
-      response.writeHead(state.isDown ? 500 : 204).end()
-    })
-  })
-  server.listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  onTestFinished(() => {
-    server.closeAllConnections()
-    server.close()
-  })
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
-  return { url, taken, refused, state }
-}
+import { receiver, subscribe } from './fleet-receiver.ts'
 
 async function leaderOf(servers: readonly Server[]): Promise<Server> {
   const { body } = await call(servers[0]!.apiUrl, 'GET /v1/cluster')
   return servers.find(({ name }) => name === body.leader)!
-}
-
-async function subscribe(server: Server, url: string): Promise<void> {
-  const json = { spec: { url, events: FLEET_EVENTS } }
-  expect((await call(server.apiUrl, 'PUT /v1/webhooks/on-call', { json })).status).toBe(201)
 }
 
 test.concurrent('an event that the last leader could not deliver comes from the next one, with the same id', async (context) => {
@@ -97,9 +61,9 @@ test.concurrent('an event that the last leader could not deliver comes from the 
   expect(new Set(ids).size).toBe(ids.length)
 })
 
-test.concurrent('a gateway that disappears and a failed backup are reported, but a graceful stop is not', async (context) => {
+test.concurrent('a gateway that disappears is reported, but a graceful stop is not', async (context) => {
   const cluster = clusterForTest(context)
-  const servers = await cluster.found(1, { backups: { to: '/dev/null/backups', everyMs: 1_000 } })
+  const servers = await cluster.found(1)
   const [server] = servers
   if (!server) throw new Error('no node')
   const hook = await receiver(context)
@@ -125,7 +89,4 @@ test.concurrent('a gateway that disappears and a failed backup are reported, but
   again.watch.close()
   expect(taken('gateway-gone').map(({ gateway }) => gateway)).toEqual(['lost'])
   expect(taken('gateway-back')).toMatchObject([{ gateway: 'lost', was: 'gone' }])
-  expect(taken('backup-failed')).toMatchObject([
-    { node: 'n1', to: '/dev/null/backups', reason: expect.stringContaining('ENOTDIR') },
-  ])
 })

@@ -1,7 +1,7 @@
 // Goal: the two sides of a rollout share no cached responses.
 import { expect, onTestFinished, test } from 'vitest'
-import { startTarget } from '../../gateway/support/target.ts'
-import { start } from '../../nodes/rollout-cluster.ts'
+import { startTarget } from '#test/gateway/support/target.ts'
+import { start } from '#test/nodes/rollout-cluster.ts'
 
 test('a canary neither serves nor leaves cached responses of the other side', async () => {
   const { api, put, gateway, stage, admin } = await start()

@@ -1,9 +1,9 @@
 // Goal: a target cannot allow an origin in its trailers.
 import { expect, onTestFinished, test } from 'vitest'
-import { api } from '../../gateway/support/definitions.ts'
-import { startOneWorker } from '../../gateway/support/one-worker.ts'
-import { sendRaw } from '../../gateway/support/raw-client.ts'
-import { startTarget } from '../../gateway/support/target.ts'
+import { api } from '#test/gateway/support/definitions.ts'
+import { startOneWorker } from '#test/gateway/support/one-worker.ts'
+import { sendRaw } from '#test/gateway/support/raw-client.ts'
+import { startTarget } from '#test/gateway/support/target.ts'
 
 test("a target's trailers cannot contain CORS fields", async () => {
   const target = await startTarget((_request, response) => {

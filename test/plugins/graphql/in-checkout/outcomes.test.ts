@@ -6,7 +6,7 @@ import {
   type Rig,
   httpRig,
   expectOutcome,
-} from '../../gateway/request/outcome-rig.ts'
+} from '#test/gateway/request/outcome-rig.ts'
 
 const graphql = (result: object): Rig =>
   httpRig((response) => response.end(JSON.stringify(result)), {}, { graphql: {} })

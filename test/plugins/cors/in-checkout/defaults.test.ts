@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { benchOf } from '../../gateway/support/plugin-bench.ts'
+import { benchOf } from '#test/gateway/support/plugin-bench.ts'
 
 test('in Defaults, it lets a page read the 404 of a request that matches no route', async () => {
   const plugins = {

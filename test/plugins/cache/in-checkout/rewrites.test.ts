@@ -1,9 +1,9 @@
 // Goal: the rewrites of a route apply behind the cache too.
 import { expect, onTestFinished, test } from 'vitest'
-import { api, targets } from '../../gateway/support/definitions.ts'
-import { startImpatientWorker } from '../../gateway/support/one-worker.ts'
-import { sendRaw } from '../../gateway/support/raw-client.ts'
-import { startTarget } from '../../gateway/support/target.ts'
+import { api, targets } from '#test/gateway/support/definitions.ts'
+import { startImpatientWorker } from '#test/gateway/support/one-worker.ts'
+import { sendRaw } from '#test/gateway/support/raw-client.ts'
+import { startTarget } from '#test/gateway/support/target.ts'
 
 /** Starts a target that redirects. The test is a trusted proxy, so it can say whether the client uses https. */
 async function start(rewrite: { readonly prefix: string; readonly method?: string }) {

@@ -1,8 +1,8 @@
 // Goal: the errors for clients of gRPC-Web and Connect are not cached.
 import { expect, test } from 'vitest'
-import { api, targets } from '../../gateway/support/definitions.ts'
-import { deadUrl } from '../../gateway/support/target.ts'
-import { gatewayWith, RPC_HEADERS } from '../../gateway/request/errors/rpc-headers.ts'
+import { api, targets } from '#test/gateway/support/definitions.ts'
+import { deadUrl } from '#test/gateway/support/target.ts'
+import { gatewayWith, RPC_HEADERS } from '#test/gateway/request/errors/rpc-headers.ts'
 
 test('a content type cannot put the error of an internal API into the cache', async () => {
   const gateway = await gatewayWith({})

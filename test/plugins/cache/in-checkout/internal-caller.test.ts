@@ -1,6 +1,6 @@
 // Goal: an internal API behind a cache knows the caller.
 import { expect, test } from 'vitest'
-import { KEY, bench, consumer } from '../../gateway/support/internal-bench.ts'
+import { KEY, bench, consumer } from '#test/gateway/support/internal-bench.ts'
 
 test('the caller is known to the internal API behind a cache too', async () => {
   const plugins = { 'key-auth': {}, cache: { defaultSeconds: 60 } }

@@ -1,9 +1,9 @@
 // Goal: pages can read the errors for clients of gRPC-Web.
 import { expect, test } from 'vitest'
-import { call } from '../../gateway/support/grpc-web.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
-import { deadUrl } from '../../gateway/support/target.ts'
-import { gatewayWith } from '../../gateway/request/errors/rpc-headers.ts'
+import { call } from '#test/gateway/support/grpc-web.ts'
+import { api, targets } from '#test/gateway/support/definitions.ts'
+import { deadUrl } from '#test/gateway/support/target.ts'
+import { gatewayWith } from '#test/gateway/request/errors/rpc-headers.ts'
 
 test('a page can read the error of an internal API if the calling API has cors', async () => {
   const origin = 'https://app.example.com'

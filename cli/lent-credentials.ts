@@ -1,3 +1,4 @@
+import { findAccessList } from '#shared/definitions/access-lists.ts'
 import { catalog } from '#shared/plugins/catalog.ts'
 import { definitionKey } from '#shared/changes.ts'
 import type { Terminal } from '#shared/command/command.ts'
@@ -65,6 +66,7 @@ function byKey(definitions: readonly DefinitionInput[]): Config {
 
 function describeLending(api: DefinitionInput, config: Config): string | null {
   if (api.kind !== 'Api' || api.spec.internal === true || api.spec.ports !== undefined) return null
+  if (findAccessList(api.spec) !== null) return null
   for (const route of api.spec.routes) {
     const [credential] = lentCredentials(api.spec, route, config, 0)
     if (credential !== undefined) return `lends ${credential} at ${route.path}`

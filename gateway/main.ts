@@ -2,8 +2,7 @@ import { pino } from 'pino'
 import { SETTLE_AGAIN_MS, settleHeap } from '#shared/process/settle-heap.ts'
 import type { Logger } from '#shared/logger.ts'
 import { readGatewayOptions, type GatewayOptions } from './process/options.ts'
-import { Supervisor } from './process/supervisor.ts'
-import type { GatewayPorts } from './process/test-requests.ts'
+import { Supervisor, type OpenPorts } from './process/supervisor.ts'
 import type { Handover, Inheritance } from './process/handover.ts'
 import type { EndlessStreams } from './process/drain.ts'
 import { LocalSecrets } from './config/local-secrets.ts'
@@ -14,7 +13,9 @@ export type { Inheritance }
 const ONE_WORKER_REST_MS = 30_000
 
 /** A gateway running in this process. */
-export type RunningGateway = GatewayPorts & {
+export type RunningGateway = OpenPorts & {
+  /** Reports that the gateway is not ready, and resolves after `stopDelayMs`. It keeps serving, and `stop` then does not wait again. */
+  announceStop(): Promise<void>
   /** Keeps serving for `stopDelayMs`. Then it stops accepting, finishes requests within `drainMs`, and releases everything. */
   stop(endless?: EndlessStreams): Promise<void>
   /** For a reload. */
@@ -48,6 +49,7 @@ export async function startGateway(
   const stopSettling = settleHeap(SETTLE_AGAIN_MS, restMs, { firstRestMs: 0 })
   return {
     handover: supervisor.handover,
+    announceStop: () => supervisor.announceStop(),
     async stop(endless) {
       stopSettling()
       if (!supervisor.handover.isComplete) await supervisor.announceStop()

@@ -11,7 +11,7 @@ import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
 import { readGatewayToken } from '../start/gateway-token.ts'
 import { LOG_OPTION, processLogger } from '../start/log.ts'
 import { toFlags, readFlags, refuseOptions } from '../start/option-values.ts'
-import { requestReload } from '../start/reload-socket.ts'
+import { sendToGateway } from '../start/reload-socket.ts'
 import { Reloader } from '../start/reloader.ts'
 import { runUntilStopped } from '../start/run-until-stopped.ts'
 import { readSealKeyOption, warnOfReaders, GATEWAY_SEAL_KEY_OPTION } from '../start/secret-files.ts'
@@ -22,7 +22,15 @@ import { readCaFile } from '../trust.ts'
 /** The default of `--forget-after` in Kubernetes. */
 const POD_FORGOTTEN_MS = 180_000
 
-/** `raftway gateway start` runs a gateway in this process, and `raftway gateway reload` replaces that process. */
+const DATA_DIR_OPTION = {
+  'data-dir': {
+    type: 'string',
+    default: GATEWAY_OPTIONS.dataDir.default,
+    describe: 'data directory of the gateway',
+  },
+} as const
+
+/** `raftway gateway start` runs a gateway in this process. The other commands reach it through its data directory. */
 export const GATEWAY_COMMANDS = [
   defineCommand({
     usage: 'gateway start',
@@ -149,9 +157,15 @@ export const GATEWAY_COMMANDS = [
         const hasLogFile = !['off', 'stdout'].includes(given.records?.to ?? 'off')
         if (hasLogFile) terminal.onHangUp(() => gateway.reopenRecords())
         const { handover, httpPort, httpsPort, statusPort } = gateway
-        const reloader = new Reloader({ handover, dataDir, env: terminal.env, logger })
+        const reloader = new Reloader({
+          handover,
+          announceStop: () => gateway.announceStop(),
+          dataDir,
+          env: terminal.env,
+          logger,
+        })
         await reloader.open(predecessor)
-        logger.info({ httpPort, httpsPort, statusPort }, 'listening')
+        logger.info({ httpPort, httpsPort, statusPort, ...gateway.otherPorts }, 'listening')
         return {
           replaced: reloader.replaced,
           async stop(signal) {
@@ -172,31 +186,44 @@ export const GATEWAY_COMMANDS = [
       ],
     ],
     positionals: {},
-    options: {
-      'data-dir': {
-        type: 'string',
-        default: GATEWAY_OPTIONS.dataDir.default,
-        describe: 'data directory of the gateway',
-      },
-      ...OUTPUT_OPTION,
-    },
+    options: { ...DATA_DIR_OPTION, ...OUTPUT_OPTION },
     run: async (args, terminal) => {
-      const dataDir = args['data-dir']
-      const result = await requestReload(resolve(terminal.cwd, dataDir)).catch((error: unknown) => {
-        const message = hasCode(error, 'EACCES')
-          ? `cannot access ${dataDir}: run this command as root, or as the user of the gateway`
-          : `no gateway is running in ${dataDir} (${describeError(error)}): start it, or give its --data-dir`
-        throw new CommandFailure(EXIT.error, message)
-      })
-      if (!result.ok)
-        throw new CommandFailure(
-          EXIT.error,
-          `the gateway in ${dataDir} was not reloaded: ${result.reason}.`,
-        )
-      const { pid, version } = result
+      const { pid, version } = await request('reload', args['data-dir'], terminal.cwd)
       if (args.output === 'json') printJson(terminal, { pid, version })
       else terminal.out(`reloaded: process ${pid} serves with version ${version}\n`)
       return EXIT.ok
     },
   }),
+  defineCommand({
+    usage: 'gateway drain',
+    summary: 'Take a running gateway out of rotation, without stopping it',
+    examples: [
+      [
+        'raftway gateway drain --data-dir /var/lib/raftway-gateway',
+        'Before you stop the application of a sidecar, such as in a preStop hook',
+      ],
+    ],
+    positionals: {},
+    options: { ...DATA_DIR_OPTION, ...OUTPUT_OPTION },
+    run: async (args, terminal) => {
+      const { pid } = await request('drain', args['data-dir'], terminal.cwd)
+      if (args.output === 'json') printJson(terminal, { pid })
+      else terminal.out(`drained: process ${pid} is not ready until it is restarted or reloaded\n`)
+      return EXIT.ok
+    },
+  }),
 ]
+
+async function request(action: 'drain' | 'reload', dataDir: string, cwd: string) {
+  const result = await sendToGateway(resolve(cwd, dataDir), action).catch((error: unknown) => {
+    const message = hasCode(error, 'EACCES')
+      ? `cannot access ${dataDir}: run this command as root, or as the user of the gateway`
+      : `no gateway is running in ${dataDir} (${describeError(error)}): start it, or give its --data-dir`
+    throw new CommandFailure(EXIT.error, message)
+  })
+  if (result.ok) return result
+  throw new CommandFailure(
+    EXIT.error,
+    `the gateway in ${dataDir} was not ${action}ed: ${result.reason}.`,
+  )
+}

@@ -8,14 +8,16 @@ import { asObject } from '#shared/text/json.ts'
 
 /** The longest path of a Unix socket on all systems. */
 const PATH_BYTES_MAX = 103
-const REQUEST = 'reload\n'
 
-/** The result of a reload. A command of one release reads it from a gateway of another, so fields may only be added. */
+/** The result of a request, with the process that serves afterwards. A command of one release reads it from a gateway of another, so fields may only be added. */
 export type ReloadResult =
   | { readonly ok: true; readonly pid: number; readonly version: string }
   | { readonly ok: false; readonly reason: string }
 
-/** A socket that accepts requests for a reload. The permissions of the data directory decide who may use it. */
+/** What a gateway does for each request. None of the functions rejects. */
+type Requests = Readonly<Record<'drain' | 'reload', () => Promise<ReloadResult>>>
+
+/** A socket that accepts requests for a reload or a drain. The permissions of the data directory decide who may use it. */
 export type ReloadSocket = {
   /** Stops accepting. The file stays, because it may belong to a new process by now. */
   close(): void
@@ -24,20 +26,17 @@ export type ReloadSocket = {
 }
 
 /** Opens the socket in a data directory, and replaces that of a previous process. Rejects with the system's error. */
-export async function listenForReloads(
-  dataDir: string,
-  reload: () => Promise<ReloadResult>,
-): Promise<ReloadSocket> {
+export async function listenForReloads(dataDir: string, requests: Requests): Promise<ReloadSocket> {
   const server = createServer((client) => {
     client.on('error', () => {}).unref()
     client.setEncoding('utf8').once('data', (request: string) => {
-      if (request !== REQUEST) {
+      const [, run] = Object.entries(requests).find(([name]) => request === `${name}\n`) ?? []
+      if (run === undefined) {
         client.destroy()
         return
       }
       client.ref()
-      // `reload` never rejects.
-      void reload().then((result) => client.end(JSON.stringify(result)))
+      void run().then((result) => client.end(JSON.stringify(result)))
     })
   })
   // Closing a server deletes the name that it was bound to, so that must not be the shared name.
@@ -55,14 +54,17 @@ export async function listenForReloads(
   }
 }
 
-/** Asks the gateway of a data directory to reload, and waits for the result. Rejects with the system's error if none listens. */
-export async function requestReload(dataDir: string): Promise<ReloadResult> {
+/** Sends a request to the gateway of a data directory, and waits for the result. Rejects with the system's error if none listens. */
+export async function sendToGateway(
+  dataDir: string,
+  request: keyof Requests,
+): Promise<ReloadResult> {
   const socket = await withShortPath(dataDir, RELOAD_SOCKET, async (path) => {
     const connecting = connect(path)
     await once(connecting, 'connect')
     return connecting
   })
-  socket.setEncoding('utf8').write(REQUEST)
+  socket.setEncoding('utf8').write(`${request}\n`)
   try {
     const { ok, pid, version, reason } = asObject(JSON.parse((await socket.toArray()).join('')))
     if (ok === true) return { ok, pid: Number(pid), version: String(version) }

@@ -3,12 +3,14 @@ import type { Terminal } from '#shared/command/command.ts'
 import { describeError } from '#shared/errors.ts'
 import type { Logger } from '#shared/logger.ts'
 import { makeDirectory } from '#shared/process/own-directory.ts'
+import { VERSION } from '#shared/version.ts'
 import { listenForReloads, type ReloadResult, type ReloadSocket } from './reload-socket.ts'
 import { notifySystemd } from './run-until-stopped.ts'
 import { startSuccessor, type Predecessor, type Successor } from './successor.ts'
 
 type ReloaderParts = {
   readonly handover: RunningGateway['handover']
+  readonly announceStop: RunningGateway['announceStop']
   readonly dataDir: string
   readonly env: Terminal['env']
   readonly logger: Logger
@@ -63,7 +65,11 @@ export class Reloader {
     this.#socket = null
     try {
       await makeDirectory(dataDir, 0o700)
-      this.#socket = await listenForReloads(dataDir, () => this.#enqueue(() => this.#reload()))
+      this.#socket = await listenForReloads(dataDir, {
+        reload: () => this.#enqueue(() => this.#reload()),
+        drain: () =>
+          this.#parts.announceStop().then(() => ({ ok: true, pid: process.pid, version: VERSION })),
+      })
     } catch (error) {
       const text = 'this gateway cannot be reloaded, because it has no socket in its data directory'
       logger.info({ dataDir, reason: describeError(error) }, text)

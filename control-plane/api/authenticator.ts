@@ -426,6 +426,15 @@ export class Authenticator {
     return createHmac('sha256', secret).update(`key for ${purpose}`).digest()
   }
 
+  /** Like `keyFor`, but a restored cluster has the same key if its nodes have the same authority. Null until this node has joined. */
+  lastingKeyFor(purpose: string): Uint8Array | null {
+    const { seedOf } = this.#options
+    const secret = seedOf === undefined ? this.#plane.state.access?.clusterSecret : seedOf()
+    return secret
+      ? createHmac('sha256', secret).update(`lasting key for ${purpose}`).digest()
+      : null
+  }
+
   /**
    * The secret from which nodes with TLS derive their keys. No backup contains the authority's seed, and a restored cluster has a new
    * id. Throws NOT_FORMED.

@@ -255,6 +255,15 @@ function truncated(report: GatewayReport, itemsMax: number): GatewayReport {
     alarms: alarms.slice(0, itemsMax),
     pluginLoads: pluginLoads.slice(0, itemsMax),
     labels: Object.fromEntries(Object.entries(labels).slice(0, itemsMax)),
+    ...(report.extensions && {
+      extensions: mapValues(report.extensions, (own) =>
+        mapValues(Object(own), (each) => (Array.isArray(each) ? each.slice(0, itemsMax) : each)),
+      ),
+    }),
     ...(rollout && { rollout: { ...rollout, fault: rollout.fault && shorten(rollout.fault) } }),
   }
+}
+
+function mapValues(object: object, change: (value: unknown) => unknown): object {
+  return Object.fromEntries(Object.entries(object).map(([key, value]) => [key, change(value)]))
 }

@@ -45,7 +45,7 @@ type OwnGateway = {
 }
 
 /** An open watch of a gateway. It can be restarted with a snapshot, and can send lines that are not changes. */
-type GatewayWatcher = { reset(): void; mark(line: Buffer): void }
+export type GatewayWatcher = { reset(): void; mark(line: Buffer): void }
 
 type RemoteGateway = { readonly status: GatewayStatus; readonly heardAt: number }
 
@@ -155,6 +155,11 @@ export class GatewayRegistry {
   sendTo(name: string, line: Buffer): void {
     const watchers = [...(this.#own.get(name)?.watchers ?? [])]
     watchers.at(-1)?.mark(line)
+  }
+
+  /** The open watches of a gateway on this node. During a reload it has two. */
+  watchersOf(name: string): Iterable<GatewayWatcher> {
+    return this.#own.get(name)?.watchers ?? []
   }
 
   /** Asks `count` of the connected gateways to move to another node. Skips those that were asked recently. */
@@ -516,6 +521,7 @@ function isChanged(a: GatewayStatus, b: GatewayStatus): boolean {
     a.report?.revision !== b.report?.revision ||
     a.report?.otherCluster !== b.report?.otherCluster ||
     a.report?.hash !== b.report?.hash ||
-    a.report?.quarantined.length !== b.report?.quarantined.length
+    a.report?.quarantined.length !== b.report?.quarantined.length ||
+    JSON.stringify(a.report?.extensions) !== JSON.stringify(b.report?.extensions)
   )
 }

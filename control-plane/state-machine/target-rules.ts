@@ -1,7 +1,7 @@
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { namedTargets, type NamedTarget } from '#shared/definitions/named-targets.ts'
 import { isInScope } from '#shared/definitions/token-scope.ts'
-import { compileTargets, parseDestination } from '#shared/definitions/token-targets.ts'
+import { compileTargets, parseDestination } from '#shared/addresses/destinations.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange, WriteRequest } from '../ports.ts'
 import { serializeContent } from './expand.ts'
@@ -12,16 +12,17 @@ const REMEDY = 'have an admin add it to the token'
 
 /**
  * Issues of a write by a token with `targets`: every destination of a changed definition must be listed. It may use an Upstream whose
- * targets are listed, and any Upstream in its scope, because an admin must have written one that it could not. `config` has the
+ * targets are listed, and any Upstream in its scope, because an admin must have written one that it could not. Other limited tokens
+ * may connect to anything but peers. `config` has the
  * definitions from before the changes. Yields after each change.
  */
 export function* targetIssues(
   changes: readonly StoredChange[],
-  { scope, targets }: Pick<WriteRequest, 'scope' | 'targets'>,
+  { groups, scope, targets }: Pick<WriteRequest, 'groups' | 'scope' | 'targets'>,
   config: Pick<Overlay, 'get'>,
 ): Generator<undefined, readonly CompileIssue[]> {
-  if (targets === undefined) return []
-  const isListed = compileTargets(targets)
+  if ((targets ?? scope ?? groups) === undefined) return []
+  const isListed = compileTargets(targets ?? [])
   /** Many routes may use the same Upstream, which may have a thousand targets. Those of this write are checked themselves. */
   const usable = new Map(
     changes.flatMap((each) =>
@@ -34,6 +35,8 @@ export function* targetIssues(
     return namedTargets(upstream).every((each) => faultOf(each) === null)
   }
   const faultOf = (target: NamedTarget): string | null => {
+    if (targets === undefined && (target.type === 'url' || target.type === 'discovered'))
+      return null
     if (target.type === 'discovered')
       return `discovers targets that may be outside ${NOT_LISTED}: list them in \`targets\`, or have an admin write an Upstream for you`
     if (target.type === 'upstream') {
@@ -45,6 +48,8 @@ export function* targetIssues(
     }
     const destination = parseDestination(target.url)
     if (destination !== null && isListed(destination)) return null
+    if (target.type === 'peer')
+      return `calls ${destination?.host} with the identity of the gateway, but it is not among ${NOT_LISTED}: ${REMEDY}`
     const place =
       destination === null
         ? target.url

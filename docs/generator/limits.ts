@@ -17,6 +17,7 @@ const SECTIONS = [
   'Cluster and admin API',
   'Rollouts',
   'Certificates',
+  'Service mesh',
   'Developer portal',
   'Command line',
 ]

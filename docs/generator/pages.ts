@@ -1,3 +1,4 @@
+import { registered } from '#shared/registry.ts'
 import { stringify } from 'yaml'
 import { z } from 'zod'
 import { RECORD_FIELDS } from '#shared/records/access-record.ts'
@@ -144,6 +145,7 @@ function errorsPage(): string {
     '## Errors of gateways',
     'A gateway responds with `{"error":{"code","message"}}`. An API can choose another format and other messages: see [Routing](../guides/routing.md#custom-error-responses).',
     codeTable(ofGateways),
+    extensionErrorTable(),
     '## Messages of gateways',
     'The messages that clients receive. `{…}` is a placeholder for a value.',
     messageTable(),
@@ -151,6 +153,18 @@ function errorsPage(): string {
     'A node responds with `application/problem+json` with `type`, `title`, `status`, `detail`, `code` and `issues`. `issues` lists each problem with its path.',
     codeTable(codes.filter(([name]) => !GATEWAY_CODES.has(name))),
   )
+}
+
+function extensionErrorTable(): string {
+  const rows = registered().extensions.flatMap(({ name, errors = {} }) =>
+    Object.entries(errors).map(([own, { status, message }]) => [
+      code(own),
+      String(status),
+      name,
+      message,
+    ]),
+  )
+  return rows.length === 0 ? '' : table(['code', 'status', 'extension', 'meaning'], rows)
 }
 
 function codeTable(codes: readonly (readonly [ErrorCode, ErrorSpec])[]): string {

@@ -1,3 +1,4 @@
+import { TLS_HANDSHAKE_MS_MAX } from '#gateway/base/limits.ts'
 import type { Server } from 'node:tls'
 import { reply, type Reply } from '#gateway/http/reply.ts'
 import type { WorkerHost } from '#gateway/process/extensions.ts'
@@ -89,9 +90,8 @@ class PendingChallenges {
     at: number,
     { certificate, key }: TlsChallenge,
   ): Promise<Server> {
-    // A gateway without TLS never loads these.
+    // A gateway without TLS never loads it.
     const { createServer } = await import('node:tls')
-    const { TLS_HANDSHAKE_MS_MAX } = await import('#gateway/downstream/tls/certificates.ts')
     const place = { kind: 'Certificate', name, path: `spec.status.challenges.${at}.key` }
     const options = {
       cert: certificate,

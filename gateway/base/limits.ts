@@ -25,3 +25,6 @@ export const INTERIM_RESPONSES_MAX = 32
 /** How often a request is sent again because the reused connection was already closed. */
 export const REPLAYS_MAX = 2
 export const REPORT_RESPONSE_MS_MAX = 5_000
+
+/** Time to complete a TLS handshake. @limit Clients */
+export const TLS_HANDSHAKE_MS_MAX = 10_000

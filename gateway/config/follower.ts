@@ -7,7 +7,7 @@ import { VERSION } from '#shared/version.ts'
 import type { ComparisonReport } from '#shared/protocols/comparison-protocol.ts'
 import type { ReadingRequest } from '#shared/protocols/reading-protocol.ts'
 import type { TestRequestLine } from '#shared/protocols/test-request-protocol.ts'
-import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
+import type { ExtensionLine, GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import type { Delta, ConfigReplica } from './config-replica.ts'
 import { CatchUp } from './catch-up.ts'
 import type { ClusterGuard } from './cluster-guard.ts'
@@ -71,6 +71,8 @@ export type FollowerSink = {
   onRequest?(request: ReadingRequest): void
   /** The watched node passes on an operator's test request. Optional. */
   onTestRequest?(line: TestRequestLine): void
+  /** An extension on the watched node has a message for its part in this gateway. Optional. */
+  onExtensionLine?(line: ExtensionLine): void
 }
 
 export type ConnectionStatus = {
@@ -374,6 +376,9 @@ export class ConfigFollower {
         return true
       case 'test-request':
         this.#sink.onTestRequest?.(result)
+        return true
+      case 'extension':
+        this.#sink.onExtensionLine?.(result)
         return true
       case 'crowded':
         if (this.#stale === null) this.#search.searchForCapacity(this.#at % this.#urls.length)

@@ -1,7 +1,7 @@
 import { DEFINITIONS_MAX } from '#shared/limits.ts'
 import type { ReadingRequest } from '#shared/protocols/reading-protocol.ts'
 import type { TestRequestLine } from '#shared/protocols/test-request-protocol.ts'
-import type { WatchLine } from '#shared/protocols/watch-protocol.ts'
+import type { ExtensionLine, WatchLine } from '#shared/protocols/watch-protocol.ts'
 import type { Delta, ConfigReplica } from './config-replica.ts'
 import { readReadingRequest } from '../control/node-responses.ts'
 import { isObject, asObject, tryParseJson } from '#shared/text/json.ts'
@@ -21,6 +21,7 @@ export type LineResult =
   /** The node requests counter values. */
   | { readonly type: 'asked'; readonly request: ReadingRequest }
   | TestRequestLine
+  | ExtensionLine
   /** The node has more than its share of gateways. */
   | { readonly type: 'crowded' }
   /** An operator has confirmed the node's cluster. */
@@ -88,6 +89,7 @@ export class WatchReader {
         const request = readReadingRequest(line)
         return request === null ? NOTHING : { type: 'asked', request }
       }
+      case 'extension':
       case 'test-request':
         return line
       default:

@@ -14,7 +14,7 @@ import { messageReply, refusedRequest, replyLines } from '../http/reply.ts'
 import { rpcReply, type RpcRequest } from '../http/rpc-clients.ts'
 import { PREFACE } from '../http/http2/frames.ts'
 import type { ClientFacts } from './client-facts.ts'
-import type { ConnectionDependencies } from './connection-dependencies.ts'
+import type { ConnectHandler, ConnectionDependencies } from './connection-dependencies.ts'
 import type { DirectReads, ReadHandler, SocketInput } from './direct-reads.ts'
 import { withLastBytes } from './last-bytes.ts'
 import { CLIENT_LINGER_MS_MAX, LingeringClose } from './lingering-close.ts'
@@ -51,7 +51,8 @@ export class ClientConnection {
   readonly localAddress: string
   readonly localPort: number
   readonly tls: TlsFacts | null
-  readonly hostCache: HostCache
+  hostCache: HostCache
+  usesProxy = false
   readonly #dependencies: ConnectionDependencies & ConnectionOwner
   /** Null: the peer is not trusted to report client addresses. */
   readonly trusted: TrustedProxies | null
@@ -71,6 +72,8 @@ export class ClientConnection {
   #isConsuming = false
   /** Until the first bytes are complete, the client may still turn out to speak HTTP/2. */
   #isFirst = true
+  /** The client has sent CONNECT, and now sends its requests through that tunnel. */
+  #isTunnel = false
   #isBodyWanted = false
   #isBodyPaused = false
   /** Body bytes that the client must send before its idle timeout is reset. */
@@ -96,7 +99,7 @@ export class ClientConnection {
     this.localAddress = socket.localAddress ?? ''
     this.localPort = socket.localPort ?? 0
     this.tls = client.tls
-    this.hostCache = new HostCache(client.address)
+    this.hostCache = new HostCache(client.address, dependencies.fixedHost)
     if (this.trusted !== null) this.#scheme = 'any'
     else this.#scheme = client.tls === null ? 'http' : 'https'
     this.head = new RequestHead(dependencies.headBounds)
@@ -311,6 +314,14 @@ export class ClientConnection {
       this.#refuse(this.head.refusal ?? UNCLEAR, header)
       return end
     }
+    const { onConnect } = this.#dependencies
+    if (onConnect !== undefined && !this.#isTunnel) {
+      this.usesProxy = !this.head.target.startsWith('/')
+      if (this.head.method === 'CONNECT') {
+        this.#connect(onConnect, Buffer.from(bytes.subarray(next, end)))
+        return end
+      }
+    }
     const target = readTargetFor(this.head.method, this.head, this.#scheme, this.hostCache)
     if ('code' in target) {
       this.#refuse(target, (name) => this.head.fields.get(name))
@@ -330,6 +341,24 @@ export class ClientConnection {
     this.#exchange = exchange
     this.#dependencies.serve(exchange)
     return next
+  }
+
+  /** `early`: what the client has sent into the tunnel without waiting for the response. */
+  #connect(onConnect: ConnectHandler, early: Buffer): void {
+    const host = onConnect(this.head.target, () => {
+      this.#held = early.length === 0 ? null : early
+      return this.handOver('')
+    })
+    if (host === null) return
+    this.#isTunnel = true
+    this.#isFirst = true
+    this.hostCache = new HostCache(this.clientAddress, host)
+    this.#reader.reset()
+    this.#deadline.set(this.#dependencies.keepAlive.ms)
+    this.output.add(`${statusLine(200)}\r\n`)
+    this.output.write()
+    if (early.length > 0)
+      queueMicrotask(() => this.#step === 'head' && this.onBytes(early, early.length))
   }
 
   /** Starts the idle timeout for the client's body. */

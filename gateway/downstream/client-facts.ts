@@ -25,6 +25,8 @@ export type ConnectionFacts = {
   /** Null: the peer is not trusted to report client addresses. */
   readonly trusted: TrustedProxies | null
   readonly hostCache: HostCache
+  /** See `HttpExchange`. */
+  readonly usesProxy: boolean
 }
 
 /** Reused, so that a request allocates no object for it. */
@@ -36,6 +38,7 @@ const client: { -readonly [Name in keyof ExchangeClient]: ExchangeClient[Name] }
   isTls: false,
   isFromProxy: false,
   hasBorrowedAddress: false,
+  usesProxy: false,
   forwardedLines: '',
   tls: null,
 }
@@ -60,5 +63,6 @@ export function describeClient(connection: ConnectionFacts, fields: Fields): Exc
     proxiedPort(connection, fields),
   )
   client.tls = connection.tls
+  client.usesProxy = connection.usesProxy
   return client
 }

@@ -1,6 +1,6 @@
 import type { ClientBounds } from './client-bounds.ts'
 import type { Deadlines } from '../base/deadlines.ts'
-import type { RefusedRequest, ServeExchange } from '../http/exchange.ts'
+import type { ByteStream, RefusedRequest, ServeExchange } from '../http/exchange.ts'
 import type { HeadBounds } from '#shared/http1/head-bounds.ts'
 import type { TrustedProxies } from './trusted-proxies.ts'
 
@@ -31,4 +31,14 @@ export type ConnectionDependencies = {
   /** Null: no peer is trusted to report a client's address. */
   readonly trusted: TrustedProxies | null
   readonly keepAlive: KeepAlive
+  /** Replaces the host by which requests are routed. */
+  readonly fixedHost?: string | undefined
+  /** Omitted: CONNECT is refused. */
+  readonly onConnect?: ConnectHandler | undefined
 }
+
+/**
+ * Handles a CONNECT request of HTTP/1.1 for `authority`, which is not validated. If it returns a host, the gateway accepts the tunnel and
+ * serves the requests in it as requests for that host. Otherwise it must call `takeOver`, and write the response itself.
+ */
+export type ConnectHandler = (authority: string, takeOver: () => ByteStream) => string | null

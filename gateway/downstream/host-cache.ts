@@ -7,22 +7,26 @@ import { detachText } from '#shared/detach.ts'
  */
 export class HostCache {
   readonly #peerAddress: string
+  readonly #fixedHost: string | null
   authority = ''
   /** As `readHost`. */
-  host: string | null = ''
+  host: string | null
   #forwardedLines = ''
   #isTls = false
   #clientAddress = ''
   #port: number | null = null
 
-  /** `peerAddress`: remote address of the connection. */
-  constructor(peerAddress: string) {
+  /** `peerAddress`: remote address of the connection. `fixedHost` replaces the host of every request, but not its authority. */
+  constructor(peerAddress: string, fixedHost: string | null = null) {
     this.#peerAddress = peerAddress
+    this.#fixedHost = fixedHost
+    this.host = fixedHost ?? ''
   }
 
   read(authority: string): void {
     this.authority = detachText(authority)
-    this.host = readHost(this.authority)
+    const host = readHost(this.authority)
+    this.host = host === null ? null : (this.#fixedHost ?? host)
     this.#forwardedLines = ''
   }
 

@@ -26,8 +26,11 @@ const KEEP_ALIVE_MARGIN_MS = 1_000
 /** Listening sockets per worker, and so the number of connections that it accepts per event loop turn. */
 const SOCKETS_A_PORT = 16
 
+/** Turns the connections of a listener into TLS connections. */
+export type Handshaker = Pick<TlsAcceptor, 'accept'>
+
 /** The dependencies of a listener. */
-export type ListenerDependencies = {
+export type ListenerDependencies = Pick<ConnectionDependencies, 'fixedHost' | 'onConnect'> & {
   readonly serve: ServeExchange
   /** Returns an id for a request that never reached the pipeline. */
   readonly nextRequestId: () => string
@@ -35,7 +38,7 @@ export type ListenerDependencies = {
   readonly onRefused: ConnectionDependencies['onRefused']
   readonly deadlines: Deadlines
   /** For TLS. Null or missing: plain. */
-  readonly tls?: TlsAcceptor | null
+  readonly tls?: Handshaker | null
   /** Limits for each client. */
   readonly bounds: ClientBounds
   /** Counts the connections of all listeners. */
@@ -66,7 +69,7 @@ export class Http1Listener {
   readonly #dependencies: ConstructorParameters<typeof ClientConnection>[2]
   readonly #clients: ClientCount
   readonly #onTooMany: () => void
-  readonly #tls: TlsAcceptor | null
+  readonly #tls: Handshaker | null
   readonly #connections = new Set<ClientConnection>()
   /** Connections in the TLS handshake. */
   readonly #handshakes = new Set<Socket>()
@@ -96,12 +99,13 @@ export class Http1Listener {
       bodyBytesMin: Math.max(1, Math.floor((bodyRateMin * idleMs) / 1_000)),
       trusted: dependencies.trusted ?? null,
       keepAlive: this.#keepAlive,
+      fixedHost: dependencies.fixedHost,
+      onConnect: dependencies.onConnect,
       onClosed: (connection) => this.#onClosed(connection),
       speakHttp2: http2 && ((input, connection) => this.#speakHttp2(input, connection, http2)),
     }
     this.#proxyProtocol = dependencies.proxyProtocol ?? 'off'
     this.#tls = dependencies.tls ?? null
-    if (this.#tls !== null) this.#tls.certificates.offersHttp2 = http2 !== null
   }
 
   /** Resolves with the port once the server accepts connections. */
@@ -230,7 +234,7 @@ export class Http1Listener {
     else this.#handshake(this.#tls, socket, client)
   }
 
-  #handshake(acceptor: TlsAcceptor, socket: Socket, client: ClientFacts): void {
+  #handshake(acceptor: Handshaker, socket: Socket, client: ClientFacts): void {
     this.#handshakes.add(socket)
     socket.once('close', () => {
       if (this.#handshakes.delete(socket)) this.#leave(client.address)

@@ -30,7 +30,8 @@ export function resolveClient({ clientAddress, trusted }: Peer, fields: Fields):
 /** Whether the client used TLS, either with the gateway or as reported by a trusted peer. */
 export function isSecure({ tls, trusted }: Peer, fields: Fields): boolean {
   const isTls = tls !== null
-  const reported = trusted === null ? undefined : fields.get('x-forwarded-proto')
+  const isTrusted = trusted !== null || tls?.isFromGateway === true
+  const reported = isTrusted ? fields.get('x-forwarded-proto') : undefined
   return reported === undefined ? isTls : (indicatesHttps(reported) ?? isTls)
 }
 

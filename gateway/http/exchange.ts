@@ -14,6 +14,8 @@ export type TlsFacts = {
   readonly serverName: string | null
   /** The client's certificate, if the handshake has verified it. */
   readonly client: ClientCertificateFacts | null
+  /** The peer has authenticated as a gateway, so it may report that its own client did not use TLS. */
+  readonly isFromGateway?: true
 }
 
 /** A certificate that a client has presented. */
@@ -88,6 +90,7 @@ export type ExchangeClient = Pick<
   | 'isTls'
   | 'isFromProxy'
   | 'hasBorrowedAddress'
+  | 'usesProxy'
   | 'forwardedLines'
   | 'tls'
 >
@@ -111,6 +114,8 @@ export abstract class HttpExchange implements Exchange {
   readonly isTls: boolean
   readonly isFromProxy: boolean
   readonly hasBorrowedAddress: boolean
+  /** The client addresses the gateway as its forward proxy, with an absolute target or with CONNECT. Gateways never do. */
+  readonly usesProxy: boolean
   readonly tls: TlsFacts | null
   readonly protocol: Exchange['protocol']
   readonly bodyLength: number | null
@@ -148,6 +153,7 @@ export abstract class HttpExchange implements Exchange {
     this.isTls = client.isTls
     this.isFromProxy = client.isFromProxy
     this.hasBorrowedAddress = client.hasBorrowedAddress
+    this.usesProxy = client.usesProxy
     this.tls = client.tls
     this.protocol = protocol
     this.bodyLength = head.bodyLength

@@ -91,12 +91,12 @@ export function rpcReply(request: RpcRequest, reply: FormattedError): FormattedE
   if (error === null) return reply
   if (!isGrpc(request)) return connectReply(request, reply, error)
   // A gRPC error without a message is a single head (gRPC over HTTP/2, Trailers-Only).
-  const cookies =
+  const kept =
     reply.headers
       .serialize()
-      .match(/^Set-Cookie: [^\r]*\r\n/gm)
+      .match(/^(?:Proxy-Status|Set-Cookie): [^\r]*\r\n/gm)
       ?.join('') ?? ''
-  const lines = `Content-Type: application/grpc\r\n${cookies}${statusLines(error)}`
+  const lines = `Content-Type: application/grpc\r\n${kept}${statusLines(error)}`
   return { ...reply, status: 200, headers: fromLines(lines), body: NOTHING }
 }
 

@@ -25,18 +25,26 @@ export type Traffic = {
   readonly https: Http1Listener | null
   /** The ports of Listeners and Streams. */
   readonly ports?: { drain(times: DrainTimes): Promise<void> }
+  /** The ports of extensions. */
+  readonly others?: readonly { readonly isLocal: boolean; readonly listener: Http1Listener }[]
   readonly tunnels: Tunnels
 }
 
 /** Stops accepting, and resolves when all connections are closed. Requests in progress are aborted after `drainMs`. */
 export async function drainTraffic(
-  { http, https, ports, tunnels }: Traffic,
+  { http, https, others = [], ports, tunnels }: Traffic,
   times: DrainTimes,
 ): Promise<void> {
   // Early enough for the closing handshake.
   const lastCall = setTimeout(() => tunnels.closeWebSockets(), times.drainMs - times.quietMs)
   const timer = setTimeout(() => tunnels.cutOff('GATEWAY_STOPPING'), times.drainMs)
-  await Promise.all([http.drain(times), https?.drain(times), ports?.drain(times)])
+  const endMs = performance.now() + times.drainMs
+  // Requests in flight may need the local ports. After a reload, the new process serves those.
+  const last = times.idleMs === undefined ? others.filter(({ isLocal }) => isLocal) : []
+  const first = others.filter((each) => !last.includes(each)).map(({ listener }) => listener)
+  await Promise.all([http, https, ports, ...first].map(async (each) => each?.drain(times)))
+  const rest = { ...times, drainMs: Math.max(times.quietMs, endMs - performance.now()) }
+  await Promise.all(last.map(({ listener }) => listener.drain(rest)))
   // A tunnel is recorded when its target has closed too.
   await tunnels.whenClosed()
   clearTimeout(lastCall)

@@ -1,3 +1,5 @@
+import type { MessagePort } from 'node:worker_threads'
+import type { OwnPort } from '#shared/addresses/denied-targets.ts'
 import type { Alarms } from '#shared/alarms.ts'
 import { describeError } from '#shared/errors.ts'
 import { ServiceRegistry, startParts, type LoadPart } from '#shared/extension.ts'
@@ -12,7 +14,9 @@ import type { GatewayEvents } from '../observe/events/gateway-events.ts'
 import type { UpstreamReport } from '../upstream/report.ts'
 import type { CounterSink } from '../base/metrics/counters.ts'
 import type { Secrets } from '../callers/secrets/secrets.ts'
+import type { NodeCalls } from '../control/node-calls.ts'
 import type { GatewaySettings } from './options.ts'
+import type { Ports } from './worker-protocol.ts'
 
 /** What both the supervisor and a worker give to an extension. */
 type GatewayHost = {
@@ -37,6 +41,32 @@ export type SupervisorHost = GatewayHost & {
   readonly readTargets: () => Promise<readonly UpstreamReport[] | null>
   /** Returns the labels of a definition, without parsing its spec. Null if the gateway does not serve it. */
   readonly findLabels: (name: DefinitionName) => Readonly<Record<string, string>> | null
+  /** Calls the watched node. Null if the gateway has no control plane. */
+  readonly node: Pick<NodeCalls, 'origin' | 'post'> | null
+  /** Reports to the node now, or `later` with the next regular report. Call it when the result of `report` has changed. */
+  readonly sendReport: (when?: 'later') => void
+  /** Runs `--ready-check`. Resolves with the reason why the application is not ready, or null. Null without that option. */
+  readonly checkApplication: (() => Promise<string | null>) | null
+  /** Whether a reload has passed the data directory on to another process. */
+  readonly isReplaced: () => boolean
+}
+
+/** How the part of an extension takes part in the life of its gateway. None of the functions may throw. */
+export type SupervisorHooks = {
+  /** The name of the extension. */
+  readonly name: string
+  /** Gets the other end of `openChannel` of a worker. It closes when that worker ends. */
+  onChannel?(port: MessagePort): void
+  /** Gets the body of a message that its part on the watched node has sent with `encodeLine`. */
+  onNodeMessage?(body: unknown): void
+  /** All workers listen. Gets the numbers of its `gatewayPorts`, by name. */
+  onListening?(ports: Readonly<Record<string, number>>): void
+  /** Returns its member of `extensions` in the gateway's report, as its `gatewayReport` describes it. Null: it has none. */
+  report?(): object | null
+  /** Returns why the gateway is not ready, or null. Anyone can read the reason at `/readyz`. */
+  unready?(): string | null
+  /** The gateway is about to drain. It keeps serving until the promise resolves. */
+  beforeDrain?(): Promise<void>
 }
 
 /** What a worker gives to an extension. */
@@ -48,6 +78,8 @@ export type WorkerHost = GatewayHost & {
   readonly secrets: Pick<Secrets, 'get' | 'getFor'>
   /** The gateway has an alarm while any worker has it. */
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>
+  /** Opens a channel to the `supervisorHooks` with this name. Close it when the part stops. */
+  readonly openChannel: (extension: string) => MessagePort
 }
 
 type Hosts = { readonly supervisor: SupervisorHost; readonly worker: WorkerHost }
@@ -58,6 +90,10 @@ declare module '#shared/extension.ts' {
     readonly supervisor?: LoadPart<SupervisorHost>
     /** Starts in each worker before it gets a config, and stops after its last request. */
     readonly worker?: LoadPart<WorkerHost>
+  }
+  interface Services {
+    /** In the supervisor. */
+    supervisorHooks: SupervisorHooks
   }
 }
 
@@ -71,6 +107,16 @@ export class GatewayExtensions {
   constructor(warn: GatewayHost['warn']) {
     this.#warn = warn
     this.config = new ConfigWatchers((error) => this.#report(error))
+  }
+
+  /** Those of the supervisor. */
+  get hooks(): readonly SupervisorHooks[] {
+    return this.services.findAll('supervisorHooks')
+  }
+
+  /** Returns the hooks of one extension, if it has any. */
+  findHooks(extension: string): SupervisorHooks | undefined {
+    return this.hooks.find(({ name }) => name === extension)
   }
 
   /** Throws what a part throws. Nothing keeps running then. */
@@ -98,4 +144,15 @@ export class GatewayExtensions {
   #report(error: unknown): void {
     this.#warn({ reason: describeError(error) }, 'an extension threw an error')
   }
+}
+
+/** Returns the ports of extensions that definitions may not reach. Before they are open, the number of a free port is unknown. */
+export function listLocalPorts({ extensionPorts }: GatewaySettings, open?: Ports): OwnPort[] {
+  return Object.entries(extensionPorts)
+    .filter(([, { isLocal }]) => isLocal)
+    .map(([name, { host, port }]) => ({
+      host,
+      port: open?.others?.[name] ?? port,
+      name: `the ${name} port of this gateway`,
+    }))
 }

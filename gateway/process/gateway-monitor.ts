@@ -10,6 +10,7 @@ import { FailingTargetWatch } from '../upstream/failing-targets.ts'
 import type { ConfigPipeline } from './config-pipeline.ts'
 import type { ConfigSource } from './config-source.ts'
 import { checkDisk } from './disk-alarm.ts'
+import type { GatewayExtensions } from './extensions.ts'
 import type { GatewaySettings } from './options.ts'
 import type { WorkerPool } from './worker-pool.ts'
 import type { AppliedConfig } from './worker-protocol.ts'
@@ -22,6 +23,7 @@ type MonitorParts = {
   readonly pipeline: ConfigPipeline
   readonly source: ConfigSource
   readonly events: GatewayEvents
+  readonly extensions: GatewayExtensions
 }
 
 /** Checks the counters, plugins, targets and disk of a gateway at intervals, and reports its state to the source of its config. */
@@ -70,6 +72,10 @@ export class GatewayMonitor {
     const { labels, http, forgetAfterMs } = settings
     const served = pipeline.clusterId
     const watched = source.status?.clusterId ?? served
+    const extensions = this.#parts.extensions.hooks.flatMap((hooks) => {
+      const report = hooks.report?.() ?? null
+      return report === null ? [] : [[hooks.name, report] as const]
+    })
     return {
       revision: applied.revision,
       hash: applied.hash,
@@ -87,6 +93,7 @@ export class GatewayMonitor {
       alarms: alarms.list,
       instance: pipeline.canary.instance,
       ...(pipeline.rollout.report && { rollout: pipeline.rollout.report }),
+      ...(extensions.length > 0 && { extensions: Object.fromEntries(extensions) }),
       quarantined: pipeline.quarantined.slice(0, QUARANTINED_MAX),
     }
   }

@@ -9,9 +9,9 @@ import type { Deliveries } from '../observe/delivery/deliveries.ts'
 import type { RecordFile } from '../observe/record-file.ts'
 import { targetSeries } from '../observe/target-series.ts'
 import { summarize } from '../upstream/report.ts'
-import { applicationCheck } from './application-check.ts'
 import type { ConfigPipeline } from './config-pipeline.ts'
 import type { ConfigSource } from './config-source.ts'
+import type { GatewayExtensions, SupervisorHost } from './extensions.ts'
 import type { GatewaySettings } from './options.ts'
 import type { StatusSource } from './status-server.ts'
 import type { WorkerPool } from './worker-pool.ts'
@@ -24,19 +24,20 @@ type StatusParts = {
   readonly source: ConfigSource
   readonly deliveries: Deliveries
   readonly records: RecordFile | null
+  readonly extensions: GatewayExtensions
+  readonly checkApplication: SupervisorHost['checkApplication']
   /** Whether load balancers should send requests elsewhere. */
   readonly isStopping: () => boolean
 }
 
 /** Returns what the status port serves. */
 export function createStatusSource(parts: StatusParts): StatusSource {
-  const { settings, pool, pipeline, isStopping } = parts
-  const { network, readyCheck } = settings
+  const { settings, pool, pipeline, extensions, checkApplication, isStopping } = parts
+  const { network } = settings
   const hasConfig = (): boolean => pipeline.applied !== null && !pool.isExpired
   return {
-    ...(readyCheck !== null && {
-      checkApplication: applicationCheck(readyCheck, () => pool.queryTargets()),
-    }),
+    ...(checkApplication !== null && { checkApplication }),
+    checkExtensions: () => extensions.hooks.flatMap((hooks) => hooks.unready?.() ?? [])[0] ?? null,
     unready: () => (isStopping() ? 'GATEWAY_STOPPING' : hasConfig() ? null : 'NO_CONFIG'),
     status: () => describeStatus(parts),
     metrics: () => formatMetrics(parts),

@@ -6,6 +6,7 @@ import { ConfigFollower, type FollowerSink } from '../config/follower.ts'
 import { ControlAccess } from '../control/control-access.ts'
 import type { Deliveries } from '../observe/delivery/deliveries.ts'
 import type { ConfigSource, SourceParts } from './config-source.ts'
+import type { GatewayExtensions } from './extensions.ts'
 import type { Inheritance } from './handover.ts'
 import { TestRequests, type GatewayPorts } from './test-requests.ts'
 import type { Uplink } from './uplink.ts'
@@ -16,6 +17,7 @@ const FIRST_QUERY_MS_MAX = 1_000
 
 type NodeSourceParts = SourceParts & {
   readonly uplink: Uplink
+  readonly extensions: Pick<GatewayExtensions, 'findHooks'>
   readonly pool: Pick<WorkerPool, 'hold' | 'expire'>
   readonly deliveries: Pick<Deliveries, 'whenProbed'>
   readonly affinityKey: Pick<AffinityKey, 'adopt'>
@@ -111,6 +113,8 @@ export class NodeSource implements ConfigSource {
       // It handles its own failures.
       onRequest: (request) => void uplink.counts.respond(request),
       onTestRequest: (line) => tests.start(line),
+      onExtensionLine: ({ name, body }) =>
+        this.#parts.extensions.findHooks(name)?.onNodeMessage?.(body),
     }
   }
 }

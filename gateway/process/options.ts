@@ -265,7 +265,17 @@ declare module '#shared/extension.ts' {
   interface Extension {
     /** Options of `raftway gateway start`. Workers get copies of the values. Add the type of the table to `GatewayOptionTables`. */
     readonly gatewayOptions?: () => Promise<OptionTable>
+    /** Returns the ports that its options ask for, by name. Its `worker` provides the service `port` for each. */
+    readonly gatewayPorts?: (
+      options: SettingsOf<GatewayOptionTables>,
+    ) => Readonly<Record<string, ExtensionPort>>
   }
+}
+
+/** A port for HTTP that an extension serves in all workers. */
+type ExtensionPort = HostPort & {
+  /** It is for programs on this machine. No definition can reach it, and it closes after all other ports have drained. */
+  readonly isLocal?: true
 }
 
 const EXTENSION_OPTIONS = Object.fromEntries(
@@ -324,6 +334,7 @@ export type GatewaySettings = Omit<SettingsOf<typeof BUILT_IN_OPTIONS>, 'workers
   readonly recordsDiskBytes: number
   /** Addresses that definitions may not reach. */
   readonly denied: Omit<DenyList, 'ownPorts'>
+  readonly extensionPorts: Readonly<Record<string, ExtensionPort>>
 }
 
 /** Validates options and adds defaults. Throws INVALID_REQUEST with all issues at once, each with the path of its option. */
@@ -348,6 +359,10 @@ export function readGatewayOptions(options: GatewayOptions): GatewaySettings {
     records: to === 'off' ? null : { settings: { gateway, format, query, sample }, destination },
     blocks: { gateway, group: read.group, query },
     recordsDiskBytes: read.recordsDiskMib * MIB,
+    extensionPorts: Object.assign(
+      {},
+      ...registered().extensions.map((each) => each.gatewayPorts?.(read)),
+    ),
     denied: {
       networks: deniedNetworks(network.denyTargets),
       allowedFolders: network.allowFiles,

@@ -23,6 +23,8 @@ export type StatusSource = {
   readonly unready: () => keyof typeof UNREADY | null
   /** Resolves with the reason why the application of a sidecar is not ready, or null. Omitted: there is no such check. */
   readonly checkApplication?: () => Promise<string | null>
+  /** Returns why an extension is not ready, or null. */
+  readonly checkExtensions?: () => string | null
   /** The document of `GET /status`. */
   readonly status: () => Promise<object>
   /** Metrics in the Prometheus text format. */
@@ -51,7 +53,7 @@ export class StatusServer {
     this.#server = http.createServer(
       { maxHeaderSize: STATUS_HEAD_BYTES_MAX },
       (request, response) => {
-        const path = (request.url ?? '').split('?', 1)[0]
+        const [path, query] = (request.url ?? '').split('?', 2)
         request.resume()
         if (this.#drained !== null) response.setHeader('Connection', 'close')
         if (request.method !== 'GET' && request.method !== 'HEAD') {
@@ -69,7 +71,7 @@ export class StatusServer {
           return
         }
         // `#respond` handles its own failures.
-        void this.#respond(path ?? '', response)
+        void this.#respond(path ?? '', new URLSearchParams(query), response)
       },
     )
     // Node would ignore the headers after the 2000th, and those of gateways come last.
@@ -115,30 +117,34 @@ export class StatusServer {
     return host === '' || this.#source.hosts.has(host, socket.localAddress)
   }
 
-  async #respond(path: string, response: ServerResponse): Promise<void> {
+  async #respond(path: string, query: URLSearchParams, response: ServerResponse): Promise<void> {
     try {
-      await this.#send(path, response)
+      await this.#send(path, query, response)
     } catch {
       send(response, 500, problem('INTERNAL', 'internal error in the gateway'))
     }
   }
 
   /** Returns the body of a 503 from `/readyz`, or null if the gateway is ready. */
-  async #unready(): Promise<string | null> {
+  async #unready(query: URLSearchParams): Promise<string | null> {
     const reason = this.#source.unready()
     if (reason !== null) return problem(reason, UNREADY[reason])
+    const lacking = this.#source.checkExtensions?.() ?? null
+    if (lacking !== null) return problem('NO_CONFIG', lacking)
+    // An application may start only after its sidecar.
+    if (query.get('exclude') === 'application') return null
     const failure = (await this.#source.checkApplication?.()) ?? null
     if (failure === null) return null
     return problem('APPLICATION_NOT_READY', `the application is not ready: ${failure}`)
   }
 
-  async #send(path: string, response: ServerResponse): Promise<void> {
+  async #send(path: string, query: URLSearchParams, response: ServerResponse): Promise<void> {
     switch (path) {
       case '/healthz':
         send(response, 200, '{"status":"ok"}\n')
         return
       case '/readyz': {
-        const unready = await this.#unready()
+        const unready = await this.#unready(query)
         send(response, unready === null ? 200 : 503, unready ?? '{"status":"ready"}\n')
         return
       }

@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { OwnPort } from '#shared/addresses/denied-targets.ts'
 import { Alarms } from '#shared/alarms.ts'
 import type { Logger } from '#shared/logger.ts'
 import { TargetGuard, TARGET_DENIED } from '#shared/net/target-guard.ts'
@@ -13,10 +12,11 @@ import { Deliveries } from '../observe/delivery/deliveries.ts'
 import { GatewayEvents } from '../observe/events/gateway-events.ts'
 import { RecordFile } from '../observe/record-file.ts'
 import { loadPluginServices } from '../request/phases/code.ts'
+import { applicationCheck } from './application-check.ts'
 import { ConfigPipeline } from './config-pipeline.ts'
 import { createDirectorySource, createStoreSource, type ConfigSource } from './config-source.ts'
 import { drainTimesAfterReload, computeDrainTimes, type EndlessStreams } from './drain.ts'
-import { GatewayExtensions } from './extensions.ts'
+import { GatewayExtensions, listLocalPorts } from './extensions.ts'
 import { GatewayMonitor } from './gateway-monitor.ts'
 import { createStatusSource } from './gateway-status.ts'
 import { Handover, type Inheritance } from './handover.ts'
@@ -31,6 +31,9 @@ import { WorkerPool } from './worker-pool.ts'
 /** Connections of one plugin's service to the node. */
 const SERVICE_SOCKETS_MAX = 16
 
+/** The ports of a gateway. `otherPorts`: those of extensions, by name. */
+export type OpenPorts = GatewayPorts & { readonly otherPorts: Readonly<Record<string, number>> }
+
 type Parts = ReturnType<typeof createParts>
 
 /** The part of a gateway that handles no requests. It starts and stops all others. */
@@ -40,6 +43,7 @@ export class Supervisor {
   readonly #status: StatusServer
   /** Load balancers should send requests elsewhere. */
   #isStopping = false
+  #announced: Promise<void> | null = null
 
   constructor(settings: GatewaySettings, logger: Logger, secrets: LocalSecrets | null) {
     const parts = createParts(settings, logger, secrets)
@@ -55,7 +59,7 @@ export class Supervisor {
   }
 
   /** Resolves when all ports listen. After a failure nothing keeps running. */
-  async start(inherited?: Inheritance): Promise<GatewayPorts> {
+  async start(inherited?: Inheritance): Promise<OpenPorts> {
     const { settings, logger, ownPorts, records, affinityKey, pool, pipeline, source } = this.#parts
     try {
       const statusPort = inherited?.status.port ?? (await this.#status.listen(settings.status))
@@ -68,7 +72,7 @@ export class Supervisor {
       await records?.open()
       if (pipeline.lastGood !== null) await makeOwnDirectory(settings.dataDir, logger)
       await affinityKey.open()
-      await startExtensions(this.#parts)
+      await startExtensions(this.#parts, this.handover)
       await startServices(this.#parts)
       await pool.start(inherited)
       // Workers start while the config is read. Each one adopts it before it listens.
@@ -76,13 +80,16 @@ export class Supervisor {
       await this.handover.collect()
       this.#parts.monitor.start()
       await source.start?.()
-      const { http: httpPort, https: httpsPort } = await pool.listen()
+      const open = await pool.listen()
+      const { http: httpPort, https: httpsPort, others: otherPorts = {} } = open
+      this.#parts.guard.denyPorts(listLocalPorts(settings, open))
+      for (const hooks of this.#parts.extensions.hooks) hooks.onListening?.(otherPorts)
       // Until now the previous process has responded, because this one was not ready.
       if (inherited !== undefined) await this.#status.listen({ fd: inherited.status.fd })
       const ports = { httpPort, httpsPort, statusPort }
       source.listening?.(ports)
-      logger.info({ ...ports, workers: pool.listening }, 'gateway is up')
-      return ports
+      logger.info({ ...ports, ...otherPorts, workers: pool.listening }, 'gateway is up')
+      return { ...ports, otherPorts }
     } catch (error) {
       await this.stop()
       throw error
@@ -90,12 +97,17 @@ export class Supervisor {
   }
 
   /** Reports that the gateway is not ready, and keeps serving until load balancers have noticed. */
-  async announceStop(): Promise<void> {
+  announceStop(): Promise<void> {
+    return (this.#announced ??= this.#announceStop())
+  }
+
+  async #announceStop(): Promise<void> {
     this.#isStopping = true
-    const { stopDelayMs } = this.#parts.settings
-    if (stopDelayMs === 0) return
-    this.#parts.logger.info({ stopDelayMs }, 'no longer ready, but still serving')
-    await sleep(stopDelayMs)
+    const { extensions, logger, settings } = this.#parts
+    const { stopDelayMs } = settings
+    if (stopDelayMs > 0) logger.info({ stopDelayMs }, 'no longer ready, but still serving')
+    const announced = extensions.hooks.map(async (hooks) => hooks.beforeDrain?.())
+    await Promise.all([...announced, stopDelayMs > 0 ? sleep(stopDelayMs) : null])
   }
 
   async stop(endless: EndlessStreams = 'drain'): Promise<void> {
@@ -128,7 +140,7 @@ function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSe
   const alarms = new Alarms(logger, Date.now)
   const warnings = new Warnings(logger)
   const warn = (fields: object, message: string): void => warnings.log(fields, message)
-  const ownPorts: OwnPort[] = []
+  const ownPorts = listLocalPorts(settings)
   const denied = { ...settings.denied, ownPorts }
   const guard = new TargetGuard(denied, (denial) => logger.warn(denial, TARGET_DENIED))
   const affinityKey = new AffinityKey(settings.dataDir, logger)
@@ -162,6 +174,7 @@ function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSe
     affinityKey: affinityKey.memory,
     denied,
     ownPorts: [settings.http.port, settings.https?.port ?? 0, settings.status.port],
+    onChannel: (extension, port) => extensions.findHooks(extension)?.onChannel?.(port),
     whole: () => pipeline.whole(),
     onApplied: (applied) => pipeline.onApplied(applied),
   })
@@ -180,7 +193,10 @@ function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSe
   const parts = { ...common, ownPorts, guard, affinityKey, extensions, uplink, pool, pipeline }
   const source = createSource({ ...parts, services: extensions.services, onCluster: report })
   const monitor: GatewayMonitor = new GatewayMonitor({ ...parts, source })
-  return { ...parts, source, monitor }
+  const { readyCheck } = settings
+  const checkApplication =
+    readyCheck === null ? null : applicationCheck(readyCheck, () => pool.queryTargets())
+  return { ...parts, source, monitor, checkApplication }
 }
 
 function createSource(parts: ConstructorParameters<typeof NodeSource>[0]): ConfigSource {
@@ -192,7 +208,7 @@ function createSource(parts: ConstructorParameters<typeof NodeSource>[0]): Confi
   )
 }
 
-function startExtensions(parts: Parts): Promise<void> {
+function startExtensions(parts: Parts, handover: Handover): Promise<void> {
   const { settings, logger, alarms, guard, deliveries, events, pool, pipeline } = parts
   return parts.extensions.start('supervisor', {
     options: settings,
@@ -203,6 +219,10 @@ function startExtensions(parts: Parts): Promise<void> {
     events,
     readTargets: () => pool.queryAllTargets(),
     findLabels: (name) => pipeline.findLabels(name),
+    node: settings.definitionSource === null ? parts.uplink.createCalls() : null,
+    sendReport: (when) => parts.monitor.report(when),
+    checkApplication: parts.checkApplication,
+    isReplaced: () => handover.isComplete,
   })
 }
 

@@ -1,32 +1,54 @@
 import type { Deadlines } from '../base/deadlines.ts'
 import { ClientCount } from '../base/metrics/client-count.ts'
-import { Http1Listener, type ListenerDependencies } from '../downstream/http1.ts'
+import { Http1Listener, type Handshaker, type ListenerDependencies } from '../downstream/http1.ts'
 import { createHttp2Dependencies } from '../downstream/http2-dependencies.ts'
 import { buildTrustedProxies } from '../downstream/network-options.ts'
 import type { TlsAcceptor } from '../downstream/tls/tls-acceptor.ts'
+import type { PortRules } from '../request/context.ts'
+import type { Pipeline } from '../request/pipeline.ts'
 import type { RequestServices } from '../request/services.ts'
 import type { Addresses, Ports, WorkerStart } from './worker-protocol.ts'
 
-type Dependencies = Pick<RequestServices, 'current' | 'metrics' | 'records' | 'requestIds'> & {
+type Dependencies = Omit<RequestServices, 'tls'> & {
   readonly deadlines: Deadlines
   /** Null: no port can use TLS. */
   readonly tls: TlsAcceptor | null
+  readonly extensionPorts: readonly PortOptions[]
 }
 
-/** The listeners of a worker for `--http` and `--https`. Those of Listener definitions share their limits and their count of clients. */
+/** How an extension serves one of its `gatewayPorts`. The port speaks HTTP/1.1 and HTTP/2, and accepts no PROXY header. */
+type PortOptions = Pick<ListenerDependencies, 'fixedHost' | 'onConnect'> & {
+  /** Its key in `gatewayPorts`. */
+  readonly name: string
+  /** Omitted: no TLS. */
+  readonly tls?: Handshaker
+  createRules(services: RequestServices): PortRules
+}
+
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In workers. */
+    port: PortOptions
+  }
+}
+
+/** The listeners of a worker for `--http`, `--https` and extensions. Those of Listener definitions share their limits and their count of clients. */
 export class WorkerListeners {
   readonly http: Http1Listener
   /** Null without `--https`. */
   readonly https: Http1Listener | null
+  /** Those of extensions. */
+  readonly others: readonly {
+    readonly name: string
+    readonly isLocal: boolean
+    readonly listener: Http1Listener
+  }[]
   /** Returns a further listener, which does not listen yet. */
   readonly create: (protocol: 'http' | 'https') => Http1Listener
   readonly #tls: TlsAcceptor | null
 
-  constructor(
-    start: WorkerStart,
-    serve: ListenerDependencies['serve'],
-    { current, deadlines, metrics, records, requestIds, tls }: Dependencies,
-  ) {
+  constructor(start: WorkerStart, serve: Pipeline['serve'], dependencies: Dependencies) {
+    const { current, deadlines, metrics, records, requestIds, tls } = dependencies
     const { clients, https, network } = start.settings
     const common: Omit<ListenerDependencies, 'http2'> = {
       serve,
@@ -43,6 +65,7 @@ export class WorkerListeners {
       proxyProtocol: network.proxyProtocol,
     }
     const http2 = createHttp2Dependencies(network.http2, metrics)
+    if (tls !== null) tls.certificates.offersHttp2 = http2.https !== null
     this.create = (protocol) =>
       new Http1Listener({
         ...common,
@@ -52,6 +75,19 @@ export class WorkerListeners {
     this.https = https === null ? null : this.create('https')
     this.http = this.create('http')
     this.#tls = tls
+    this.others = dependencies.extensionPorts.map((port) => {
+      const rules = port.createRules(dependencies)
+      const isLocal = start.settings.extensionPorts[port.name]?.isLocal === true
+      const listener = new Http1Listener({
+        ...common,
+        ...port,
+        ...(isLocal && { trusted: null }),
+        serve: (exchange) => serve(exchange, rules),
+        http2: createHttp2Dependencies('on', metrics).http,
+        proxyProtocol: 'off',
+      })
+      return { name: port.name, isLocal, listener }
+    })
   }
 
   /** Resolves with the ports in use. Rejects with the error of the system. */
@@ -62,6 +98,11 @@ export class WorkerListeners {
         ? null
         : ((await this.https?.listen({ ...addresses.https, isShared })) ?? null)
     if (this.#tls !== null) this.#tls.port = https
-    return { http, https }
+    const others: Record<string, number> = {}
+    for (const { name, listener } of this.others) {
+      const address = addresses.others?.[name]
+      if (address !== undefined) others[name] = await listener.listen({ ...address, isShared })
+    }
+    return { http, https, others }
   }
 }

@@ -25,7 +25,7 @@ import { READINGS_MS_MAX } from '#shared/limits.ts'
 import { moved } from '../base/rpc.ts'
 import { WorkerAlarms } from './worker-alarms.ts'
 import { WorkerLink, type LinkHandler, type WholePart } from './worker-link.ts'
-import type { AppliedConfig, Ports, WorkerDetails } from './worker-protocol.ts'
+import type { AppliedConfig, Ports, SupervisorCalls, WorkerDetails } from './worker-protocol.ts'
 import type { SupervisorServices } from './supervisor-services.ts'
 import type { Address, GatewaySettings } from './options.ts'
 import { serviceFailure } from '../request/phases/service.ts'
@@ -74,6 +74,7 @@ export type PoolDependencies = {
   readonly events: Pick<GatewayEvents, 'publish' | 'wanted'>
   readonly denied: DenyList
   readonly ownPorts: readonly number[]
+  readonly onChannel: SupervisorCalls['openChannel']
   /** Returns the complete config for a replacement of a dead worker. Null without a config. */
   readonly whole: () => {
     readonly parts: readonly WorkerChange[]
@@ -133,7 +134,8 @@ export class WorkerPool {
 
   /** Whether all ports are known. */
   get #hasPorts(): boolean {
-    return this.#ports.http !== 0 && this.#ports.https !== 0
+    const { http, https, others = {} } = this.#ports
+    return ![http, https, ...Object.values(others)].includes(0)
   }
 
   /** Number of workers that accept connections. */
@@ -223,9 +225,12 @@ export class WorkerPool {
   /** Starts the threads, which do not listen yet. Throws if a port is in use. */
   async start(inherited?: InheritedState): Promise<void> {
     const { settings, logger } = this.#parts
-    const { http, https } = settings
+    const { extensionPorts, http, https } = settings
+    const others = Object.fromEntries(
+      Object.entries(extensionPorts).map(([name, { port }]) => [name, port]),
+    )
     this.#inherited = inherited
-    this.#ports = inherited?.ports ?? { http: http.port, https: https === null ? null : https.port }
+    this.#ports = { http: http.port, https: https?.port ?? null, others, ...inherited?.ports }
     if (!(await canSharePorts(http.host))) {
       this.#isShared = false
       if (this.#workers > 1) {
@@ -233,7 +238,9 @@ export class WorkerPool {
       }
       this.#workers = 1
     }
-    for (const address of inherited === undefined ? [http, https] : []) {
+    for (const address of inherited === undefined
+      ? [http, https, ...Object.values(extensionPorts)]
+      : []) {
       if (address === null || address.port === 0 || this.#parts.settings.sharesPort) continue
       await checkPortIsFree(address)
     }
@@ -364,6 +371,7 @@ export class WorkerPool {
       clearAlarm: (name) => this.#alarms.clear(link().index, name),
       warn,
       log: (level, fields, message) => logger[level](fields, message),
+      openChannel: this.#parts.onChannel,
       callService: (plugin, name, ...args) => services.call(plugin, name, ...args),
       onApplied: (details, isNewStep) => this.#onApplied(link(), details, isNewStep),
       onGone: (reason) => this.#onGone(link(), reason),
@@ -384,8 +392,13 @@ export class WorkerPool {
 
   /** Never rejects. */
   async #listen(link: WorkerLink): Promise<void> {
-    const { http, https } = this.#parts.settings
+    const { extensionPorts, http, https } = this.#parts.settings
+    const others = Object.entries(extensionPorts).map(
+      ([name, { host, port }]) =>
+        [name, { host, port: this.#ports.others?.[name] ?? port }] as const,
+    )
     const addresses = {
+      others: Object.fromEntries(others),
       http: { host: http.host, port: this.#ports.http },
       https: https === null ? null : { host: https.host, port: this.#ports.https ?? 0 },
     }

@@ -87,8 +87,8 @@ export class WorkerPorts {
    * Call this when the worker listens on its own ports. Opens the ports of the Listeners and Streams, and resolves once each was
    * tried.
    */
-  async open({ http, https }: Ports, isShared: boolean): Promise<void> {
-    this.#own.add(http)
+  async open({ http, https, others = {} }: Ports, isShared: boolean): Promise<void> {
+    for (const port of [http, ...Object.values(others)]) this.#own.add(port)
     if (https !== null) this.#own.add(https)
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#whenTried = resolve

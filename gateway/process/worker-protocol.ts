@@ -1,3 +1,4 @@
+import type { MessagePort } from 'node:worker_threads'
 import type { DenyList } from '#shared/addresses/denied-targets.ts'
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
 import type { SharedCount } from '#shared/protocols/count-sum.ts'
@@ -46,11 +47,19 @@ export type WorkerStart = {
   readonly ownPorts: readonly number[]
 }
 
-/** Addresses to listen on. `https` is null without TLS. */
-export type Addresses = { readonly http: Address; readonly https: Address | null }
+/** Addresses to listen on. `https` is null without TLS. `others`: those of extensions, by name. */
+export type Addresses = {
+  readonly http: Address
+  readonly https: Address | null
+  readonly others?: Readonly<Record<string, Address>>
+}
 
 /** The ports in use. */
-export type Ports = { readonly http: number; readonly https: number | null }
+export type Ports = {
+  readonly http: number
+  readonly https: number | null
+  readonly others?: Readonly<Record<string, number>>
+}
 
 /** The config that a worker serves. `step` counts the supervisor's changes and only grows. */
 export type AppliedConfig = {
@@ -136,6 +145,8 @@ export type SupervisorCalls = {
   /** Logs a warning, unless the same one was logged recently. */
   warn(fields: object, message: string): void
   log(level: 'info' | 'warn', fields: object, message: string): void
+  /** Passes one end of a channel to the part of an extension in the supervisor. */
+  openChannel(extension: string, port: MessagePort): void
   callService(plugin: string, name: string, ...args: readonly unknown[]): Promise<unknown>
 }
 

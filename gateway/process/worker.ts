@@ -2,7 +2,7 @@ import { catalog } from '#shared/plugins/catalog.ts'
 import { randomInt } from 'node:crypto'
 import { flushCompileCache } from 'node:module'
 import { performance } from 'node:perf_hooks'
-import type { MessagePort } from 'node:worker_threads'
+import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { describeError } from '#shared/errors.ts'
 import { TargetGuard, TARGET_DENIED } from '#shared/net/target-guard.ts'
 import { settleHeap } from '#shared/process/settle-heap.ts'
@@ -44,7 +44,7 @@ import { RouteDrain } from '../request/route-drain.ts'
 import { openUpstreams } from '../upstream/open-upstreams.ts'
 import { reportUpstreams } from '../upstream/report.ts'
 import { drainTraffic, type EndlessStreams } from './drain.ts'
-import { GatewayExtensions } from './extensions.ts'
+import { GatewayExtensions, listLocalPorts } from './extensions.ts'
 import { startShedding } from './lateness.ts'
 import { SupervisorLink, type Supervisor } from './supervisor-link.ts'
 import { WorkerCounts } from './worker-counts.ts'
@@ -125,7 +125,20 @@ async function loadModules(start: WorkerStart, supervisor: Supervisor, given: Re
   const pluginCode = new Map(given.pluginCode ?? (await loadPluginCode(catalog().custom)))
   const pluginServices = given.pluginServices ?? (await loadPluginServices())
   const extensions = new GatewayExtensions(warn)
-  await extensions.start('worker', { options, alarms, guard, metrics, secrets, worker })
+  const openChannel = (extension: string): MessagePort => {
+    const { port1, port2 } = new MessageChannel()
+    supervisor.send('openChannel', extension, port2)
+    return port1
+  }
+  await extensions.start('worker', {
+    options,
+    alarms,
+    guard,
+    metrics,
+    openChannel,
+    secrets,
+    worker,
+  })
   const protocols = extensions.services.findAll('tlsProtocol')
   const host = { epochMs: clocks.epochMs, fallback: options.httpsCertificate, protocols, warn }
   const tls =
@@ -205,7 +218,11 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>, given: Rep
     traffic: new RecentTraffic(now()),
   }
 
-  const listeners = new WorkerListeners(start, new Pipeline(live).serve, { ...live, deadlines })
+  const listeners = new WorkerListeners(start, new Pipeline(live).serve, {
+    ...live,
+    deadlines,
+    extensionPorts: extensions.services.findAll('port'),
+  })
   const ports = new WorkerPorts({
     ...loaded,
     ...live,
@@ -225,7 +242,11 @@ function handleCalls(parts: Parts): WorkerCalls {
   let changed = Promise.resolve()
   let drained: Promise<void> | null = null
   const stopPolling = alignedInterval(SERIES_PRUNE_MS, () => {
-    parts.metrics.prune(parts.current)
+    const { current, upstreams } = parts
+    parts.metrics.prune({
+      hasRoute: (id) => current.hasRoute(id),
+      hasUpstream: (key) => current.hasUpstream(key) || upstreams.has(key),
+    })
     parts.ports.pruneSeries()
   })
   return {
@@ -291,6 +312,7 @@ async function listen(
 ): ReturnType<WorkerCalls['listen']> {
   try {
     const own = await parts.listeners.listen(addresses, isShared)
+    parts.guard.denyPorts(listLocalPorts(parts.start.settings, own))
     // A ready gateway also has the ports of its Listeners and Streams open, so the gateway that had them before can now be stopped.
     await parts.ports.open(own, isShared)
     setImmediate(() => {
@@ -306,9 +328,10 @@ async function listen(
 }
 
 async function drain(parts: Parts, times: DrainTimes, endless: EndlessStreams): Promise<void> {
-  const { listeners, ports, tunnels } = parts
+  const { ports, tunnels } = parts
+  const { http, https, others } = parts.listeners
   if (endless === 'close') parts.routeDrain.closeEndless()
-  await drainTraffic({ http: listeners.http, https: listeners.https, ports, tunnels }, times)
+  await drainTraffic({ http, https, others, ports, tunnels }, times)
   await parts.services.close()
   parts.upstreams.close()
   await parts.connections.close()

@@ -80,7 +80,9 @@ export class RequestContext {
     this.isGrpc = exchange.protocol === 'HTTP/2' && isGrpc(exchange)
     this.internal = {
       exchange,
+      port: null,
       isOver: false,
+      wasSent: false,
       revision: 0,
       reason: null,
       codeStatus: 502,
@@ -278,12 +280,30 @@ export type ResponseError = {
 /** Notified when a request has ended. */
 type RequestWatcher = { requestOver(): void }
 
+/** What an extension does with the requests on one of its ports, and with their inner requests. */
+export type PortRules = {
+  /** Replaces `matchStage`, which it may call. It may also set `upstream` without a route. A promise delays the request. */
+  route(context: RequestContext): StageResult
+  /** The clients are gateways, so retries are left to them. gRPC calls use HTTP/2, unless the upstream has a `protocol`. */
+  readonly isBehindGateway?: true
+  /** Whether a long request must end, now that its route has changed to this one. */
+  isRevoked?(context: RequestContext, route: CompiledRoute): boolean
+  /** Changes an error of the gateway, after all plugins. */
+  ownError?(context: RequestContext, reply: Reply): Reply
+  /** The request has ended with this effective status. */
+  done?(context: RequestContext, status: number, durationMs: number): void
+}
+
 type HeaderState = RequestHeaderState & ResponseHeaderState
 
 type Internal = HeaderState & {
   /** `context.exchange`, with its header lines and its response. */
   readonly exchange: HttpExchange
+  /** For a request on a port of an extension. */
+  port: PortRules | null
   isOver: boolean
+  /** A target may have seen the request. */
+  wasSent: boolean
   /** The revision of the config that serves the request. */
   revision: number
   /** The cause of `code`. Null: the access record gets the usual message of the code. */

@@ -31,6 +31,7 @@ export function finalReply(context: RequestContext, given: Reply, services: Shar
   const changes =
     context.internal.plugins?.[reply.code === null ? 'ownResponse' : 'ownError'] ?? null
   if (changes !== null) for (const change of changes) sent = change(context, sent)
+  if (reply.code !== null) sent = context.internal.port?.ownError?.(context, sent) ?? sent
   context.response.status = sent.status
   context.internal.sentLines = sent.headers.serialize()
   // An API may have replaced the message with a text that explains less.

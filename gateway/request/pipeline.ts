@@ -15,7 +15,8 @@ import { createForwarder } from './forward/forwarder.ts'
 import { gatherStage, BodyReader } from './phases/gather.ts'
 import { upstreamErrorReply } from './forward/upstream-replies.ts'
 import { listPrivateCookies, removePrivateCookies } from './private-cookies.ts'
-import { RequestContext, type Forwarder } from './context.ts'
+import { removePrivateHeaders } from './private-headers.ts'
+import { RequestContext, type Forwarder, type PortRules } from './context.ts'
 import type { RequestServices } from './services.ts'
 import { resolveRequestId } from './request-id.ts'
 import { accessStage, respondStage } from './access.ts'
@@ -30,7 +31,7 @@ type Stage = (context: RequestContext, services: RequestServices) => StageResult
 
 /** The stages before forwarding, in order. */
 const STAGES: readonly Stage[] = [
-  matchStage,
+  routeStage,
   secureStage,
   secretsStage,
   accessStage,
@@ -55,12 +56,14 @@ export class Pipeline {
   readonly #forwarder: Forwarder
   readonly #forEnvelopes: InnerPipeline
 
-  /** Serves one exchange. Never throws: errors become responses. */
-  readonly serve = (exchange: HttpExchange): void => {
+  /** Serves one exchange. `port` is for a port of an extension. Never throws: errors become responses. */
+  readonly serve = (exchange: HttpExchange, port: PortRules | null = null): void => {
     const { metrics, now, hold } = this.#services
     metrics.requestBegan()
     const cookies = removePrivateCookies(exchange.fields)
+    removePrivateHeaders(exchange.fields)
     const context = new RequestContext(exchange, now())
+    context.internal.port = port
     context.internal.cookies = cookies
     context.internal.pipeline = this.#forEnvelopes
     const held = hold.ended
@@ -178,6 +181,11 @@ export class Pipeline {
   }
 }
 
+function routeStage(context: RequestContext, services: RequestServices): StageResult {
+  const { port } = context.internal
+  return port === null ? matchStage(context, services) : port.route(context)
+}
+
 /**
  * Redirects plain HTTP to https where the route needs TLS. Refuses requests to a host with client certificates if the TLS
  * handshake did not ask for one: 421 MISDIRECTED_REQUEST (RFC 9110 15.5.20).
@@ -187,8 +195,8 @@ function secureStage(context: RequestContext, { tls }: RequestServices): StageRe
   if (!exchange.isTls && route?.traits.isHttpsOnly === true && exchange.host !== '') {
     return httpsRedirect(exchange, tls?.redirectPort(route) ?? null)
   }
-  if (tls === null || calledBy !== null || !tls.certificates.requiresClient(exchange))
-    return undefined
+  if (tls === null || calledBy !== null || context.internal.port !== null) return undefined
+  if (!tls.certificates.requiresClient(exchange)) return undefined
   return tls.certificates.clientOf(exchange) === null ? MISDIRECTED : undefined
 }
 

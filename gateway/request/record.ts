@@ -13,6 +13,7 @@ export function record(context: RequestContext, services: RequestServices): void
   if (internal.plugins?.done) for (const done of internal.plugins.done) done(context)
   const status = effectiveStatus(context)
   const { grpcStatus } = internal
+  internal.port?.done?.(context, status, durationMs)
   services.metrics.requestEnded({
     route: route === null ? null : route.id,
     status,

@@ -103,9 +103,9 @@ export class RouteDrain {
     this.#table = table
     let nextMs = ROUTE_CHECK_MS
     for (const [holder, hold] of this.#holds) {
-      if (isChanged || hold.isNew) this.#checkHold(hold, nowMs)
+      const isRevoked = (isChanged || hold.isNew) && this.#checkHold(hold, nowMs)
       hold.callers ??= this.#callers.of(hold.context)
-      if (!this.#callers.areGood(hold.callers, hold.route, hold.context))
+      if (isRevoked || !this.#callers.areGood(hold.callers, hold.route, hold.context))
         this.#end(holder, 'ACCESS_REVOKED')
       else if (hold.endsAtMs <= nowMs) this.#end(holder, 'ROUTE_REMOVED')
       else nextMs = Math.min(nextMs, hold.endsAtMs - nowMs)
@@ -118,9 +118,11 @@ export class RouteDrain {
     holder.onCutOff(code)
   }
 
-  #checkHold(hold: Hold, nowMs: number): void {
+  /** Follows the route of a request into the current table. Returns whether its port no longer admits the request. */
+  #checkHold(hold: Hold, nowMs: number): boolean {
     hold.isNew = false
-    if (hold.route !== null && isUnchanged(this.#table, hold.route)) return
+    // Only the port of an extension forwards a request without a route.
+    if (hold.route === null || isUnchanged(this.#table, hold.route)) return false
     const { sentBy } = hold.context.access
     const context = sentBy !== null && hasBorrowedRoute(hold.context) ? sentBy : hold.context
     const route = matchRoute(this.#table, context.exchange)
@@ -130,6 +132,7 @@ export class RouteDrain {
     } else if (hold.endsAtMs === Number.POSITIVE_INFINITY) {
       hold.endsAtMs = nowMs + this.#drainMs
     }
+    return route !== null && context.internal.port?.isRevoked?.(context, route) === true
   }
 }
 

@@ -31,9 +31,10 @@ function describeReason({ state, denied, lastCheck, lastFailure }: TargetReport)
 type TargetsReport = Pick<GatewayReport, 'failing' | 'targets' | 'targetsOmitted'>
 
 /** If there are too many targets, healthy ones are omitted first. */
-function targetsReport(upstreams: readonly UpstreamReport[]): TargetsReport {
+function targetsReport(reports: readonly UpstreamReport[]): TargetsReport {
+  // Nodes accept only the upstreams of definitions.
+  const upstreams = reports.filter(({ upstream }) => /^(Api|Stream|Upstream)\//.test(upstream))
   const all = upstreams
-    .filter(({ upstream }) => upstream !== 'other')
     .flatMap(({ upstream, targets }) =>
       targets.map(({ url, state, lastFailure: last }) => ({
         upstream,

@@ -9,6 +9,7 @@ import { Breaker } from './breaker.ts'
 import { RetryBudget } from './retry-budget.ts'
 import { Selector, type HealthCandidate } from './selector.ts'
 import { LONG_AGO, newTargetState } from './target-state.ts'
+import type { DialedTarget, TargetTransport } from './connections/transport.ts'
 import {
   TIMED_OUT,
   type UpstreamConnection,
@@ -20,6 +21,7 @@ import {
 export type LiveTarget = HealthCandidate & {
   readonly target: CompiledTarget
   readonly connection: UpstreamConnection
+  readonly transport: TargetTransport | null
   fullWeight: number
 }
 
@@ -228,7 +230,7 @@ export class LiveUpstreams {
 
   #liveTarget(
     compiled: CompiledUpstream,
-    target: CompiledTarget,
+    target: DialedTarget,
     old: LiveUpstream | null,
   ): LiveTarget {
     const before = old?.targets.find((live) => live.target.origin === target.origin)
@@ -237,6 +239,7 @@ export class LiveUpstreams {
     return {
       target,
       connection: this.#open(target, compiled),
+      transport: target.transport ?? null,
       fullWeight: target.weight,
       weight: target.weight,
       isBackup: target.isBackup ?? false,
@@ -286,12 +289,15 @@ export class LiveUpstreams {
 function resolveTargets(
   compiled: CompiledUpstream,
   discovery: Discovery | null,
-): readonly CompiledTarget[] {
+): readonly DialedTarget[] {
   const endpoints = discovery?.endpoints ?? []
   const primaries =
     discovery === null || endpoints.length === 0
       ? compiled.targets.filter(({ isBackup }) => isBackup !== true)
-      : endpoints.map((endpoint) => discoveredTarget(endpoint, discovery.options.isTls))
+      : endpoints.map((endpoint) => ({
+          ...discoveredTarget(endpoint, discovery.options.isTls),
+          transport: endpoint.transport,
+        }))
   return [...primaries, ...compiled.targets.filter(({ isBackup }) => isBackup === true)]
 }
 

@@ -68,6 +68,7 @@ const ANY_ADDRESS = new Networks(['0.0.0.0', '::'])
  */
 export class DeniedTargets {
   readonly #ownPorts: readonly OwnPort[]
+  readonly #addedPorts: OwnPort[] = []
   readonly #networks: Networks
   readonly #machine: Pick<Machine, 'networkInterfaces'>
 
@@ -77,13 +78,20 @@ export class DeniedTargets {
     this.#machine = machine
   }
 
+  /** Denies further ports of this process. */
+  denyPorts(ports: readonly OwnPort[]): void {
+    this.#addedPorts.push(...ports)
+  }
+
   /** Returns why an IP address and port may not be called, or null if they may. */
   denialReason(address: string, port: number): string | null {
     // The operating system connects such an address to loopback.
     if (ANY_ADDRESS.hasText(address)) {
       return this.denialReason('127.0.0.1', port) ?? this.denialReason('::1', port)
     }
-    const own = this.#ownPorts.find((each) => each.port === port && this.#leadsTo(address, each))
+    const own = [...this.#ownPorts, ...this.#addedPorts].find(
+      (each) => each.port === port && this.#leadsTo(address, each),
+    )
     if (own !== undefined) return `${address}:${port} is ${own.name}`
     if (!this.#networks.hasText(address)) return null
     return `${address} is an address that definitions may not use (--deny-targets)`

@@ -11,6 +11,8 @@ import type { UpstreamSpec } from './upstreams/upstream.ts'
 /** A place where a definition makes a gateway or a node connect to something. */
 export type NamedTarget = { readonly path: string } & (
   | { readonly type: 'url'; readonly url: string }
+  /** The gateway authenticates to this host as itself. */
+  | { readonly type: 'peer'; readonly url: string }
   | { readonly type: 'upstream'; readonly name: string }
   /** A server or a file lists the targets. */
   | { readonly type: 'discovered' }
@@ -58,20 +60,23 @@ function ofUpstream(
   if (typeof upstream === 'string') return [{ type: 'upstream', path, name: upstream }]
   const { discover, health, targets = [] } = upstream ?? {}
   const urls = targets.map(({ url }, at) => ({ url, path: `${path}.targets.${at}.url` }))
+  const peers: NamedTarget[] = []
   if (discover !== undefined) {
     const { port, scheme = 'http' } = discover
     const found = findMember(DISCOVERY_PROVIDERS, discover)
     const host = found?.member.host?.(found.options)
     if (!found || !host) return [{ type: 'discovered', path: `${path}.discover` }]
     const url = `${scheme}://${host.name}:${port ?? ''}`
-    urls.push({ url, path: `${path}.discover.${found.name}.${host.path}` })
+    const place = `${path}.discover.${found.name}${host.path && `.${host.path}`}`
+    if (found.member.lendsIdentity === true) peers.push({ type: 'peer', url, path: place })
+    else urls.push({ url, path: place })
   }
   const port = health?.active?.port
   const checked = (port === undefined ? [] : urls).map(({ url }) => ({
     url: `tcp://${URL.parse(url)?.hostname}:${port}`,
     path: `${path}.health.active.port`,
   }))
-  return [...urls, ...checked].map((each) => ({ type: 'url', ...each }))
+  return [...peers, ...[...urls, ...checked].map((each) => ({ type: 'url', ...each }) as const)]
 }
 
 function ofQuotas(quotas: readonly QuotaSpec[] | undefined, path: string): readonly NamedTarget[] {

@@ -2,7 +2,7 @@ import { lookup } from 'node:dns'
 import { isIP, type LookupFunction, type Socket } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { BoundedMap } from '../bounded-map.ts'
-import { DeniedTargets, type DenyList } from '../addresses/denied-targets.ts'
+import { DeniedTargets, type DenyList, type OwnPort } from '../addresses/denied-targets.ts'
 import { RaftwayError } from '../errors.ts'
 import { allowedPath } from '../process/allowed-path.ts'
 import { connectIfAllowed } from './allowed-sockets.ts'
@@ -51,6 +51,11 @@ export class TargetGuard {
     const reason = isIP(name) === 0 ? null : this.#denied.denialReason(name, port)
     if (reason !== null) throw this.#refusal(target, reason)
     return { lookup: (...asked) => this.#lookUp({ target, port }, ...asked) }
+  }
+
+  /** Denies further ports of this process. */
+  denyPorts(ports: readonly OwnPort[]): void {
+    this.#denied.denyPorts(ports)
   }
 
   /** Returns the real path of a file that a definition references. Throws UPSTREAM_DENIED outside the allowed folders. */

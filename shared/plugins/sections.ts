@@ -1,5 +1,5 @@
 import { RaftwayError } from '../errors.ts'
-import type { Plugins } from '../registry.ts'
+import { registered, type Plugins } from '../registry.ts'
 import { catalog } from './catalog.ts'
 import type { DefinitionRules, LoginRules, Plugin } from './definition.ts'
 
@@ -19,7 +19,7 @@ export type BuiltIn<Section extends Sections> = Intersection<
 >
 
 /**
- * Returns the entries of one section of all plugins. `faultOf` validates an entry, and sees the entries before it. Throws
+ * Returns the entries of one section of all plugins, and of extensions. `faultOf` validates an entry, and sees the entries before it. Throws
  * PLUGIN_UNUSABLE for the first invalid one.
  */
 export function declaredIn<Section extends Sections>(
@@ -33,8 +33,14 @@ export function declaredIn<Section extends Sections>(
   const { custom, plugins } = catalog()
   // The order of the fields in a record follows from it, and must not depend on the operator's plugins.
   const builtIn = [...plugins.keys()].filter((name) => !custom.includes(name)).toSorted()
-  for (const plugin of [...builtIn, ...custom]) {
-    for (const [key, spec] of Object.entries(plugins.get(plugin)?.[section] ?? {})) {
+  const owners: readonly (Pick<Plugin, 'name' | Sections> | undefined)[] = [
+    ...builtIn.map((name) => plugins.get(name)),
+    ...registered().extensions,
+    ...custom.map((name) => plugins.get(name)),
+  ]
+  for (const owner of owners) {
+    const plugin = owner?.name ?? ''
+    for (const [key, spec] of Object.entries(owner?.[section] ?? {})) {
       const entry = { plugin, key, spec } as SectionEntry<Section> // `faultOf` checks it.
       const fault = Object(spec) === spec ? faultOf(entry, entries) : 'must be an object'
       if (fault !== null) {

@@ -3,6 +3,8 @@ import { ALARM_CHARS_MAX, ALARMS_MAX } from '../alarms.ts'
 import type { DefinitionChange } from '../changes.ts'
 import { KIND_NAMES, type Definition, type Kind } from '../definitions/kinds.ts'
 import { FAILING_TARGETS_MAX, PLUGIN_LOADS_MAX, QUARANTINED_MAX } from '../limits.ts'
+import { loadMemberSchemas } from '../definitions/spec-member.ts'
+import { registered } from '../registry.ts'
 import { TARGET_STANDINGS } from '../target-standings.ts'
 import type { ComparisonRequest } from './comparison-protocol.ts'
 import type { ReadingRequest } from './reading-protocol.ts'
@@ -47,6 +49,33 @@ export type WatchLine =
   | ComparisonRequest
   | ReadingRequest
   | TestRequestLine
+  | ExtensionLine
+
+/** A message from the part of an extension on a node to its part in a gateway. */
+export type ExtensionLine = {
+  readonly type: 'extension'
+  readonly name: string
+  readonly body: unknown
+}
+
+/** The type of each `gatewayReport`, by the name of its extension. The extension adds it with `declare module`. */
+export interface ExtensionReports {}
+
+declare module '../extension.ts' {
+  interface Extension {
+    /**
+     * Loads the zod schema of what gateways report to all nodes: an object of bounded size. A gateway is not trusted, and nodes may
+     * shorten the lists among its members. Add its type to `ExtensionReports`.
+     */
+    readonly gatewayReport?: () => Promise<z.ZodType>
+  }
+}
+
+const EXTENSION_REPORTS = new Map(
+  registered().extensions.flatMap(({ name, gatewayReport: schema }) =>
+    schema === undefined ? [] : [[name, { schema }] as const],
+  ),
+)
 
 const alarmText = z.string().max(ALARM_CHARS_MAX)
 
@@ -132,6 +161,8 @@ export const gatewayReportSchema = z.strictObject({
       past: trafficSchema,
     })
     .optional(),
+  /** By the name of the extension. A node drops those that it does not have. */
+  extensions: z.object(await loadMemberSchemas<ExtensionReports>(EXTENSION_REPORTS)).optional(),
   quarantined: z
     .array(
       z.strictObject({

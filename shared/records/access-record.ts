@@ -197,6 +197,9 @@ type ValueOf<Spec> = Spec extends { type: 'count' | 'amount' }
 
 type Values<Specs> = { readonly [Name in keyof Specs]: ValueOf<Specs[Name]> }
 
+/** The values of the `fields` of extensions. Each extension adds its own with `declare module`. */
+export interface ExtensionFields {}
+
 /** The value of any field. */
 export type FieldValue = string | number | null
 
@@ -207,7 +210,7 @@ export type CoreRecord = Values<typeof CORE_FIELDS & typeof STREAM_FIELD>
  * One finished request, or one finished connection of a Stream. A connection has the protocol `TCP`, the status 0, and `stream`
  * instead of `api`. The fields of operators' plugins have no static types.
  */
-export type AccessRecord = CoreRecord & Values<BuiltIn<'fields'>>
+export type AccessRecord = CoreRecord & Values<BuiltIn<'fields'>> & Readonly<ExtensionFields>
 
 /** Values by field name. A missing field has its `unset` value. */
 export type FieldValues = {
@@ -217,7 +220,7 @@ export type FieldValues = {
 /** A row of the table of fields. */
 export type RecordField = FieldSpec & {
   readonly name: string
-  /** The plugin that declares the field. Null: the gateway sets it. */
+  /** The plugin or extension that declares the field. Null: the gateway sets it. */
   readonly plugin: string | null
   /** The value in records that do not set the field. */
   readonly unset: FieldValue

@@ -1,3 +1,5 @@
+import { findAccessList } from '../definitions/access-lists.ts'
+import { DEFAULT_GROUP } from '../groups.ts'
 import type { ApiSpec } from '../definitions/api.ts'
 import { hostsOfCertificate } from '../definitions/certificate-hosts.ts'
 import type { DefinitionInput } from '../definitions/kinds.ts'
@@ -62,8 +64,12 @@ export function findUnservedParts(
   }
 }
 
-function outsideOfApi({ hosts, internal, routes }: ApiSpec, served: ServedPaths): readonly Issue[] {
+function outsideOfApi(spec: ApiSpec, served: ServedPaths): readonly Issue[] {
+  const { groups = [DEFAULT_GROUP], hosts, internal, routes } = spec
   if (internal === true) return []
+  // Its callers use the name of a group as the host.
+  if (findAccessList(spec) !== null)
+    return groups.flatMap((group, at) => wholeHost(`spec.groups.${at}`, group, served))
   if (hosts === undefined) return [required('spec.hosts', served)]
   const issues: Issue[] = []
   /** Hosts that the token may serve only in part. One host per set of prefixes. */

@@ -246,6 +246,8 @@ export type RouteSettings = {
   readonly match: Match
   /** The ports of a gateway on which the route is served. Null: all. */
   readonly ports: readonly number[] | null
+  /** Who may call the route, on the port of an extension. Null: it is served on the other ports. */
+  readonly accessList: readonly string[] | null
   /** Null: all requests go to `upstreamKey`. Otherwise `upstreamKey` is one of several. */
   readonly split: CompiledSplit | null
   readonly mirrors: readonly CompiledMirror[] | null

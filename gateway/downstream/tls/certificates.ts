@@ -1,3 +1,4 @@
+import { TLS_HANDSHAKE_MS_MAX } from '../../base/limits.ts'
 import { createHash, X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { createServer, type Server, type TLSSocket } from 'node:tls'
@@ -24,9 +25,6 @@ import { decryptSecret } from '#shared/definitions/secrets/opened-secret.ts'
 import { Authorities } from './authorities.ts'
 import type { TicketKeys } from './ticket-keys.ts'
 import { detachBytes } from '#shared/detach.ts'
-
-/** Time to complete a TLS handshake. @limit Clients */
-export const TLS_HANDSHAKE_MS_MAX = 10_000
 
 /** The certificates for a handshake: up to one per key type. Open connections keep theirs. */
 export type ShownCertificate = {

@@ -218,6 +218,11 @@ export class Attempts {
       : upstreamErrorReply(failure)
   }
 
+  /** The client gets this error in place of a response. */
+  noteError({ status }: Reply): void {
+    if (this.#context.attempt.upstreamMs === null) this.#live.discovery?.onFailedRequest(status)
+  }
+
   /** Leaves a target that failed. Returns the milliseconds to wait before the next attempt. */
   leaveFailed(): number {
     const { metrics, random } = this.#services
@@ -256,6 +261,7 @@ export class Attempts {
   }
 
   get #left(): number {
+    if (this.#context.internal.port?.isBehindGateway === true) return 0
     return this.#compiled.retries - this.#failed.length
   }
 

@@ -1,3 +1,4 @@
+import { PRIVATE_HEADERS } from '../private-headers.ts'
 import type { Fields } from '#shared/http1/fields.ts'
 import { FIELD } from '#shared/http1/field-names.ts'
 import { METHOD_OVERRIDES } from '#shared/http1/method-overrides.ts'
@@ -79,7 +80,8 @@ export class Envelope {
    * Sends a request. It is cancelled when the envelope ends. Its headers and query cannot replace a header
    * of the client, or add a credential: those are omitted.  Never rejects.
    */
-  async [SEND_INSIDE](request: InnerMessage, choose: ChooseRoute): Promise<InnerResponse> {
+  async [SEND_INSIDE](given: InnerMessage, choose: ChooseRoute): Promise<InnerResponse> {
+    const request = { ...given, headers: given.headers.omit(PRIVATE_HEADERS) }
     const outer = this.#context
     const { current, metrics, now, after } = this.#services
     const { host, localPort } = outer.exchange
@@ -99,6 +101,7 @@ export class Envelope {
     const exchange = new InnerExchange(outer.internal.exchange, message, after)
     const inner = new RequestContext(exchange, now())
     inner.access.sentBy = outer
+    inner.internal.port = outer.internal.port
     inner.route = route === matched ? route : withoutRewrites(route)
     inner.internal.cookies = outer.internal.cookies
     this.#hideCredentials(inner)

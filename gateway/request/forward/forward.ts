@@ -19,6 +19,7 @@ import type {
   UpstreamFailure,
   UpstreamHandler,
 } from '../../upstream/connections/upstream-connection.ts'
+import type { RelayedFailure } from '../../upstream/connections/transport.ts'
 import { noteGrpcStatus, readGrpcStatus } from '../outcome.ts'
 import { RpcEndReader } from '../../http/rpc-end.ts'
 import { record } from '../record.ts'
@@ -121,12 +122,18 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
 
   onReady(): void {
     this.#isSent = true
+    this.#context.internal.wasSent = true
     const { exchange } = this.#context.internal
     const { bodyLength, body: gathered } = this.#context.outgoing
     const call = this.#call
-    if (bodyLength === 0 || this.#body !== null || call === null) return
+    if (bodyLength === 0 || call === null) return
+    if (this.#body !== null) {
+      if (this.#body.isSuspended && this.#body.resume(call)) this.onWritable()
+      return
+    }
+    const isKept = gathered === null && Boolean(this.#attempts.target?.transport)
     // Read the body only when a target is ready for it, so that a retry stays possible.
-    this.#body = new RequestBody(this, this.#context, { call, mirrors: this.#mirrors })
+    this.#body = new RequestBody(this, this.#context, { call, mirrors: this.#mirrors, isKept })
     if (gathered === null) exchange.startBody()
     else this.#body.writeWhole(gathered)
   }
@@ -136,6 +143,9 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
   }
 
   onStart(status: number, given: Fields, length: number | null): void {
+    const relayed = this.#attempts.target?.transport?.findFailure(given) ?? null
+    if (relayed !== null) return this.#onRelayedFailure(relayed)
+    this.#body?.discardCopy()
     const fields = this.#context.outgoing.secrets?.redact(given) ?? given
     const { metrics, now } = this.#services
     const firstByteMs = now() - this.#context.attempt.startedAtMs
@@ -264,7 +274,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
 
   onBodyPause(): void {
     this.#hold()
-    this.#call?.flush()
+    if (this.#body?.isSuspended !== true) this.#call?.flush()
   }
 
   onBodyEnd(trailers: Fields | null): void {
@@ -428,6 +438,13 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
     else this.#failOver(next)
   }
 
+  #onRelayedFailure(failure: RelayedFailure): void {
+    this.#call?.abort()
+    this.#isSent = failure.isSent
+    this.#body?.suspend()
+    this.#attemptFailed(failure, false)
+  }
+
   #attemptFailed(failure: UpstreamFailure, isTryTimeout: boolean): void {
     this.#attempts.count(failure)
     const isResponding = this.#phase === 'responding'
@@ -438,7 +455,8 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
       this.#breakOff(failure)
       return
     }
-    const attempt = { isSent: this.#isSent, isBodyStarted: this.#isBodyGone, isTryTimeout }
+    const isBodyStarted = this.#isBodyGone && this.#body?.isSuspended !== true
+    const attempt = { isSent: this.#isSent, isBodyStarted, isTryTimeout }
     if (this.#attempts.mayRetry(failure, attempt)) this.#retry()
     else this.#fail(this.#attempts.replyFor(failure, this.#isSent))
   }
@@ -447,7 +465,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
   #retry(): void {
     this.#timers?.stopAttempt()
     this.#call = null
-    this.#body = null
+    if (this.#body?.isSuspended !== true) this.#body = null
     const delayMs = this.#attempts.leaveFailed()
     if (delayMs === 0) this.#attempt()
     else this.#after('attempt', delayMs, () => this.#attempt())
@@ -598,6 +616,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
       this.#failOver(next)
       return
     }
+    this.#attempts.noteError(given)
     const reply = finalReply(this.#context, given, this.#services)
     this.#finish()
     sendReply(internal.exchange, reply, requestId ?? '')

@@ -1,3 +1,4 @@
+import { PRIVATE_HEADERS } from '../private-headers.ts'
 import { FIELD, type FieldId } from '#shared/http1/field-names.ts'
 import type { Fields } from '#shared/http1/fields.ts'
 import type { RequestContext } from '../context.ts'
@@ -61,6 +62,7 @@ export function requestTrailers(
   const refused = [
     ...HEAD_ONLY,
     ...SET_IN_HEAD,
+    ...PRIVATE_HEADERS,
     ...credentialFields,
     ...(dropped ?? []),
     ...(namedByConnection(exchange.header('connection') ?? '', null) ?? []),

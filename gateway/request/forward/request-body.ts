@@ -12,14 +12,27 @@ export type BodyOwner = {
   onRefused(reply: Reply): void
 }
 
-/** Receivers of a request body. */
-type BodyReceivers = { readonly call: UpstreamCall; readonly mirrors: readonly Mirror[] | null }
+/** How much of a request body is kept for another attempt, when its target is a gateway. @limit Upstreams */
+const KEPT_BODY_BYTES_MAX = 256 * 1024
+
+/** Receivers of a request body. `isKept`: the target may still report that it has not passed the request on. */
+type BodyReceivers = {
+  readonly call: UpstreamCall
+  readonly mirrors: readonly Mirror[] | null
+  readonly isKept?: boolean
+}
 
 /** Streams a request body through its filters to the target, and to its mirrors. */
 export class RequestBody {
   readonly #owner: BodyOwner
   readonly #context: RequestContext
-  readonly #receivers: BodyReceivers
+  readonly #mirrors: BodyReceivers['mirrors']
+  /** Null between `suspend` and `resume`. */
+  #call: UpstreamCall | null
+  /** All that has passed the filters. Null: the body cannot be sent again. */
+  #kept: Buffer[] | null
+  #keptBytes = 0
+  #trailerLines = ''
   /** Null: no filters. */
   readonly #filters: FilterChain | null
   #isWhole = false
@@ -27,7 +40,9 @@ export class RequestBody {
   constructor(owner: BodyOwner, context: RequestContext, receivers: BodyReceivers) {
     this.#owner = owner
     this.#context = context
-    this.#receivers = receivers
+    this.#mirrors = receivers.mirrors
+    this.#call = receivers.call
+    this.#kept = receivers.isKept === true ? [] : null
     const { bodyFilters } = context.internal
     this.#filters =
       bodyFilters === null
@@ -55,6 +70,31 @@ export class RequestBody {
     return requestBytes > 0 || !exchange.isBodyUncertain
   }
 
+  /** The body waits for `resume`. */
+  get isSuspended(): boolean {
+    return this.#call === null
+  }
+
+  /** Holds the body back for another attempt, if all of it was kept. */
+  suspend(): void {
+    if (this.#kept !== null) this.#call = null
+  }
+
+  /** Sends what was kept to another target. Returns whether the client may continue. */
+  resume(call: UpstreamCall): boolean {
+    this.#call = call
+    let hasRoom = true
+    for (const piece of this.#kept ?? []) hasRoom = call.write(piece, 0, piece.length)
+    if (this.#isWhole) call.end(this.#trailerLines)
+    else call.flush()
+    return hasRoom && !this.#isWhole
+  }
+
+  /** No other attempt will need the body. */
+  discardCopy(): void {
+    this.#kept = null
+  }
+
   /** Sends a piece. Returns false to pause until `onWritable`. */
   write(bytes: Buffer, from: number, to: number): boolean {
     this.#context.outgoing.bytes += to - from
@@ -80,14 +120,21 @@ export class RequestBody {
     }
     this.#isWhole = true
     const lines = trailers === null ? '' : requestTrailers(this.#context, trailers)
-    const { call, mirrors } = this.#receivers
-    if (mirrors !== null) for (const mirror of mirrors) mirror.onBodyEnd(lines)
-    call.end(lines)
+    this.#trailerLines = lines
+    if (this.#mirrors !== null) for (const mirror of this.#mirrors) mirror.onBodyEnd(lines)
+    this.#call?.end(lines)
   }
 
   #pass(bytes: Buffer, from: number, to: number): boolean {
-    const { call, mirrors } = this.#receivers
+    const call = this.#call
+    const mirrors = this.#mirrors
     if (mirrors !== null) for (const mirror of mirrors) mirror.onBodyData(bytes, from, to)
-    return call.write(bytes, from, to)
+    if (this.#kept !== null) {
+      this.#keptBytes += to - from
+      // While the body is suspended, the client is paused after this piece.
+      if (this.#keptBytes > KEPT_BODY_BYTES_MAX && call !== null) this.#kept = null
+      else this.#kept.push(Buffer.from(bytes.subarray(from, to)))
+    }
+    return call?.write(bytes, from, to) ?? false
   }
 }

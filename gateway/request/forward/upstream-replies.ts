@@ -52,7 +52,7 @@ export function noTargetReply({
   if (targets.length === 0) {
     const failure = discovery?.standing.failure ?? null
     return withReason(
-      UNHEALTHY,
+      discovery?.refusal ?? UNHEALTHY,
       `discovery has found no target${failure === null ? '' : `: ${failure}`}`,
     )
   }

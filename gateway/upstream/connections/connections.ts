@@ -11,6 +11,7 @@ import type {
   UpstreamRequest,
 } from './upstream-connection.ts'
 import { NO_SECRETS, type TlsSecrets } from './target-tls.ts'
+import type { DialedTarget } from './transport.ts'
 
 /** This thread's connections to one target, whatever the protocol. */
 type Pool = {
@@ -42,22 +43,37 @@ export class Connections implements UpstreamConnections {
     this.#guard = guard
   }
 
-  open(target: CompiledTarget, upstream: CompiledUpstream): UpstreamConnection {
+  open(target: DialedTarget, upstream: CompiledUpstream): UpstreamConnection {
     const { protocol, proxyProtocol, connectMs, connectionsMax, keepAliveMs, connectionAgeMs } =
       upstream
     const { origin, serverName } = target
     const responses = Object.values(upstream.responses).join(' ')
-    const tls = upstream.tls === null ? '' : JSON.stringify(upstream.tls)
+    const tls =
+      target.transport?.name ?? (upstream.tls === null ? '' : JSON.stringify(upstream.tls))
     const key = `${protocol} ${proxyProtocol} ${origin} ${serverName} ${connectMs} ${connectionsMax} ${keepAliveMs} ${connectionAgeMs} ${upstream.retries > 0} ${responses} ${tls}`
     const shared = this.#pools.get(key) ?? this.#makePool(key, target, upstream)
     shared.users += 1
     const guard = this.#guard
+    const { pool } = shared
+    let forGrpc: UpstreamConnection | null = null
+    const choosesHttp2 = ({ context }: UpstreamRequest): boolean =>
+      protocol === 'http1' &&
+      upstream.spec.protocol === undefined &&
+      proxyProtocol === 'none' &&
+      (target.transport !== undefined || context?.internal.port?.isBehindGateway === true)
     return {
       get denied() {
         return guard.denialOf(target.socketPath ?? `${target.host}:${target.port}`)
       },
-      call: shared.pool.call.bind(shared.pool),
-      release: () => this.#release(shared),
+      call: (request, handler) => {
+        if (!request.needsHttp2 || !choosesHttp2(request)) return pool.call(request, handler)
+        forGrpc ??= this.open(target, { ...upstream, protocol: 'http2' })
+        return forGrpc.call(request, handler)
+      },
+      release: () => {
+        this.#release(shared)
+        forGrpc?.release()
+      },
     }
   }
 

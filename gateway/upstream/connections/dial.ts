@@ -10,6 +10,7 @@ import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
 import type { CompiledTarget } from '#shared/routing/types.ts'
 import type { TargetTls } from './target-tls.ts'
+import type { DialedTarget } from './transport.ts'
 import type { UpstreamFailure } from './upstream-connection.ts'
 
 /** How to connect to a target. */
@@ -33,7 +34,7 @@ export type DialOptions = {
  * `TargetGuard`.
  */
 export function dial(
-  target: CompiledTarget,
+  target: DialedTarget,
   { guard, onread, session, tls, protocols, proxyHeader }: DialOptions,
 ): Socket {
   const common = {
@@ -56,7 +57,11 @@ export function dial(
     ...(session === null ? {} : { session }),
   }
   const { connect: connectTls } = process.getBuiltinModule('node:tls')
-  if (proxyHeader === null) return closedOnError(connectTls(options))
+  if (proxyHeader === null) {
+    const direct = closedOnError(connectTls(options))
+    target.transport?.onSocket(direct)
+    return direct
+  }
   const socket = connectTcp(overTcp)
   socket.write(proxyHeader)
   const secured = connectTls({ ...options, socket })

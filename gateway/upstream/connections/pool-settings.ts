@@ -2,11 +2,12 @@ import type { Socket } from 'node:net'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { headBounds } from '#shared/http1/head-bounds.ts'
 import type { ResponseRules } from '../../http/response-head.ts'
-import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
+import type { CompiledUpstream } from '#shared/routing/types.ts'
 import type { Deadlines } from '../../base/deadlines.ts'
 import { dial, type DialOptions } from './dial.ts'
 import { IdleTimeout } from './idle-timeout.ts'
 import { NO_SECRETS, readSecretPair, TlsSource, type TlsSecrets } from './target-tls.ts'
+import type { DialedTarget, TargetTransport } from './transport.ts'
 
 const AGE_STEPS = 16
 /** A close that crossed a request arrives within one round trip. After this time, the target was working on the request. */
@@ -21,12 +22,12 @@ export type PoolDependencies = {
 
 /** What all connections of a pool share. */
 export class PoolSettings {
-  readonly target: CompiledTarget
+  readonly target: DialedTarget
   readonly deadlines: Deadlines
   readonly guard: TargetGuard
   readonly connectMs: number
   readonly keepAliveMs: number
-  readonly tls: TlsSource
+  readonly tls: Pick<TlsSource, 'get' | 'refresh' | 'version'>
   readonly responses: ResponseRules
   readonly idleTimeout: IdleTimeout
   /** Whether a request may be sent again if its connection was found closed. The target may have seen it, so `attempts: 0` forbids that. */
@@ -36,7 +37,7 @@ export class PoolSettings {
   #turn = 0
 
   constructor(
-    target: CompiledTarget,
+    target: DialedTarget,
     upstream: CompiledUpstream,
     { deadlines, guard, secrets = NO_SECRETS }: PoolDependencies,
   ) {
@@ -48,10 +49,13 @@ export class PoolSettings {
     this.keepAliveMs = upstream.keepAliveMs
     this.idleTimeout = new IdleTimeout(deadlines.now)
     this.replaysStale = upstream.retries > 0
-    this.tls = new TlsSource(upstream.tls, target.serverName, guard, {
-      now: () => deadlines.now(),
-      secretPair: () => readSecretPair(upstream.tls, target, secrets),
-    })
+    this.tls =
+      target.transport !== undefined
+        ? toTlsSource(target.transport)
+        : new TlsSource(upstream.tls, target.serverName, guard, {
+            now: () => deadlines.now(),
+            secretPair: () => readSecretPair(upstream.tls, target, secrets),
+          })
     this.responses = {
       bounds: headBounds({ headBytesMax, headFieldsMax, targetBytesMax: 0 }),
       isStrict: strict,
@@ -70,6 +74,8 @@ export class PoolSettings {
     const tls = target.isTls ? this.tls.get() : null
     const tlsVersion = this.tls.version
     const socket = dial(target, { ...options, guard, session: this.#resumable, tls })
+    // A resumed session would skip the transport's check of the target.
+    if (target.transport !== undefined) return socket
     return socket.on('session', (bytes: Buffer) => {
       if (tlsVersion === this.tls.version) this.#session = { bytes, tlsVersion }
     })
@@ -83,5 +89,15 @@ export class PoolSettings {
     // 7 and 16 have no common factor, so every step occurs.
     this.#turn = (this.#turn + 7) % AGE_STEPS
     return this.#ageMs * (1 - this.#turn / AGE_STEPS / 10)
+  }
+}
+
+function toTlsSource(transport: TargetTransport): PoolSettings['tls'] {
+  return {
+    get: () => transport.tlsOptions(),
+    refresh: () => {},
+    get version() {
+      return transport.version
+    },
   }
 }

@@ -128,8 +128,7 @@ function readSmallFile(path: string): Buffer {
 
 /** TLS options shared by all connections of a pool. They follow renewals of the client certificate. */
 export class TlsSource {
-  /** Increases when the client certificate changes, or can no longer be used. */
-  version = 0
+  #version = 0
   readonly #tls: UpstreamTls | null
   readonly #serverName: string
   readonly #guard: TargetGuard
@@ -159,6 +158,11 @@ export class TlsSource {
     this.#now = now
   }
 
+  /** Increases when the client certificate changes, or can no longer be used. */
+  get version(): number {
+    return this.#version
+  }
+
   /** The options for a new connection. Throws like `targetTls`. */
   get(): TargetTls {
     if (this.#tls?.clientCertificate !== undefined) this.#check()
@@ -183,7 +187,7 @@ export class TlsSource {
       if (hasFiles && this.#checkedAtMs - this.#currentAtMs < RENEWAL_GRACE_MS) return
       // The next connection reports the reason.
       this.#made = null
-      this.version += 1
+      this.#version += 1
     }
   }
 
@@ -191,7 +195,7 @@ export class TlsSource {
     this.#made = targetTls(this.#tls, this.#serverName, this.#guard, this.#secretPair())
     this.#madeFrom = stamp
     this.#currentAtMs = this.#now()
-    this.version += 1
+    this.#version += 1
     return this.#made
   }
 

@@ -32,7 +32,10 @@ export type UpstreamRequest = {
   /** The client's request that is forwarded. Null: there is none. */
   readonly context: {
     readonly exchange: Exchange
-    readonly internal: { readonly exchange: HttpExchange }
+    readonly internal: {
+      readonly exchange: HttpExchange
+      readonly port?: { readonly isBehindGateway?: true } | null
+    }
   } | null
 }
 

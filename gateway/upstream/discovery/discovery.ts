@@ -1,8 +1,9 @@
 import { CALLS_WAITING_PER_TARGET_MAX } from '../../base/limits.ts'
 import { describeError } from '#shared/errors.ts'
 import type { DiscoveryOptions } from '#shared/routing/types.ts'
+import type { Reply } from '../../http/reply.ts'
 import { KnownEndpoints, type Endpoint, type LookupResult } from './known-endpoints.ts'
-import type { CreateSource, PolledSource, TargetSources } from './target-source.ts'
+import type { CreateSource, PolledSource, TargetSources, WatchedSource } from './target-source.ts'
 
 /** Starts discovery for an upstream. `onChange` is called whenever the known endpoints change. */
 export type Discover = (options: DiscoveryOptions, onChange: () => void) => Discovery
@@ -17,6 +18,8 @@ export class Discovery {
   readonly #waiting = new Set<() => void>()
   /** Null: the endpoints are watched, or the source is still loading. */
   #polled: PolledSource | null = null
+  #watched: WatchedSource | null = null
+  #refusal: Reply | null = null
   #timer: NodeJS.Timeout | null = null
   #hasResult = false
   #queriedAtMs = 0
@@ -61,6 +64,16 @@ export class Discovery {
     return { foundAtMs: isCurrent ? this.#now() : foundAtMs, failure }
   }
 
+  /** The reply that the source has given for requests without a target. Null: the usual one. */
+  get refusal(): Reply | null {
+    return this.#refusal
+  }
+
+  /** See `WatchedSource`. */
+  onFailedRequest(status: number): void {
+    this.#watched?.onFailedRequest?.(status)
+  }
+
   /** Calls `run` after the next result. Returns a function that cancels this. */
   whenKnown(run: () => void): () => void {
     this.#waiting.add(run)
@@ -98,8 +111,9 @@ export class Discovery {
       const source = await byName[provider]?.(options, portDefault)
       if (this.#stopped.signal.aborted) return
       if (source === undefined) throw new Error('this gateway lacks the provider in `discover`')
-      if (source.type === 'watch') this.#stopWatch = source.watch((each) => void this.#adopt(each))
-      else await this.#poll((this.#polled = source))
+      if (source.type === 'poll') return await this.#poll((this.#polled = source))
+      this.#watched = source
+      this.#stopWatch = source.watch((each) => void this.#adopt(each))
     } catch (error) {
       this.#adopt({ type: 'failed', reason: describeError(error) })
     }
@@ -121,6 +135,7 @@ export class Discovery {
       nowMs: this.#now(),
       ttlMsMin,
     })
+    this.#refusal = (finding.type === 'failed' && finding.refusal) || null
     this.#hasResult = true
     this.#isRefreshing = false
     if (isChanged) this.#onChange()

@@ -1,4 +1,6 @@
 import { backoffMs } from '#shared/backoff.ts'
+import type { Reply } from '../../http/reply.ts'
+import type { TargetTransport } from '../connections/transport.ts'
 
 /** Delay after a failed discovery: the first one, and the longest. */
 const DISCOVERY_RETRY_MS_MIN = 250
@@ -16,13 +18,18 @@ export type Endpoint = {
   readonly name: string | null
   /** Its availability zone, if the source knows it. */
   readonly zone?: string | undefined
+  /** It gets requests only when the others fail. */
+  readonly isBackup?: boolean | undefined
+  /** For a provider with `lendsIdentity`. */
+  readonly transport?: TargetTransport
 }
 
 /** Result of one lookup. */
 export type LookupResult =
   | { readonly type: 'found'; readonly endpoints: readonly Endpoint[]; readonly ttlMs: number }
   | { readonly type: 'nothing'; readonly ttlMs: number }
-  | { readonly type: 'failed'; readonly reason: string }
+  /** `refusal` replaces the usual error while the upstream has no target. */
+  | { readonly type: 'failed'; readonly reason: string; readonly refusal?: Reply }
 
 /**
  * The known endpoints of an upstream. A failed lookup changes nothing: the last endpoints are kept, however long it
@@ -92,6 +99,6 @@ export class KnownEndpoints {
   }
 }
 
-function serializeEndpoints({ host, port, weight, name, zone }: Endpoint): string {
-  return `${host} ${port} ${weight} ${name ?? ''} ${zone ?? ''}`
+function serializeEndpoints({ host, port, weight, name, zone, isBackup }: Endpoint): string {
+  return `${host} ${port} ${weight} ${name ?? ''} ${zone ?? ''} ${isBackup === true}`
 }

@@ -17,6 +17,8 @@ export type WatchedSource = {
   readonly type: 'watch'
   /** Returns a function that stops the reports. */
   watch(onFinding: (finding: LookupResult) => void): () => void
+  /** A request has ended with this error of the gateway, because no target has responded. */
+  onFailedRequest?(status: number): void
 }
 
 /** Where the targets of one upstream come from. */

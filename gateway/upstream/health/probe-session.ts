@@ -1,15 +1,16 @@
 import type { Socket } from 'node:net'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
-import type { ActiveCheck, CompiledTarget } from '#shared/routing/types.ts'
+import type { ActiveCheck } from '#shared/routing/types.ts'
 import { writeProxyHeader } from '../../http/proxy-protocol/write-proxy-header.ts'
 import { dial, type DialOptions } from '../connections/dial.ts'
 import { readSecretPair, targetTls, type TlsSecrets } from '../connections/target-tls.ts'
+import type { DialedTarget } from '../connections/transport.ts'
 
 /** One check: the target, its settings and its time limit. */
 export type CheckRequest = {
   readonly guard: TargetGuard
   readonly secrets: TlsSecrets
-  readonly target: CompiledTarget
+  readonly target: DialedTarget
   readonly check: ActiveCheck
   readonly signal: AbortSignal
 }
@@ -35,7 +36,13 @@ export function connect(
       onread: null,
       session: null,
       tls: target.isTls
-        ? targetTls(check.tls, target.serverName, guard, readSecretPair(check.tls, target, secrets))
+        ? (target.transport?.tlsOptions() ??
+          targetTls(
+            check.tls,
+            target.serverName,
+            guard,
+            readSecretPair(check.tls, target, secrets),
+          ))
         : null,
       protocols,
       // The connection belongs to the gateway, not to a client.

@@ -1,5 +1,7 @@
 import { registered } from '../../registry.ts'
 import type { SpecMember } from '../spec-member.ts'
+import type { HealthSpec } from './health.ts'
+import type { RetriesSpec } from './retries.ts'
 
 // No schemas here, so that gateways can load this file.
 
@@ -9,7 +11,7 @@ export interface DiscoveryProviders {}
 /** What nodes and gateways know about a provider without running it. Workers run it through the service `targetSources`. */
 type DiscoveryProvider<Options> = SpecMember<Options> & {
   /**
-   * Returns the host that all targets are addresses of, and its path in the options. Null or omitted: they may be anywhere, so a token
+   * Returns the host that all targets are addresses of, and its path in the options, which may be empty. Null or omitted: they may be anywhere, so a token
    * with `targets` cannot use the provider.
    */
   host?(options: Options): { readonly name: string; readonly path: string } | null
@@ -20,6 +22,18 @@ type DiscoveryProvider<Options> = SpecMember<Options> & {
   hasTrustedNames?(options: Options): boolean
   /** Why `discover.port` does not apply to it. Omitted: it does. */
   readonly portFault?: string
+  /**
+   * The gateway authenticates to its targets as itself, with the `transport` of their endpoints. So upstreams cannot configure TLS, and
+   * every limited token needs the `host` among its `targets`.
+   */
+  readonly lendsIdentity?: true
+  /** Replace the usual defaults of an upstream. */
+  readonly defaults?: {
+    readonly balance?: 'latency'
+    readonly health?: HealthSpec
+    readonly retries?: RetriesSpec
+    readonly keepAlive?: { readonly connectionsMax: number }
+  }
 }
 
 declare module '../../extension.ts' {

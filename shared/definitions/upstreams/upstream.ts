@@ -1,3 +1,5 @@
+import { findMember } from '../spec-member.ts'
+import { DISCOVERY_PROVIDERS } from './discovery-providers.ts'
 import { ZONE_FORM, ZONE_NAME } from '../../zone.ts'
 import { catalog } from '../../plugins/catalog.ts'
 import { z } from 'zod'
@@ -281,6 +283,19 @@ export const upstreamSpecSchema = z
       if (getOwnMember(spec, name) === true)
         context.addIssue({ code: 'custom', path: ['sticky'], message })
     }
+  })
+  .superRefine(({ discover, proxyProtocol, tls }, context) => {
+    const provider = findMember(DISCOVERY_PROVIDERS, discover)
+    if (provider?.member.lendsIdentity !== true) return
+    const message = `does not apply to \`discover.${provider.name}\`, which always uses mutual TLS with the identity of the gateway: remove it`
+    const given = {
+      tls,
+      proxyProtocol,
+      'discover.scheme': discover?.scheme,
+      'discover.port': discover?.port,
+    }
+    for (const [path, value] of Object.entries(given))
+      if (value !== undefined) context.addIssue({ code: 'custom', path: path.split('.'), message })
   })
   .refine(
     ({ proxyProtocol = 'none', protocol = 'http1' }) =>

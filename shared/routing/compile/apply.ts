@@ -1,3 +1,4 @@
+import { isInternalHost } from '../match/hosts.ts'
 import { definitionKey } from '../../changes.ts'
 import type { Definition } from '../../definitions/kinds.ts'
 import { describeError } from '../../errors.ts'
@@ -388,7 +389,7 @@ function byPlace(a: Shadow, b: Shadow): number {
 }
 
 function toIssue({ later, first, host }: Shadow): CompileIssue {
-  const where = host.type === 'any' ? '' : ` on ${host.text}`
+  const where = host.type === 'any' || isInternalHost(host.name) ? '' : ` on ${host.text}`
   const message =
     `can never be reached${where}: ` +
     `Api "${first.api}" route ${first.at} matches every such request`

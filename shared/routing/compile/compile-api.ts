@@ -1,3 +1,4 @@
+import { findAccessList } from '../../definitions/access-lists.ts'
 import type { ApiErrors } from '../../definitions/api-errors.ts'
 import type { ApiSpec, RouteSpec } from '../../definitions/api.ts'
 import type { UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
@@ -8,7 +9,13 @@ import { checkByPlugins, needsUpstream, upstreamsOfPlugins } from './plugin-rule
 import { checkPlugins, ownPluginsOfApi, ownPluginsOfRoute } from './compile-plugins.ts'
 import { compileRoute, type ApiSettings, type RouteContext } from './compile-route.ts'
 import type { CompiledUpstream, CompileIssue, OwnPlugins, Report } from '../types.ts'
-import { ANY_HOST, internalHost, parseHost, type HostPattern } from '../match/hosts.ts'
+import {
+  accessListHost,
+  ANY_HOST,
+  internalHost,
+  parseHost,
+  type HostPattern,
+} from '../match/hosts.ts'
 import { sizeOfRegex, sizeOfRegexesIn } from './regex-size.ts'
 import type { RouteEntry } from '../match/route-entry.ts'
 import { keyAt, listUpstreamLocations } from '../../definitions/upstreams/upstream-locations.ts'
@@ -52,8 +59,9 @@ export type InlineUpstream = {
 /** Returns the hosts of an API. Never empty. Duplicates are possible only if the API has an issue. */
 export function hostsServed({ name, spec }: ApiDefinition): readonly HostPattern[] {
   const { hosts, internal } = spec
-  if (internal === true) {
-    const host = internalHost(name)
+  const list = findAccessList(spec)
+  if (internal === true || list !== null) {
+    const host = list === null ? internalHost(name) : accessListHost(list.name)
     return [{ type: 'exact', name: host, text: host }]
   }
   return hosts === undefined ? ANY_HOSTS : hosts.map(parseHost)
@@ -192,7 +200,9 @@ const ANY_HOSTS: readonly HostPattern[] = [ANY_HOST]
 function compileSettings(definition: ApiDefinition, before: CompiledApi | undefined): ApiSettings {
   const { name, spec } = definition
   const { ambiguousPaths, errors, https, ports, records, upstream, version } = spec
+  const accessList = findAccessList(spec)?.entries ?? null
   const isPlain =
+    accessList === null &&
     ambiguousPaths === undefined &&
     errors === undefined &&
     https === undefined &&
@@ -208,6 +218,7 @@ function compileSettings(definition: ApiDefinition, before: CompiledApi | undefi
           ? null
           : definitionKey('Api', name),
     ports: ports ?? null,
+    accessList,
     recordSample: records?.sample ?? null,
     isHttpsOnly: https === 'redirect',
     ambiguousPaths: ambiguousPaths ?? 'refuse',
@@ -234,6 +245,7 @@ function reused(
     old.traits.isHttpsOnly === api.isHttpsOnly &&
     old.traits.ambiguousPaths === (route.ambiguousPaths ?? api.ambiguousPaths) &&
     sameJson(old.traits.ports, api.ports) &&
+    sameJson(old.traits.accessList, findAccessList(route)?.entries ?? api.accessList) &&
     old.ownPlugins === ownPlugins &&
     old.traits.ownErrors === api.ownErrors &&
     sameJson(before.definition.spec.version, api.version) &&

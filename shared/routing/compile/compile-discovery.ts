@@ -6,8 +6,8 @@ import type { CompiledTarget, DiscoveryOptions } from '../types.ts'
 /** Returns discovery options with their defaults, or null for an upstream with fixed targets. */
 export function compileDiscovery(spec: DiscoverSpec | undefined): DiscoveryOptions | null {
   if (spec === undefined) return null
-  const isTls = spec.scheme === 'https'
   const found = findMember(DISCOVERY_PROVIDERS, spec)
+  const isTls = spec.scheme === 'https' || found?.member.lendsIdentity === true
   return {
     provider: found?.name ?? '',
     options: found?.options,
@@ -27,10 +27,11 @@ export function discoveredTarget(
     readonly weight: number
     readonly name: string | null
     readonly zone?: string | undefined
+    readonly isBackup?: boolean | undefined
   },
   isTls: boolean,
 ): CompiledTarget {
-  const { host, port, weight, name, zone } = found
+  const { host, port, weight, name, zone, isBackup } = found
   const scheme = isTls ? 'https' : 'http'
   return {
     origin: `${scheme}://${formatAuthority(host, port, isTls)}`,
@@ -41,6 +42,7 @@ export function discoveredTarget(
     authority: formatAuthority(name ?? host, port, isTls),
     weight,
     zone,
+    isBackup,
   }
 }
 

@@ -1,3 +1,4 @@
+import { findAccessList } from '../../definitions/access-lists.ts'
 import type { ApiErrors } from '../../definitions/api-errors.ts'
 import type { AmbiguousPaths, ApiVersion, Match, RouteSpec } from '../../definitions/api.ts'
 import { compilePredicates, type Predicate } from '../match/predicates.ts'
@@ -22,6 +23,7 @@ export type ApiSettings = {
   /** Null: the API has no upstream. */
   readonly upstreamKey: string | null
   readonly ports: readonly number[] | null
+  readonly accessList: readonly string[] | null
   readonly recordSample: number | null
   readonly isHttpsOnly: boolean
   readonly ambiguousPaths: AmbiguousPaths
@@ -101,6 +103,7 @@ function compileTraits(
   return {
     match: spec.match ?? 'prefix',
     ports: api.ports,
+    accessList: findAccessList(spec)?.entries ?? api.accessList,
     end: compiledPath.end,
     regex: compiledPath.regex,
     methods: compileMethods(spec),

@@ -1,3 +1,5 @@
+import { findMember } from '../../definitions/spec-member.ts'
+import { DISCOVERY_PROVIDERS } from '../../definitions/upstreams/discovery-providers.ts'
 import { catalog } from '../../plugins/catalog.ts'
 import { getOwnMember } from '../../text/json.ts'
 import { parseSocketPath } from '../../addresses/socket-url.ts'
@@ -31,7 +33,9 @@ const CONNECTIONS_PER_TARGET_DEFAULT = 256
 const RETRIES_DEFAULT = 1
 
 /** Compiles an upstream. Cannot fail, because the schema has checked every URL. */
-export function compileUpstream(key: string, spec: UpstreamSpec): CompiledUpstream {
+export function compileUpstream(key: string, given: UpstreamSpec): CompiledUpstream {
+  const ofProvider = findMember(DISCOVERY_PROVIDERS, given.discover)?.member.defaults
+  const spec: UpstreamSpec = ofProvider === undefined ? given : { ...ofProvider, ...given }
   const selected = [...catalog().protocols].find(([name]) => getOwnMember(spec, name) === true)
   const defaults = selected?.[1].defaults
   // A target creates such an id after the first request has been load-balanced, so only the plugin can provide session affinity for it.
@@ -79,7 +83,7 @@ export function compileUpstream(key: string, spec: UpstreamSpec): CompiledUpstre
     tls: spec.tls ?? null,
     health: compileHealth(withDefaultChecks(spec), spec),
     isWatched: isWatched(spec),
-    spec,
+    spec: given,
   }
 }
 

@@ -1,3 +1,4 @@
+import { findAccessList } from '../../definitions/access-lists.ts'
 import { definitionKey } from '../../changes.ts'
 import type { ApiSpec } from '../../definitions/api.ts'
 import type { PlanSpec } from '../../definitions/consumers/plan.ts'
@@ -349,6 +350,7 @@ export class TableDraft {
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
 
 function haveSameHosts(a: ApiSpec, b: ApiSpec): boolean {
+  if (findAccessList(a)?.name !== findAccessList(b)?.name) return false
   return (a.internal === true) === (b.internal === true) && sameJson(a.hosts, b.hosts)
 }
 

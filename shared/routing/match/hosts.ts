@@ -17,7 +17,12 @@ export function internalHost(api: string): string {
   return `${INTERNAL}${api}`
 }
 
-/** Whether a host is that of an internal API. */
+/** The host of all APIs with an access list of this name. No API has a name with `*`. */
+export function accessListHost(list: string): string {
+  return internalHost(`*${list}`)
+}
+
+/** Whether a host is that of an internal API, or of those with an access list. */
 export function isInternalHost(host: string): boolean {
   return host.startsWith(INTERNAL)
 }

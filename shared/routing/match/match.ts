@@ -9,6 +9,7 @@ import {
 } from '../bytes.ts'
 import { find } from '../hash-map.ts'
 import { matchHostLevels, type HostIndex } from './host-index.ts'
+import { isInternalHost } from './hosts.ts'
 import { normalPath } from './normal-path.ts'
 import type { PathIndex, PathNode, Slot } from './path-index.ts'
 import type { RouteEntry } from './route-entry.ts'
@@ -75,8 +76,8 @@ export function findAs(
   walk.text = text
   walk.path.load(text)
   walk.leniency = leniency
-  const found =
-    hosts.named === null ? bestIn(hosts.any, walk, 0, null) : findByHost(hosts, hostMemo)
+  const isAnyHost = hosts.named === null && !isInternalHost(request.host)
+  const found = isAnyHost ? bestIn(hosts.any, walk, 0, null) : findByHost(hosts, hostMemo)
   walk.request = NOBODY
   return found
 }

@@ -99,6 +99,7 @@ export function isStricter(
   const own = effectivePlugins(defaults, chosen)
   // A redirect forwards no request, so `/admin` may redirect to a protected `/admin/`.
   if (listPluginRules(own).some(({ rules, options }) => rules.redirects?.(options))) return false
+  if (isNarrower(other.traits.accessList, chosen.traits.accessList)) return true
   if (other.traits.isHttpsOnly && !chosen.traits.isHttpsOnly) return true
   if (
     other.traits.bodyBytesMax !== null &&
@@ -118,6 +119,11 @@ export function isStricter(
     const options = findRefusingOptions(plugins, name)
     return options !== undefined && !sameJson(options, others[name])
   })
+}
+
+/** Whether an access list lacks an entry of another one. */
+function isNarrower(list: readonly string[] | null, than: readonly string[] | null): boolean {
+  return list !== null && !list.includes('*') && than?.every((each) => list.includes(each)) !== true
 }
 
 /** The internal APIs that get the requests of a route. */

@@ -1,0 +1,76 @@
+import { defineExtension } from '#shared/extension.ts'
+import { CALLER_HEADER, ERRORS } from './protocol.ts'
+
+const loadSchemas = () => import('./schemas.ts')
+const loadCommands = () => import('./commands.ts')
+
+declare module '#shared/records/access-record.ts' {
+  interface ExtensionFields {
+    callerService: string | null
+    calledService: string | null
+  }
+}
+
+/** Sidecars find each other through the nodes, and call each other over mutual TLS. A gateway group is a service. */
+export const mesh = defineExtension({
+  name: 'mesh',
+  accessLists: {
+    callers: {
+      schema: async () => (await loadSchemas()).apiCallersSchema,
+      routeSchema: async () => (await loadSchemas()).routeCallersSchema,
+    },
+  },
+  discoveryProviders: {
+    group: {
+      schema: async () => (await loadSchemas()).discoveredGroupSchema,
+      host: (name) => ({ name, path: '' }),
+      hasTrustedNames: () => true,
+      lendsIdentity: true,
+      defaults: {
+        balance: 'latency',
+        health: { passive: {} },
+        retries: { attempts: 3 },
+        keepAlive: { connectionsMax: 1_024 },
+      },
+    },
+  },
+  kinds: {
+    MeshAuthority: {
+      plural: 'meshauthorities',
+      summary:
+        'The root certificates of the service mesh, after the first rotation; written by `raftway mesh rotate-root`.',
+      writtenBy: 'POST /v1/mesh/rotate-root',
+      onlyName: 'default',
+      schema: async () => (await loadSchemas()).authoritySchema,
+    },
+  },
+  privateHeaders: [CALLER_HEADER.toLowerCase()],
+  fields: {
+    callerService: {
+      type: 'text',
+      title: 'Calling service',
+      cardinality: 'low',
+      description: 'on the mesh port: the service that has called, by its certificate; else null',
+    },
+    calledService: {
+      type: 'text',
+      title: 'Called service',
+      description: 'on the outbound port: the service that the application has called; else null',
+    },
+  },
+  errors: ERRORS,
+  commands: {
+    mesh: async () => (await loadCommands()).MESH_COMMANDS,
+    services: async () => (await loadCommands()).SERVICES_COMMANDS,
+  },
+  nodeOptions: async () => (await import('./options.ts')).MESH_NODE_OPTIONS,
+  gatewayOptions: async () => (await import('./options.ts')).MESH_GATEWAY_OPTIONS,
+  gatewayPorts: ({ mesh: { inbound, outbound } }) => ({
+    ...(inbound !== null && { mesh: inbound }),
+    ...(outbound !== null && { outbound: { ...outbound, isLocal: true } }),
+  }),
+  gatewayReport: async () => (await loadSchemas()).reportSchema,
+  node: () => import('./node/node.ts'),
+  supervisor: () => import('./gateway/supervisor.ts'),
+  worker: () => import('./gateway/worker.ts'),
+})

@@ -1,0 +1,184 @@
+import { appliedConfig } from '#control-plane/api/applied-config.ts'
+import type { ApiContext } from '#control-plane/api/context.ts'
+import type { Sees } from '#control-plane/api/definitions/shown.ts'
+import type { Sender } from '#control-plane/fleet/rate-budget.ts'
+import type { GatewayStatus } from '#control-plane/ports.ts'
+import { getOrCreate } from '#shared/get-or-create.ts'
+import { ALL_GROUPS, DEFAULT_GROUP } from '#shared/groups.ts'
+import { TARGETS_PER_UPSTREAM_MAX } from '#shared/limits.ts'
+import { Listeners } from '#shared/listeners.ts'
+import type { Service } from '../contracts.ts'
+import type { ServiceView } from '../protocol.ts'
+import type { MeshReport } from '../schemas.ts'
+import { findLongestTimeoutMs, listCallers, Policies } from './policies.ts'
+import type { TrustKeeper } from './trust.ts'
+
+/** A sidecar that no node has heard from for this long becomes a backup for the others. @limit Service mesh */
+const LOST_AFTER_MS = 30_000
+/** After a start, or a time without a leader, sidecars may take this long to reconnect. Until then, callers keep the addresses they know. */
+const SETTLING_MS = 60_000
+const CHECK_MS = 5_000
+
+/** A gateway with a mesh port, as it has last reported. */
+type Sidecar = Sender &
+  NonNullable<MeshReport['replica']> & {
+    readonly hasStopped: boolean
+    /** On the monotonic clock. Null: it is connected. */
+    readonly awaySinceMs: number | null
+    readonly isLost: boolean
+  }
+
+/** A service, as its callers may know it. */
+export type ServiceEntry = {
+  /** `['*']`: all. */
+  readonly callers: readonly string[]
+  readonly view: Exclude<ServiceView, 'forbidden'>
+}
+
+/** The services of the cluster, in this node's memory. They follow from the APIs, and from the reports of all gateways. */
+export class ServiceRegistry {
+  readonly #listeners = new Listeners<[service: string]>()
+  /** Called when `find` may have another result for a service. */
+  readonly onChange = this.#listeners.add
+  readonly #api: ApiContext
+  readonly #trust: TrustKeeper
+  readonly #policies = new Policies()
+  readonly #sidecars = new Map<string, Sidecar>()
+  readonly #byGroup = new Map<string, Set<string>>()
+  /** On the monotonic clock. Null: this node knows all sidecars. */
+  #settledAtMs: number | null
+  #wasBehind = false
+
+  /** `startedAtMs`: when this node has started, on the monotonic clock. */
+  constructor(
+    api: ApiContext,
+    trust: TrustKeeper,
+    startedAtMs: number,
+    stack: AsyncDisposableStack,
+  ) {
+    this.#api = api
+    this.#trust = trust
+    this.#settledAtMs = startedAtMs + SETTLING_MS
+    const config = appliedConfig(api.plane, (error) => api.barrier.report(error), stack)
+    config.watch(['Api', 'StagedChange'], (change) => {
+      const groups = this.#policies.apply(change)
+      // The timeouts of internal APIs and Upstreams count for the services that use them.
+      const hasInternal = change.puts.some(({ kind, spec }) => kind === 'Api' && spec.internal)
+      this.#notify(hasInternal || groups.includes(ALL_GROUPS) ? this.names : groups)
+    })
+    config.watch(['Upstream'], () => this.#notify(this.names))
+    stack.defer(trust.onChange(() => this.#notify(this.#byGroup.keys())))
+    stack.defer(api.gateways.onChange((name, status) => this.#onStatus(name, status)))
+    stack.defer(api.clock.every(CHECK_MS, () => this.#check()))
+    for (const status of api.gateways.statuses()) this.#onStatus(status.name, status)
+    this.#check()
+  }
+
+  /** The groups that have an API with `callers`, or a gateway with a mesh port. */
+  get names(): string[] {
+    return [...new Set([...this.#policies.groups, ...this.#byGroup.keys()])]
+  }
+
+  /** Returns null if there is no such service. */
+  find(name: string): ServiceEntry | null {
+    if (!this.#policies.has(name) && !this.#byGroup.has(name)) return null
+    const apis = this.#policies.apisOf(name)
+    const { state } = this.#api.plane
+    const timeouts = apis.map(({ spec }) =>
+      findLongestTimeoutMs(spec, (...key) => state.get(...key)),
+    )
+    const { serving = [], others = [] } = Object.groupBy(this.#sidecarsOf(name), (sidecar) =>
+      sidecar.ready && !sidecar.hasStopped && this.#trust.isValid(sidecar) ? 'serving' : 'others',
+    )
+    // A new sidecar may have the address of a lost one.
+    const byAddress = new Map(
+      serving
+        .toSorted((a, b) => Number(b.isLost) - Number(a.isLost))
+        .map((each) => [each.address, each]),
+    )
+    const replicas = [...byAddress.values()]
+      .slice(-TARGETS_PER_UPSTREAM_MAX)
+      .map(({ address, zone, isLost }) => ({ address, zone, isLost: isLost || undefined }))
+    const removed = others.slice(0, TARGETS_PER_UPSTREAM_MAX).map(({ address }) => address)
+    const timeoutMs = timeouts.reduce((longest, ms) => Math.max(longest, ms), 0)
+    const view = { replicas, timeoutMs, ...(this.#settledAtMs !== null && { removed }) }
+    return { callers: listCallers(apis), view }
+  }
+
+  /** The services whose APIs a caller may see, by name. */
+  list(sees: Sees): Service[] {
+    return this.names.toSorted().flatMap((name) => {
+      const apis = this.#policies.apisOf(name).filter(sees)
+      const replicas = this.#sidecarsOf(name)
+        .filter((sidecar) => !sidecar.hasStopped && this.#trust.isValid(sidecar))
+        .map(({ name: gateway, address, ready, awaySinceMs, zone = null }) => ({
+          gateway,
+          address,
+          ready: ready && awaySinceMs === null,
+          zone,
+        }))
+      const isShown = apis.length > 0 || (replicas.length > 0 && sees({ kind: 'Api' }))
+      return isShown ? [{ name, replicas, callers: listCallers(apis) }] : []
+    })
+  }
+
+  #sidecarsOf(group: string): Sidecar[] {
+    const names = [...(this.#byGroup.get(group) ?? [])].toSorted()
+    return names.flatMap((name) => this.#sidecars.get(name) ?? [])
+  }
+
+  #onStatus(name: string, status: GatewayStatus | null): void {
+    // A gateway that reconnects has no report for a moment.
+    if (status?.report === null || status?.report.extensions?.mesh?.isStarting) return
+    const replica = status?.report.extensions?.mesh?.replica
+    const before = this.#sidecars.get(name)
+    if (status === null || replica === undefined) return this.#replace(before, undefined)
+    const { connected, gone, group = DEFAULT_GROUP, token = null } = status
+    this.#replace(before, {
+      ...replica,
+      name,
+      group,
+      token,
+      hasStopped: gone !== undefined,
+      awaySinceMs: connected ? null : (before?.awaySinceMs ?? this.#api.clock.monotonic()),
+      isLost: !connected && before?.isLost === true,
+    })
+  }
+
+  #replace(before: Sidecar | undefined, after: Sidecar | undefined): void {
+    if (JSON.stringify(before) === JSON.stringify(after)) return
+    if (before !== undefined) {
+      const names = this.#byGroup.get(before.group)
+      this.#sidecars.delete(before.name)
+      if (names?.delete(before.name) === true && names.size === 0)
+        this.#byGroup.delete(before.group)
+    }
+    if (after !== undefined) {
+      this.#sidecars.set(after.name, after)
+      getOrCreate(this.#byGroup, after.group, () => new Set()).add(after.name)
+    }
+    this.#notify([before, after].flatMap((each) => each?.group ?? []))
+  }
+
+  #check(): void {
+    const { clock, gateways, plane } = this.#api
+    const nowMs = clock.monotonic()
+    const wasSettled = this.#settledAtMs === null
+    const isBehind = plane.notReadyReason() !== null
+    // An election is over before the second check.
+    if (isBehind && this.#wasBehind) this.#settledAtMs = nowMs + SETTLING_MS
+    else if (nowMs >= (this.#settledAtMs ?? 0)) this.#settledAtMs = null
+    this.#wasBehind = isBehind
+    if (wasSettled !== (this.#settledAtMs === null)) this.#notify(this.names)
+    for (const sidecar of [...this.#sidecars.values()]) {
+      if (sidecar.awaySinceMs === null) continue
+      if (gateways.status(sidecar.name) === null) this.#replace(sidecar, undefined)
+      else if (!isBehind && nowMs - sidecar.awaySinceMs >= LOST_AFTER_MS)
+        this.#replace(sidecar, { ...sidecar, isLost: true })
+    }
+  }
+
+  #notify(services: Iterable<string>): void {
+    for (const name of services) this.#listeners.emit(name)
+  }
+}

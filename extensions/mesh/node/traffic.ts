@@ -1,0 +1,53 @@
+import type { GatewayStatus } from '#control-plane/ports.ts'
+import type { ResponseOf } from '#shared/api/contract.ts'
+import { DEFAULT_GROUP } from '#shared/groups.ts'
+import type { MESH, Traffic } from '../contracts.ts'
+import { addCounts, countsOfPair, fromLatencyBucket, type CallCounts } from '../protocol.ts'
+
+/**
+ * Adds up the calls that connected gateways have reported, for the services that are `shown`. The called sidecar counts the calls that it
+ * serves, and the caller those that no sidecar has served. A gateway is believed only about calls from or to its own group.
+ */
+export function sumTraffic(
+  statuses: readonly GatewayStatus[],
+  shown: ReadonlySet<string>,
+): ResponseOf<typeof MESH.getServiceTraffic> {
+  const [pairs, services] = [new Map<string, CallCounts>(), new Map<string, CallCounts>()]
+  for (const { connected, group = DEFAULT_GROUP, report } of statuses) {
+    const { calls = [], windowMs = Infinity } = (connected && report?.extensions?.mesh) || {}
+    for (const reported of calls) {
+      const { from, to } = reported
+      if (!shown.has(to) || (from !== group && to !== group)) continue
+      const counts = to === group ? reported : { ...reported, ok: 0, latency: {} }
+      addCounts(countsOfPair(pairs, from, to), counts, 1_000 / windowMs)
+      addCounts(countsOfPair(services, '', to), counts, 1_000 / windowMs)
+    }
+  }
+  const sorted = (sums: Map<string, CallCounts>): CallCounts[] =>
+    [...sums.keys()].toSorted().flatMap((key) => sums.get(key) ?? [])
+  return {
+    services: sorted(services).map((sum) => ({ name: sum.to, ...summarize(sum) })),
+    calls: sorted(pairs).map((sum) => ({ from: sum.from, to: sum.to, ...summarize(sum) })),
+  }
+}
+
+function summarize({ ok, denied, refused, failed, latency }: CallCounts): Traffic {
+  const allowed = ok + refused + failed
+  return {
+    callsPerSecond: allowed + denied,
+    deniedPerSecond: denied,
+    failedPerSecond: failed,
+    successRate: allowed === 0 ? null : 1 - failed / allowed,
+    p50Ms: findPercentileMs(latency, 0.5),
+    p95Ms: findPercentileMs(latency, 0.95),
+    p99Ms: findPercentileMs(latency, 0.99),
+  }
+}
+
+function findPercentileMs(latency: CallCounts['latency'], share: number): number | null {
+  // Integer keys are listed in ascending order.
+  const buckets = Object.entries(latency)
+  let left = share * buckets.reduce((sum, [, calls]) => sum + calls, 0)
+  const found = buckets.find(([, calls]) => (left -= calls) <= 0)
+  return found === undefined ? null : Number(fromLatencyBucket(Number(found[0])).toPrecision(3))
+}

@@ -1,0 +1,15 @@
+import type { Fields } from '#shared/http1/fields.ts'
+import { registered } from '#shared/registry.ts'
+
+/** The lower-case names of the request headers that only extensions may set. */
+export const PRIVATE_HEADERS: readonly string[] = registered().extensions.flatMap(
+  ({ privateHeaders = [] }) => privateHeaders,
+)
+
+const SIZES = PRIVATE_HEADERS.reduce((sizes, name) => sizes | (1 << name.length), 0)
+
+/** Removes them from a client's request in every spelling, before any route, plugin or target sees it. */
+export function removePrivateHeaders(fields: Fields): void {
+  if (fields.hasAny(PRIVATE_HEADERS, SIZES))
+    fields.keep((at) => !fields.isNamed(at, PRIVATE_HEADERS))
+}

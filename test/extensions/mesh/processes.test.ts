@@ -143,7 +143,7 @@ test(
     expect((await chat.toArray()).join()).toBe('still open')
 
     const env = { RAFTWAY_CONTROL: control }
-    expect((await raftway(['mesh', 'rotate-root', '--retire-after', '10s'], { env })).code).toBe(0)
+    expect((await raftway(['mesh', 'rotate-root', '--retire-after', '10s'], { env })).exit).toBe(0)
     await until(async () =>
       (await Promise.all(sidecars.map(readState))).every(
         ({ trust }) => !trust.roots.includes(firstRoot ?? ''),

@@ -1,3 +1,4 @@
+import type { ServiceRegistry } from '#shared/extension.ts'
 import type { Deadlines } from '../base/deadlines.ts'
 import { ClientCount } from '../base/metrics/client-count.ts'
 import { Http1Listener, type Handshaker, type ListenerDependencies } from '../downstream/http1.ts'
@@ -13,7 +14,6 @@ type Dependencies = Omit<RequestServices, 'tls'> & {
   readonly deadlines: Deadlines
   /** Null: no port can use TLS. */
   readonly tls: TlsAcceptor | null
-  readonly extensionPorts: readonly PortOptions[]
 }
 
 /** How an extension serves one of its `gatewayPorts`. The port speaks HTTP/1.1 and HTTP/2, and accepts no PROXY header. */
@@ -47,7 +47,12 @@ export class WorkerListeners {
   readonly create: (protocol: 'http' | 'https') => Http1Listener
   readonly #tls: TlsAcceptor | null
 
-  constructor(start: WorkerStart, serve: Pipeline['serve'], dependencies: Dependencies) {
+  constructor(
+    start: WorkerStart,
+    serve: Pipeline['serve'],
+    dependencies: Dependencies,
+    extensions: ServiceRegistry,
+  ) {
     const { current, deadlines, metrics, records, requestIds, tls } = dependencies
     const { clients, https, network } = start.settings
     const common: Omit<ListenerDependencies, 'http2'> = {
@@ -75,7 +80,7 @@ export class WorkerListeners {
     this.https = https === null ? null : this.create('https')
     this.http = this.create('http')
     this.#tls = tls
-    this.others = dependencies.extensionPorts.map((port) => {
+    this.others = extensions.findAll('port').map((port) => {
       const rules = port.createRules(dependencies)
       const isLocal = start.settings.extensionPorts[port.name]?.isLocal === true
       const listener = new Http1Listener({

@@ -205,6 +205,7 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>, given: Rep
   const routeDrain = new RouteDrain(current, { deadlines, drainMs, callers: revocations })
   const live = {
     ...shared,
+    deadlines,
     plugins,
     upstreams,
     routeDrain,
@@ -218,15 +219,10 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>, given: Rep
     traffic: new RecentTraffic(now()),
   }
 
-  const listeners = new WorkerListeners(start, new Pipeline(live).serve, {
-    ...live,
-    deadlines,
-    extensionPorts: extensions.services.findAll('port'),
-  })
+  const listeners = new WorkerListeners(start, new Pipeline(live).serve, live, extensions.services)
   const ports = new WorkerPorts({
     ...loaded,
     ...live,
-    deadlines,
     createListener: listeners.create,
     onApplied: (...args) => supervisor.send('applied', ...args),
   })

@@ -28,6 +28,7 @@ export class MeshWorker {
     this.#channel = openChannel('mesh')
     this.#channel.on('message', (message: SupervisorMessage) => this.#apply(message))
     this.#channel.unref()
+    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a channel between threads has no origin
     this.calls = new CallCounter((calls) => this.#channel.postMessage(calls))
   }
 

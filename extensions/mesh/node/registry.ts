@@ -170,7 +170,8 @@ export class ServiceRegistry {
     else if (nowMs >= (this.#settledAtMs ?? 0)) this.#settledAtMs = null
     this.#wasBehind = isBehind
     if (wasSettled !== (this.#settledAtMs === null)) this.#notify(this.names)
-    for (const sidecar of [...this.#sidecars.values()]) {
+    // A copy, because a sidecar that is replaced moves to the end of the map.
+    for (const sidecar of Array.from(this.#sidecars.values())) {
       if (sidecar.awaySinceMs === null) continue
       if (gateways.status(sidecar.name) === null) this.#replace(sidecar, undefined)
       else if (!isBehind && nowMs - sidecar.awaySinceMs >= LOST_AFTER_MS)

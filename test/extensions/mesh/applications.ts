@@ -67,7 +67,7 @@ const method = (name: string, isStream: boolean) => ({
 })
 
 /** Serves gRPC. It responds with the calling service and the message. */
-export async function startGrpcApplication(port: number): Promise<{ close(): void }> {
+export async function startGrpcApplication(port: number): Promise<{ close: () => void }> {
   const server = new Server()
   server.addService(
     { unary: method('unary', false), chat: method('chat', true) },

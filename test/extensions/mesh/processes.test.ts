@@ -195,7 +195,7 @@ test(
     await keepCalling()
 
     expect(
-      (await raftway(['gateway', 'drain', '--data-dir', restarted.process.dataDir])).code,
+      (await raftway(['gateway', 'drain', '--data-dir', restarted.process.dataDir])).exit,
     ).toBe(0)
     expect((await call(`${restarted.process.url}/readyz`)).status).toBe(503)
     expect((await callThrough(restarted.outbound, 'http://payments/')).status).toBe(200)

@@ -6,6 +6,8 @@ import { get, type IncomingMessage } from 'node:http'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { freePort } from '../../free-port.ts'
 import { until } from '../../kit/until.ts'
+import { ready } from '../../nodes/node.ts'
+import { Relay } from '../../nodes/relay.ts'
 import { addToken } from '../../nodes/tokens.ts'
 import { connectGrpc, startGrpcApplication } from './applications.ts'
 import { listTargets, TestMesh, type Sidecar } from './test-mesh.ts'
@@ -23,7 +25,10 @@ afterEach(() => mesh.stopAllBut(caller))
 afterAll(() => mesh.close())
 
 /** Starts a response that never ends by itself. `ended` resolves when it is cut off. */
-async function openStream(from: Sidecar, url: string): Promise<{ ended: Promise<unknown> }> {
+async function openStream(
+  from: Sidecar,
+  url: string,
+): Promise<{ response: IncomingMessage; ended: Promise<unknown> }> {
   const sent = get({
     host: '127.0.0.1',
     port: from.outbound,
@@ -33,7 +38,7 @@ async function openStream(from: Sidecar, url: string): Promise<{ ended: Promise<
   })
   const [response] = (await once(sent, 'response')) as [IncomingMessage]
   expect(response.statusCode).toBe(200)
-  return { ended: once(response.resume(), 'error') }
+  return { response, ended: once(response.resume(), 'error') }
 }
 
 test('a sidecar is listed while its application accepts connections, which creates no revision', async () => {
@@ -209,4 +214,58 @@ test('a sidecar that reaches no node keeps working through a restart and a rotat
   await own.admin('POST /v1/mesh/rotate-root', { retireAfterMs: 0 })
   await ended
   expect((await far.call('http://near/')).status).toBe(502)
+})
+
+test('a replica keeps its calls when it loses its link, and when a restarted node has not heard of it yet', async () => {
+  const own = await TestMesh.start()
+  const node = own.cluster.node(0)
+  const relay = await Relay.to(node.apiPort)
+  onTestFinished(() => own.close().finally(() => relay.close()))
+  await own.addService('remote', { callers: ['local'] })
+  const controlUrls = [`http://127.0.0.1:${relay.port}`]
+  const [local] = await Promise.all([
+    own.addSidecar('local'),
+    own.addSidecar('remote', { controlUrls }),
+  ])
+  await own.whenReady('remote', 1)
+  /** Messages arrive in order, so the caller then knows all that the node knew before. */
+  const hearFromNode = async (marker: string): Promise<void> => {
+    await own.addService(marker, { callers: [] })
+    await until(async () => (await local.call(`http://${marker}/`)).status === 403)
+  }
+
+  relay.close()
+  await own.whenReady('remote', 0)
+  await hearFromNode('first')
+  expect((await local.call('http://remote/')).status).toBe(200)
+
+  await node.stop()
+  await node.start({ auth: 'on', forgetGatewaysAfterMs: 1_000 })
+  await ready(node)
+  await until(
+    async () => (await own.services()).find(({ name }) => name === 'remote')?.replicas.length === 0,
+  )
+  await hearFromNode('second')
+  expect((await local.call('http://remote/')).status).toBe(200)
+})
+
+test('a stopping sidecar keeps its outbound port open for the requests that it still serves', async () => {
+  await mesh.addService('ledger', { callers: ['shop'] })
+  await mesh.addService('shop', { callers: ['caller'] })
+  const [shop] = await Promise.all([
+    mesh.addSidecar('shop', { drainMs: 60_000 }),
+    mesh.addSidecar('ledger'),
+  ])
+  await Promise.all([mesh.whenReady('shop', 1), mesh.whenReady('ledger', 1)])
+  const { response } = await openStream(caller, 'http://shop/endless')
+  const stopped = shop.stop()
+  await until(() =>
+    fetch(`http://127.0.0.1:${shop.httpPort}/`, { headers: { connection: 'close' } }).then(
+      () => false,
+      () => true,
+    ),
+  )
+  expect((await shop.call('http://ledger/')).status).toBe(200)
+  response.destroy()
+  await stopped
 })

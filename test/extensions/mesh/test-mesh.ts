@@ -1,5 +1,4 @@
 // A cluster with tokens, and sidecars with their applications, all in the test's process.
-import { expect } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
 import type { GatewayOptions } from '#gateway/process/options.ts'
 import type { Service } from '#extensions/mesh/contracts.ts'
@@ -12,7 +11,8 @@ import type { NodeOptions } from '../../nodes/node.ts'
 import { addToken, callAs } from '../../nodes/tokens.ts'
 import { callThrough, startApplication, type Application } from './applications.ts'
 
-export type Sidecar = RunningGateway & {
+export type Sidecar = Omit<RunningGateway, 'stop'> & {
+  readonly stop: () => Promise<void>
   readonly options: GatewayOptions
   readonly log: LineLogger
   readonly outbound: number
@@ -49,8 +49,8 @@ export class TestMesh {
 
   /** Writes an API, and waits for its gateways. */
   async putApi(name: string, spec: object): Promise<void> {
-    const { body, status } = await this.admin(`PUT /v1/apis/${name}?wait=applied`, { spec })
-    expect([status < 300, body.issues]).toEqual([true, undefined])
+    const { status, text } = await this.admin(`PUT /v1/apis/${name}?wait=applied`, { spec })
+    if (status > 201) throw new Error(text)
   }
 
   /** Starts an application on a free port, and writes the API of its service. */

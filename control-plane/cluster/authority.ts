@@ -1,7 +1,6 @@
-import 'reflect-metadata'
 import { createHash, createPrivateKey, createPublicKey, hkdfSync, webcrypto } from 'node:crypto'
 import { X509Certificate, type KeyObject } from 'node:crypto'
-import * as x509 from '@peculiar/x509'
+import * as x509 from '#shared/net/x509.ts'
 import { alternativeNames } from '#shared/net/self-signed.ts'
 import { assert } from '#shared/assert.ts'
 import {

@@ -1,8 +1,7 @@
-import 'reflect-metadata'
 import { createPrivateKey, createPublicKey, generateKeyPair, hash } from 'node:crypto'
 import { isIP } from 'node:net'
 import { promisify } from 'node:util'
-import * as x509 from '@peculiar/x509'
+import * as x509 from '#shared/net/x509.ts'
 import { alternativeNames } from '#shared/net/self-signed.ts'
 
 const ECDSA = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const

@@ -1,7 +1,6 @@
-import 'reflect-metadata'
 import { KeyObject } from 'node:crypto'
 import { isIP } from 'node:net'
-import * as x509 from '@peculiar/x509'
+import * as x509 from './x509.ts'
 import { CERTIFICATE_BACKDATE_MS } from '../limits.ts'
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const

@@ -1,6 +1,5 @@
-import 'reflect-metadata'
 import { createPrivateKey, createPublicKey, hash, randomBytes, type KeyObject } from 'node:crypto'
-import * as x509 from '@peculiar/x509'
+import * as x509 from '#shared/net/x509.ts'
 import type { MeshIdentity } from '../identity.ts'
 import { MESH_SUFFIX } from '../protocol.ts'
 

@@ -1,5 +1,28 @@
 import { defineExtension } from '#shared/extension.ts'
-import { CALLER_HEADER, ERRORS } from './protocol.ts'
+
+/** Names the calling service to the application. */
+export const CALLER_HEADER = 'X-Caller-Service'
+
+/** The errors of the mesh port and the outbound port. */
+export const ERRORS = {
+  CALLER_NOT_ALLOWED: {
+    status: 403,
+    message: 'the calling service is not among the `callers` of the route',
+  },
+  HOST_NOT_ALLOWED: {
+    status: 403,
+    message: 'the host is not a service, and is not among the --outbound-hosts of the sidecar',
+  },
+  RELAYED_CALL: {
+    status: 403,
+    message:
+      'a gateway may have sent this request: use the sidecar as HTTP_PROXY, or do not copy the headers Via and CDN-Loop from the request that you serve',
+  },
+  UNKNOWN_SERVICE: {
+    status: 404,
+    message: 'there is no such service: `raftway services` lists them',
+  },
+} as const
 
 const loadSchemas = () => import('./schemas.ts')
 const loadCommands = () => import('./commands.ts')

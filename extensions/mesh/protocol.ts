@@ -1,34 +1,10 @@
 // What nodes and gateways of the mesh must agree on. No schemas here, so that gateways can load this file.
 
-/** Names the calling service to the application. */
-export const CALLER_HEADER = 'X-Caller-Service'
-
 /** `GROUP.mesh` is the DNS name in the certificates of a service, and a host for calls to it. */
 export const MESH_SUFFIX = '.mesh'
 
 /** Pairs of services whose calls one gateway counts. @limit Service mesh */
 export const COUNTED_PAIRS_MAX = 64
-
-/** The errors of the mesh port and the outbound port. */
-export const ERRORS = {
-  CALLER_NOT_ALLOWED: {
-    status: 403,
-    message: 'the calling service is not among the `callers` of the route',
-  },
-  HOST_NOT_ALLOWED: {
-    status: 403,
-    message: 'the host is not a service, and is not among the --outbound-hosts of the sidecar',
-  },
-  RELAYED_CALL: {
-    status: 403,
-    message:
-      'a gateway may have sent this request: use the sidecar as HTTP_PROXY, or do not copy the headers Via and CDN-Loop from the request that you serve',
-  },
-  UNKNOWN_SERVICE: {
-    status: 404,
-    message: 'there is no such service: `raftway services` lists them',
-  },
-} as const
 
 /** A sidecar whose application is ready. */
 export type Replica = {

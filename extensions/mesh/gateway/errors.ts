@@ -1,7 +1,7 @@
 import type { Reply } from '#gateway/http/reply.ts'
 import { pluginErrorReply } from '#gateway/request/phases/plugin-error.ts'
 import type { RelayedFailure } from '#gateway/upstream/connections/transport.ts'
-import { ERRORS } from '../protocol.ts'
+import { ERRORS } from '../manifest.ts'
 
 /** Returns the reply for an error of the mesh. `message` replaces its usual one. */
 export function meshError(

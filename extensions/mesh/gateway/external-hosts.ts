@@ -16,7 +16,7 @@ import { compileUpstream } from '#shared/routing/compile/compile-upstream.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
 import { MESH_SUFFIX } from '../protocol.ts'
 
-/** Hosts whose connections one worker keeps. */
+/** Hosts whose connections one worker keeps. With one more, it closes those that are idle. */
 const UPSTREAMS_MAX = 256
 
 /** The hosts outside the mesh that the operator lets the application reach. `--deny-targets` applies to them too. */
@@ -24,7 +24,6 @@ export class ExternalHosts {
   /** Null: there are none. */
   readonly #isListed: ((destination: Destination) => boolean) | null
   readonly #guard: TargetGuard
-  /** Oldest first. */
   readonly #upstreams = new Map<string, CompiledUpstream>()
 
   constructor(listed: readonly string[], guard: TargetGuard) {
@@ -44,10 +43,9 @@ export class ExternalHosts {
     const key = `Host/${host}:${port}`
     const known = this.#upstreams.get(key)
     if (known !== undefined) return known
-    const [oldest] = this.#upstreams.keys()
-    if (oldest !== undefined && this.#upstreams.size >= UPSTREAMS_MAX) {
-      this.#upstreams.delete(oldest)
-      live.adopt(oldest, null)
+    if (this.#upstreams.size >= UPSTREAMS_MAX) {
+      for (const each of this.#upstreams.keys()) live.adopt(each, null)
+      this.#upstreams.clear()
     }
     const upstream = compileUpstream(key, {
       targets: [{ url: `http://${host}:${port}` }],

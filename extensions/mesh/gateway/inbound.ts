@@ -12,7 +12,7 @@ import { findLoginRules } from '#shared/plugins/sections.ts'
 import { accessListHost } from '#shared/routing/match/hosts.ts'
 import type { CompiledRoute } from '#shared/routing/types.ts'
 import type { MeshIdentity } from '../identity.ts'
-import { CALLER_HEADER } from '../protocol.ts'
+import { CALLER_HEADER } from '../manifest.ts'
 import { callerNotAllowed, meshError, UNANSWERED, UNSENT } from './errors.ts'
 import type { MeshWorker } from './mesh-worker.ts'
 

@@ -1,13 +1,34 @@
 import type { Gateway } from '#shared/api/gateways.ts'
 import type { Terminal } from '#shared/command/command.ts'
+import { ApiProblem } from '#shared/command/failures.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
 import type { ControlClient } from './client.ts'
+import { SERVICES } from './extensions.ts'
+
+/** Why clients cannot reach a definition, and what to do. Neither ends with a full stop. */
+export type Unserved = { readonly problem: string; readonly remedy: string }
+
+type Gateways = readonly Pick<Gateway, 'group' | 'status'>[]
+
+/** Finds further reasons why definitions are not served. `running` has no stopped gateways. May throw ApiProblem. */
+export type UnservedCheck = (
+  client: ControlClient,
+  definitions: readonly DefinitionInput[],
+  running: Gateways,
+) => Promise<readonly Unserved[]>
+
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In commands: adds warnings to `raftway apply` and `raftway doctor`. */
+    unservedCheck: UnservedCheck
+  }
+}
 
 /** Definitions that get their own warning. The rest are counted. */
 const WARNINGS_MAX = 10
 
-/** Warns about APIs, Listeners and Streams whose groups have no gateway. Does nothing if the gateways cannot be listed. */
+/** Warns about APIs, Listeners and Streams that are not served. Does nothing if the gateways cannot be listed. */
 export async function warnOfUnserved(
   { client, terminal }: { readonly client: ControlClient; readonly terminal: Terminal },
   definitions: readonly DefinitionInput[],
@@ -15,19 +36,33 @@ export async function warnOfUnserved(
   if (!definitions.some((each) => groupsToServe(each) !== null)) return
   const { GATEWAYS } = await import('#shared/api/gateways.ts')
   const list = await client.call(GATEWAYS.listGateways).catch(() => null)
-  const unserved = list === null ? [] : findUnserved(definitions, list.items)
+  const unserved = list === null ? [] : await findUnserved(client, definitions, list.items)
   for (const { problem, remedy } of unserved.slice(0, WARNINGS_MAX))
     terminal.log(`warning: ${problem}. ${remedy}`)
   const more = unserved.length - WARNINGS_MAX
-  if (more > 0) terminal.log(`warning: the groups of ${more} more definitions have no gateway`)
+  if (more > 0) terminal.log(`warning: ${more} more definitions are not served`)
 }
 
-/** Describes the APIs, Listeners and Streams whose groups have none of these gateways. */
-export function findUnserved(
+/** Describes the definitions that these gateways do not serve. Skips the checks whose calls fail. */
+export async function findUnserved(
+  client: ControlClient,
   definitions: readonly DefinitionInput[],
-  gateways: readonly Pick<Gateway, 'group' | 'status'>[],
-): { readonly problem: string; readonly remedy: string }[] {
+  gateways: Gateways,
+): Promise<readonly Unserved[]> {
   const running = gateways.filter(({ status }) => status !== 'stopped')
+  const further = SERVICES.findAll('unservedCheck').map((check) =>
+    check(client, definitions, running).catch((error: unknown) => {
+      if (error instanceof ApiProblem) return []
+      throw error
+    }),
+  )
+  return [...findWithoutGateway(definitions, running), ...(await Promise.all(further)).flat()]
+}
+
+function findWithoutGateway(
+  definitions: readonly DefinitionInput[],
+  running: Gateways,
+): Unserved[] {
   // A new cluster usually gets its definitions before its first gateway.
   const present = [
     ...new Set(running.length === 0 ? [DEFAULT_GROUP] : running.map(({ group }) => group)),

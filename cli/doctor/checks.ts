@@ -7,7 +7,6 @@ import { isUntrusted } from '../client.ts'
 import { isOfUse } from '../cluster/inspect.ts'
 import { SERVICES } from '../extensions.ts'
 import { findLentCredentials, LENDING_REMEDY } from '../lent-credentials.ts'
-import { findUnserved } from '../unserved.ts'
 import type { Installation, Outcome } from './examine.ts'
 
 /** A finding of `raftway doctor`. An error needs action now, and a warning is a risk. `code` is stable. */
@@ -52,7 +51,7 @@ export function findProblems(installation: Installation): Problem[] {
     ...ifRead('Certificates', certificates, checkCertificates),
     ...ifRead('Secrets', secrets, checkSecrets),
     ...ifRead('definitions', definitions, function* (all) {
-      yield* checkDefinitions(all, fleet)
+      yield* checkDefinitions(all, installation.unserved)
       yield* checkPlans(all)
       yield* checkTokens(all, nowMs)
     }),
@@ -291,13 +290,11 @@ function sourceFailure(
 
 function* checkDefinitions(
   definitions: readonly DefinitionInput[],
-  fleet: Installation['fleet'],
+  unserved: Installation['unserved'],
 ): Generator<Problem> {
   for (const message of findLentCredentials(definitions).values())
     yield warning('CREDENTIAL_LENT', `${message}.`, `${LENDING_REMEDY}.`)
-  for (const { problem, remedy } of fleet instanceof ApiProblem
-    ? []
-    : findUnserved(definitions, fleet))
+  for (const { problem, remedy } of unserved)
     yield warning('NOT_SERVED', `${problem}.`, `${remedy}.`)
 }
 

@@ -15,6 +15,7 @@ import {
   inspectCluster,
   type InspectedCluster,
 } from '../cluster/inspect.ts'
+import { findUnserved, type Unserved } from '../unserved.ts'
 
 /** How long a gateway may take to apply a change before it counts as lagging. */
 const LAG_MS = 2_000
@@ -32,6 +33,8 @@ export type Installation = InspectedCluster & {
   readonly endpoints: readonly { readonly url: string; readonly cluster: Outcome<Cluster> }[]
   /** `isLagging`: it is behind, and has applied nothing for LAG_MS. */
   readonly fleet: Outcome<readonly (Gateway & { readonly isLagging: boolean })[]>
+  /** Empty if the gateways or the definitions could not be read. */
+  readonly unserved: readonly Unserved[]
   /** The remaining members are null without a leader, because reading them needs one. */
   readonly certificates: Outcome<readonly CertificateStatus[]> | null
   readonly secrets: Outcome<readonly SecretStatus[]> | null
@@ -47,7 +50,7 @@ export async function examine(client: ControlClient): Promise<Installation> {
     const own = client.another(url)
     return { url, cluster: await attempt(own.call(CLUSTER.getCluster).finally(() => own.close())) }
   })
-  return {
+  const installation = {
     ...inspected,
     nowMs: Date.parse(cluster.time),
     role: (await client.call(NODE.getSession)).caller?.role,
@@ -62,6 +65,10 @@ export async function examine(client: ControlClient): Promise<Installation> {
       async () => (await client.call(CONFIG.getConfig)).definitions as readonly DefinitionInput[],
     ),
   }
+  const { definitions, fleet } = installation
+  if (definitions === null || definitions instanceof ApiProblem || fleet instanceof ApiProblem)
+    return { ...installation, unserved: [] }
+  return { ...installation, unserved: await findUnserved(client, definitions, fleet) }
 }
 
 async function readFleet(client: ControlClient) {

@@ -3,6 +3,7 @@ import { counted } from '#shared/command/output.ts'
 import { hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
 import { timeText } from '../consumers/words.ts'
 import type { DefinitionResponse } from '#shared/api/common.ts'
+import { ACCESS_LISTS } from '#shared/definitions/access-lists.ts'
 import { KIND_RULES, type Kind } from '#shared/definitions/kinds.ts'
 import { DEFAULT_GROUP } from '#shared/groups.ts'
 import { renderTable } from './table.ts'
@@ -18,7 +19,7 @@ type Column = {
 /** The columns between name and revision, by kind. A kind without an entry shows its labels. */
 const COLUMNS: Readonly<Partial<Record<Kind, readonly Column[]>>> = {
   Api: [
-    { head: 'HOSTS', cell: ({ spec }) => few(listAt(spec, 'hosts').map(String)) || 'any' },
+    { head: 'HOSTS', cell: ({ spec }) => formatHosts(spec) },
     { head: 'ROUTES', cell: ({ spec }) => few(listAt(spec, 'routes').map(routeText)) },
     { head: 'UPSTREAM', cell: ({ spec }) => formatUpstreams(spec) },
   ],
@@ -120,6 +121,13 @@ const GROUPS: Column = {
   cell: ({ spec }) =>
     few(listAt(spec, 'groups').map(String)) ||
     (memberAt(spec, 'internal') === true ? '' : DEFAULT_GROUP),
+}
+
+/** An API with an access list has no hosts. */
+function formatHosts(spec: DefinitionResponse['spec']): string {
+  const list = ACCESS_LISTS.keys().find((name) => memberAt(spec, name) !== undefined)
+  if (list !== undefined) return `${list}: ${few(listAt(spec, list).map(String)) || 'none'}`
+  return few(listAt(spec, 'hosts').map(String)) || 'any'
 }
 
 /** Prints the table of `raftway get`, one row per definition, and the errors of managed ones. `statuses` are by name. */

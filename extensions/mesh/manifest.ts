@@ -3,6 +3,9 @@ import { defineExtension } from '#shared/extension.ts'
 /** Names the calling service to the application. */
 export const CALLER_HEADER = 'X-Caller-Service'
 
+/** `GROUP.mesh` is the DNS name in the certificates of a service, and a host for calls to it. */
+export const MESH_SUFFIX = '.mesh'
+
 /** The errors of the mesh port and the outbound port. */
 export const ERRORS = {
   CALLER_NOT_ALLOWED: {
@@ -41,6 +44,12 @@ export const mesh = defineExtension({
     callers: {
       schema: async () => (await loadSchemas()).apiCallersSchema,
       routeSchema: async () => (await loadSchemas()).routeCallersSchema,
+      refusal: `${ERRORS.CALLER_NOT_ALLOWED.status} CALLER_NOT_ALLOWED`,
+      callerField: 'callerService',
+      calleeField: 'calledService',
+      callerHeader: CALLER_HEADER.toLowerCase(),
+      hostSuffix: MESH_SUFFIX,
+      provider: 'group',
     },
   },
   discoveryProviders: {
@@ -93,6 +102,7 @@ export const mesh = defineExtension({
     ...(outbound !== null && { outbound: { ...outbound, isLocal: true } }),
   }),
   gatewayReport: async () => (await loadSchemas()).reportSchema,
+  cli: () => import('./cli.ts'),
   node: () => import('./node/node.ts'),
   supervisor: () => import('./gateway/supervisor.ts'),
   worker: () => import('./gateway/worker.ts'),

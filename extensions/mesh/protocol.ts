@@ -1,8 +1,5 @@
 // What nodes and gateways of the mesh must agree on. No schemas here, so that gateways can load this file.
 
-/** `GROUP.mesh` is the DNS name in the certificates of a service, and a host for calls to it. */
-export const MESH_SUFFIX = '.mesh'
-
 /** Pairs of services whose calls one gateway counts. @limit Service mesh */
 export const COUNTED_PAIRS_MAX = 64
 

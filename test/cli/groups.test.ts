@@ -83,7 +83,7 @@ test.each(['--dry-run', '-o json'])(
 test('apply limits the number of warnings', async () => {
   const many = Array.from({ length: 13 }, (_, at) => api(`many-${at}`, { groups: ['none'] }))
   const warnings = await apply('--dry-run', ...many)
-  expect(warnings.slice(10)).toEqual(['warning: the groups of 3 more definitions have no gateway'])
+  expect(warnings.slice(10)).toEqual(['warning: 3 more definitions are not served'])
 })
 
 test('tables show groups if a definition has them', async () => {

@@ -1,3 +1,4 @@
+import { findAccessList } from '#shared/definitions/access-lists.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { PatternSpec } from '#shared/definitions/pattern.ts'
@@ -48,6 +49,11 @@ export function requestsFor(
       ]
     }
     if (definition.kind !== 'Api' || definition.spec.internal === true) return []
+    const list = findAccessList(definition.spec)
+    if (list !== null) {
+      const why = `it has ${list.name}, so only services can call it`
+      return [{ requests: [], uncompared: [{ what: definition.name, why }] }]
+    }
     if (!hasGroup(definition.spec.groups, group)) {
       const why = `not in the gateway group ${group}; choose another one with --check-group`
       return [{ requests: [], uncompared: [{ what: definition.name, why }] }]

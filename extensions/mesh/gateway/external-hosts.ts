@@ -14,7 +14,7 @@ import { CONNECT_MS_DEFAULT, TIMEOUT_MS_MAX } from '#shared/limits.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { compileUpstream } from '#shared/routing/compile/compile-upstream.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
-import { MESH_SUFFIX } from '../protocol.ts'
+import { MESH_SUFFIX } from '../manifest.ts'
 
 /** Hosts whose connections one worker keeps. With one more, it closes those that are idle. */
 const UPSTREAMS_MAX = 256

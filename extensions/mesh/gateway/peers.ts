@@ -20,7 +20,8 @@ import {
   type MeshIdentity,
   type RevocationList,
 } from '../identity.ts'
-import { MESH_SUFFIX, type Trust } from '../protocol.ts'
+import { MESH_SUFFIX } from '../manifest.ts'
+import type { Trust } from '../protocol.ts'
 import { RELAYED_FAILURES } from './errors.ts'
 import type { Credential } from './messages.ts'
 

@@ -1,5 +1,6 @@
 // What the public sees of a Publication: its address, where the key goes, and its document.
 import { basePath, METHODS } from '#sdk/openapi/document.ts'
+import { findAccessList } from '#shared/definitions/access-lists.ts'
 import { listParts } from '#shared/definitions/embedded/documents.ts'
 import { findApi, effectivePlugins } from '#shared/routing/table.ts'
 import { isObject, getOwnMember, asObject } from '#shared/text/json.ts'
@@ -20,11 +21,13 @@ export type Access = {
 
 const KEY_HEADER = 'X-Api-Key'
 
-/** Takes what a Publication does not specify from its API, if this gateway serves that. */
+/** Takes what a Publication does not specify from its API, if this gateway serves that on its public ports. */
 export function resolveAccess({ services, options }: Site, spec: PublicationSpec): Access {
   const { table } = services.current
   const found = findApi(table, spec.api)
-  const api = found?.definition.spec.internal === true ? undefined : found
+  const served = found?.definition.spec
+  const isPublic = served && served.internal !== true && findAccessList(served) === null
+  const api = isPublic ? found : undefined
   const routes = api?.routes ?? []
   const keyAuth = routes
     .map((route) => effectivePlugins(table.defaults, route)?.['key-auth'])

@@ -4,6 +4,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
+import { ACCESS_LISTS } from '#shared/definitions/access-lists.ts'
 import { SILENT } from '#shared/logger.ts'
 import { raftway } from '../../cli/terminal.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
@@ -191,6 +192,13 @@ test('a portal lists the API of another group without serving it, and that group
   const saved = (await Promise.all(files.map(({ name }) => readFile(join(dataDir, name))))).join()
   expect(saved).toContain('/maps/')
   expect(saved).not.toContain('Publication')
+})
+
+test.for([...ACCESS_LISTS.keys()])('an API with %s has no public address', async (list) => {
+  const spec = { [list]: ['orders'], routes: [{ path: '/' }], upstream: TARGET }
+  const openapi = JSON.stringify(petstore('Only for services.'))
+  await put({ kind: 'Api', name: 'stock', spec }, publication('stock', { api: 'stock', openapi }))
+  expect(await (await get('apis/stock/openapi.json')).json()).toMatchObject({ servers: [] })
 })
 
 test('a document of 4 MiB gets from its file to the catalog, which survives a restart without the control plane', async () => {

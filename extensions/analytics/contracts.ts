@@ -154,6 +154,10 @@ const effectSchema = z.strictObject({
   occasions: z.int().optional().describe('For `limited`: how often a counter ran out.'),
   consumers: z.array(z.string()).describe('Up to 100 names, the busiest first.'),
   consumerCount: z.int(),
+  services: z
+    .array(z.strictObject({ name: z.string(), requests: z.int() }))
+    .optional()
+    .describe('For calls between services: up to 1,000 calling services, the busiest first.'),
   routes: z.array(z.string()).describe('The busiest ones: `GET /orders/{…}`.'),
   examples: z.array(z.string()).describe('Some of the requests: `GET /orders/17`.'),
 })
@@ -207,6 +211,8 @@ export const ANALYTICS = defineContracts('Analytics', {
           type: z.enum(['count', 'amount', 'millis']),
         }),
       ),
+      callers: z.array(z.string()).describe('The fields that contain the calling service.'),
+      callees: z.array(z.string()).describe('The fields that contain the called service.'),
     }),
   },
   exportRequests: {
@@ -233,7 +239,16 @@ export const ANALYTICS = defineContracts('Analytics', {
         .optional()
         .describe('Start: a time in ISO format, or relative to now. Default `-24h`.'),
     }),
-    response: z.strictObject({ ...examined, effects: z.array(effectSchema) }),
+    response: z.strictObject({
+      ...examined,
+      opened: z
+        .array(z.strictObject({ api: z.string(), accessList: z.string() }))
+        .optional()
+        .describe(
+          'APIs that only listed services can call now, and that would be served on the public ports.',
+        ),
+      effects: z.array(effectSchema),
+    }),
     errors: ['ANALYTICS_OFF', 'OVERLOADED', 'INVALID_DEFINITION', 'DEFINITION_NOT_FOUND'],
   },
   listUnused: {

@@ -1,6 +1,8 @@
 import { mergeRecords } from '../store/merge-records.ts'
 import { mergeTotals } from '../store/merge-totals.ts'
 import {
+  CALLEE_FIELDS,
+  CALLER_FIELDS,
   GROUP_FIELDS,
   percentileName,
   STORED_FIELDS,
@@ -119,6 +121,8 @@ function recordFields(): RecordFields {
         ? { name, title, type }
         : { name: percentileName(name, 50), title, type: 'millis' },
     ),
+    callers: CALLER_FIELDS,
+    callees: CALLEE_FIELDS,
   }
 }
 

@@ -42,7 +42,14 @@ export const IMPACT_CALLS: readonly Call[] = [
     const search = { ...range, ...proposed, about: 'impact' } as const
     const missing = await gather(call, search, (finding) => tally.add(finding))
     const effects = await runInSlices(tally.finish(Date.parse(range.from)))
-    await sendLong(call, 'effects', { ...range, requests: tally.requests, missing, ...effects })
+    const { opened } = proposed.proposal
+    await sendLong(call, 'effects', {
+      ...range,
+      requests: tally.requests,
+      missing,
+      ...(opened.length > 0 && { opened }),
+      ...effects,
+    })
   }),
   localCall(ANALYTICS.listUnused, (call) => findUnused(call, call.query.from ?? '-30d')),
   localCall(ANALYTICS.listKeyUses, async (call) => {

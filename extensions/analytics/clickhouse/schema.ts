@@ -1,7 +1,12 @@
 import { hash } from 'node:crypto'
 import type { RecordField } from '#shared/records/access-record.ts'
 import type { StoreOptions } from '../store/protocol.ts'
-import { STORED_FIELDS, TEXT_CHARS_MAX, TOTAL_FIELDS } from '../store/traffic-query.ts'
+import {
+  CALLEE_FIELDS,
+  STORED_FIELDS,
+  TEXT_CHARS_MAX,
+  TOTAL_FIELDS,
+} from '../store/traffic-query.ts'
 import { TIME_MS_SQL } from './conditions.ts'
 import { extractErrorType, type Connection } from './connection.ts'
 import { COUNT_COLUMNS_SQL, ROLLUPS, rollUpSql } from './rollups.ts'
@@ -32,7 +37,7 @@ export type SchemaOptions = Pick<StoreOptions, 'keepMs' | 'omits' | 'shortensAdd
 
 /**
  * A fact that all nodes share, in the table `marks`. By kind, its name and time are:
- * `schema`: a fingerprint of the tables, and when they were changed. `total`: a plugin's field that the rollups add up.
+ * `schema`: a fingerprint of the tables, and when they were changed. `total`: a plugin's field that the rollups add up or depend on.
  * `node`: a node that uses this store.
  * `deleted`: an API, and when it was deleted. `forgotten`: a consumer, and until when its records are dropped.
  * `subtracted`: the same, once the rollups no longer count them.
@@ -77,7 +82,8 @@ export async function prepareTables(connection: Connection, options: SchemaOptio
     await connection.run(createMarks)
   })
   const marks = await readMarks(connection, ['schema', 'total'])
-  const totals = TOTAL_FIELDS.map(({ name }): Mark => ['total', name, 0])
+  const fields = [...TOTAL_FIELDS.map(({ name }) => name), ...CALLEE_FIELDS]
+  const totals = fields.map((name): Mark => ['total', name, 0])
   const isNew = ([kind, name]: Mark) => !marks.some((mark) => mark[0] === kind && mark[1] === name)
   const { creations, changes, newTotals } = buildStatements(connection, options)
   const fingerprint = hash('sha256', [...changes, ...newTotals].join())

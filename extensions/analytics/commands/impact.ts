@@ -7,7 +7,7 @@ import { EXIT } from '#shared/command/exit-codes.ts'
 import { ApiProblem, UsageError } from '#shared/command/failures.ts'
 import { OUTPUT_OPTION, printable, printJson } from '#shared/command/output.ts'
 import { ANALYTICS, UNUSED_MAX, type Impact } from '../contracts.ts'
-import { amount, describeEffect, describeImpact } from '../impact/wording.ts'
+import { amount, describeEffect, describeImpact, describeOpened } from '../impact/wording.ts'
 import { missingNote, momentText, SELECTION_OPTIONS } from './selection.ts'
 
 /** A month of records may take this long. */
@@ -53,7 +53,8 @@ function impactText(impact: Impact): string {
     printable(`  ${whats[at]?.padEnd(whatWidth)}   ${where.padEnd(whereWidth)}   ${who}`).trimEnd(),
   )
   const note = missingNote(impact.missing)
-  return [describeImpact(impact), ...lines, ...(note === null ? [] : [`(${note})`]), ''].join('\n')
+  const notes = [...(note === null ? [] : [`(${note})`]), ...describeOpened(impact)]
+  return [describeImpact(impact), ...lines, ...notes, ''].join('\n')
 }
 
 /** When the keys of a Consumer were last used. */

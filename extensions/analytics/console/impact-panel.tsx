@@ -3,7 +3,7 @@ import { Notice } from '#console/components/notice.tsx'
 import { ApiError, call } from '#console/shell/api.ts'
 import type { PanelProps } from '#console/shell/extensions.tsx'
 import type { Impact } from '../contracts.ts'
-import { describeEffect, describeImpact } from '../impact/wording.ts'
+import { describeEffect, describeImpact, describeOpened } from '../impact/wording.ts'
 
 /** Shows what saving a definition would do to the requests of the last 24 hours. */
 export function ImpactPanel({ name, proposed }: PanelProps) {
@@ -17,9 +17,13 @@ export function ImpactPanel({ name, proposed }: PanelProps) {
   const { effects, missing } = data
   const gap = missing.length === 0 ? '' : ` The records of ${missing.join(' and ')} are missing.`
   const summary = `Last 24 hours:${gap} ${describeImpact(data)}`
-  if (effects.length === 0) return <p class="muted">{summary}</p>
+  const opened = describeOpened(data)
+  if (effects.length + opened.length === 0) return <p class="muted">{summary}</p>
   return (
     <Notice type="warning">
+      {opened.map((warning) => (
+        <p key={warning}>{warning}</p>
+      ))}
       <p>{summary}</p>
       <ul aria-label="Impact">
         {effects.map(describeEffect).map(({ what, where, who }, at) => (

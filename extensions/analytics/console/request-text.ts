@@ -21,7 +21,7 @@ function describeOutcome(record: ListedRecord): string {
   if (stream) return `The connection to Stream ${stream} lasted ${took}.`
   if (status === CLIENT_GONE)
     return `The client disconnected after ${took}, before it got a response.`
-  if (!api && status === 404)
+  if (!api && code === 'NOT_FOUND')
     return 'No route matched the request, so the gateway responded with 404.'
   const tries = Number(attempts) > 1 ? `, after ${attempts} attempts` : ''
   if (code) {

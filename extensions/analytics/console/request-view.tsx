@@ -8,6 +8,7 @@ import { Notice, Waiting } from '#console/components/notice.tsx'
 import { upstreamHref } from '#console/definitions/targets.ts'
 import { useApi } from '#console/shell/api.ts'
 import { href } from '#console/shell/router.ts'
+import type { RecordFields } from '../contracts.ts'
 import { filteredHref } from './link.ts'
 import { listFields, whatHappened, type ShownField } from './request-text.ts'
 import type { ListedRecord, RecordPage } from './view.ts'
@@ -125,13 +126,27 @@ function Value({ name, text }: ShownField) {
   return <>{name === 'time' ? formatTime(text) : text}</>
 }
 
-/** The routing decision under the config that served the request. */
 function Explanation({ record }: { readonly record: ListedRecord }) {
+  const { data: fields, error } = useApi<RecordFields>('v1/analytics/fields')
+  if (fields === null) return <Waiting error={error} />
+  const [caller, called] = [fields.callers, fields.callees].map((names) =>
+    names.map((name) => record[name]).find((value) => typeof value === 'string'),
+  )
+  if (called === undefined) return <Routing record={record} caller={caller} />
+  return <p class="muted">This is an outgoing call. The gateways of {called} route it.</p>
+}
+
+type RoutingProps = { readonly record: ListedRecord; readonly caller: string | undefined }
+
+/** The routing decision under the config that served the request. */
+function Routing({ record, caller }: RoutingProps) {
   const { method, scheme, host, path, group, revision, rollout } = record
   const given = Object.entries({
     url: `${scheme}://${host}${path}`,
     method,
     group,
+    caller,
+    hops: 'first',
     revision,
     rollout,
   })

@@ -6,6 +6,7 @@ import { Networks } from '#shared/addresses/networks.ts'
 import { mergeEntitlements, type MergedEntitlements } from '#shared/callers/entitlements.ts'
 import { certificateName } from '#shared/callers/quota-count.ts'
 import { lostCredentials } from '#shared/definitions/consumers/consumer-access.ts'
+import { hasGroup } from '#shared/groups.ts'
 import { isEnforced } from '#shared/plugins/enforce.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { findFixedResponse } from '#shared/routing/compile/plugin-rules.ts'
@@ -14,6 +15,7 @@ import { sameJson } from '#shared/routing/same-json.ts'
 import { effectivePlugins } from '#shared/routing/table.ts'
 import type { Effect } from '../contracts.ts'
 import type { Consumer, Proposal, ConfigSide } from './proposal.ts'
+import type { CallingService, Move } from './request-classes.ts'
 
 /** What would happen to some requests. `detail` continues the sentence "17 requests …". */
 export type Verdict = Pick<Effect, 'effect' | 'detail'>
@@ -23,6 +25,7 @@ export type Sender = {
   readonly method: string
   readonly consumer: string | null
   readonly credential: string | null
+  readonly service: CallingService | null
   readonly scheme: string
   readonly client: string | null
   /** Whether the gateway responded with 401 or 403. */
@@ -37,6 +40,8 @@ export type Visit = {
   /** Without those that do not enforce. */
   readonly plugins: PluginSet
   readonly isIdentified: boolean
+  /** The calling service, if that is the identity for limits. */
+  readonly service: string | null
   readonly consumer: Consumer | undefined
   readonly entitled: MergedEntitlements
 }
@@ -104,7 +109,7 @@ function needsLogin(plugins: PluginSet): boolean {
 export function resolveVisits(
   proposal: Proposal,
   { from, to }: { readonly from: RouteEntry; readonly to: RouteEntry },
-  { consumer: name, credential }: Sender,
+  { consumer: name, credential, service: calling }: Sender,
 ): readonly [before: Visit, after: Visit] {
   const was = enforcedOn(proposal.before, from)
   const isNamed = name !== null && name !== findLoginRules(was)?.anonymous
@@ -115,9 +120,28 @@ export function resolveVisits(
     const isIdentified = hasProof && hasLogin(plugins)
     const consumer = side.consumer((isIdentified ? name : findLoginRules(plugins)?.anonymous) ?? '')
     const entitled = mergeEntitlements(consumer?.spec ?? null, side.table.plans)
-    return { route, plugins, isIdentified, consumer, entitled }
+    const isReplaced = isIdentified || findLoginRules(plugins)?.anonymous !== undefined
+    const service = isReplaced ? null : (calling?.name ?? null)
+    return { route, plugins, isIdentified, service, consumer, entitled }
   }
   return [visit(proposal.before, from), visit(proposal.after, to)]
+}
+
+/** Returns what the access lists would do to a service. Null: both configs admit it. */
+export function judgeService(
+  { from, to }: Move,
+  service: CallingService,
+): readonly Verdict[] | null {
+  const { name, list, refusal } = service
+  const admits = (route: RouteEntry | null): boolean =>
+    hasGroup(route?.traits.accessList ?? [], name)
+  if (!admits(from))
+    return admits(to)
+      ? [{ effect: 'unprotected', detail: `would no longer be refused by ${list}` }]
+      : []
+  if (to === null)
+    return [{ effect: 'unrouted', detail: `would be cut off: no route with ${list} would match` }]
+  return admits(to) ? null : [{ effect: 'refused', detail: `would be cut off with ${refusal}` }]
 }
 
 /** Returns the checks that a route has and its successor lacks. */

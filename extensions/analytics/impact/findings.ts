@@ -6,6 +6,7 @@ import type { Scan, ScanSummary, ScanRows } from '../store/scans.ts'
 import type { StoreClient } from '../store/store-client.ts'
 import type { Selection } from '../store/traffic-query.ts'
 import {
+  judgeService,
   loosenedCheck,
   lostChecks,
   newRefusal,
@@ -38,6 +39,7 @@ const EVALUATIONS_MAX = 50_000
 export type Subject = Pick<RequestClass, 'api' | 'pattern' | 'examples'> & {
   readonly group: string | null
   readonly consumer: string | null
+  readonly service: string | null
 }
 
 /** What a node finds in its own records. The node that was called adds up the findings of all. */
@@ -78,6 +80,7 @@ const NO_SUBJECT: Subject = {
   api: null,
   group: null,
   consumer: null,
+  service: null,
   pattern: '',
   examples: [],
 }
@@ -215,12 +218,13 @@ class Evaluator {
       const [, , , , , , , , firstMs, lastMs, bytesMin, bytesMax] = row
       const ofClass = this.#classes[index]
       if (ofClass === undefined) continue
-      const { api, group, method, pattern, examples, moves } = ofClass
+      const { api, group, method, pattern, examples, moves, service } = ofClass
       const wasRefused = refusal === 401 || refusal === 403
       const sender = {
         method,
         consumer,
         credential,
+        service,
         scheme,
         client,
         wasRefused,
@@ -231,7 +235,7 @@ class Evaluator {
       const key = `${index} ${consumer} ${credential} ${scheme} ${wasRefused} ${client} ${isSized && [bytesMin, bytesMax].join()}`
       const judgement = this.#verdict.get(key) ?? this.#evaluate(ofClass, sender)
       this.#verdict.set(key, judgement)
-      const subject = { api, group, consumer, pattern, examples }
+      const subject = { api, group, consumer, service: service?.name ?? null, pattern, examples }
       for (const verdict of judgement.verdicts)
         found.push({ type: 'effect', requests, verdict, subject })
       for (const { title, counting, isNew, isPerGateway, key: counter } of judgement.charges) {
@@ -267,10 +271,13 @@ class Evaluator {
     const proposal = this.#proposal
     const { from, to } = move
     if (!isShown(proposal, proposal.before, from)) return { verdicts: [], charges: [] }
+    // The result would reveal the access list of another team's API.
+    const isHidden = to !== null && !isShown(proposal, proposal.after, to)
+    const byList = sender.service === null || isHidden ? null : judgeService(move, sender.service)
+    if (byList !== null) return { verdicts: byList, charges: [] }
     const destination = newDestination(proposal, move)
     const moved = destination === null ? [] : [destination]
-    if (to === null || !isShown(proposal, proposal.after, to))
-      return { verdicts: moved, charges: [] }
+    if (to === null || isHidden) return { verdicts: moved, charges: [] }
     const visits = resolveVisits(proposal, { from, to }, sender)
     const [before, after] = visits
     const lost = lostChecks(visits)
@@ -287,8 +294,8 @@ class Evaluator {
     const charges: Judgement['charges'][number][] = []
     for (const charge of listCharges(after, sender)) {
       const isNew = !isCovered(charge, current)
-      const isHidden = charge.isGiven && !seesGrants(proposal, after)
-      const title = isHidden ? 'limit or quota of their Consumer' : charge.title
+      const isNameless = charge.isGiven && !seesGrants(proposal, after)
+      const title = isNameless ? 'limit or quota of their Consumer' : charge.title
       if (charge.key !== null && this.#slotMs > 0)
         charges.push({ ...charge, isNew, title, key: `${charge.title} ${charge.key}` })
       else if (isNew) verdicts.push(unknown(`the records do not show what the ${title} counts`))

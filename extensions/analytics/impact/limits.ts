@@ -103,8 +103,8 @@ function listLimitCharges(visit: Visit, sender: Sender): readonly Charge[] {
 }
 
 function isExempt({ authenticated, exempt }: RateLimitSpec, visit: Visit, sender: Sender): boolean {
-  const { consumer, entitled, isIdentified } = visit
-  if (authenticated === 'skip' && isIdentified) return true
+  const { consumer, entitled, isIdentified, service } = visit
+  if (authenticated === 'skip' && (isIdentified || service !== null)) return true
   const { consumers = [], networks, roles = [], labels = {} } = exempt ?? {}
   return (
     (networks !== undefined && sender.client !== null && isWithin(networks, sender.client)) ||
@@ -117,9 +117,10 @@ function isExempt({ authenticated, exempt }: RateLimitSpec, visit: Visit, sender
 /** Returns one part of a limit's key. Null: the request has none. Undefined: the records do not tell. */
 function resolveKeyPart(
   part: Exclude<NonNullable<RateLimitSpec['by']>, readonly unknown[]>,
-  { route, consumer, isIdentified }: Visit,
+  { route, consumer, isIdentified, service }: Visit,
   { credential, client }: Sender,
 ): string | null | undefined {
+  if (service !== null && (part === 'consumer' || part === 'key')) return `service:${service}`
   if (part === 'consumer') return isIdentified ? consumer?.name : null
   if (part === 'key') return isIdentified ? consumer && `${consumer.name}/${credential}` : null
   if (part === 'ip') return client === null ? undefined : networkText(client)

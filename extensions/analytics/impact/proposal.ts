@@ -2,11 +2,13 @@ import type { Sees } from '#control-plane/api/definitions/shown.ts'
 import { Issues } from '#control-plane/api/input.ts'
 import type { RequestedOperation, StateReader } from '#control-plane/ports.ts'
 import { definitionKey, type DefinitionChange } from '#shared/changes.ts'
+import { findAccessList } from '#shared/definitions/access-lists.ts'
 import { withStoredAccess } from '#shared/definitions/consumers/consumer-access.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { applyInSteps, type RoutingTable } from '#shared/routing/table.ts'
 import { referencedKeys } from '#shared/routing/groups/references.ts'
+import type { Impact } from '../contracts.ts'
 
 /** The definition of a Consumer. */
 export type Consumer = Extract<Definition, { kind: 'Consumer' }>
@@ -28,6 +30,8 @@ export type Proposal = {
   readonly changesCallers: boolean
   /** Whether an API uses a Secret that is written. Values are never compared, because that would let a caller guess them. */
   readonly hasNewSecret: (api: string) => boolean
+  /** The APIs that lose their access list, and move to the public ports. */
+  readonly opened: NonNullable<Impact['opened']>
   readonly nowMs: number
   readonly sees: Sees
   readonly seesPlan: (name: string) => boolean
@@ -81,7 +85,17 @@ export function* propose(
   const hasNewSecret = (api: string): boolean =>
     writesSecrets && [state.get('Api', api), state.get('Defaults', 'default')].some(usesNew)
   const before = { table, consumer }
-  return { before, after, consumers, changesCallers, hasNewSecret, nowMs, sees, seesPlan }
+  const opened = changes.flatMap((change) => findOpened(state, change))
+  return { before, after, consumers, changesCallers, hasNewSecret, opened, nowMs, sees, seesPlan }
+}
+
+function findOpened(state: StateReader, change: DefinitionChange): Proposal['opened'] {
+  if (change.op !== 'put' || change.definition.kind !== 'Api') return []
+  const { name, spec } = change.definition
+  const current = state.get('Api', name)
+  const lost = current?.kind === 'Api' ? findAccessList(current.spec) : null
+  const isPublic = spec.internal !== true && findAccessList(spec) === null
+  return lost !== null && isPublic ? [{ api: name, accessList: lost.name }] : []
 }
 
 function toChange(state: StateReader, operation: RequestedOperation, sees: Sees): DefinitionChange {

@@ -1,5 +1,7 @@
+import { ACCESS_LISTS } from '#shared/definitions/access-lists.ts'
 import { tableOfGroup } from '#shared/routing/groups/group-table.ts'
 import { possibleRoutes } from '#shared/routing/match/explain.ts'
+import { accessListHost } from '#shared/routing/match/hosts.ts'
 import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
 import { isStricter, matchRoute, otherRoutes, type RoutingTable } from '#shared/routing/table.ts'
 import type { RequestView } from '#shared/routing/types.ts'
@@ -20,12 +22,22 @@ export type Move = {
   readonly isRewritten: boolean
 }
 
+/** A service that has called an API with an access list. */
+export type CallingService = {
+  readonly name: string
+  /** The name of the list, and the error for a service that it does not contain. */
+  readonly list: string
+  readonly refusal: string
+}
+
 /** Requests that both configs route in the same way. */
 export type RequestClass = {
   readonly index: number
   readonly group: string
   readonly api: string | null
   readonly method: string
+  /** Null: the requests arrived on a public port. */
+  readonly service: CallingService | null
   /** Several: it depends on a header or on the query. */
   readonly moves: readonly Move[]
   /** What the records lack to route these requests, or null. */
@@ -70,7 +82,8 @@ export class RequestClasses {
     const before = yield* this.#before.of(group)
     const after = yield* this.#after.of(group)
     const request = buildRequestView(row)
-    const hasHosts = before.hosts.named !== null || after.hosts.named !== null
+    const service = findCallingService(row)
+    const hasHosts = service === null && (before.hosts.named !== null || after.hosts.named !== null)
     const isLost = path === null || (host === null && hasHosts)
     const moves = isLost ? [] : findMoves(request, { before, after }, recorded)
     const [first] = moves
@@ -80,12 +93,12 @@ export class RequestClasses {
       : findDoubt(request, moves, before, after)
     const pattern = `${method} ${formatPattern(request.path, first)}`
     const api = first?.from.api ?? recorded
-    let key = `${group} ${api} ${doubt} ${pattern}`
+    let key = `${group} ${api} ${service?.list}/${service?.name} ${doubt} ${pattern}`
     for (const { from, to, isRewritten } of moves)
       key += ` ${from.api}/${from.at} ${to?.api}/${to?.at} ${isRewritten}`
     let found = this.#byKey.get(key)
     if (found === undefined) {
-      const head = { index: this.list.length, group, api, method, moves, doubt, pattern }
+      const head = { index: this.list.length, group, api, method, service, moves, doubt, pattern }
       found = { ...head, examples: [], recordedApis: new Set() }
       this.#byKey.set(key, found)
       this.list.push(found)
@@ -98,8 +111,21 @@ export class RequestClasses {
 }
 
 /** The request of a row, without headers and query: records do not have their values. */
-export function buildRequestView([, , , host, method, path]: ScanRows['paths']): RequestView {
-  return { method, host: host ?? '', path: path ?? '', query: '', header: () => undefined }
+export function buildRequestView(row: ScanRows['paths']): RequestView {
+  const [, , , recordedHost, method, path] = row
+  const service = findCallingService(row)
+  const host = service === null ? (recordedHost ?? '') : accessListHost(service.list)
+  return { method, host, path: path ?? '', query: '', header: () => undefined }
+}
+
+function findCallingService(row: ScanRows['paths']): CallingService | null {
+  const [, , , , , , ...services] = row
+  let at = 0
+  for (const [list, { refusal }] of ACCESS_LISTS) {
+    const name = services[at++]
+    if (typeof name === 'string') return { name, list, refusal }
+  }
+  return null
 }
 
 /** Returns the routes that a request may match, in order. More than one: a header or the query decides. */

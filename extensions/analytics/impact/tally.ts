@@ -9,6 +9,7 @@ const BURSTS_MAX = 500_000
 /** Effects in a response, and what each of them lists. */
 const EFFECTS_MAX = 1_000
 const CONSUMERS_MAX = 100
+const SERVICES_MAX = 1_000
 const EXAMPLES_MAX = 5
 
 /** The most severe first. */
@@ -20,6 +21,7 @@ type Sum = Verdict &
     occasions: number
     /** Requests by name, and by pattern. */
     readonly consumers: Map<string, number>
+    readonly services: Map<string, number>
     readonly patterns: Map<string, number>
     readonly examples: Set<string>
   }
@@ -58,12 +60,17 @@ export class Tally {
       (a, b) => ORDER.indexOf(a.effect) - ORDER.indexOf(b.effect) || b.requests - a.requests,
     )
     const effects: Effect[] = []
-    for (const { consumers, patterns, examples, occasions, ...sum } of sums.slice(0, EFFECTS_MAX)) {
+    for (const each of sums.slice(0, EFFECTS_MAX)) {
+      const { consumers, services, patterns, examples, occasions, ...sum } = each
+      const names = yield* busiest(services, SERVICES_MAX)
       effects.push({
         ...sum,
         ...(occasions > 0 && { occasions }),
         consumers: yield* busiest(consumers, CONSUMERS_MAX),
         consumerCount: consumers.size,
+        ...(names.length > 0 && {
+          services: names.map((name) => ({ name, requests: services.get(name) ?? 0 })),
+        }),
         routes: yield* busiest(patterns, EXAMPLES_MAX),
         examples: [...examples].sort(),
       })
@@ -72,17 +79,23 @@ export class Tally {
   }
 
   #count(verdict: Verdict, subject: Subject, requests: number): Sum {
-    const { api, group, consumer, pattern, examples } = subject
+    const { api, group, consumer, service, pattern, examples } = subject
     const key = `${group} ${api} ${verdict.detail}`
     let sum = this.#sums.get(key)
     if (sum === undefined) {
-      const lists = { consumers: new Map(), patterns: new Map(), examples: new Set<string>() }
+      const lists = {
+        consumers: new Map(),
+        services: new Map(),
+        patterns: new Map(),
+        examples: new Set<string>(),
+      }
       sum = { ...verdict, api, group, requests: 0, occasions: 0, ...lists }
       this.#sums.set(key, sum)
     }
     sum.requests += requests
     if (consumer !== null)
       sum.consumers.set(consumer, (sum.consumers.get(consumer) ?? 0) + requests)
+    if (service !== null) sum.services.set(service, (sum.services.get(service) ?? 0) + requests)
     if (pattern !== '') sum.patterns.set(pattern, (sum.patterns.get(pattern) ?? 0) + requests)
     for (const example of examples) if (sum.examples.size < EXAMPLES_MAX) sum.examples.add(example)
     return sum

@@ -10,14 +10,28 @@ export function amount(count: number, noun: string): string {
 
 /** Describes an effect, for the command line and the console. */
 export function describeEffect(effect: Effect): { what: string; where: string; who: string } {
-  const { requests, consumers, consumerCount, detail, occasions, routes, group } = effect
-  const from = consumerCount === 0 ? '' : ` from ${amount(consumerCount, 'consumer')}`
+  const {
+    requests,
+    consumers,
+    consumerCount,
+    detail,
+    occasions,
+    routes,
+    group,
+    services = [],
+  } = effect
+  const senders = [
+    ...(services.length === 0 ? [] : [amount(services.length, 'service')]),
+    ...(consumerCount === 0 ? [] : [amount(consumerCount, 'consumer')]),
+  ]
+  const from = senders.length === 0 ? '' : ` from ${senders.join(' and ')}`
+  const counted = services.map((each) => `${each.name} (${each.requests.toLocaleString('en')})`)
   const when = occasions === undefined ? '' : `, on ${amount(occasions, 'occasion')}`
   const place = group === null || group === 'default' ? '' : ` (group ${group})`
   return {
     what: `${amount(requests, 'request')}${from} ${detail}${when}`,
     where: listed(routes) + place,
-    who: listed(consumers),
+    who: [...counted, listed(consumers)].filter(Boolean).join(', '),
   }
 }
 
@@ -27,6 +41,14 @@ export function describeImpact({ requests, effects, more }: Impact): string {
   const all = amount(requests, 'recorded request')
   if (effects.length === 0) return `No effect on ${all}.`
   return more === true ? `The largest effects on ${all}:` : `Impact on ${all}:`
+}
+
+/** Warns about each API that would move to the public ports. That does not depend on the records. */
+export function describeOpened({ opened = [] }: Impact): string[] {
+  return opened.map(
+    ({ api, accessList }) =>
+      `Without ${accessList}, the API ${api} would be open on the public ports of its gateways.`,
+  )
 }
 
 function listed(names: readonly string[]): string {

@@ -1,6 +1,7 @@
 import type { DuckDBConnection, DuckDBValue } from '@duckdb/node-api'
 import {
   buildCondition,
+  countedSql,
   coveredSql,
   HAS_TOTALS_SQL,
   IS_ERROR_SQL,
@@ -61,12 +62,13 @@ export async function selectSources(
   const whole = files.filter((file) => isWhole(file) && !rolledUp.has(file.id))
   const partly = files.filter((file) => !isWhole(file))
   const { time, rest, values } = buildCondition(query)
-  const where = `${time} AND ${rest}`
+  const counted = `${rest} AND ${countedSql(query)}`
+  const where = `${time} AND ${counted}`
   const sources: Source[] = [{ from: 'recent', where, isRolledUp: false }]
   if (partly.length > 0) sources.push({ from: await closed.sql(partly), where, isRolledUp: false })
   if (whole.length > 0) {
     // A condition for the time would make this five times as slow, although all records meet it.
-    sources.push({ from: await closed.sql(whole), where: rest, isRolledUp: false })
+    sources.push({ from: await closed.sql(whole), where: counted, isRolledUp: false })
   }
   if (inRollup.length > 0 && cube !== null) {
     const isIn = `file IN (${inRollup.map(({ id }) => id).join(', ')})`

@@ -1,3 +1,4 @@
+import { ACCESS_LISTS } from '#shared/definitions/access-lists.ts'
 import {
   RECORD_FIELDS,
   type CoreRecord,
@@ -28,6 +29,12 @@ export const STORED_FIELDS: readonly RecordField[] = [...RECORD_FIELDS, COUNTRY]
 export const GROUP_FIELDS: readonly string[] = STORED_FIELDS.filter(
   ({ type, cardinality, isGroup }) => isGroup ?? (type === 'text' && cardinality !== 'unique'),
 ).map(({ name }) => name)
+
+/** The fields that contain the calling service, one for each access list. */
+export const CALLER_FIELDS = Array.from(ACCESS_LISTS.values(), ({ callerField }) => callerField)
+
+/** The fields that contain the called service, in the records of the calling gateway. */
+export const CALLEE_FIELDS = Array.from(ACCESS_LISTS.values(), ({ calleeField }) => calleeField)
 
 /** How a request ended. Every rollup has these fields: they depend on each other, so together they add few rows. */
 export const RESULT_FIELDS = ['status', 'grpcStatus', 'outcome', 'code'] as const

@@ -12,6 +12,7 @@ import type { StoreOptions } from '#extensions/analytics/store/protocol.ts'
 import type { Scan } from '#extensions/analytics/store/scans.ts'
 import { StoreClient } from '#extensions/analytics/store/store-client.ts'
 import {
+  CALLER_FIELDS,
   STORED_FIELDS,
   type Filter,
   type RecordsQuery,
@@ -401,7 +402,15 @@ describe.for(['DuckDB', 'ClickHouse'])('%s', (name) => {
     ])
     const paths = await scanned({ ...ALL, type: 'paths' })
     expect([paths.requests, paths.rows.length]).toEqual([22_002, 22_001])
-    expect(paths.rows).toContainEqual([1, 'default', null, 'api.example.com', 'GET', '/lost'])
+    expect(paths.rows).toContainEqual([
+      1,
+      'default',
+      null,
+      'api.example.com',
+      'GET',
+      '/lost',
+      ...CALLER_FIELDS.map(() => null),
+    ])
     const classes = Int32Array.from(paths.rows, (row) =>
       row[5] === '/lost' ? -1 : row[5] === '/pets/0' ? 7 : 3,
     )

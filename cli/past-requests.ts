@@ -1,39 +1,87 @@
 import { SERVICES } from './extensions.ts'
 import { UsageError } from '#shared/command/failures.ts'
+import { ACCESS_LISTS } from '#shared/definitions/access-lists.ts'
 import type { CoreRecord } from '#shared/records/access-record.ts'
 import type { ControlClient } from './client.ts'
 
-/** The fields of an access record that explain a request. `time` is in UTC. */
-export type PastRequest = { readonly time: string } & Pick<
-  CoreRecord,
-  | 'gateway'
-  | 'group'
-  | 'revision'
-  | 'rollout'
-  | 'method'
-  | 'scheme'
-  | 'host'
-  | 'path'
-  | 'query'
-  | 'status'
-  | 'code'
-  | 'reason'
-  | 'route'
->
+/** Records of one request id that are explained. A client may reuse an id, and then these are the newest. */
+export const HOPS_MAX = 50
+/** Times of records are rounded to milliseconds. */
+const ROUNDING_MS = 1
 
-/** Finds the newest request with an id. Null: there is no such record. */
-export type FindRequest = (client: ControlClient, id: string) => Promise<PastRequest | null>
+/** The fields of an access record that explain a request. `time` is in UTC. */
+export type PastRequest = Readonly<Record<string, unknown>> & { readonly time: string } & Pick<
+    CoreRecord,
+    | 'gateway'
+    | 'group'
+    | 'revision'
+    | 'rollout'
+    | 'method'
+    | 'scheme'
+    | 'host'
+    | 'path'
+    | 'query'
+    | 'status'
+    | 'code'
+    | 'reason'
+    | 'api'
+    | 'route'
+    | 'target'
+    | 'attempts'
+    | 'durationMs'
+  >
+
+/** Finds the newest HOPS_MAX records with a request id, in any order. */
+export type FindRecords = (client: ControlClient, id: string) => Promise<readonly PastRequest[]>
 
 declare module '#shared/extension.ts' {
   interface Services {
     /** In commands: searches stored access records, for `raftway explain --request`. */
-    findRequest: FindRequest
+    findRecords: FindRecords
   }
 }
 
-/** Asks the extension that stores access records. Throws UsageError if there is none. */
-export const findRequest: FindRequest = async (client, id) => {
-  const find = SERVICES.find('findRequest')
-  if (find !== null) return find(client, id)
+/** Returns the records of a request, in the order of its hops. Throws UsageError if no extension stores access records. */
+export async function findHops(client: ControlClient, id: string): Promise<readonly PastRequest[]> {
+  const find = SERVICES.find('findRecords')
+  if (find !== null) return orderHops(await find(client, id))
   throw new UsageError('this build stores no access records: use --revision with METHOD URL')
+}
+
+/** Sorts records by time, but each after one that may have caused it, because the clocks of gateways differ. */
+export function orderHops(records: readonly PastRequest[]): readonly PastRequest[] {
+  const left = records.toSorted(
+    (a, b) => Date.parse(a.time) - Date.parse(b.time) || b.durationMs - a.durationMs,
+  )
+  const ordered: PastRequest[] = []
+  const isNext = (record: PastRequest): boolean => {
+    const causes = findCauses(record, records)
+    return causes.length === 0 || causes.some((cause) => ordered.includes(cause))
+  }
+  while (left.length > 0) ordered.push(...left.splice(Math.max(0, left.findIndex(isNext)), 1))
+  return ordered
+}
+
+function findCauses(record: PastRequest, all: readonly PastRequest[]): readonly PastRequest[] {
+  const caller = readService(record, 'callerField')
+  if (caller === undefined) return all.filter((outer) => encloses(outer, record))
+  const ofCaller = all.filter((other) => other !== record && other.group === caller)
+  const outgoing = ofCaller.filter((other) => readService(other, 'calleeField') === record.group)
+  // Without an outgoing call of the application, a route has called the service.
+  return outgoing.length > 0 ? outgoing : ofCaller
+}
+
+function encloses(outer: PastRequest, inner: PastRequest): boolean {
+  const delayMs = Date.parse(inner.time) - Date.parse(outer.time)
+  const isDuring = delayMs >= -ROUNDING_MS && delayMs <= outer.durationMs + ROUNDING_MS
+  return outer.gateway === inner.gateway && isDuring && outer.durationMs > inner.durationMs
+}
+
+/** Returns the calling or the called service of a record. Undefined: it has none. */
+export function readService(
+  record: PastRequest,
+  role: 'callerField' | 'calleeField',
+): string | undefined {
+  const values = Array.from(ACCESS_LISTS.values(), (list) => record[list[role]])
+  return values.find((value) => typeof value === 'string')
 }

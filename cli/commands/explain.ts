@@ -12,10 +12,11 @@ import {
 } from '#shared/routing/match/explain-stream.ts'
 import { fieldSeparator } from '#shared/text/cookies.ts'
 import { isInternalHost } from '#shared/routing/match/hosts.ts'
-import { explain } from '#shared/routing/table.ts'
+import { explainHops, type Arrival } from '#shared/routing/match/explain-hops.ts'
+import { registered } from '#shared/registry.ts'
 import type { ExplainedRequest } from '#shared/routing/types.ts'
 import { CONTROL_OPTION, type ClientArguments, callOnce, withClient } from '../client-options.ts'
-import { findRequest, type PastRequest } from '../past-requests.ts'
+import { findHops, HOPS_MAX, readService, type PastRequest } from '../past-requests.ts'
 import { defineCommand, type Terminal } from '#shared/command/command.ts'
 import { compileLoaded, loadDefinitions, FILE_OPTION } from '../documents/load-definitions.ts'
 import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
@@ -40,16 +41,17 @@ export const EXPLAIN_COMMANDS = [
       ['raftway explain GET http://api.example.com/pets/7', 'With the current config'],
       ["raftway explain GET /pets -H 'x-canary: yes'", 'With a header, for any host'],
       ['raftway explain GET /orders --group shop', 'As the gateways of a group route it'],
+      ['raftway explain http://payments/pay --group orders', 'A call from one service to another'],
       ['raftway explain GET /pets -f petstore.yaml', 'With only the definitions in these files'],
       ['raftway explain GET /pets --revision 41', 'With the config of an earlier revision'],
       [
         'raftway explain --request 5f2c9a01d3e47b86c0-1a',
-        'A recorded request, with the config that served it',
+        'Each hop of a recorded request, with the config that served it',
       ],
       ['raftway explain CONNECT tls://shop.example.com:8443', 'Which Stream handles a TLS client'],
     ],
     positionals: {
-      method: { describe: 'GET, POST …' },
+      method: { describe: 'GET, POST …; default GET' },
       url: {
         describe: 'a URL, a path for any host, tls://NAME:PORT or tcp://HOST:PORT',
       },
@@ -64,6 +66,10 @@ export const EXPLAIN_COMMANDS = [
         type: 'string',
         describe: 'the gateway group that receives the request; default: default',
       },
+      caller: {
+        type: 'string',
+        describe: 'the service that sends the request to that group; default: a client',
+      },
       revision: { type: 'number', describe: 'use the config of this revision' },
       request: {
         type: 'string',
@@ -74,7 +80,10 @@ export const EXPLAIN_COMMANDS = [
       ...OUTPUT_OPTION,
     },
     run: async (args, terminal) => {
-      const { method, request: id, url } = args
+      const { request: id } = args
+      // A method never contains a slash.
+      const isUrlOnly = args.url === undefined && args.method?.includes('/') === true
+      const [method, url] = isUrlOnly ? ['GET', args.method] : [args.method, args.url]
       if (args.file !== undefined && args.revision !== undefined)
         throw new UsageError('--revision and --file each select a config: use one of them')
       if (id !== undefined && method === undefined) return explainRecorded(id, args, terminal)
@@ -86,70 +95,108 @@ export const EXPLAIN_COMMANDS = [
       const explanation = await decide(request, args, terminal)
       if (args.output === 'json') printJson(terminal, explanation)
       else terminal.out(render(request, explanation, colours(terminal)))
-      return explanation.matched === null ? EXIT.notFound : EXIT.ok
+      const isServed = explanation.matched !== null && !isRefused(explanation)
+      return isServed ? EXIT.ok : EXIT.notFound
     },
   }),
 ]
+
+/** Whether a service refuses the request at any hop. */
+function isRefused({ call, matched }: RouteExplanation): boolean {
+  return call?.refusal !== undefined || (matched?.next !== undefined && isRefused(matched.next))
+}
 
 async function decide(
   request: ParsedRequest,
   args: ExplainArguments,
   terminal: Terminal,
 ): Promise<RouteExplanation> {
-  const { file, revision, rollout } = args
-  if (file !== undefined)
-    return explain(await compileTable(file, args, terminal), buildRequestView(request))
-  const query = { ...buildQuery(request), group: resolveGroup(args), revision, rollout }
+  const { file, revision, rollout, hops = 'all' } = args
+  const caller = args.caller === undefined ? undefined : checkGroup('--caller', args.caller)
+  const arrival = { group: resolveGroup(args), caller, hops }
+  if (file !== undefined) {
+    const table = compileLoaded(await loadDefinitions(file, terminal, args))
+    return runToEnd(explainHops(table, buildRequestView(request), arrival))
+  }
+  const query = { ...buildQuery(request), ...arrival, revision, rollout }
   return callOnce(args, terminal, EXPLAIN_REQUEST, { query })
 }
 
-/** Explains a recorded request with the revision and the group that served it, unless the arguments select others. */
+/** Explains each hop of a recorded request. `--group` and `--caller` apply to the first one, and `--revision` to all. */
 async function explainRecorded(
   id: string,
   args: ExplainArguments,
   terminal: Terminal,
 ): Promise<ExitCode> {
-  const record = await withClient(args, terminal, (client) => findRequest(client, id))
-  if (record === null) {
+  const records = await withClient(args, terminal, (client) => findHops(client, id))
+  if (records.length === 0) {
     terminal.log(
       `no record has the request id ${printable(id)}; records arrive within a few seconds`,
     )
     return EXIT.notFound
   }
-  const { host, method, path, query, scheme } = record
-  const origin = host === '' ? '' : `${scheme}://${host}`
-  const url = `${origin}${path}${query === '' ? '' : `?${query}`}`
-  // A request that is malformed, or that arrives before any config, is never routed.
-  const isRouted = host !== '' && path.startsWith('/') && record.revision > 0
-  const request = isRouted ? readRequest(method, url, args.header ?? []) : null
-  const { group = record.group, revision = record.revision } = args
-  const rollout = (args.revision === undefined && record.rollout) || undefined
-  if (args.output !== 'json') terminal.out(renderRecord(record))
-  // Records do not contain the port. With the host in a header, the ports of APIs are ignored.
-  const onAnyPort = request && {
-    ...request,
-    url: url.slice(origin.length),
-    headers: new Map([...request.headers, ['host', host]]),
+  const hops: (RouteExplanation & { readonly request: PastRequest })[] = []
+  const out = (text: string): void => void (args.output === 'text' && terminal.out(text))
+  for (const [at, record] of records.entries()) {
+    if (records.length > 1) out(`${at === 0 ? '' : '\n'}hop ${at + 1} of ${records.length}: `)
+    out(renderRecord(record))
+    const given = at === 0 ? args : { ...args, group: undefined, caller: undefined }
+    const explanation = isRouted(record) ? await decideRecorded(record, given, terminal) : null
+    const lines = [colours(terminal).bold(printable(`${record.method} ${formatUrl(record)}`))]
+    if (explanation !== null) lines.push(...decisions(explanation, colours(terminal)))
+    out(`${records.length > 1 ? '' : '\n'}${lines.join('\n')}\n`)
+    hops.push({ matched: null, candidates: [], ...explanation, request: record })
   }
-  const explanation =
-    onAnyPort && (await decide(onAnyPort, { ...args, group, revision, rollout }, terminal))
-  if (args.output === 'json')
-    printJson(terminal, { matched: null, candidates: [], ...explanation, request: record })
-  if (request === null || explanation === null) return EXIT.notFound
-  if (args.output !== 'json') terminal.out(`\n${render(request, explanation, colours(terminal))}`)
-  if (explanation.candidates.length > 0 && args.header === undefined)
+  if (args.output === 'json') printJson(terminal, { ...hops[0], hops })
+  if (records.length === HOPS_MAX) terminal.log(`only the newest ${HOPS_MAX} records are shown`)
+  if (hops.some(({ candidates }) => candidates.length > 0) && args.header === undefined)
     terminal.log(
       'records contain no headers and no query values: add the headers that routes depend on with -H',
     )
-  return explanation.matched === null ? EXIT.notFound : EXIT.ok
+  return hops.some(({ matched }) => matched !== null) ? EXIT.ok : EXIT.notFound
+}
+
+/** Whether a request was routed by its host or its caller. The decision in an internal API is part of the previous hop. */
+function isRouted(record: PastRequest): boolean {
+  const { api, attempts, code, host, path, revision } = record
+  if (readService(record, 'calleeField') !== undefined) return false
+  // A request that is malformed, or that arrives before any config, is never routed.
+  if (host === '' || !path.startsWith('/') || revision === 0 || isInternalHost(host)) return false
+  // The port of an extension may forward or refuse a request without routing it.
+  const isOfExtension = registered().extensions.some(({ errors = {} }) => (code ?? '') in errors)
+  return api !== null || (attempts === 0 && !isOfExtension)
+}
+
+/** The revision of a record is that of its own group, so it says nothing about later hops. */
+function decideRecorded(
+  record: PastRequest,
+  args: ExplainArguments,
+  terminal: Terminal,
+): Promise<RouteExplanation> {
+  const { host, method } = record
+  const { group = record.group, revision = record.revision } = args
+  const { caller = readService(record, 'callerField') } = args
+  const rollout = (args.revision === undefined && record.rollout) || undefined
+  // Records do not contain the port. With the host in a header, the ports of APIs are ignored.
+  const request = readRequest(method, formatUrl({ ...record, host: '' }), args.header ?? [])
+  const onAnyPort = { ...request, host, headers: new Map([...request.headers, ['host', host]]) }
+  return decide(onAnyPort, { ...args, group, caller, revision, rollout, hops: 'first' }, terminal)
+}
+
+function formatUrl({ host, path, query, scheme }: PastRequest): string {
+  const origin = host === '' || isInternalHost(host) ? '' : `${scheme}://${host}`
+  return `${origin}${path}${query === '' ? '' : `?${query}`}`
 }
 
 function renderRecord(record: PastRequest): string {
-  const { code, gateway, reason, revision, rollout, route, status, time } = record
+  const { code, gateway, reason, revision, rollout, route, status, target, time } = record
+  const called = readService(record, 'calleeField')
   const lines = [
     `${time} on ${gateway}, revision ${revision}: ${status}${code === null ? '' : ` ${code}`}`,
     ...(rollout === null ? [] : [`  served by a canary of rollout ${rollout}`]),
+    ...(called === undefined ? [] : [`  outgoing call from ${record.group} to ${called}`]),
     ...(route === null ? [] : [`  route: ${route}`]),
+    ...(target === null ? [] : [`  target: ${target}`]),
     ...(reason === null ? [] : [`  reason: ${reason}`]),
   ]
   return lines.map((line) => `${printable(line)}\n`).join('')
@@ -160,14 +207,20 @@ type ExplainArguments = ClientArguments & {
   readonly revision: number | undefined
   readonly rollout?: string | undefined
   readonly group: string | undefined
+  readonly caller: string | undefined
+  readonly hops?: Arrival['hops']
   readonly file: readonly string[] | undefined
   readonly env: string | undefined
   readonly output: 'text' | 'json'
 }
 
 function resolveGroup({ group = DEFAULT_GROUP }: ExplainArguments): string {
+  return checkGroup('--group', group)
+}
+
+function checkGroup(flag: string, group: string): string {
   if (GROUP_NAME.test(group)) return group
-  throw new UsageError(`--group: "${group}" is not a group name: use a-z, 0-9, "." and "-"`)
+  throw new UsageError(`${flag}: "${group}" is not a group name: use a-z, 0-9, "." and "-"`)
 }
 
 async function compileTable(files: readonly string[], args: ExplainArguments, terminal: Terminal) {
@@ -277,26 +330,55 @@ function buildRequestView({ headers, ...request }: ParsedRequest): ExplainedRequ
 type MatchedRoute = NonNullable<RouteExplanation['matched']>
 
 function render(request: ParsedRequest, explanation: RouteExplanation, colours: Colours): string {
-  const lines = [colours.bold(printable(`${request.method} ${request.url}`))]
-  for (
-    let at: RouteExplanation | undefined = explanation;
-    at !== undefined;
-    at = at.matched?.next
-  ) {
-    lines.push(...decision(at, colours))
-  }
-  return `${lines.join('\n')}\n`
+  const head = colours.bold(printable(`${request.method} ${request.url}`))
+  return `${[head, ...decisions(explanation, colours)].join('\n')}\n`
+}
+
+/** The lines for all APIs that a request passes through. */
+function decisions(explanation: RouteExplanation, colours: Colours): readonly string[] {
+  const next = explanation.matched?.next
+  return [
+    ...describeCall(explanation, colours),
+    ...decision(explanation, colours),
+    ...(next === undefined ? [] : decisions(next, colours)),
+  ]
+}
+
+function describeCall(
+  { call, hidden }: RouteExplanation,
+  { green, red }: Colours,
+): readonly string[] {
+  if (call === undefined) return []
+  const { from, to, refusal, replicas } = call
+  const head = printable(`call from ${from} to the service ${to}`)
+  if (hidden === true) return [`${green('→')} ${head}`]
+  if (refusal !== undefined) return [red(`→ ${head}: refused`), red(printable(`  ${refusal}`))]
+  const lines = (replicas ?? []).map(({ gateway, address, ready }) =>
+    printable(`  replica ${gateway} at ${address}${ready ? '' : ', not ready'}`),
+  )
+  if (replicas?.some(({ ready }) => ready) === false) lines.push(red('  no replica is ready'))
+  return [`${green('→')} ${head}: allowed`, ...lines]
 }
 
 /** The lines for one API that a request passes through. */
 function decision(explanation: RouteExplanation, colours: Colours): readonly string[] {
-  const { matched, hidden, candidates } = explanation
+  const { matched, hidden, candidates, call, restricted } = explanation
   const { green, red, dim } = colours
   const lines: string[] = []
   if (hidden === true) {
-    lines.push(red('an API matches that this token may not see'))
+    const verb = call === undefined ? 'matches' : 'decides'
+    lines.push(red(`an API ${verb} that this token may not see`))
+  } else if (restricted !== undefined) {
+    const { api, accessList } = restricted
+    lines.push(
+      red('no route matches on the public ports: a gateway responds with 404 NOT_FOUND'),
+      printable(
+        `  Api/${api} matches, but it has ${accessList}, so only services can call it: add --caller GROUP`,
+      ),
+    )
   } else if (matched === null) {
-    lines.push(red('no route matches: a gateway responds with 404 NOT_FOUND'))
+    if (call?.refusal === undefined)
+      lines.push(red('no route matches: a gateway responds with 404 NOT_FOUND'))
   } else {
     lines.push(
       `${green('→')} ${printable(`Api/${matched.api} route ${matched.route}: ${routeText(matched)}`)}`,

@@ -7,17 +7,18 @@ type Candidate = RouteExplanation['candidates'][number]
 
 /** Explains a routing decision: what matched, what happens to the request, where it goes, and which routes lost. */
 export function Decision({ explained }: { readonly explained: RouteExplanation }) {
-  const { matched, hidden, candidates } = explained
+  const { matched, candidates, call } = explained
   return (
     <section class="decision" aria-label="Decision">
-      {matched === null ? (
-        <Notice type="info">
-          {hidden === true
-            ? 'The request matches an API that your token cannot see.'
-            : 'No route matches. The gateway responds with 404 NOT_FOUND.'}
+      {call === undefined ? null : (
+        <Notice type={call.refusal === undefined ? 'info' : 'warning'}>
+          The service {call.from} calls {call.to}.
+          {call.refusal === undefined ? '' : ` The call is refused: ${call.refusal}.`}
         </Notice>
-      ) : (
-        <Steps matched={matched} />
+      )}
+      {matched === null ? null : <Steps matched={matched} />}
+      {matched !== null || call?.refusal !== undefined ? null : (
+        <Notice type="info">{describeMiss(explained)}</Notice>
       )}
       {candidates.length === 0 ? null : (
         <div class="panel">
@@ -34,12 +35,21 @@ export function Decision({ explained }: { readonly explained: RouteExplanation }
       )}
       {matched?.next === undefined ? null : (
         <>
-          <h2>Then, within the gateway</h2>
+          <h2>
+            Then, {matched.next.call === undefined ? 'within the gateway' : 'in another service'}
+          </h2>
           <Decision explained={matched.next} />
         </>
       )}
     </section>
   )
+}
+
+function describeMiss({ hidden, restricted }: RouteExplanation): string {
+  if (hidden === true) return 'The request matches an API that your token cannot see.'
+  const miss = 'No route matches. The gateway responds with 404 NOT_FOUND.'
+  if (restricted === undefined) return miss
+  return `${miss} The API ${restricted.api} has ${restricted.accessList}, so only services can call it.`
 }
 
 function Steps({ matched }: { readonly matched: MatchedRoute }) {
@@ -124,6 +134,8 @@ function placeText(place: string): string {
 }
 
 function formatAddress({ host, path }: Candidate): string {
+  // Internal APIs and those with an access list have no host that clients could use.
+  if (host.startsWith('Api/')) return path
   return `${host === '' || host === '*' ? 'any host' : host} ${path}`
 }
 

@@ -226,10 +226,31 @@ const matchedSchema = z.strictObject({
 const decisionSchema = z.strictObject({
   revision: revisionSchema.optional(),
   hidden,
+  call: z
+    .strictObject({
+      from: z.string(),
+      to: z.string(),
+      refusal: z
+        .string()
+        .optional()
+        .describe('Why the call is refused. Omitted: it is allowed, or `hidden` is set.'),
+      replicas: z
+        .array(z.object({ gateway: z.string(), address: z.string(), ready: z.boolean() }))
+        .optional()
+        .describe('The gateways that accept calls for `to`. Only for the current config.'),
+    })
+    .optional()
+    .describe(
+      'The request is a call between services, and this is the decision in the called one.',
+    ),
+  restricted: z
+    .strictObject({ api: z.string(), accessList: z.string() })
+    .optional()
+    .describe('An API that would match, but that only other services can call: see `caller`.'),
   candidates: z.array(z.strictObject(candidate)),
 })
 
-/** The routing decision for a request. `next` is the decision in the internal API that receives the request next. */
+/** The routing decision for a request. `next` is the decision in the internal API or the service that receives the request next. */
 export const routeExplanationSchema: z.ZodType<RouteExplanation> = decisionSchema.extend({
   matched: matchedSchema
     .extend({ next: z.lazy(() => routeExplanationSchema).optional() })
@@ -428,6 +449,13 @@ export const CONFIG = defineContracts('Config', {
       group: groupSchema
         .default(DEFAULT_GROUP)
         .describe('The gateway group that receives the request.'),
+      caller: groupSchema
+        .optional()
+        .describe('The service that sends the request to that group. Default: a client.'),
+      hops: z
+        .enum(['all', 'first'])
+        .default('all')
+        .describe('`first`: only the decision of that group, without the services that it calls.'),
       header: z
         .array(z.string())
         .max(EXPLAIN_HEADERS_MAX)

@@ -361,11 +361,25 @@ export type Explanation = {
         readonly notes?: readonly string[]
         /** Set if a target could interpret the path as belonging to this route. */
         readonly stricter?: StricterRoute
-        /** The decision in the internal API that receives the request next. */
+        /** The decision in the internal API or the service that receives the request next. */
         readonly next?: Explanation
       })
     | null
   readonly candidates: readonly ExplainedCandidate[]
+  /** Set if the decision is that of a called service. */
+  readonly call?: ExplainedCall
+  /** An API that would match, but is not served on the public ports because of its access list. */
+  readonly restricted?: { readonly api: string; readonly accessList: string }
+}
+
+/** A call from one gateway group to the APIs with an access list of another. */
+export type ExplainedCall = {
+  readonly from: string
+  readonly to: string
+  /** Why the call is refused. Omitted: it is allowed. */
+  readonly refusal?: string
+  /** The APIs whose access lists the result depends on. */
+  readonly apis: readonly string[]
 }
 
 /** A response that the gateway sends instead of the target. */

@@ -3,12 +3,8 @@ import type { FieldsOf } from '#shared/api/contract.ts'
 import { fieldSeparator } from '#shared/text/cookies.ts'
 import type { Definition, Kind } from '#shared/definitions/kinds.ts'
 import { tableOfGroup } from '#shared/routing/groups/group-table.ts'
-import {
-  adoptInSteps,
-  EMPTY_TABLE,
-  explainInSteps,
-  type RoutingTable,
-} from '#shared/routing/table.ts'
+import { adoptInSteps, EMPTY_TABLE } from '#shared/routing/table.ts'
+import { explainHops } from '#shared/routing/match/explain-hops.ts'
 import {
   explainStream,
   readStreamUrl,
@@ -23,25 +19,45 @@ import { Issues } from '../input.ts'
 import { definitionKey } from '#shared/changes.ts'
 import { portOfUrl } from '#shared/routing/listeners.ts'
 
+type Replicas = NonNullable<RouteExplanation['call']>['replicas']
+
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In nodes: lists the gateways that accept calls for a group. Undefined: the viewer may not see the group. */
+    listReplicas: (group: string, sees: Sees) => Replicas
+  }
+}
+
+/** What an explanation may show to the caller. */
+type Viewer = {
+  readonly sees: (api: string) => boolean
+  readonly listReplicas: (group: string) => Replicas
+}
+
 /** `GET /v1/explain`: the route that a request would match, or the Stream for a connection, and why the next candidates do not match. */
 export const EXPLAIN_CALL = localCall(CONFIG.explain, async ({ api, request, query }) => {
   const { revision = api.plane.state.revision, rollout } = query
-  const { state, sees } =
-    revision === api.plane.state.revision && rollout === undefined
-      ? { state: api.plane.state, sees: seenByName(api, request) }
-      : pastConfig(
-          withStaged(await api.plane.state.configAt(revision), rollout),
-          seenBy(api, request),
-        )
+  const isCurrent = revision === api.plane.state.revision && rollout === undefined
+  const { state, sees } = isCurrent
+    ? { state: api.plane.state, sees: seenByName(api, request) }
+    : pastConfig(
+        withStaged(await api.plane.state.configAt(revision), rollout),
+        seenBy(api, request),
+      )
   const connection = readStreamUrl(query.url)
   if (connection !== null) {
     const explained = await runInSlices(state.explainStream(connection, query.group))
     return { revision, ...shownStreams(explained, (name) => sees('Stream', name)) }
   }
-  const explained = await runInSlices(
-    state.explain({ ...readView(query), atMs: api.clock.now() }, query.group),
-  )
-  return { revision, ...shownRoutes(explained, (name) => sees('Api', name)) }
+  const view = { ...readView(query), atMs: api.clock.now() }
+  const table = await runInSlices(state.routingTable())
+  const explained = await runInSlices(explainHops(table, view, query))
+  const listReplicas = isCurrent ? api.services.find('listReplicas') : null
+  const viewer: Viewer = {
+    sees: (name) => sees('Api', name),
+    listReplicas: (group) => listReplicas?.(group, seenBy(api, request)),
+  }
+  return { revision, ...shownDecision(explained, viewer) }
 })
 
 /** The config that the canaries of a rollout serve. */
@@ -60,17 +76,13 @@ function withStaged(config: readonly Definition[], rollout: string | undefined) 
 
 /** Explains under the definitions of an earlier revision. Their labels at that time decide who may see them. */
 function pastConfig(definitions: readonly Definition[], isSeen: Sees) {
-  function* compileTable(group: string): Generator<undefined, RoutingTable> {
-    const changes = definitions.map((definition) => ({ op: 'put', definition }) as const)
-    const { table } = yield* adoptInSteps(EMPTY_TABLE, changes)
-    return yield* tableOfGroup(table, group)
-  }
-  const state: Pick<ApiContext['plane']['state'], 'explain' | 'explainStream'> = {
-    *explain(request, group) {
-      return yield* explainInSteps(yield* compileTable(group), request)
+  const state: Pick<ApiContext['plane']['state'], 'routingTable' | 'explainStream'> = {
+    *routingTable() {
+      const changes = definitions.map((definition) => ({ op: 'put', definition }) as const)
+      return (yield* adoptInSteps(EMPTY_TABLE, changes)).table
     },
     *explainStream(question, group) {
-      return explainStream(yield* compileTable(group), question)
+      return explainStream(yield* tableOfGroup(yield* state.routingTable(), group), question)
     },
   }
   const sees = (kind: Kind, name: string): boolean =>
@@ -78,11 +90,24 @@ function pastConfig(definitions: readonly Definition[], isSeen: Sees) {
   return { state, sees }
 }
 
+/** Whether a call is allowed reveals an access list, so the caller must see the APIs that decide it. */
+function shownDecision(explanation: Explanation, viewer: Viewer): RouteExplanation {
+  const { call, restricted } = explanation
+  const shown = shownRoutes(explanation, viewer)
+  if (call === undefined)
+    return restricted !== undefined && viewer.sees(restricted.api)
+      ? { ...shown, restricted }
+      : shown
+  const { apis, ...verdict } = call
+  if (!apis.every(viewer.sees))
+    return { ...shown, hidden: true, call: { from: call.from, to: call.to } }
+  const replicas = viewer.listReplicas(call.to)
+  return { ...shown, call: { ...verdict, ...(replicas && { replicas }) } }
+}
+
 /** Removes APIs that the caller may not see. `hidden`: such an API matches the request, or has a path that could match it. */
-function shownRoutes(
-  { matched, candidates }: Explanation,
-  sees: (api: string) => boolean,
-): RouteExplanation {
+function shownRoutes({ matched, candidates }: Explanation, viewer: Viewer): RouteExplanation {
+  const { sees } = viewer
   const shown = candidates.filter(({ api }) => sees(api))
   if (matched === null) return { matched, candidates: shown }
   if (!sees(matched.api)) {
@@ -102,7 +127,7 @@ function shownRoutes(
     matched: {
       ...rest,
       ...(other && { stricter: other }),
-      ...(next && { next: shownRoutes(next, sees) }),
+      ...(next && { next: shownDecision(next, viewer) }),
     },
     candidates: shown,
   }

@@ -4,8 +4,8 @@ import type { CliHost } from '#cli/extensions.ts'
 export function start({ services }: CliHost): void {
   services.provide('diffReport', async () => (await import('./impact.ts')).IMPACT_REPORT)
   services.provide('keyUses', async (...args) => (await import('./impact.ts')).KEY_USES(...args))
-  services.provide('findRequest', async (...args) =>
-    (await import('./find-request.ts')).findRequest(...args),
+  services.provide('findRecords', async (...args) =>
+    (await import('./find-request.ts')).findRecords(...args),
   )
   services.provide('devNodeFlags', { analytics: 'on' })
 }

@@ -65,6 +65,12 @@ export function start({ api, options, services }: NodeHost): AsyncDisposable {
     return (parts = { trust, registry })
   }
   services.provide('mesh', { certificateLifetimeMs: options.mesh.certificateLifetimeMs, open })
+  services.provide('listReplicas', (group, sees) => {
+    const service = open()
+      .registry.list(sees)
+      .find(({ name }) => name === group)
+    return service?.replicas.map(({ gateway, address, ready }) => ({ gateway, address, ready }))
+  })
   stack.defer(api.gateways.onChange((_name, status) => status?.report?.extensions?.mesh && open()))
   return stack
 }

@@ -90,7 +90,7 @@ export function* explainInSteps(
   const next =
     called === undefined || response !== null
       ? null
-      : yield* explainInSteps(table, toInternalRequest(request, called, address))
+      : yield* explainInSteps(table, toNextRequest(request, internalHost(called), address))
   return {
     matched: {
       ...described(matched, ''),
@@ -125,10 +125,10 @@ export function possibleRoutes(
   return [...routes, null]
 }
 
-/** Returns the request as an internal API receives it. Plugins may have changed it on the way. */
-function toInternalRequest(
+/** Returns the request as an internal API or another service receives it. Plugins may have changed it on the way. */
+export function toNextRequest(
   request: ExplainedRequest,
-  api: string,
+  host: string,
   {
     targetPath,
     targetQuery = '',
@@ -138,7 +138,7 @@ function toInternalRequest(
   return {
     ...(request.atMs !== undefined && { atMs: request.atMs }),
     method: targetMethod,
-    host: internalHost(api),
+    host,
     path: targetPath,
     query: targetQuery,
     header: (name) => request.header(name),

@@ -22,8 +22,6 @@ const SOURCES = [
 /** Holds the hash of the sources from which the other files were built. */
 const HASH_FILE = 'sources.sha256'
 const MANIFEST = /extensions[\\/][\w-]+[\\/]manifest\.ts$/
-/** The only static imports of a manifest. The resolved paths are tested too. */
-const DEFINE = /shared[\\/]extension\.ts$|define(-plugin)?(\.ts)?$/
 
 const here = dirname(fileURLToPath(import.meta.url))
 const root = dirname(here)
@@ -92,11 +90,16 @@ function viteOptions(dir) {
       license: { fileName: 'LICENSES.md' },
       modulePreload: { polyfill: false },
       chunkSizeWarningLimit: 1_000,
-      // The manifests of extensions load code for nodes and commands, which browsers never run.
-      rolldownOptions: {
-        external: (id, importer = '') => MANIFEST.test(importer) && !DEFINE.test(id),
-      },
     },
+    plugins: [
+      {
+        // What the manifests of extensions load on demand is for nodes and commands. Browsers never run it.
+        name: 'omit-parts-of-extensions',
+        enforce: 'pre',
+        resolveDynamicImport: (id, importer = '') =>
+          MANIFEST.test(importer) ? { id, external: true } : null,
+      },
+    ],
     worker: { format: 'es' },
   }
 }

@@ -39,7 +39,7 @@ export const DEV_COMMANDS = [
       },
       demo: {
         type: 'boolean',
-        describe: 'add sample APIs and consumers, and send requests to them',
+        describe: 'add sample APIs, consumers and services, and send requests to them',
       },
       reset: { type: 'boolean', describe: 'delete the data of the last run' },
       ports: {

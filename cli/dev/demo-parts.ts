@@ -15,6 +15,22 @@ export type DemoPart = {
   readonly hint: string
   /** Handles the requests to `ownUrl` and below. */
   readonly serve?: RequestListener
+  /** Further gateways, which start and stop with the cluster. */
+  readonly gateways?: readonly DemoGateway[]
+  /** Commands for the summary. One that starts with `raftway` gets the address of the cluster. */
+  readonly suggestions?: readonly { readonly what: string; readonly words: readonly string[] }[]
+  /** Called when all gateways are ready. The traffic must end when the signal aborts. */
+  readonly startTraffic?: (signal: AbortSignal) => void
+}
+
+/** A gateway with one worker, on free ports. It keeps no data between runs. */
+export type DemoGateway = {
+  readonly name: string
+  /** What it is and where it listens, for the summary. */
+  readonly role: string
+  readonly where: string
+  /** Options of `gateway start`, without their dashes. */
+  readonly flags: Readonly<Record<string, string>>
 }
 
 /** The URLs of the first gateway and of the sample target, and a path of that target for the extension. They outlast restarts. */

@@ -159,10 +159,9 @@ function deriveKey(consumer: string): string {
   return `demo-key-of-${consumer}`
 }
 
-/** Sends about five requests per second to the gateways on these ports. Returns a function that stops it. */
-export function startDemoTraffic(ports: readonly number[]): () => void {
-  if (ports.length === 0) return () => {}
-  const stop = new AbortController()
+/** Sends about five requests per second to the gateways on these ports, until the signal aborts. */
+export function startDemoTraffic(ports: readonly number[], signal: AbortSignal): void {
+  if (ports.length === 0) return
   const apis = APIS.flatMap((api) => Array.from({ length: api.share }, () => api))
   const timer = setInterval(() => {
     if (Math.random() > 0.75 + Math.sin(Date.now() / WAVE_MS) / 5) return
@@ -180,16 +179,13 @@ export function startDemoTraffic(ports: readonly number[]): () => void {
     }
     const id = String(1_000 + Math.floor(Math.random() * 9_000))
     const path = `/${name}/${pick(paths).replace('ID', id)}`
-    const options = { host: '127.0.0.1', port: pick(ports), path, headers, signal: stop.signal }
+    const options = { host: '127.0.0.1', port: pick(ports), path, headers, signal }
     const sent = request({ ...options, timeout: REQUEST_MS_MAX }, (response) => response.resume())
     sent.on('timeout', () => sent.destroy())
     // Users are invited to kill the gateways.
     sent.on('error', () => {}).end()
   }, REQUEST_EVERY_MS)
-  return () => {
-    clearInterval(timer)
-    stop.abort()
-  }
+  signal.addEventListener('abort', () => clearInterval(timer))
 }
 
 function pick<T>(list: readonly T[]): T {

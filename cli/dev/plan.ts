@@ -166,7 +166,7 @@ async function isPortFree(host: string, port: number): Promise<boolean> {
 }
 
 /** Finds different free ports. Another process may still take one before it is used. */
-async function findFreePorts(count: number): Promise<number[]> {
+export async function findFreePorts(count: number): Promise<number[]> {
   const probes = Array.from({ length: count }, () => createServer())
   try {
     await Promise.all(probes.map((probe) => listen(probe, '127.0.0.1', 0)))

@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { rmSync } from 'node:fs'
-import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { createServer } from 'node:http'
+import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { z } from 'zod'
 import { CLUSTER } from '#shared/api/cluster.ts'
@@ -12,11 +13,11 @@ import { SERVICES } from '../extensions.ts'
 import { ControlClient } from '../client.ts'
 import type { Terminal } from '#shared/command/command.ts'
 import { loadDefinitions } from '../documents/load-definitions.ts'
-import { loadDemoParts } from './demo-parts.ts'
+import { loadDemoParts, type DemoGateway } from './demo-parts.ts'
 import { ApiProblem } from '#shared/command/failures.ts'
 import { asObject, tryParseJson } from '#shared/text/json.ts'
 import { DevChild } from './child.ts'
-import type { DevPlan } from './plan.ts'
+import { findFreePorts, type DevPlan } from './plan.ts'
 import { readCertificate } from '#shared/callers/certificate.ts'
 import { Startup } from './startup.ts'
 import { controlUrls, LOCAL_CERTIFICATE_FILE, type DevState } from './summary.ts'
@@ -30,6 +31,8 @@ const LOCAL_PAIR_FILE = 'localhost-with-key.pem'
 const PROBE = { guard: null, timeoutMs: 30_000, responseBytesMax: 16 * 1024 * 1024 }
 /** Processes that do not stop in this time are killed, so that stopping takes at most 5 s. */
 const STOP_MS_MAX = 3_500
+/** How long the nodes keep running while gateways stop. */
+const GATEWAYS_FIRST_MS_MAX = 1_500
 /** A local gateway need not wait long for requests in progress. */
 const DRAIN_MS = 1_000
 
@@ -45,8 +48,7 @@ export class DevSession {
   readonly #files: readonly string[]
   readonly #children: DevChild[] = []
   #target: { stop(): Promise<void> } | null = null
-  #stopTraffic = (): void => {}
-  #isStopping = false
+  readonly #stopping = new AbortController()
 
   constructor(
     plan: DevPlan,
@@ -72,8 +74,11 @@ export class DevSession {
     await makeLocalCertificate(this.#dataDir)
     const parts = isDemo ? await this.#demoParts() : []
     this.#target = await startSampleTarget(this.#plan.target, parts)
-    const starts = [...this.#nodeStarts(), ...this.#gatewayStarts()]
-    for (const { name, args } of starts) {
+    const gateways = [
+      ...this.#gatewayStarts(),
+      ...(await this.#demoGatewayStarts(parts.flatMap((part) => part.gateways ?? []))),
+    ]
+    for (const { name, args } of [...this.#nodeStarts(), ...gateways]) {
       const child = await DevChild.start({ name, args, logFile: join(logs, `${name}.log`) })
       this.#children.push(child)
       await writeFile(this.#pidFile(child), `${child.pid}\n`)
@@ -100,11 +105,12 @@ export class DevSession {
         const cluster = await client.call(CLUSTER.getCluster)
         return cluster.leader === null ? null : cluster
       })
-      for (const { name, status } of this.#plan.gateways) {
+      for (const { name, status } of gateways) {
         await this.#step(`${name} is ready`, () => probeGateway(status, revision))
       }
-      if (demo !== null)
-        this.#stopTraffic = demo.startDemoTraffic(this.#plan.gateways.map(({ http }) => http))
+      const ports = this.#plan.gateways.map(({ http }) => http)
+      demo?.startDemoTraffic(ports, this.#stopping.signal)
+      for (const part of parts) part.startTraffic?.(this.#stopping.signal)
       return {
         plan: this.#plan,
         children: this.#children,
@@ -112,7 +118,7 @@ export class DevSession {
         samples,
         dataDir: this.#dataDir,
         isFresh: isFresh && !isDemo,
-        hints: parts.map(({ hint }) => hint),
+        parts,
       }
     } finally {
       client.close()
@@ -126,12 +132,18 @@ export class DevSession {
 
   /** Stops all running processes: gracefully at first, then forcibly. None is left when it returns. */
   async close(): Promise<void> {
-    this.#isStopping = true
-    this.#stopTraffic()
-    for (const child of this.#children) child.signal('SIGTERM')
+    this.#stopping.abort()
     const timer = setTimeout(() => {
       for (const child of this.#children) child.signal('SIGKILL')
     }, STOP_MS_MAX)
+    // Gateways stop first, so that the nodes record it. A later run may not start them again, and must not wait for them.
+    const gateways = this.#children.slice(this.#plan.nodes.length)
+    for (const child of gateways) child.signal('SIGTERM')
+    await Promise.race([
+      Promise.all(gateways.map((child) => child.ended)),
+      pause(GATEWAYS_FIRST_MS_MAX, null, { ref: false }),
+    ])
+    for (const child of this.#children.slice(0, this.#plan.nodes.length)) child.signal('SIGTERM')
     await Promise.all(this.#children.map((child) => child.ended))
     clearTimeout(timer)
     await this.#target?.stop()
@@ -171,7 +183,7 @@ export class DevSession {
     })
   }
 
-  #gatewayStarts(): ChildStart[] {
+  #gatewayStarts(): GatewayStart[] {
     return this.#plan.gateways.map(({ name, http, https, status }) => {
       const options = {
         name,
@@ -184,7 +196,28 @@ export class DevSession {
         'drain-ms': String(DRAIN_MS),
       }
       const files = this.#files.flatMap((root) => ['--files', root])
-      return { name, args: ['gateway', 'start', ...flags(options), ...files] }
+      return { name, status, args: ['gateway', 'start', ...flags(options), ...files] }
+    })
+  }
+
+  async #demoGatewayStarts(gateways: readonly DemoGateway[]): Promise<GatewayStart[]> {
+    const ports = await findFreePorts(gateways.length)
+    const folder = join(this.#dataDir, 'demo-gateways')
+    // Their ports change with every run, so the addresses that they have stored are wrong.
+    await rm(folder, { recursive: true, force: true })
+    return gateways.map(({ name, flags: own }, at) => {
+      const status = ports[at] ?? 0
+      const options = {
+        name,
+        'data-dir': join(folder, name),
+        workers: '1',
+        http: '127.0.0.1:0',
+        status: `127.0.0.1:${status}`,
+        control: controlUrls(this.#plan),
+        'drain-ms': String(DRAIN_MS),
+        ...own,
+      }
+      return { name, status, args: ['gateway', 'start', ...flags(options)] }
     })
   }
 
@@ -218,7 +251,7 @@ export class DevSession {
 
   #onEnded(child: DevChild, ending: string): void {
     rmSync(this.#pidFile(child), { force: true })
-    if (this.#isStopping) return
+    if (this.#stopping.signal.aborted) return
     const line = `${commandPrefix(this.#terminal)} ${shellWords(child.args)}`
     this.#terminal.log(`${child.name} (pid ${child.pid}) ${ending}. To start it again:\n  ${line}`)
   }
@@ -247,6 +280,7 @@ async function makeLocalCertificate(dataDir: string): Promise<void> {
 type DemoParts = Awaited<ReturnType<typeof loadDemoParts>>
 
 type ChildStart = { readonly name: string; readonly args: readonly string[] }
+type GatewayStart = ChildStart & { readonly status: number }
 
 function flags(options: Readonly<Record<string, string>>): readonly string[] {
   return Object.entries(options).flatMap(([name, value]) => [`--${name}`, value])

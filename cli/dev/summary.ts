@@ -5,6 +5,7 @@ import { colours } from '#shared/command/colour.ts'
 import { contextsPath } from '../contexts/context-file.ts'
 import { renderTable } from '../render/table.ts'
 import type { DevChild } from './child.ts'
+import type { DemoPart } from './demo-parts.ts'
 import type { DevPlan } from './plan.ts'
 import { commandPrefix, shellWords } from './words.ts'
 
@@ -18,8 +19,8 @@ export type DevState = {
   readonly dataDir: string
   /** Whether the sample is the only revision. */
   readonly isFresh: boolean
-  /** What the demos of extensions offer, one sentence each. */
-  readonly hints: readonly string[]
+  /** What extensions have added to the demo. */
+  readonly parts: readonly DemoPart[]
 }
 
 /** The self-signed certificate of the gateways, in the data directory. */
@@ -87,6 +88,12 @@ export function suggestCommands(
         line: curl('/cart/', 'Host: cart.example.com', 'x-canary: yes'),
       },
     ]),
+    ...state.parts
+      .flatMap(({ suggestions = [] }) => suggestions)
+      .map(({ what, words }) => ({
+        what,
+        line: words[0] === 'raftway' ? raftway(...words.slice(1)) : shellWords(words),
+      })),
     { what: 'Who changed what', line: raftway('history') },
     ...when(state.isFresh, [
       {
@@ -129,6 +136,9 @@ export function renderSummary(state: DevState, terminal: Terminal): string {
       pidOf(name),
       `http://127.0.0.1:${http}, https://127.0.0.1:${https}, status on http://127.0.0.1:${status}/status`,
     ]),
+    ...state.parts
+      .flatMap(({ gateways = [] }) => gateways)
+      .map(({ name, role, where }) => [name, role, pidOf(name), where]),
     ['target', 'sample target', process.pid, `http://127.0.0.1:${plan.target}`],
   ]
   const tries = suggestCommands(state, terminal).map(
@@ -139,7 +149,7 @@ export function renderSummary(state: DevState, terminal: Terminal): string {
     '',
     `Open ${bold(consoleUrl(plan))} to monitor and configure it.`,
     `The documentation is at ${consoleUrl(plan)}docs/`,
-    ...state.hints,
+    ...state.parts.map(({ hint }) => hint),
     '',
     renderTable(['NAME', 'WHAT', 'PID', 'WHERE'], rows),
     `Data and logs are in ${dataDir}`,

@@ -6,7 +6,13 @@ import { OUTPUT_OPTION, printJson } from '#shared/command/output.ts'
 import { callOnce, CONTROL_OPTION } from '../client-options.ts'
 import { renderTable } from '../render/table.ts'
 
-const HEAD = ['UPSTREAM', 'TARGET', 'STATE', 'GATEWAYS', 'LAST FAILURE', 'REASON']
+const STATE_HEAD = ['STATE', 'GATEWAYS', 'LAST FAILURE', 'REASON']
+
+/** Each appears only if a target has a value for it. */
+const OPTIONAL_COLUMNS = {
+  BACKUP: ({ backup }: FleetTarget) => backup && 'yes',
+  ZONE: ({ zone }: FleetTarget) => zone,
+}
 
 /** `raftway targets`: shows the health of targets across the fleet. */
 export const TARGETS_COMMANDS = [
@@ -26,11 +32,10 @@ export const TARGETS_COMMANDS = [
     run: async (args, terminal) => {
       const query = { group: args.group }
       const found = await callOnce(args, terminal, GATEWAYS.listTargets, { query })
-      const rows = found.items.map((target) => formatRow(target, colours(terminal)))
       if (args.output === 'json') printJson(terminal, found)
-      else if (rows.length === 0) terminal.log('no gateway has called or checked a target yet')
-      // A reason is useless if it is cut off at the edge of the terminal.
-      else terminal.out(renderTable(HEAD, rows, Infinity))
+      else if (found.items.length === 0)
+        terminal.log('no gateway has called or checked a target yet')
+      else terminal.out(renderTargets(found.items, colours(terminal)))
       if (found.incomplete.length > 0) {
         const names = found.incomplete.join(', ')
         terminal.log(`some targets of ${names} are not listed: see /targets on the status port`)
@@ -40,13 +45,26 @@ export const TARGETS_COMMANDS = [
   }),
 ]
 
-function formatRow(target: FleetTarget, { green, red, yellow }: Colours): readonly string[] {
-  const { gateways, lastFailure, state, upstream, url } = target
+function renderTargets(targets: readonly FleetTarget[], colour: Colours): string {
+  const optional = Object.entries(OPTIONAL_COLUMNS).filter(([, cell]) => targets.some(cell))
+  const head = ['UPSTREAM', 'TARGET', ...optional.map(([title]) => title), ...STATE_HEAD]
+  const rows = targets.map((target) => [
+    target.upstream,
+    target.url,
+    ...optional.map(([, cell]) => cell(target) ?? '-'),
+    ...formatState(target, colour),
+  ])
+  // A reason is useless if it is cut off at the edge of the terminal.
+  return renderTable(head, rows, Infinity)
+}
+
+function formatState(target: FleetTarget, { green, red, yellow }: Colours): readonly string[] {
+  const { gateways, lastFailure, state } = target
   const colour = state === 'up' ? green : state === 'starting' || state === 'out' ? yellow : red
   const count = gateways.filter((gateway) => gateway.state === state).length
   const failure =
     lastFailure === null
       ? ['-', '-']
       : [`${lastFailure.time.slice(0, 19)}Z on ${lastFailure.gateway}`, lastFailure.reason]
-  return [upstream, url, colour(state), `${count} of ${gateways.length}`, ...failure]
+  return [colour(state), `${count} of ${gateways.length}`, ...failure]
 }

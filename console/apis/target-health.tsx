@@ -4,6 +4,7 @@ import type { FleetTarget, GATEWAYS } from '#shared/api/gateways.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import { Table, type Column } from '../components/table.tsx'
 import { Ago } from '../components/time.tsx'
+import { TargetName } from '../definitions/target-name.tsx'
 import { useApi } from '../shell/api.ts'
 import { href } from '../shell/router.ts'
 import { sharedUpstreams, usesUpstream } from './api-summary.ts'
@@ -38,7 +39,7 @@ export function TargetHealth({ api }: { readonly api: DefinitionResponse<ApiSpec
 const COLOURS = { up: 'good', starting: '', out: '', failing: 'bad', ejected: 'bad', down: 'bad' }
 
 const COLUMNS: readonly Column<FleetTarget>[] = [
-  { id: 'url', title: 'Target', cell: ({ url }) => <code>{url}</code> },
+  { id: 'url', title: 'Target', cell: (target) => <TargetName {...target} />, isText: true },
   {
     id: 'state',
     title: 'Health',

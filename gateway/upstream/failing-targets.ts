@@ -1,6 +1,7 @@
 import { FAILING_TARGETS_MAX } from '#shared/limits.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { worstFirst } from '#shared/target-standings.ts'
+import { ZONE_NAME } from '#shared/zone.ts'
 import type { TargetReport, UpstreamReport } from './report.ts'
 
 const REASON_CHARS_MAX = 500
@@ -32,14 +33,16 @@ type TargetsReport = Pick<GatewayReport, 'failing' | 'targets' | 'targetsOmitted
 
 /** If there are too many targets, healthy ones are omitted first. */
 function targetsReport(reports: readonly UpstreamReport[]): TargetsReport {
-  // Nodes accept only the upstreams of definitions.
+  // Nodes accept only the upstreams of definitions, and only valid zones. A discovery provider may return others.
   const upstreams = reports.filter(({ upstream }) => /^(Api|Stream|Upstream)\//.test(upstream))
   const all = upstreams
     .flatMap(({ upstream, targets }) =>
-      targets.map(({ url, state, lastFailure: last }) => ({
+      targets.map(({ url, state, backup, zone, lastFailure: last }) => ({
         upstream,
         url,
         state,
+        ...(backup && { backup }),
+        ...(zone !== undefined && ZONE_NAME.test(zone) && { zone }),
         ...(last && { lastFailure: { ...last, reason: last.reason.slice(0, REASON_CHARS_MAX) } }),
       })),
     )

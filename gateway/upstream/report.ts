@@ -14,6 +14,9 @@ const FAILING_AFTER = 3
 export type TargetReport = {
   readonly url: string
   readonly weight: number
+  /** It receives requests only while the other targets fail. */
+  readonly backup?: true | undefined
+  readonly zone?: string | undefined
   /** The worst state that any worker reports, by the order of TARGET_STANDINGS. */
   readonly state: TargetStanding
   /** Why this gateway may not call the target. Null when it may. */
@@ -128,6 +131,8 @@ function reportTarget(live: LiveUpstream, target: LiveTarget, nowMs: number): Ta
   return {
     url: target.target.origin,
     weight: target.fullWeight,
+    backup: target.isBackup || undefined,
+    zone: target.zone ?? undefined,
     state: standing,
     denied: target.connection.denied,
     workersUp: standing === 'up' || standing === 'starting' || standing === 'failing' ? 1 : 0,
@@ -221,6 +226,8 @@ function mergeTargets(a: TargetReport, b: TargetReport): TargetReport {
   return {
     url: a.url,
     weight: b.weight,
+    backup: b.backup,
+    zone: b.zone,
     state: rank(a) > rank(b) ? a.state : b.state,
     denied: a.denied ?? b.denied,
     workersUp: a.workersUp + b.workersUp,

@@ -64,6 +64,11 @@ const targetsSchema = z.strictObject({
       z.strictObject({
         upstream: z.string().describe('`Upstream/pets`, or `Api/petstore` for an inline upstream.'),
         url: z.string(),
+        backup: z
+          .literal(true)
+          .optional()
+          .describe('On all gateways, it receives requests only while the other targets fail.'),
+        zone: z.string().optional().describe('Its availability zone, if it has one.'),
         state: standingSchema.describe('The worst state on any gateway.'),
         gateways: z.array(z.strictObject({ name: z.string(), state: standingSchema })),
         lastFailure: z

@@ -6,6 +6,7 @@ import { FAILING_TARGETS_MAX, PLUGIN_LOADS_MAX, QUARANTINED_MAX } from '../limit
 import { loadMemberSchemas } from '../definitions/spec-member.ts'
 import { registered } from '../registry.ts'
 import { TARGET_STANDINGS } from '../target-standings.ts'
+import { ZONE_NAME } from '../zone.ts'
 import type { ComparisonRequest } from './comparison-protocol.ts'
 import type { ReadingRequest } from './reading-protocol.ts'
 import type { TestRequestLine } from './test-request-protocol.ts'
@@ -137,6 +138,8 @@ export const gatewayReportSchema = z.strictObject({
         upstream: z.string().max(300),
         url: z.string().max(2_048),
         state: z.enum(TARGET_STANDINGS),
+        backup: z.literal(true).optional(),
+        zone: z.string().regex(ZONE_NAME).optional(),
         lastFailure: z
           .strictObject({ time: z.iso.datetime(), reason: z.string().max(4_096) })
           .optional(),

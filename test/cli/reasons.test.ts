@@ -65,6 +65,39 @@ test('a target that fails is shown by the status port, the log and `raftway targ
   ])
 })
 
+test('targets shows backups and zones', async (context) => {
+  const cluster = clusterForTest(context)
+  await cluster.found(1)
+  const url = cluster.url(0)
+  const targets = [
+    { url: 'http://127.0.0.1:1', zone: 'eu-1' },
+    { url: 'http://127.0.0.1:2', backup: true },
+  ]
+  const spec = { routes: [{ path: '/' }], upstream: { targets } }
+  await call(url, 'PUT /v1/apis/shop', { json: { spec } })
+  const ports = { http: '127.0.0.1:0', status: '127.0.0.1:0' }
+  const gateway = await startGateway(
+    { name: 'gw1', controlUrls: [url], dataDir: temporaryFolder(), workers: 1, ...ports },
+    new LineLogger(),
+  )
+  onTestFinished(() => gateway.stop())
+  await until('the config', async () => {
+    const response = await fetch(`http://127.0.0.1:${gateway.httpPort}/`)
+    return (await response.text()).includes('UPSTREAM_UNREACHABLE')
+  })
+
+  expect(
+    await (await fetch(`http://127.0.0.1:${gateway.statusPort}/targets`)).json(),
+  ).toMatchObject({ upstreams: [{ targets }] })
+  const items = async () => (await call(url, 'GET /v1/targets')).body.items
+  await expect.poll(items).toMatchObject(targets)
+  expect((await raftway(['targets', '--control', url])).out.split('\n').slice(0, 3)).toEqual([
+    expect.stringMatching(/^UPSTREAM +TARGET +BACKUP +ZONE +STATE /),
+    expect.stringMatching(/^Api\/shop +http:\S+:1 +- +eu-1 /),
+    expect.stringMatching(/^Api\/shop +http:\S+:2 +yes +- /),
+  ])
+})
+
 test('explain decides under an earlier revision', async (context) => {
   const cluster = clusterForTest(context)
   await cluster.found(1)

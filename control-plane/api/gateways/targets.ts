@@ -45,5 +45,7 @@ function merged(reports: [ReportedTarget, ...ReportedTarget[]]): FleetTarget {
     if (own !== undefined && own.time > (lastFailure?.time ?? '')) lastFailure = { ...own, gateway }
   }
   const gateways = reports.map((each) => ({ name: each.gateway, state: each.state }))
-  return { upstream, url, state, gateways, lastFailure }
+  const backup = reports.every((each) => each.backup) || undefined
+  const zone = reports.find((each) => each.zone !== undefined)?.zone
+  return { upstream, url, backup, zone, state, gateways, lastFailure }
 }

@@ -3,9 +3,14 @@ import { counted } from '#shared/command/output.ts'
 import { hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
 import { timeText } from '../consumers/words.ts'
 import type { DefinitionResponse } from '#shared/api/common.ts'
-import { ACCESS_LISTS } from '#shared/definitions/access-lists.ts'
+import { ACCESS_LISTS, findAccessList, mergeAccessLists } from '#shared/definitions/access-lists.ts'
 import { KIND_RULES, type Kind } from '#shared/definitions/kinds.ts'
+import {
+  findProviderDefaults,
+  formatDiscovery,
+} from '#shared/definitions/upstreams/discovery-providers.ts'
 import { DEFAULT_GROUP } from '#shared/groups.ts'
+import { asObject } from '#shared/text/json.ts'
 import { renderTable } from './table.ts'
 
 /** What nodes report about a Certificate, or a Secret with `from`. */
@@ -25,7 +30,7 @@ const COLUMNS: Readonly<Partial<Record<Kind, readonly Column[]>>> = {
   ],
   Upstream: [
     { head: 'TARGETS', cell: ({ spec }) => few(listTargets(spec)) },
-    { head: 'BALANCE', cell: ({ spec }) => textAt(spec, 'balance') || 'round-robin' },
+    { head: 'BALANCE', cell: ({ spec }) => formatBalance(spec) },
   ],
   Listener: [
     { head: 'PORT', cell: ({ spec }) => numberAt(spec, 'port') },
@@ -123,13 +128,6 @@ const GROUPS: Column = {
     (memberAt(spec, 'internal') === true ? '' : DEFAULT_GROUP),
 }
 
-/** An API with an access list has no hosts. */
-function formatHosts(spec: DefinitionResponse['spec']): string {
-  const list = ACCESS_LISTS.keys().find((name) => memberAt(spec, name) !== undefined)
-  if (list !== undefined) return `${list}: ${few(listAt(spec, list).map(String)) || 'none'}`
-  return few(listAt(spec, 'hosts').map(String)) || 'any'
-}
-
 /** Prints the table of `raftway get`, one row per definition, and the errors of managed ones. `statuses` are by name. */
 export function definitionTable(
   kind: Kind,
@@ -142,7 +140,10 @@ export function definitionTable(
     : []
   const hasGroups =
     kind !== 'Token' && definitions.some(({ spec }) => listAt(spec, 'groups').length > 0)
-  const columns = [...(hasGroups ? [GROUPS] : []), ...managed, ...selectColumns(kind)]
+  const lists = [...(kind === 'Api' ? ACCESS_LISTS.keys() : [])]
+    .filter((name) => definitions.some(({ spec }) => memberAt(spec, name) !== undefined))
+    .map(accessListColumn)
+  const columns = [...(hasGroups ? [GROUPS] : []), ...managed, ...selectColumns(kind), ...lists]
   const table = renderTable(
     ['NAME', ...columns.map(({ head }) => head), 'REVISION'],
     definitions.map((definition) => [
@@ -167,6 +168,17 @@ function selectColumns(kind: Kind): readonly Column[] {
     head,
     cell: ({ spec }) => format(spec as never, few), // The rules of a kind accept its spec.
   }))
+}
+
+function accessListColumn(name: string): Column {
+  return {
+    head: name.toUpperCase(),
+    cell({ spec }) {
+      const routes = listAt(spec, 'routes').map(asObject)
+      const list = mergeAccessLists({ ...asObject(spec), routes })
+      return list?.name === name ? few(list.entries) || 'none' : ''
+    },
+  }
 }
 
 const SHOWN = 3
@@ -205,6 +217,17 @@ function expiryText(time: string | undefined): string {
   return `${end.toISOString().slice(0, 10)} (${days < 0 ? 'expired' : left})`
 }
 
+/** Clients reach neither an internal API nor one with an access list, under any host. */
+function formatHosts(spec: unknown): string {
+  if (memberAt(spec, 'internal') === true || findAccessList(asObject(spec)) !== null) return 'none'
+  return few(listAt(spec, 'hosts').map(String)) || 'any'
+}
+
+function formatBalance(spec: unknown): string {
+  const { balance = 'round-robin' } = findProviderDefaults(asObject(memberAt(spec, 'discover')))
+  return textAt(spec, 'balance') || balance
+}
+
 function routeText(route: unknown): string {
   const match = textAt(route, 'match')
   return textAt(route, 'path') + (match === '' || match === 'prefix' ? '' : ` (${match})`)
@@ -223,7 +246,9 @@ function formatUpstreams(spec: unknown): string {
 }
 
 function listTargets(upstream: unknown): string[] {
-  return listAt(upstream, 'targets').map((target) => textAt(target, 'url'))
+  const discover = memberAt(upstream, 'discover')
+  const listed = listAt(upstream, 'targets').map((target) => textAt(target, 'url'))
+  return discover === undefined ? listed : [formatDiscovery(asObject(discover)), ...listed]
 }
 
 function memberAt(value: unknown, member: string): unknown {

@@ -2,6 +2,7 @@ import { usePlugins } from '../shell/plugins.ts'
 import { useState } from 'preact/hooks'
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import type { History } from '#shared/api/config.ts'
+import { findAccessList } from '#shared/definitions/access-lists.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import { formatShare, formatShort } from '../components/format.ts'
 import { Table, type Column } from '../components/table.tsx'
@@ -23,8 +24,9 @@ import { Notice } from '../components/notice.tsx'
 import { AccessBadge } from './api-list.tsx'
 import {
   summarizeAccess,
-  addressText,
+  accessListText,
   groupsText,
+  isForClients,
   otherTargetText,
   upstreamText,
   usesUpstream,
@@ -61,18 +63,11 @@ export function ApiOverview({ api }: { readonly api: DefinitionResponse<ApiSpec>
             ) : null}
           </div>
         </div>
-        {isInternal ? (
-          <p>
-            Clients cannot call this API. Other APIs reach it with{' '}
-            <code>{`upstream: { api: ${api.name} }`}</code>.
-          </p>
-        ) : (
-          <CurlLine spec={api.spec} />
-        )}
+        <HowToCall api={api} />
       </section>
       <section class="panel facts">
         <Fact title="Hosts">
-          {isInternal ? addressText(api.spec) : (api.spec.hosts ?? ['Any host']).join(', ')}
+          {isForClients(api.spec) ? (api.spec.hosts ?? ['Any host']).join(', ') : 'None'}
         </Fact>
         <Fact title="Gateway groups">{groupsText(api.spec)}</Fact>
         <Fact title="Access">
@@ -100,10 +95,34 @@ export function ApiOverview({ api }: { readonly api: DefinitionResponse<ApiSpec>
   )
 }
 
+function HowToCall({ api: { name, spec } }: { readonly api: DefinitionResponse<ApiSpec> }) {
+  if (isForClients(spec)) return <CurlLine spec={spec} />
+  const list = findAccessList(spec)
+  if (list === null) {
+    return (
+      <p>
+        Clients cannot call this API. Other APIs reach it with{' '}
+        <code>{`upstream: { api: ${name} }`}</code>.
+      </p>
+    )
+  }
+  return (
+    <div class="group">
+      <p>
+        Only its <code>{list.name}</code> can call this API. Gateways do not serve it on their HTTP
+        and HTTPS ports.
+      </p>
+      <Panels slot="access-list" name={name} />
+    </div>
+  )
+}
+
 type RouteRow = {
   readonly at: number
   readonly route: RouteSpec
   readonly target: string
+  /** Empty without an access list. */
+  readonly access: string
   readonly requests: number
   readonly errors: number
 }
@@ -116,15 +135,18 @@ function Routes({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
     const { requests = 0, errors = 0 } =
       byName.get(routeName(name, route, conditionMark(route))) ?? {}
     const target = upstream === undefined ? otherTargetText([route]) : upstreamText(upstream)
-    return { at, route, target, requests, errors }
+    const list = findAccessList(route) ?? findAccessList(spec)
+    const access = list === null ? '' : accessListText(list)
+    return { at, route, target, access, requests, errors }
   })
+  const columns = findAccessList(spec) === null ? ROUTE_COLUMNS : [...ROUTE_COLUMNS, ROUTE_ACCESS]
   return (
     <section class="group">
       <h2>Routes</h2>
       <Table
         label="Routes"
         rows={rows}
-        columns={isOff ? ROUTE_COLUMNS : [...ROUTE_COLUMNS, ...ROUTE_TRAFFIC]}
+        columns={isOff ? columns : [...columns, ...ROUTE_TRAFFIC]}
         keyOf={({ at }) => String(at)}
         empty="There are no routes."
       />
@@ -143,6 +165,12 @@ const ROUTE_COLUMNS: readonly Column<RouteRow>[] = [
   { id: 'methods', title: 'Methods', cell: ({ route }) => route.methods?.join(' ') ?? 'all' },
   { id: 'target', title: 'Target', cell: ({ target }) => target, isWide: true },
 ]
+
+const ROUTE_ACCESS: Column<RouteRow> = {
+  id: 'access',
+  title: 'Access',
+  cell: ({ access }) => access,
+}
 
 const ROUTE_TRAFFIC: readonly Column<RouteRow>[] = [
   {

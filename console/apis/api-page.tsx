@@ -13,6 +13,7 @@ import { go, href } from '../shell/router.ts'
 import { useMay } from '../shell/session.tsx'
 import { ApiHistory } from './api-history.tsx'
 import { ApiOverview } from './api-overview.tsx'
+import { isForClients } from './api-summary.ts'
 import { TargetHealth } from './target-health.tsx'
 import { TestRequest } from './test-request.tsx'
 import { isReadOnly, ManagedNotice, ManagedProvider } from '../definitions/managed.tsx'
@@ -52,12 +53,12 @@ export function ApiPage({ name, part, query }: PartProps & { readonly name: stri
               <FileCode size={16} aria-hidden="true" />
               {mayWrite ? 'Edit definition' : 'View definition'}
             </a>
-            {data.spec.internal === true ? null : (
+            {isForClients(data.spec) ? (
               <a class="button" href={href(['apis', name, 'explain'])}>
                 <Send size={16} aria-hidden="true" />
                 Test a request
               </a>
-            )}
+            ) : null}
             <DeleteButton kind="Api" name={name} onDeleted={() => go(['apis'])}>
               Gateways stop serving it immediately. Its clients get 404.
             </DeleteButton>

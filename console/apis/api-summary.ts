@@ -1,10 +1,13 @@
 import type { PluginInfo } from '#shared/api/config.ts'
+import { findAccessList, mergeAccessLists } from '#shared/definitions/access-lists.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
+import { formatDiscovery } from '#shared/definitions/upstreams/discovery-providers.ts'
 import { ALL_GROUPS, DEFAULT_GROUP } from '#shared/groups.ts'
+import { formatSome } from '../components/format.ts'
 
 type Plugins = Readonly<Partial<Record<string, unknown>>>
 
-/** Who may call an API. `partly`: some routes are open. `internal`: only other APIs. */
+/** Who may call an API. `partly`: some routes are open. `internal`: only other APIs. `by`: its plugins and its access list. */
 export type Access =
   | { readonly type: 'open' }
   | { readonly type: 'internal' }
@@ -22,8 +25,23 @@ export function summarizeAccess(
     return authenticators.filter((name) => plugins[name] !== undefined && plugins[name] !== false)
   })
   const by = [...new Set(ways.flat())]
+  const list = mergeAccessLists(spec)
+  if (list !== null) return { type: 'protected', by: [...by, accessListText(list)] }
   if (by.length === 0) return { type: spec.internal === true ? 'internal' : 'open' }
   return { type: ways.every((way) => way.length > 0) ? 'protected' : 'partly', by }
+}
+
+/** An access list in a few words: `NAME: orders, shop`. */
+export function accessListText({
+  name,
+  entries,
+}: NonNullable<ReturnType<typeof findAccessList>>): string {
+  return `${name}: ${entries.includes(ALL_GROUPS) ? 'all' : formatSome(entries) || 'none'}`
+}
+
+/** Whether clients reach an API on the HTTP ports of its gateways. */
+export function isForClients(spec: Readonly<Record<string, unknown>>): boolean {
+  return spec['internal'] !== true && findAccessList(spec) === null
 }
 
 /** Where requests go, in a few words: the name of an Upstream, or the first address. */
@@ -45,14 +63,17 @@ export function otherTargetText(routes: readonly RouteSpec[]): string {
 export function upstreamText(upstream: NonNullable<RouteSpec['upstream']>): string {
   if (typeof upstream === 'string') return upstream
   if (upstream.api !== undefined) return `API ${upstream.api}`
-  const [first, ...more] = upstream.targets ?? []
-  if (first === undefined) return 'discovered targets'
+  const [first, ...more] = upstream.discover === undefined ? (upstream.targets ?? []) : []
+  if (first === undefined) return formatDiscovery(upstream.discover)
   return more.length === 0 ? first.url : `${first.url} and ${more.length} more`
 }
 
 /** Hosts and paths in a few words: `api.example.com/pets/ and 2 more`. */
-export function addressText({ hosts = [], internal, routes }: ApiSpec): string {
+export function addressText(spec: ApiSpec): string {
+  const { hosts = [], internal, routes } = spec
   if (internal === true) return 'from other APIs'
+  const list = findAccessList(spec)
+  if (list !== null) return `from its ${list.name}`
   const [first] = routes
   const count = Math.max(1, hosts.length) * routes.length
   const address = `${hosts[0] ?? ''}${first?.path ?? ''}`
@@ -74,7 +95,8 @@ export function searchText(
   const paths = spec.routes.map(({ path }) => path)
   const tags = Object.entries(labels).map(([label, value]) => `${label}:${value}`)
   const groups = (spec.groups ?? []).map((group) => `group:${group}`)
-  return [name, ...(spec.hosts ?? []), ...paths, ...tags, ...groups, targetText(spec)]
+  const allowed = mergeAccessLists(spec)?.entries ?? []
+  return [name, ...(spec.hosts ?? []), ...paths, ...tags, ...groups, ...allowed, targetText(spec)]
     .join(' ')
     .toLowerCase()
 }

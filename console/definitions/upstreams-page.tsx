@@ -2,6 +2,10 @@ import { useMemo } from 'preact/hooks'
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import type { FleetTarget } from '#shared/api/gateways.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
+import {
+  findProviderDefaults,
+  formatDiscovery,
+} from '#shared/definitions/upstreams/discovery-providers.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { formatSome } from '../components/format.ts'
 import { Table, type Column } from '../components/table.tsx'
@@ -11,6 +15,7 @@ import { useDefinitions } from '../shell/definitions.ts'
 import { Panels, useTraffic, type PageProps } from '../shell/extensions.tsx'
 import { Fact } from './definition-view.tsx'
 import { KindList, KindPage, Links } from './kind-page.tsx'
+import { TargetName } from './target-name.tsx'
 import { isFailing } from './targets.ts'
 
 /** `#/upstreams`: the Upstreams, with the health of their targets. */
@@ -23,7 +28,10 @@ export function UpstreamsPage({ path, query }: PageProps) {
 }
 
 /** A target that no gateway has called or checked has no state. */
-type Target = Partial<FleetTarget> & { readonly url: string }
+type Target = Partial<Omit<FleetTarget, 'backup'>> & {
+  readonly url: string
+  readonly backup?: boolean | undefined
+}
 
 /** Returns a function that lists the configured and the discovered targets of an Upstream. */
 function useTargets(): (name: string, spec: UpstreamSpec) => readonly Target[] {
@@ -138,7 +146,11 @@ function Health({ targets }: { readonly targets: readonly Target[] }) {
 
 function UpstreamOverview({ name, spec }: DefinitionResponse<UpstreamSpec>) {
   const targets = useTargets()(name, spec)
-  const { balance = 'round-robin', health, discover } = spec
+  const {
+    balance = 'round-robin',
+    health,
+    discover,
+  } = { ...findProviderDefaults(spec.discover), ...spec }
   const checks = Object.keys(health ?? {}).filter((each) => each === 'active' || each === 'passive')
   return (
     <>
@@ -146,6 +158,7 @@ function UpstreamOverview({ name, spec }: DefinitionResponse<UpstreamSpec>) {
         <Fact title="Health">
           <Health targets={targets} />
         </Fact>
+        {discover === undefined ? null : <Fact title="Source">{formatDiscovery(discover)}</Fact>}
         <Fact title="Load balancing">{balance}</Fact>
         <Fact title="Health checks">{checks.join(' and ') || 'None'}</Fact>
         <Fact title="Used by">
@@ -172,7 +185,7 @@ function UpstreamOverview({ name, spec }: DefinitionResponse<UpstreamSpec>) {
 }
 
 const TARGET_COLUMNS: readonly Column<Target>[] = [
-  { id: 'url', title: 'Target', cell: ({ url }) => url },
+  { id: 'url', title: 'Target', cell: (target) => <TargetName {...target} />, isText: true },
   {
     id: 'state',
     title: 'State',

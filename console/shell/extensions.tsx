@@ -25,9 +25,18 @@ export type Page = {
 
 /**
  * The places where extensions can add a panel. `name` is that of the API, or empty. In `traffic`, it is a field of access
- * records with its value: `consumer:billing`. In `renewal`, it is that of a managed Certificate.
+ * records with its value: `consumer:billing`. In `renewal`, it is that of a managed Certificate. `access-list` explains how to call
+ * an API that has one.
  */
-type Slot = 'overview' | 'api' | 'api-details' | 'api-requests' | 'traffic' | 'review' | 'renewal'
+type Slot =
+  | 'overview'
+  | 'access-list'
+  | 'api'
+  | 'api-details'
+  | 'api-requests'
+  | 'traffic'
+  | 'review'
+  | 'renewal'
 type Panel = FunctionComponent<PanelProps>
 
 /** What a panel gets. `proposed`: in the slot `review`, the definition that is about to be saved. */

@@ -1,4 +1,5 @@
 import type { z } from 'zod'
+import { unionOfGroups } from '../groups.ts'
 import { registered } from '../registry.ts'
 import { findMember } from './spec-member.ts'
 
@@ -51,4 +52,16 @@ export function findAccessList(
   const found = findMember(ACCESS_LISTS, spec)
   // The schema of every access list accepts only lists of groups.
   return found && { name: found.name, entries: found.options as readonly string[] }
+}
+
+/** Returns the access list of an API, with everyone who may call any of its routes. Null: it has none. */
+export function mergeAccessLists(
+  spec: Readonly<Record<string, unknown>> & {
+    readonly routes: readonly Readonly<Record<string, unknown>>[]
+  },
+): ReturnType<typeof findAccessList> {
+  const own = findAccessList(spec)
+  if (own === null) return null
+  const entries = spec.routes.flatMap((route) => (findAccessList(route) ?? own).entries)
+  return { name: own.name, entries: unionOfGroups(entries) }
 }

@@ -206,6 +206,22 @@ export function lines(name: string, appearance: ControlAppearance): Control {
   ))
 }
 
+/** The generated form of a field that is set. Unlike other such fields, it appears at its place among the controls. */
+export function generated(name: string): Control {
+  return {
+    name,
+    fits: (value) => value !== undefined,
+    render: function Generated(props) {
+      const { Value } = useForm()
+      return (
+        <div class="control-generated">
+          <Value {...props} label={name} isRequired={false} />
+        </div>
+      )
+    },
+  }
+}
+
 const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'HEAD', 'OPTIONS']
 
 /** HTTP methods as toggles. `unset` describes what applies while the field is unset, and `usual` are selected then. */

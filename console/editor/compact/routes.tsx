@@ -1,5 +1,6 @@
 import { ChevronRight } from 'lucide-preact'
 import { useState } from 'preact/hooks'
+import { findAccessList } from '#shared/definitions/access-lists.ts'
 import { isObject, asObject } from '#shared/text/json.ts'
 import { hasIssueWithin, useForm } from '../form/form-context.ts'
 import { valueAt } from '../schema/schema.ts'
@@ -113,9 +114,11 @@ function Route({ isOpen, onToggle, onRemove, ...props }: RouteProps) {
     split,
   } = asObject(props.value)
   const label = `route ${Number(props.path.at(-1)) + 1}`
+  const list = findAccessList(asObject(props.value))
   const notes = [
     typeof match === 'string' && match !== 'prefix' ? [match] : [],
     (headers ?? query) === undefined ? [] : ['conditional'],
+    list === null ? [] : [`own ${list.name}`],
     upstream === undefined ? [] : ['own upstream'],
     split === undefined ? [] : ['split'],
     Object.entries(asObject(plugins)).map(([name, options]) =>

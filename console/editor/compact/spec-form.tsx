@@ -1,14 +1,26 @@
+import { ACCESS_LISTS } from '#shared/definitions/access-lists.ts'
 import type { Kind } from '#shared/definitions/kinds.ts'
+import { isForClients } from '../../apis/api-summary.ts'
 import { useForm } from '../form/form-context.ts'
 import { CompactForm, type Control, type ControlProps } from './compact-form.tsx'
-import { lines, text } from './controls.tsx'
+import { generated, lines, text } from './controls.tsx'
 import { LIMITS, QUOTAS } from './limits.tsx'
 import { PLUGINS } from './plugins.tsx'
 import { ROUTES } from './routes.tsx'
 import { UPSTREAM, UPSTREAM_CONTROLS } from './upstream.tsx'
 import './compact.css'
 
-const HOSTS = lines('hosts', { label: 'Hosts', placeholder: 'Any host', hint: 'One per line.' })
+const HOST_LINES = lines('hosts', {
+  label: 'Hosts',
+  placeholder: 'Any host',
+  hint: 'One per line.',
+})
+const HOSTS: Control = {
+  ...HOST_LINES,
+  fits: (value, spec) => isForClients(spec) && HOST_LINES.fits(value, spec),
+}
+/** Not `lines`, which removes an empty list: without it, the API would be public. */
+const ACCESS_LIST_CONTROLS = [...ACCESS_LISTS.keys()].map(generated)
 const GROUPS = lines('groups', { label: 'Gateway groups', placeholder: 'default', size: 'medium' })
 const receivingGroups = (placeholder: string): Control =>
   lines('groups', {
@@ -32,7 +44,11 @@ const ACCESS: Control = {
 const LIMITED = [titled('Rate limits', LIMITS), titled('Quotas', QUOTAS), ACCESS]
 
 /** The parts of an API that have a tab of their own. */
-const SECTIONS = { routes: [HOSTS, GROUPS, ROUTES], plugins: [PLUGINS], upstream: [UPSTREAM] }
+const SECTIONS = {
+  routes: [HOSTS, GROUPS, ...ACCESS_LIST_CONTROLS, ROUTES],
+  plugins: [PLUGINS],
+  upstream: [UPSTREAM],
+}
 
 export type Section = keyof typeof SECTIONS
 
@@ -40,6 +56,7 @@ const SPECS: Readonly<Record<string, readonly Control[]>> = {
   Api: [
     HOSTS,
     GROUPS,
+    ...ACCESS_LIST_CONTROLS,
     titled('Routes', ROUTES),
     titled('Upstream', UPSTREAM),
     titled('Plugins', PLUGINS),

@@ -1,10 +1,11 @@
 import { useRef } from 'preact/hooks'
-import { isObject } from '#shared/text/json.ts'
+import { findProviderDefaults } from '#shared/definitions/upstreams/discovery-providers.ts'
+import { asObject, isObject } from '#shared/text/json.ts'
 import { SelectField } from '../../components/field.tsx'
 import { useForm } from '../form/form-context.ts'
 import { TextInput } from '../form/inputs.tsx'
 import { CompactForm, OtherIssues, type Control, type ControlProps } from './compact-form.tsx'
-import { choice, duration, Labeled, nested, number, rows, text } from './controls.tsx'
+import { choice, duration, generated, Labeled, nested, number, rows, text } from './controls.tsx'
 
 /** The targets of an upstream. */
 export const TARGETS = rows('targets', {
@@ -16,21 +17,33 @@ export const TARGETS = rows('targets', {
   ],
 })
 
+const BALANCES = {
+  'round-robin': 'Round robin',
+  'least-connections': 'Least connections',
+  'random-two-choices': 'Best of two random targets',
+  latency: 'Lowest latency',
+  'ip-hash': 'Hash of the client address',
+  hash: 'Hash of a custom value',
+}
+
+/** The control for upstreams with this default, which depends on their discovery provider. */
+function balance(usual: keyof typeof BALANCES): Control {
+  const titles = { [usual]: BALANCES[usual], ...BALANCES }
+  const control = choice('balance', { label: 'Load balancing' }, titles)
+  return {
+    ...control,
+    fits: (value, spec) =>
+      (findProviderDefaults(asObject(spec['discover'])).balance ?? 'round-robin') === usual &&
+      control.fits(value, spec),
+  }
+}
+
 /** The spec of an Upstream, whether it is a definition or inline. */
 export const UPSTREAM_CONTROLS: readonly Control[] = [
+  generated('discover'),
   TARGETS,
-  choice(
-    'balance',
-    { label: 'Load balancing' },
-    {
-      'round-robin': 'Round robin',
-      'least-connections': 'Least connections',
-      'random-two-choices': 'Best of two random targets',
-      latency: 'Lowest latency',
-      'ip-hash': 'Hash of the client address',
-      hash: 'Hash of a custom value',
-    },
-  ),
+  balance('round-robin'),
+  balance('latency'),
   choice(
     'protocol',
     { label: 'Protocol' },

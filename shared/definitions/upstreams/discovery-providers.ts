@@ -1,5 +1,5 @@
 import { registered } from '../../registry.ts'
-import type { SpecMember } from '../spec-member.ts'
+import { findMember, type SpecMember } from '../spec-member.ts'
 import type { HealthSpec } from './health.ts'
 import type { RetriesSpec } from './retries.ts'
 
@@ -51,3 +51,18 @@ export const DISCOVERY_PROVIDERS: ReadonlyMap<string, DiscoveryProvider<unknown>
     Object.entries<DiscoveryProvider<unknown>>(discoveryProviders),
   ),
 )
+
+/** Returns what the provider of `discover` changes about the defaults of an upstream. */
+export function findProviderDefaults(
+  discover: Readonly<Record<string, unknown>> | undefined,
+): NonNullable<DiscoveryProvider<unknown>['defaults']> {
+  return findMember(DISCOVERY_PROVIDERS, discover)?.member.defaults ?? {}
+}
+
+/** Describes `discover` in a few words: the provider with its value, if that is a single name. */
+export function formatDiscovery(discover: Readonly<Record<string, unknown>> | undefined): string {
+  const found = findMember(DISCOVERY_PROVIDERS, discover)
+  return typeof found?.options === 'string'
+    ? `${found.name} ${found.options}`
+    : 'discovered targets'
+}

@@ -114,7 +114,7 @@ test("a team's token learns neither the callers nor the replicas of another team
 })
 
 test('get shows the callers of an API in place of its hosts', async () => {
-  expect((await run('get apis')).out).toMatch(/payments +callers: orders, ?edge/)
+  expect((await run('get apis')).out).toMatch(/^payments +payments +none .* orders, ?edge/m)
 })
 
 test('apply and doctor warn about a missing mesh port, and about a service that would refuse its caller', async () => {

@@ -1,0 +1,17 @@
+import { Workflow } from 'lucide-preact'
+import type { ConsoleExtension } from '#console/shell/extensions.tsx'
+
+/** What the mesh adds to the console. */
+export const extension: ConsoleExtension = {
+  pages: [
+    {
+      path: 'services',
+      title: 'Services',
+      icon: Workflow,
+      section: 'Observe',
+      docs: 'guides/console',
+      load: async () => (await import('./services-page.tsx')).ServicesPage,
+    },
+  ],
+  panels: { 'access-list': async () => (await import('./call-panel.tsx')).CallPanel },
+}

@@ -1,4 +1,5 @@
 // npm run package -- deb|rpm|image … [--arch amd64|arm64]: writes installable packages into dist/packages.
+import '#bin/modules.ts'
 import { chmod, cp, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join, relative } from 'node:path'
 import { parseArgs, promisify } from 'node:util'

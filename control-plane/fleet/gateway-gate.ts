@@ -256,9 +256,13 @@ function truncated(report: GatewayReport, itemsMax: number): GatewayReport {
     pluginLoads: pluginLoads.slice(0, itemsMax),
     labels: Object.fromEntries(Object.entries(labels).slice(0, itemsMax)),
     ...(report.extensions && {
-      extensions: mapValues(report.extensions, (own) =>
-        mapValues(Object(own), (each) => (Array.isArray(each) ? each.slice(0, itemsMax) : each)),
-      ),
+      // The first spread keeps the type in a build without any extension that reports.
+      extensions: {
+        ...report.extensions,
+        ...mapValues(report.extensions, (own) =>
+          mapValues(Object(own), (each) => (Array.isArray(each) ? each.slice(0, itemsMax) : each)),
+        ),
+      },
     }),
     ...(rollout && { rollout: { ...rollout, fault: rollout.fault && shorten(rollout.fault) } }),
   }

@@ -19,7 +19,7 @@ export const SLOW_GROUPS = {
   machines: ['test/processes/{drill,kubernetes}.test.ts', 'test/deploy/compose.test.ts'],
   packages: [
     'test/deploy/{kubernetes/cluster,packages/*}.test.ts',
-    'test/extensions/kubernetes/guide.test.ts',
+    'test/extensions/{kubernetes/guide,mesh/kubernetes}.test.ts',
     'test/processes/{fresh-clone,package}.test.ts',
   ],
   /** Long scenarios with several processes. `npm test` keeps the shorter ones, including a failover under load. */

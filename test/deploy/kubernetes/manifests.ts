@@ -7,6 +7,7 @@ export const FOLDER = join(import.meta.dirname, '../../../deploy/kubernetes')
 export const FILES = [
   'raftway.yaml',
   'gateway-daemonset.yaml',
+  'mesh.yaml',
   'sidecar.yaml',
   'sidecar-standalone.yaml',
 ] as const

@@ -22,6 +22,17 @@ for (const { flags, tags } of [
   )
 }
 
+test('the guides to sidecars and to the service mesh work after the README, next to the demo', async () => {
+  const runner = new PageRunner(['--demo'])
+  onTestFinished(() => runner.close())
+  await runner.ready()
+  await runner.follow('README.md')
+  await runner.follow('docs/guides/sidecars.md')
+  const before = await readDefinitions(runner)
+  await runner.follow('docs/guides/service-mesh.md')
+  expect(await readDefinitions(runner)).toEqual(expect.arrayContaining(before))
+})
+
 async function readDefinitions(runner: PageRunner): Promise<unknown[]> {
   const response = await fetch(runner.withPorts('http://127.0.0.1:7400/v1/config'))
   return ((await response.json()) as { definitions: unknown[] }).definitions

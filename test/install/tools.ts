@@ -81,6 +81,12 @@ export const TOOLS: readonly Tool[] = [
     },
   },
   {
+    name: 'python-clients',
+    version: '1',
+    steps: [pip('httpx==0.29.0', 'websockets==17.4', 'grpcio==1.86.1')],
+    programs: { 'python-clients': 'env/bin/python' },
+  },
+  {
     name: 'bun',
     version: '1.5.0',
     steps: [{ using: 'npm', script: 'npm install --silent --prefix . bun@1.5.0' }],
@@ -147,6 +153,23 @@ export const TOOLS: readonly Tool[] = [
       },
     ],
     programs: { 'minio-go': 'upload' },
+  },
+  {
+    name: 'go-clients',
+    version: '1',
+    steps: [
+      {
+        using: 'go',
+        script: [
+          copyOfGoFile('main.go', 'proxy'),
+          'go mod init proxy-client',
+          'go get google.golang.org/grpc@v1.86.0',
+          'go mod tidy',
+          'go build -o proxy-client .',
+        ].join('\n'),
+      },
+    ],
+    programs: { 'go-clients': 'proxy-client' },
   },
   {
     name: 'h2spec',

@@ -66,6 +66,7 @@ spec:
           # The sidecar advertises the pod's address. The ready check makes a rolling update wait until the application listens.
           args: [gateway, start, --group=orders, '--mesh=0.0.0.0:4143', '--ready-check=tcp://127.0.0.1:3000']
           envFrom: [{ configMapRef: { name: gateway-options } }]
+          resources: { requests: { cpu: 50m, memory: 64Mi } }
           # The application starts when calls work.
           startupProbe:
             httpGet: { path: '/readyz?exclude=application', port: 8081 }
@@ -116,6 +117,7 @@ spec:
           image: raftway:0.1.0
           args: [gateway, start, --group=payments, '--mesh=0.0.0.0:4143', '--ready-check=tcp://127.0.0.1:3000']
           envFrom: [{ configMapRef: { name: gateway-options } }]
+          resources: { requests: { cpu: 50m, memory: 64Mi } }
           startupProbe:
             httpGet: { path: '/readyz?exclude=application', port: 8081 }
             periodSeconds: 1
@@ -162,6 +164,7 @@ spec:
           image: raftway:0.1.0
           args: [gateway, start, --group=reports]
           envFrom: [{ configMapRef: { name: gateway-options } }]
+          resources: { requests: { cpu: 50m, memory: 64Mi } }
           startupProbe:
             httpGet: { path: '/readyz?exclude=application', port: 8081 }
             periodSeconds: 1

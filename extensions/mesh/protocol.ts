@@ -43,7 +43,12 @@ export type Trust = {
 }
 
 /** A message from a node, on the watch of a gateway that reports to be part of the mesh. */
-export type NodeMessage = { readonly trust?: Trust; readonly services?: ServiceChanges }
+export type NodeMessage = {
+  readonly trust?: Trust
+  readonly services?: ServiceChanges
+  /** Stands for the token of the watch, as `credential` in a certificate does. */
+  readonly tokenId?: string | undefined
+}
 
 /** The calls from one service to another. Cancelled calls are not counted. */
 export type CallCounts = {

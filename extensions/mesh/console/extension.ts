@@ -9,7 +9,7 @@ export const extension: ConsoleExtension = {
       title: 'Services',
       icon: Workflow,
       section: 'Observe',
-      docs: 'guides/console',
+      docs: 'guides/service-mesh',
       load: async () => (await import('./services-page.tsx')).ServicesPage,
     },
   ],

@@ -100,13 +100,14 @@ export class Agent {
     return this.#renewer.isValid && this.#trust !== null
   }
 
-  #apply({ trust, services }: NodeMessage): void {
+  #apply({ services, tokenId, trust }: NodeMessage): void {
     // A node that lags must not undo a revocation.
     const isOlder =
       trust?.clusterId === this.#trust?.clusterId &&
       (trust?.revision ?? 0) < (this.#trust?.revision ?? 0)
     if (trust !== undefined && !isOlder) this.#send({ trust: (this.#trust = trust) })
-    if (trust !== undefined && this.#trust !== null) this.#renewer.check(this.#trust)
+    if (tokenId !== undefined) this.#renewer.tokenId = tokenId
+    if ((trust ?? tokenId) !== undefined && this.#trust !== null) this.#renewer.check(this.#trust)
     if (services !== undefined) this.#send({ services: this.#merge(services) })
   }
 

@@ -15,10 +15,12 @@ const CHECK_MS_MAX = 60_000
 const JITTER_SHARE = 0.1
 const BOUNDS = { silenceMs: 10_000, responseBytesMax: 64 * 1024 }
 
-/** Obtains the certificate of a gateway, and replaces it when it is due, revoked, or from an earlier root. Each has a new key. */
+/** Obtains the certificate of a gateway, and replaces it when it is due, revoked, or from an earlier root or token. Each has a new key. */
 export class Renewer {
   /** Null until the first one has arrived. */
   credential: Credential | null = null
+  /** The token that the gateway uses now. Null until a node has told. */
+  tokenId: string | null = null
   readonly #host: SupervisorHost
   readonly #onRenewed: (credential: Credential) => void
   #identity: MeshIdentity | null = null
@@ -69,6 +71,7 @@ export class Renewer {
   #isDue(trust: Trust): boolean {
     const identity = this.#identity
     if (identity === null || Date.now() >= (this.credential?.renewAtMs ?? 0)) return true
+    if (this.tokenId !== null && this.tokenId !== identity.credential) return true
     const signer = new X509Certificate(trust.roots.at(-1) ?? '')
     return !identity.certificate.checkIssued(signer) || isRevoked(identity, toRevocationList(trust))
   }

@@ -74,7 +74,12 @@ export class Publisher {
         ([service, entry]) => [service, viewFor(group, entry)] as const,
       )
       watcher.mark(trustLine)
-      watcher.mark(encode({ services: { isWhole: true, views } }))
+      watcher.mark(
+        encode({
+          services: { isWhole: true, views },
+          tokenId: this.#trust.identifyToken(status?.token),
+        }),
+      )
     }
   }
 

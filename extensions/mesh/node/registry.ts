@@ -132,6 +132,7 @@ export class ServiceRegistry {
     if (status?.report === null || status?.report.extensions?.mesh?.isStarting) return
     const replica = status?.report.extensions?.mesh?.replica
     const before = this.#sidecars.get(name)
+    if (status === null && before !== undefined && this.#isLastResort(before)) return
     if (status === null || replica === undefined) return this.#replace(before, undefined)
     const { connected, gone, group = DEFAULT_GROUP, token = null } = status
     this.#replace(before, {
@@ -143,6 +144,13 @@ export class ServiceRegistry {
       awaySinceMs: connected ? null : (before?.awaySinceMs ?? this.#api.clock.monotonic()),
       isLost: !connected && before?.isLost === true,
     })
+  }
+
+  /** A sidecar that the nodes have forgotten may only be cut off from them. It stays listed until another replica can serve. */
+  #isLastResort({ awaySinceMs, group, hasStopped, ready }: Sidecar): boolean {
+    if (awaySinceMs === null || hasStopped || !ready || !this.#policies.has(group)) return false
+    if ((this.#byGroup.get(group)?.size ?? 0) > TARGETS_PER_UPSTREAM_MAX) return false
+    return !this.#sidecarsOf(group).some((other) => other.ready && other.awaySinceMs === null)
   }
 
   #replace(before: Sidecar | undefined, after: Sidecar | undefined): void {
@@ -173,7 +181,8 @@ export class ServiceRegistry {
     // A copy, because a sidecar that is replaced moves to the end of the map.
     for (const sidecar of Array.from(this.#sidecars.values())) {
       if (sidecar.awaySinceMs === null) continue
-      if (gateways.status(sidecar.name) === null) this.#replace(sidecar, undefined)
+      if (gateways.status(sidecar.name) === null && !this.#isLastResort(sidecar))
+        this.#replace(sidecar, undefined)
       else if (!isBehind && nowMs - sidecar.awaySinceMs >= LOST_AFTER_MS)
         this.#replace(sidecar, { ...sidecar, isLost: true })
     }

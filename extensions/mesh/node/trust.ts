@@ -74,6 +74,11 @@ export class TrustKeeper {
     return grant !== undefined && hasGroup(grant.groups, group)
   }
 
+  /** Returns what stands for a token in certificates. Undefined if the token is not valid. */
+  identifyToken(token: string | null | undefined): string | undefined {
+    return this.#tokens.get(token ?? '')?.credential
+  }
+
   /** Issues a certificate for the group of a gateway. Rejects with INVALID_REQUEST, FORBIDDEN, NOT_FORMED or OVERLOADED. */
   async issue(sender: Sender, pem: string): Promise<{ chain: string; renewAfterMs: number }> {
     const publicKey = parsePublicKey(pem)
@@ -93,7 +98,7 @@ export class TrustKeeper {
     if (authority === undefined || plane.identity === null)
       throw new RaftwayError('NOT_FORMED', 'This node has not joined its cluster yet. Try again.')
     const { group, name, token } = sender
-    const credential = this.#tokens.get(token ?? '')?.credential
+    const credential = this.identifyToken(token)
     // In the same turn as the revision is read, so that a later revocation covers this certificate.
     if (credential === undefined || !this.isValid(sender))
       throw new RaftwayError('FORBIDDEN', `The gateway ${name} or its token is revoked.`)

@@ -249,6 +249,41 @@ test('a replica keeps its calls when it loses its link, and when a restarted nod
   expect((await local.call('http://remote/')).status).toBe(200)
 })
 
+test('the last replica keeps its calls after the nodes have forgotten it, until another is ready', async () => {
+  const relay = await Relay.to(mesh.cluster.node(0).apiPort)
+  onTestFinished(() => relay.close())
+  await mesh.addService('island', { callers: ['caller'] })
+  const { options } = await mesh.addSidecar('island', {
+    controlUrls: [`http://127.0.0.1:${relay.port}`],
+  })
+  await mesh.whenReady('island', 1)
+  relay.close()
+  await mesh.whenReady('island', 0)
+  expect((await mesh.admin(`DELETE /v1/gateways/${options.name}`)).status).toBeLessThan(300)
+  await mesh.addService('after-island', { callers: [] })
+  await until(async () => (await caller.call('http://after-island/')).status === 403)
+  expect((await caller.call('http://island/')).status).toBe(200)
+
+  await mesh.addSidecar('island')
+  await mesh.whenReady('island', 1)
+  await until(
+    async () =>
+      (await mesh.services()).find(({ name }) => name === 'island')?.replicas.length === 1,
+  )
+})
+
+test('a sidecar that restarts with a new token replaces the certificate of the old one', async () => {
+  const before = await mesh.addSidecar('moving')
+  await before.stop()
+  const token = await addToken(mesh.cluster, 'next', {
+    role: 'gateway',
+    groups: ['moving'],
+    names: ['*'],
+  })
+  const after = await mesh.addSidecar('moving', { ...before.options, token })
+  await until(() => after.log.has('the mesh has issued a certificate'))
+})
+
 test('a stopping sidecar keeps its outbound port open for the requests that it still serves', async () => {
   await mesh.addService('ledger', { callers: ['shop'] })
   await mesh.addService('shop', { callers: ['caller'] })

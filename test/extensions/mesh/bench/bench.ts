@@ -29,7 +29,7 @@ const ROUNDS = Number(env['BENCH_ROUNDS'] ?? 7)
 /** V8 returns memory some seconds after a start. */
 const REST_MS = 15_000
 /** Rounds of load that do not count, while V8 optimizes. */
-const WARM_UP_ROUNDS = 3
+const WARM_UP_ROUNDS = 15
 const GET: Load = { connections: 64, protocol: 'http', paths: ['/100'], body: '', isFresh: false }
 
 type Stage = { readonly node: string; readonly stack: AsyncDisposableStack; readonly wrk: string }

@@ -95,13 +95,6 @@ export const mesh = defineExtension({
     mesh: async () => (await loadCommands()).MESH_COMMANDS,
     services: async () => (await loadCommands()).SERVICES_COMMANDS,
   },
-  cli: () => ({
-    start: ({ services }) =>
-      services.provide('demo', {
-        name: 'mesh',
-        start: async (context) => (await import('./demo.ts')).startDemo(context),
-      }),
-  }),
   nodeOptions: async () => (await import('./options.ts')).MESH_NODE_OPTIONS,
   gatewayOptions: async () => (await import('./options.ts')).MESH_GATEWAY_OPTIONS,
   gatewayPorts: ({ mesh: { inbound, outbound } }) => ({

@@ -4,7 +4,7 @@
 export const COUNTED_PAIRS_MAX = 64
 
 /** A sidecar whose application is ready. */
-export type Replica = {
+type Replica = {
   /** `HOST:PORT` of its mesh port. */
   readonly address: string
   readonly zone?: string | undefined

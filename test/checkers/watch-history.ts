@@ -126,6 +126,7 @@ class WatchCheck {
       case 'crowded':
       case 'confirmed':
       case 'compare':
+      case 'extension':
       case 'read-counters':
       case 'test-request':
         return

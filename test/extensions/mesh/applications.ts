@@ -13,7 +13,7 @@ import {
 import { WebSocketServer } from 'ws'
 
 /** What an application responds with. */
-export type Echo = {
+type Echo = {
   name: string
   method: string
   url: string

@@ -273,7 +273,8 @@ test('the last replica keeps its calls after the nodes have forgotten it, until 
 })
 
 test('a sidecar that restarts with a new token replaces the certificate of the old one', async () => {
-  const before = await mesh.addSidecar('moving')
+  await mesh.addService('office', { callers: ['moving'] })
+  const [before] = await Promise.all([mesh.addSidecar('moving'), mesh.addSidecar('office')])
   await before.stop()
   const token = await addToken(mesh.cluster, 'next', {
     role: 'gateway',
@@ -282,6 +283,9 @@ test('a sidecar that restarts with a new token replaces the certificate of the o
   })
   const after = await mesh.addSidecar('moving', { ...before.options, token })
   await until(() => after.log.has('the mesh has issued a certificate'))
+  await mesh.admin('DELETE /v1/tokens/of-moving')
+  await mesh.whenReady('office', 1)
+  expect((await after.call('http://office/')).status).toBe(200)
 })
 
 test('a stopping sidecar keeps its outbound port open for the requests that it still serves', async () => {

@@ -20,7 +20,12 @@ import { expandAction, type ExpandedAction } from './expand.ts'
 import { levelInSteps } from './feature-level.ts'
 import { keyReused } from './idempotency.ts'
 import { Overlay } from './overlay.ts'
-import { managedByIssues, orphanedNameIssues, refuseOutOfScope } from './scope-rules.ts'
+import {
+  accessListIssues,
+  managedByIssues,
+  orphanedNameIssues,
+  refuseOutOfScope,
+} from './scope-rules.ts'
 import { missingSecretIssues, referredSecretIssues, secretRuleIssues } from './secret-rules.ts'
 import { definitionChange, ROUTES_AT_ONCE, type ReplicatedState } from './state.ts'
 import { runTransaction, type Refusal } from './transaction.ts'
@@ -304,6 +309,7 @@ export class WritePlanner {
       ...((request.origin?.role ?? 'admin') === 'admin'
         ? []
         : [...consumerGrantIssues(changes), ...credentialGroupsIssues(config)]),
+      ...accessListIssues(changes, request),
       ...(yield* targetIssues(changes, request, this.#overlay)),
     ]
     if (ofOthers.length > 0) throw forbiddenError(ofOthers, expanded)

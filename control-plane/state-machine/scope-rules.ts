@@ -1,5 +1,6 @@
 import { unreachable } from '#shared/assert.ts'
 import { definitionKey } from '#shared/changes.ts'
+import { findAccessList } from '#shared/definitions/access-lists.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import {
   owningApiOf,
@@ -167,6 +168,20 @@ function scopeChecker(
       ...(places === null ? [] : findUnservedParts(wanted, places)),
     ]
   }
+}
+
+/** A label says nothing about which service belongs to a team. Without `groups` or `hosts`, it could serve the calls to any other. */
+export function accessListIssues(
+  changes: readonly StoredChange[],
+  { groups, scope }: Pick<WriteRequest, 'groups' | 'scope'>,
+): readonly CompileIssue[] {
+  if (scope === undefined || scope.hosts !== undefined || groups !== undefined) return []
+  return changes.flatMap(({ after, kind, name }) => {
+    const list = after?.value.kind === 'Api' ? findAccessList(after.value.spec) : null
+    const message =
+      "would serve the calls to a group, but this token has no --groups: have an admin add the team's groups to it"
+    return list === null ? [] : [{ kind, name, path: `spec.${list.name}`, message }]
+  })
 }
 
 const FOR_ALL =

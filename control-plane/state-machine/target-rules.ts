@@ -2,6 +2,7 @@ import type { Definition } from '#shared/definitions/kinds.ts'
 import { namedTargets, type NamedTarget } from '#shared/definitions/named-targets.ts'
 import { isInScope } from '#shared/definitions/token-scope.ts'
 import { compileTargets, parseDestination } from '#shared/addresses/destinations.ts'
+import { placesOfCalls } from '#shared/routing/compile/api-calls.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange, WriteRequest } from '../ports.ts'
 import { serializeContent } from './expand.ts'
@@ -56,6 +57,23 @@ export function* targetIssues(
         : [destination.host, destination.port ?? []].flat().join(':')
     return `connects to ${place}, which is not among ${NOT_LISTED}: use another target, or ${REMEDY}`
   }
+  /** An internal API that no group uses is open to the token, but would then call its peers from the token's gateways. */
+  const faultOfCall = (name: string, seen = new Set<string>()): string | null => {
+    const api = config.get('Api', name)
+    if (api?.kind !== 'Api' || seen.has(name)) return null
+    seen.add(name)
+    const faults = [
+      ...namedTargets(api).flatMap(peersOf).map(faultOf),
+      ...placesOfCalls(api.spec).map((call) => faultOfCall(call.api, seen)),
+    ]
+    return faults.find((fault) => fault !== null) ?? null
+  }
+  const peersOf = (target: NamedTarget): readonly NamedTarget[] => {
+    const upstream = target.type === 'upstream' ? config.get('Upstream', target.name) : undefined
+    return (upstream === undefined ? [target] : namedTargets(upstream)).filter(
+      ({ type }) => type === 'peer',
+    )
+  }
   const issues: CompileIssue[] = []
   for (const change of changes) {
     yield
@@ -64,6 +82,22 @@ export function* targetIssues(
       const message = faultOf(target)
       if (message !== null)
         issues.push({ kind: change.kind, name: change.name, path: target.path, message })
+    }
+    // With a scope, it can call only its own APIs.
+    if (changed?.kind !== 'Api' || scope !== undefined) continue
+    const before = change.before?.value
+    const granted = placesOfCalls(before?.kind === 'Api' ? before.spec : undefined).map(
+      ({ api }) => api,
+    )
+    for (const { api, path } of placesOfCalls(changed.spec)) {
+      const fault = granted.includes(api) ? null : faultOfCall(api)
+      if (fault !== null)
+        issues.push({
+          kind: 'Api',
+          name: change.name,
+          path,
+          message: `uses the API "${api}", which ${fault}`,
+        })
     }
   }
   return issues

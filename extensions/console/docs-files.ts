@@ -12,6 +12,7 @@ const LINKED_FILES = new Set([
   'CHANGELOG.md',
   'SECURITY.md',
   'deploy/kubernetes/chart/values.yaml',
+  'deploy/kubernetes/mesh.yaml',
   'deploy/kubernetes/sidecar-standalone.yaml',
   'deploy/kubernetes/sidecar.yaml',
   'deploy/pipeline/github-actions.yaml',

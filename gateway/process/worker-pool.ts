@@ -238,12 +238,12 @@ export class WorkerPool {
       }
       this.#workers = 1
     }
-    for (const address of inherited === undefined
-      ? [http, https, ...Object.values(extensionPorts)]
-      : []) {
-      if (address === null || address.port === 0 || this.#parts.settings.sharesPort) continue
-      await checkPortIsFree(address)
-    }
+    const addresses = [http, https ?? [], Object.values(extensionPorts)]
+      .flat()
+      .filter(({ port }) => port !== 0)
+    checkPortsDiffer(addresses)
+    if (inherited === undefined && !settings.sharesPort)
+      for (const address of addresses) await checkPortIsFree(address)
     for (let index = 0; index < this.#workers; index++) this.#spawn(index)
   }
 
@@ -550,6 +550,21 @@ async function checkPortIsFree(address: Address): Promise<void> {
   } catch (error) {
     const { host, port } = address
     throw new RaftwayError('INTERNAL', `cannot listen on ${host}:${port}`, { cause: error })
+  }
+}
+
+/** Workers share their ports, so the system would let two listeners have one, and give each some of its connections. */
+function checkPortsDiffer(
+  addresses: readonly { readonly host: string; readonly port: number }[],
+): void {
+  const isAny = (host: string): boolean => host === '0.0.0.0' || host === '::'
+  for (const [at, { host, port }] of addresses.entries()) {
+    const others = addresses.slice(0, at).filter((other) => other.port === port)
+    if (others.some((other) => other.host === host || isAny(other.host) || isAny(host)))
+      throw new RaftwayError(
+        'INVALID_REQUEST',
+        `two options specify the port ${port}: give each its own`,
+      )
   }
 }
 

@@ -280,14 +280,16 @@ export type ResponseError = {
 /** Notified when a request has ended. */
 type RequestWatcher = { requestOver(): void }
 
-/** What an extension does with the requests on one of its ports, and with their inner requests. */
+/** What an extension does with the requests on one of its ports, and with those that the gateway makes for them. */
 export type PortRules = {
-  /** Replaces `matchStage`, which it may call. It may also set `upstream` without a route. A promise delays the request. */
+  /** Replaces `matchStage`, which it may call. It may also set `upstream` without a route. A promise delays the request. Calls to internal APIs skip it. */
   route(context: RequestContext): StageResult
   /** The clients are gateways, so retries are left to them. gRPC calls use HTTP/2, unless the upstream has a `protocol`. */
   readonly isBehindGateway?: true
   /** Whether a long request must end, now that its route has changed to this one. */
   isRevoked?(context: RequestContext, route: CompiledRoute): boolean
+  /** Removes headers that a target may not send. */
+  filterResponse?(fields: Fields): void
   /** Changes an error of the gateway, after all plugins. */
   ownError?(context: RequestContext, reply: Reply): Reply
   /** The request has ended with this effective status. */
@@ -302,7 +304,7 @@ type Internal = HeaderState & {
   /** For a request on a port of an extension. */
   port: PortRules | null
   isOver: boolean
-  /** A target may have seen the request. */
+  /** With a `port`: a target may have seen the request, or one that the gateway has made for it. */
   wasSent: boolean
   /** The revision of the config that serves the request. */
   revision: number
@@ -633,4 +635,9 @@ export type RoutePhases = {
 /** Whether an inner request has the route of its envelope, which need not match its own path. */
 export function hasBorrowedRoute({ access: { sentBy }, route }: RequestContext): boolean {
   return sentBy !== null && sentBy.route?.id === route?.id
+}
+
+/** Returns the request for which the gateway has made this one: as a copy, as an inner request, or as a call to an internal API. */
+export function parentOf({ access, calledBy, internal }: RequestContext): RequestContext | null {
+  return internal.copyOf ?? calledBy ?? access.sentBy
 }

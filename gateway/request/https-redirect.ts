@@ -1,14 +1,17 @@
 import type { Exchange } from '../http/exchange.ts'
 import { reply, type Reply } from '../http/reply.ts'
 import { fromLines } from '../http/headers.ts'
+import { requestedHost } from './requested-host.ts'
 
 const HTTPS_PORT = 443
 
 /** The URL of a request with https. `port`: the gateway's https port. Null: it has none, so another server must listen on 443. */
 export function httpsUrl(
-  { host, path, query }: Pick<Exchange, 'host' | 'path' | 'query'>,
+  exchange: Pick<Exchange, 'authority' | 'host' | 'path' | 'query'>,
   port: number | null,
 ): string {
+  const { path, query } = exchange
+  const host = requestedHost(exchange)
   const name = host.includes(':') ? `[${host}]` : host
   const place = port === null || port === HTTPS_PORT ? name : `${name}:${port}`
   return `https://${place}${path}${query === '' ? '' : `?${query}`}`

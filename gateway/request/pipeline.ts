@@ -86,6 +86,7 @@ export class Pipeline {
     metrics.requestBegan()
     const context = new RequestContext(exchange, now())
     context.calledBy = caller
+    context.internal.port = caller.internal.port
     context.outgoing.secrets = caller.outgoing.secrets
     context.identity = caller.identity
     context.access.others = caller.access.others
@@ -183,7 +184,9 @@ export class Pipeline {
 
 function routeStage(context: RequestContext, services: RequestServices): StageResult {
   const { port } = context.internal
-  return port === null ? matchStage(context, services) : port.route(context)
+  return port === null || context.calledBy !== null
+    ? matchStage(context, services)
+    : port.route(context)
 }
 
 /**

@@ -9,6 +9,7 @@ import {
   type HttpHeaders,
   type ReadonlyHeaders,
 } from '../http/headers.ts'
+import { requestedHost } from './requested-host.ts'
 import { without } from '../http/hop-by-hop.ts'
 import type { Exchange, HttpExchange } from '../http/exchange.ts'
 import { ADDED, rewriteRequest } from './forward/rewrite-request.ts'
@@ -55,7 +56,7 @@ export class PluginRequest {
 
   /** The host that the client sent, in lower case and without a port. */
   get host(): string {
-    return this.#context.exchange.host
+    return requestedHost(this.#context.exchange)
   }
 
   /** The path that the client sent, without the query. It is not decoded. */

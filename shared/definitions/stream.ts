@@ -1,6 +1,9 @@
 import { z } from 'zod'
 import { STREAM_CONNECTIONS_MAX, TARGET_WEIGHT_MAX } from '../limits.ts'
 import { hostSchema, millisecondsSchema, portSchema, servingGroupsSchema } from './common.ts'
+import { findMember } from './spec-member.ts'
+import { DISCOVERY_PROVIDERS } from './upstreams/discovery-providers.ts'
+import { placesOfStream } from './upstreams/upstream-locations.ts'
 import { SPLIT_BRANCHES_MAX } from './upstreams/split.ts'
 import { hasOwnTargets, ONLY_IN_APIS, PROXY_HEADERS, upstreamSchema } from './upstreams/upstream.ts'
 
@@ -93,6 +96,19 @@ export const streamSpecSchema = z
   .refine(({ upstream }) => upstream === undefined || hasOwnTargets(upstream), {
     path: ['upstream', 'api'],
     message: ONLY_IN_APIS,
+  })
+  .superRefine((spec, context): void => {
+    for (const { path, upstream } of placesOfStream(spec)) {
+      const provider =
+        typeof upstream === 'object' ? findMember(DISCOVERY_PROVIDERS, upstream.discover) : null
+      if (provider?.member.lendsIdentity !== true) continue
+      const message = 'carries only HTTP: use an API, or list the targets of the Stream'
+      context.addIssue({
+        code: 'custom',
+        path: [...path.split('.'), 'discover', provider.name],
+        message,
+      })
+    }
   })
   .describe('Connections that are forwarded without inspection.')
 

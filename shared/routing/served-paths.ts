@@ -69,7 +69,12 @@ function outsideOfApi(spec: ApiSpec, served: ServedPaths): readonly Issue[] {
   if (internal === true) return []
   // Its callers use the name of a group as the host.
   if (findAccessList(spec) !== null)
-    return groups.flatMap((group, at) => wholeHost(`spec.groups.${at}`, group, served))
+    return groups
+      .flatMap((group, at) => wholeHost(`spec.groups.${at}`, group, served))
+      .map(({ path, message }) => ({
+        path,
+        message: `${message}. Callers use the group as the host, so have an admin add it to --hosts`,
+      }))
   if (hosts === undefined) return [required('spec.hosts', served)]
   const issues: Issue[] = []
   /** Hosts that the token may serve only in part. One host per set of prefixes. */

@@ -2,18 +2,24 @@ import { Identity } from '#gateway/callers/consumers/identity.ts'
 import { readHost } from '#gateway/downstream/request-target.ts'
 import type { TlsFacts } from '#gateway/http/exchange.ts'
 import { withHeaders, withReason, type Reply, type StageResult } from '#gateway/http/reply.ts'
-import { RequestState, type PortRules, type RequestContext } from '#gateway/request/context.ts'
+import {
+  parentOf,
+  RequestState,
+  type PortRules,
+  type RequestContext,
+} from '#gateway/request/context.ts'
 import { matchStage } from '#gateway/request/match.ts'
 import type { RequestServices } from '#gateway/request/services.ts'
 import { assert } from '#shared/assert.ts'
 import type { Services } from '#shared/extension.ts'
 import { hasGroup } from '#shared/groups.ts'
+import type { Fields } from '#shared/http1/fields.ts'
 import { findLoginRules } from '#shared/plugins/sections.ts'
 import { accessListHost } from '#shared/routing/match/hosts.ts'
 import type { CompiledRoute } from '#shared/routing/types.ts'
 import type { MeshIdentity } from '../identity.ts'
 import { CALLER_HEADER } from '../manifest.ts'
-import { callerNotAllowed, meshError, UNANSWERED, UNSENT } from './errors.ts'
+import { callerNotAllowed, meshError, RELAYED_FAILURES, UNANSWERED, UNSENT } from './errors.ts'
 import type { MeshWorker } from './mesh-worker.ts'
 
 const EXPIRED = meshError(
@@ -70,10 +76,12 @@ function createRules(mesh: MeshWorker, services: RequestServices): PortRules {
   return {
     isBehindGateway: true,
     route: (context) => admit(context, mesh.group, services),
-    isRevoked: (context, route) => !isAllowed(route, callerOf(context)),
+    isRevoked: (context, route) =>
+      context.calledBy === null && !isAllowed(route, callerOf(context)),
+    filterResponse: removeOwnStatus,
     ownError: returnToCaller,
     done(context, status, durationMs) {
-      if (context.access.sentBy !== null || IS_RETURNED.get(context)) return
+      if (parentOf(context) !== null || (status >= 500 && IS_RETURNED.get(context))) return
       const from = callerOf(context).peer.group
       if (String(context.code) === 'CALLER_NOT_ALLOWED') mesh.calls.deny(from, mesh.group)
       else mesh.calls.add(from, mesh.group, status, durationMs)
@@ -114,15 +122,26 @@ function isAllowed({ traits: { accessList } }: CompiledRoute, { peer }: Caller):
   return accessList !== null && hasGroup(accessList, peer.group)
 }
 
-/** Marks an error if the caller may try another replica. The inner requests of an envelope may have had effects. */
+/**
+ * Marks an error if the caller may try another replica. That of an internal API reaches the caller as the response of the calling API.
+ * The inner requests of an envelope may have had effects.
+ */
 function returnToCaller(context: RequestContext, reply: Reply): Reply {
-  const { access, internal } = context
+  let outermost = context
+  while (outermost.calledBy !== null && !outermost.access.isEnvelope) outermost = outermost.calledBy
+  const { access, internal } = outermost
   const mayMove = internal.wasSent
     ? reply.code === 'UPSTREAM_UNREACHABLE'
     : UNAVAILABLE.test(reply.code ?? '')
   if (!mayMove || access.isEnvelope || access.sentBy !== null) return reply
-  IS_RETURNED.set(context, true)
+  IS_RETURNED.set(outermost, true)
   return withHeaders(reply, { 'Proxy-Status': internal.wasSent ? UNANSWERED : UNSENT })
+}
+
+/** An application that passes on the responses of others must not make its callers repeat a request. */
+function removeOwnStatus(fields: Fields): void {
+  if (RELAYED_FAILURES.has(fields.get('proxy-status') ?? ''))
+    fields.keep((at) => !fields.isNamed(at, ['proxy-status']))
 }
 
 function callerOf({ exchange: { tls } }: RequestContext): Caller {

@@ -111,6 +111,7 @@ export class ServiceRegistry {
       const apis = this.#policies.apisOf(name).filter(sees)
       const replicas = this.#sidecarsOf(name)
         .filter((sidecar) => !sidecar.hasStopped && this.#trust.isValid(sidecar))
+        .filter((sidecar) => this.#api.gateways.status(sidecar.name) !== null)
         .map(({ name: gateway, address, ready, awaySinceMs, zone = null }) => ({
           gateway,
           address,

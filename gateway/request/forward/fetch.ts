@@ -48,6 +48,7 @@ export class Fetch extends HttpExchange {
     const { context } = fetch
     context.internal.fetch = fetch
     context.internal.copyOf = client
+    context.internal.port = client.internal.port
     context.route = client.route
     context.upstream = upstream
     context.internal.mirrors = client.internal.mirrors

@@ -7,6 +7,7 @@ import type { Fields } from '#shared/http1/fields.ts'
 import { finalReply } from '../final-reply.ts'
 import { sendReply, type Reply } from '../../http/reply.ts'
 import {
+  parentOf,
   recordError,
   type RequestContext,
   type ResponseError,
@@ -122,7 +123,8 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
 
   onReady(): void {
     this.#isSent = true
-    this.#context.internal.wasSent = true
+    if (this.#context.internal.port !== null && this.#compiled.spec.api === undefined)
+      markAsSent(this.#context)
     const { exchange } = this.#context.internal
     const { bodyLength, body: gathered } = this.#context.outgoing
     const call = this.#call
@@ -145,6 +147,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
   onStart(status: number, given: Fields, length: number | null): void {
     const relayed = this.#attempts.target?.transport?.findFailure(given) ?? null
     if (relayed !== null) return this.#onRelayedFailure(relayed)
+    if (this.#compiled.spec.api === undefined) this.#context.internal.port?.filterResponse?.(given)
     this.#body?.discardCopy()
     const fields = this.#context.outgoing.secrets?.redact(given) ?? given
     const { metrics, now } = this.#services
@@ -670,4 +673,9 @@ export function maySwitchTo(
     "a plugin chose an upstream whose protocol differs from that of the route's upstream",
   )
   return false
+}
+
+function markAsSent(context: RequestContext): void {
+  for (let each: RequestContext | null = context; each !== null; each = parentOf(each))
+    each.internal.wasSent = true
 }

@@ -7,6 +7,7 @@ import { getClaimText, type Claims } from '#shared/callers/claims.ts'
 import { type RequestContext, markAsPersonal } from '../context.ts'
 import { errorReply } from '../../http/reply.ts'
 import type { PluginServices } from './plugin.ts'
+import { requestedHost } from '../requested-host.ts'
 
 /** Length of a header value after its template is rendered. A longer header is not sent. @limit Other plugins */
 export const HEADER_VALUE_CHARS_MAX = 64 * 1_024
@@ -109,8 +110,9 @@ export function variableValue(
 }
 
 /** The host as in a URL. An internal API has a host of its own, so it gets the one that the client called. */
-function formatHost({ calledBy, exchange: { host } }: RequestContext): string {
+function formatHost({ calledBy, exchange }: RequestContext): string {
   if (calledBy !== null) return formatHost(calledBy)
+  const host = requestedHost(exchange)
   return host.includes(':') ? `[${host}]` : host
 }
 

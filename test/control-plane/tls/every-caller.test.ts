@@ -45,6 +45,8 @@ const OF_NO_KIND = [
   'plugins',
   'gateways',
   'targets',
+  'services',
+  'services/traffic',
   'config',
   'history',
   'diff',

@@ -23,7 +23,7 @@ type Echo = {
 
 export type Application = { readonly seen: Echo[]; close(): Promise<void> }
 
-/** Serves HTTP/1.1 and WebSocket. It drops the connection of a request for /drop, and never ends the response for /endless. */
+/** Serves HTTP/1.1 and WebSocket. It drops the connection for /drop, responds with 503 to /busy, and never ends the response for /endless. */
 export async function startApplication(name: string, port: number): Promise<Application> {
   const seen: Echo[] = []
   const server = createServer((incoming, response) => {
@@ -32,7 +32,11 @@ export async function startApplication(name: string, port: number): Promise<Appl
       (chunks) => {
         const echo = { name, method, url, headers, body: Buffer.concat(chunks).toString() }
         seen.push(echo)
-        if (url === '/drop') return incoming.socket.destroy()
+        if (url.endsWith('/drop')) return incoming.socket.destroy()
+        if (url.endsWith('/busy'))
+          return response
+            .writeHead(503, { 'Proxy-Status': headers['x-status'] ?? 'application' })
+            .end('{}')
         if (url.endsWith('/endless')) return response.write('begun')
         return response.setHeader('Cache-Control', 'max-age=60').end(JSON.stringify(echo))
       },

@@ -39,6 +39,10 @@ beforeAll(async () => {
         path: '/limited',
         plugins: { 'rate-limit': { limits: [{ name: 'each', limit: 1, windowMs: 3_600_000 }] } },
       },
+      {
+        path: '/host',
+        plugins: { headers: { request: { set: { 'X-Host': '{{request.host}}' } } } },
+      },
       { path: '/cached', plugins: { cache: {} } },
       { path: '/test.Echo/', upstream: `http://127.0.0.1:${grpcPort}` },
     ],
@@ -286,6 +290,61 @@ test('no definition reaches an outbound port, of its own gateway or of another o
   expect((await orders.call('http://payments/', { headers: { via: '1.1 raftway' } })).status).toBe(
     200,
   )
+})
+
+test('plugins see the host that was called', async () => {
+  expect((await orders.call('http://payments.mesh/host')).echo.headers['x-host']).toBe(
+    'payments.mesh',
+  )
+})
+
+test('two ports of a sidecar cannot be the same', async () => {
+  const address = `127.0.0.1:${await freePort()}`
+  await expect(
+    mesh.addSidecar('twice', { mesh: { inbound: address, outbound: address } }),
+  ).rejects.toThrow('two options specify the port')
+})
+
+test('a Stream cannot lead to a service', async () => {
+  const spec = { port: 5432, upstream: { discover: { group: 'payments' } } }
+  expect((await mesh.admin('PUT /v1/streams/raw', { spec })).body.issues).toMatchObject([
+    { path: 'spec.upstream.discover.group' },
+  ])
+})
+
+test('a token with only a label cannot serve the calls to a service', async () => {
+  const spec = {
+    groups: ['payments'],
+    callers: ['*'],
+    routes: [{ path: '/charges' }],
+    upstream: paymentsUrl,
+  }
+  const put = async (name: string, limits: object) => {
+    const token = await addToken(mesh.cluster, name, {
+      role: 'editor',
+      scope: { labels: { team: 'b' } },
+      ...limits,
+    })
+    return mesh.admin('PUT /v1/apis/taken?dryRun=true', { labels: { team: 'b' }, spec }, token)
+  }
+  expect((await put('label', {})).body.issues).toMatchObject([{ path: 'spec.callers' }])
+  expect((await put('label-and-group', { groups: ['payments'] })).body.issues).toBeUndefined()
+})
+
+test('a limited token cannot call a group through an internal API', async () => {
+  await mesh.putApi('lender', {
+    internal: true,
+    routes: [{ path: '/' }],
+    upstream: { discover: { group: 'payments' } },
+  })
+  const token = await addToken(mesh.cluster, 'borrower', { role: 'editor', groups: ['orders'] })
+  const spec = { groups: ['orders'], routes: [{ path: '/lent' }], upstream: { api: 'lender' } }
+  expect((await mesh.admin('PUT /v1/apis/lent', { spec }, token)).body.issues).toMatchObject([
+    {
+      path: 'spec.upstream.api',
+      message: expect.stringContaining('calls payments with the identity'),
+    },
+  ])
 })
 
 test('a limited token needs a group among its targets to call it', async () => {

@@ -27,10 +27,10 @@ const putService = (name: string, callers: readonly string[], more: object = {})
     },
   })
 
-/** Opens the watch of a gateway that has the name of its group. `views` has what it has heard about services. */
-async function join(group: string) {
+/** Opens the watch of a gateway in a group. `views` has what it has heard about services. */
+async function join(group: string, name = group) {
   const token = await mesh.tokenOf(group)
-  const url = `${mesh.cluster.url(0)}/v1/watch?gateway=${group}&group=${group}`
+  const url = `${mesh.cluster.url(0)}/v1/watch?gateway=${name}&group=${group}`
   const [response] = (await once(
     get(url, { headers: { authorization: `Bearer ${token}` } }),
     'response',
@@ -48,13 +48,13 @@ async function join(group: string) {
   await until(() => config)
   const report = (own: object) =>
     mesh.admin(
-      `POST /v1/gateways/${group}/report?group=${group}`,
+      `POST /v1/gateways/${name}/report?group=${group}`,
       { ...config, extensions: { mesh: own } },
       token,
     )
   await report({})
   await until(() => views.length > 0)
-  return { views, report }
+  return { views, report, disconnect: () => response.destroy() }
 }
 
 test('a replica that comes or goes costs only its callers a message', async () => {
@@ -75,6 +75,27 @@ test('a replica that comes or goes costs only its callers a message', async () =
     { replicas: [{ address: '10.0.0.1:4143' }] },
     { replicas: [], removed: ['10.0.0.1:4143'] },
   ])
+})
+
+test('the last replica stays listed after the nodes have forgotten it, until another is ready', async () => {
+  await putService('island', ['visitor'])
+  const [visitor, lost] = [await join('visitor'), await join('island')]
+  const listAddresses = () => {
+    const view = visitor.views.findLast(([name]) => name === 'island')?.[1]
+    return typeof view === 'object' ? view?.replicas.map(({ address }) => address).join() : view
+  }
+  await lost.report({ replica: { address: '10.0.0.1:4143', ready: true } })
+  await until(() => listAddresses() === '10.0.0.1:4143')
+  lost.disconnect()
+  await mesh.whenReady('island', 0)
+  expect((await mesh.admin('DELETE /v1/gateways/island')).status).toBeLessThan(300)
+  await putService('later', [])
+  await until(() => visitor.views.some(([name]) => name === 'later'))
+  expect(listAddresses()).toBe('10.0.0.1:4143')
+
+  const next = await join('island', 'next')
+  await next.report({ replica: { address: '10.0.0.2:4143', ready: true } })
+  await until(() => listAddresses() === '10.0.0.2:4143')
 })
 
 test('a caller that a rollout adds gets the addresses while only canaries admit it', async () => {

@@ -4,6 +4,7 @@ import { generateKeyPairSync, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { get, type IncomingMessage } from 'node:http'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { UNSENT } from '#extensions/mesh/gateway/errors.ts'
 import { freePort } from '../../free-port.ts'
 import { until } from '../../kit/until.ts'
 import { ready } from '../../nodes/node.ts'
@@ -100,6 +101,53 @@ test('a POST or a gRPC call moves to another replica only if the first applicati
     undefined,
   ])
   expect(application.seen.filter(({ url }) => url === '/drop')).toHaveLength(1)
+})
+
+test('retries stay with the caller behind the cache and internal APIs, and repeat no POST that an application has seen', async () => {
+  const [port, closedPort] = [await freePort(), await freePort()]
+  const application = await mesh.addApplication('layers', port)
+  const upstream = {
+    targets: [{ url: `http://127.0.0.1:${port}` }],
+    retries: { attempts: 2, statuses: [503] },
+  }
+  await mesh.putApi('inner', {
+    internal: true,
+    routes: [{ path: '/' }, { path: '/closed', upstream: `http://127.0.0.1:${closedPort}` }],
+    upstream,
+  })
+  await mesh.putApi('layers', {
+    groups: ['layers'],
+    callers: ['caller'],
+    routes: [
+      { path: '/plain/' },
+      { path: '/cached/', plugins: { cache: { methods: ['GET', 'POST'] } } },
+      { path: '/', upstream: { api: 'inner' } },
+    ],
+    upstream,
+  })
+  const sidecar = await mesh.addSidecar('layers')
+  await mesh.whenReady('layers', 1)
+  const headers = { 'x-status': UNSENT }
+  const paths = ['/plain', '/cached', '/inner']
+  for (const path of paths) {
+    expect((await caller.call(`http://layers${path}/drop`, { method: 'POST' })).status).toBe(502)
+    expect((await caller.call(`http://layers${path}/busy`, { headers })).status).toBe(503)
+    expect((await caller.call(`http://layers${path}/`)).status).toBe(200)
+  }
+  expect(application.seen.map(({ url }) => url)).toEqual(
+    paths.flatMap((path) => [`${path}/drop`, `${path}/busy`, `${path}/`]),
+  )
+
+  const countRetries = async ({ statusPort }: Sidecar): Promise<number> => {
+    const metrics = await (await fetch(`http://127.0.0.1:${statusPort}/metrics`)).text()
+    return Number(/^raftway_gateway_\w*retries_total (\d+)/m.exec(metrics)?.[1] ?? 0)
+  }
+  const before = await countRetries(caller)
+  expect((await caller.call('http://layers/closed', { method: 'POST', body: 'x' })).status).toBe(
+    502,
+  )
+  expect(await countRetries(caller)).toBeGreaterThan(before)
+  expect(await countRetries(sidecar)).toBe(0)
 })
 
 test('a service that is removed from the callers loses its open streams', async () => {
@@ -249,33 +297,13 @@ test('a replica keeps its calls when it loses its link, and when a restarted nod
   expect((await local.call('http://remote/')).status).toBe(200)
 })
 
-test('the last replica keeps its calls after the nodes have forgotten it, until another is ready', async () => {
-  const relay = await Relay.to(mesh.cluster.node(0).apiPort)
-  onTestFinished(() => relay.close())
-  await mesh.addService('island', { callers: ['caller'] })
-  const { options } = await mesh.addSidecar('island', {
-    controlUrls: [`http://127.0.0.1:${relay.port}`],
-  })
-  await mesh.whenReady('island', 1)
-  relay.close()
-  await mesh.whenReady('island', 0)
-  expect((await mesh.admin(`DELETE /v1/gateways/${options.name}`)).status).toBeLessThan(300)
-  await mesh.addService('after-island', { callers: [] })
-  await until(async () => (await caller.call('http://after-island/')).status === 403)
-  expect((await caller.call('http://island/')).status).toBe(200)
-
-  await mesh.addSidecar('island')
-  await mesh.whenReady('island', 1)
-  await until(
-    async () =>
-      (await mesh.services()).find(({ name }) => name === 'island')?.replicas.length === 1,
-  )
-})
-
 test('a sidecar that restarts with a new token replaces the certificate of the old one', async () => {
   await mesh.addService('office', { callers: ['moving'] })
   const [before] = await Promise.all([mesh.addSidecar('moving'), mesh.addSidecar('office')])
   await before.stop()
+  await until(
+    async () => (await mesh.admin(`DELETE /v1/gateways/${before.options.name}`)).status < 300,
+  )
   const token = await addToken(mesh.cluster, 'next', {
     role: 'gateway',
     groups: ['moving'],

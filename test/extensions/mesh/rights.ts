@@ -7,3 +7,6 @@ export const rights = {
   'POST /v1/mesh/rotate-root': NOBODY_ELSE,
   'POST /v1/gateways/{name}/mesh-certificate': ['admin', 'gateway'],
 } satisfies Rights
+
+/** The kinds that no caller may write. */
+export const readOnlyKinds = ['MeshAuthority']

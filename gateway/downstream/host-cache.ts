@@ -1,4 +1,4 @@
-import { readHost } from './request-target.ts'
+import { readHost } from '../http/host.ts'
 import { detachText } from '#shared/detach.ts'
 
 /**

@@ -1,7 +1,7 @@
 import type { Exchange } from '../http/exchange.ts'
 import { reply, type Reply } from '../http/reply.ts'
 import { fromLines } from '../http/headers.ts'
-import { requestedHost } from './requested-host.ts'
+import { requestedHost } from '../http/host.ts'
 
 const HTTPS_PORT = 443
 

@@ -9,7 +9,7 @@ import {
   type HttpHeaders,
   type ReadonlyHeaders,
 } from '../http/headers.ts'
-import { requestedHost } from './requested-host.ts'
+import { requestedHost } from '../http/host.ts'
 import { without } from '../http/hop-by-hop.ts'
 import type { Exchange, HttpExchange } from '../http/exchange.ts'
 import { ADDED, rewriteRequest } from './forward/rewrite-request.ts'

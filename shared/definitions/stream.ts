@@ -3,16 +3,23 @@ import { STREAM_CONNECTIONS_MAX, TARGET_WEIGHT_MAX } from '../limits.ts'
 import { hostSchema, millisecondsSchema, portSchema, servingGroupsSchema } from './common.ts'
 import { findMember } from './spec-member.ts'
 import { DISCOVERY_PROVIDERS } from './upstreams/discovery-providers.ts'
-import { placesOfStream } from './upstreams/upstream-locations.ts'
 import { SPLIT_BRANCHES_MAX } from './upstreams/split.ts'
 import { hasOwnTargets, ONLY_IN_APIS, PROXY_HEADERS, upstreamSchema } from './upstreams/upstream.ts'
 
 /** Hosts of one Stream. @limit Definitions */
 const HOSTS_PER_STREAM_MAX = 256
 
+const tcpUpstreamSchema = upstreamSchema.superRefine((upstream, context) => {
+  const provider =
+    typeof upstream === 'object' ? findMember(DISCOVERY_PROVIDERS, upstream.discover) : null
+  if (provider?.member.lendsIdentity !== true) return
+  const message = 'carries only HTTP: use an API, or list the targets of the Stream'
+  context.addIssue({ code: 'custom', path: ['discover', provider.name], message })
+})
+
 const branchSchema = z
   .strictObject({
-    upstream: upstreamSchema
+    upstream: tcpUpstreamSchema
       .optional()
       .describe(
         'The name of an Upstream, or its spec. Omitted: the connections of this branch are closed.',
@@ -53,7 +60,7 @@ export const streamSpecSchema = z
           '`*.example.com` only what is below. Nothing is decrypted. Omitted: all connections that no other Stream of the ' +
           'port takes.',
       ),
-    upstream: upstreamSchema
+    upstream: tcpUpstreamSchema
       .optional()
       .describe(
         'The name of an Upstream, or its spec. Connections are plain TCP to the host and port of a target.',
@@ -96,19 +103,6 @@ export const streamSpecSchema = z
   .refine(({ upstream }) => upstream === undefined || hasOwnTargets(upstream), {
     path: ['upstream', 'api'],
     message: ONLY_IN_APIS,
-  })
-  .superRefine((spec, context): void => {
-    for (const { path, upstream } of placesOfStream(spec)) {
-      const provider =
-        typeof upstream === 'object' ? findMember(DISCOVERY_PROVIDERS, upstream.discover) : null
-      if (provider?.member.lendsIdentity !== true) continue
-      const message = 'carries only HTTP: use an API, or list the targets of the Stream'
-      context.addIssue({
-        code: 'custom',
-        path: [...path.split('.'), 'discover', provider.name],
-        message,
-      })
-    }
   })
   .describe('Connections that are forwarded without inspection.')
 

@@ -258,6 +258,8 @@ describe('options', () => {
       'analytics-keep': '30d',
       'analytics-size': '10GiB',
       'analytics-writers': 'nodes',
+      'mesh-certificate-lifetime': '7d',
+      'mesh-domain': 'raftway.internal',
       'log-level': 'info',
     })
     const given = await parse(

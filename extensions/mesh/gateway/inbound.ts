@@ -1,5 +1,5 @@
 import { Identity } from '#gateway/callers/consumers/identity.ts'
-import { readHost } from '#gateway/downstream/request-target.ts'
+import { readHost } from '#gateway/http/host.ts'
 import type { TlsFacts } from '#gateway/http/exchange.ts'
 import { withHeaders, withReason, type Reply, type StageResult } from '#gateway/http/reply.ts'
 import {

@@ -1,4 +1,4 @@
-import { readHost } from '#gateway/downstream/request-target.ts'
+import { readHost } from '#gateway/http/host.ts'
 import { isRelayed } from '#gateway/http/relayed.ts'
 import {
   NO_CONFIG,

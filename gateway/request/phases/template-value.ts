@@ -7,7 +7,7 @@ import { getClaimText, type Claims } from '#shared/callers/claims.ts'
 import { type RequestContext, markAsPersonal } from '../context.ts'
 import { errorReply } from '../../http/reply.ts'
 import type { PluginServices } from './plugin.ts'
-import { requestedHost } from '../requested-host.ts'
+import { requestedHost } from '../../http/host.ts'
 
 /** Length of a header value after its template is rendered. A longer header is not sent. @limit Other plugins */
 export const HEADER_VALUE_CHARS_MAX = 64 * 1_024

@@ -42,7 +42,12 @@ test('only an admin writes tokens and revocations', () => {
   for (const kind of KIND_NAMES) {
     const isAccess = kind === 'Token' || kind === 'Revocation'
     const need = { right: 'write', kind } as const
-    if (['Purge', 'Rollout', 'StagedChange', 'AcmeAccount', 'AcmeOrder'].includes(kind)) continue
+    if (
+      ['Purge', 'Rollout', 'StagedChange', 'AcmeAccount', 'AcmeOrder', 'MeshAuthority'].includes(
+        kind,
+      )
+    )
+      continue
     expect(missingRight({ role: 'admin', kinds: null }, need)).toBeNull()
     const editor = missingRight({ role: 'editor', kinds: null }, need)
     expect(editor === null, kind).toBe(!isAccess)

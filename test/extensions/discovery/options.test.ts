@@ -12,11 +12,11 @@ const kubernetes = { namespace: 'shop', service: 'cart' }
 test.for([
   [
     { discover: {} },
-    'spec.discover: must have exactly one of `dns`, `http`, `file` and `kubernetes`',
+    'spec.discover: must have exactly one of `dns`, `http`, `file`, `kubernetes` and `group`',
   ],
   [
     { discover: { dns: { name: 'a' }, file: { path: '/x' } } },
-    'spec.discover: must have exactly one of `dns`, `http`, `file` and `kubernetes`',
+    'spec.discover: must have exactly one of `dns`, `http`, `file`, `kubernetes` and `group`',
   ],
   [
     { discover: { dns: { name: 'a b' } } },

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { HostCache } from '#gateway/downstream/host-cache.ts'
-import { isRefusal, readHost, readTarget, type Scheme } from '#gateway/downstream/request-target.ts'
+import { isRefusal, readTarget, type Scheme } from '#gateway/downstream/request-target.ts'
+import { readHost } from '#gateway/http/host.ts'
 import type { RequestTarget } from '#gateway/http/exchange.ts'
 import { hasDotSegment } from '#gateway/request/dot-segments.ts'
 import type { Refusal } from '#shared/http1/head-bounds.ts'

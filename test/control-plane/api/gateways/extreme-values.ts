@@ -41,9 +41,12 @@ function valuesOf(given: unknown, hints: Hints, field: string): fc.Arbitrary<unk
 }
 
 function objectsOf(schema: Schema, hints: Hints): fc.Arbitrary<unknown> {
-  const { properties, required = [], additionalProperties } = schema
-  if (properties === undefined)
-    return fc.dictionary(fc.constantFrom(...TEXTS), valuesOf(additionalProperties, hints, ''))
+  const { properties, required = [], additionalProperties, propertyNames } = schema
+  if (properties === undefined) {
+    const pattern = new RegExp(Object(propertyNames).pattern ?? '')
+    const keys = [...TEXTS, '0', '80'].filter((key) => pattern.test(key))
+    return fc.dictionary(fc.constantFrom(...keys), valuesOf(additionalProperties, hints, ''))
+  }
   const fields = Object.entries(properties).map(
     ([name, each]) => [name, valuesOf(each, hints, name)] as const,
   )

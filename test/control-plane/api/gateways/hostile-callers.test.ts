@@ -29,6 +29,7 @@ const HINTS = {
   upstream: ['Api/shop', 'Api/shop/0', 'Upstream/pets'],
   api: ['shop'],
   name: ['shop', 'ada', 'Api/shop'],
+  address: ['10.0.0.1:4143'],
 }
 /** The group `partner` authenticates Consumers, and `edge` does not. An admin acts only as a gateway, because it may change anything. */
 const SENDERS = {
@@ -186,9 +187,9 @@ async function sendOnLink(sender: string): Promise<number[]> {
     Array.from(text.matchAll(/"id":\d+,"status":(\d+)/g), ([, status]) => Number(status))
   for (let round = 1; round <= 4; round++) {
     for (const [link, schema] of Object.entries(LINK_BODIES)) {
-      const body = numbered(
-        samples(schema, 20).find((each) => JSON.stringify(each).length < 60_000),
-      )
+      // An invalid message would close the link.
+      const valid = samples(schema, 40).filter((each) => schema.safeParse(each).success)
+      const body = numbered(valid.find((each) => JSON.stringify(each).length < 60_000))
       socket.write(
         `${JSON.stringify({ link, body, ...(/report|usage/.test(link) && { id: sequence }) })}\n`,
       )

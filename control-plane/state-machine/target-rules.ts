@@ -57,50 +57,44 @@ export function* targetIssues(
         : [destination.host, destination.port ?? []].flat().join(':')
     return `connects to ${place}, which is not among ${NOT_LISTED}: use another target, or ${REMEDY}`
   }
-  /** An internal API that no group uses is open to the token, but would then call its peers from the token's gateways. */
-  const faultOfCall = (name: string, seen = new Set<string>()): string | null => {
-    const api = config.get('Api', name)
-    if (api?.kind !== 'Api' || seen.has(name)) return null
-    seen.add(name)
-    const faults = [
-      ...namedTargets(api).flatMap(peersOf).map(faultOf),
-      ...placesOfCalls(api.spec).map((call) => faultOfCall(call.api, seen)),
-    ]
-    return faults.find((fault) => fault !== null) ?? null
-  }
-  const peersOf = (target: NamedTarget): readonly NamedTarget[] => {
-    const upstream = target.type === 'upstream' ? config.get('Upstream', target.name) : undefined
-    return (upstream === undefined ? [target] : namedTargets(upstream)).filter(
-      ({ type }) => type === 'peer',
-    )
-  }
   const issues: CompileIssue[] = []
   for (const change of changes) {
     yield
     const changed = changedBy(change)
-    for (const target of changed === null ? [] : namedTargets(changed)) {
+    if (changed === null) continue
+    // With a scope, a token can call only its own APIs.
+    const borrowed =
+      scope === undefined ? listBorrowedPeers(changed, change.before?.value, config) : []
+    for (const target of [...namedTargets(changed), ...borrowed]) {
       const message = faultOf(target)
       if (message !== null)
         issues.push({ kind: change.kind, name: change.name, path: target.path, message })
     }
-    // With a scope, it can call only its own APIs.
-    if (changed?.kind !== 'Api' || scope !== undefined) continue
-    const before = change.before?.value
-    const granted = placesOfCalls(before?.kind === 'Api' ? before.spec : undefined).map(
-      ({ api }) => api,
-    )
-    for (const { api, path } of placesOfCalls(changed.spec)) {
-      const fault = granted.includes(api) ? null : faultOfCall(api)
-      if (fault !== null)
-        issues.push({
-          kind: 'Api',
-          name: change.name,
-          path,
-          message: `uses the API "${api}", which ${fault}`,
-        })
-    }
   }
   return issues
+}
+
+/** The peers behind the internal APIs that an API newly calls. They would be called with the identity of its gateways. */
+function listBorrowedPeers(
+  after: Definition,
+  before: Definition | undefined,
+  config: Pick<Overlay, 'get'>,
+): NamedTarget[] {
+  const callsOf = (each?: Definition) => placesOfCalls(each?.kind === 'Api' ? each.spec : undefined)
+  const seen = new Set(callsOf(before).map(({ api }) => api))
+  const listTargets = (name: string): readonly NamedTarget[] => {
+    const api = config.get('Api', name)
+    if (api === undefined || seen.has(name)) return []
+    seen.add(name)
+    const own = namedTargets(api).flatMap((target) => {
+      const upstream = target.type === 'upstream' ? config.get('Upstream', target.name) : undefined
+      return upstream === undefined ? target : namedTargets(upstream)
+    })
+    return [...own, ...callsOf(api).flatMap((call) => listTargets(call.api))]
+  }
+  return callsOf(after).flatMap(({ api, path }) =>
+    listTargets(api).flatMap((target) => (target.type === 'peer' ? { ...target, path } : [])),
+  )
 }
 
 /** The new definition, or null if it is deleted or stays the same. */

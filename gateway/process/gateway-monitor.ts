@@ -72,9 +72,10 @@ export class GatewayMonitor {
     const { labels, http, forgetAfterMs } = settings
     const served = pipeline.clusterId
     const watched = source.status?.clusterId ?? served
+    // The nodes check each report with the schema of its extension.
     const extensions = this.#parts.extensions.hooks.flatMap((hooks) => {
       const report = hooks.report?.() ?? null
-      return report === null ? [] : [[hooks.name, report] as const]
+      return report === null ? [] : [[hooks.name, report]]
     })
     return {
       revision: applied.revision,

@@ -16,6 +16,7 @@ import { applicationCheck } from './application-check.ts'
 import { ConfigPipeline } from './config-pipeline.ts'
 import { createDirectorySource, createStoreSource, type ConfigSource } from './config-source.ts'
 import { drainTimesAfterReload, computeDrainTimes, type EndlessStreams } from './drain.ts'
+import { LocalPorts } from '../base/local-ports.ts'
 import { GatewayExtensions, listLocalPorts } from './extensions.ts'
 import { GatewayMonitor } from './gateway-monitor.ts'
 import { createStatusSource } from './gateway-status.ts'
@@ -41,6 +42,7 @@ export class Supervisor {
   readonly handover: Handover
   readonly #parts: Parts
   readonly #status: StatusServer
+  readonly #localPorts = new LocalPorts()
   /** Load balancers should send requests elsewhere. */
   #isStopping = false
   #announced: Promise<void> | null = null
@@ -69,6 +71,7 @@ export class Supervisor {
         port: statusPort,
         name: 'the status port of this gateway',
       })
+      await this.#localPorts.add(listLocalPorts(settings, inherited?.ports))
       await records?.open()
       if (pipeline.lastGood !== null) await makeOwnDirectory(settings.dataDir, logger)
       await affinityKey.open()
@@ -83,6 +86,7 @@ export class Supervisor {
       const open = await pool.listen()
       const { http: httpPort, https: httpsPort, others: otherPorts = {} } = open
       this.#parts.guard.denyPorts(listLocalPorts(settings, open))
+      await this.#localPorts.add(listLocalPorts(settings, open))
       for (const hooks of this.#parts.extensions.hooks) hooks.onListening?.(otherPorts)
       // Until now the previous process has responded, because this one was not ready.
       if (inherited !== undefined) await this.#status.listen({ fd: inherited.status.fd })
@@ -118,6 +122,7 @@ export class Supervisor {
     // Open connections are served until they close. Config changes apply until then, since one may revoke a key.
     const times = this.handover.isComplete ? drainTimesAfterReload : computeDrainTimes
     await pool.stop(times(settings.drainMs), endless)
+    this.#localPorts.close()
     pipeline.stop()
     await source.stop()
     // Both may wait for servers that do not respond.

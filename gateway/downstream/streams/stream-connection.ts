@@ -5,6 +5,7 @@ import type { CompiledStream } from '#shared/routing/streams.ts'
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import type { Discovery } from '../../upstream/discovery/discovery.ts'
 import type { Deadline, Deadlines } from '../../base/deadlines.ts'
+import { leadsToLocalPort } from '../../base/local-ports.ts'
 import type { CutOff } from '../../http/exchange.ts'
 import type { StreamMetrics } from '../../base/metrics/stream-metrics.ts'
 import type { ProxyEndpoints } from '../../http/proxy-protocol/proxy-header.ts'
@@ -26,6 +27,11 @@ import { callBegan, callEnded } from '../../upstream/target-state.ts'
 const CONNECT_TIMEOUT: UpstreamFailure = {
   code: 'UPSTREAM_TIMEOUT',
   detail: TIMED_OUT.connect,
+}
+
+const LOCAL_PORT: UpstreamFailure = {
+  code: 'UPSTREAM_DENIED',
+  detail: 'the port belongs to another gateway, and is only for its application',
 }
 
 /** The dependencies that all stream connections of a worker share. */
@@ -176,7 +182,13 @@ export class StreamConnection implements SpliceOwner {
     socket.once('connect', () => {
       if (socket !== this.#dialled) return
       this.#live.selector.responded(target, 200, nowMs, this.#dependencies.deadlines.now())
-      this.#connected(socket, target)
+      const check = leadsToLocalPort(socket)
+      if (check === null) return this.#connected(socket, target)
+      // The check never rejects.
+      void check.then((isDenied) => {
+        if (socket !== this.#dialled) return undefined
+        return isDenied ? this.#attemptFailed(LOCAL_PORT) : this.#connected(socket, target)
+      })
     })
     socket.once('error', (error) => {
       if (socket === this.#dialled && this.#splice === null) {

@@ -292,6 +292,20 @@ test('no definition reaches an outbound port, of its own gateway or of another o
   )
 })
 
+test('no Stream of another gateway on the machine reaches an outbound port', async () => {
+  const port = await freePort()
+  const upstream = `tcp://127.0.0.1:${orders.outbound}`
+  await mesh.admin('PUT /v1/streams/borrow', { spec: { groups: ['relay'], port, upstream } })
+  const { statusPort } = await mesh.addSidecar('relay', {
+    network: { streamPorts: [String(port)], streamHost: '127.0.0.1' },
+  })
+  await until(async () => {
+    expect(await callThrough(port, 'http://payments/').catch(() => null)).toBeNull()
+    const metrics = await (await fetch(`http://127.0.0.1:${statusPort}/metrics`)).text()
+    return metrics.includes('stream_errors_total{stream="borrow",code="UPSTREAM_DENIED"}')
+  })
+})
+
 test('plugins see the host that was called', async () => {
   expect((await orders.call('http://payments.mesh/host')).echo.headers['x-host']).toBe(
     'payments.mesh',

@@ -16,6 +16,8 @@ function textsIn(language: string): readonly string[] {
 test('every definition in the pages is valid, and so is every fragment of an API', () => {
   // These need the guide's extension. custom-extensions.test.ts applies them.
   const custom = blocksOf('docs/guides/custom-extensions.md').map(({ text }) => text)
+  // These need their variables. guides.test.ts applies them.
+  custom.push(...blocksOf('docs/guides/environments.md').map(({ text }) => text))
   const texts = textsIn('yaml').filter((text) => !custom.includes(text))
   const documents = texts.flatMap((text) => parseAllDocuments(text))
   const values = documents.map((document) => document.toJS() as Readonly<Record<string, unknown>>)

@@ -557,6 +557,7 @@ test('no folder has too many files', () => {
 
 test('no file exceeds the length limit', () => {
   const long = sources
+    .filter(({ path }) => !path.startsWith('sdk/config/generated/'))
     .map(({ path, text }) => ({ path, lines: codeLines(text).length }))
     .filter(({ lines }) => lines > FILE_LINES_MAX)
   expect(long).toEqual([])

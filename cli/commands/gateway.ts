@@ -57,7 +57,16 @@ export const GATEWAY_COMMANDS = [
     positionals: {},
     sections: {
       Options: ['name', 'group', 'label', 'data-dir', 'workers', 'plugins', 'log-level'],
-      'Source of definitions': ['control', 'token', 'token-file', 'ca', 'definitions', 'seal-key'],
+      'Source of definitions': [
+        'control',
+        'token',
+        'token-file',
+        'ca',
+        'definitions',
+        'variables',
+        'env',
+        'seal-key',
+      ],
       Listeners: [
         'http',
         'https',
@@ -111,6 +120,8 @@ export const GATEWAY_COMMANDS = [
     },
     options: {
       ...toFlags(GATEWAY_OPTIONS),
+      // Repeated, as in other commands.
+      variables: { type: 'list', describe: GATEWAY_OPTIONS.variableFiles.description },
       ...TOKEN_OPTIONS,
       ca: {
         type: 'string',

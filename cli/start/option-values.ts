@@ -89,7 +89,7 @@ function toOptionSpec(row: OptionRow): OptionSpec {
 }
 
 function parseValue(row: OptionRow, flag: string, given: unknown): unknown {
-  if (Array.isArray(given)) {
+  if (row.type === 'pairs' && Array.isArray(given)) {
     const pairOf = (text: string) =>
       /^([^=]+)=(.*)$/.exec(text) ?? malformed(flag, 'KEY=VALUE', text)
     return Object.fromEntries(given.map((text) => pairOf(text).slice(1)))

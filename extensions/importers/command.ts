@@ -15,9 +15,12 @@ import {
   offline,
   UsageError,
 } from '#shared/command/failures.ts'
-import { ALLOW_FILES_OPTION, AllowedFiles } from '#cli/documents/allowed-files.ts'
-import type { FileArguments } from '#cli/documents/load-definitions.ts'
-import { listedVariables } from '#cli/documents/variables.ts'
+import {
+  ALLOW_FILES_OPTION,
+  loadVariables,
+  type FileArguments,
+} from '#cli/documents/load-definitions.ts'
+import { AllowedFiles } from '#shared/documents/allowed-files.ts'
 import { DEFAULT_GROUP } from '#shared/groups.ts'
 import { checkAgainst, oldGateway } from './check/report.ts'
 import { counted, OUTPUT_OPTION, printJson } from '#shared/command/output.ts'
@@ -184,7 +187,7 @@ async function runImporter(
   const original = await readOriginal(args.path, source.files, args['allow-files'], (reason) =>
     denied.add(reason),
   )
-  const { env, withheld } = listedVariables(args.env, variables)
+  const { env, withheld } = await listedVariables(args.env, variables)
   const importer = await source.load()
   const input = { ...original, env, options }
   const imported = await importWithDocuments(importer, input).catch((error: unknown) => {
@@ -354,4 +357,21 @@ async function fetchBounded(url: string): Promise<string> {
   })
   if (status >= 300) throw new Error(`status ${status}`)
   return text
+}
+
+/** An environment with only the variables of `--env`. `withheld` collects the names of others that were asked for. */
+async function listedVariables(
+  names: string | undefined,
+  all: Readonly<Record<string, string | undefined>>,
+): Promise<{
+  readonly env: Readonly<Record<string, string | undefined>>
+  readonly withheld: ReadonlySet<string>
+}> {
+  const listed = await loadVariables({ env: names }, all)
+  const withheld = new Set<string>()
+  const get = (_: object, name: string): string | undefined => {
+    if (!listed.has(name) && Object.hasOwn(all, name)) withheld.add(name)
+    return listed.get(name)
+  }
+  return { env: new Proxy({}, { get }), withheld }
 }

@@ -1,15 +1,16 @@
 import { watch, type FSWatcher } from 'node:fs'
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { findRepeats, placeIssues, type PlacedIssue } from '#shared/documents/placed-definitions.ts'
+import { AllowedFiles } from '#shared/documents/allowed-files.ts'
+import { readDefinitions, readFound } from '#shared/documents/read-definitions.ts'
+import { findDefinitionFiles, holdsNothing } from '#shared/documents/read-files.ts'
 import {
-  findRepeats,
-  placeIssues,
-  type PlacedDefinition,
-  type PlacedIssue,
-} from '#shared/documents/placed-definitions.ts'
-import { findFiles, holdsNothing, readText } from '#shared/documents/read-files.ts'
-import { splitText } from '#shared/documents/split-text.ts'
-import { withJsonDocuments } from '#shared/definitions/embedded/json-text.ts'
+  findUnsetVariables,
+  readVariables,
+  type VariableSources,
+} from '#shared/documents/variables.ts'
+import type { CheckResult } from '#shared/definitions/issues.ts'
 import { ConfigHash } from '#shared/config-hash.ts'
 import { CERTIFICATE_ISSUERS } from '#shared/definitions/certificate-issuers.ts'
 import { formatMembers } from '#shared/definitions/spec-member.ts'
@@ -40,6 +41,15 @@ export type DirectoryConfig = {
   readonly texts: readonly string[]
 }
 
+/** The options of a gateway that concern its directory. */
+export type DirectoryOptions = {
+  readonly group?: string
+  /** Its `allowFiles` also applies to `{file: PATH}`, and to links in the directory. */
+  readonly variables?: VariableSources
+}
+
+const NO_VARIABLES: VariableSources = { files: [], names: [], environment: {} }
+
 /**
  * Reads the config from a directory of definitions or a single file, instead of a node. Nodes or operators write the files, in the
  * format of `raftway apply -f`. Any change reloads everything. If one file is invalid, the old config stays, and the log lists every
@@ -48,12 +58,17 @@ export type DirectoryConfig = {
 export class DefinitionsDirectory {
   readonly #path: string
   readonly #group: string
+  readonly #variables: VariableSources
   readonly #logger: Logger
   readonly #onConfig: (config: DirectoryConfig) => void
   #watcher: FSWatcher | null = null
   #poll: NodeJS.Timeout | null = null
   #settle: NodeJS.Timeout | null = null
   #fingerprint = ''
+  /** The files that the last load found in `{file: PATH}`. */
+  #referenced: readonly string[] = []
+  /** The number in `REVISION` and the hash of the last valid config. */
+  #adopted = ''
   /** Why the last reload failed. The same reason is logged once. */
   #failure = ''
   #loads = 0
@@ -64,10 +79,11 @@ export class DefinitionsDirectory {
     path: string,
     logger: Logger,
     onConfig: (config: DirectoryConfig) => void,
-    group = DEFAULT_GROUP,
+    { group = DEFAULT_GROUP, variables = NO_VARIABLES }: DirectoryOptions = {},
   ) {
     this.#path = path
     this.#group = group
+    this.#variables = variables
     this.#logger = logger
     this.#onConfig = onConfig
   }
@@ -79,7 +95,8 @@ export class DefinitionsDirectory {
   async start(): Promise<void> {
     await this.#read()
     // Recursive watches miss changes on some systems and network disks. Polling does not.
-    this.#pollEvery(DEFINITIONS_QUIET_POLL_MS)
+    const mayChangeElsewhere = this.#variables.files.length + this.#referenced.length > 0
+    this.#pollEvery(mayChangeElsewhere ? DEFINITIONS_POLL_MS : DEFINITIONS_QUIET_POLL_MS)
     try {
       this.#watcher = watch(this.#path, { recursive: true }, () => this.#readSoon())
       this.#watcher.on('error', () => this.#pollEvery(DEFINITIONS_POLL_MS))
@@ -123,31 +140,47 @@ export class DefinitionsDirectory {
   }
 
   async #read(): Promise<void> {
-    const files = await findFiles(this.#path)
+    const found = await findDefinitionFiles(this.#path)
     const given = await readRevision(this.#path)
     // Nodes write `REVISION` even for an empty config. Without it, the files were deleted or are not there yet.
-    if (files.length === 0 && given === null) throw holdsNothing(this.#path)
-    const fingerprint = `${given} ${await fingerprintFiles(files)}`
+    if (found.files.length === 0 && given === null) throw await holdsNothing(this.#path)
+    const watched = [...found.files, ...this.#variables.files, ...this.#referenced]
+    const fingerprint = `${given} ${await fingerprintFiles(watched)}`
     if (this.#isStopped) return
     if (fingerprint !== this.#fingerprint) {
-      const { definitions, issues } = await loadFiles(files)
+      const { definitions, issues, notes, referenced } = await loadFiles(
+        this.#path,
+        found.files,
+        this.#variables,
+      )
       // A change may have replaced the file or folder that is watched.
       if (this.#fingerprint !== '') this.#pollEvery(DEFINITIONS_POLL_MS)
       this.#fingerprint = fingerprint
+      this.#referenced = [...referenced]
       if (issues.length > 0) throw toRefusal(issues.slice(0, ISSUES_MAX))
-      this.#loads += 1
-      const texts = textsOfGroup(definitions, this.#group)
-      const served = new Set(definitions.flatMap((each) => servingGroups(each) ?? []))
-      if (served.size > 0 && !hasGroup([...served], this.#group)) {
-        const fields = { group: this.#group, groups: [...served] }
-        this.#logger.warn(
-          fields,
-          'the definitions are all for other groups: choose one with --group',
-        )
-      }
-      this.#onConfig({ revision: given ?? this.#loads, hash: computeHash(texts), texts })
+      this.#adopt(definitions, given, [...found.notes, ...notes.map(formatIssue)])
     }
     this.#failure = ''
+  }
+
+  #adopt(definitions: readonly Definition[], given: number | null, notes: readonly string[]): void {
+    const texts = textsOfGroup(definitions, this.#group)
+    const hash = computeHash(texts)
+    // A file that is referenced for the first time causes a second load, because it may have changed during the first.
+    if (`${given} ${hash}` === this.#adopted) return
+    this.#adopted = `${given} ${hash}`
+    this.#loads += 1
+    if (notes.length > 0)
+      this.#logger.warn(
+        { notes: notes.slice(0, ISSUES_MAX) },
+        'the definitions may contain mistakes',
+      )
+    const served = new Set(definitions.flatMap((each) => servingGroups(each) ?? []))
+    if (served.size > 0 && !hasGroup([...served], this.#group)) {
+      const fields = { group: this.#group, groups: [...served] }
+      this.#logger.warn(fields, 'the definitions are all for other groups: choose one with --group')
+    }
+    this.#onConfig({ revision: given ?? this.#loads, hash, texts })
   }
 
   #refuse(error: unknown): void {
@@ -165,8 +198,9 @@ export class DefinitionsDirectory {
 async function fingerprintFiles(files: readonly string[]): Promise<string> {
   const marks: string[] = []
   for (const file of files) {
-    const { mtimeMs, size, ino } = await stat(file)
-    marks.push(`${file} ${mtimeMs} ${size} ${ino}`)
+    // The load reports a missing file.
+    const found = await stat(file).catch(() => null)
+    marks.push(`${file} ${found?.mtimeMs} ${found?.size} ${found?.ino}`)
   }
   return marks.join('\n')
 }
@@ -174,30 +208,37 @@ async function fingerprintFiles(files: readonly string[]): Promise<string> {
 type LoadResult = {
   readonly definitions: readonly Definition[]
   readonly issues: readonly PlacedIssue[]
+  readonly notes: readonly PlacedIssue[]
+  readonly referenced: ReadonlySet<string>
 }
 
-async function loadFiles(files: readonly string[]): Promise<LoadResult> {
-  const issues: PlacedIssue[] = []
-  const placed: (PlacedDefinition & { readonly definition: Definition })[] = []
-  for (const file of files) {
-    const split = splitText(await readText(file))
-    issues.push(...split.issues)
-    for (const { value: given, place } of split.candidates) {
-      const { value, issues: faults } = withJsonDocuments(given)
-      const parsed =
-        faults.length > 0 ? ({ ok: false, issues: faults } as const) : parseWithContents(value)
-      if (parsed.ok)
-        placed.push({ definition: withRevision(parsed.value, readRevisions(value)), place })
-      else issues.push(...parsed.issues.map((issue) => ({ ...issue, place: place(issue.path) })))
-    }
-  }
-  const definitions = placed.map(({ definition }) => definition)
-  issues.push(...findRepeats(placed).map((message) => ({ place: '', path: '', message })))
+async function loadFiles(
+  path: string,
+  files: readonly string[],
+  sources: VariableSources,
+): Promise<LoadResult> {
+  const allowed = new AllowedFiles([path], sources.allowFiles)
+  const options = { allowed, variables: await readVariables(sources), parse: parseStored }
+  const { loaded, referenced, ...read } = await readDefinitions(
+    readFound(path, files, allowed),
+    options,
+  )
+  const definitions = loaded.map(({ definition }): Definition => definition)
+  const repeats = findRepeats(loaded).map((message) => ({ place: '', path: '', message }))
+  const issues = [...read.issues, ...repeats]
   if (issues.length === 0) {
     const compiled = compileTable(definitions)
-    if (!compiled.ok) issues.push(...placeIssues(compiled.issues, placed))
+    if (!compiled.ok) issues.push(...placeIssues(compiled.issues, loaded))
   }
-  return { definitions, issues }
+  const unset = loaded.flatMap(({ definition, place }) =>
+    findUnsetVariables(definition).map((note) => ({ ...note, place: place(note.path) })),
+  )
+  return { definitions, issues, notes: [...read.notes, ...unset], referenced }
+}
+
+function parseStored(value: unknown): CheckResult<Definition> {
+  const parsed = parseWithContents(value)
+  return parsed.ok ? { ok: true, value: withRevision(parsed.value, readRevisions(value)) } : parsed
 }
 
 /** A managed definition has contents only if a node wrote the file. They are checked when a worker adopts them. */
@@ -228,10 +269,11 @@ function textsOfGroup(definitions: readonly Definition[], group: string): readon
 }
 
 function toRefusal(issues: readonly PlacedIssue[]): RaftwayError {
-  const lines = issues.map(({ place, path, message }) =>
-    [place, path, message].filter((part) => part !== '').join(': '),
-  )
-  return new RaftwayError('INVALID_DEFINITION', lines.join('\n'), { issues })
+  return new RaftwayError('INVALID_DEFINITION', issues.map(formatIssue).join('\n'), { issues })
+}
+
+function formatIssue({ place, path, message }: PlacedIssue): string {
+  return [place, path, message].filter((part) => part !== '').join(': ')
 }
 
 /** Returns the revisions that a node wrote into a definition. Hand-written files have none. */

@@ -56,7 +56,15 @@ export function createDirectorySource(
           // The hash was just computed from the same texts.
           if (stepped.ok) pipeline.adopt(stepped.delta)
         },
-        settings.group,
+        {
+          group: settings.group,
+          variables: {
+            files: settings.variableFiles,
+            names: settings.variableNames,
+            environment: process.env,
+            allowFiles: settings.denied.allowedFolders.join(),
+          },
+        },
       )
       await directory.start()
     },

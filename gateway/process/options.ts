@@ -129,6 +129,18 @@ const OWN_OPTIONS = {
     description:
       'serve definitions from this file, folder or URL of a store, without a control plane',
   },
+  variableFiles: {
+    flag: 'variables',
+    type: 'list',
+    description:
+      'a file with lines of NAME=value that replace ${NAME} in the files of --definitions; may be repeated, and the last one wins',
+  },
+  variableNames: {
+    flag: 'env',
+    type: 'list',
+    description:
+      'environment variables that replace ${NAME} in the files of --definitions, and override --variables: NAME,NAME',
+  },
   readyCheck: {
     type: 'text',
     parse: mustBe(
@@ -375,7 +387,15 @@ export function readGatewayOptions(options: GatewayOptions): GatewaySettings {
 function buildRules(settings: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[] {
   const { controlUrls, definitionSource, labels, network, clients } = settings
   const texts = Object.entries(labels).flat()
+  const readsFiles =
+    definitionSource !== null &&
+    (typeof definitionSource !== 'string' || parseScheme(definitionSource) === null)
   return [
+    ...(['variableFiles', 'variableNames'] as const).map((name): OptionRule => [
+      name,
+      readsFiles || settings[name].length === 0,
+      'needs --definitions with a file or folder: otherwise pass it to "raftway apply" or "raftway publish"',
+    ]),
     [
       'controlUrls',
       controlUrls.length + settings.localControlUrls.length > 0 || definitionSource !== null,

@@ -1,4 +1,5 @@
 import type { PlacedIssue } from '../documents/placed-definitions.ts'
+import { UnreadableInput } from '../documents/read-files.ts'
 import {
   type Issue,
   describeFileError,
@@ -15,6 +16,11 @@ export class UsageError extends Error {
   constructor(message: string) {
     super(maskUserinfo(message))
   }
+}
+
+/** Rethrows an error. An unreadable input becomes a usage error. */
+export function asUsageError(error: unknown): never {
+  throw error instanceof UnreadableInput ? new UsageError(error.message) : error
 }
 
 /** A command fails with `exitCode` after printing `message`, which is written for humans. */

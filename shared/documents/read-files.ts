@@ -19,6 +19,54 @@ export class UnreadableInput extends Error {
 /** Names of files with definitions. */
 const DEFINITION_FILES = /\.(ya?ml|json)$/i
 
+/** Whether the name is that of a file with cases for `raftway test`: `*.test.yaml`, `*.test.yml` or `*.test.json`. */
+export function isTestFile(path: string): boolean {
+  return /\.test\.(ya?ml|json)$/i.test(path)
+}
+
+/** Whether the name is that of a TypeScript module. Only the command line runs one, and only if `-f` names it. */
+export function isModuleFile(path: string): boolean {
+  return /\.m?ts$/i.test(path)
+}
+
+/**
+ * Lists the files of definitions that a path refers to: like `findFiles`, but without tests and `*.schema.json`. `notes` has a line for
+ * each skipped file that seems to contain a definition. Throws UnreadableInput, also if the path itself is a test or a module.
+ */
+export async function findDefinitionFiles(
+  path: string,
+): Promise<{ readonly files: readonly string[]; readonly notes: readonly string[] }> {
+  const files: string[] = []
+  const notes: string[] = []
+  for (const file of await findFiles(path)) {
+    if (file === path) refuseOtherFile(file)
+    else if (isTestFile(file) || /\.schema\.json$/i.test(file)) {
+      const { text } = await readText(file)
+      // A node names a file after its definition, which may be called `shop.test`.
+      if (!/^ {2}"createdRevision": \d/m.test(text)) {
+        if (/^(- |\{\s*)?"?kind"?:/m.test(text))
+          notes.push(`${file} is skipped because of its name: rename it if it contains definitions`)
+        continue
+      }
+    }
+    files.push(file)
+  }
+  return { files, notes }
+}
+
+function refuseOtherFile(file: string): void {
+  if (isTestFile(file)) {
+    throw new UnreadableInput(
+      `${file} is named like a test: run it with "raftway test -f DEFINITIONS ${file}", or rename it if it contains definitions`,
+    )
+  }
+  if (isModuleFile(file)) {
+    throw new UnreadableInput(
+      `${file} is TypeScript, which a gateway never runs: use YAML or JSON, or send its definitions with "raftway apply" or "raftway publish"`,
+    )
+  }
+}
+
 /**
  * Lists the files that a path refers to. A file yields itself. A folder is searched recursively for files whose names match (default:
  * *.yaml, *.yml and *.json), in order of name.
@@ -97,8 +145,13 @@ function decode(bytes: Uint8Array, file: string): string {
 }
 
 /** Returns the error for a folder without definition files. */
-export function holdsNothing(folder: string): UnreadableInput {
-  return new UnreadableInput(`${folder} contains no *.yaml, *.yml or *.json file`)
+export async function holdsNothing(folder: string): Promise<UnreadableInput> {
+  const others = await findFiles(folder, /\.(m?ts|ya?ml|json)$/i)
+  const module = others.find(isModuleFile)
+  const but = others.some((file) => !isModuleFile(file)) ? ' with definitions' : ''
+  const hint =
+    module === undefined ? '' : `. TypeScript runs only if the command line names it: -f ${module}`
+  return new UnreadableInput(`${folder} contains no *.yaml, *.yml or *.json file${but}${hint}`)
 }
 
 function tooLarge(file: string): UnreadableInput {

@@ -1,4 +1,14 @@
-import { LineCounter, parseAllDocuments, type Node } from 'yaml'
+import {
+  isAlias,
+  isMap,
+  isScalar,
+  isSeq,
+  LineCounter,
+  parseAllDocuments,
+  visit,
+  type Document,
+  type Node,
+} from 'yaml'
 import { describeError } from '../errors.ts'
 import { isJson } from '../text/json.ts'
 import { findJsonFault } from '../text/json-fault.ts'
@@ -12,7 +22,12 @@ export type Candidate = {
   readonly value: unknown
   /** Returns `file:line:column` of the part at a dotted path. The empty path is the value itself. */
   readonly place: (path: string) => string
+  /** Returns how the text with `${NAME}` at a path is written. */
+  readonly styleAt: (path: readonly string[]) => TextStyle
 }
+
+/** `plain`: YAML without quotation marks. `json`: quoted, because the format has no other way. */
+export type TextStyle = 'plain' | 'quoted' | 'json'
 
 export type SplitText = {
   readonly candidates: readonly Candidate[]
@@ -52,10 +67,24 @@ function splitJson({ file, text }: InputText): SplitText {
   const fault = findJsonFault(text)
   if (fault !== null) return issue(fault.at, fault.message)
   const positions = positionsIn(file, text)
-  return { candidates: spread(value, (path) => positions.locate(0, path)), issues: [] }
+  return {
+    candidates: spread(value, {
+      placeOf: (path) => positions.locate(0, path),
+      styleAt: () => 'json',
+    }),
+    issues: [],
+  }
 }
 
-function splitYaml({ file, text }: InputText): SplitText {
+/**
+ * YAML allows no braces in unquoted text within `{ }` or `[ ]`. So the parser gets `${NAME}` with two noncharacters in their place,
+ * which keeps all positions.
+ */
+const VARIABLE = /\$\{([A-Za-z_]\w*)\}/g
+const MASKED_VARIABLE = /\$\uFDD0(\w+)\uFDD1/g
+
+function splitYaml({ file, text: written }: InputText): SplitText {
+  const text = written.replaceAll(VARIABLE, '$$\uFDD0$1\uFDD1')
   const lines = new LineCounter()
   const documents = parseAllDocuments(text, { lineCounter: lines, prettyErrors: false })
   const positions = positionsIn(file, text)
@@ -68,8 +97,9 @@ function splitYaml({ file, text }: InputText): SplitText {
     }
     if (faults.length > 0) return
     try {
-      const value: unknown = document.toJS()
-      candidates.push(...spread(value, (path) => positions.locate(at, path)))
+      const styleAt = text === written ? () => 'quoted' as const : restoreVariables(document)
+      const placeOf: PlaceOf = (path) => positions.locate(at, path)
+      candidates.push(...spread(document.toJS(), { placeOf, styleAt }))
     } catch (error) {
       // An alias without an anchor, or aliases that expand too far.
       const place = placeAt(file, document.range[0], lines)
@@ -79,23 +109,44 @@ function splitYaml({ file, text }: InputText): SplitText {
   return { candidates, issues }
 }
 
-type PlaceOf = (path: readonly string[]) => string
+/** Unmasks the variables of a document. Returns the function that finds the style of its values, through aliases too. */
+function restoreVariables(document: Document): Candidate['styleAt'] {
+  visit(document, {
+    Scalar(_, node) {
+      if (typeof node.value === 'string')
+        node.value = node.value.replaceAll(MASKED_VARIABLE, '$${$1}')
+    },
+  })
+  const follow = (node: unknown): unknown => (isAlias(node) ? node.resolve(document) : node)
+  const stepInto = (node: unknown, step: string): unknown => {
+    if (isSeq(node)) return follow(node.items[Number(step)])
+    const pairs = isMap(node) ? node.items : []
+    return follow(pairs.find(({ key }) => isScalar(key) && String(key.value) === step)?.value)
+  }
+  return (path) => {
+    const node = path.reduce<unknown>(stepInto, document.contents)
+    return isScalar(node) && node.type === 'PLAIN' && node.tag === undefined ? 'plain' : 'quoted'
+  }
+}
 
-function spread(value: unknown, placeOf: PlaceOf, below: readonly string[] = []): Candidate[] {
+type PlaceOf = (path: readonly string[]) => string
+type Source = { readonly placeOf: PlaceOf; readonly styleAt: Candidate['styleAt'] }
+
+function spread(value: unknown, source: Source, below: readonly string[] = []): Candidate[] {
   if (value === null || value === undefined) return []
   if (Array.isArray(value)) {
-    return value.flatMap((element, at) => spread(element, placeOf, [...below, String(at)]))
+    return value.flatMap((element, at) => spread(element, source, [...below, String(at)]))
   }
   const members = (typeof value === 'object' ? value : {}) as Readonly<Record<string, unknown>>
   for (const member of ['definitions', 'items']) {
     const list = members[member]
     if (Array.isArray(list) && members['kind'] === undefined) {
-      return spread(list, placeOf, [...below, member])
+      return spread(list, source, [...below, member])
     }
   }
   const place = (path: string): string =>
-    placeOf(path === '' ? below : [...below, ...path.split('.')])
-  return [{ value, place }]
+    source.placeOf(path === '' ? below : [...below, ...path.split('.')])
+  return [{ value, place, styleAt: (path) => source.styleAt([...below, ...path]) }]
 }
 
 /** Finds the positions of values in a parsed text. */

@@ -2,9 +2,7 @@ import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { AllowedFiles } from '#cli/documents/allowed-files.ts'
 import { loadDefinitions } from '#cli/documents/load-definitions.ts'
-import { readInputs } from '#cli/documents/read-inputs.ts'
 import { splitText } from '#shared/documents/split-text.ts'
 import { InvalidInput, UsageError } from '#shared/command/failures.ts'
 import { temporaryFolder } from '../kit/folders.ts'
@@ -149,36 +147,39 @@ describe('files', () => {
   test('of a folder are read by name at every depth, without hidden and other files', async () => {
     await put('f/b.yaml', upstream('b'))
     await put('f/a/z.yml', upstream('z'))
-    await put('f/a/y.json', '[]')
+    await put('f/a/y.json', '{"kind": "Plan", "name": "y", "spec": {}}')
     await put('f/.git/c.yaml', upstream('c'))
     await put('f/readme.md', '# no')
     await put('elsewhere/e.yaml', upstream('e'))
     await symlink(join(folder, 'elsewhere'), join(folder, 'f/link'))
     const paths = [join(folder, 'f')]
-    await expect(readInputs(paths, NOTHING)).rejects.toThrow(/link\/e\.yaml is not inside/)
-    const inputs = await readInputs(paths, NOTHING, new AllowedFiles(paths, folder))
-    expect(inputs.map(({ file }) => file.replace(`${folder}/f/`, ''))).toEqual([
-      'a/y.json',
-      'a/z.yml',
-      'b.yaml',
-      'link/e.yaml',
-    ])
+    await expect(loadDefinitions(paths, { stdin: NOTHING })).rejects.toThrow(
+      /link\/e\.yaml is not inside/,
+    )
+    const inputs = await loadDefinitions(paths, { stdin: NOTHING }, { 'allow-files': folder })
+    expect(
+      inputs.map(({ place }) => place('').replace(`${folder}/f/`, '').replace(':1:1', '')),
+    ).toEqual(['a/y.json', 'a/z.yml', 'b.yaml', 'link/e.yaml'])
   })
 
   test('a folder that contains itself is refused with a reason', async () => {
     await put('f/a.yaml', upstream('a'))
     await symlink(join(folder, 'f'), join(folder, 'f/self'))
-    await expect(readInputs([join(folder, 'f')], NOTHING)).rejects.toThrow(/INPUT_DEPTH_MAX/)
+    await expect(loadDefinitions([join(folder, 'f')], { stdin: NOTHING })).rejects.toThrow(
+      /INPUT_DEPTH_MAX/,
+    )
   })
 
   test('that are unreadable, binary or empty are refused by name', async () => {
-    await expect(readInputs([join(folder, 'no.yaml')], NOTHING)).rejects.toThrow(
+    await expect(loadDefinitions([join(folder, 'no.yaml')], { stdin: NOTHING })).rejects.toThrow(
       /no\.yaml: no such file/,
     )
-    await expect(readInputs([folder], NOTHING)).rejects.toThrow(/contains no/)
+    await expect(loadDefinitions([folder], { stdin: NOTHING })).rejects.toThrow(/contains no/)
     const latin = await put('latin.yaml', Buffer.from([0x61, 0xe9, 0x0a]))
-    await expect(readInputs([latin], NOTHING)).rejects.toThrow(/latin\.yaml is not UTF-8/)
-    await expect(readInputs(['-', '-'], NOTHING)).rejects.toThrow(UsageError)
+    await expect(loadDefinitions([latin], { stdin: NOTHING })).rejects.toThrow(
+      /latin\.yaml is not UTF-8/,
+    )
+    await expect(loadDefinitions(['-', '-'], { stdin: NOTHING })).rejects.toThrow(UsageError)
   })
 
   test('a byte order mark is ignored', async () => {
@@ -235,7 +236,7 @@ describe('typical beginner mistakes', () => {
       '<stdin>:3:8 | spec.value | must be text: put the number in quotation marks',
     ])
     expect(await issuesOf(['-'], secret('"${PASS}"'))).toEqual([
-      '<stdin>:3:8 | spec.value | is the literal text ${PASS}: use --env PASS to substitute the variable',
+      '<stdin>:3:8 | spec.value | is the literal text ${PASS}: use --env PASS to substitute the variable, or set it in a file of --variables',
     ])
   })
 

@@ -49,12 +49,12 @@ describe('definitions', () => {
     [
       'a variable in a url',
       upstream('http://${HOST}:80'),
-      '4:3: spec.upstream.targets.0.url: is the literal text ${HOST}: use --env HOST to substitute the variable',
+      '4:3: spec.upstream.targets.0.url: is the literal text ${HOST}: use --env HOST to substitute the variable, or set it in a file of --variables',
     ],
     [
       'a variable in a host',
       api("hosts: ['${HOST}']"),
-      '6:11: spec.hosts.0: is the literal text ${HOST}: use --env HOST to substitute the variable',
+      '6:11: spec.hosts.0: is the literal text ${HOST}: use --env HOST to substitute the variable, or set it in a file of --variables',
     ],
     [
       'routes that are paths',

@@ -128,6 +128,23 @@ test('the examples of the guides type-check against the package, with a kind of 
   await pasteWell(`${join(ROOT, 'node_modules/.bin/tsc')} --checkers 1`, project)
 })
 
+test('the guide to definitions in TypeScript type-checks and runs with the package, and a typo does not', async () => {
+  const project = join(folder, 'config')
+  await mkdir(project)
+  for (const { mark, text } of blocksOf('docs/guides/typescript.md'))
+    if (/^[\w-]+\.\w+$/.test(mark)) await writeFile(join(project, mark), text)
+  await writeFile(join(project, 'package.json'), '{"type":"module"}')
+  const check = `${join(ROOT, 'node_modules/.bin/tsc')} --checkers 1 --skipLibCheck false`
+  await pasteWell(check, project)
+  await pasteWell(
+    `${process.execPath} ${command} validate -f raftway.ts --variables staging.env`,
+    project,
+  )
+  const text = await readFile(join(project, 'raftway.ts'), 'utf8')
+  await writeFile(join(project, 'raftway.ts'), text.replace('hosts:', 'host:'))
+  await expect(pasteWell(check, project)).rejects.toThrow("'host' does not exist")
+})
+
 test('a plugin without installed packages gets zod and the entries, in its threads too', async () => {
   const plugins = temporaryFolder()
   await mkdir(join(plugins, 'threaded'))

@@ -2,9 +2,9 @@ import { SERVICES } from '../../extensions.ts'
 import { withClient } from '../../client-options.ts'
 import type { ControlClient } from '../../client.ts'
 import { defineCommand, type Terminal } from '#shared/command/command.ts'
-import { readInputs } from '../../documents/read-inputs.ts'
+import { readStream, readText } from '#shared/documents/read-files.ts'
 import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
-import { InvalidInput, UsageError } from '#shared/command/failures.ts'
+import { asUsageError, InvalidInput, UsageError } from '#shared/command/failures.ts'
 import { importBar } from '../../consumers/import/bar.ts'
 import { planImport } from '../../consumers/import/import.ts'
 import { KeyFile } from '../../consumers/import/key-file.ts'
@@ -72,8 +72,8 @@ export const IMPORT = defineCommand({
   run: async (args, terminal) => {
     if ((args.keys === 'generate') !== (args.out !== undefined))
       throw new UsageError('--keys generate and --out FILE go together')
-    const [input] = await readInputs([args.file], terminal.stdin)
-    if (input === undefined) throw new UsageError(`${args.file} is not a file`)
+    const reading = args.file === '-' ? readStream(terminal.stdin) : readText(args.file)
+    const input = await reading.catch(asUsageError)
     const name = args.format ?? (/\.(nd)?jsonl?$/i.test(args.file) ? 'ndjson' : 'csv')
     const format = (await FORMATS.get(name)?.load()) ?? (name === 'csv' ? 'csv' : 'ndjson')
     const { rows, issues, leftOut } = readRows(input.text, format, args.keys)

@@ -29,7 +29,7 @@ async function start(path = directory, group = 'default'): Promise<void> {
     warn() {},
     error: (fields, message) => void errors.push({ fields, message }),
   }
-  reader = new DefinitionsDirectory(path, logger, (config) => void configs.push(config), group)
+  reader = new DefinitionsDirectory(path, logger, (config) => void configs.push(config), { group })
   await reader.start()
 }
 

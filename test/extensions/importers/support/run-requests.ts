@@ -78,7 +78,7 @@ async function readDefinitions(
     (config) => {
       texts = config.texts
     },
-    group,
+    { group },
   )
   await directory.start()
   await directory.stop()

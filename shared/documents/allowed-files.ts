@@ -1,19 +1,10 @@
 import { statSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { UnreadableInput } from '#shared/documents/read-files.ts'
-import { allowedPath } from '#shared/process/allowed-path.ts'
-import type { OptionSpecs } from '#shared/command/command.ts'
-
-/** For commands whose input can name files. */
-export const ALLOW_FILES_OPTION = {
-  'allow-files': {
-    type: 'string',
-    describe: 'folders whose files the input may reference, in addition to its own folder: DIR,…',
-  },
-} as const satisfies OptionSpecs
+import { allowedPath } from '../process/allowed-path.ts'
+import { UnreadableInput } from './read-files.ts'
 
 /**
- * The files that a command's input may name, directly or by a symbolic link. The input may come from a pull request, and
+ * The files that an input may name, directly or by a symbolic link. The input may come from a pull request, and
  * must not read the credentials of whoever runs the command.
  */
 export class AllowedFiles {

@@ -43,7 +43,7 @@ export type DirectoryConfig = {
 
 /** The options of a gateway that concern its directory. */
 export type DirectoryOptions = {
-  readonly group?: string
+  readonly group?: string | undefined
   /** Its `allowFiles` also applies to `{file: PATH}`, and to links in the directory. */
   readonly variables?: VariableSources
 }

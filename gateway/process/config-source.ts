@@ -62,7 +62,7 @@ export function createDirectorySource(
             files: settings.variableFiles,
             names: settings.variableNames,
             environment: process.env,
-            allowFiles: settings.denied.allowedFolders.join(),
+            allowFiles: settings.denied.allowedFolders?.join(),
           },
         },
       )

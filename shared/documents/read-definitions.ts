@@ -164,7 +164,10 @@ type FileReference = { readonly path: readonly string[]; readonly file: string }
 function filesAt(value: unknown, issues: readonly Issue[]): readonly FileReference[] {
   const found = new Map<string, FileReference>()
   for (const issue of issues) {
-    const path = issue.path.split('.')
+    const steps = issue.path.split('.')
+    // Where a field accepts a text or an object, the parser takes the reference for that object.
+    const isMember = steps.at(-1) === 'file' && /^(unknown field|belongs in)/.test(issue.message)
+    const path = isMember ? steps.slice(0, -1) : steps
     const file = fileIn(path.reduce(getOwnMember, value))
     if (file !== null) found.set(path.join('.'), { path, file })
   }

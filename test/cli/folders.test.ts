@@ -143,8 +143,8 @@ describe('a TypeScript file', () => {
         'one.ts': `import { plan } from './plan.ts'\nexport default plan('a', 1)`,
         'many.ts': `import { defineConfig } from 'raftway/config'\nimport { plan } from './plan.ts'\nexport default async ({ LIMIT }) => defineConfig([plan('b', Number(LIMIT)), plan('c', 1)])`,
       })
-      const { code, text } = await run('validate -f one.ts -f many.ts --variables a.env', root)
-      expect([code, text]).toEqual([0, '3 definitions with 0 routes are valid\n'])
+      const { code, out } = await run('validate -f one.ts -f many.ts --variables a.env', root)
+      expect([code, out]).toEqual([0, '3 definitions with 0 routes are valid\n'])
     },
   )
 

@@ -14,6 +14,7 @@ const FAMILIES: Readonly<Record<string, Family>> = {
   proxy: async () => (await import('../commands/proxy.ts')).PROXY_COMMANDS,
   server: async () => (await import('../commands/server.ts')).SERVER_COMMANDS,
   gateway: async () => (await import('../commands/gateway.ts')).GATEWAY_COMMANDS,
+  init: async () => (await import('../commands/init.ts')).INIT_COMMANDS,
   apply: async () => (await import('../commands/apply.ts')).APPLY_COMMANDS,
   get: async () => (await import('../commands/definitions.ts')).GET_COMMANDS,
   edit: async () => (await import('../commands/edit.ts')).EDIT_COMMANDS,
@@ -55,7 +56,7 @@ const FAMILIES: Readonly<Record<string, Family>> = {
 export const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   Run: ['dev', 'proxy', 'server', 'gateway'],
   Connect: ['login', 'context'],
-  Definitions: ['apply', 'get', 'edit', 'delete', 'export', 'validate', 'schema'],
+  Definitions: ['apply', 'get', 'edit', 'delete', 'export', 'validate', 'schema', 'init'],
   Changes: ['diff', 'history', 'watch', 'rollout', 'rollback', 'revert'],
   Consumers: ['consumer', 'key', 'password', 'hmac', 'plan', 'usage'],
   Traffic: ['explain', 'targets'],
@@ -66,6 +67,7 @@ export const SECTIONS: Readonly<Record<string, readonly string[]>> = {
 const GROUPS: Readonly<Record<string, string>> = {
   server: 'Run a control-plane node',
   gateway: 'Run a gateway',
+  init: 'Create files to start from',
   rollout: 'Follow, promote and abort rollouts',
   consumer: 'Manage who may call APIs',
   key: 'Create, rotate and revoke API keys',

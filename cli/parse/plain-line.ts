@@ -24,9 +24,10 @@ export function readPlainLine(
   env: Terminal['env'],
   commands: readonly Command[],
 ): PlainLine | null {
-  const command = commands.find(({ path }) =>
-    path.split(' ').every((word, at) => argv[at] === word),
-  )
+  // A subcommand takes precedence over an argument of its parent.
+  const [command] = commands
+    .filter(({ path }) => path.split(' ').every((word, at) => argv[at] === word))
+    .toSorted((a, b) => b.path.length - a.path.length)
   if (command === undefined) return null
   const rest = argv.slice(command.path.split(' ').length)
   const words: string[] = []

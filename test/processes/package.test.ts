@@ -113,6 +113,18 @@ test('the example of the guide to testing passes with the package', async () => 
   expect(await pasteWell(`${process.execPath} --test`, project)).toMatch(/pass 6\n.* fail 0\n/)
 })
 
+test('a plugin from `raftway init plugin` passes its test, type-checks and loads with the package', async () => {
+  expect((await raftway('init', 'plugin', 'my-check', '--dir', 'created').ended).code).toBe(0)
+  const project = join(folder, 'created/my-check')
+  expect(await pasteWell(`${process.execPath} --test`, project)).toMatch(/pass 2\n.* fail 0\n/)
+  await mkdir(join(project, 'node_modules/@types'), { recursive: true })
+  await symlink(join(ROOT, 'node_modules/@types/node'), join(project, 'node_modules/@types/node'))
+  await pasteWell(`${join(ROOT, 'node_modules/.bin/tsc')} --checkers 1`, project)
+  const schema = raftway('schema', 'api', 'spec.plugins.my-check', '--plugins', 'created')
+  expect((await schema.ended).code).toBe(0)
+  expect(schema.out).toContain('The required header.')
+})
+
 test('the examples of the guides type-check against the package, with a kind of their own', async () => {
   const project = join(folder, 'typed')
   await mkdir(join(project, 'my-plugins'), { recursive: true })

@@ -1,0 +1,47 @@
+import { join, resolve } from 'node:path'
+import { defineCommand } from '#shared/command/command.ts'
+import { UsageError } from '#shared/command/failures.ts'
+import { OUTPUT_OPTION, printResult } from '#shared/command/output.ts'
+import { catalog, listBuiltInPlugins } from '#shared/plugins/catalog.ts'
+import { PLUGIN_NAME } from '#shared/plugins/custom-plugins.ts'
+import { buildPluginFiles } from '../init/plugin-files.ts'
+import { writeNewFiles } from '../init/write-files.ts'
+
+const PLUGIN_NAME_CHARS_MAX = 40
+
+/** `raftway init`: creates files to start from. */
+export const INIT_COMMANDS = [
+  defineCommand({
+    usage: 'init plugin <name>',
+    summary: 'Create a custom plugin in TypeScript, with a test',
+    examples: [['raftway init plugin tenant', 'Creates plugins/tenant/, for --plugins plugins']],
+    positionals: { name: { describe: 'the name of the plugin, in kebab-case', required: true } },
+    options: {
+      dir: { type: 'string', default: 'plugins', describe: 'the folder of your plugins' },
+      ...OUTPUT_OPTION,
+    },
+    run: async (args, terminal) => {
+      checkPluginName(args.name)
+      const directory = join(args.dir, args.name)
+      const files = buildPluginFiles(args.name)
+      await writeNewFiles(resolve(terminal.cwd, directory), files)
+      const names = Object.keys(files)
+      const text = `created ${directory}: ${names.join(', ')}
+To test it, run "npm install" and "npm test" in that folder.
+To use it, add "--plugins ${args.dir}" to nodes, gateways and commands.
+`
+      return printResult(args, terminal, { directory, files: names }, text)
+    },
+  }),
+]
+
+function checkPluginName(name: string): void {
+  if (!PLUGIN_NAME.test(name) || name.length > PLUGIN_NAME_CHARS_MAX) {
+    const rule = `use up to ${PLUGIN_NAME_CHARS_MAX} lowercase letters, digits and single hyphens, and begin with a letter`
+    throw new UsageError(`"${name}" is not a valid name for a plugin: ${rule}`)
+  }
+  // Options are members of plain objects, which all have a `constructor`.
+  if (name in {}) throw new UsageError(`the name "${name}" is reserved: choose another one`)
+  if (catalog().plugins.has(name) || listBuiltInPlugins().some((each) => each.name === name))
+    throw new UsageError(`there is already a plugin named "${name}": choose another name`)
+}

@@ -1,7 +1,16 @@
 import type { Command, OptionSpecs } from '#shared/command/command.ts'
+import type { ExitCode } from '#shared/command/exit-codes.ts'
 import type { WrittenOperation } from './batches.ts'
 import type { ControlClient } from './client.ts'
 import { SERVICES } from './extensions.ts'
+
+type ReportResult = {
+  /** Added to the output of `-o json`. */
+  readonly json: object
+  readonly text: string
+  /** Replaces the exit code of `diff`, and explains it. */
+  readonly verdict?: { readonly exitCode: ExitCode; readonly message: string }
+}
 
 /** A report that an extension adds to `raftway diff`. */
 export type DiffReport = {
@@ -9,8 +18,7 @@ export type DiffReport = {
   readonly examples: Command['examples']
   /**
    * Returns a function that reports on the operations that `apply` would send. `uncompared` names the Secrets whose
-   * values may differ too. `json` is added to the output of `-o json`. Null: the
-   * arguments ask for no report. Throws UsageError.
+   * values may differ too. Null: the arguments ask for no report. Throws UsageError.
    */
   prepare(
     args: Readonly<Record<string, unknown>>,
@@ -19,7 +27,7 @@ export type DiffReport = {
         client: ControlClient,
         operations: readonly WrittenOperation[],
         uncompared: readonly string[],
-      ) => Promise<{ readonly json: object; readonly text: string }>)
+      ) => Promise<ReportResult>)
     | null
 }
 

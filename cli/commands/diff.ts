@@ -3,7 +3,7 @@ import { CONTROL_OPTION, withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
 import { defineCommand, type Terminal } from '#shared/command/command.ts'
 import { loadDefinitions, FILE_OPTION } from '../documents/load-definitions.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
+import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import { countWords, printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
 import { planChanges } from '../plan.ts'
@@ -81,12 +81,17 @@ export const DIFF_COMMANDS = [
         } = prune === true ? all : selected(all, args)
         if (args.output !== 'json') print(differences, terminal)
         const json = { ...differences }
+        const exitCodes: ExitCode[] = []
         for (const report of reports) {
           const made = await report(client, toOperations(differences, given), uncompared)
           Object.assign(json, made.json)
           if (args.output !== 'json') terminal.out(made.text)
+          if (made.verdict === undefined) continue
+          terminal.log(made.verdict.message)
+          exitCodes.push(made.verdict.exitCode)
         }
         if (args.output === 'json') printJson(terminal, json)
+        if (exitCodes.length > 0) return exitCodes.find((code) => code !== EXIT.ok) ?? EXIT.ok
         return differences.changes.length === 0 ? EXIT.ok : EXIT.different
       })
     },

@@ -143,10 +143,18 @@ const examined = {
   more: z.literal(true).optional().describe('A list was cut off.'),
 }
 
+/** What a change can do to requests, the most severe first. */
+export const EFFECTS = [
+  'unrouted',
+  'refused',
+  'unprotected',
+  'limited',
+  'rerouted',
+  'unknown',
+] as const
+
 const effectSchema = z.strictObject({
-  effect: z
-    .enum(['unrouted', 'rerouted', 'unprotected', 'refused', 'limited', 'unknown'])
-    .describe('`unknown`: the records do not tell what would happen.'),
+  effect: z.enum(EFFECTS).describe('`unknown`: the records do not tell what would happen.'),
   detail: z.string().describe('Continues the sentence "These requests …": `would get 404`.'),
   api: z.string().nullable().describe('The API that serves these requests now.'),
   group: z.string().nullable().describe('The group of the gateways that received them.'),
@@ -247,6 +255,16 @@ export const ANALYTICS = defineContracts('Analytics', {
         .describe(
           'APIs that only listed services can call now, and that would be served on the public ports.',
         ),
+      unprotectedRoutes: z
+        .array(z.strictObject({ api: z.string(), check: z.string(), routes: z.array(z.string()) }))
+        .optional()
+        .describe(
+          'Checks that APIs would lose, with some of the paths. They need no recorded requests.',
+        ),
+      unexamined: z
+        .int()
+        .optional()
+        .describe('Requests that were too many to examine, or whose path or host is not stored.'),
       effects: z.array(effectSchema),
     }),
     errors: ['ANALYTICS_OFF', 'OVERLOADED', 'INVALID_DEFINITION', 'DEFINITION_NOT_FOUND'],

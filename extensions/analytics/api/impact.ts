@@ -15,6 +15,7 @@ import { ANALYTICS, UNUSED_MAX, type UnusedItems } from '../contracts.ts'
 import { findImpact, findKeys, findUsedRoutes, type Finding } from '../impact/findings.ts'
 import { propose, type Proposal } from '../impact/proposal.ts'
 import { Tally } from '../impact/tally.ts'
+import { findUnprotectedRoutes } from '../impact/unprotected-routes.ts'
 import { visibleApis } from './scope.ts'
 import { buildSelection } from './selection.ts'
 import { trafficOf } from './traffic.ts'
@@ -43,11 +44,13 @@ export const IMPACT_CALLS: readonly Call[] = [
     const missing = await gather(call, search, (finding) => tally.add(finding))
     const effects = await runInSlices(tally.finish(Date.parse(range.from)))
     const { opened } = proposed.proposal
+    const unprotectedRoutes = await runInSlices(findUnprotectedRoutes(proposed.proposal))
     await sendLong(call, 'effects', {
       ...range,
       requests: tally.requests,
       missing,
       ...(opened.length > 0 && { opened }),
+      ...(unprotectedRoutes.length > 0 && { unprotectedRoutes }),
       ...effects,
     })
   }),

@@ -6,8 +6,9 @@ import { defineCommand } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { ApiProblem, UsageError } from '#shared/command/failures.ts'
 import { OUTPUT_OPTION, printable, printJson } from '#shared/command/output.ts'
-import { ANALYTICS, UNUSED_MAX, type Impact } from '../contracts.ts'
+import { ANALYTICS, EFFECTS, UNUSED_MAX, type Impact } from '../contracts.ts'
 import { amount, describeEffect, describeImpact, describeOpened } from '../impact/wording.ts'
+import { judgeImpact, parseFailOn } from './fail-on.ts'
 import { missingNote, momentText, SELECTION_OPTIONS } from './selection.ts'
 
 /** A month of records may take this long. */
@@ -26,18 +27,33 @@ export const IMPACT_REPORT: DiffReport = {
       type: 'string',
       describe: 'with --impact, how far back: 15m, 7d, or a time; default 24h',
     },
+    'fail-on': {
+      type: 'list',
+      describe: `with --impact, exit 3 only for these effects, separated by commas: ${EFFECTS.join(', ')}`,
+    },
   },
-  examples: [['raftway diff -f definitions/ --impact', 'Which requests would the change affect?']],
-  prepare({ impact, since, from }) {
+  examples: [
+    ['raftway diff -f definitions/ --impact', 'Which requests would the change affect?'],
+    [
+      'raftway diff -f definitions/ --impact --fail-on unrouted,unprotected',
+      'Fail a pipeline only for harmful changes',
+    ],
+  ],
+  prepare({ impact, since, from, 'fail-on': failOn }) {
+    const listed = Array.isArray(failOn) ? parseFailOn(failOn) : null
+    if (impact !== true && listed !== null) throw new UsageError('--fail-on needs --impact')
     if (impact !== true) return null
     if (from !== undefined) throw new UsageError('--impact needs files: use -f, not revisions')
     return async (client, all, uncompared) => {
       const operations = all.filter(({ kind }) => KINDS.includes(kind))
       const body = { operations, from: typeof since === 'string' ? momentText(since) : undefined }
       const found = await client.call(ANALYTICS.previewImpact, { body, waitMs: WAIT_MS })
-      if (uncompared.length === 0) return { json: { impact: found }, text: impactText(found) }
       const note = `Unknown: the effect of new values in these Secrets, which cannot be compared: ${uncompared.join(', ')}\n`
-      return { json: { impact: { ...found, uncompared } }, text: impactText(found) + note }
+      const json = { impact: uncompared.length === 0 ? found : { ...found, uncompared } }
+      const text = impactText(found) + (uncompared.length === 0 ? '' : note)
+      if (listed === null) return { json, text }
+      const { result, ...verdict } = judgeImpact(found, listed)
+      return { json: { ...json, failOn: result }, text, verdict }
     }
   },
 }
@@ -53,7 +69,10 @@ function impactText(impact: Impact): string {
     printable(`  ${whats[at]?.padEnd(whatWidth)}   ${where.padEnd(whereWidth)}   ${who}`).trimEnd(),
   )
   const note = missingNote(impact.missing)
-  const notes = [...(note === null ? [] : [`(${note})`]), ...describeOpened(impact)]
+  const notes = [
+    ...(note === null ? [] : [`(${note})`]),
+    ...describeOpened(impact).map((line) => printable(line)),
+  ]
   return [describeImpact(impact), ...lines, ...notes, ''].join('\n')
 }
 

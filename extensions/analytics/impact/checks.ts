@@ -145,7 +145,10 @@ export function judgeService(
 }
 
 /** Returns the checks that a route has and its successor lacks. */
-export function lostChecks([before, after]: readonly [Visit, Visit]): readonly Verdict[] {
+export function listLostChecks(
+  before: Pick<Visit, 'route' | 'plugins'>,
+  after: Pick<Visit, 'route' | 'plugins'>,
+): readonly string[] {
   const isLost = (name: string): boolean =>
     findRefusingOptions(before.plugins, name) !== undefined &&
     findRefusingOptions(after.plugins, name) === undefined
@@ -162,7 +165,7 @@ export function lostChecks([before, after]: readonly [Visit, Visit]): readonly V
     return !needsLogin(after.plugins) || (neededAll && (isLost(name) || !needsAll))
   })
   if (before.route.traits.isHttpsOnly && !after.route.traits.isHttpsOnly) lost.push('https')
-  return lost.map((name) => ({ effect: 'unprotected', detail: `would lose the ${name} check` }))
+  return lost
 }
 
 /** Returns why the proposed config refuses a sender that the current one admits, or why that is unknown. Null: it admits them. */

@@ -7,8 +7,8 @@ import type { StoreClient } from '../store/store-client.ts'
 import type { Selection } from '../store/traffic-query.ts'
 import {
   judgeService,
+  listLostChecks,
   loosenedCheck,
-  lostChecks,
   newRefusal,
   refusalAt,
   unknown,
@@ -280,7 +280,10 @@ class Evaluator {
     if (to === null || isHidden) return { verdicts: moved, charges: [] }
     const visits = resolveVisits(proposal, { from, to }, sender)
     const [before, after] = visits
-    const lost = lostChecks(visits)
+    const lost = listLostChecks(before, after).map((name): Verdict => ({
+      effect: 'unprotected',
+      detail: `would lose the ${name} check`,
+    }))
     if (sender.wasRefused || refusalAt(before, sender, proposal)?.effect === 'refused')
       return {
         verdicts: lost.length > 0 ? lost : loosenedCheck(proposal, visits, sender),

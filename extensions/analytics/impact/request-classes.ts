@@ -14,6 +14,9 @@ const EXAMPLES_MAX = 3
 /** With more combinations of conditional routes, the effect is unknown. */
 const MOVES_MAX = 64
 
+/** The doubt about requests that cannot be routed at all. */
+export const NOT_STORED = 'their path or host is not stored'
+
 /** The route of a request now, and after the change. Null: there is none. */
 export type Move = {
   readonly from: RouteEntry
@@ -88,9 +91,7 @@ export class RequestClasses {
     const moves = isLost ? [] : findMoves(request, { before, after }, recorded)
     const [first] = moves
     if (first === undefined && !isLost) return -1
-    const doubt = isLost
-      ? 'their path or host is not stored'
-      : findDoubt(request, moves, before, after)
+    const doubt = isLost ? NOT_STORED : findDoubt(request, moves, before, after)
     const pattern = `${method} ${formatPattern(request.path, first)}`
     const api = first?.from.api ?? recorded
     let key = `${group} ${api} ${service?.list}/${service?.name} ${doubt} ${pattern}`

@@ -1,8 +1,9 @@
 import { calendarStart } from '#shared/callers/quota-period.ts'
-import type { Effect } from '../contracts.ts'
+import { EFFECTS, type Effect, type Impact } from '../contracts.ts'
 import { unknown, type Verdict } from './checks.ts'
 import { TOO_MANY, type Finding, type Subject } from './findings.ts'
 import { replay, type Burst } from './limits.ts'
+import { NOT_STORED } from './request-classes.ts'
 
 /** Time slots of all counters together. The effect of limits on further requests is unknown. */
 const BURSTS_MAX = 500_000
@@ -12,8 +13,8 @@ const CONSUMERS_MAX = 100
 const SERVICES_MAX = 1_000
 const EXAMPLES_MAX = 5
 
-/** The most severe first. */
-const ORDER = ['unrouted', 'refused', 'unprotected', 'limited', 'rerouted', 'unknown']
+/** The details of requests that were not compared at all. */
+const UNEXAMINED = [TOO_MANY.detail, unknown(NOT_STORED).detail]
 
 type Sum = Verdict &
   Pick<Subject, 'api' | 'group'> & {
@@ -51,13 +52,13 @@ export class Tally {
   }
 
   /** Returns the effects. `fromMs`: where the examined records begin. Call it once. */
-  *finish(fromMs: number): Generator<undefined, { effects: Effect[]; more?: true }> {
+  *finish(fromMs: number): Generator<undefined, Pick<Impact, 'effects' | 'more' | 'unexamined'>> {
     for (const counter of this.#counters.values()) {
       if (counter.first.charge.isNew) yield* this.#replay(counter, fromMs)
       yield
     }
     const sums = [...this.#sums.values()].sort(
-      (a, b) => ORDER.indexOf(a.effect) - ORDER.indexOf(b.effect) || b.requests - a.requests,
+      (a, b) => EFFECTS.indexOf(a.effect) - EFFECTS.indexOf(b.effect) || b.requests - a.requests,
     )
     const effects: Effect[] = []
     for (const each of sums.slice(0, EFFECTS_MAX)) {
@@ -75,7 +76,14 @@ export class Tally {
         examples: [...examples].sort(),
       })
     }
-    return { effects, ...(sums.length > EFFECTS_MAX && { more: true }) }
+    const unexamined = sums
+      .filter(({ detail }) => UNEXAMINED.includes(detail))
+      .reduce((total, { requests }) => total + requests, 0)
+    return {
+      effects,
+      ...(sums.length > EFFECTS_MAX && { more: true }),
+      ...(unexamined > 0 && { unexamined }),
+    }
   }
 
   #count(verdict: Verdict, subject: Subject, requests: number): Sum {

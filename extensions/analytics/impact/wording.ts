@@ -43,12 +43,18 @@ export function describeImpact({ requests, effects, more }: Impact): string {
   return more === true ? `The largest effects on ${all}:` : `Impact on ${all}:`
 }
 
-/** Warns about each API that would move to the public ports. That does not depend on the records. */
-export function describeOpened({ opened = [] }: Impact): string[] {
-  return opened.map(
-    ({ api, accessList }) =>
-      `Without ${accessList}, the API ${api} would be open on the public ports of its gateways.`,
-  )
+/** Warns about each API that would move to the public ports, or lose a check. That does not depend on the records. */
+export function describeOpened({ opened = [], unprotectedRoutes = [] }: Impact): string[] {
+  return [
+    ...opened.map(
+      ({ api, accessList }) =>
+        `Without ${accessList}, the API ${api} would be open on the public ports of its gateways.`,
+    ),
+    ...unprotectedRoutes.map(
+      ({ api, check, routes }) =>
+        `The API ${api} would lose the ${check} check on: ${listed(routes)}`,
+    ),
+  ]
 }
 
 function listed(names: readonly string[]): string {

@@ -141,6 +141,53 @@ test.each([
   )
 })
 
+const gate = (effects: string, definition: object, ...more: readonly string[]) =>
+  run(['diff', '-f', '-', '--impact', '--fail-on', effects, ...more], JSON.stringify(definition))
+const HARMLESS = shop({ routes: [{ path: '/orders' }, { path: '/legacy' }, { path: '/new' }] })
+const DOUBTFUL = edge({ plugins: { 'bot-deny': { deny: ['x'] } } })
+const UNUSED_OPEN = shop({
+  routes: [{ path: '/orders' }, { path: '/legacy', plugins: { 'key-auth': false } }],
+})
+
+test.each([
+  ['unrouted,unprotected', 0, '--fail-on passed', HARMLESS],
+  ['unrouted,unprotected', 3, 'effects: unrouted', shop({ routes: [{ path: '/order' }] })],
+  ['unrouted,unprotected', 3, 'effects: unprotected', UNUSED_OPEN],
+  ['unrouted,unprotected', 0, '--fail-on passed', quota(15)],
+  ['limited', 3, 'effects: limited', quota(15)],
+  ['refused', 3, 'effects: refused', edge({ plugins: KEY_AUTH })],
+  ['rerouted', 3, 'effects: rerouted', shop({ upstream: { targets: [{ url: 'http://other' }] } })],
+  ['refused', 0, 'warning: --fail-on passed, but some effects are unknown', DOUBTFUL],
+  ['unknown', 3, 'effects: unknown', DOUBTFUL],
+  ['unrouted,harmful', 2, '"harmful" is not an effect: use unrouted, refused', HARMLESS],
+  ['', 2, '"" is not an effect', HARMLESS],
+])('--fail-on %s exits %i with "%s"', async (effects, exit, message, definition) => {
+  expect(await gate(effects, definition)).toMatchObject({
+    exit,
+    said: expect.stringContaining(message),
+  })
+})
+
+test('--fail-on reports in JSON, needs --impact, and warns if there are no records', async () => {
+  const { exit, out } = await gate('unprotected', UNUSED_OPEN, '-o', 'json')
+  expect(exit).toBe(3)
+  expect(JSON.parse(out)).toMatchObject({
+    impact: { effects: [], unprotectedRoutes: [{ api: 'shop', routes: ['/legacy'] }] },
+    failOn: { passed: false, found: ['unprotected'], incomplete: [] },
+  })
+  expect((await gate('unprotected', UNUSED_OPEN)).out).toContain(
+    'The API shop would lose the key-auth check on: /legacy\n',
+  )
+  const alone = await run(['diff', '-f', '-', '--fail-on', 'unrouted'])
+  expect([alone.exit, alone.said]).toEqual([2, expect.stringContaining('needs --impact')])
+  const quiet = await gate('unrouted', HARMLESS, '--since', '5m')
+  expect([quiet.exit, quiet.said]).toEqual([
+    0,
+    expect.stringContaining('no requests were recorded'),
+  ])
+  expect((await gate('unknown', HARMLESS, '--since', '5m')).exit).toBe(3)
+})
+
 test('the effect of a new value of a Secret is unknown', async () => {
   const plugins = { headers: { request: { set: { authorization: '{{secret.token}}' } } } }
   await admin('POST /v1/transactions', puts([edge({ plugins })]))

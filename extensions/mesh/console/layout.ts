@@ -44,7 +44,7 @@ export function layOut({ names, links }: Excerpt): Layout {
   return { width, height, boxes, arrows: new Map(arrows) }
 }
 
-/** The arrow of a service that calls itself. The library leaves room for it below the box, but its points miss the box. */
+/** The arrow of a service that calls itself. The library leaves room for it below the box, but its points miss the box (findings/dagre-self-loop.sh). */
 function drawLoop({ x, y }: Point): { readonly path: string; readonly label: Point } {
   const [top, side] = [y + BOX.height / 2, LABEL.width / 2 + 8]
   const bottom = top + LABEL.height * 0.75

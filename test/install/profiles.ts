@@ -50,6 +50,7 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
     'old-redis',
     'openapi-python-client',
     'opensearch',
+    'opentofu',
     'otel-collector',
     'pebble',
     'python-clients',

@@ -41,6 +41,16 @@ export const TOOLS: readonly Tool[] = [
     ...fromConda('old-redis', '6.2.6', 'redis-server'),
     programs: { 'old-redis': 'env/bin/redis-server' },
   },
+  {
+    name: 'opentofu',
+    version: '1.11.5',
+    steps: [conda('opentofu=1.11.5', 'terraform-provider-restapi=3.0.0')],
+    programs: {
+      tofu: 'env/bin/tofu',
+      // The folder with the provider's versions. conda-forge files it under another publisher.
+      'restapi-provider': 'env/plugins/registry.terraform.io/hashicorp/restapi',
+    },
+  },
   fromConda('rclone', '1.73.3'),
   fromConda('helm', '4.2.0', 'kubernetes-helm'),
   { ...fromConda('old-node', '20.20.2', 'nodejs'), programs: { 'old-node': 'env/bin/node' } },

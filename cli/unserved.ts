@@ -2,7 +2,9 @@ import type { Gateway } from '#shared/api/gateways.ts'
 import type { Terminal } from '#shared/command/command.ts'
 import { ApiProblem } from '#shared/command/failures.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
+import { ALL_GROUPS, DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
+import { catalog } from '#shared/plugins/catalog.ts'
+import { listLacking, listUsedPlugins } from '#shared/plugins/plugin-uses.ts'
 import type { ControlClient } from './client.ts'
 import { SERVICES } from './extensions.ts'
 
@@ -33,10 +35,16 @@ export async function warnOfUnserved(
   { client, terminal }: { readonly client: ControlClient; readonly terminal: Terminal },
   definitions: readonly DefinitionInput[],
 ): Promise<void> {
-  if (!definitions.some((each) => groupsToServe(each) !== null)) return
+  if (!definitions.some((each) => each.kind === 'Defaults' || groupsToServe(each) !== null)) return
   const { GATEWAYS } = await import('#shared/api/gateways.ts')
   const list = await client.call(GATEWAYS.listGateways).catch(() => null)
-  const unserved = list === null ? [] : await findUnserved(client, definitions, list.items)
+  const unserved =
+    list === null
+      ? []
+      : [
+          ...findWithoutPlugin(definitions, list.items),
+          ...(await findUnserved(client, definitions, list.items)),
+        ]
   for (const { problem, remedy } of unserved.slice(0, WARNINGS_MAX))
     terminal.log(`warning: ${problem}. ${remedy}`)
   const more = unserved.length - WARNINGS_MAX
@@ -57,6 +65,27 @@ export async function findUnserved(
     }),
   )
   return [...findWithoutGateway(definitions, running), ...(await Promise.all(further)).flat()]
+}
+
+/** Gateways quarantine these definitions, but may not have reported that yet. */
+function findWithoutPlugin(
+  definitions: readonly DefinitionInput[],
+  gateways: readonly Gateway[],
+): Unserved[] {
+  const reporting = gateways.filter(({ connected, version }) => connected && version !== null)
+  return definitions.flatMap((definition) => {
+    const groups = definition.kind === 'Defaults' ? [ALL_GROUPS] : (groupsToServe(definition) ?? [])
+    const serving = reporting.filter(({ group }) => hasGroup(groups, group))
+    const used = listUsedPlugins(definition)
+    return catalog().custom.flatMap((plugin) => {
+      const names = used.includes(plugin) ? listLacking(serving, plugin) : []
+      if (names.length === 0) return []
+      return {
+        problem: `${definition.kind}/${definition.name} cannot be used by gateways that lack the plugin "${plugin}"`,
+        remedy: `Restart ${names.join(', ')} with it in the folder of --plugins`,
+      }
+    })
+  })
 }
 
 function findWithoutGateway(

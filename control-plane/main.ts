@@ -11,6 +11,7 @@ import { hostPortText } from '#shared/process/options.ts'
 import { Random } from '#shared/random.ts'
 import { parseToken, TOKEN_SECRET_BYTES } from '#shared/callers/token-text.ts'
 import { VERSION } from '#shared/version.ts'
+import { catalog } from '#shared/plugins/catalog.ts'
 import { listCustomKinds } from '#shared/registry.ts'
 import { DEFAULT_BOUNDS, type ApiBounds } from './api/bounds.ts'
 import { startApi, type ApiServer } from './api/server.ts'
@@ -210,7 +211,12 @@ class ServerProcess {
     raiseWhileFull(space, this.#alarms)
     this.#store = store
     const kinds = listCustomKinds()
-    const release = kinds.length === 0 ? OWN_RELEASE : { ...OWN_RELEASE, kinds }
+    const plugins = catalog().custom
+    const release = {
+      ...OWN_RELEASE,
+      ...(kinds.length > 0 && { kinds }),
+      ...(plugins.length > 0 && { plugins }),
+    }
     this.#self = { id: store.nodeId, name: options.name, api: '', peer: '', release }
     this.#files = new DefinitionFiles(join(options.dataDir, 'definitions'), logger, space, {
       alarms: this.#alarms,

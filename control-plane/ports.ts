@@ -135,6 +135,8 @@ export type MemberStatus = {
   readonly version: string | null
   /** Its feature level: see `shared/features.ts`. */
   readonly featureLevel: number
+  /** Its custom plugins. Omitted: none. */
+  readonly plugins?: readonly string[]
 }
 
 export type ClusterStatus = {

@@ -22,6 +22,8 @@ export type Release = {
   readonly featureLevel: number
   /** The kinds of the operator's extensions, sorted. Omitted: none. */
   readonly kinds?: readonly string[] | undefined
+  /** The operator's plugins. Omitted: none. */
+  readonly plugins?: readonly string[] | undefined
 }
 
 /** Parses a release from another node or the disk. */
@@ -29,6 +31,7 @@ export const releaseSchema = z.object({
   version: z.string().min(1).max(64),
   featureLevel: z.int().min(1),
   kinds: z.array(z.string().max(64)).readonly().optional(),
+  plugins: z.array(z.string().max(64)).readonly().optional(),
 })
 
 /** The release of this program. */
@@ -50,6 +53,7 @@ export function isSameRelease(a: Release | undefined, b: Release | undefined): b
   return (
     a?.version === b?.version &&
     a?.featureLevel === b?.featureLevel &&
-    a?.kinds?.join() === b?.kinds?.join()
+    a?.kinds?.join() === b?.kinds?.join() &&
+    a?.plugins?.join() === b?.plugins?.join()
   )
 }

@@ -131,6 +131,8 @@ export const READ_BODY_BYTES_MAX = 4 * 1_024 * 1_024
 export const EVENTS_WAITING_MAX = 1_000
 export const REPORT_MS = 5_000
 export const QUARANTINED_MAX = 1_000
+/** Custom plugins that a gateway lists in its report. */
+export const REPORTED_PLUGINS_MAX = 256
 /** Targets that a gateway reports to the nodes. Failing ones come first. */
 export const FAILING_TARGETS_MAX = 100
 /** Pairs of API and plugin whose time a gateway reports to the nodes. The busiest come first. */

@@ -7,8 +7,6 @@ import { PLUGIN_NAME } from '#shared/plugins/custom-plugins.ts'
 import { buildPluginFiles } from '../init/plugin-files.ts'
 import { writeNewFiles } from '../init/write-files.ts'
 
-const PLUGIN_NAME_CHARS_MAX = 40
-
 /** `raftway init`: creates files to start from. */
 export const INIT_COMMANDS = [
   defineCommand({
@@ -36,8 +34,9 @@ To use it, add "--plugins ${args.dir}" to nodes, gateways and commands.
 ]
 
 function checkPluginName(name: string): void {
-  if (!PLUGIN_NAME.test(name) || name.length > PLUGIN_NAME_CHARS_MAX) {
-    const rule = `use up to ${PLUGIN_NAME_CHARS_MAX} lowercase letters, digits and single hyphens, and begin with a letter`
+  if (!PLUGIN_NAME.test(name)) {
+    const rule =
+      'use up to 64 lowercase letters, digits and single hyphens, and begin with a letter'
     throw new UsageError(`"${name}" is not a valid name for a plugin: ${rule}`)
   }
   // Options are members of plain objects, which all have a `constructor`.

@@ -3,6 +3,7 @@ import type { CertificateStatus, SecretStatus } from '#shared/api/certificates.t
 import { ApiProblem } from '#shared/command/failures.ts'
 import { counted } from '#shared/command/output.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { listLacking, listUsedPlugins } from '#shared/plugins/plugin-uses.ts'
 import { isUntrusted } from '../client.ts'
 import { isOfUse } from '../cluster/inspect.ts'
 import { SERVICES } from '../extensions.ts'
@@ -52,6 +53,7 @@ export function findProblems(installation: Installation): Problem[] {
     ...ifRead('Secrets', secrets, checkSecrets),
     ...ifRead('definitions', definitions, function* (all) {
       yield* checkDefinitions(all, installation.unserved)
+      yield* checkPlugins(all, installation)
       yield* checkPlans(all)
       yield* checkTokens(all, nowMs)
     }),
@@ -242,7 +244,9 @@ function* checkGateways(fleet: Exclude<Installation['fleet'], ApiProblem>): Gene
     }
     for (const each of connected ? quarantined : []) {
       const message = `Gateway ${name} cannot use ${each.kind}/${each.name}: ${each.reason}`
-      yield error('QUARANTINED', message, 'Correct the definition, or upgrade the gateway.')
+      const remedy =
+        'Correct the definition, upgrade the gateway, or give it a missing plugin with --plugins.'
+      yield error('QUARANTINED', message, remedy)
     }
   }
 }
@@ -296,6 +300,31 @@ function* checkDefinitions(
     yield warning('CREDENTIAL_LENT', `${message}.`, `${LENDING_REMEDY}.`)
   for (const { problem, remedy } of unserved)
     yield warning('NOT_SERVED', `${problem}.`, `${remedy}.`)
+}
+
+/** Reports nodes that lack a custom plugin. Gateways report that themselves, as a quarantine. */
+function* checkPlugins(
+  definitions: readonly DefinitionInput[],
+  { members, fleet }: Installation,
+): Generator<Problem> {
+  const used = new Set(definitions.flatMap(listUsedPlugins))
+  const known = [...members, ...(fleet instanceof ApiProblem ? [] : fleet)]
+  for (const plugin of new Set(known.flatMap(({ plugins = [] }) => plugins))) {
+    const names = listLacking(members, plugin).toSorted().join(', ')
+    if (names === '') continue
+    const remedy = `Restart ${names} with it in the folder of --plugins.`
+    yield used.has(plugin)
+      ? error(
+          'PLUGIN_MISSING',
+          `The plugin "${plugin}" is in use, but is missing on ${names}.`,
+          remedy,
+        )
+      : warning(
+          'PLUGIN_MISSING',
+          `The plugin "${plugin}" cannot be used, because it is missing on ${names}.`,
+          remedy,
+        )
+  }
 }
 
 function* checkPlans(definitions: readonly DefinitionInput[]): Generator<Problem> {

@@ -5,6 +5,7 @@ import { suggest } from '#shared/text/suggest.ts'
 import { lingerAfterRefusal } from './bodies/body.ts'
 import { type Call, runCall } from './calls.ts'
 import type { ApiContext } from './context.ts'
+import { withMissingPlugins } from './missing-plugins.ts'
 import { asApiError, logFailure, toProblem, sendProblem } from './problem.ts'
 
 /** Paths that a node serves before it belongs to a cluster. */
@@ -107,5 +108,5 @@ function sendFailure(
     lingerAfterRefusal(request, response, text)
     return
   }
-  sendProblem(response, error)
+  sendProblem(response, withMissingPlugins(api, error))
 }

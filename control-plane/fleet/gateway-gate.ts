@@ -254,6 +254,7 @@ function truncated(report: GatewayReport, itemsMax: number): GatewayReport {
     ...(omitted > 0 && { targetsOmitted: omitted }),
     alarms: alarms.slice(0, itemsMax),
     pluginLoads: pluginLoads.slice(0, itemsMax),
+    ...(report.plugins && { plugins: report.plugins.slice(0, itemsMax) }),
     labels: Object.fromEntries(Object.entries(labels).slice(0, itemsMax)),
     ...(report.extensions && {
       // The first spread keeps the type in a build without any extension that reports.

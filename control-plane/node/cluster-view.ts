@@ -109,6 +109,7 @@ export class ClusterView {
       alarms: this.#options.digests.alarmsOf(member.id),
       version: release?.version ?? null,
       featureLevel: knownFeatureLevel({ release }),
+      ...(release?.plugins && { plugins: release.plugins }),
     }
   }
 

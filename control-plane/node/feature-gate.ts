@@ -1,5 +1,7 @@
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { LEAST_LEVEL, knownFeatureLevel } from '#shared/features.ts'
+import { listUsedPlugins } from '#shared/plugins/plugin-uses.ts'
 import { listCustomKinds } from '#shared/registry.ts'
 import type { Command, LoggedOperation, NodeAddress } from '../ports.ts'
 import { levelOfCommand } from '../state-machine/feature-level.ts'
@@ -12,13 +14,15 @@ import { readInput } from '../base/stored-definition.ts'
  * checks before either is visible.
  *
  * The kinds of operators' extensions have no level. Members announce them by name: a write needs all members to have its kinds, and a
- * joining node needs the kinds of all members.
+ * joining node needs the kinds of all members. A write also needs all members to have its custom plugins, because a plugin tells a node
+ * which Secrets and Upstreams its gateways need.
  */
 export class FeatureGate {
   readonly #levelOf: (command: Command) => number
   readonly #applied: { readonly state: { readonly featureLevel: number } }
   readonly #known: () => readonly NodeAddress[]
   readonly #customKinds = listCustomKinds()
+  readonly #customPlugins: readonly string[]
   /** Highest level of the commands that this leader has proposed. */
   #proposedLevel: number = LEAST_LEVEL
 
@@ -27,11 +31,15 @@ export class FeatureGate {
    * the log uses. `known` returns all current and joining members, with the releases that they announced.
    */
   constructor(
-    options: { readonly levelOfCommand?: (command: Command) => number },
+    options: {
+      readonly levelOfCommand?: (command: Command) => number
+      readonly self?: Pick<NodeAddress, 'release'>
+    },
     applied: { readonly state: { readonly featureLevel: number } },
     known: () => readonly NodeAddress[],
   ) {
     this.#levelOf = options.levelOfCommand ?? levelOfCommand
+    this.#customPlugins = options.self?.release?.plugins ?? []
     this.#applied = applied
     this.#known = known
   }
@@ -50,6 +58,7 @@ export class FeatureGate {
   /** Throws FEATURE_UNAVAILABLE if a member does not support the command. `extra.behind` lists those members. */
   assertAdmitted(command: Command): void {
     this.#assertKindsKnown(command)
+    this.#assertPluginsKnown(command)
     const needed = this.#levelOf(command)
     if (needed <= LEAST_LEVEL) return
     const behind = this.members.filter((member) => knownFeatureLevel(member) < needed)
@@ -71,6 +80,22 @@ export class FeatureGate {
       if (behind.length === 0 || !command.operations.some((each) => concerns(each, kind))) continue
       const who = behind.map(({ name }) => name).join(', ')
       const detail = `not every member has the extension with the kind ${kind}: restart ${who} with it in the folder of --plugins`
+      throw new RaftwayError('FEATURE_UNAVAILABLE', detail, {
+        extra: { behind: behind.map(describeMember) },
+      })
+    }
+  }
+
+  #assertPluginsKnown(command: Command): void {
+    if (command.type !== 'write') return
+    for (const plugin of this.#customPlugins) {
+      const behind = this.members.filter(({ release }) => !release?.plugins?.includes(plugin))
+      if (behind.length === 0 || !command.operations.some((each) => uses(each, plugin))) continue
+      const who = behind
+        .map(({ name }) => name)
+        .toSorted()
+        .join(', ')
+      const detail = `not every member has the plugin "${plugin}": restart ${who} with it in the folder of --plugins`
       throw new RaftwayError('FEATURE_UNAVAILABLE', detail, {
         extra: { behind: behind.map(describeMember) },
       })
@@ -122,6 +147,16 @@ function concerns(operation: LoggedOperation, kind: string): boolean {
   if (operation.definition.kind !== 'StagedChange') return operation.definition.kind === kind
   const staged = readInput(operation.definition)
   return staged.kind === 'StagedChange' && staged.spec.definition.kind === kind
+}
+
+/** Whether an operation writes a definition with the plugin, or stages that for a rollout. */
+function uses(operation: LoggedOperation, plugin: string): boolean {
+  if (operation.op !== 'put') return false
+  const input = readInput(operation.definition)
+  if (input.kind !== 'StagedChange') return listUsedPlugins(input).includes(plugin)
+  const { op, definition } = input.spec
+  // The leader has validated the definition before it staged it.
+  return op === 'put' && listUsedPlugins(definition as DefinitionInput).includes(plugin)
 }
 
 /** An item of `behind` in the problem document. */

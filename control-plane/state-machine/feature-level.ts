@@ -4,6 +4,7 @@ import { FEATURES } from '#shared/features.ts'
 import { runToEnd } from '#shared/steps.ts'
 import type { Command, LoggedOperation } from '../ports.ts'
 import { DECLARATIONS } from '#shared/plugins/declared.ts'
+import { listUsedPlugins } from '#shared/plugins/plugin-uses.ts'
 import type { KindSpec } from '#shared/definitions/kind-spec.ts'
 import { KINDS, type DefinitionInput } from '#shared/definitions/kinds.ts'
 
@@ -41,14 +42,8 @@ export function* levelInSteps(
  */
 function levelOfDefinition(definition: DefinitionInput): number {
   const { since = 'base' }: KindSpec = KINDS[definition.kind]
-  return listPlugins(definition).reduce<number>(
+  return listUsedPlugins(definition).reduce<number>(
     (level, name) => Math.max(level, FEATURES[DECLARATIONS.get(name)?.since ?? 'base']),
     FEATURES[since],
   )
-}
-
-function listPlugins({ kind, spec }: DefinitionInput): readonly string[] {
-  if (kind === 'Defaults') return Object.keys(spec.plugins ?? {})
-  if (kind !== 'Api') return []
-  return [spec, ...spec.routes].flatMap(({ plugins = {} }) => Object.keys(plugins))
 }

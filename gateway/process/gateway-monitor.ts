@@ -1,7 +1,8 @@
 import type { Alarms } from '#shared/alarms.ts'
-import { QUARANTINED_MAX, REPORT_MS } from '#shared/limits.ts'
+import { QUARANTINED_MAX, REPORT_MS, REPORTED_PLUGINS_MAX } from '#shared/limits.ts'
 import type { Logger } from '#shared/logger.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
+import { catalog } from '#shared/plugins/catalog.ts'
 import { VERSION } from '#shared/version.ts'
 import { PluginLoadMeter } from '../base/metrics/plugin-load.ts'
 import { FullCounters } from '../observe/events/full-counters.ts'
@@ -82,6 +83,9 @@ export class GatewayMonitor {
       hash: applied.hash,
       ...(served === null || served === watched ? {} : { otherCluster: served }),
       version: VERSION,
+      ...(catalog().custom.length > 0 && {
+        plugins: catalog().custom.slice(0, REPORTED_PLUGINS_MAX),
+      }),
       workers: pool.listening,
       routes: pool.details.routes,
       source: pipeline.source,

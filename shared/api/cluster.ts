@@ -45,6 +45,7 @@ const clusterSchema = z.strictObject({
       alarms: alarmsSchema.describe('Its ongoing faults, such as a full disk.'),
       version: z.string().nullable(),
       featureLevel: z.int(),
+      plugins: z.array(z.string()).optional().describe('Its custom plugins. Omitted: none.'),
     }),
   ),
 })

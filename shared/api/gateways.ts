@@ -31,6 +31,7 @@ const gatewaysSchema = z.strictObject({
       behind: z.int().nullable().describe('How many changes of its group it has not applied.'),
       lastReportMs: z.number().describe('Time since its last report.'),
       version: z.string().nullable(),
+      plugins: z.array(z.string()).optional().describe('Its custom plugins. Omitted: none.'),
       workers: z.int().nullable(),
       routes: z.int().nullable(),
       source: z.string().nullable(),

@@ -12,8 +12,8 @@ import { isText } from './sections.ts'
 import { isExtension, type Extension } from '../extension.ts'
 import { checkExtension, checkKindsAreFree, checkNeeds } from './custom-extensions.ts'
 
-/** The form of a plugin's name: kebab-case. */
-export const PLUGIN_NAME = /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/
+/** The form of a plugin's name: kebab-case, with at most 64 characters. */
+export const PLUGIN_NAME = /^(?!.{65})[a-z][a-z0-9]*(-[a-z0-9]+)*$/
 
 const ENDINGS = ['.ts', '.js', '.mjs']
 const MEMBERS =
@@ -128,7 +128,8 @@ export function checkPlugin(plugin: Plugin): void {
       `only an extension has "${unknown}": use defineExtension() from raftway/extension`,
     )
   if (unknown !== undefined) throw new Error(`"${unknown}" is not one of ${MEMBERS.join(', ')}`)
-  if (!isText(plugin.name, PLUGIN_NAME)) throw new Error('its name must be in kebab-case')
+  if (!isText(plugin.name, PLUGIN_NAME))
+    throw new Error('its name must be in kebab-case, with at most 64 characters')
   if (plugin.stage !== undefined && !PLUGIN_STAGES.includes(plugin.stage))
     throw new Error(`stage must be one of ${PLUGIN_STAGES.join(', ')}`)
   if (plugin.role !== undefined && !PLUGIN_ROLES.includes(plugin.role))

@@ -29,6 +29,7 @@ export function isSameButProgress(before: GatewayReport | null, report: GatewayR
     before.http === report.http &&
     before.instance === report.instance &&
     isSame(before.rollout, report.rollout) &&
+    isSame(before.plugins, report.plugins) &&
     isSame(before.labels, report.labels) &&
     isSame(before.failing, report.failing) &&
     isSame(before.targets, report.targets) &&

@@ -2,7 +2,12 @@ import { z } from 'zod'
 import { ALARM_CHARS_MAX, ALARMS_MAX } from '../alarms.ts'
 import type { DefinitionChange } from '../changes.ts'
 import { KIND_NAMES, type Definition, type Kind } from '../definitions/kinds.ts'
-import { FAILING_TARGETS_MAX, PLUGIN_LOADS_MAX, QUARANTINED_MAX } from '../limits.ts'
+import {
+  FAILING_TARGETS_MAX,
+  PLUGIN_LOADS_MAX,
+  QUARANTINED_MAX,
+  REPORTED_PLUGINS_MAX,
+} from '../limits.ts'
 import { loadMemberSchemas } from '../definitions/spec-member.ts'
 import { registered } from '../registry.ts'
 import { TARGET_STANDINGS } from '../target-standings.ts'
@@ -110,6 +115,8 @@ export const gatewayReportSchema = z.strictObject({
   /** The cluster that `revision` and `hash` belong to. Present only if the watched node is in a different one. */
   otherCluster: z.string().max(64).optional(),
   version: z.string().max(64),
+  /** The operator's plugins. Omitted: none. */
+  plugins: z.array(z.string().max(64)).max(REPORTED_PLUGINS_MAX).optional(),
   workers: z.int().min(0).max(1024).optional(),
   routes: z.int().min(0).optional(),
   source: z.enum(['control-plane', 'last-good-file', 'definitions']).optional(),

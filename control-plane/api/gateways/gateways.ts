@@ -113,6 +113,7 @@ function gatewayItem(status: GatewayStatus, groups: GroupFeeds) {
     otherCluster,
     behind: isComparable ? lacks(report.revision) : null,
     lastReportMs,
+    ...(report?.plugins && { plugins: report.plugins }),
     version: report?.version ?? null,
     workers: report?.workers ?? null,
     routes: report?.routes ?? null,

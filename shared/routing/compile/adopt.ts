@@ -1,4 +1,5 @@
 import { catalog, findRefusingOptions } from '../../plugins/catalog.ts'
+import { findUnknownPlugin } from '../../plugins/plugin-uses.ts'
 import { DEFAULTS_KEY } from '../../changes.ts'
 import { QUARANTINE_REASON_CHARS_MAX } from '../../limits.ts'
 import { adoptStreams, streamsUsing } from './apply-streams.ts'
@@ -197,7 +198,11 @@ function* adoptOne(
 
 function formatReason(issues: readonly CompileIssue[]): string {
   const all = issues.map(({ path, message }) => `${path}: ${message}`)
-  return all.join('; ').slice(0, QUARANTINE_REASON_CHARS_MAX)
+  const lacksPlugin = issues.some(({ path }) => findUnknownPlugin(path) !== null)
+  const remedy = lacksPlugin
+    ? '; restart the gateway with the plugin in the folder of --plugins'
+    : ''
+  return all.join('; ').slice(0, QUARANTINE_REASON_CHARS_MAX - remedy.length) + remedy
 }
 
 /**

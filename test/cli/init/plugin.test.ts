@@ -37,7 +37,7 @@ test.each([
   ['Tenant', 'is not a valid name'],
   ['../tenant', 'is not a valid name'],
   ['a--b', 'is not a valid name'],
-  ['a'.repeat(41), 'is not a valid name'],
+  ['a'.repeat(65), 'is not a valid name'],
   ['constructor', 'is reserved'],
   ['key-auth', 'there is already a plugin named "key-auth"'],
 ])('the name %s is rejected', async (name, message) => {

@@ -1,0 +1,23 @@
+import type { DefinitionInput } from '../definitions/kinds.ts'
+import { catalog } from './catalog.ts'
+
+/** Returns the names of the plugins that a definition configures or switches off. A name may be repeated. */
+export function listUsedPlugins({ kind, spec }: DefinitionInput): readonly string[] {
+  if (kind === 'Defaults') return Object.keys(spec.plugins ?? {})
+  if (kind !== 'Api') return []
+  return [spec, ...spec.routes].flatMap(({ plugins = {} }) => Object.keys(plugins))
+}
+
+/** Returns the plugin that the path of an issue ends in, if this process does not have it. Otherwise null. */
+export function findUnknownPlugin(path: string): string | null {
+  const name = /(?:^|\.)spec\.(?:routes\.\d+\.)?plugins\.([^.]+)$/.exec(path)?.[1]
+  return name === undefined || catalog().plugins.has(name) ? null : name
+}
+
+/** Returns the names of the nodes or gateways that have not announced a custom plugin. */
+export function listLacking(
+  processes: readonly { readonly name: string; readonly plugins?: readonly string[] | undefined }[],
+  plugin: string,
+): readonly string[] {
+  return processes.flatMap(({ name, plugins = [] }) => (plugins.includes(plugin) ? [] : name))
+}

@@ -1,5 +1,8 @@
 import { VERSION } from '#shared/version.ts'
 
+/** Spelled out in the templates, it would look like an import of this file to test/tidy.test.ts. */
+const PACKAGE = 'raftway'
+
 const TSCONFIG = {
   compilerOptions: {
     strict: true,
@@ -46,8 +49,8 @@ function formatErrorCode(name: string): string {
 
 function formatPlugin(name: string): string {
   const code = formatErrorCode(name)
-  return `import { definePlugin } from 'raftway/plugin'
-import { headerNameSchema } from 'raftway/schemas'
+  return `import { definePlugin } from '${PACKAGE}/plugin'
+import { headerNameSchema } from '${PACKAGE}/schemas'
 import { z } from 'zod'
 
 export default definePlugin({
@@ -69,7 +72,7 @@ export default definePlugin({
 function formatTest(name: string): string {
   return `import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { testPlugin } from 'raftway/testing'
+import { testPlugin } from '${PACKAGE}/testing'
 import plugin from './plugin.ts'
 
 test('a request with the header reaches the target', async () => {

@@ -43,7 +43,9 @@ async function startProject(...files: readonly string[]) {
   }
   const tofu = async (code: number, ...args: readonly string[]): Promise<string> => {
     const command = new Command(pathOf('tofu'), args, folder, env)
-    expect((await command.ended).code, command.out + command.said).toBe(code)
+    const ended = await command.ended
+    if (ended.code !== code)
+      throw new Error(`exit code ${ended.code}:\n${command.out}${command.said}`)
     return command.out + command.said
   }
   const add = (file: string) => writeFileSync(join(folder, file), FILES.get(file)!)
@@ -61,7 +63,7 @@ async function startProject(...files: readonly string[]) {
         readFileSync(join(folder, file), 'utf8').replaceAll(from, to),
       ),
     /** Applies, and requires the next plan to be empty. */
-    async apply(...args: readonly string[]): Promise<string> {
+    apply: async (...args: readonly string[]): Promise<string> => {
       const out = await tofu(0, 'apply', '-auto-approve', ...args)
       await tofu(0, 'plan', '-detailed-exitcode', ...args)
       return out

@@ -30,13 +30,14 @@ test('errors name the nodes and gateways that lack a plugin', async () => {
       )
     for (const each of fleet.nodes) await expect.poll(() => isAnnounced(each)).toBe(true)
   }
-  const lead = ({ name }: Process) =>
-    expect
+  const lead = async ({ name }: Process) => {
+    await expect
       .poll(async () => {
         await call(`${n2.url}/v1/cluster/leader`, 'POST', { name })
         return (await fleet.leader()).name
       })
       .toBe(name)
+  }
   expect(await raftway('init', 'plugin', 'tenant')).toEqual(ended(0, 'created'))
   const upstream = { targets: [{ url: await fleet.target('shop') }] }
   const spec = { upstream, routes: [{ path: '/', plugins: { tenant: { header: 'X-Tenant' } } }] }

@@ -1,6 +1,7 @@
 import type { ArgumentsOf, OptionSpecs, Terminal } from '#shared/command/command.ts'
 import type { Contract, ResponseOf } from '#shared/api/contract.ts'
 import { ControlClient, type CallInput } from './client.ts'
+import { parseNodeUrl } from '#shared/client/transport.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import {
   DEFAULT_CONTEXT,
@@ -103,12 +104,10 @@ export function readControlUrls(text: string, given = '--control'): readonly str
     .split(',')
     .map((part) => part.trim())
     .filter((part) => part !== '')
-    .map((part) => (part.includes('://') ? part : `http://${part}`))
   if (urls.length === 0) throw new UsageError(`${given} contains no URL`)
   return urls.map((part) => {
-    const url = URL.parse(part)
-    const isBare = url?.pathname === '/' && url.search === '' && url.hash === ''
-    if (url !== null && isBare && /^https?:$/.test(url.protocol)) return url.origin
+    const origin = parseNodeUrl(part)
+    if (origin !== null) return origin
     throw new UsageError(`${given} must be http://HOST:PORT, not "${part}"`)
   })
 }

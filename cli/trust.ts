@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises'
-import { fetchAuthority } from '#shared/net/pinned-authority.ts'
-import { describeError, describeFileError, isRaftwayError } from '#shared/errors.ts'
-import { parseToken } from '#shared/callers/token-text.ts'
+import { fetchPinnedAuthority } from '#shared/client/trust.ts'
+import { describeFileError } from '#shared/errors.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { ApiProblem, CommandFailure, UsageError } from '#shared/command/failures.ts'
 
@@ -22,20 +21,10 @@ export async function readTrust(given: {
     if (text.includes('-----BEGIN CERTIFICATE-----')) return text
     throw new UsageError(`--ca ${ca} contains no certificate: expected a PEM file`)
   }
-  const fingerprint = token === null ? '' : (parseToken(token)?.fingerprint ?? '')
-  const secure = urls.filter((url) => url.startsWith('https:'))
-  if (fingerprint === '' || secure.length === 0) return null
-  let last = ''
-  for (const url of secure) {
-    try {
-      return await fetchAuthority(url, fingerprint)
-    } catch (error) {
-      last = describeError(error)
-      if (!isRaftwayError(error, 'PEER_UNREACHABLE'))
-        throw new CommandFailure(EXIT.denied, last, error)
-    }
-  }
-  throw new ApiProblem({ code: 'UNREACHABLE', status: 0, detail: last })
+  return fetchPinnedAuthority(urls, token).catch((error: unknown) => {
+    const isRefused = error instanceof ApiProblem && error.code === 'PEER_REFUSED'
+    throw isRefused ? new CommandFailure(EXIT.denied, error.message, error) : error
+  })
 }
 
 /** Reads the file of `--ca`. */

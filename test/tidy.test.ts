@@ -17,6 +17,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   // The public entries, and code that only plugins and extensions use.
   'sdk/': [
     'shared/',
+    'shared/client/',
     'shared/command/',
     'shared/definitions/',
     'shared/http1/',
@@ -29,7 +30,9 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   // What a route can do: options for nodes, code for gateways.
   'plugins/': ['sdk/'],
   // What commands are made of, for cli/, extensions and plugins.
-  'shared/command/': ['shared/', 'shared/documents/'],
+  'shared/command/': ['shared/', 'shared/client/', 'shared/documents/'],
+  // How the command line and `raftway/client` reach the nodes.
+  'shared/client/': ['shared/', 'shared/net/'],
   'shared/routing/': ['shared/', 'shared/definitions/'],
   // The only codec of HTTP/1.1: converts between bytes and messages, for any transport.
   'shared/http1/': ['shared/'],
@@ -139,6 +142,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'gateway/request/errors/',
   ],
   'cli/': [
+    'shared/client/',
     'shared/command/',
     'shared/',
     'shared/definitions/',
@@ -228,6 +232,7 @@ const PURE = [
 /** Folders within pure ones that may use I/O. */
 const IO_ALLOWED = [
   'shared/definitions/certificate-checks.ts',
+  'shared/client/',
   'shared/documents/',
   'shared/net/',
   'shared/process/',
@@ -557,7 +562,7 @@ test('no folder has too many files', () => {
 
 test('no file exceeds the length limit', () => {
   const long = sources
-    .filter(({ path }) => !path.startsWith('sdk/config/generated/'))
+    .filter(({ text }) => !text.startsWith('// `npm run docs` writes this file'))
     .map(({ path, text }) => ({ path, lines: codeLines(text).length }))
     .filter(({ lines }) => lines > FILE_LINES_MAX)
   expect(long).toEqual([])

@@ -45,7 +45,7 @@ export async function fetchClusterWithLeader(client: ControlClient): Promise<Clu
   for (let round = 1; ; round++) {
     const cluster = await client.call(CLUSTER.getCluster)
     if (cluster.leader !== null || round >= CLIENT_ROUNDS_MAX) return cluster
-    client.moveOn()
+    client.transport.moveOn()
     await pause(CLIENT_RETRY_MS)
   }
 }

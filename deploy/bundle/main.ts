@@ -135,7 +135,8 @@ function writeEntry({ name, fileName, exports }: OutputChunk): Promise<void> {
   // An export may be named like a keyword, such as `enum` of zod.
   const lines = [
     `import loader from '../loader.cjs'`,
-    `await loader.load('./modules.js')`,
+    // The client knows no plugin, and programs that use it need not wait for them.
+    ...(name === `${ENTRY_PREFIX}client` ? [] : [`await loader.load('./modules.js')`]),
     `const { ${exports.map((each) => `${each}: _${each}`).join(', ')} } = await loader.${loading}`,
     `export { ${exports.map((each) => `_${each} as ${each}`).join(', ')} }`,
   ]

@@ -18,6 +18,7 @@ export function sidebars(): Record<string, Group[]> {
     folderGroup('Definitions', 'reference/definitions'),
     folderGroup('Plugins', 'reference/plugins'),
     folderGroup('Commands', 'reference/commands'),
+    folderGroup('Admin API', 'reference/admin-api'),
     folderGroup('Plugin API', 'reference/api'),
   ]
   const listed = [...guides, decisions, ...reference].flatMap(({ items }) => items)

@@ -1,4 +1,4 @@
-import { block, code, page, table } from './markdown.ts'
+import { block, code, page, prose, table } from './markdown.ts'
 import { readEntries, type Entry, type PublicName } from './public-api.ts'
 
 /** Returns the pages of the plugin API: an overview, and one for each entry. */
@@ -8,7 +8,8 @@ export function apiPages(): readonly (readonly [path: string, text: string])[] {
     '# Plugin API',
     'Built-in plugins and [custom plugins](../guides/custom-plugins.md) import the same modules. Most plugins need only ' +
       '`raftway/plugin`, and `zod` for their options. Raftway provides both, wherever the plugin is. To change a built-in plugin, copy ' +
-      'its folder, and give it another name. [Custom extensions](../guides/custom-extensions.md) also import `raftway/extension`.',
+      'its folder, and give it another name. [Custom extensions](../guides/custom-extensions.md) also import `raftway/extension`. ' +
+      '`raftway/client` is for [your own programs](../guides/typescript-client.md).',
     table(
       ['module', 'purpose'],
       entries.map(({ name, purpose }) => [
@@ -41,12 +42,4 @@ function nameSection({ name, description, example, signature }: PublicName): str
     example === '' ? '' : 'Declaration:',
     block('ts', signature),
   )
-}
-
-/** The site would read tags and double braces outside of code as markup. */
-function prose(text: string): string {
-  return text.replaceAll(/`[^`]*`|\{\{.*?\}\}|</g, (found) => {
-    if (found === '<') return '&lt;'
-    return found.startsWith('`') ? found : code(found)
-  })
 }

@@ -19,6 +19,14 @@ export function page(...parts: readonly string[]): string {
   return `${kept.join('\n\n')}\n`
 }
 
+/** The site would read tags and double braces outside of code as markup. */
+export function prose(text: string): string {
+  return text.replaceAll(/`[^`]*`|\{\{.*?\}\}|</g, (found) => {
+    if (found === '<') return '&lt;'
+    return found.startsWith('`') ? found : code(found)
+  })
+}
+
 function cell(text: string): string {
   return text.replaceAll('\n', ' ').replaceAll('|', String.raw`\|`)
 }

@@ -9,7 +9,6 @@ import {
   collectFields,
   listAlternatives,
   schemaAt,
-  describeType,
   type Schema,
 } from '#cli/render/schema-fields.ts'
 import { ERROR_CODES, type ErrorCode } from '#shared/errors.ts'
@@ -17,8 +16,10 @@ import { ACCESS_ERRORS, TRAFFIC_ERRORS, type ErrorSpec } from '#shared/traffic-e
 import { ALL_MESSAGES } from './error-messages.ts'
 import type { PluginDeclaration } from '#shared/plugins/declared.ts'
 import { DECLARATIONS } from '#shared/plugins/declared.ts'
+import { adminPages } from './admin-pages.ts'
 import { apiPages } from './api-pages.ts'
 import { commandPages, commandTable } from './commands.ts'
+import { plainType } from './field-types.ts'
 import { limitsPage } from './limits.ts'
 import { anchor } from '#shared/text/markdown.ts'
 import { block, code, page, table } from './markdown.ts'
@@ -36,6 +37,7 @@ export async function referencePages(): Promise<ReadonlyMap<string, string>> {
     ...pluginPages(),
     ...commandPages(),
     ...apiPages(),
+    ...adminPages(),
     ['metrics.md', await metricsPage()],
     ['errors.md', errorsPage()],
     ['limits.md', limitsPage()],
@@ -56,7 +58,7 @@ function indexPage(): string {
       '- [Metrics](metrics.md) of nodes and gateways',
       '- [Access records](access-records.md)',
       '- [Plugin API](plugin-api.md): the modules that plugins import',
-      '- [Admin API](../guides/admin-api.md): `GET /openapi.json` on any node describes it (OpenAPI 3.1)',
+      '- [Admin API](admin-api.md): every call, with its method in `raftway/client`',
     ].join('\n'),
     '## Definitions',
     kindTable(),
@@ -377,32 +379,4 @@ function formatSuffix(schema: Schema): string {
 /** Identifies an object by its fields, ignoring its own description. */
 function fingerprint(schema: Schema): string {
   return JSON.stringify([...collectFields(schema)])
-}
-
-const TYPE_CHARS_MAX = 90
-
-/** The type, with its bounds if they are meaningful. */
-function plainType(schema: Schema): string {
-  const type = describeType(schema).replaceAll(' | ', ' or ')
-  const short = type.length > TYPE_CHARS_MAX ? `${type.slice(0, TYPE_CHARS_MAX - 1)}…` : type
-  return `${short}${describeBounds(schema)}`
-}
-
-function describeBounds({ minimum, maximum, maxLength, maxItems }: Schema): string {
-  if (maxItems !== undefined) return `, at most ${count(maxItems)}`
-  if (maxLength !== undefined) return `, at most ${count(maxLength)} characters`
-  const least = isBound(minimum) ? count(minimum) : null
-  const most = isBound(maximum) ? count(maximum) : null
-  if (least !== null && most !== null) return `, ${least} to ${most}`
-  if (least !== null) return `, at least ${least}`
-  return most === null ? '' : `, at most ${most}`
-}
-
-/** JavaScript's own numeric limits are not documented as bounds. */
-function isBound(value: number | undefined): value is number {
-  return value !== undefined && Math.abs(value) < Number.MAX_SAFE_INTEGER
-}
-
-function count(value: number): string {
-  return value.toLocaleString('en-US')
 }

@@ -37,7 +37,8 @@ export const REMEDIES: Readonly<Record<ErrorCode, string>> = {
     'No majority of the nodes is up, or an election is in progress: retry on any node after `Retry-After`.',
   NOT_LEADER: 'Retry on the leader. Nodes forward requests to it automatically.',
   NOT_FORMED: 'The node is waiting for its peers: compare `--join` and `--expect` of all nodes.',
-  WRITE_UNCERTAIN: 'Retry with the same `Idempotency-Key`: the write is applied only once.',
+  WRITE_UNCERTAIN:
+    'Retry with the same `Idempotency-Key`: the write is applied only once. If the call has no such key, first check whether it took effect.',
   TIMEOUT: 'Retry, or increase the timeout.',
   OVERLOADED: 'Retry later, with backoff.',
   ANALYTICS_OFF:

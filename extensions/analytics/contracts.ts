@@ -239,6 +239,7 @@ export const ANALYTICS = defineContracts('Analytics', {
   },
   previewImpact: {
     route: 'POST /v1/impact',
+    isRepeatable: true,
     need: { right: 'observe' },
     summary: 'Predict what a transaction would do to the recorded requests',
     body: z.strictObject({
@@ -324,6 +325,7 @@ export const ANALYTICS = defineContracts('Analytics', {
   },
   forgetConsumer: {
     route: 'DELETE /v1/analytics/consumers/{name}',
+    isRepeatable: true,
     need: { right: 'operate' },
     summary: 'Delete the records of a Consumer on all nodes, including those still in transit',
     query: {

@@ -22,6 +22,7 @@ export const CONSOLE = defineContracts('Node', {
   getSession: { ...NODE.getSession, response: sessionSchema },
   signIn: {
     route: 'POST /v1/session',
+    isForConsole: true,
     need: 'open',
     summary: 'Sign in to the console: sets a cookie, which is valid with the returned key',
     body: z.strictObject({ token: z.string().min(1).max(TOKEN_CHARS_MAX) }),
@@ -29,12 +30,14 @@ export const CONSOLE = defineContracts('Node', {
   },
   signOut: {
     route: 'DELETE /v1/session',
+    isForConsole: true,
     need: 'open',
     summary: 'Sign out of the console: ends the session on every node',
     response: null,
   },
   startLogin: {
     route: 'GET /v1/openid/start',
+    isForConsole: true,
     need: 'open',
     summary: 'Log in to the console with OpenID',
     query: {
@@ -54,6 +57,7 @@ export const CONSOLE = defineContracts('Node', {
   },
   finishLogin: {
     route: 'GET /v1/openid',
+    isForConsole: true,
     need: 'open',
     isLenient: true,
     summary: 'The redirect endpoint for the OpenID provider',
@@ -63,6 +67,7 @@ export const CONSOLE = defineContracts('Node', {
   },
   followChanges: {
     route: 'GET /v1/live',
+    isForConsole: true,
     need: { right: 'read' },
     isOpenEnded: true,
     summary: 'Get change notifications as a stream of JSON lines',

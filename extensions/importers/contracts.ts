@@ -6,6 +6,7 @@ import { URL_CHARS_MAX } from '#shared/limits.ts'
 export const IMPORTS = defineContracts('Import', {
   convertOpenApi: {
     route: 'POST /v1/imports/openapi',
+    isRepeatable: true,
     need: { right: 'write', kind: 'Api' },
     summary: 'Convert an OpenAPI document into definitions, without saving them',
     body: z.strictObject({

@@ -90,6 +90,7 @@ export const CLUSTER = defineContracts('Cluster', {
   },
   addMember: {
     route: 'POST /v1/cluster/members',
+    isRepeatable: true,
     need: { right: 'operate' },
     summary: 'Add a running node',
     body: z.strictObject({
@@ -113,6 +114,7 @@ export const CLUSTER = defineContracts('Cluster', {
   },
   removeMember: {
     route: 'DELETE /v1/cluster/members/{name}',
+    isRepeatable: true,
     need: { right: 'operate' },
     summary: 'Remove a member permanently',
     response: nameSchema,
@@ -120,6 +122,7 @@ export const CLUSTER = defineContracts('Cluster', {
   },
   promoteMember: {
     route: 'POST /v1/cluster/members/{name}/promote',
+    isRepeatable: true,
     need: { right: 'operate' },
     summary: 'Promote a learner to voter now',
     response: nameSchema,
@@ -127,6 +130,7 @@ export const CLUSTER = defineContracts('Cluster', {
   },
   transferLeadership: {
     route: 'POST /v1/cluster/leader',
+    isRepeatable: true,
     need: { right: 'operate' },
     summary: 'Transfer leadership',
     body: z.strictObject({

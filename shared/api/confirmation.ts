@@ -39,6 +39,7 @@ const differenceSchema = z.strictObject({
 export const CONFIRMATION = defineContracts('Gateways', {
   compareGateway: {
     route: 'POST /v1/gateways/{name}/compare',
+    isRepeatable: true,
     need: { right: 'operate' },
     summary: 'List what would change on a gateway that waits for a confirmation',
     query: {
@@ -71,6 +72,7 @@ export const CONFIRMATION = defineContracts('Gateways', {
   },
   confirmGateway: {
     route: 'POST /v1/gateways/{name}/confirm',
+    isRepeatable: true,
     need: { right: 'operate' },
     summary: 'Let a gateway that serves the config of another cluster switch to this cluster',
     response: z.strictObject({ name: z.string() }),

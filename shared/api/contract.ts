@@ -29,6 +29,10 @@ export type Contract = {
   readonly otherResponses?: Readonly<Record<number, Content>>
   /** Errors that are specific to this call. */
   readonly errors?: readonly ErrorCode[]
+  /** Making the call twice does no harm, so clients repeat it after a lost response. Not needed for GET, or with an Idempotency-Key. */
+  readonly isRepeatable?: true
+  /** Only the console makes this call, so `raftway/client` omits it. */
+  readonly isForConsole?: true
   /** Only gateways and nodes make this call, so the OpenAPI document omits it. */
   readonly isInternal?: true
   /** The response stays open, so its duration is not measured. */
@@ -159,6 +163,14 @@ export function methodAndPath({ route }: Pick<Contract, 'route'>): {
 } {
   const [method = '', path = ''] = route.split(' ')
   return { method, path }
+}
+
+/** Returns what happens if a call arrives twice: see `Repetition` in shared/client/transport.ts. */
+export function repetitionOf(
+  contract: Pick<Contract, 'route' | 'headers' | 'isRepeatable'>,
+): 'harmless' | 'keyed' | 'unsafe' {
+  if (contract.route.startsWith('GET') || contract.isRepeatable) return 'harmless'
+  return contract.headers?.['Idempotency-Key'] === undefined ? 'unsafe' : 'keyed'
 }
 
 /** The status of a successful response. */

@@ -47,7 +47,7 @@ export function definitionContracts(kind: Kind) {
   return {
     list: {
       tag: one.tag,
-      id: `list${kind}s`,
+      id: `list${kind.replace(/s$/, '').replace(/(?<![aeiou])y$/, 'ie')}s`,
       route: `GET ${collection}`,
       need: { right: 'read', kind },
       summary: `List definitions of kind ${kind}`,

@@ -126,6 +126,7 @@ export const GATEWAYS = defineContracts('Gateways', {
   },
   forgetGateway: {
     route: 'DELETE /v1/gateways/{name}',
+    isRepeatable: true,
     need: { right: 'operate' },
     summary: 'Remove a disconnected gateway from the list, and free its name for other tokens',
     response: z.strictObject({ name: z.string() }),

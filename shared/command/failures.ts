@@ -1,13 +1,9 @@
 import type { PlacedIssue } from '../documents/placed-definitions.ts'
 import { UnreadableInput } from '../documents/read-files.ts'
-import {
-  type Issue,
-  describeFileError,
-  ERROR_CODES,
-  isRaftwayError,
-  maskUserinfo,
-} from '../errors.ts'
+import { describeFileError, ERROR_CODES, isRaftwayError, maskUserinfo } from '../errors.ts'
 import { type ExitCode, EXIT, toExitCode } from './exit-codes.ts'
+
+export { ApiProblem } from '../client/problem.ts'
 
 /** A command was used wrongly. Exit code 2, with one line and a pointer to the help. */
 export class UsageError extends Error {
@@ -44,39 +40,6 @@ export class InvalidInput extends Error {
       `${issues.length} ${issues.length === 1 ? 'issue' : 'issues'} in the input; nothing was changed`,
     )
     this.issues = issues
-  }
-}
-
-/** An error from the control plane: a problem document, or no response. */
-export class ApiProblem extends Error {
-  override readonly name = 'ApiProblem'
-  /**
-   * A stable code of shared/errors.ts. UNREACHABLE if no node responded, and HTTP_<status> without a problem document.
-   */
-  readonly code: string
-  /** 0 if no node responded. */
-  readonly status: number
-  readonly issues: readonly Issue[]
-  /** The whole problem document. */
-  readonly document: Readonly<Record<string, unknown>>
-
-  constructor(problem: {
-    readonly code: string
-    readonly status: number
-    readonly detail: string
-    readonly issues?: readonly Issue[]
-    readonly document?: Readonly<Record<string, unknown>>
-    readonly cause?: unknown
-  }) {
-    super(problem.detail, problem.cause === undefined ? undefined : { cause: problem.cause })
-    this.code = problem.code
-    this.status = problem.status
-    this.issues = problem.issues ?? []
-    this.document = problem.document ?? {
-      code: problem.code,
-      status: problem.status,
-      detail: problem.detail,
-    }
   }
 }
 

@@ -5,7 +5,8 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { z } from 'zod'
 import { CONFIG } from '#shared/api/config.ts'
 import { ControlClient } from '#cli/client.ts'
-import { ApiProblem, CommandFailure } from '#shared/command/failures.ts'
+import { ApiProblem } from '#shared/command/failures.ts'
+import { watch } from '#shared/client/watch.ts'
 import { anAuthority, aPair } from '../control-plane/tls/certificates.ts'
 import { freePort } from '../free-port.ts'
 
@@ -318,8 +319,8 @@ test('a watch in a newer format is refused, with a suggested fix', async () => {
     response.end('{"kind":"of a new shape"}\n')
   })
   const { client: made } = client(url)
-  const opened = made.openWatch(null, new AbortController().signal)
-  await expect(opened).rejects.toBeInstanceOf(CommandFailure)
+  const opened = watch(made.transport, {}).next()
+  await expect(opened).rejects.toMatchObject({ code: 'BAD_ANSWER' })
   await expect(opened).rejects.toThrow(
     /watch in format 2, and this program reads format 1: upgrade/,
   )

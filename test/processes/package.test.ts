@@ -2,11 +2,13 @@
 import { cp, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { request } from 'undici'
-import { beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import manifest from '../../package.json' with { type: 'json' }
 import { temporaryFolder } from '../kit/folders.ts'
-import { blocksOf } from '../pages.ts'
+import { startCluster } from '../nodes/cluster.ts'
+import { blocksOf, shown } from '../pages.ts'
 import { Command, isGone, pasteWell, ROOT } from './command.ts'
+import { Fleet } from './processes.ts'
 
 let folder = ''
 let command = ''
@@ -113,6 +115,38 @@ test('the example of the guide to testing passes with the package', async () => 
   expect(await pasteWell(`${process.execPath} --test`, project)).toMatch(/pass 6\n.* fail 0\n/)
 })
 
+test('the guide to testing definitions leads from an empty folder to two clusters with different limits', async () => {
+  const project = join(folder, 'repository')
+  await mkdir(project)
+  const clusters = [new Fleet(), new Fleet()] as const
+  for (const fleet of clusters) {
+    onTestFinished(() => fleet.close())
+    fleet.launcher = join(folder, 'node_modules/raftway/bin/raftway.js')
+    await fleet.form(1)
+    await (await fleet.gateway()).ready()
+  }
+  const [staging, production] = clusters.map(({ nodes }) => nodes[0]?.url)
+  const setup = `set -e; export PATH=${dirname(process.execPath)}:$PATH STAGING=${staging} PRODUCTION=${production}`
+  const blocks = blocksOf('docs/guides/testing-definitions.md')
+  for (const [at, { mark, text }] of blocks.entries()) {
+    if (mark.endsWith('.yaml')) await writeFile(join(project, mark), text)
+    if (mark !== 'package') continue
+    expect(await pasteWell(`${setup}\n${text}`, project)).toMatch(
+      shown(blocks[at + 1]?.text ?? 'its output'),
+    )
+  }
+  expect(await readFile(join(project, 'report.xml'), 'utf8')).toContain('tests="6" failures="0"')
+  const limits = await Promise.all(
+    [clusters[0], clusters[1]].map(async ({ gateways: [gateway] }, at) => {
+      const headers = { host: at === 0 ? 'shop.staging.example.com' : 'shop.example.com' }
+      const response = await request(`${gateway?.traffic}/products`, { headers })
+      await response.body.dump()
+      return /q=(\d+)/.exec(String(response.headers['ratelimit-policy']))?.[1]
+    }),
+  )
+  expect(limits).toEqual(['10', '100'])
+})
+
 test('a plugin from `raftway init plugin` passes its test, type-checks and loads with the package', async () => {
   expect((await raftway('init', 'plugin', 'my-check', '--dir', 'created').ended).code).toBe(0)
   const project = join(folder, 'created/my-check')
@@ -155,6 +189,31 @@ test('the guide to definitions in TypeScript type-checks and runs with the packa
   const text = await readFile(join(project, 'raftway.ts'), 'utf8')
   await writeFile(join(project, 'raftway.ts'), text.replace('hosts:', 'host:'))
   await expect(pasteWell(check, project)).rejects.toThrow("'host' does not exist")
+})
+
+test('the examples of the client type-check against the package, mistakes do not, and a program runs', async () => {
+  const project = join(folder, 'client')
+  await mkdir(join(project, 'node_modules/@types'), { recursive: true })
+  await symlink(join(ROOT, 'node_modules/@types/node'), join(project, 'node_modules/@types/node'))
+  await writeFile(join(project, 'package.json'), '{"type":"module"}')
+  const compilerOptions = {
+    module: 'nodenext',
+    strict: true,
+    noEmit: true,
+    types: ['node'],
+    skipLibCheck: false,
+  }
+  await writeFile(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }))
+  for (const { mark, text } of blocksOf('docs/guides/typescript-client.md'))
+    if (mark.endsWith('.mts')) await writeFile(join(project, mark), text)
+  await cp(join(ROOT, 'test/sdk/client-types.ts'), join(project, 'client-types.ts'))
+  await pasteWell(`${join(ROOT, 'node_modules/.bin/tsc')} --checkers 1`, project)
+  await using stack = new AsyncDisposableStack()
+  const cluster = stack.adopt(await startCluster(1), (started) => started.close())
+  const program = `import { createClient } from 'raftway/client'
+console.log((await createClient({ nodes: '${cluster.url(0)}' }).getCluster()).leader)`
+  await writeFile(join(project, 'leader.js'), program)
+  expect(await pasteWell(`${process.execPath} leader.js`, project)).toBe('n1\n')
 })
 
 test('a plugin without installed packages gets zod and the entries, in its threads too', async () => {

@@ -41,6 +41,7 @@ export class PageRunner {
     await this.#cluster.says(/cluster status --control \S+\n$/, Infinity)
     await mkdir(join(this.#folder, 'node_modules/.bin'), { recursive: true })
     await symlink(LAUNCHER, join(this.#folder, 'node_modules/.bin/raftway'))
+    await symlink(ROOT, join(this.#folder, 'node_modules/raftway'))
     await symlink(join(this.#data, 'examples'), join(this.#folder, 'examples'))
     const plan = JSON.parse(await readFile(join(this.#data, 'raftway-dev.json'), 'utf8')) as DevPlan
     for (const [at, { api, peer }] of plan.nodes.entries())

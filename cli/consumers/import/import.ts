@@ -7,8 +7,8 @@ import { consumerSpec } from '../edit.ts'
 import type { KeyFile, MadeKey } from './key-file.ts'
 import { mergeRow, type MergeResult } from './merge.ts'
 import type { Row, RowKey } from './rows.ts'
-import { WATCH_LINE_BYTES_MAX } from '#shared/limits.ts'
-import { splitLines } from '../../render/split-lines.ts'
+import { ApiProblem } from '#shared/client/problem.ts'
+import { readWatchLines } from '#shared/client/watch.ts'
 
 const KEY_BYTES = 32
 const PREFIX_CHARS = 8
@@ -83,19 +83,14 @@ async function standingConsumers(
   names: ReadonlySet<string>,
 ): Promise<ReadonlyMap<string, DefinitionResponse>> {
   const standing = new Map<string, DefinitionResponse>()
-  const stop = new AbortController()
-  const stream = await client.openWatch(null, stop.signal)
-  try {
-    for await (const line of splitLines(stream, WATCH_LINE_BYTES_MAX)) {
-      if (line.startsWith('{"type":"snapshot-end"')) return standing
-      if (!line.startsWith(CONSUMER)) continue
-      const name = line.slice(CONSUMER.length, line.indexOf('"', CONSUMER.length))
-      if (!names.has(name)) continue
-      const { definition } = JSON.parse(line) as { readonly definition: DefinitionResponse }
-      standing.set(name, definition)
-    }
-  } finally {
-    stop.abort()
+  for await (const line of await readWatchLines(client.transport, {})) {
+    if (line.startsWith('{"type":"snapshot-end"')) return standing
+    if (!line.startsWith(CONSUMER)) continue
+    const name = line.slice(CONSUMER.length, line.indexOf('"', CONSUMER.length))
+    if (!names.has(name)) continue
+    const { definition } = JSON.parse(line) as { readonly definition: DefinitionResponse }
+    standing.set(name, definition)
   }
-  return standing
+  const detail = `${client.url} ended the list of Consumers early. Nothing was imported: try again`
+  throw new ApiProblem({ code: 'UNREACHABLE', status: 0, detail })
 }

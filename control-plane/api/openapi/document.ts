@@ -172,8 +172,7 @@ function formatUri(id: string): string {
 
 function operationObject(components: Components, contract: Contract): object {
   const { id, summary, tag, query = {}, headers = {}, body, errors = [] } = contract
-  const line = { params: {}, query: new URLSearchParams() }
-  const need = typeof contract.need === 'function' ? contract.need(line) : contract.need
+  const need = usualNeed(contract)
   const inPath = [...contract.route.matchAll(/\{(\w+)\}/g)].map(([, name = '']) => name)
   const parameters = [
     ...inPath.map((name) => parameter('path', name, z.string())),
@@ -203,6 +202,11 @@ function operationObject(components: Components, contract: Contract): object {
       default: problemResponse('Any other error.'),
     },
   }
+}
+
+/** The right that a call needs without parameters. */
+export function usualNeed({ need }: Contract): RequiredRight {
+  return typeof need === 'function' ? need({ params: {}, query: new URLSearchParams() }) : need
 }
 
 /** The roles that may make a call. */

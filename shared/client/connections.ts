@@ -1,5 +1,5 @@
 import type * as Http from 'node:http'
-import { connectWithin } from '#shared/net/connect-within.ts'
+import { connectWithin } from '../net/connect-within.ts'
 
 export const CLIENT_CONNECT_MS = 2_000
 /** How long an unused connection is kept. Nodes keep it longer. */
@@ -14,6 +14,8 @@ export type OutgoingRequest = {
   /** If nothing arrives for this long, the request fails with Silence. */
   readonly silenceMs: number
   readonly signal?: AbortSignal
+  /** Called when there is a connection. From then on, the node may have received the request. */
+  readonly onConnected?: () => void
 }
 
 /** A node accepted a request and then stopped responding. */
@@ -22,8 +24,8 @@ export class Silence extends Error {
 }
 
 /**
- * Connections to nodes, kept open between calls. They use node:http, which loads twice as fast as undici. Close them,
- * or the process will not exit.
+ * Connections to nodes, kept open between calls. They use node:http, which loads twice as fast as undici. An idle one
+ * does not keep the process alive.
  */
 export class Connections {
   readonly #ca: string | null
@@ -35,7 +37,8 @@ export class Connections {
   }
 
   /** Sends a request and resolves when the response head arrives. The caller must read or destroy the body. */
-  request({ url, body, silenceMs, ...options }: OutgoingRequest): Promise<Http.IncomingMessage> {
+  request(outgoing: OutgoingRequest): Promise<Http.IncomingMessage> {
+    const { url, body, silenceMs, onConnected = () => {}, ...options } = outgoing
     const isSecure = url.startsWith('https:')
     const { request: send } = moduleFor(isSecure)
     return new Promise((resolve, reject) => {
@@ -51,6 +54,10 @@ export class Connections {
         // After the head has arrived, only readers of the body see an error.
         if (answer === null) request.destroy(silence)
         else answer.destroy(silence)
+      })
+      request.once('socket', (socket) => {
+        if (socket.connecting) socket.once(isSecure ? 'secureConnect' : 'connect', onConnected)
+        else onConnected()
       })
       connectWithin(request, CLIENT_CONNECT_MS)
       request.end(body)

@@ -1,0 +1,21 @@
+// A typed client of the admin API, for your own programs. Start with `createClient`.
+
+// The client
+export {
+  createClient,
+  type Client,
+  type ClientOptions,
+  type Input,
+  type Result,
+} from './client/create-client.ts'
+export type { CallOptions, CustomPlugins } from './client/call-types.ts'
+
+// Definitions
+export type { Definition, DefinitionInput, Kind } from './client/create-client.ts'
+
+// Watches
+export type { Watch, WatchEvent } from './client/create-client.ts'
+export type { WatchEventOf, WatchOptions } from '#shared/client/watch-events.ts'
+
+// Errors
+export { ApiProblem, type ProblemCode } from '#shared/client/problem.ts'

@@ -38,9 +38,10 @@ async function lossy(
   relay.onConnection = (near) => {
     const far = near.pipe(relay.dial(near))
     far.on('data', (bytes: Buffer) => {
-      if (!isLost(String(bytes))) return void near.write(bytes)
-      near.end(kept(String(bytes)))
-      far.destroy()
+      if (isLost(String(bytes))) {
+        near.end(kept(String(bytes)))
+        far.destroy()
+      } else near.write(bytes)
     })
   }
   return `http://127.0.0.1:${relay.port}`
@@ -212,15 +213,23 @@ test('a watch leaves a node that is cut off from its cluster', async () => {
   expect(await next(watch)).toMatchObject({ type: 'change', revision })
 })
 
-test('a watch from a revision that the cluster does not have reports that, and continues with a snapshot', async () => {
-  const client = connect([(await start(1)).url(0)])
-  const plan = await putPlan(client, 'a')
-  await using watch = client.watch({ from: plan.revision + 100 })
-  expect(await next(watch)).toMatchObject({ type: 'compacted' })
-  expect(await next(watch)).toMatchObject({ type: 'snapshot', definitions: [plan] })
-  const { revision } = await putPlan(client, 'b')
-  expect(await next(watch)).toMatchObject({ type: 'change', revision })
-})
+test.each([1, 100])(
+  'a watch from revision %i, which the cluster does not have, reports that and continues with a snapshot',
+  async (from) => {
+    const retention = { historyRevisions: 2, historyMs: 0, historyCheckMs: 10 }
+    const cluster = await start(1, { bounds: { recentChangesBytesMax: 1 }, retention })
+    const client = connect([cluster.url(0)])
+    for (const step of 'abcde')
+      await client.putPlan({ params, body: { labels: { step }, spec: {} } })
+    await until('the compaction', () => cluster.node(0).state.compactedRevision === 3)
+    const plan = await client.getPlan({ params })
+    await using watch = client.watch({ from })
+    expect(await next(watch)).toMatchObject({ type: 'compacted' })
+    expect(await next(watch)).toMatchObject({ type: 'snapshot', definitions: [plan] })
+    const { revision } = await putPlan(client, 'b')
+    expect(await next(watch)).toMatchObject({ type: 'change', revision })
+  },
+)
 
 test.each(['break', 'signal', 'dispose', 'close'])(
   '%s ends a watch and its connection',

@@ -18,7 +18,8 @@ export function breakOff(stream: ByteStream): void {
   const carrier = CARRIERS.get(stream) ?? stream
   if (!(carrier instanceof Socket) || 'encrypted' in carrier)
     stream.destroy(new Error('broken off'))
-  else if (isSendingEnd(stream)) stream.destroy()
+  // A Unix socket has no address, and cannot be reset.
+  else if (isSendingEnd(stream) || carrier.remoteAddress === undefined) stream.destroy()
   else carrier.resetAndDestroy()
 }
 

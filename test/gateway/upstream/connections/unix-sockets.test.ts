@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import { createServer as createHttp2Server } from 'node:http2'
-import type { Server } from 'node:net'
+import { connect, createServer as createTcpServer, type Server } from 'node:net'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
@@ -96,6 +96,29 @@ const PATHS = {
   'open/own.sock': 'UPSTREAM_DENIED',
   'open/other-gateway/reload.sock': 'UPSTREAM_DENIED',
 }
+
+test('a Stream to a socket closes it when its client resets the connection', async () => {
+  const root = temporaryFolder()
+  const server = await listen(
+    createTcpServer((socket) => socket.pipe(socket)),
+    `${root}/open/1.sock`,
+  )
+  const port = await freePort()
+  const stream = {
+    kind: 'Stream',
+    name: 'echo',
+    spec: { port, upstream: targets(`unix:${root}/open/1.sock`) },
+  }
+  await gatewayIn(root, [stream], { allowSockets: [`${root}/open`], streamPorts: [String(port)] })
+  const accepted = once(server, 'connection')
+  const client = connect(port, '127.0.0.1')
+  client.write('hello')
+  await once(client, 'data')
+  const [socket] = await accepted
+  const closed = once(socket, 'close')
+  client.resetAndDestroy()
+  await expect(closed).resolves.toBeDefined()
+})
 
 test.each(['open', 'alias', null])('sockets are reached only as allowed: %s', async (folder) => {
   const root = temporaryFolder()

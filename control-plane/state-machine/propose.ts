@@ -25,6 +25,7 @@ import {
   managedByIssues,
   orphanedNameIssues,
   refuseOutOfScope,
+  serviceGroupIssues,
 } from './scope-rules.ts'
 import { missingSecretIssues, referredSecretIssues, secretRuleIssues } from './secret-rules.ts'
 import { definitionChange, ROUTES_AT_ONCE, type ReplicatedState } from './state.ts'
@@ -310,6 +311,7 @@ export class WritePlanner {
         ? []
         : [...consumerGrantIssues(changes), ...credentialGroupsIssues(config)]),
       ...accessListIssues(changes, request),
+      ...serviceGroupIssues(changes, request, this.#overlay),
       ...(yield* targetIssues(changes, request, this.#overlay)),
     ]
     if (ofOthers.length > 0) throw forbiddenError(ofOthers, expanded)

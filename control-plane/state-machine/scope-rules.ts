@@ -13,6 +13,8 @@ import {
 import { isInScope, labelsText, type TokenScope } from '#shared/definitions/token-scope.ts'
 import { RaftwayError, type Issue } from '#shared/errors.ts'
 import { REQUEST_EVENTS } from '#shared/events.ts'
+import { ALL_GROUPS, DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
+import { servingGroups } from '#shared/routing/groups/references.ts'
 import { ISSUES_MAX } from '#shared/limits.ts'
 import { createsConsumers } from '#shared/plugins/creates-consumers.ts'
 import { placesOfCalls } from '#shared/routing/compile/api-calls.ts'
@@ -183,6 +185,36 @@ export function accessListIssues(
     return list === null ? [] : [{ kind, name, path: `spec.${list.name}`, message }]
   })
 }
+
+/**
+ * A definition in the group of a service runs on its sidecars, where it can reach the application without the checks of the access list.
+ * So a token without `groups` may not use the groups in which other teams have such a list. The default group belongs to everyone.
+ */
+export function serviceGroupIssues(
+  changes: readonly StoredChange[],
+  { groups, scope }: Pick<WriteRequest, 'groups' | 'scope'>,
+  config: Pick<Overlay, 'listOf'>,
+): readonly CompileIssue[] {
+  if (scope === undefined || groups !== undefined) return []
+  let services: readonly string[] | null = null
+  return changes.flatMap(({ after, kind, name }) => {
+    const wanted =
+      after !== null && SERVING_KINDS.includes(kind) ? (servingGroups(after.value) ?? []) : []
+    if (wanted.every((group) => group === DEFAULT_GROUP)) return []
+    services ??= config
+      .listOf('Api')
+      .filter(
+        (api) => api.kind === 'Api' && !isInScope(scope, api) && findAccessList(api.spec) !== null,
+      )
+      .flatMap((api) => servingGroups(api) ?? [])
+      .filter((group) => group !== DEFAULT_GROUP && group !== ALL_GROUPS)
+    const service = services.find((group) => hasGroup(wanted, group))
+    const message = `would run on the sidecars of the service ${service}, which belongs to another team: list only your own groups`
+    return service === undefined ? [] : [{ kind, name, path: 'spec.groups', message }]
+  })
+}
+
+const SERVING_KINDS: readonly Kind[] = ['Api', 'Stream', 'Listener']
 
 const FOR_ALL =
   'changes the APIs of all teams, so this token may not write it: use one without `scope`, or write the settings into your APIs'

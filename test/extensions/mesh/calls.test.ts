@@ -341,9 +341,39 @@ test('a token with only a label cannot serve the calls to a service', async () =
     })
     return mesh.admin('PUT /v1/apis/taken?dryRun=true', { labels: { team: 'b' }, spec }, token)
   }
-  expect((await put('label', {})).body.issues).toMatchObject([{ path: 'spec.callers' }])
+  expect((await put('label', {})).body.issues).toMatchObject([
+    { path: 'spec.callers' },
+    { path: 'spec.groups' },
+  ])
   expect((await put('label-and-group', { groups: ['payments'] })).body.issues).toBeUndefined()
 })
+
+test.each([
+  ['apis', ['payments'], 403],
+  ['apis', ['*'], 403],
+  ['streams', ['edge', 'payments'], 403],
+  ['apis', ['edge', 'default'], 201],
+])(
+  "a token with only a label writes %s for the groups %j with %i, to keep off another team's sidecars",
+  async (plural, groups, status) => {
+    const labels = { team: 'b' }
+    const token = await addToken(
+      mesh.cluster,
+      `team-${plural}-${groups.length}-${groups[0]?.length}`,
+      { role: 'editor', scope: { labels } },
+    )
+    const spec =
+      plural === 'apis'
+        ? { groups, hosts: ['b.example'], routes: [{ path: '/' }], upstream: paymentsUrl }
+        : { groups, port: 7001, upstream: paymentsUrl.replace('http', 'tcp') }
+    const response = await mesh.admin(
+      `PUT /v1/${plural}/intruder?dryRun=true`,
+      { labels, spec },
+      token,
+    )
+    expect(response.status).toBe(status)
+  },
+)
 
 test('a limited token cannot call a group through an internal API', async () => {
   await mesh.putApi('lender', {

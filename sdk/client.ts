@@ -8,7 +8,7 @@ export {
   type Input,
   type Result,
 } from './client/create-client.ts'
-export type { CallOptions, CustomPlugins } from './client/call-types.ts'
+export type { CallOptions } from './client/call-types.ts'
 
 // Definitions
 export type { Definition, DefinitionInput, Kind } from './client/create-client.ts'

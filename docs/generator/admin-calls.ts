@@ -15,6 +15,7 @@ export type ApiSchema = Omit<Schema, 'properties' | 'items' | 'additionalPropert
   readonly anyOf?: readonly ApiSchema[]
   readonly oneOf?: readonly ApiSchema[]
   readonly allOf?: readonly ApiSchema[]
+  readonly propertyNames?: ApiSchema
 }
 
 type Content = Readonly<

@@ -1,3 +1,6 @@
+import type { BuiltInPlugins } from '../config/generated/plugins.ts'
+import type { PluginOptions } from '../config/plugins.ts'
+
 /** What every call accepts besides its `params`, `query`, `headers` and `body`. */
 export type CallOptions = {
   /** Makes the call reject with the signal's reason. A write may still be applied. */
@@ -6,14 +9,7 @@ export type CallOptions = {
   readonly waitMs?: number | undefined
 }
 
-/**
- * The options of your own plugins, by name. Add to it, and definitions accept them.
- *
- * @example
- * declare module 'raftway/client' {
- *   interface CustomPlugins {
- *     tenant: { header: string } | false
- *   }
- * }
- */
-export interface CustomPlugins {}
+/** The plugins that a program has added to `PluginOptions` of `raftway/config`. */
+export type CustomPlugins = {
+  readonly [Name in Exclude<keyof PluginOptions, keyof BuiltInPlugins>]: PluginOptions[Name] | false
+}

@@ -7,8 +7,11 @@ import {
   type Result,
 } from 'raftway/client'
 
-declare module 'raftway/client' {
-  interface CustomPlugins {
+// Only a module that is loaded can be augmented.
+import type {} from 'raftway/config'
+
+declare module 'raftway/config' {
+  interface PluginOptions {
     'own-plugin': { header: string }
   }
 }

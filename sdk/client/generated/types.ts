@@ -3187,19 +3187,19 @@ type DefaultsSpecErrorsFields = {
   } | undefined
   /** Replace the status of a code: {"API_KEY_MISSING": 403}. */
   readonly statuses?: {
-    readonly [name: string]: number
+    readonly [Name in "BODY_TOO_LARGE" | "TOO_MANY_ATTEMPTS" | "OVERLOADED" | "INTERNAL" | "NOT_FOUND" | "METHOD_NOT_ALLOWED" | "BAD_REQUEST" | "AMBIGUOUS_PATH" | "MISDIRECTED_REQUEST" | "TARGET_LINE_TOO_LONG" | "HEAD_TOO_LARGE" | "HTTP_VERSION_NOT_SUPPORTED" | "TRANSFER_CODING_NOT_SUPPORTED" | "REQUEST_TIMEOUT" | "ROUTE_REMOVED" | "ACCESS_REVOKED" | "GATEWAY_STOPPING" | "UPSTREAM_UNREACHABLE" | "UPSTREAM_DENIED" | "UPSTREAM_BAD_RESPONSE" | "RESPONSE_TOO_LARGE" | "UPSTREAM_PROTOCOL" | "UPSTREAM_TIMEOUT" | "UPSTREAM_BUSY" | "UPSTREAM_OPEN" | "UPSTREAM_UNHEALTHY" | "NO_CONFIG" | "CREDENTIALS_MISSING" | "API_KEY_MISSING" | "API_KEY_INVALID" | "API_KEY_EXPIRED" | "API_KEY_DISABLED" | "API_KEY_UNVERIFIED" | "TOKEN_MISSING" | "TOKEN_INVALID" | "TOKEN_EXPIRED" | "SCOPE_INSUFFICIENT" | "IDENTITY_UNAVAILABLE" | "LOGIN_REQUIRED" | "LOGIN_FAILED" | "SECRET_UNAVAILABLE" | "PLUGIN_UNUSABLE" | "CONSUMER_DISABLED" | "CONSUMER_EXPIRED" | "ACCESS_DENIED" | "OVER_QUOTA" | "LENGTH_REQUIRED" | "OVER_RATE_LIMIT" | "SCHEDULED_BROWNOUT" | "HTTPS_REQUIRED" | "BOT_DENIED" | "ORIGIN_DENIED" | "REQUEST_INVALID" | "UNSUPPORTED_MEDIA_TYPE" | "CREDENTIALS_INVALID"]?: number
   } | undefined
   /** Rename a code for clients: {"API_KEY_MISSING": "NO_KEY"}. Access records keep the original code. */
   readonly codes?: {
-    readonly [name: string]: string
+    readonly [Name in "BODY_TOO_LARGE" | "TOO_MANY_ATTEMPTS" | "OVERLOADED" | "INTERNAL" | "NOT_FOUND" | "METHOD_NOT_ALLOWED" | "BAD_REQUEST" | "AMBIGUOUS_PATH" | "MISDIRECTED_REQUEST" | "TARGET_LINE_TOO_LONG" | "HEAD_TOO_LARGE" | "HTTP_VERSION_NOT_SUPPORTED" | "TRANSFER_CODING_NOT_SUPPORTED" | "REQUEST_TIMEOUT" | "ROUTE_REMOVED" | "ACCESS_REVOKED" | "GATEWAY_STOPPING" | "UPSTREAM_UNREACHABLE" | "UPSTREAM_DENIED" | "UPSTREAM_BAD_RESPONSE" | "RESPONSE_TOO_LARGE" | "UPSTREAM_PROTOCOL" | "UPSTREAM_TIMEOUT" | "UPSTREAM_BUSY" | "UPSTREAM_OPEN" | "UPSTREAM_UNHEALTHY" | "NO_CONFIG" | "CREDENTIALS_MISSING" | "API_KEY_MISSING" | "API_KEY_INVALID" | "API_KEY_EXPIRED" | "API_KEY_DISABLED" | "API_KEY_UNVERIFIED" | "TOKEN_MISSING" | "TOKEN_INVALID" | "TOKEN_EXPIRED" | "SCOPE_INSUFFICIENT" | "IDENTITY_UNAVAILABLE" | "LOGIN_REQUIRED" | "LOGIN_FAILED" | "SECRET_UNAVAILABLE" | "PLUGIN_UNUSABLE" | "CONSUMER_DISABLED" | "CONSUMER_EXPIRED" | "ACCESS_DENIED" | "OVER_QUOTA" | "LENGTH_REQUIRED" | "OVER_RATE_LIMIT" | "SCHEDULED_BROWNOUT" | "HTTPS_REQUIRED" | "BOT_DENIED" | "ORIGIN_DENIED" | "REQUEST_INVALID" | "UNSUPPORTED_MEDIA_TYPE" | "CREDENTIALS_INVALID"]?: string
   } | undefined
   /** Replace the message of a code. It may contain {{variables}}. */
   readonly messages?: {
-    readonly [name: string]: string
+    readonly [Name in "BODY_TOO_LARGE" | "TOO_MANY_ATTEMPTS" | "OVERLOADED" | "INTERNAL" | "NOT_FOUND" | "METHOD_NOT_ALLOWED" | "BAD_REQUEST" | "AMBIGUOUS_PATH" | "MISDIRECTED_REQUEST" | "TARGET_LINE_TOO_LONG" | "HEAD_TOO_LARGE" | "HTTP_VERSION_NOT_SUPPORTED" | "TRANSFER_CODING_NOT_SUPPORTED" | "REQUEST_TIMEOUT" | "ROUTE_REMOVED" | "ACCESS_REVOKED" | "GATEWAY_STOPPING" | "UPSTREAM_UNREACHABLE" | "UPSTREAM_DENIED" | "UPSTREAM_BAD_RESPONSE" | "RESPONSE_TOO_LARGE" | "UPSTREAM_PROTOCOL" | "UPSTREAM_TIMEOUT" | "UPSTREAM_BUSY" | "UPSTREAM_OPEN" | "UPSTREAM_UNHEALTHY" | "NO_CONFIG" | "CREDENTIALS_MISSING" | "API_KEY_MISSING" | "API_KEY_INVALID" | "API_KEY_EXPIRED" | "API_KEY_DISABLED" | "API_KEY_UNVERIFIED" | "TOKEN_MISSING" | "TOKEN_INVALID" | "TOKEN_EXPIRED" | "SCOPE_INSUFFICIENT" | "IDENTITY_UNAVAILABLE" | "LOGIN_REQUIRED" | "LOGIN_FAILED" | "SECRET_UNAVAILABLE" | "PLUGIN_UNUSABLE" | "CONSUMER_DISABLED" | "CONSUMER_EXPIRED" | "ACCESS_DENIED" | "OVER_QUOTA" | "LENGTH_REQUIRED" | "OVER_RATE_LIMIT" | "SCHEDULED_BROWNOUT" | "HTTPS_REQUIRED" | "BOT_DENIED" | "ORIGIN_DENIED" | "REQUEST_INVALID" | "UNSUPPORTED_MEDIA_TYPE" | "CREDENTIALS_INVALID"]?: string
   } | undefined
   /** HTML pages by code. They replace `templates.html`. */
   readonly pages?: {
-    readonly [name: string]: string
+    readonly [Name in "BODY_TOO_LARGE" | "TOO_MANY_ATTEMPTS" | "OVERLOADED" | "INTERNAL" | "NOT_FOUND" | "METHOD_NOT_ALLOWED" | "BAD_REQUEST" | "AMBIGUOUS_PATH" | "MISDIRECTED_REQUEST" | "TARGET_LINE_TOO_LONG" | "HEAD_TOO_LARGE" | "HTTP_VERSION_NOT_SUPPORTED" | "TRANSFER_CODING_NOT_SUPPORTED" | "REQUEST_TIMEOUT" | "ROUTE_REMOVED" | "ACCESS_REVOKED" | "GATEWAY_STOPPING" | "UPSTREAM_UNREACHABLE" | "UPSTREAM_DENIED" | "UPSTREAM_BAD_RESPONSE" | "RESPONSE_TOO_LARGE" | "UPSTREAM_PROTOCOL" | "UPSTREAM_TIMEOUT" | "UPSTREAM_BUSY" | "UPSTREAM_OPEN" | "UPSTREAM_UNHEALTHY" | "NO_CONFIG" | "CREDENTIALS_MISSING" | "API_KEY_MISSING" | "API_KEY_INVALID" | "API_KEY_EXPIRED" | "API_KEY_DISABLED" | "API_KEY_UNVERIFIED" | "TOKEN_MISSING" | "TOKEN_INVALID" | "TOKEN_EXPIRED" | "SCOPE_INSUFFICIENT" | "IDENTITY_UNAVAILABLE" | "LOGIN_REQUIRED" | "LOGIN_FAILED" | "SECRET_UNAVAILABLE" | "PLUGIN_UNUSABLE" | "CONSUMER_DISABLED" | "CONSUMER_EXPIRED" | "ACCESS_DENIED" | "OVER_QUOTA" | "LENGTH_REQUIRED" | "OVER_RATE_LIMIT" | "SCHEDULED_BROWNOUT" | "HTTPS_REQUIRED" | "BOT_DENIED" | "ORIGIN_DENIED" | "REQUEST_INVALID" | "UNSUPPORTED_MEDIA_TYPE" | "CREDENTIALS_INVALID"]?: string
   } | undefined
 }
 
@@ -5481,6 +5481,8 @@ type ListGatewaysResultItemsFields = {
   /** Time since its last report. */
   readonly lastReportMs: number
   readonly version: string | null
+  /** Its custom plugins. Omitted: none. */
+  readonly plugins?: ReadonlyArray<string> | undefined
   readonly workers: number | null
   readonly routes: number | null
   readonly source: string | null
@@ -6275,6 +6277,8 @@ type GetClusterResultMembersFields = {
   }>
   readonly version: string | null
   readonly featureLevel: number
+  /** Its custom plugins. Omitted: none. */
+  readonly plugins?: ReadonlyArray<string> | undefined
 }
 
 type GetClusterResult = {
@@ -6308,6 +6312,7 @@ type AddMemberResult = {
       readonly version: string
       readonly featureLevel: number
       readonly kinds?: ReadonlyArray<string> | undefined
+      readonly plugins?: ReadonlyArray<string> | undefined
     } | undefined
   }
 }
@@ -6771,7 +6776,7 @@ type PreviewImpactBody = {
 
 type PreviewImpactResultEffectsFields = {
   /** `unknown`: the records do not tell what would happen. */
-  readonly effect: "unrouted" | "rerouted" | "unprotected" | "refused" | "limited" | "unknown"
+  readonly effect: "unrouted" | "refused" | "unprotected" | "limited" | "rerouted" | "unknown"
   /** Continues the sentence "These requests …": `would get 404`. */
   readonly detail: string
   /** The API that serves these requests now. */
@@ -6811,6 +6816,14 @@ type PreviewImpactResult = {
     readonly api: string
     readonly accessList: string
   }> | undefined
+  /** Checks that APIs would lose, with some of the paths. They need no recorded requests. */
+  readonly unprotectedRoutes?: ReadonlyArray<{
+    readonly api: string
+    readonly check: string
+    readonly routes: ReadonlyArray<string>
+  }> | undefined
+  /** Requests that were too many to examine, or whose path or host is not stored. */
+  readonly unexamined?: number | undefined
   readonly effects: ReadonlyArray<PreviewImpactResultEffectsFields>
 }
 

@@ -37,6 +37,8 @@ type PluginInput<Schema extends z.ZodType, Own extends Declarations> = Omit<
       readonly options?: () => Promise<{ readonly schema: Schema; readonly form?: PluginForm }>
       readonly setup?: () => Promise<object>
       readonly service?: () => Promise<object>
+      /** For an authenticator: exports `testCredentials`, so that cases of `raftway test` can call as a Consumer. Gateways never load it. */
+      readonly testCredentials?: () => Promise<{ readonly testCredentials: object }>
     }
   }
 

@@ -32,6 +32,9 @@ export { parseArgon2Hash, type Argon2Hash } from '#shared/callers/argon2-hash.ts
 export { getClaim, getClaimText, ID_TOKEN, KEY_OWNER, type Claims } from '#shared/callers/claims.ts'
 export { parseHtpasswd } from '#shared/callers/htpasswd.ts'
 
+// Tests of definitions
+export type { TestCaller, TestCredentials, TestRequest } from './callers/test-credentials.ts'
+
 // Secrets
 export { RequestSecrets, getRequestSecrets } from '#gateway/callers/secrets/request-secrets.ts'
 export {

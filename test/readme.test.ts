@@ -16,15 +16,17 @@ function textsIn(language: string): readonly string[] {
 test('every definition in the pages is valid, and so is every fragment of an API', () => {
   // These need the guide's extension. custom-extensions.test.ts applies them.
   const custom = blocksOf('docs/guides/custom-extensions.md').map(({ text }) => text)
-  // These need their variables. guides.test.ts applies them.
-  custom.push(...blocksOf('docs/guides/environments.md').map(({ text }) => text))
+  // These need their variables. guides.test.ts and package.test.ts apply them.
+  for (const page of ['environments', 'testing-definitions'])
+    custom.push(...blocksOf(`docs/guides/${page}.md`).map(({ text }) => text))
   const texts = textsIn('yaml').filter((text) => !custom.includes(text))
   const documents = texts.flatMap((text) => parseAllDocuments(text))
   const values = documents.map((document) => document.toJS() as Readonly<Record<string, unknown>>)
   // Definitions may reference OpenAPI documents as files.
-  // Others are the file of --secret-stores, values of the chart, or Kubernetes objects.
+  // Others are the file of --secret-stores, values of the chart, tests, or Kubernetes objects.
   const given = values.filter(
-    (value) => !['openapi', 'allow', 'nodes', 'apiVersion'].some((member) => member in value),
+    (value) =>
+      !['openapi', 'allow', 'nodes', 'apiVersion', 'requests'].some((member) => member in value),
   )
   const issues = given.flatMap((value) => {
     const part = { routes: [{ path: '/' }], upstream: 'pets', ...value }
@@ -46,9 +48,10 @@ const ROOT = join(import.meta.dirname, '..')
 
 /**
  * Marks of shell blocks that a test runs: `guides.test.ts` and, for README, `walk-through.test.ts`, `drill.test.ts` on the box with this name,
- * `packages.test.ts` on a fresh machine, or `production.test.ts` on several.
+ * `packages.test.ts` on a fresh machine, `package.test.ts` in an empty folder, or `production.test.ts` on several.
  */
-const TYPED = /^(dev|admin|n[1-4]|gw|spare|machine|authority|kubernetes|store|production \w+)$/
+const TYPED =
+  /^(dev|admin|n[1-4]|gw|spare|machine|authority|kubernetes|store|package|production \w+)$/
 
 test('every shell block in the pages is run by a test, or says why not', () => {
   const blocks = PAGES.flatMap((page) => blocksOf(page)).filter(({ language }) => language === 'sh')

@@ -5,10 +5,33 @@ import { OUTPUT_OPTION, printResult } from '#shared/command/output.ts'
 import { catalog, listBuiltInPlugins } from '#shared/plugins/catalog.ts'
 import { PLUGIN_NAME } from '#shared/plugins/custom-plugins.ts'
 import { buildPluginFiles } from '../init/plugin-files.ts'
+import { buildRepositoryFiles } from '../init/repository-files.ts'
 import { writeNewFiles } from '../init/write-files.ts'
 
 /** `raftway init`: creates files to start from. */
 export const INIT_COMMANDS = [
+  defineCommand({
+    usage: 'init [directory]',
+    summary: 'Create a repository of definitions, with two environments, tests and a pipeline',
+    examples: [
+      ['raftway init', 'In the current folder'],
+      ['raftway init gateway-config', 'In a new folder'],
+    ],
+    positionals: { directory: { describe: 'default: the current folder' } },
+    options: OUTPUT_OPTION,
+    run: async (args, terminal) => {
+      const { directory = '.' } = args
+      const files = buildRepositoryFiles()
+      await writeNewFiles(resolve(terminal.cwd, directory), files)
+      const names = Object.keys(files)
+      const text = `${names.map((name) => `created ${join(directory, name)}\n`).join('')}
+Next, run the tests${directory === '.' ? '' : ` in ${directory}`}, and apply the definitions to a cluster:
+  raftway test -f definitions/ tests/ --variables environments/staging.env
+  raftway apply -f definitions/ --variables environments/staging.env
+`
+      return printResult(args, terminal, { directory, files: names }, text)
+    },
+  }),
   defineCommand({
     usage: 'init plugin <name>',
     summary: 'Create a custom plugin in TypeScript, with a test',

@@ -8,7 +8,7 @@ import { readKind } from '../parse/kind-argument.ts'
 import { printJson } from '#shared/command/output.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
 import { collectFields, renderFields, schemaAt, type Schema } from '../render/schema-fields.ts'
-import { editorSchema } from '../render/editor-schema.ts'
+import { editorSchema, editorSchemaOfAllKinds } from '../render/editor-schema.ts'
 import { renderTable } from '../render/table.ts'
 
 /** `raftway schema`: prints the fields of definitions, or their JSON Schema. */
@@ -52,7 +52,8 @@ export const SCHEMA_COMMANDS = [
       const given = args.path ?? (inner.length === 0 ? undefined : inner.join('.'))
       const place = word === undefined ? null : locate(word, given)
       if (args.output !== 'text') {
-        const schema = place === null ? everyKind() : schemaAt(editorSchema(place.kind), place.path)
+        const schema =
+          place === null ? editorSchemaOfAllKinds() : schemaAt(editorSchema(place.kind), place.path)
         if (args.output === 'yaml')
           terminal.out(stringify(schema, { aliasDuplicateObjects: false }))
         else printJson(terminal, schema)
@@ -117,15 +118,4 @@ function findSchemaPath(name: string): Place | null {
     return collectFields(schemaAt(schema, path)).has(name)
   })
   return place === undefined ? null : { kind: place.kind, path: `${place.path}.${name}` }
-}
-
-function everyKind(): object {
-  return {
-    $schema: 'https://json-schema.org/draft/2020-12/schema',
-    title: 'Raftway definition',
-    oneOf: KIND_NAMES.map((kind) => {
-      const { $schema: _same, ...schema } = editorSchema(kind)
-      return schema
-    }),
-  }
 }

@@ -85,7 +85,7 @@ async function* readInputs(
   for (const path of paths) {
     if (path === '-') yield await readStream(terminal.stdin)
     else if (isModuleFile(path) && statSync(path, { throwIfNoEntry: false })?.isFile() === true)
-      yield await (await import('./run-module.ts')).runModule(path, variables)
+      yield await runNamedModule(path, terminal, variables)
     else {
       const { files, notes } = await findDefinitionFiles(path)
       for (const note of notes) terminal.log?.(`note: ${note}`)
@@ -93,6 +93,19 @@ async function* readInputs(
       yield* readFound(path, files, allowed)
     }
   }
+}
+
+/** `-f` may also come from a variable, which a pipeline could have from anywhere. */
+async function runNamedModule(
+  path: string,
+  { env }: InputTerminal,
+  variables: Variables,
+): Promise<InputValues> {
+  if (env?.['RAFTWAY_FILE']?.split(',').includes(path) === true)
+    throw new UsageError(
+      `TypeScript runs only if the command line names it: unset RAFTWAY_FILE, and use -f ${path}`,
+    )
+  return (await import('./run-module.ts')).runModule(path, variables)
 }
 
 function printWarnings(

@@ -67,7 +67,6 @@ export const SECTIONS: Readonly<Record<string, readonly string[]>> = {
 const GROUPS: Readonly<Record<string, string>> = {
   server: 'Run a control-plane node',
   gateway: 'Run a gateway',
-  init: 'Create files to start from',
   rollout: 'Follow, promote and abort rollouts',
   consumer: 'Manage who may call APIs',
   key: 'Create, rotate and revoke API keys',

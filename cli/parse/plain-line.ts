@@ -81,11 +81,14 @@ function consumeOption(
 function placeWords(
   { usage, positionals }: Command,
   words: readonly string[],
-): Readonly<Record<string, string | undefined>> | null {
-  const names = Object.keys(positionals)
+): Readonly<Record<string, unknown>> | null {
+  const specs = Object.entries(positionals)
   const needed = usage.split('<').length - 1
-  if (words.length < needed || words.length > names.length) return null
-  return Object.fromEntries(names.map((name, at) => [name, words[at]]))
+  const allowed = specs.some(([, { isList }]) => isList) ? Infinity : specs.length
+  if (words.length < needed || words.length > allowed) return null
+  return Object.fromEntries(
+    specs.map(([name, { isList }], at) => [name, isList ? words.slice(at) : words[at]]),
+  )
 }
 
 /** Returns every option with its value: from the command line, the environment, or the default. */

@@ -1,4 +1,4 @@
-import type { Kind } from '#shared/definitions/kinds.ts'
+import { KIND_NAMES, type Kind } from '#shared/definitions/kinds.ts'
 import { kindSchema } from '#shared/definitions/spec-schemas.ts'
 
 type Node = Readonly<Record<string, unknown>>
@@ -13,6 +13,8 @@ const OR_FILE = {
   additionalProperties: false,
 }
 
+const VARIABLE = String.raw`\$\{\w+\}`
+
 const SUBSCHEMAS = new Set([
   'items',
   'prefixItems',
@@ -23,7 +25,7 @@ const SUBSCHEMAS = new Set([
 ])
 const NAMED_SUBSCHEMAS = new Set(['properties', '$defs'])
 
-/** Returns the JSON Schema of a kind as it is written in files: any free text in `spec` may be `{file: PATH}`. */
+/** Returns the JSON Schema of a kind as it is written in files: any free text in `spec` may be `{file: PATH}`, and any value `${NAME}`. */
 export function editorSchema(kind: Kind): Node {
   const { properties = {}, ...schema } = kindSchema(kind)
   return {
@@ -32,9 +34,31 @@ export function editorSchema(kind: Kind): Node {
   }
 }
 
+/** Returns the same for a definition of any kind. */
+export function editorSchemaOfAllKinds(): Node {
+  const oneOf = KIND_NAMES.map((kind) => {
+    const { $schema: _same, ...schema } = editorSchema(kind)
+    return schema
+  })
+  return {
+    $schema: 'https://json-schema.org/draft/2020-12/schema',
+    title: 'Raftway definition',
+    oneOf,
+  }
+}
+
 function withFiles(schema: Node): Node {
-  if (schema['type'] === 'string' && !('enum' in schema) && !('const' in schema))
-    return { ...schema, ...OR_FILE }
+  const { type, pattern } = schema
+  const isOpen = !('enum' in schema) && !('const' in schema)
+  if (isOpen && type === 'string')
+    return {
+      ...schema,
+      ...OR_FILE,
+      ...(typeof pattern === 'string' && { pattern: `${VARIABLE}|${pattern}` }),
+    }
+  // Keywords for numbers ignore strings, and `pattern` ignores numbers.
+  if (isOpen && (type === 'integer' || type === 'number' || type === 'boolean'))
+    return { ...schema, type: [type, 'string'], pattern: `^${VARIABLE}$` }
   return mapValues(schema, (value, keyword) => {
     if (NAMED_SUBSCHEMAS.has(keyword)) return mapValues(value as Node, anyWithFiles)
     return SUBSCHEMAS.has(keyword) ? anyWithFiles(value) : value

@@ -2,6 +2,7 @@ import 'reflect-metadata'
 import { spawn, type ChildProcess } from 'node:child_process'
 import { KeyObject, randomBytes, webcrypto } from 'node:crypto'
 import { once } from 'node:events'
+import { existsSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -47,6 +48,11 @@ export async function writeCodeCache(dir: string): Promise<void> {
     return child
   }
   await ended(raftway('-h'))
+  // A build may lack that extension.
+  if (existsSync(join(import.meta.dirname, '../../extensions/testing'))) {
+    await ended(raftway('init'))
+    await ended(raftway('test -f definitions tests --variables environments/staging.env'))
+  }
   const node = raftway(`server start --name n1 --api ${ANY_PORT} --peer ${ANY_PORT}`)
   const { api: control } = await listening(node)
   await writeFile(join(cwd, 'api.json'), JSON.stringify(await definitions(control)))

@@ -102,6 +102,7 @@ export const mesh = defineExtension({
     ...(outbound !== null && { outbound: { ...outbound, isLocal: true } }),
   }),
   gatewayReport: async () => (await loadSchemas()).reportSchema,
+  createTestPort: async (call) => (await import('./gateway/inbound.ts')).createTestPort(call),
   cli: () => import('./cli.ts'),
   node: () => import('./node/node.ts'),
   supervisor: () => import('./gateway/supervisor.ts'),

@@ -255,7 +255,7 @@ function parseWithContents(value: unknown): ReturnType<typeof parseDefinition> {
 }
 
 /** Selects the same definitions as a node would. */
-function textsOfGroup(definitions: readonly Definition[], group: string): readonly string[] {
+export function textsOfGroup(definitions: readonly Definition[], group: string): readonly string[] {
   const index = new GroupIndex()
   const others = definitions.filter(({ kind }) => kind !== 'Consumer')
   runToEnd(index.apply(others.map((each) => ({ op: 'put', definition: hashed(each) }))))

@@ -65,7 +65,7 @@ export type DrainTimes = {
  * error response and never become exchanges.
  */
 export class Http1Listener {
-  readonly #port = new ListeningPort(SOCKETS_A_PORT, (socket) => this.#accept(socket))
+  readonly #port = new ListeningPort(SOCKETS_A_PORT, (socket) => this.accept(socket))
   readonly #dependencies: ConstructorParameters<typeof ClientConnection>[2]
   readonly #clients: ClientCount
   readonly #onTooMany: () => void
@@ -177,7 +177,8 @@ export class Http1Listener {
     return connection
   }
 
-  #accept(socket: Socket): void {
+  /** Serves a paused connection, as if it had arrived on the port. */
+  accept(socket: Socket): void {
     if (this.#clients.inAll >= this.#dependencies.bounds.connectionsMax) {
       this.#turnAway(socket)
       return

@@ -17,7 +17,7 @@ type Dependencies = Omit<RequestServices, 'tls'> & {
 }
 
 /** How an extension serves one of its `gatewayPorts`. The port speaks HTTP/1.1 and HTTP/2, and accepts no PROXY header. */
-type PortOptions = Pick<ListenerDependencies, 'fixedHost' | 'onConnect'> & {
+export type PortOptions = Pick<ListenerDependencies, 'fixedHost' | 'onConnect'> & {
   /** Its key in `gatewayPorts`. */
   readonly name: string
   /** Omitted: no TLS. */
@@ -29,6 +29,13 @@ declare module '#shared/extension.ts' {
   interface Services {
     /** In workers. */
     port: PortOptions
+  }
+  interface Extension {
+    /** For tests of definitions: returns the port for its access list, on which every client is the service `from`. Gateways never call it. */
+    readonly createTestPort?: (call: {
+      readonly from: string
+      readonly to: string
+    }) => Promise<PortOptions>
   }
 }
 
@@ -43,8 +50,10 @@ export class WorkerListeners {
     readonly isLocal: boolean
     readonly listener: Http1Listener
   }[]
-  /** Returns a further listener, which does not listen yet. */
-  readonly create: (protocol: 'http' | 'https') => Http1Listener
+  /** Returns a further listener, which does not listen yet. `handshaker` replaces TLS. */
+  readonly create: (protocol: 'http' | 'https', handshaker?: Handshaker) => Http1Listener
+  /** The same for a port of an extension. */
+  readonly createOther: (port: PortOptions) => Http1Listener
   readonly #tls: TlsAcceptor | null
 
   constructor(
@@ -71,28 +80,33 @@ export class WorkerListeners {
     }
     const http2 = createHttp2Dependencies(network.http2, metrics)
     if (tls !== null) tls.certificates.offersHttp2 = http2.https !== null
-    this.create = (protocol) =>
+    this.create = (protocol, handshaker) =>
       new Http1Listener({
         ...common,
-        tls: protocol === 'https' ? tls : null,
+        tls: protocol === 'https' ? (handshaker ?? tls) : null,
         http2: http2[protocol],
       })
     this.https = https === null ? null : this.create('https')
     this.http = this.create('http')
     this.#tls = tls
-    this.others = extensions.findAll('port').map((port) => {
+    const isLocal = ({ name }: PortOptions): boolean =>
+      start.settings.extensionPorts[name]?.isLocal === true
+    this.createOther = (port) => {
       const rules = port.createRules(dependencies)
-      const isLocal = start.settings.extensionPorts[port.name]?.isLocal === true
-      const listener = new Http1Listener({
+      return new Http1Listener({
         ...common,
         ...port,
-        ...(isLocal && { trusted: null }),
+        ...(isLocal(port) && { trusted: null }),
         serve: (exchange) => serve(exchange, rules),
         http2: createHttp2Dependencies('on', metrics).http,
         proxyProtocol: 'off',
       })
-      return { name: port.name, isLocal, listener }
-    })
+    }
+    this.others = extensions.findAll('port').map((port) => ({
+      name: port.name,
+      isLocal: isLocal(port),
+      listener: this.createOther(port),
+    }))
   }
 
   /** Resolves with the ports in use. Rejects with the error of the system. */

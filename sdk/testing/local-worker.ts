@@ -4,7 +4,6 @@ import { randomUUID } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { zstdCompressSync } from 'node:zlib'
 import { makeAffinityMemory, type AffinityMemory } from '#gateway/base/affinity-key.ts'
 import type { DefinitionName } from '#gateway/base/definition-text.ts'
 import { slotsOf } from '#gateway/base/metrics/slots.ts'
@@ -33,7 +32,7 @@ import { TargetGuard } from '#shared/net/target-guard.ts'
 import { listBuiltInPlugins } from '#shared/plugins/catalog.ts'
 import { Random } from '#shared/random.ts'
 import type { AccessRecord } from '#shared/records/access-record.ts'
-import { decodeRecords, columnsToRecords } from '#shared/records/codec.ts'
+import { decodeBlocks, columnsToRecords } from '#shared/records/codec.ts'
 import { publishConsumers } from './consumers.ts'
 
 const DATA_DIR_PREFIX = join(tmpdir(), 'raftway-test-gateway-')
@@ -94,7 +93,7 @@ export async function startLocalWorker(settings: GatewaySettings, given: LocalRe
     /** Returns the records for analytics and Sinks, so far. */
     allRecords(): readonly AccessRecord[] {
       parts.records.blocks.flush()
-      return columnsToRecords(decodeRecords(zstdCompressSync(Buffer.concat(supervisor.blocks))))
+      return columnsToRecords(decodeBlocks(Buffer.concat(supervisor.blocks)))
     },
     /** Warnings for the operator. */
     warnings: supervisor.warnings,
@@ -120,7 +119,7 @@ export async function startLocalWorker(settings: GatewaySettings, given: LocalRe
 }
 
 /** Starts the services of plugins and one worker, and keeps what the worker reports. */
-class LocalSupervisor implements Supervisor {
+export class LocalSupervisor implements Supervisor {
   readonly lines: string[] = []
   readonly blocks: Uint8Array[] = []
   readonly warnings: Readonly<Record<string, unknown>>[] = []

@@ -57,6 +57,8 @@ export type ArgumentsOf<O extends OptionSpecs> = {
 /** A positional argument. In the usage, `<kind>` is required and `[name]` is optional. */
 type PositionalSpec = {
   readonly describe: string
+  /** It gets all remaining arguments, and is `[files..]` in the usage. */
+  readonly isList?: true
   readonly required?: true
   readonly completes?: Completes
 }
@@ -64,7 +66,11 @@ type PositionalSpec = {
 export type PositionalSpecs = Readonly<Record<string, PositionalSpec>>
 
 type PositionalsOf<P extends PositionalSpecs> = {
-  readonly [Name in keyof P]: P[Name] extends { required: true } ? string : string | undefined
+  readonly [Name in keyof P]: P[Name] extends { isList: true }
+    ? readonly string[]
+    : P[Name] extends { required: true }
+      ? string
+      : string | undefined
 }
 
 /** A terminal that shows one changing page. */

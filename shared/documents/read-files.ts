@@ -19,10 +19,8 @@ export class UnreadableInput extends Error {
 /** Names of files with definitions. */
 const DEFINITION_FILES = /\.(ya?ml|json)$/i
 
-/** Whether the name is that of a file with cases for `raftway test`: `*.test.yaml`, `*.test.yml` or `*.test.json`. */
-export function isTestFile(path: string): boolean {
-  return /\.test\.(ya?ml|json)$/i.test(path)
-}
+/** Names of files with cases for `raftway test`. */
+export const TEST_FILES = /\.test\.(ya?ml|json)$/i
 
 /** Whether the name is that of a TypeScript module. Only the command line runs one, and only if `-f` names it. */
 export function isModuleFile(path: string): boolean {
@@ -40,7 +38,7 @@ export async function findDefinitionFiles(
   const notes: string[] = []
   for (const file of await findFiles(path)) {
     if (file === path) refuseOtherFile(file)
-    else if (isTestFile(file) || /\.schema\.json$/i.test(file)) {
+    else if (TEST_FILES.test(file) || /\.schema\.json$/i.test(file)) {
       const { text } = await readText(file)
       // A node names a file after its definition, which may be called `shop.test`.
       if (!/^ {2}"createdRevision": \d/m.test(text)) {
@@ -55,7 +53,7 @@ export async function findDefinitionFiles(
 }
 
 function refuseOtherFile(file: string): void {
-  if (isTestFile(file)) {
+  if (TEST_FILES.test(file)) {
     throw new UnreadableInput(
       `${file} is named like a test: run it with "raftway test -f DEFINITIONS ${file}", or rename it if it contains definitions`,
     )

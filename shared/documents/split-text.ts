@@ -83,11 +83,16 @@ function splitJson({ file, text }: InputText): SplitText {
 const VARIABLE = /\$\{([A-Za-z_]\w*)\}/g
 const MASKED_VARIABLE = /\$\uFDD0(\w+)\uFDD1/g
 
+/** The syntax tree of a longer text takes too much memory to keep, so it is built again if a position is needed. */
+const KEPT_TREE_CHARS_MAX = 256 * 1024
+
 function splitYaml({ file, text: written }: InputText): SplitText {
   const text = written.replaceAll(VARIABLE, '$$\uFDD0$1\uFDD1')
   const lines = new LineCounter()
   const documents = parseAllDocuments(text, { lineCounter: lines, prettyErrors: false })
-  const positions = positionsIn(file, text)
+  const roots =
+    text.length > KEPT_TREE_CHARS_MAX ? null : [...documents].map(({ contents }) => contents)
+  const positions = positionsIn(file, text, roots && { roots, lines })
   const candidates: Candidate[] = []
   const issues: PlacedIssue[] = []
   documents.forEach((document, at) => {
@@ -149,6 +154,8 @@ function spread(value: unknown, source: Source, below: readonly string[] = []): 
   return [{ value, place, styleAt: (path) => source.styleAt([...below, ...path]) }]
 }
 
+type SyntaxTree = { readonly roots: readonly (Node | null)[]; readonly lines: LineCounter }
+
 /** Finds the positions of values in a parsed text. */
 type PositionMap = {
   /** Returns `file:line:column` of the value at `path` in a document, or of its nearest ancestor that exists. */
@@ -159,14 +166,14 @@ type PositionMap = {
  * Finds positions with the syntax tree of the YAML parser. JSON is YAML, so this serves both. The tree is built on first use, because
  * it costs 30 times as much as parsing JSON (3.5 s versus 0.1 s for 4.7 MB).
  */
-function positionsIn(file: string, text: string): PositionMap {
-  let tree: { readonly roots: readonly (Node | null)[]; readonly lines: LineCounter } | null = null
+function positionsIn(file: string, text: string, parsed: SyntaxTree | null = null): PositionMap {
+  let tree = parsed
   return {
     locate(document, path) {
       if (tree === null) {
         const lines = new LineCounter()
-        const parsed = parseAllDocuments(text, { lineCounter: lines, prettyErrors: false })
-        tree = { roots: [...parsed].map(({ contents }) => contents), lines }
+        const documents = parseAllDocuments(text, { lineCounter: lines, prettyErrors: false })
+        tree = { roots: [...documents].map(({ contents }) => contents), lines }
       }
       const range = locate(tree.roots[document] ?? null, path)
       return range === null ? file : placeAt(file, range.from, tree.lines)

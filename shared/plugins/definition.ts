@@ -40,9 +40,11 @@ export type Plugin = PluginFacts & {
   readonly service?: object
   /**
    * Modules with the larger parts, which load only where they are needed. `options` exports `schema`, and may export `example`,
-   * `form` and `documents`. `setup` and `service` export the member of that name.
+   * `form` and `documents`. The others export the member of their name.
    */
-  readonly load?: Readonly<Partial<Record<'options' | 'setup' | 'service', () => Promise<object>>>>
+  readonly load?: Readonly<
+    Partial<Record<'options' | 'setup' | 'service' | 'testCredentials', () => Promise<object>>>
+  >
   readonly definition?: DefinitionRules
 }
 

@@ -30,7 +30,11 @@ export function encodeRecords(records: readonly FieldValues[]): Uint8Array {
  * limit.
  */
 export function decodeRecords(batch: Uint8Array): RecordColumns {
-  const bytes = decompressed(batch)
+  return decodeBlocks(decompressed(batch))
+}
+
+/** The same for blocks that are not compressed. */
+export function decodeBlocks(bytes: Uint8Array): RecordColumns {
   const columns = Object.fromEntries(
     RECORD_FIELDS.map(({ name }) => [name, []]),
   ) as unknown as Columns

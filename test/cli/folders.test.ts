@@ -174,3 +174,10 @@ describe('a TypeScript file', () => {
     expect(existsSync(join(root, 'ran'))).toBe(false)
   })
 })
+
+test('a TypeScript file that only RAFTWAY_FILE names does not run', async () => {
+  const path = join(temporaryFolder(), 'raftway.ts')
+  writeFileSync(path, "throw new Error('it has run')")
+  const { exit, said } = await raftway(['validate'], { env: { RAFTWAY_FILE: path } })
+  expect([exit, said]).toEqual([2, expect.stringContaining('unset RAFTWAY_FILE')])
+})

@@ -19,6 +19,7 @@ import { accessListHost } from '#shared/routing/match/hosts.ts'
 import type { CompiledRoute } from '#shared/routing/types.ts'
 import type { MeshIdentity } from '../identity.ts'
 import { CALLER_HEADER } from '../manifest.ts'
+import { MESH_NODE_OPTIONS } from '../options.ts'
 import { callerNotAllowed, meshError, RELAYED_FAILURES, UNANSWERED, UNSENT } from './errors.ts'
 import type { MeshWorker } from './mesh-worker.ts'
 
@@ -34,17 +35,19 @@ const UNAVAILABLE =
 /** Set for a request that is left to the caller, who counts it if no other replica serves it. */
 const IS_RETURNED = new RequestState<true>()
 
+type Peer = Pick<MeshIdentity, 'uri' | 'group' | 'validToMs'>
+
 /** The handshake of a connection to the mesh port. */
 class Caller implements TlsFacts {
   readonly certificate = 'mesh'
   readonly serverName = null
   readonly client = null
   readonly isFromGateway = true
-  readonly peer: MeshIdentity
+  readonly peer: Peer
   /** The service, for limits and plugins. */
   readonly identity: Identity
 
-  constructor(peer: MeshIdentity) {
+  constructor(peer: Peer) {
     this.peer = peer
     const claims = { sub: peer.uri, service: peer.group }
     // A revocation closes the connection.
@@ -72,7 +75,28 @@ export function createInboundPort(mesh: MeshWorker): Services['port'] {
   }
 }
 
-function createRules(mesh: MeshWorker, services: RequestServices): PortRules {
+/** Returns the mesh port of `raftway test`, whose clients need no certificate. */
+export function createTestPort({
+  from,
+  to,
+}: {
+  readonly from: string
+  readonly to: string
+}): Services['port'] {
+  const uri = `spiffe://${MESH_NODE_OPTIONS.domain.default}/${from}`
+  const caller = new Caller({ uri, group: from, validToMs: Infinity })
+  return {
+    name: 'mesh',
+    fixedHost: accessListHost('callers'),
+    tls: { accept: (socket, { onSecure }) => onSecure(socket, caller) },
+    createRules: (services) => createRules({ group: to, calls: null }, services),
+  }
+}
+
+function createRules(
+  mesh: { readonly group: string; readonly calls: MeshWorker['calls'] | null },
+  services: RequestServices,
+): PortRules {
   return {
     isBehindGateway: true,
     route: (context) => admit(context, mesh.group, services),
@@ -83,8 +107,8 @@ function createRules(mesh: MeshWorker, services: RequestServices): PortRules {
     done(context, status, durationMs) {
       if (parentOf(context) !== null || (status >= 500 && IS_RETURNED.get(context))) return
       const from = callerOf(context).peer.group
-      if (String(context.code) === 'CALLER_NOT_ALLOWED') mesh.calls.deny(from, mesh.group)
-      else mesh.calls.add(from, mesh.group, status, durationMs)
+      if (String(context.code) === 'CALLER_NOT_ALLOWED') mesh.calls?.deny(from, mesh.group)
+      else mesh.calls?.add(from, mesh.group, status, durationMs)
     },
   }
 }

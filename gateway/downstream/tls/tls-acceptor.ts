@@ -15,7 +15,7 @@ import { readClientHello } from './client-hello.ts'
 import { TicketKeys, type TicketMemory } from './ticket-keys.ts'
 
 /** Called when the TLS handshake of a connection is complete. */
-type OnSecure = (socket: TLSSocket, facts: TlsFacts) => void
+type OnSecure = (socket: Socket, facts: TlsFacts) => void
 
 /** The listener's part in a handshake. */
 type Arrival = {

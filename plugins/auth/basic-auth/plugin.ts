@@ -9,6 +9,7 @@ export default definePlugin({
   load: {
     options: () => import('./options.ts'),
     setup: () => import('./setup.ts'),
+    testCredentials: () => import('./test-credentials.ts'),
   },
   definition: {
     admitsOnlyConsumers: ({ htpasswd }) => htpasswd === undefined,

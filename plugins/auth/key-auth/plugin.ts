@@ -20,6 +20,7 @@ export default definePlugin({
   load: {
     options: () => import('./options.ts'),
     setup: () => import('./setup.ts'),
+    testCredentials: () => import('./test-credentials.ts'),
     service: () => import('./service.ts'),
   },
   metrics: {

@@ -18,6 +18,7 @@ export default definePlugin({
   load: {
     options: () => import('./options.ts'),
     setup: () => import('./setup.ts'),
+    testCredentials: () => import('./test-credentials.ts'),
   },
   definition: {
     impact: { credentials: 'claims' },

@@ -1,6 +1,7 @@
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto'
 import { cookieValue } from 'raftway/http'
 import { encodeHeaderValue } from 'raftway/plugin'
+import type { OidcOptions } from './options.ts'
 
 /** Characters in one session cookie, and cookies per session. Browsers keep 4 KiB of each. */
 const SESSION_COOKIE_CHARS_MAX = 3_600
@@ -40,6 +41,18 @@ export class CookieSeal {
       return null
     }
   }
+}
+
+/** Returns the name of the session cookie, and the context that it is sealed with. */
+export function describeCookie({
+  issuer,
+  clientId,
+  cookie: name = 'raftway-session',
+}: Pick<OidcOptions, 'issuer' | 'clientId' | 'cookie'>): {
+  readonly name: string
+  readonly context: string
+} {
+  return { name, context: JSON.stringify([issuer, clientId, name]) }
 }
 
 /** Whether a value fits into the cookies of `setCookies` once it is sealed. */

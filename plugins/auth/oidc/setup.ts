@@ -27,6 +27,7 @@ import type { OidcOptions } from './options.ts'
 import {
   clearCookies,
   CookieSeal,
+  describeCookie,
   randomText,
   readCookies,
   setCookie,
@@ -126,8 +127,9 @@ class RelyingParty {
     this.#options = options
     this.#dependencies = dependencies
     this.#isNeeded = isNeeded
-    this.#cookie = options.cookie ?? 'raftway-session'
-    this.#context = JSON.stringify([options.issuer, options.clientId, this.#cookie])
+    const { name, context } = describeCookie(options)
+    this.#cookie = name
+    this.#context = context
     this.#client = new ProviderClient(options, dependencies)
     this.#known = new KnownTokens(
       identifier(options, dependencies.consumers),

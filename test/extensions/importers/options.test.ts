@@ -6,7 +6,6 @@ import { importNginx } from '#extensions/importers/nginx/import.ts'
 import { importOpenapi } from '#extensions/importers/openapi/import.ts'
 import type { ImportedDefinition, ImportSource } from '#extensions/importers/source.ts'
 import { importedYaml } from '#extensions/importers/yaml.ts'
-import { temporaryFolder } from '../../kit/folders.ts'
 import { runRequests, type Difference } from './support/run-requests.ts'
 import type { SampleRequest } from './support/sample.ts'
 
@@ -27,14 +26,13 @@ async function refusals(
   definitions: readonly ImportedDefinition[],
   responses: Readonly<Record<string, SampleRequest['response']>>,
 ): Promise<readonly Difference[]> {
-  const folder = temporaryFolder()
   const requests = Object.entries(responses).map(([url, response]) => ({
     send: { method: 'GET', url, headers: {}, body: '' },
     reply: { status: 200, headers: {}, body: 'ok' },
     target: 'none' as const,
     response,
   }))
-  return runRequests(importedYaml(definitions), { targets: {}, documents: {}, requests }, folder)
+  return runRequests(importedYaml(definitions), { targets: {}, documents: {}, requests })
 }
 
 test('API Umbrella: clients get its errors, and no Secret goes into Defaults', async () => {

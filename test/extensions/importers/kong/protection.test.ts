@@ -182,7 +182,8 @@ test('access is exactly as permissive as in Kong', async () => {
       // A path that a target may read as a protected one is refused here.
       const isRefused = ({ request }: { readonly request: number }): boolean =>
         differences.some(
-          (each) => each.request === request && each.what === 'status' && each.seen === 400,
+          (each) =>
+            each.request === request && each.path === 'response.status' && each.actual === 400,
         )
       expect(differences.filter((difference) => !isRefused(difference))).toEqual([])
     }),

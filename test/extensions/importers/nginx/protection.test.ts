@@ -81,7 +81,7 @@ async function expectImport({
     response: { status, headers: headers ?? {} },
   }
   const file = { targets: { 'http://app': 'app' }, documents: {}, requests: [request] }
-  expect(await runRequests(importedYaml(output.definitions), file, folder)).toEqual([])
+  expect(await runRequests(importedYaml(output.definitions), file)).toEqual([])
   return output
 }
 

@@ -5,7 +5,6 @@ import type { ImportedDefinition } from '#extensions/importers/source.ts'
 import { importedYaml } from '#extensions/importers/yaml.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { runRequests } from '../support/run-requests.ts'
-import { temporaryFolder } from '#test/kit/folders.ts'
 
 const TARGET = 'https://run.example'
 const KEY = 'known-key'
@@ -142,7 +141,6 @@ test('requests that were rejected before do not reach a target', async () => {
         env: {},
         options: { defaults: false, keepErrors: false },
       })
-      const folder = temporaryFolder()
       const requests = all
         .filter((call) => refuses(document, call))
         .map(({ method, path, hasKey }) => ({
@@ -157,7 +155,7 @@ test('requests that were rejected before do not reach a target', async () => {
           response: { headers: {} },
         }))
       const file = { targets: { [TARGET]: 'run' }, documents: {}, requests }
-      expect(await runRequests(importedYaml([...definitions, ADA]), file, folder)).toEqual([])
+      expect(await runRequests(importedYaml([...definitions, ADA]), file)).toEqual([])
     }),
     { numRuns: 40 },
   )

@@ -1,12 +1,11 @@
 import type { ImportedDefinition, ImportSource } from '#extensions/importers/source.ts'
 import { importedYaml } from '#extensions/importers/yaml.ts'
-import { temporaryFolder } from '#test/kit/folders.ts'
 import { runRequests, type Difference } from './run-requests.ts'
 import type { SampleRequest } from './sample.ts'
 
 /** A request, and what the old gateway did with it. */
 export type KnownCall = {
-  readonly send: Partial<SampleRequest['send']> & { readonly url: string }
+  readonly send: SampleRequest['send']
   /** `none`: the old gateway refused it. */
   readonly target: SampleRequest['target']
 }
@@ -29,13 +28,11 @@ export async function runCalls(
   targets: Readonly<Record<string, string>>,
   calls: readonly KnownCall[],
 ): Promise<readonly Difference[]> {
-  const folder = temporaryFolder()
   const requests = calls.map(({ send, target }) => ({
-    send: { method: 'GET', headers: {}, body: '', ...send },
-    reply: { status: 200, headers: {}, body: 'ok' },
+    send,
     target,
     response: { headers: {}, ...(target !== 'none' && { status: 200 }) },
   }))
   const file = { targets: { ...targets }, documents: {}, requests }
-  return await runRequests(importedYaml(definitions), file, folder)
+  return await runRequests(importedYaml(definitions), file)
 }

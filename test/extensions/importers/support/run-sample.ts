@@ -2,20 +2,20 @@ import { Agent, MockAgent } from 'undici'
 import { vi } from 'vitest'
 import { raftway } from '#test/cli/terminal.ts'
 import { runRequests, type Difference } from './run-requests.ts'
-import { readRequestFile, type RequestFile, type Sample } from './sample.ts'
+import { readRequestFile, type Sample } from './sample.ts'
 
 /**
  * Imports a sample by `raftway import`, and sends its requests to a gateway with the result. Returns what went wrong as readable text,
- * or an empty string. `folder` is an empty folder for the files of this run.
+ * or an empty string.
  */
-export async function runSample(sample: Sample, folder: string): Promise<string> {
+export async function runSample(sample: Sample): Promise<string> {
   const file = readRequestFile(sample.requestFile)
   const { exit, out, said } = await importSample(sample, file)
   const messages = said === '' ? '' : `\nIt said:\n${said}`
   if (exit !== 0) return `${sample.path}: the import ended with exit code ${exit}.${messages}`
   const reported = new Set(said.split('\n').map(placeOf))
   const missing = file.losses.filter((place) => !reported.has(place))
-  const differences = await runRequests(out, file, folder)
+  const differences = await runRequests(out, file)
   if (missing.length + differences.length === 0) return ''
   return [
     ...missing.map((place) => `${sample.path}: the import must report ${place}`),
@@ -26,7 +26,7 @@ export async function runSample(sample: Sample, folder: string): Promise<string>
 
 async function importSample(
   { source, path }: Sample,
-  { env, losses, documents }: RequestFile,
+  { env, losses, documents }: ReturnType<typeof readRequestFile>,
 ): ReturnType<typeof raftway> {
   const network = new MockAgent()
   network.disableNetConnect()
@@ -57,9 +57,9 @@ function placeOf(line: string): string | undefined {
 
 function describeDifference(
   { source, requestFile }: Sample,
-  { request, send, what, expected, seen, why }: Difference,
+  { request, send, path, expected, actual, why }: Difference,
 ): string {
   const reason = why === undefined ? '' : ` (${why})`
   const place = `${source}: ${requestFile}: request ${request}: ${send}`
-  return `${place}: ${what}: expected ${JSON.stringify(expected)}, seen ${JSON.stringify(seen)}${reason}`
+  return `${place}: ${path}: expected ${JSON.stringify(expected)}, got ${JSON.stringify(actual)}${reason}`
 }

@@ -2,67 +2,26 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { parse } from 'yaml'
 import { z } from 'zod'
+import { caseSchema, suiteSchema } from '#extensions/testing/suite.ts'
 
-const headersSchema = z.record(
-  z.string().regex(/^[^A-Z]+$/, 'must be in lower case'),
-  // YAML reads a plain 60 as a number.
-  z.union([z.string(), z.number(), z.boolean()]).transform(String).nullable(),
-)
-
-const requestSchema = z.strictObject({
-  send: z.strictObject({
-    method: z.string().default('GET'),
-    url: z.string().regex(/^https?:\/\/[^/?#]+/),
-    headers: headersSchema.default({}),
-    body: z.string().default(''),
-    /** Address of the client. Omitted: the address of the tester. */
-    from: z.string().optional(),
-  }),
-  reply: z
-    .strictObject({
-      status: z.int().default(200),
-      headers: headersSchema.default({}),
-      body: z.string().default('ok'),
-    })
-    .default({ status: 200, headers: {}, body: 'ok' }),
-  target: z
-    .union([
-      z.literal('none'),
-      z.strictObject({
-        name: z.string().optional(),
-        method: z.string().optional(),
-        url: z.string().optional(),
-        headers: headersSchema.default({}),
-        body: z.string().optional(),
-      }),
-    ])
+const requestSchema = caseSchema.extend({
+  response: caseSchema.shape.response
+    .unwrap()
+    .extend({ originalStatus: z.int().optional() })
     .optional(),
-  response: z
-    .strictObject({
-      status: z.int().optional(),
-      originalStatus: z.int().optional(),
-      headers: headersSchema.default({}),
-      body: z.string().optional(),
-    })
-    .default({ headers: {} }),
-  why: z.string().optional(),
 })
 
-/** A `NAME.requests.yaml`: what must happen to requests after the import of the file next to it. */
-const requestFileSchema = z.strictObject({
-  about: z.string(),
-  targets: z.record(z.url(), z.string()).default({}),
-  env: z.record(z.string(), z.string()).default({}),
+/** A `NAME.requests.yaml`: a suite for `raftway test`, and what the import of the file next to it needs and reports. */
+const requestFileSchema = suiteSchema.extend({
   documents: z.record(z.url(), z.string()).default({}),
-  /** The gateway group that serves the requests. */
-  group: z.string().optional(),
+  env: z.record(z.string(), z.string()).default({}),
   losses: z.array(z.string()).default([]),
   requests: z.array(requestSchema),
 })
 
-export type RequestFile = z.infer<typeof requestFileSchema>
+export type RequestFile = z.input<typeof requestFileSchema>
 export type SampleRequest = RequestFile['requests'][number]
-export type SampleHeaders = z.infer<typeof headersSchema>
+export type SampleHeaders = NonNullable<SampleRequest['send']['headers']>
 
 export type Sample = {
   readonly source: string
@@ -97,7 +56,7 @@ export function findSamples(folder: string): readonly Sample[] {
 }
 
 /** Reads a request file. Throws with the paths of all format errors. */
-export function readRequestFile(path: string): RequestFile {
+export function readRequestFile(path: string): z.output<typeof requestFileSchema> {
   const read = requestFileSchema.safeParse(parse(readFileSync(path, 'utf8')))
   if (read.success) return read.data
   throw new Error(`${path}: ${z.prettifyError(read.error)}`)

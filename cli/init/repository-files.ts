@@ -1,0 +1,113 @@
+import { editorSchemaOfAllKinds } from '../render/editor-schema.ts'
+
+const API = `# yaml-language-server: $schema=../raftway.schema.json
+kind: Api
+name: shop
+# The pipeline deletes only definitions with this label.
+labels: { team: shop }
+spec:
+  hosts:
+    - \${HOST}
+  routes:
+    - path: /products
+    - path: /orders
+      plugins:
+        key-auth: {}
+  upstream: \${TARGET}
+  plugins:
+    rate-limit:
+      limits:
+        - name: per-minute
+          limit: \${LIMIT}
+          windowMs: 60000
+`
+
+const TESTS = `# Consumers that exist only in this test. Real ones are created with "raftway consumer create".
+fixtures:
+  - { kind: Consumer, name: ann, spec: {} }
+
+requests:
+  - name: anyone can list products
+    send: { url: 'http://\${HOST}/products' }
+    target: { url: /products }
+    response: { status: 200 }
+
+  - name: orders need a key
+    send: { url: 'http://\${HOST}/orders' }
+    target: none
+    response: { status: 401 }
+
+  - name: the target gets the name of the Consumer, but not its key
+    send: { method: POST, url: 'http://\${HOST}/orders', as: { consumer: ann } }
+    reply: { status: 201 }
+    target:
+      headers: { x-consumer-name: ann, x-api-key: null }
+    response: { status: 201 }
+
+  - name: a client can use its whole limit
+    send: { url: 'http://\${HOST}/products', from: 192.0.2.1 }
+    repeat: \${LIMIT}
+    response: { status: 200 }
+
+  - name: its next request is refused
+    send: { url: 'http://\${HOST}/products', from: 192.0.2.1 }
+    target: none
+    response: { status: 429 }
+`
+
+const PIPELINE = `# The runner needs the command "raftway", and must reach the nodes. Create the environments review, staging and production,
+# each with the variable RAFTWAY_CONTROL and the secret RAFTWAY_TOKEN. The token of review only reads production.
+name: raftway
+on:
+  pull_request:
+  push:
+    branches: [main]
+permissions:
+  contents: read
+concurrency: raftway-\${{ github.ref }}
+
+jobs:
+  test:
+    runs-on: self-hosted
+    steps:
+      - uses: actions/checkout@v4
+      - run: raftway test -f definitions/ tests/ --variables environments/staging.env
+      - run: raftway test -f definitions/ tests/ --variables environments/production.env
+
+  # Fails if requests that production serves today would lose their route or their protection. It needs nodes with analytics.
+  review:
+    if: github.event_name == 'pull_request'
+${formatJob('review', 'test', 'diff', '--impact --fail-on unrouted,unprotected')}
+  staging:
+    if: github.event_name == 'push'
+${formatJob('staging', 'test', 'apply', '--wait -m "$GITHUB_SHA"')}
+  production:
+${formatJob('production', 'staging', 'apply', '--wait -m "$GITHUB_SHA"')}`
+
+/** Returns the files of a new repository of definitions, by their paths in it. */
+export function buildRepositoryFiles(): Readonly<Record<string, string>> {
+  return {
+    'definitions/shop.yaml': API,
+    'environments/staging.env':
+      'HOST=shop.staging.example.com\nTARGET=http://127.0.0.1:9000\nLIMIT=10\n',
+    'environments/production.env':
+      'HOST=shop.example.com\nTARGET=http://127.0.0.1:9000\nLIMIT=100\n',
+    'tests/shop.test.yaml': TESTS,
+    'raftway.schema.json': `${JSON.stringify(editorSchemaOfAllKinds(), null, 2)}\n`,
+    '.github/workflows/raftway.yaml': PIPELINE,
+  }
+}
+
+function formatJob(environment: string, needs: string, command: string, flags: string): string {
+  const variables = `environments/${environment === 'review' ? 'production' : environment}.env`
+  return `    needs: ${needs}
+    runs-on: self-hosted
+    environment: ${environment}
+    env:
+      RAFTWAY_CONTROL: \${{ vars.RAFTWAY_CONTROL }}
+      RAFTWAY_TOKEN: \${{ secrets.RAFTWAY_TOKEN }}
+    steps:
+      - uses: actions/checkout@v4
+      - run: raftway ${command} -f definitions/ --variables ${variables} --prune -l team=shop ${flags}
+`
+}

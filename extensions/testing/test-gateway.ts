@@ -1,0 +1,249 @@
+import { randomBytes } from 'node:crypto'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
+import { textsOfGroup } from '#gateway/config/definitions-dir.ts'
+import type { AssembledWorker } from '#gateway/process/worker.ts'
+import { loadPluginCode, mentionedPlugins } from '#gateway/request/phases/code.ts'
+import type { TestRequest } from '#sdk/callers/test-credentials.ts'
+import { LocalSupervisor, readTestOptions } from '#sdk/testing/local-worker.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { withRevision } from '#shared/definitions/parse.ts'
+import { catalog } from '#shared/plugins/catalog.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { AccessRecord } from '#shared/records/access-record.ts'
+import { columnsToRecords, decodeBlocks } from '#shared/records/codec.ts'
+import { portOfUrl } from '#shared/routing/listeners.ts'
+import { explainHops } from '#shared/routing/match/explain-hops.ts'
+import { effectivePlugins, findApi, upstreams } from '#shared/routing/table.ts'
+import { runToEnd } from '#shared/steps.ts'
+import { Authenticators } from './authenticators.ts'
+import { TestClient, type ClientResponse } from './client.ts'
+import { LocalSockets } from './local-sockets.ts'
+import { toOfflineConfig } from './offline-config.ts'
+import { StandIns, type ReceivedRequest } from './stand-ins.ts'
+import { encodeMessage, URL_PARTS, type Suite, type TestCase } from './suite.ts'
+
+const SALT = randomBytes(16).toString('hex')
+const MINUTE_MS = 60_000
+/** How long a case waits for the copies of its request. */
+const MIRROR_MS_MAX = 5_000
+
+/** What happened to the last request of a case. */
+export type Observation = {
+  readonly response: ClientResponse
+  /** What targets have received, including retries and copies. */
+  readonly received: readonly ReceivedRequest[]
+  /** The access records. Those of internal APIs come first, and that of the client's request is the last. */
+  readonly records: readonly AccessRecord[]
+  /** Facts that may explain a failure. */
+  readonly notes: readonly string[]
+}
+
+/** Options of gateways that change how definitions behave. */
+export type GatewayFlags = {
+  readonly trustedProxies?: readonly string[] | undefined
+  /** The folders of `--files`, by name. */
+  readonly files?: Readonly<Record<string, string>> | undefined
+}
+
+type Consumer = Extract<DefinitionInput, { kind: 'Consumer' }>
+
+type Parts = {
+  readonly group: string
+  readonly supervisor: LocalSupervisor
+  readonly worker: AssembledWorker['parts']
+  readonly client: TestClient
+  readonly standIns: StandIns
+  readonly authenticators: Authenticators
+  /** The Consumers of the group, with the test credentials that they have received. */
+  readonly consumers: Map<string, Consumer>
+  /** It stands still unless a case moves it, so that no limit resets by chance. */
+  readonly clock: { nowMs: number }
+}
+
+/** Runs the cases of a suite in order, on a real worker in this thread. The definitions must be valid. */
+export async function runSuite(
+  definitions: readonly DefinitionInput[],
+  suite: Suite,
+  { trustedProxies = [], files = {} }: GatewayFlags = {},
+): Promise<readonly Observation[]> {
+  const { group, requests } = suite
+  const numbers = { revision: 1, createdRevision: 1 }
+  const texts = textsOfGroup(
+    toOfflineConfig(definitions).map((each) => withRevision(each, numbers)),
+    group,
+  )
+  const config = texts.map((text) => JSON.parse(text) as DefinitionInput)
+  const code = await loadPluginCode(mentionedPlugins(texts).union(new Set(catalog().custom)))
+  const authenticators = await Authenticators.load(code)
+  const hasCallers = requests.some(
+    ({ send }) => (send.as?.consumer ?? send.as?.claims) !== undefined,
+  )
+  const clock = { nowMs: Date.now() - (Date.now() % MINUTE_MS) }
+
+  await using running = new AsyncDisposableStack()
+  const settings = readTestOptions({ group, network: { trustedProxies }, limitCounters: 16_384 })
+  const supervisor = new LocalSupervisor({
+    ...settings,
+    pluginOptions: { ...settings.pluginOptions, files },
+  })
+  running.defer(() => supervisor.stop({ drainMs: 0 }))
+  const sockets = running.use(new LocalSockets())
+  const standIns = new StandIns(sockets, suite)
+  const { parts: worker } = await supervisor.start({
+    guard: standIns.guard,
+    epochMs: () => clock.nowMs,
+    pluginCode: authenticators.wrap(code, hasCallers ? 'trust' : 'unchanged'),
+  })
+  supervisor.change(config, [])
+  standIns.addTargets(
+    upstreams(worker.current.table)
+      .flatMap(({ spec }) => spec.targets ?? [])
+      .map(({ url }) => url),
+  )
+  const client = running.use(new TestClient(sockets, worker.listeners, group))
+  const consumers = new Map(
+    config.flatMap((each) => (each.kind === 'Consumer' ? [[each.name, each] as const] : [])),
+  )
+
+  const parts = { group, supervisor, worker, client, standIns, authenticators, consumers, clock }
+  const observations: Observation[] = []
+  for (const each of requests) observations.push(await runCase(each, parts))
+  return observations
+}
+
+async function runCase(testCase: TestCase, parts: Parts): Promise<Observation> {
+  const { authenticators, client, clock, standIns, supervisor, worker } = parts
+  const { send, time, waitSeconds = 0 } = testCase
+  clock.nowMs = (time === undefined ? clock.nowMs : Date.parse(time)) + waitSeconds * 1_000
+  const notes = new Set<string>()
+  for (let count = 1; ; count++) {
+    // A signature is valid only once, so each request gets new credentials.
+    const request = createRequest(send, parts, notes)
+    const { caller, nowMs } = request
+    const known = send.as === undefined ? null : caller
+    const seen = standIns.begin(testCase, (url) =>
+      authenticators.respond({ url, caller: known, nowMs }),
+    )
+    const response = await client.send(request, { from: send.from, service: send.as?.service })
+    await waitForMirrors(worker)
+    worker.records.blocks.flush()
+    const blocks = supervisor.blocks.splice(0)
+    if (count < testCase.repeat) continue
+    const records = columnsToRecords(decodeBlocks(Buffer.concat(blocks)))
+    for (const url of seen.unanswered)
+      notes.add(`a plugin called ${url}, which is not under \`documents\`, and got 404`)
+    for (const { message, ...fields } of supervisor.warnings.splice(0))
+      notes.add(`the gateway logged: ${String(message)}: ${JSON.stringify(fields)}`)
+    return { response, received: seen.received, records, notes: [...notes] }
+  }
+}
+
+async function waitForMirrors({ upstreams: live }: Parts['worker']): Promise<void> {
+  const endMs = performance.now() + MIRROR_MS_MAX
+  do await nextTurn()
+  while (
+    [...live.all()].some(({ mirroring }) => mirroring.underWay > 0) &&
+    performance.now() < endMs
+  )
+}
+
+function createRequest(send: TestCase['send'], parts: Parts, notes: Set<string>): TestRequest {
+  const { authenticators, clock, consumers, group, worker } = parts
+  const [, origin = '', path = '', query = ''] = URL_PARTS.exec(send.url) ?? []
+  const { consumer: name, claims = null } = send.as ?? {}
+  const consumer =
+    name === undefined
+      ? null
+      : {
+          name,
+          credentials: consumers.get(name)?.spec.credentials ?? {},
+          secret: `test-${SALT}-${name}`,
+        }
+  const request: TestRequest & { query: string } = {
+    caller: { consumer, claims },
+    method: send.method.toUpperCase(),
+    origin,
+    path: path || '/',
+    query,
+    ...encodeMessage(send),
+    nowMs: clock.nowMs,
+    getSecret: (secret) => worker.secrets.get(secret),
+    addToken: (token, location) => addToken(request, token, location),
+    addCredentials: (credentials) => addCredentials(name ?? '', credentials, parts),
+  }
+  if (consumer === null && claims === null) return request
+  if (name !== undefined && !consumers.has(name))
+    notes.add(
+      `the gateways of the group ${group} do not receive the Consumer ${name}: see its \`groups\`, and those of its Plans`,
+    )
+  const routes = listRoutePlugins(request, send.as?.service, parts)
+  if (!routes.some((plugins) => authenticators.authenticate(request, plugins)))
+    notes.add(
+      'the request had no credential, because no plugin of its route identifies such a caller',
+    )
+  return request
+}
+
+function addToken(
+  request: TestRequest & { query: string },
+  ...[token, { header = 'Authorization', query, cookie }]: Parameters<TestRequest['addToken']>
+): void {
+  const { headers } = request
+  if (header !== false) {
+    const name = header.toLowerCase()
+    headers[name] = name === 'authorization' ? `Bearer ${token}` : token
+  } else if (query !== undefined) {
+    request.query += `${request.query === '' ? '' : '&'}${encodeURIComponent(query)}=${token}`
+  } else if (cookie !== undefined) {
+    headers['cookie'] = [headers['cookie'] ?? [], `${cookie}=${token}`].flat().join('; ')
+  }
+}
+
+/** Returns the plugins of the route that a request matches, and those of the internal APIs behind it. */
+function listRoutePlugins(
+  request: TestRequest,
+  service: string | undefined,
+  { group, worker }: Parts,
+): readonly PluginSet[] {
+  const { table } = worker.current
+  const { headers, origin } = request
+  const host = (headers['host'] ?? new URL(origin).host).toLowerCase().replace(/\.?(:\d+)?$/, '')
+  const view = {
+    ...request,
+    host,
+    localPort: portOfUrl(origin),
+    header: (name: string) => headers[name],
+  }
+  const sets: PluginSet[] = []
+  let { matched } = runToEnd(explainHops(table, view, { group, caller: service, hops: 'first' }))
+  for (; matched !== null; matched = matched.next?.matched ?? null) {
+    const { api, route: index } = matched
+    const route = findApi(table, api)?.routes.find(({ at }) => at === index)
+    if (route !== undefined) sets.push(effectivePlugins(table.defaults, route) ?? {})
+  }
+  return sets
+}
+
+function addCredentials(
+  name: string,
+  added: Parameters<TestRequest['addCredentials']>[0],
+  { consumers, supervisor }: Parts,
+): void {
+  const consumer = consumers.get(name)
+  if (consumer === undefined) return
+  const credentials: Record<string, readonly unknown[] | undefined> = {
+    ...consumer.spec.credentials,
+  }
+  for (const [type, list = []] of Object.entries(added)) {
+    const before = credentials[type] ?? []
+    credentials[type] = [
+      ...before,
+      ...list.filter((each) => !before.some((old) => isDeepStrictEqual(old, each))),
+    ]
+  }
+  if (isDeepStrictEqual(credentials, consumer.spec.credentials)) return
+  const changed = { ...consumer, spec: { ...consumer.spec, credentials } }
+  consumers.set(name, changed)
+  supervisor.change([changed], [])
+}

@@ -126,28 +126,28 @@ class StandInGuard extends TargetGuard {
   }
 
   #listen(address: string): string {
-    const handle: Handler = (request, response) =>
-      // The gateway may abort a request, for example because its body is too large.
-      void text(request)
-        .catch(() => '')
-        .then((body) => {
-          const { method = '', url = '', headers: given, socket } = request
-          const headers = { host: given[':authority']?.toString(), ...given }
-          const reply = this.#respond({
-            address,
-            isTls: 'encrypted' in socket,
-            method,
-            url,
-            headers,
-            body,
-          })
-          const message = encodeMessage(reply)
-          response.statusCode = reply.status
-          for (const [name, value] of Object.entries(message.headers))
-            response.setHeader(name, toLatin1(value))
-          response.end(message.body)
-        })
+    // `#answer` never rejects.
+    const handle: Handler = (...args) => void this.#answer(address, ...args)
     return this.#sockets.listen(`target ${address}`, () => acceptAnyProtocol(handle))
+  }
+
+  async #answer(address: string, ...[request, response]: Parameters<Handler>): Promise<void> {
+    const { method = '', url = '', headers: given, socket } = request
+    const isTls = 'encrypted' in socket
+    // The gateway may abort a request, for example because its body is too large.
+    const body = await text(request).catch(() => '')
+    const headers = { host: given[':authority']?.toString(), ...given }
+    const reply = this.#respond({ address, isTls, method, url, headers, body })
+    const message = encodeMessage(reply)
+    try {
+      response.statusCode = reply.status
+      for (const [name, value] of Object.entries(message.headers))
+        response.setHeader(name, toLatin1(value))
+      response.end(message.body)
+    } catch {
+      // HTTP/2 forbids some headers. The gateway then sees a broken response.
+      response.destroy()
+    }
   }
 }
 
@@ -214,6 +214,6 @@ function createCertificate(): { readonly cert: string; readonly key: string } {
   const certificate = der(0x30, fields, algorithm, der(0x03, Buffer.alloc(65))).toString('base64')
   return {
     cert: `-----BEGIN CERTIFICATE-----\n${certificate}\n-----END CERTIFICATE-----\n`,
-    key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
+    key: privateKey.export({ type: 'pkcs8', format: 'pem' }),
   }
 }

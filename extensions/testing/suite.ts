@@ -15,11 +15,7 @@ const headersSchema = z
     z.string().regex(TOKEN, 'must be a header name'),
     // YAML reads a plain 60 as a number.
     z
-      .union([
-        z.string().regex(/^[^\0-\b\n-\x1f\x7f]*$/, 'must be one line'),
-        z.number(),
-        z.boolean(),
-      ])
+      .union([z.string().regex(/^[\t\P{Cc}]*$/u, 'must be one line'), z.number(), z.boolean()])
       .nullable(),
   )
   .transform((headers) =>

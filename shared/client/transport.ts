@@ -18,7 +18,7 @@ const CLIENT_RESPONSE_BYTES_MAX = 1_024 * 1024 * 1024
  * What happens if a call arrives twice. `harmless`: the same as if it arrives once. `keyed`: nodes recognize its Idempotency-Key, and
  * apply it once. `unsafe`: it may take effect twice.
  */
-export type Repetition = 'harmless' | 'keyed' | 'unsafe'
+type Repetition = 'harmless' | 'keyed' | 'unsafe'
 
 /** One call of the admin API. */
 export type Call = {
@@ -37,7 +37,7 @@ export type Call = {
 }
 
 /** A failed attempt on the node `url`. */
-export type Failure = { readonly problem: ApiProblem; readonly url: string; readonly next: string }
+type Failure = { readonly problem: ApiProblem; readonly url: string; readonly next: string }
 
 export type TransportOptions = {
   /** Origins of nodes. At least one. */

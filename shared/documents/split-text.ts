@@ -27,7 +27,7 @@ export type Candidate = {
 }
 
 /** `plain`: YAML without quotation marks. `json`: quoted, because the format has no other way. */
-export type TextStyle = 'plain' | 'quoted' | 'json'
+type TextStyle = 'plain' | 'quoted' | 'json'
 
 export type SplitText = {
   readonly candidates: readonly Candidate[]

@@ -8,7 +8,7 @@ import {
 } from 'raftway/client'
 
 // Only a module that is loaded can be augmented.
-import type {} from 'raftway/config'
+export type { PluginOptions } from 'raftway/config'
 
 declare module 'raftway/config' {
   interface PluginOptions {

@@ -119,7 +119,7 @@ test('the JUnit report is well-formed, whatever the cases contain', async () => 
   const elements: string[] = []
   const parser = new SaxesParser()
   parser.on('opentag', ({ name, attributes }) =>
-    elements.push(`${name} ${String(attributes['failures'] ?? '')}`.trim()),
+    elements.push(`${name} ${attributes['failures'] ?? ''}`.trim()),
   )
   parser.write(readFileSync(path, 'utf8')).close()
   expect(elements).toEqual(['testsuites 1', 'testsuite 1', 'testcase', 'testcase', 'failure'])

@@ -26,14 +26,11 @@ export async function runRequests(
   const loaded = await loadDefinitions(['-'], { stdin: Readable.from([yaml]) })
   compileLoaded(loaded)
   if (requests.length === 0) return []
-  const cases = requests.map(
-    ({ send, response: { originalStatus: _, ...response } = {}, ...rest }) => ({
-      ...rest,
-      // The samples were recorded with a client on the gateway's machine.
-      send: { ...send, from: send.from ?? '127.0.0.1' },
-      response,
-    }),
-  )
+  const cases = requests.map(({ send, response, ...rest }) => {
+    const { originalStatus: _, ...expected } = response ?? {}
+    // The samples were recorded with a client on the gateway's machine.
+    return { ...rest, send: { ...send, from: send.from ?? '127.0.0.1' }, response: expected }
+  })
   const suite = suiteSchema.parse({ targets, documents, group, requests: cases })
   const observations = await runSuite(
     loaded.map(({ definition }) => definition),

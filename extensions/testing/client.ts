@@ -13,8 +13,6 @@ import { toLatin1 } from './stand-ins.ts'
 
 /** How long a test case waits for its response. @limit Command line */
 const TEST_RESPONSE_MS_MAX = 20_000
-/** The address of a client without `from`. It is neither private nor one that examples use (RFC 2544), so no rule admits it by chance. */
-const CLIENT_ADDRESS = '198.18.0.1'
 
 const DECODERS = new Map<string, (bytes: Buffer) => Buffer>([
   ['gzip', unzipSync],
@@ -33,7 +31,7 @@ export type ClientResponse =
     }
   | { readonly type: 'failure'; readonly reason: string }
 
-type Sender = { readonly from?: string | undefined; readonly service?: string | undefined }
+type Sender = { readonly from: string; readonly service?: string | undefined }
 
 /** Sends requests to the listeners of a worker. It sets the facts of each connection itself: address, port, TLS and calling service. */
 export class TestClient implements Disposable {
@@ -93,11 +91,12 @@ export class TestClient implements Disposable {
     }
   }
 
+  /** Closes the connections. Later requests open new ones. */
   [Symbol.dispose](): void {
     this.#agent.destroy()
   }
 
-  async #open(origin: string, { from = CLIENT_ADDRESS, service }: Sender): Promise<string> {
+  async #open(origin: string, { from, service }: Sender): Promise<string> {
     const key = `client ${from} ${service} ${origin}`
     const known = this.#paths.get(key)
     if (known !== undefined) return known

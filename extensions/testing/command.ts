@@ -9,12 +9,14 @@ import {
   requireFiles,
 } from '#cli/documents/load-definitions.ts'
 import { colours } from '#shared/command/colour.ts'
-import { defineCommand } from '#shared/command/command.ts'
+import { defineCommand, type Terminal } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
-import { offline, UsageError } from '#shared/command/failures.ts'
-import { OUTPUT_OPTION, printJson } from '#shared/command/output.ts'
-import { findTestFiles, readSuites } from './read-suites.ts'
+import { CommandFailure, offline, UsageError } from '#shared/command/failures.ts'
+import { OUTPUT_OPTION, printable, printJson } from '#shared/command/output.ts'
+import { listMissingSecrets } from './offline-config.ts'
+import { findTestFiles, readSuites, type LoadedSuite } from './read-suites.ts'
 import { createReport, formatJunit, formatText, type SuiteRun } from './report.ts'
+import type { RunOptions } from './test-gateway.ts'
 
 /** `raftway test`: checks how definitions treat requests, without a cluster. */
 export const TEST_COMMANDS = [
@@ -50,8 +52,6 @@ export const TEST_COMMANDS = [
     run: async (args, terminal) => {
       const paths = requireFiles(args.file)
       const loaded = await loadDefinitions(paths, terminal, args)
-      // `--help` loads every command, and does not need a gateway.
-      const { runSuite } = await import('./test-gateway.ts')
       const table = compileLoaded(loaded)
       const definitions = loaded.map(({ definition }) => definition)
       const folders = paths.filter((path) =>
@@ -66,13 +66,14 @@ export const TEST_COMMANDS = [
         trustedProxies: args['trusted-proxies']?.flatMap((each) => each.split(',')),
         files: parseFolders(args.files),
       }
-      const runs: SuiteRun[] = []
-      for (const each of suites)
-        runs.push({
-          ...each,
-          observations: await offline(() => runSuite(each.definitions, each.suite, flags)),
-        })
-      const result = createReport(runs, { table, loaded })
+      const result = createReport(await runSuites(suites, flags, terminal), { table, loaded })
+      const missing = new Set(suites.flatMap((each) => listMissingSecrets(each.definitions)))
+      if (missing.size > 0)
+        terminal.log(
+          `warning: these Secrets are not in the files, so make sure that the cluster has them: ${[...missing].join(', ')}`,
+        )
+      for (const { warnings } of result.suites.flatMap(({ cases }) => cases))
+        for (const warning of warnings) terminal.log(`warning: ${printable(warning)}`)
       if (args.output === 'json') printJson(terminal, result)
       else terminal.out(formatText(result, colours(terminal)))
       if (args.junit !== undefined) await writeReport(args.junit, formatJunit(result))
@@ -80,6 +81,29 @@ export const TEST_COMMANDS = [
     },
   }),
 ]
+
+async function runSuites(
+  suites: readonly LoadedSuite[],
+  options: RunOptions,
+  terminal: Terminal,
+): Promise<readonly SuiteRun[]> {
+  // `--help` loads every command, and does not need a gateway.
+  const { runSuite } = await import('./test-gateway.ts')
+  // The temporary files are deleted before the process ends.
+  const signal = terminal.captureStop()
+  const runs: SuiteRun[] = []
+  try {
+    for (const each of suites) {
+      const observations = await offline(() =>
+        runSuite(each.definitions, each.suite, { ...options, signal }),
+      )
+      runs.push({ ...each, observations })
+    }
+  } catch (error) {
+    throw signal.aborted ? new CommandFailure(EXIT.error, 'the tests were interrupted') : error
+  }
+  return runs
+}
 
 function parseFolders(pairs: readonly string[] = []): Readonly<Record<string, string>> {
   const entries = pairs.map((pair) => {

@@ -38,9 +38,11 @@ function compareResponse(
 
 function compareTarget(
   { target }: TestCase,
-  { received, records }: Observation,
+  { received: all, isForwarded, records }: Observation,
 ): readonly Difference[] {
   if (target === undefined) return []
+  // A call of a plugin counts only for a case that names its target.
+  const received = isForwarded || (target !== 'none' && target.name !== undefined) ? all : []
   const reached = [...new Set(received.map(({ name }) => name))].join(', ') || 'none'
   if (target === 'none')
     return received.length === 0 ? [] : [{ path: 'target', expected: 'none', actual: reached }]

@@ -13,12 +13,17 @@ import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 export function toOfflineConfig(
   definitions: readonly DefinitionInput[],
 ): readonly DefinitionInput[] {
-  const known = new Set(definitions.flatMap(({ kind, name }) => (kind === 'Secret' ? name : [])))
-  const used = new Set(definitions.flatMap(findGatewaySecretUses).map(({ secret }) => secret))
-  const missing = [...used.difference(known)].map(
+  const missing = listMissingSecrets(definitions).map(
     (name) => ({ kind: 'Secret', name, spec: { groups: ['*'] } }) satisfies DefinitionInput,
   )
   return [...definitions, ...missing].map(toOfflineDefinition)
+}
+
+/** Returns the names of the Secrets that gateways need, but that are not among the definitions. */
+export function listMissingSecrets(definitions: readonly DefinitionInput[]): readonly string[] {
+  const known = new Set(definitions.flatMap(({ kind, name }) => (kind === 'Secret' ? name : [])))
+  const used = new Set(definitions.flatMap(findGatewaySecretUses).map(({ secret }) => secret))
+  return [...used.difference(known)]
 }
 
 function toOfflineDefinition(definition: DefinitionInput): DefinitionInput {

@@ -26,7 +26,12 @@ type Failure = {
   readonly notes: readonly string[]
 }
 
-type CaseResult = { readonly name: string; readonly failure: Failure | null }
+type CaseResult = {
+  readonly name: string
+  readonly failure: Failure | null
+  /** For a case that has passed, perhaps for the wrong reason. Each begins with its place. */
+  readonly warnings: readonly string[]
+}
 
 /** The result of `raftway test`, as `-o json` prints it. */
 export type Report = {
@@ -78,8 +83,19 @@ function judgeCase(
     ...each,
     place: place(`requests.${at}.${each.path}`),
   }))
-  if (differences.length === 0) return { name, failure: null }
-  const { records } = observation
+  const { doubts, records } = observation
+  if (differences.length === 0) {
+    const { status, code } = testCase.response
+    const isUnrouted = (status ?? code) === undefined && records.at(-1)?.code === 'NOT_FOUND'
+    const all = isUnrouted
+      ? [...doubts, 'no route matches the request: if that is intended, expect the status 404']
+      : doubts
+    return {
+      name,
+      failure: null,
+      warnings: all.map((each) => `${place(`requests.${at}`)}: ${each}`),
+    }
+  }
   // An internal API decides after the API that has called it, and its record comes first.
   const record = records.find(({ route }) => route !== null) ?? records.at(-1)
   const route = findApi(subject.table, record?.api ?? '')?.routes.find(
@@ -90,9 +106,13 @@ function judgeCase(
     differences,
     matched: route === undefined ? null : placeRoute(route, subject),
     reason: describeOutcome(records.find(({ code }) => code !== null) ?? record, route, subject),
-    notes: [...(why === undefined ? [] : [`expected because: ${why}`]), ...observation.notes],
+    notes: [
+      ...(why === undefined ? [] : [`expected because: ${why}`]),
+      ...doubts,
+      ...observation.notes,
+    ],
   }
-  return { name, failure }
+  return { name, failure, warnings: [] }
 }
 
 function placeRoute({ api, at, name }: CompiledRoute, { loaded }: Subject): PlacedRoute {

@@ -5,6 +5,8 @@ import { DEFAULT_GROUP, GROUP_NAME } from '#shared/groups.ts'
 
 /** Times that a test case may repeat its request. @limit Command line */
 const TEST_REPEAT_MAX = 100_000
+/** The address of a client without `from`. It is neither private nor one that examples use (RFC 2544), so no rule admits it by chance. */
+const CLIENT_ADDRESS = '198.18.0.1'
 
 const TOKEN = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/
 /** Scheme and authority, path, and query. Nothing is normalized, so that a case can send what an attacker would. */
@@ -75,7 +77,7 @@ export const caseSchema = z.strictObject({
     from: z
       .string()
       .refine((address) => isIP(address) !== 0, 'must be an IP address')
-      .optional(),
+      .default(CLIENT_ADDRESS),
     as: callerSchema.optional(),
   }),
   reply: replySchema.prefault({}),

@@ -35,12 +35,17 @@ export type Observation = {
   readonly received: readonly ReceivedRequest[]
   /** The access records. Those of internal APIs come first, and that of the client's request is the last. */
   readonly records: readonly AccessRecord[]
+  /** False: only plugins have called targets, if any. */
+  readonly isForwarded: boolean
+  /** Why the case may test less than it seems to, even if it passes. */
+  readonly doubts: readonly string[]
   /** Facts that may explain a failure. */
   readonly notes: readonly string[]
 }
 
-/** Options of gateways that change how definitions behave. */
-export type GatewayFlags = {
+/** The options of gateways that change how definitions behave, and a signal that ends the run. */
+export type RunOptions = {
+  readonly signal?: AbortSignal | undefined
   readonly trustedProxies?: readonly string[] | undefined
   /** The folders of `--files`, by name. */
   readonly files?: Readonly<Record<string, string>> | undefined
@@ -58,14 +63,15 @@ type Parts = {
   /** The Consumers of the group, with the test credentials that they have received. */
   readonly consumers: Map<string, Consumer>
   /** It stands still unless a case moves it, so that no limit resets by chance. */
-  readonly clock: { nowMs: number }
+  readonly clock: { nowMs: number; waitedMs: number }
+  readonly signal: AbortSignal | undefined
 }
 
 /** Runs the cases of a suite in order, on a real worker in this thread. The definitions must be valid. */
 export async function runSuite(
   definitions: readonly DefinitionInput[],
   suite: Suite,
-  { trustedProxies = [], files = {} }: GatewayFlags = {},
+  { trustedProxies = [], files = {}, signal }: RunOptions = {},
 ): Promise<readonly Observation[]> {
   const { group, requests } = suite
   const numbers = { revision: 1, createdRevision: 1 }
@@ -79,7 +85,7 @@ export async function runSuite(
   const hasCallers = requests.some(
     ({ send }) => (send.as?.consumer ?? send.as?.claims) !== undefined,
   )
-  const clock = { nowMs: Date.now() - (Date.now() % MINUTE_MS) }
+  const clock = { nowMs: Date.now() - (Date.now() % MINUTE_MS), waitedMs: 0 }
 
   await using running = new AsyncDisposableStack()
   const settings = readTestOptions({ group, network: { trustedProxies }, limitCounters: 16_384 })
@@ -93,6 +99,7 @@ export async function runSuite(
   const { parts: worker } = await supervisor.start({
     guard: standIns.guard,
     epochMs: () => clock.nowMs,
+    now: () => performance.now() + clock.waitedMs,
     pluginCode: authenticators.wrap(code, hasCallers ? 'trust' : 'unchanged'),
   })
   supervisor.change(config, [])
@@ -106,7 +113,17 @@ export async function runSuite(
     config.flatMap((each) => (each.kind === 'Consumer' ? [[each.name, each] as const] : [])),
   )
 
-  const parts = { group, supervisor, worker, client, standIns, authenticators, consumers, clock }
+  const parts = {
+    group,
+    supervisor,
+    worker,
+    client,
+    standIns,
+    authenticators,
+    consumers,
+    clock,
+    signal,
+  }
   const observations: Observation[] = []
   for (const each of requests) observations.push(await runCase(each, parts))
   return observations
@@ -116,10 +133,14 @@ async function runCase(testCase: TestCase, parts: Parts): Promise<Observation> {
   const { authenticators, client, clock, standIns, supervisor, worker } = parts
   const { send, time, waitSeconds = 0 } = testCase
   clock.nowMs = (time === undefined ? clock.nowMs : Date.parse(time)) + waitSeconds * 1_000
-  const notes = new Set<string>()
+  clock.waitedMs += waitSeconds * 1_000
+  // The gateway would close an idle connection just as the client reuses it.
+  if (waitSeconds > 0) client[Symbol.dispose]()
+  const [doubts, notes] = [new Set<string>(), new Set<string>()]
   for (let count = 1; ; count++) {
+    parts.signal?.throwIfAborted()
     // A signature is valid only once, so each request gets new credentials.
-    const request = createRequest(send, parts, notes)
+    const request = createRequest(send, parts, doubts)
     const { caller, nowMs } = request
     const known = send.as === undefined ? null : caller
     const seen = standIns.begin(testCase, (url) =>
@@ -135,7 +156,19 @@ async function runCase(testCase: TestCase, parts: Parts): Promise<Observation> {
       notes.add(`a plugin called ${url}, which is not under \`documents\`, and got 404`)
     for (const { message, ...fields } of supervisor.warnings.splice(0))
       notes.add(`the gateway logged: ${String(message)}: ${JSON.stringify(fields)}`)
-    return { response, received: seen.received, records, notes: [...notes] }
+    const isForwarded = records.some(({ target }) => target !== null)
+    if (!isForwarded && seen.received.length > 0)
+      notes.add(
+        'a plugin called a target, and got `reply`: list its URL under `documents` for another response',
+      )
+    return {
+      response,
+      received: seen.received,
+      isForwarded,
+      records,
+      doubts: [...doubts],
+      notes: [...notes],
+    }
   }
 }
 
@@ -148,7 +181,7 @@ async function waitForMirrors({ upstreams: live }: Parts['worker']): Promise<voi
   )
 }
 
-function createRequest(send: TestCase['send'], parts: Parts, notes: Set<string>): TestRequest {
+function createRequest(send: TestCase['send'], parts: Parts, doubts: Set<string>): TestRequest {
   const { authenticators, clock, consumers, group, worker } = parts
   const [, origin = '', path = '', query = ''] = URL_PARTS.exec(send.url) ?? []
   const { consumer: name, claims = null } = send.as ?? {}
@@ -162,6 +195,7 @@ function createRequest(send: TestCase['send'], parts: Parts, notes: Set<string>)
         }
   const request: TestRequest & { query: string } = {
     caller: { consumer, claims },
+    clientAddress: send.from,
     method: send.method.toUpperCase(),
     origin,
     path: path || '/',
@@ -173,13 +207,17 @@ function createRequest(send: TestCase['send'], parts: Parts, notes: Set<string>)
     addCredentials: (credentials) => addCredentials(name ?? '', credentials, parts),
   }
   if (consumer === null && claims === null) return request
+  const routes = listRoutePlugins(request, send.as?.service, parts)
+  const hasLogin = routes.some((plugins) =>
+    catalog().authenticators.some((each) => each in plugins),
+  )
+  if (!hasLogin) return request
   if (name !== undefined && !consumers.has(name))
-    notes.add(
+    doubts.add(
       `the gateways of the group ${group} do not receive the Consumer ${name}: see its \`groups\`, and those of its Plans`,
     )
-  const routes = listRoutePlugins(request, send.as?.service, parts)
   if (!routes.some((plugins) => authenticators.authenticate(request, plugins)))
-    notes.add(
+    doubts.add(
       'the request had no credential, because no plugin of its route identifies such a caller',
     )
   return request

@@ -20,6 +20,7 @@ export type TestCaller = {
 /** The request of a test case, before it is sent. */
 export type TestRequest = {
   readonly caller: TestCaller
+  readonly clientAddress: string
   readonly method: string
   /** Scheme and authority: `https://shop.example`. */
   readonly origin: string

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
 import type { TestCredentials } from 'raftway/callers'
+import { Networks } from 'raftway/http'
 import type { MtlsOptions } from './options.ts'
 
 const HEADER = 'x-test-certificate'
@@ -10,8 +11,13 @@ export const testCredentials: TestCredentials<MtlsOptions> = {
     options.subjects === undefined
       ? { proxies: { networks: ['0.0.0.0/0', '::/0'], header: HEADER, form: 'xfcc' } }
       : options,
-  authenticate({ caller: { consumer, claims }, headers, addCredentials }, { subjects }) {
+  authenticate(request, { subjects, proxies }) {
+    const { caller, headers, addCredentials } = request
+    const { consumer, claims } = caller
     if (consumer === null || claims !== null || subjects !== undefined) return false
+    const isFromProxy =
+      proxies !== undefined && new Networks(proxies.networks).hasText(request.clientAddress)
+    if (!isFromProxy && !request.origin.startsWith('https:')) return false
     const fingerprint = hash('sha256', consumer.secret)
     addCredentials({ certificates: [{ fingerprint }] })
     headers[HEADER] = `Hash=${fingerprint}`

@@ -50,7 +50,7 @@ test.each(PLUGINS)('a case calls as a Consumer with %s %j', async (name, options
   const send = { method: 'POST', url: 'https://shop.example/a?b=1', body: 'x' }
   const requests = [
     expectStatus(200, { ...send, ...as({ consumer: 'ann' }) }, { target, repeat: 2 }),
-    expectStatus(403, as({ consumer: 'bob' }), { target: 'none' }),
+    expectStatus(403, { ...send, ...as({ consumer: 'bob' }) }, { target: 'none' }),
     expectStatus(401, {}, { target: 'none' }),
   ]
   expect(
@@ -123,4 +123,13 @@ test('a browser without a session is sent to the login, and `documents` answers 
       requests,
     }),
   ).toBe('')
+})
+
+test('a certificate needs TLS or a proxy', async () => {
+  const plugins = { mtls: { proxies: { networks: ['10.0.0.0/8'] } } }
+  const requests = [
+    expectStatus(401, as({ consumer: 'ann' })),
+    expectStatus(200, { ...as({ consumer: 'ann' }), from: '10.0.0.1' }),
+  ]
+  expect(await findFailures([shop({ plugins }), ...CONSUMERS], { requests })).toBe('')
 })

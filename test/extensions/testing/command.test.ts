@@ -245,3 +245,41 @@ test('a new repository passes its tests in both environments', async () => {
   }
   expect(await raftway(['init'], { cwd })).toMatchObject({ exit: 4 })
 })
+
+test('a case that may pass for the wrong reason gets a warning', async () => {
+  const plugins = { 'key-auth': {}, headers: { request: { set: { A: '{{secret.typo}}' } } } }
+  const requests = [
+    { send: { url: 'http://shop.exmaple/' }, target: 'none' },
+    expectStatus(401, { as: { claims: {} } }),
+  ]
+  const { exit, said } = await runTest([shop({ hosts: ['shop.example'], plugins })], { requests })
+  expect([exit, said]).toEqual([
+    0,
+    expect.stringMatching(/has them: typo\n.*:2:5: no route matches.*\n.*had no credential/),
+  ])
+})
+
+test('waiting closes a circuit breaker', async () => {
+  const upstream = {
+    targets: [{ url: 'http://shop.internal' }],
+    breaker: { requestsMin: 2, openMs: 600_000 },
+  }
+  const requests = [
+    expectStatus(503, {}, { repeat: 30, reply: { status: 500 } }),
+    expectStatus(200, {}, { waitSeconds: 601 }),
+  ]
+  expect(await findFailures([shop({ upstream })], { requests })).toBe('')
+})
+
+test('a signal ends a long run', async () => {
+  const folder = temporaryFolder()
+  writeFileSync(join(folder, 'a.json'), JSON.stringify(shop()))
+  writeFileSync(
+    join(folder, 'a.test.json'),
+    JSON.stringify({ requests: [expectStatus(200, {}, { repeat: 100_000 })] }),
+  )
+  expect(await raftway(['test', '-f', folder], { stop: AbortSignal.abort() })).toMatchObject({
+    exit: 1,
+    said: 'the tests were interrupted',
+  })
+})

@@ -5,6 +5,7 @@ import { z } from 'zod'
 import { caseSchema, suiteSchema } from '#extensions/testing/suite.ts'
 
 const requestSchema = caseSchema.extend({
+  send: caseSchema.shape.send.extend({ from: z.string().optional() }),
   response: caseSchema.shape.response
     .unwrap()
     .extend({ originalStatus: z.int().optional() })

@@ -80,6 +80,8 @@ function viteOptions(dir) {
     // Relative addresses, so that the console works behind a prefix.
     base: './',
     publicDir: false,
+    // While `npm pack` runs, `exports` of package.json points to the bundle for Node.
+    resolve: { alias: [{ find: /^raftway\/(\w+)$/, replacement: join(root, 'sdk/$1.ts') }] },
     build: {
       outDir: dir,
       emptyOutDir: true,

@@ -48,6 +48,14 @@ test('the package has the bundle and the examples, but no source', async () => {
   expect(sources).toEqual([])
 })
 
+test('the console of the package has no code of the bundle for Node', async () => {
+  const root = join(folder, 'node_modules/raftway/dist/console')
+  const scripts = (await readdir(root)).filter((name) => name.endsWith('.js'))
+  expect(scripts).not.toEqual([])
+  for (const name of scripts)
+    expect((await readFile(join(root, name), 'utf8')).includes('__dirname'), name).toBe(false)
+})
+
 test('plugins in any folder can import the package', async () => {
   await cp(join(ROOT, 'examples/plugins'), join(folder, 'plugins'), { recursive: true })
   const schema = raftway('schema', 'api', 'spec.plugins.token-exchange', '--plugins', 'plugins')

@@ -68,6 +68,7 @@ function* listMoves(proposal: Proposal): Generator<Move | undefined> {
   }
   const tables = [new GroupTables(before), new GroupTables(after)] as const
   for (const api of changed) {
+    if (findApi(after, api.definition.name) === api) yield* listDetours(proposal, api)
     const own = api.definition.spec.groups ?? [DEFAULT_GROUP]
     for (const group of own.includes(ALL_GROUPS) ? groups : own) {
       const [was, now] = [yield* tables[0].of(group), yield* tables[1].of(group)]
@@ -83,6 +84,38 @@ function* listMoves(proposal: Proposal): Generator<Move | undefined> {
       }
     }
   }
+}
+
+/**
+ * Pairs the routes of a new version of an API with the existing ones whose paths at the target they would reach by a rewrite: a new `/open`
+ * that leads to `/admin`.
+ */
+function* listDetours(proposal: Proposal, api: CompiledApi): Generator<Move | undefined> {
+  const { table } = proposal.before
+  const old = findApi(table, api.definition.name)?.routes ?? []
+  const isRewritten = (route: RouteEntry): boolean => toTargetPath(route) !== toSamplePath(route)
+  const covers = (route: RouteEntry, path: string): boolean =>
+    toTargetPath(route) === path ||
+    (route.traits.match === 'prefix' && path.startsWith(toTargetPath(route).replace(/\/?$/, '/')))
+  for (const to of api.routes) {
+    if (old.some((each) => isSameMatch(each, to) && toTargetPath(each) === toTargetPath(to)))
+      continue
+    for (const { routes } of iterateValues(table.apis)) {
+      for (const from of routes.filter((each) => isRewritten(to) || isRewritten(each))) {
+        const overlaps = covers(from, toTargetPath(to)) || covers(to, toTargetPath(from))
+        if (overlaps && shareDestination(proposal, [from, to])) yield [from, to]
+      }
+      yield
+    }
+  }
+}
+
+function toSamplePath({ traits, text, path }: RouteEntry): string {
+  return traits.match === 'regex' ? text : path.replaceAll(/\{[^}]*\}/g, ANY)
+}
+
+function toTargetPath(route: RouteEntry): string {
+  return route.traits.rewritePath(toSamplePath(route))
 }
 
 function* pairRoutes(api: CompiledApi, next: CompiledApi | undefined): Generator<Move> {
@@ -102,8 +135,8 @@ function* listSamples(api: CompiledApi): Generator<readonly [RouteEntry, Request
   for (const { type, name } of hostsServed(api.definition)) {
     const host = type === 'below' ? `${ANY}.${name}` : name
     for (const route of api.routes) {
-      const { match, methods } = route.traits
-      const start = match === 'regex' ? route.text : route.path.replaceAll(/\{[^}]*\}/g, ANY)
+      const { methods } = route.traits
+      const start = toSamplePath(route)
       for (const path of [start, `${start.replace(/\/$/, '')}/${ANY}`]) {
         for (const method of methods ?? METHODS)
           yield [route, { method, host, path, query: '', header: () => undefined }]
@@ -132,8 +165,11 @@ function listTakeovers(
 }
 
 /** Requests that go to another API with other targets expose nothing that the check has protected. */
-function isSameService({ before, after }: Proposal, [from, to]: Move): boolean {
-  if (from.api === to.api) return true
+function isSameService(proposal: Proposal, move: Move): boolean {
+  return move[0].api === move[1].api || shareDestination(proposal, move)
+}
+
+function shareDestination({ before, after }: Proposal, [from, to]: Move): boolean {
   const known = listDestinations(before, from)
   return listDestinations(after, to).some((each) => known.includes(each))
 }

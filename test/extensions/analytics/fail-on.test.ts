@@ -76,6 +76,18 @@ test.each([
     [api([{ path: '/b' }])],
     [],
   ],
+  [
+    'a new rewrite',
+    [api([ADMIN])],
+    [api([ADMIN, { path: '/open', rewrite: { prefix: '/admin' } }])],
+    ['/admin'],
+  ],
+  [
+    'a rewrite to another path',
+    [api([ADMIN])],
+    [api([ADMIN, { path: '/open', rewrite: { prefix: '/administrators' } }])],
+    [],
+  ],
   ['a deleted route that nothing replaces', [api([ADMIN])], [api([{ path: '/b' }])], []],
   ['a new open route beside a protected one', [api([ADMIN])], [api([ROOT, ADMIN])], []],
   ['a check that moves to the API', [api([ADMIN])], [api([{ path: '/admin' }], { plugins })], []],

@@ -21,8 +21,10 @@ await import('./modules.ts')
 const { runCommandLine } = await import('#cli/run.ts')
 const { ownTerminal } = await import('#cli/terminal.ts')
 process.exitCode = await runCommandLine(argv, ownTerminal())
-// No thread ends with a single worker, so a timer or a socket of a plugin would keep the process running.
-if (isOneWorker) setTimeout(() => process.exit(), EXIT_MS).unref()
+// No thread ends with a single worker, so a timer or a socket of a plugin would keep the process running. So would one
+// of a TypeScript file with definitions.
+if (isOneWorker || argv.some((word) => /\.m?ts$/.test(word)))
+  setTimeout(() => process.exit(), EXIT_MS).unref()
 
 /**
  * Ends this process when the process that started it ends, so that stopping or killing the outer one is enough.

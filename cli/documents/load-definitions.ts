@@ -173,7 +173,7 @@ export function requireFiles(files: readonly string[] | undefined): readonly str
  * gateways, tolerated flaws of OpenAPI documents, and certificates that clients would reject.
  */
 function findWarnings(definition: DefinitionInput): readonly Issue[] {
-  const doubts = [...findUnsetVariables(definition)]
+  const doubts: Issue[] = [...findUnsetVariables(definition)]
   if (documentsIn(definition.spec).some(({ isSchema }) => !isSchema))
     Array.from(documentIssues(definition.spec, 'spec', doubts))
   if (definition.kind === 'Certificate')

@@ -19,7 +19,7 @@ export async function runModule(file: string, variables: Variables): Promise<Inp
   const issues: PlacedIssue[] = []
   let values: readonly unknown[] = []
   try {
-    values = [await evaluate(file, variables)].flat(Infinity)
+    values = [await unlessStalled(evaluate(file, variables))].flat(Infinity)
   } catch (error) {
     issues.push({ place: findPlace(error, file), path: '', message: describeError(error) })
   }
@@ -35,6 +35,18 @@ export async function runModule(file: string, variables: Variables): Promise<Inp
     }
   }
   return { file, candidates, issues }
+}
+
+/** Without this, the process would end with code 0 when nothing is left that could settle the promise. */
+async function unlessStalled<T>(promise: Promise<T>): Promise<T> {
+  const stalled = Promise.withResolvers<never>()
+  const reject = (): void => stalled.reject(new Error('it waits for a promise that never settles'))
+  process.once('beforeExit', reject)
+  try {
+    return await Promise.race([promise, stalled.promise])
+  } finally {
+    process.off('beforeExit', reject)
+  }
 }
 
 async function evaluate(file: string, variables: Variables): Promise<unknown> {

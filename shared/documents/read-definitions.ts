@@ -9,9 +9,10 @@ import type { Issue } from '../errors.ts'
 import { getOwnMember } from '../text/json.ts'
 import type { AllowedFiles } from './allowed-files.ts'
 import type { PlacedDefinition, PlacedIssue } from './placed-definitions.ts'
-import { readText, UnreadableInput, type InputText } from './read-files.ts'
+import { isWrittenByNode, readText, UnreadableInput, type InputText } from './read-files.ts'
 import { splitText, type Candidate, type SplitText } from './split-text.ts'
 import {
+  findRequiredVariables,
   forgottenVariables,
   Substitution,
   withVariableRemedy,
@@ -89,6 +90,14 @@ async function readInput<Parsed extends DefinitionInput>(
   const loaded = []
   const issues = [...split.issues]
   const notes: PlacedIssue[] = []
+  // Nodes write what they have accepted, and a module has no variables to replace.
+  const isFinal = !isText || !input.text.includes('${') || isWrittenByNode(input.text)
+  const findMissing = (definition: Parsed): readonly Issue[] => {
+    const secrets = forgottenVariables(definition)
+    return secrets.length > 0 || isFinal
+      ? secrets
+      : findRequiredVariables(definition, reading.variables)
+  }
   for (const candidate of split.candidates) {
     // `parse` reports a value that is out of bounds, such as a cycle of YAML anchors.
     const isReplaced = mayHaveVariables && boundsIssue(candidate.value, '') === null
@@ -96,7 +105,7 @@ async function readInput<Parsed extends DefinitionInput>(
     const { parsed, value, ...read } = await parseWithFiles(substitution, reading)
     const explain = (issue: Issue): Issue =>
       substitution.explain(issue) ?? (isText ? withVariableRemedy(issue, value) : issue)
-    const faults = parsed.ok ? forgottenVariables(parsed.value) : parsed.issues.map(explain)
+    const faults = parsed.ok ? findMissing(parsed.value) : parsed.issues.map(explain)
     notes.push(...read.notes.map((note) => placed(note, candidate)))
     issues.push(...faults.map((issue) => placed(issue, candidate)))
     if (parsed.ok) loaded.push({ definition: parsed.value, place: candidate.place })

@@ -41,7 +41,7 @@ export async function findDefinitionFiles(
     else if (TEST_FILES.test(file) || /\.schema\.json$/i.test(file)) {
       const { text } = await readText(file)
       // A node names a file after its definition, which may be called `shop.test`.
-      if (!/^ {2}"createdRevision": \d/m.test(text)) {
+      if (!isWrittenByNode(text)) {
         if (/^(- |\{\s*)?"?kind"?:/m.test(text))
           notes.push(`${file} is skipped because of its name: rename it if it contains definitions`)
         continue
@@ -50,6 +50,11 @@ export async function findDefinitionFiles(
     files.push(file)
   }
   return { files, notes }
+}
+
+/** Whether a text is from the folder `definitions` of a node. */
+export function isWrittenByNode(text: string): boolean {
+  return /^ {2}"createdRevision": \d/m.test(text)
 }
 
 function refuseOtherFile(file: string): void {

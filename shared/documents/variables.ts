@@ -218,14 +218,35 @@ export function forgottenVariables({ kind, spec }: DefinitionInput): readonly Is
   return issues
 }
 
+/**
+ * Reports the unset variables that are errors: a route for `/${PREFIX}/admin` would protect nothing. Outside of what routes match, a
+ * literal `${NAME}` may be intended unless the files use variables, and in longer texts even then.
+ */
+export function findRequiredVariables(
+  definition: DefinitionInput,
+  variables: Variables,
+): readonly Issue[] {
+  return findUnsetVariables(definition)
+    .filter(({ path, isWord }) => isWord && (variables.size > 0 || MATCHED_FIELD.test(path)))
+    .map(({ path, message }) => ({ path, message }))
+}
+
+const MATCHED_FIELD = /^spec\.routes\.\d+\.(path|headers|query)\b/
+
 /** Finds `${HOST}` that nothing replaced. Only names in capitals count: web pages and scripts use `${name}` for their own purposes. */
-export function findUnsetVariables({ spec }: DefinitionInput): readonly Issue[] {
-  const issues: Issue[] = []
+export function findUnsetVariables({
+  spec,
+}: DefinitionInput): readonly (Issue & { readonly isWord: boolean })[] {
+  const issues: (Issue & { isWord: boolean })[] = []
   const search = (value: unknown, path: string): void => {
     if (typeof value === 'string') {
       const name = /\$\{([A-Z][A-Z0-9_]*)\}/.exec(value)?.[1]
       if (name !== undefined)
-        issues.push({ path, message: `\${${name}} is not substituted: --env ${name} replaces it` })
+        issues.push({
+          path,
+          message: `\${${name}} is not substituted: set it in a file of --variables, or use --env ${name}`,
+          isWord: !/[\s"'`]/.test(value),
+        })
     } else if (value !== null && typeof value === 'object') {
       for (const [name, each] of Object.entries(value)) search(each, `${path}.${name}`)
     }

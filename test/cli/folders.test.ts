@@ -181,3 +181,33 @@ test('a TypeScript file that only RAFTWAY_FILE names does not run', async () => 
   const { exit, said } = await raftway(['validate'], { env: { RAFTWAY_FILE: path } })
   expect([exit, said]).toEqual([2, expect.stringContaining('unset RAFTWAY_FILE')])
 })
+
+test.each([
+  ['routes: [{ path: "/${PREFIX}/admin" }]', []],
+  [
+    'routes: [{ path: / }], plugins: { acl: { deny: [{ label: team, values: ["${TEAM}"] }] } }',
+    ['--env', 'OTHER'],
+  ],
+])('a variable that is not set is an error in %s', async (fields, flags) => {
+  const stdin = `{ kind: Api, name: a, spec: { upstream: 'http://a', ${fields} } }`
+  const { exit, said } = await raftway(['validate', '-f', '-', ...flags], {
+    stdin,
+    env: { OTHER: '1' },
+  })
+  expect([exit, said]).toEqual([8, expect.stringMatching(/\$\{(PREFIX|TEAM)\}.*--variables/)])
+})
+
+test.each([
+  [
+    'leaves a timer running',
+    'setInterval(() => {}, 1000); export default { kind: "Plan", name: "a", spec: {} }',
+    0,
+  ],
+  ['never finishes', 'export default new Promise(() => {})', 8],
+])('the command ends if a TypeScript file %s', async (_name, text, code) => {
+  const folder = temporaryFolder()
+  writeFileSync(join(folder, 'a.ts'), text)
+  expect(await paste(`${process.execPath} ${LAUNCHER} validate -f a.ts`, folder)).toMatchObject({
+    code,
+  })
+})

@@ -239,7 +239,7 @@ describe('definitions', () => {
     const ran = await raftway(['validate', '-f', '-'], { stdin: text })
     expect(ran.exit).toBe(0)
     expect(ran.said.replaceAll('note: <stdin>:', '').split('\n')).toEqual([
-      '6:22: spec.errors.pages.NOT_FOUND: ${GREETING} is not substituted: --env GREETING replaces it',
+      '6:22: spec.errors.pages.NOT_FOUND: ${GREETING} is not substituted: set it in a file of --variables, or use --env GREETING',
       '5:14: spec.routes.0.path: "*" is matched literally: a prefix already matches everything below it',
       '5:30: spec.routes.1.path: ":" is matched literally: write a parameter as {name}',
       '5:50: spec.routes.2.path: is not treated as a regular expression without `match: regex`',

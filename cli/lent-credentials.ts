@@ -90,7 +90,7 @@ function lentCredentials(
   const login = findLoginRules(plugins) ?? {}
   const isOpen = login.require === 'none' || login.anonymous !== undefined
   if (catalog().authenticators.some(has) && !isOpen) return []
-  if (enforced.some(({ rules }) => rules.restrictsNetworks)) return []
+  if (enforced.some(({ rules, options }) => rules.restrictsNetworks?.(options))) return []
   // The Secrets of these plugins check callers, or serve the leader.
   const acting = Object.entries(plugins).filter(
     ([name]) =>

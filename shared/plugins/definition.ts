@@ -156,8 +156,8 @@ export type DefinitionRules<Options = never> = {
   /** What one request counts against quotas. Default 1. */
   readonly requestCost?: (options: Options) => number | undefined
   readonly impact?: ImpactRules<Options>
-  /** It admits only clients from known networks, which protects a route as authentication does. */
-  readonly restrictsNetworks?: true
+  /** Whether it admits only clients from known networks, which protects a route as authentication does. */
+  readonly restrictsNetworks?: (options: Options) => boolean
   /** It authenticates the gateway to targets, so a route without protection would lend that credential to anyone. */
   readonly addsCredential?: true
   /** Whether it redirects every request. Such a route forwards nothing, so no other spelling of its path needs a check. */
@@ -237,11 +237,11 @@ type ImpactRules<Options> = {
   readonly protects?: false
   /** All its refusals follow from its `rateLimits`, `quotas` or `fixedResponse`. */
   readonly isPredictable?: true
-  /** Whether it admits a client, if that depends only on its address. `isWithin` tests the address. */
+  /** Whether it admits a client, if that depends only on its address. `isWithin` tests the address. Null: nodes cannot tell. */
   readonly admitsAddress?: (
     options: Options,
     isWithin: (networks: readonly string[]) => boolean,
-  ) => boolean
+  ) => boolean | null
   /** The same for the labels of the client's Consumer. */
   readonly admitsLabels?: (options: Options, labels: Readonly<Record<string, string>>) => boolean
   /** The same for the client's roles. */

@@ -318,16 +318,20 @@ function addressRefusal({ plugins, consumer }: Visit, { client }: Sender): Verdi
   if (names.length === 0 && allowed === undefined) return null
   if (client === null) return unknown('their full address is not stored')
   const isListed = (networks: readonly string[]): boolean => isWithin(networks, client)
-  const refusing = names.find(
-    (name) =>
-      catalog()
-        .rules.get(name)
-        ?.impact?.admitsAddress?.(optionsOf(plugins, name) as never, isListed) === false,
-  )
+  const findDeciding = (verdict: false | null): string | undefined =>
+    names.find(
+      (name) =>
+        catalog()
+          .rules.get(name)
+          ?.impact?.admitsAddress?.(optionsOf(plugins, name) as never, isListed) === verdict,
+    )
+  const [refusing, doubtful] = [findDeciding(false), findDeciding(null)]
   if (refusing !== undefined) return refused(`403 from ${refusing}`)
-  return allowed === undefined || isListed(allowed)
+  if (allowed !== undefined && !isListed(allowed))
+    return refused('403 from the addresses of their Consumer')
+  return doubtful === undefined
     ? null
-    : refused('403 from the addresses of their Consumer')
+    : unknown(`only gateways know what ${doubtful} would decide for their address`)
 }
 
 /** Whether an address is in one of the networks of a definition. */

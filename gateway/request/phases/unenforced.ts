@@ -11,7 +11,7 @@ import { isSkippedStep } from '../scheduling/scheduler.ts'
 export function unenforced(plugin: CompiledPlugin, enforced: CompiledPlugin): CompiledPlugin {
   // Without its authenticator, a route would be open.
   if (plugin.authenticator !== undefined) return plugin
-  const { request, beforeLimits, around, requestBody, done } = plugin
+  const { request, beforeLimits, around, requestBody, respond, done } = plugin
   return {
     ...enforced,
     ...(request && { request: observed(request, enforced.request ?? null) }),
@@ -24,6 +24,7 @@ export function unenforced(plugin: CompiledPlugin, enforced: CompiledPlugin): Co
       },
     }),
     ...(requestBody && { requestBody: (context) => observedBody(context, requestBody) }),
+    ...(respond && { respond: observed(respond, enforced.respond ?? null) }),
     ...(done && { done }),
   }
 }

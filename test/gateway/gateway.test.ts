@@ -13,6 +13,7 @@ import { request } from 'undici'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
 import type { GatewayOptions } from '#gateway/process/options.ts'
+import { catalog } from '#shared/plugins/catalog.ts'
 import { isRaftwayError } from '#shared/errors.ts'
 import { SILENT } from '#shared/logger.ts'
 import { VERSION } from '#shared/version.ts'
@@ -129,6 +130,7 @@ test("every worker serves the node's config, and the node gets a report", async 
     alarms: [],
     http: '127.0.0.1:0',
     failing: [],
+    plugins: catalog().custom,
   })
   await node.put(api('b', '/b', targets(b.url)))
   await node.reported(2)

@@ -52,8 +52,8 @@ test('the console of the package has no code of the bundle for Node', async () =
   const root = join(folder, 'node_modules/raftway/dist/console')
   const scripts = (await readdir(root)).filter((name) => name.endsWith('.js'))
   expect(scripts).not.toEqual([])
-  for (const name of scripts)
-    expect((await readFile(join(root, name), 'utf8')).includes('__dirname'), name).toBe(false)
+  const texts = await Promise.all(scripts.map((name) => readFile(join(root, name), 'utf8')))
+  expect(scripts.filter((_, at) => texts[at]?.includes('__dirname'))).toEqual([])
 })
 
 test('plugins in any folder can import the package', async () => {

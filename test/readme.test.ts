@@ -48,10 +48,10 @@ const ROOT = join(import.meta.dirname, '..')
 
 /**
  * Marks of shell blocks that a test runs: `guides.test.ts` and, for README, `walk-through.test.ts`, `drill.test.ts` on the box with this name,
- * `packages.test.ts` on a fresh machine, `package.test.ts` in an empty folder, or `production.test.ts` on several.
+ * `packages.test.ts` on a fresh machine, `package.test.ts` in an empty folder, `modsecurity.real.test.ts`, or `production.test.ts` on several.
  */
 const TYPED =
-  /^(dev|admin|n[1-4]|gw|spare|machine|authority|kubernetes|store|package|production \w+)$/
+  /^(dev|admin|n[1-4]|gw|spare|machine|authority|kubernetes|store|package|firewall|production \w+)$/
 
 test('every shell block in the pages is run by a test, or says why not', () => {
   const blocks = PAGES.flatMap((page) => blocksOf(page)).filter(({ language }) => language === 'sh')

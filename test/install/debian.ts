@@ -21,6 +21,8 @@ export const PACKAGES: Readonly<Record<string, string>> = {
   javac: 'default-jdk-headless',
   libfaketime: 'libfaketime',
   mmdebstrap: 'mmdebstrap',
+  modsecurity: 'libnginx-mod-http-modsecurity',
+  'modsecurity-crs': 'modsecurity-crs',
   mount: 'mount',
   mvn: 'maven',
   nft: 'nftables',

@@ -45,6 +45,8 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
     'mcp-go',
     'minio-go',
     'mmdebstrap',
+    'modsecurity',
+    'modsecurity-crs',
     'oauth2-proxy',
     'old-node',
     'old-redis',

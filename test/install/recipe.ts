@@ -17,6 +17,8 @@ const FOLDERS = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin', '
 const FILES: Readonly<Record<string, () => readonly string[]>> = {
   chromium: () => ['chromium', 'chromium-browser', 'google-chrome'].flatMap(pathsOf),
   libfaketime: () => globSync('/usr/lib/*/faketime/libfaketime.so.1'),
+  modsecurity: () => ['/usr/lib/nginx/modules/ngx_http_modsecurity_module.so'],
+  'modsecurity-crs': () => ['/etc/modsecurity/crs/crs-setup.conf'],
 }
 
 /** JVM options that halve the processor time of a start, and leave no file in the system's temporary folder. */

@@ -36,7 +36,12 @@ export type Permission = {
 export type Decision = Permission | { readonly type: 'refuse'; readonly reply: Reply }
 
 /** A request to the service. */
-type Call = { readonly url: string; readonly headers: readonly Header[] }
+type Call = {
+  readonly url: string
+  readonly method: string
+  readonly headers: readonly Header[]
+  readonly body?: Buffer | undefined
+}
 
 type CachedPermission = { readonly permission: Permission; readonly untilMs: number }
 
@@ -100,14 +105,16 @@ export class AuthService {
   }
 
   /** A client that disconnects does not cancel the call: the service may be renewing its session. */
-  #send({ url, headers }: Call): Promise<InnerResponse> {
-    const { method = 'GET', ca, timeoutMs = 5_000 } = this.#options
+  #send({ url, method, headers, body }: Call): Promise<InnerResponse> {
+    const { ca, timeoutMs = 5_000 } = this.#options
     const isHost = ([name]: Header): boolean => name.toLowerCase() === 'host'
     return this.#services.send({
       url,
       method,
       host: headers.find(isHost)?.[1],
       headers: headers.filter((each) => !isHost(each)),
+      // A check changes nothing, whatever the client's method is.
+      ...(body !== undefined && { body, isIdempotent: true }),
       timeoutMs,
       responseBytesMax: FORWARD_AUTH_BODY_BYTES_MAX,
       pool: this,

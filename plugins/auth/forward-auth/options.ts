@@ -1,7 +1,13 @@
 import { z } from 'zod'
-import { parseValueTemplate } from 'raftway/content'
+import { parseValueTemplate, READ_BODY_BYTES_MAX } from 'raftway/content'
 import { isEditable, normalHeaderName } from 'raftway/http'
-import { headerNameSchema, methodSchema, remoteUrlSchema, URL_CHARS_MAX } from 'raftway/schemas'
+import {
+  enforceOption,
+  headerNameSchema,
+  methodSchema,
+  remoteUrlSchema,
+  URL_CHARS_MAX,
+} from 'raftway/schemas'
 import {
   claimUse,
   remoteCaSchema,
@@ -45,7 +51,7 @@ const setNameSchema = headerNameSchema.refine(
 
 const fieldsSchema = z.strictObject({
   url: remoteUrlSchema.describe(
-    'The service. It gets a request without a body for this URL, with X-Forwarded-Method, -Proto, -Host, -Uri and -For.',
+    'The service. It gets a request for this URL, with X-Forwarded-Method, -Proto, -Host, -Uri and -For.',
   ),
   urlSuffix: templateSchema
     .regex(/^[!"$-~]+$/, 'must be ASCII, without spaces and "#"')
@@ -57,7 +63,18 @@ const fieldsSchema = z.strictObject({
   method: methodSchema
     .refine((method) => method !== 'CONNECT', 'must not be CONNECT')
     .optional()
-    .describe('The method for the service. Default GET.'),
+    .describe(
+      'The method for the service. Default GET, or with `bodyBytesMax` that of the client.',
+    ),
+  bodyBytesMax: z
+    .int()
+    .min(1)
+    .max(READ_BODY_BYTES_MAX)
+    .optional()
+    .describe(
+      'Send the request body too, such as to a firewall. The service is then asked after authentication and limits. A larger body gets ' +
+        '413 BODY_TOO_LARGE, and a gRPC or Connect stream 415. Default: no body is sent.',
+    ),
   copyHeaders: z
     .array(copiedSchema)
     .max(FORWARD_AUTH_HEADERS_MAX)
@@ -112,10 +129,23 @@ const fieldsSchema = z.strictObject({
   ca: remoteCaSchema.describe(
     'Authorities that may sign the certificate of the service, as PEM. Default: those of the gateway’s system.',
   ),
+  ...enforceOption,
 })
+
+/** These act before the body is read, and would change requests in a trial. */
+const OF_LOGINS = ['identityHeader', 'copyHeaders'] as const
 
 /** Asks an outside service whether a request may pass. */
 export const schema = fieldsSchema
+  .superRefine((options, context) => {
+    const refuse = (name: keyof typeof options, other: string): void => {
+      const message = `cannot be combined with \`${other}\`: remove one of them`
+      if (options[name] !== undefined) context.addIssue({ code: 'custom', path: [name], message })
+    }
+    if (options.enforce === false) for (const name of OF_LOGINS) refuse(name, 'enforce: false')
+    if (options.bodyBytesMax !== undefined)
+      for (const name of [...OF_LOGINS, 'cacheSeconds'] as const) refuse(name, 'bodyBytesMax')
+  })
   .refine(
     ({ consumer, identityHeader }) => consumer === undefined || identityHeader !== undefined,
     { path: ['consumer'], message: 'needs `identityHeader`, which identifies the caller' },
@@ -154,5 +184,6 @@ export const form = {
     },
     { name: 'identityHeader', type: 'text', label: 'Header with the user', placeholder: 'None' },
     { name: 'cacheSeconds', type: 'duration', label: 'Cache decisions for', placeholder: '0' },
+    { name: 'enforce', type: 'enforce' },
   ],
 } as const

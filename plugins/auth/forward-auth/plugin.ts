@@ -4,14 +4,23 @@ import type { ForwardAuthOptions } from './options.ts'
 export default definePlugin({
   name: 'forward-auth',
   group: 'Authentication',
-  summary: 'Asks an outside service, such as oauth2-proxy, whether each request may pass.',
+  summary:
+    'Asks an outside service, such as oauth2-proxy or a firewall, whether each request may pass.',
   codes: [
     'ACCESS_DENIED',
     'BAD_REQUEST',
+    'BODY_TOO_LARGE',
     'CREDENTIALS_MISSING',
     'IDENTITY_UNAVAILABLE',
     'SCOPE_INSUFFICIENT',
   ],
+  errors: {
+    STREAM_NOT_CHECKED: {
+      status: 415,
+      message:
+        'This route checks whole request bodies, so it does not accept gRPC or Connect streams',
+    },
+  },
   role: 'authenticator',
   load: {
     options: () => import('./options.ts'),

@@ -16,11 +16,12 @@ import {
   reply,
   RequestState,
   withReason,
-  type Check,
+  type CompiledPlugin,
   type PluginServices,
   type Reply,
   type RequestContext,
   type Setup,
+  type StageResult,
 } from 'raftway/plugin'
 import { isLoop } from 'raftway/routing'
 import { withoutSecrets } from '../tokens/remote-document.ts'
@@ -39,6 +40,11 @@ type AllowedRequest = {
 }
 
 const ALLOWED = new RequestState<AllowedRequest>()
+const NO_BODY = Buffer.alloc(0)
+const STREAM_TYPE = /^application\/(?:grpc(?:[+;]|$)|connect\+)/i
+/** The service cannot read a body without them. */
+const OF_BODY = ['content-type', 'content-encoding']
+const DENIED = errorReply('ACCESS_DENIED.labels')
 const NO_CREDENTIALS = errorReply('CREDENTIALS_MISSING')
 const DOT_SEGMENT = withReason(
   errorReply('BAD_REQUEST'),
@@ -56,6 +62,11 @@ const LOOP = withReason(
 export const setup: Setup<typeof plugin> = (options, host) => {
   const check = forwardAuth(options, host)
   const effects = { requestEdits: options, credentialsOf: credentialsKey }
+  if (options.bodyBytesMax !== undefined)
+    return {
+      effects,
+      ...checkWithBody(check, options.bodyBytesMax, host.refuse('STREAM_NOT_CHECKED')),
+    }
   if (options.identityHeader === undefined) return { effects, request: check }
   return {
     effects,
@@ -72,7 +83,28 @@ export const setup: Setup<typeof plugin> = (options, host) => {
   }
 }
 
-function forwardAuth(options: ForwardAuthOptions, services: PluginServices): Check {
+/** Asks the service about a request, and about its body if it is given. */
+type BodyCheck = (context: RequestContext, body?: Buffer) => StageResult
+
+/** Both phases run after authentication and limits, so that strangers cannot keep the service busy. */
+function checkWithBody(check: BodyCheck, bytesMax: number, streamRefusal: Reply): CompiledPlugin {
+  const tooLarge = errorReply('BODY_TOO_LARGE.option', { bytesMax, plugin: 'forward-auth' })
+  return {
+    request({ exchange }) {
+      // The client of a stream waits for the response before it ends its body. Skipping the body would let any client avoid the check.
+      if (STREAM_TYPE.test(exchange.header('content-type') ?? '')) return streamRefusal
+      return (exchange.bodyLength ?? 0) > bytesMax ? tooLarge : undefined
+    },
+    requestBody: (context) => ({
+      bytesMax,
+      tooLarge,
+      whole: async (body) => (await check(context, body)) ?? body,
+    }),
+    respond: (context) => (context.exchange.bodyLength === 0 ? check(context, NO_BODY) : undefined),
+  }
+}
+
+function forwardAuth(options: ForwardAuthOptions, services: PluginServices): BodyCheck {
   const service = new AuthService(options, services)
   const owned = [options.copyHeaders ?? [], options.identityHeader ?? []].flat()
   const names = [...new Set(owned.flatMap((name) => [name.toLowerCase(), normalHeaderName(name)]))]
@@ -86,6 +118,8 @@ function forwardAuth(options: ForwardAuthOptions, services: PluginServices): Che
   const urlOf = compileUrl(options)
 
   function apply(context: RequestContext, decision: Decision, sent: readonly Header[]) {
+    if (options.enforce === false)
+      return decision.type === 'allow' ? undefined : withCode(decision.reply)
     // The connection may have reused the fields for another request.
     if (context.isOver) return undefined
     if (decision.type === 'refuse') return refuse(context, decision.reply)
@@ -95,15 +129,15 @@ function forwardAuth(options: ForwardAuthOptions, services: PluginServices): Che
     return undefined
   }
 
-  return (context) => {
+  return (context, body) => {
     const before = allowedBefore(context, options)
     if (before !== null) return apply(context, { ...before.permission, cookies: [] }, before.sent)
     if (isLoop(context.exchange.header('via') ?? '')) return LOOP
-    markAsPersonal(context)
+    if (options.enforce !== false) markAsPersonal(context)
     const sent = context.request.receivedHeaders
       .rawEntries()
       .map(([name, value]): Header => [name.toLowerCase(), value])
-      .filter(([name]) => isSent(name))
+      .filter(([name]) => isSent(name) || (body !== undefined && OF_BODY.includes(name)))
     const usual = [...sent, ...describeRequest(context)]
     // With an id, no two requests would share a decision.
     if (!options.cacheSeconds) usual.push(['X-Request-Id', assignRequestId(context)])
@@ -114,10 +148,16 @@ function forwardAuth(options: ForwardAuthOptions, services: PluginServices): Che
     }
     const url = urlOf(context)
     if (url === null) return DOT_SEGMENT
-    const decision = service.decide({ url, headers })
+    const { method = body === undefined ? 'GET' : context.exchange.method } = options
+    const decision = service.decide({ url, method, headers, body })
     if (decision instanceof Promise) return decision.then((later) => apply(context, later, sent))
     return apply(context, decision, sent)
   }
+}
+
+/** `wouldRefuse` needs a code, which the service's own response lacks. */
+function withCode(refusal: Reply): Reply {
+  return refusal.code === null ? DENIED : refusal
 }
 
 /** The request that came from the client. In an internal API, it is that of the first API. */

@@ -47,6 +47,10 @@ export const TEST_COMMANDS = [
         type: 'list',
         describe: 'NAME=DIR: a folder that routes may serve, as for a gateway',
       },
+      'country-database': {
+        type: 'string',
+        describe: 'the database of countries, as for a gateway',
+      },
       ...OUTPUT_OPTION,
     },
     run: async (args, terminal) => {
@@ -64,7 +68,10 @@ export const TEST_COMMANDS = [
       )
       const flags = {
         trustedProxies: args['trusted-proxies']?.flatMap((each) => each.split(',')),
-        files: parseFolders(args.files),
+        pluginOptions: {
+          files: parseFolders(args.files),
+          'country-database': args['country-database'] ?? null,
+        },
       }
       const result = createReport(await runSuites(suites, flags, terminal), { table, loaded })
       const missing = new Set(suites.flatMap((each) => listMissingSecrets(each.definitions)))

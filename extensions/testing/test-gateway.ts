@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { textsOfGroup } from '#gateway/config/definitions-dir.ts'
+import type { GatewaySettings } from '#gateway/process/options.ts'
 import type { AssembledWorker } from '#gateway/process/worker.ts'
 import { loadPluginCode, mentionedPlugins } from '#gateway/request/phases/code.ts'
 import type { TestRequest } from '#sdk/callers/test-credentials.ts'
@@ -47,8 +48,8 @@ export type Observation = {
 export type RunOptions = {
   readonly signal?: AbortSignal | undefined
   readonly trustedProxies?: readonly string[] | undefined
-  /** The folders of `--files`, by name. */
-  readonly files?: Readonly<Record<string, string>> | undefined
+  /** The options that plugins declare, by flag. */
+  readonly pluginOptions?: GatewaySettings['pluginOptions']
 }
 
 type Consumer = Extract<DefinitionInput, { kind: 'Consumer' }>
@@ -71,7 +72,7 @@ type Parts = {
 export async function runSuite(
   definitions: readonly DefinitionInput[],
   suite: Suite,
-  { trustedProxies = [], files = {}, signal }: RunOptions = {},
+  { trustedProxies = [], pluginOptions, signal }: RunOptions = {},
 ): Promise<readonly Observation[]> {
   const { group, requests } = suite
   const numbers = { revision: 1, createdRevision: 1 }
@@ -91,7 +92,7 @@ export async function runSuite(
   const settings = readTestOptions({ group, network: { trustedProxies }, limitCounters: 16_384 })
   const supervisor = new LocalSupervisor({
     ...settings,
-    pluginOptions: { ...settings.pluginOptions, files },
+    pluginOptions: { ...settings.pluginOptions, ...pluginOptions },
   })
   running.defer(() => supervisor.stop({ drainMs: 0 }))
   const sockets = running.use(new LocalSockets())

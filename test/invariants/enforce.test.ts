@@ -35,6 +35,10 @@ async function outcomes({ worker }: { readonly worker: OneWorker }, count: numbe
 const REFUSING: readonly (readonly [PluginSet, string])[] = [
   [{ 'ip-allow': { networks: ['10.0.0.0/8'] } }, 'ACCESS_DENIED'],
   [{ 'ip-deny': { networks: ['127.0.0.0/8'] } }, 'ACCESS_DENIED'],
+  [{ 'ip-deny': { countries: ['DE'] } }, 'PLUGIN_UNUSABLE'],
+  [{ 'forward-auth': { url: 'http://127.0.0.1:1' } }, 'IDENTITY_UNAVAILABLE'],
+  [{ 'forward-auth': { url: 'http://127.0.0.1:1', bodyBytesMax: 2 } }, 'IDENTITY_UNAVAILABLE'],
+  [{ 'forward-auth': { url: 'http://127.0.0.1:1', bodyBytesMax: 1 } }, 'BODY_TOO_LARGE'],
   [{ 'referer-allow': { referers: ['https://a.example/*'] } }, 'ACCESS_DENIED'],
   [{ 'bot-deny': { deny: ['x'], missing: 'deny' } }, 'BOT_DENIED'],
   [{ 'size-limit': { bytes: 1 } }, 'BODY_TOO_LARGE'],
@@ -75,7 +79,8 @@ test('only plugins that limit or validate have the option, and none that authent
     return options.safeParse({ ...Object(example), enforce }).success
   })
   const tested = REFUSING.flatMap(([plugins]) => Object.keys(plugins))
-  expect(new Set(accepting)).toEqual(new Set([...tested, 'concurrency-limit']))
+  // `forward-auth` has it only without the options that identify callers, which its example has.
+  expect(new Set([...accepting, 'forward-auth'])).toEqual(new Set([...tested, 'concurrency-limit']))
   expect(
     accepting.filter((name) =>
       [catalog().authentication, ...catalog().authenticators].includes(name),

@@ -6,6 +6,7 @@ import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { DevPlan } from '#cli/dev/plan.ts'
 import { freePort } from '../free-port.ts'
+import { countryDatabase } from '../kit/country-database.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { eventually } from '../kit/until.ts'
 import { blocksOf, shown } from '../pages.ts'
@@ -43,6 +44,10 @@ export class PageRunner {
     await symlink(LAUNCHER, join(this.#folder, 'node_modules/.bin/raftway'))
     await symlink(ROOT, join(this.#folder, 'node_modules/raftway'))
     await symlink(join(this.#data, 'examples'), join(this.#folder, 'examples'))
+    await writeFile(
+      join(this.#folder, 'countries.mmdb'),
+      countryDatabase({ '53.0.0.0/8': 'DE', '8.0.0.0/8': 'US' }),
+    )
     const plan = JSON.parse(await readFile(join(this.#data, 'raftway-dev.json'), 'utf8')) as DevPlan
     for (const [at, { api, peer }] of plan.nodes.entries())
       this.#ports.set(7400 + 10 * at, api).set(7401 + 10 * at, peer)
@@ -52,8 +57,8 @@ export class PageRunner {
     for (const port of FURTHER_PORTS) this.#ports.set(port, await freePort())
   }
 
-  /** Throws if a command fails, or does not print what the page shows. */
-  async follow(page: string): Promise<void> {
+  /** Throws if a command fails, or does not print what the page shows. `typed` is the mark of the blocks to run. */
+  async follow(page: string, typed = 'dev'): Promise<void> {
     const blocks = blocksOf(page)
     for (const [at, { mark, text }] of blocks.entries()) {
       if (/^[\w/-]+\.\w+$/.test(mark)) {
@@ -61,7 +66,7 @@ export class PageRunner {
         await mkdir(dirname(file), { recursive: true })
         await writeFile(file, this.withPorts(text))
       }
-      if (mark !== 'dev') continue
+      if (mark !== typed) continue
       const next = blocks[at + 1]
       const expected = next?.language === 'text' ? this.withPorts(next.text) : ''
       const check = async (): Promise<true> => {
@@ -71,6 +76,11 @@ export class PageRunner {
       }
       await (SETTLING.test(text) ? eventually(text, check) : check())
     }
+  }
+
+  /** Reads a file that the commands have written. */
+  read(path: string): Promise<string> {
+    return readFile(join(this.#folder, path), 'utf8')
   }
 
   withPorts(text: string): string {

@@ -24,14 +24,9 @@ export interface BuiltInPlugins {
   }
   /** Refuses clients by their User-Agent. */
   readonly "bot-deny": BotDenyFields
-  /** Refuses requests from certain addresses. */
-  readonly "ip-deny": {
-    /** Addresses, and networks in CIDR notation: 10.0.0.0/8, 2001:db8::/32. Behind trusted proxies, the address that they report is used. */
-    readonly networks: ReadonlyArray<TextOrFile>
-    /** false: requests pass, and `wouldRefuse` in the access record contains the code that they would have got. Default true. */
-    readonly enforce?: boolean | undefined
-  }
-  /** Allows requests from certain addresses only. */
+  /** Refuses requests from certain addresses or countries. */
+  readonly "ip-deny": IpDenyFields
+  /** Allows requests from certain addresses or countries only. */
   readonly "ip-allow": IpAllowFields
   /** Allows requests from certain pages only. */
   readonly "referer-allow": RefererAllowFields
@@ -64,7 +59,7 @@ export interface BuiltInPlugins {
   readonly "oauth2-introspection": Oauth2IntrospectionFields
   /** Sends users to an OpenID provider to log in, and keeps their session in a cookie. */
   readonly oidc: OidcFields
-  /** Asks an outside service, such as oauth2-proxy, whether each request may pass. */
+  /** Asks an outside service, such as oauth2-proxy or a firewall, whether each request may pass. */
   readonly "forward-auth": ForwardAuthFields
   /** Allows clients with certain roles. */
   readonly roles: RolesFields
@@ -166,13 +161,24 @@ type BotDenyFields = {
   readonly enforce?: boolean | undefined
 }
 
-type IpAllowFields = {
+type IpDenyFields = {
   /** Addresses, and networks in CIDR notation: 10.0.0.0/8, 2001:db8::/32. Behind trusted proxies, the address that they report is used. */
-  readonly networks: ReadonlyArray<TextOrFile>
-  /** true: a Raftway gateway with an allowed address may send requests for any client, so all who write its definitions have access. Default false: a request through a gateway is allowed only if that gateway is a trusted proxy and reports an allowed client. */
-  readonly trustGateways?: boolean | undefined
+  readonly networks?: ReadonlyArray<TextOrFile> | undefined
+  /** Countries, such as DE, by the database of `gateway start --country-database`. `unknown` stands for addresses without a country, such as private ones. Without a database, requests are refused. */
+  readonly countries?: ReadonlyArray<TextOrFile> | undefined
   /** false: requests pass, and `wouldRefuse` in the access record contains the code that they would have got. Default true. */
   readonly enforce?: boolean | undefined
+}
+
+type IpAllowFields = {
+  /** Addresses, and networks in CIDR notation: 10.0.0.0/8, 2001:db8::/32. Behind trusted proxies, the address that they report is used. */
+  readonly networks?: ReadonlyArray<TextOrFile> | undefined
+  /** Countries, such as DE, by the database of `gateway start --country-database`. `unknown` stands for addresses without a country, such as private ones. Without a database, requests are refused. */
+  readonly countries?: ReadonlyArray<TextOrFile> | undefined
+  /** false: requests pass, and `wouldRefuse` in the access record contains the code that they would have got. Default true. */
+  readonly enforce?: boolean | undefined
+  /** true: a Raftway gateway with an allowed address may send requests for any client, so all who write its definitions have access. Default false: a request through a gateway is allowed only if that gateway is a trusted proxy and reports an allowed client. */
+  readonly trustGateways?: boolean | undefined
 }
 
 type RefererAllowFields = {
@@ -692,12 +698,14 @@ type OidcFields = {
 }
 
 type ForwardAuthFields = {
-  /** The service. It gets a request without a body for this URL, with X-Forwarded-Method, -Proto, -Host, -Uri and -For. */
+  /** The service. It gets a request for this URL, with X-Forwarded-Method, -Proto, -Host, -Uri and -For. */
   readonly url: TextOrFile
   /** A template that is appended to the path or query of `url`, such as `?host={{request.host}}`. Values are percent-encoded, except for {{request.uri}} and {{request.path}} before the query. */
   readonly urlSuffix?: TextOrFile | undefined
-  /** The method for the service. Default GET. */
+  /** The method for the service. Default GET, or with `bodyBytesMax` that of the client. */
   readonly method?: TextOrFile | undefined
+  /** Send the request body too, such as to a firewall. The service is then asked after authentication and limits. A larger body gets 413 BODY_TOO_LARGE, and a gRPC or Connect stream 415. Default: no body is sent. */
+  readonly bodyBytesMax?: number | undefined
   /** Headers of a 2xx response that the target and later plugins get. Clients cannot send these headers themselves. */
   readonly copyHeaders?: ReadonlyArray<TextOrFile> | undefined
   /** The only headers of the client that the service gets. Default: all, except those about proxies, conditions, ranges, encodings, caching and tracing. */
@@ -723,6 +731,8 @@ type ForwardAuthFields = {
   readonly timeoutMs?: number | undefined
   /** Authorities that may sign the certificate of the service, as PEM. Default: those of the gateway’s system. */
   readonly ca?: TextOrFile | undefined
+  /** false: requests pass, and `wouldRefuse` in the access record contains the code that they would have got. Default true. */
+  readonly enforce?: boolean | undefined
 }
 
 type RolesFields = {

@@ -10,7 +10,7 @@ import type { AccessRecord } from '#shared/records/access-record.ts'
 import { runInSlices } from '#shared/process/slices.ts'
 import { encodeRecords } from '#shared/records/codec.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'
-import { countryDatabase } from './country-database.ts'
+import { countryDatabase } from '#test/kit/country-database.ts'
 import { storeOptions } from './store-options.ts'
 import { accessRecord, type WithFields } from '#test/shared/records/access-record.ts'
 

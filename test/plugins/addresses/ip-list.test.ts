@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest'
 import { formatRequest, testPlugin } from 'raftway/testing'
-import ipAllow from '#plugins/ip-allow/plugin.ts'
+import ipAllow from '#plugins/addresses/ip-allow/plugin.ts'
 import { Networks } from '#shared/addresses/networks.ts'
 import { parseAddress } from '#shared/addresses/ip-address.ts'
 

@@ -1,19 +1,15 @@
 import { z } from 'zod'
-import { enforceOption, networksSchema } from 'raftway/schemas'
+import { addressOptions, COUNTRIES_FIELD, NOT_EMPTY } from '../options.ts'
 
-/** Addresses and networks. */
-export const schema = z.strictObject({
-  networks: networksSchema.describe(
-    'Addresses, and networks in CIDR notation: 10.0.0.0/8, 2001:db8::/32. Behind trusted proxies, the address that ' +
-      'they report is used.',
-  ),
-  ...enforceOption,
-})
+/** Addresses, networks and countries. */
+export const schema = z
+  .strictObject({
+    ...addressOptions,
+  })
+  .refine(...NOT_EMPTY)
 
 /** Options for the reference page and the console. */
 export const example: z.input<typeof schema> = { networks: ['203.0.113.0/24'] }
-
-export type IpListOptions = z.infer<typeof schema>
 
 /** The console's form for the most common options. */
 export const form = {
@@ -26,6 +22,7 @@ export const form = {
       placeholder: '10.0.0.0/8',
       size: 'full',
     },
+    { ...COUNTRIES_FIELD, label: 'Denied countries' },
     { name: 'enforce', type: 'enforce' },
   ],
 } as const

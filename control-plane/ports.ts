@@ -6,7 +6,7 @@ import type { TokenScope } from '#shared/definitions/token-scope.ts'
 import type { GroupCounter, GatewayReadings } from '#shared/protocols/reading-protocol.ts'
 import type { Progress } from '#shared/protocols/link-protocol.ts'
 import type { GatewayReport, WatchLine } from '#shared/protocols/watch-protocol.ts'
-import type { RequestedOperation, OperationResult, Origin } from './ports/commands.ts'
+import type { Operation, RequestedOperation, OperationResult, Origin } from './ports/commands.ts'
 import type { BackupReport, OutgoingBackup, SpaceLevel } from './ports/disk.ts'
 import type { FleetEventState } from './ports/fleet.ts'
 import type { Identity, NodeAddress } from './ports/members.ts'
@@ -78,6 +78,8 @@ export type WriteRequest = {
    * fingerprint, because a store may have changed when a request is repeated.
    */
   readonly managed?: ReadonlyMap<string, ManagedFields> | undefined
+  /** Adds operations to the write. Omitted: none. */
+  readonly derivers?: readonly Deriver[] | undefined
   /** Starts a rollout of the action's changes. Omitted: all gateways get them at once. */
   readonly rollout?: RolloutOptions | undefined
   /** Whether the caller may write Secrets, and so may refer to any of them. Omitted: only to Secrets that allow it. */
@@ -98,6 +100,20 @@ export type WriteRequest = {
   /** The client waits at another node until that node has applied the write too. */
   readonly isForwarded?: boolean
 }
+
+/**
+ * Returns operations that follow from the changes of a write, and are committed in the same revision. They are for kinds with
+ * `writtenBy`, and the caller needs no right for them. It runs while the leader plans, perhaps more than once, and may throw a
+ * RaftwayError to refuse the write.
+ */
+export type Deriver = (
+  config: {
+    readonly changes: readonly { readonly kind: Kind; readonly name: string }[]
+    readonly after: (kind: Kind, name: string) => Definition | undefined
+    readonly listOf: (kind: Kind) => readonly Definition[]
+  },
+  request: Pick<WriteRequest, 'origin' | 'rollout'>,
+) => readonly Operation[]
 
 /**
  * The issue paths of INVALID_DEFINITION start at the action: `operations.0.spec.routes.0.path`, `definitions.3.spec…`.

@@ -213,7 +213,8 @@ async function writeHere(
     const managed =
       plan.managed ??
       (await runWriteHooks(api.services?.findAll('writeHook') ?? [], action, caller))
-    written = await api.plane.write({ ...request, managed })
+    const derivers = api.services?.findAll('deriver')
+    written = await api.plane.write({ ...request, managed, derivers })
   } catch (error) {
     if (plan.reword !== undefined) throw plan.reword(error)
     throw plan.hiddenPath === undefined ? error : withoutPath(error, plan.hiddenPath)

@@ -2,7 +2,7 @@ import { unreachable } from '#shared/assert.ts'
 import { readInput } from '../base/stored-definition.ts'
 import { FEATURES } from '#shared/features.ts'
 import { runToEnd } from '#shared/steps.ts'
-import type { Command, LoggedOperation } from '../ports.ts'
+import type { Command, LoggedOperation, WriteCommand } from '../ports.ts'
 import { DECLARATIONS } from '#shared/plugins/declared.ts'
 import { listUsedPlugins } from '#shared/plugins/plugin-uses.ts'
 import type { KindSpec } from '#shared/definitions/kind-spec.ts'
@@ -34,6 +34,15 @@ export function* levelInSteps(
     yield
   }
   return level
+}
+
+/** Returns a write with further operations, and the level that it then needs. */
+export function* withOperations(
+  command: WriteCommand,
+  more: readonly LoggedOperation[],
+): Generator<undefined, WriteCommand> {
+  const operations = [...command.operations, ...more]
+  return { ...command, operations, level: yield* levelInSteps(operations) }
 }
 
 /**

@@ -17,7 +17,7 @@ import { operationText } from './command.ts'
 import { bypassedGuardIssues, openedHostIssues } from './certificate-rules.ts'
 import { findClashes, diffCredentials } from './credentials.ts'
 import { expandAction, type ExpandedAction } from './expand.ts'
-import { levelInSteps } from './feature-level.ts'
+import { levelInSteps, withOperations } from './feature-level.ts'
 import { keyReused } from './idempotency.ts'
 import { Overlay } from './overlay.ts'
 import {
@@ -252,7 +252,7 @@ export class WritePlanner {
     ofAuthor: WriteRequest | null = null,
   ): Generator<undefined, Plan> {
     const level = yield* levelInSteps(expanded.operations)
-    const command: WriteCommand = {
+    const requested: WriteCommand = {
       type: 'write',
       key: context.key,
       fingerprint: context.fingerprint,
@@ -264,16 +264,20 @@ export class WritePlanner {
       ifConfigRevision: this.#resolveGuard(request, expanded),
       level,
     }
-    const transaction = yield* runTransaction(this.#view(), command)
+    const transaction = yield* runTransaction(this.#view(), requested)
     if (!transaction.ok) throw refusalError(transaction)
-    if (command.operations.length === 0) {
+    if (requested.operations.length === 0) {
       return { command: null, predicted: { revision: this.revision, results: [] }, unchanged: true }
     }
-    const { revision, results, changes } = transaction
     yield
-    const config = yield* proposeChanges(changes, this.#overlay)
+    const config = yield* proposeChanges(transaction.changes, this.#overlay)
     const warnings = yield* this.#checkCaller(request, config, expanded)
     if (ofAuthor !== null) yield* this.#checkCaller(ofAuthor, config, expanded)
+    const derived = request.derivers?.flatMap((derive) => derive(config, request)) ?? []
+    const command = derived.length === 0 ? requested : yield* withOperations(requested, derived)
+    const whole = command === requested ? transaction : yield* runTransaction(this.#view(), command)
+    if (!whole.ok) throw refusalError(whole)
+    const { revision, results, changes } = whole
     const { mayHaveRollouts } = this.#overlay
     const missing = [
       ...missingSecretIssues(changes, this.#find),

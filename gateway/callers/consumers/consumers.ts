@@ -59,6 +59,7 @@ type ParsedConsumer = {
   /** The config step that added this version. */
   readonly since: number
   readonly consumer: Consumer
+  readonly createdRevision: number
   readonly keys: readonly ApiKeyCredential[]
   readonly logins: readonly KnownLogin[]
   readonly hmac: readonly HmacSecret[]
@@ -120,6 +121,13 @@ export class Consumers {
 
   byName(name: string): Consumer | null {
     return this.#find('name', name, ({ consumer }) => (consumer.name === name ? consumer : null))
+  }
+
+  /** Returns the API keys of a Consumer, and the revision that created it, which tells it from an earlier one of that name. */
+  keysOf(
+    name: string,
+  ): { readonly keys: readonly ApiKeyCredential[]; readonly createdRevision: number } | null {
+    return this.#find('name', name, (parsed) => (parsed.consumer.name === name ? parsed : null))
   }
 
   /** Finds an API key by its text. */
@@ -236,7 +244,8 @@ function unpack(
   { validities, grantsOf }: UnpackParts,
 ): ParsedConsumer {
   // The schemas have validated this text, here or in a node with the same schemas.
-  const { name, labels, spec } = JSON.parse(text) as {
+  const { name, labels, spec, createdRevision } = JSON.parse(text) as {
+    createdRevision: number
     name: string
     labels?: Record<string, string>
     spec: ConsumerSpec
@@ -247,6 +256,7 @@ function unpack(
   return {
     ...record,
     consumer,
+    createdRevision,
     keys: keys?.flatMap((key) => parseKey(consumer, key, validities.ofKey)) ?? NONE,
     logins:
       basic?.flatMap(({ username, hash }) => {

@@ -25,24 +25,34 @@ export type Entitlements = {
 export class Grants {
   readonly spec: GrantingSpec
   readonly #plans: readonly string[]
+  readonly #granting: readonly string[] | undefined
   #entitlements: Entitlements | null = null
   #entitledBy: ReadonlyMap<string, PlanSpec> | null = null
 
-  /** `plans` replaces the Plans of the definition. */
-  constructor(spec: GrantingSpec, plans: readonly string[] = spec.plans ?? []) {
+  /** `plans` replaces the Plans of the definition. With `granting`, only those Plans grant access and roles. */
+  constructor(
+    spec: GrantingSpec,
+    plans: readonly string[] = spec.plans ?? [],
+    granting?: readonly string[],
+  ) {
+    this.#granting = granting
     this.spec = spec
     this.#plans = plans
   }
 
   /** Returns the same grants with more Plans. */
-  with(plans: readonly string[]): Grants {
-    return new Grants(this.spec, [...new Set([...this.#plans, ...plans])])
+  with(plans: readonly string[], granting?: readonly string[]): Grants {
+    return new Grants(this.spec, [...new Set([...this.#plans, ...plans])], granting)
   }
 
   /** Returns the entitlements for the current Plans. */
   entitlements(plans: ReadonlyMap<string, PlanSpec>): Entitlements {
     if (this.#entitlements === null || this.#entitledBy !== plans) {
-      this.#entitlements = compileEntitlements(this.spec, this.#plans, plans)
+      const all = compileEntitlements(this.spec, this.#plans, plans)
+      const { access, roles } = this.#granting
+        ? compileEntitlements(this.spec, this.#granting, plans)
+        : all
+      this.#entitlements = { ...all, access, roles }
       this.#entitledBy = plans
     }
     return this.#entitlements

@@ -36,6 +36,8 @@ export class Identity {
     readonly claims?: Readonly<Record<string, unknown>>
     /** Plans in addition to those of the Consumer. */
     readonly plans?: readonly string[]
+    /** Of all its Plans, only these grant access and roles. The limits and quotas of the others still apply. It must not be empty. */
+    readonly grantingPlans?: readonly string[] | undefined
     readonly createdAtMs?: number | null
     readonly proof?: string
     readonly apis?: readonly string[] | undefined
@@ -50,7 +52,9 @@ export class Identity {
     this.apis = parts.apis ?? null
     this.validity = parts.validity
     const own = parts.consumer?.grants ?? NOTHING
-    this.#grants = parts.plans === undefined ? own : own.with(parts.plans)
+    const { plans, grantingPlans } = parts
+    this.#grants =
+      (plans ?? grantingPlans) === undefined ? own : own.with(plans ?? [], grantingPlans)
   }
 
   /** Returns the entitlements for the current Plans. */

@@ -1,3 +1,4 @@
+import { findNeedForNodes } from '#shared/plugins/plugin-uses.ts'
 import { compileLoaded } from '#cli/documents/load-definitions.ts'
 import { StoredDefinition } from '#control-plane/base/stored-definition.ts'
 import { findClashes } from '#control-plane/state-machine/credentials.ts'
@@ -56,6 +57,7 @@ export function prepareSet(loaded: readonly PlacedDefinition[], keys: SealKeys):
 /** Reports what works only with nodes. Returns whether there is nothing of the sort. */
 function checkWithoutNodes(definition: DefinitionInput, report: Report): boolean {
   const manager = managerOf(definition)
+  const need = findNeedForNodes(definition)
   if (isLeftAlone(definition.kind) || owningApiOf(definition) !== null)
     report('kind', `${definition.kind} needs nodes: remove the definition`)
   else if (manager !== null)
@@ -68,6 +70,7 @@ function checkWithoutNodes(definition: DefinitionInput, report: Report): boolean
       'spec',
       'has a portal or adopts keys, which needs nodes to store Consumers: remove that, and list the Consumers in files',
     )
+  else if (need !== null) report('spec', need)
   else return true
   return false
 }

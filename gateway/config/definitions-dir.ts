@@ -21,6 +21,7 @@ import type { Definition } from '#shared/definitions/kinds.ts'
 import { describeError, isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { ISSUES_MAX } from '#shared/limits.ts'
 import type { Logger } from '#shared/logger.ts'
+import { findNeedForNodes } from '#shared/plugins/plugin-uses.ts'
 import { compileTable } from '#shared/routing/table.ts'
 import { servingGroups } from '#shared/routing/groups/references.ts'
 import { GroupIndex, hashed } from '#shared/routing/groups/group-index.ts'
@@ -244,8 +245,11 @@ function parseStored(value: unknown): CheckResult<Definition> {
 /** A managed definition has contents only if a node wrote the file. They are checked when a worker adopts them. */
 function parseWithContents(value: unknown): ReturnType<typeof parseDefinition> {
   const parsed = parseDefinition(value)
-  if (!parsed.ok || managerOf(parsed.value) === null) return parsed
+  if (!parsed.ok) return parsed
   const { spec, revision } = asObject(value)
+  const need = revision === undefined ? findNeedForNodes(parsed.value) : null
+  if (need !== null) return { ok: false, issues: [{ path: 'spec', message: need }] }
+  if (managerOf(parsed.value) === null) return parsed
   const fields = managedFieldsOf({ kind: parsed.value.kind, spec })
   if (revision !== undefined)
     return { ok: true, value: withManaged(parsed.value, { ...fields, status: undefined }) }

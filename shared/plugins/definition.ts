@@ -196,6 +196,10 @@ export type DefinitionRules<Options = never> = {
   }
   /** The error message if Defaults must not contain the plugin. */
   readonly notInDefaults?: string
+  /** Selects the plugins of Defaults that its routes do not inherit. Those of the API and the route still apply. */
+  readonly skipsDefaults?: (plugin: PluginFacts) => boolean
+  /** The error message if it is used without a cluster: in files that a gateway reads itself, or in a store. */
+  readonly needsNodes?: string
   /** Checks an API that has the plugin, or whose routes have it. Paths are relative to its spec. */
   readonly checkApi?: (api: ApiToCheck, report: (path: string, message: string) => void) => void
   /** Valid options that probably do not work as intended. The response to a write lists them. */

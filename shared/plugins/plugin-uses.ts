@@ -1,11 +1,19 @@
 import type { DefinitionInput } from '../definitions/kinds.ts'
 import { catalog } from './catalog.ts'
+import { listPluginRules } from './sections.ts'
 
 /** Returns the names of the plugins that a definition configures or switches off. A name may be repeated. */
 export function listUsedPlugins({ kind, spec }: DefinitionInput): readonly string[] {
   if (kind === 'Defaults') return Object.keys(spec.plugins ?? {})
   if (kind !== 'Api') return []
   return [spec, ...spec.routes].flatMap(({ plugins = {} }) => Object.keys(plugins))
+}
+
+/** Returns why the plugins of an API cannot work without a cluster, or null. */
+export function findNeedForNodes({ kind, spec }: DefinitionInput): string | null {
+  if (kind !== 'Api') return null
+  const used = [spec, ...spec.routes].flatMap(({ plugins }) => listPluginRules(plugins))
+  return used.flatMap(({ rules }) => rules.needsNodes ?? [])[0] ?? null
 }
 
 /** Returns the plugin that the path of an issue ends in, if this process does not have it. Otherwise null. */

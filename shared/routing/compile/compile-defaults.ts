@@ -5,7 +5,7 @@ import { canRefuse } from '../../plugins/catalog.ts'
 import type { PluginSet } from '../../plugins/schema.ts'
 import { sameJson } from '../same-json.ts'
 import type { CompiledRoute, CompileIssue, OwnPlugins, Report } from '../types.ts'
-import { checkPlugins, mergePlugins } from './compile-plugins.ts'
+import { checkPlugins, inheritedPlugins, mergePlugins } from './compile-plugins.ts'
 import { sizeOfRegexesIn } from './regex-size.ts'
 import { withIdentityHeaders, type IdentityHeaders } from '../../plugins/identity-headers.ts'
 import { listPluginRules } from '../../plugins/sections.ts'
@@ -73,8 +73,8 @@ export function effectivePlugins(
   if (plugins === null || ownPlugins.isInternal) return ownPlugins.merged
   const known = joined.get(ownPlugins)
   if (known !== undefined) return known
-  const { api, route } = ownPlugins
-  const all = mergePlugins(mergePlugins(plugins, api), route)
+  const { api, route, merged } = ownPlugins
+  const all = mergePlugins(mergePlugins(inheritedPlugins(plugins, merged), api), route)
   joined.set(ownPlugins, all)
   return all
 }

@@ -75,3 +75,16 @@ export function mergePlugins(
   // Disabled plugins are left out. The rest matches the schemas.
   return merged.length === 0 ? null : Object.fromEntries(merged)
 }
+
+/** Returns the plugins of Defaults that a route with these plugins of its own inherits. */
+export function inheritedPlugins(
+  defaults: PluginSet | null,
+  own: PluginSet | null,
+): PluginSet | null {
+  const skips = listPluginRules(own).flatMap(({ rules }) => rules.skipsDefaults ?? [])
+  if (defaults === null || skips.length === 0) return defaults
+  const kept = Object.entries(defaults).filter(
+    ([name]) => !skips.some((isSkipped) => isSkipped(catalog().plugins.get(name) ?? { name })),
+  )
+  return kept.length === 0 ? null : Object.fromEntries(kept)
+}

@@ -8,7 +8,7 @@ import { FLEET_EVENTS, QUOTA_EVENT } from '../../events.ts'
 import { listPluginRules } from '../../plugins/sections.ts'
 import { placesOfCalls } from '../compile/api-calls.ts'
 import { listUpstreamReferences } from '../compile/compile-api.ts'
-import { mergePlugins } from '../compile/compile-plugins.ts'
+import { inheritedPlugins, mergePlugins } from '../compile/compile-plugins.ts'
 import { upstreamsOfPlugins } from '../compile/plugin-rules.ts'
 import { DEFAULT_GROUP } from '../../groups.ts'
 import { placesOfStream } from '../../definitions/upstreams/upstream-locations.ts'
@@ -84,7 +84,10 @@ export function isolateRoute(
   defaults: DefinitionInput | null | undefined,
 ): DefinitionInput {
   const isInherited = defaults?.kind === 'Defaults' && spec.internal !== true
-  const ofDefaults = mergePlugins(null, isInherited ? defaults.spec.plugins : undefined)
+  const ofDefaults = inheritedPlugins(
+    mergePlugins(null, isInherited ? defaults.spec.plugins : undefined),
+    mergePlugins(mergePlugins(null, spec.plugins), own),
+  )
   const plugins = mergePlugins(mergePlugins(ofDefaults, spec.plugins), own) ?? {}
   const inheritsUpstream = route.upstream === undefined && route.split === undefined
   const isolated = { ...spec, ...(inheritsUpstream && { upstream }), plugins, routes: [route] }

@@ -30,6 +30,11 @@ export class Authenticators {
     return new Authenticators(byName)
   }
 
+  /** The plugins with test credentials. */
+  get names(): Iterable<string> {
+    return this.#byName.keys()
+  }
+
   /** Returns the code for the worker. With `trust`, the plugins also accept test credentials. */
   wrap(code: PluginCode, mode: 'trust' | 'unchanged'): PluginCode {
     const wrapped = new Map(code)

@@ -13,6 +13,7 @@ import { catalog } from '#shared/plugins/catalog.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import type { AccessRecord } from '#shared/records/access-record.ts'
 import { columnsToRecords, decodeBlocks } from '#shared/records/codec.ts'
+import { registered } from '#shared/registry.ts'
 import { portOfUrl } from '#shared/routing/listeners.ts'
 import { explainHops } from '#shared/routing/match/explain-hops.ts'
 import { effectivePlugins, findApi, upstreams } from '#shared/routing/table.ts'
@@ -76,8 +77,11 @@ export async function runSuite(
 ): Promise<readonly Observation[]> {
   const { group, requests } = suite
   const numbers = { revision: 1, createdRevision: 1 }
+  const added = await Promise.all(
+    registered().extensions.flatMap(({ testDefinitions }) => testDefinitions?.(definitions) ?? []),
+  )
   const texts = textsOfGroup(
-    toOfflineConfig(definitions).map((each) => withRevision(each, numbers)),
+    [...toOfflineConfig(definitions), ...added.flat()].map((each) => withRevision(each, numbers)),
     group,
   )
   const config = texts.map((text) => JSON.parse(text) as DefinitionInput)
@@ -203,6 +207,7 @@ function createRequest(send: TestCase['send'], parts: Parts, doubts: Set<string>
     query,
     ...encodeMessage(send),
     nowMs: clock.nowMs,
+    services: worker.services.services,
     getSecret: (secret) => worker.secrets.get(secret),
     addToken: (token, location) => addToken(request, token, location),
     addCredentials: (credentials) => addCredentials(name ?? '', credentials, parts),
@@ -210,7 +215,7 @@ function createRequest(send: TestCase['send'], parts: Parts, doubts: Set<string>
   if (consumer === null && claims === null) return request
   const routes = listRoutePlugins(request, send.as?.service, parts)
   const hasLogin = routes.some((plugins) =>
-    catalog().authenticators.some((each) => each in plugins),
+    [...catalog().authenticators, ...authenticators.names].some((each) => each in plugins),
   )
   if (!hasLogin) return request
   if (name !== undefined && !consumers.has(name))

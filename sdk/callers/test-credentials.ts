@@ -1,3 +1,4 @@
+import type { PluginServices } from '#gateway/request/phases/plugin.ts'
 import type { Claims } from '#shared/callers/claims.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 
@@ -32,6 +33,8 @@ export type TestRequest = {
   readonly body: string
   /** The time of the gateway, in milliseconds since 1970. */
   readonly nowMs: number
+  /** Those of the test's gateway. */
+  readonly services: PluginServices
   /** Returns the value that a Secret has in the test, or null. */
   readonly getSecret: (name: string) => string | null
   /** Adds a key or token to the first of these locations that is set. Default: the header Authorization, where it gets the scheme Bearer. */

@@ -45,6 +45,12 @@ export async function runWriteHooks(
 }
 
 declare module '#shared/extension.ts' {
+  interface Extension {
+    /** For `raftway test`, which has no nodes: returns the definitions that its `deriver` would add to these. */
+    readonly testDefinitions?: (
+      definitions: readonly DefinitionInput[],
+    ) => Promise<readonly DefinitionInput[]>
+  }
   interface Services {
     /** In nodes: runs on the leader before each write. */
     writeHook: WriteHook

@@ -16,6 +16,7 @@ import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'
 import { keySources, type KeySource } from '../tokens/token-sources.ts'
 import { verifyToken, type TokenRules, type TokenVerification } from '../tokens/verify-token.ts'
 import { SKEW_SECONDS_DEFAULT } from '../tokens/limits.ts'
+import { OwnVerifier, type OwnDependencies, type TokenSources } from './own-verifier.ts'
 import type plugin from './plugin.ts'
 
 /** How long a valid token without expiry is cached. */
@@ -27,6 +28,8 @@ const NOT_COMPACT = withReason(
   TOKEN_REPLIES.invalid,
   'the token is not a signed JWT, or is too long',
 )
+
+const KEY_EXPIRED = withReason(TOKEN_REPLIES.revoked, 'the API key of the token has expired')
 
 /** Where the plugin is used. */
 type JwtSite = Partial<Pick<PluginSite, 'schedule'>> & {
@@ -40,6 +43,7 @@ type JwtSite = Partial<Pick<PluginSite, 'schedule'>> & {
 type PendingVerification = {
   readonly token: string
   readonly hashed: string
+  readonly marks: TokenSources['marks']
   readonly before: number
   readonly nowMs: number
 }
@@ -55,17 +59,17 @@ export const setup: Setup<typeof plugin> = (options, host) => {
 /** Authenticates clients by a token that an issuer has signed. */
 export function jwt(
   options: JwtOptions,
-  dependencies: TokenDependencies,
+  dependencies: TokenDependencies & OwnDependencies,
   { leavesOpaque, resources, schedule }: JwtSite,
 ): Authenticator {
   const { consumers, secrets, epochMs } = dependencies
   const places = tokenLocations(options)
   const sources = keySources(options, dependencies)
-  const currentStamp = keyStamp(sources, secrets)
-  const known = new KnownTokens(identifier(options, consumers), consumers, PARSED_TOKENS_MAX)
-  const revoked = new Set(options.revoked)
-  const isRevoked = (claims: Claims | null): boolean =>
-    typeof claims?.['jti'] === 'string' && revoked.has(claims['jti'])
+  const own = new OwnVerifier(sources, dependencies)
+  const currentStamp = keyStamp(sources, [secrets, own])
+  const identify = identifier(options, consumers, own.identify)
+  const known = new KnownTokens(identify, consumers, PARSED_TOKENS_MAX)
+  const revoked = new Set<unknown>(options.revoked)
   const rules = { ...compileRules(options), allowsUrlsBelow: resources !== undefined }
   let stamp = -1
 
@@ -88,9 +92,16 @@ export function jwt(
     token: string,
     hashed: string,
   ): Identity | Reply | Promise<Identity | Reply> {
-    const given = { token, hashed, before: stamp, nowMs: epochMs() }
+    const selected = own.selectSources(token)
+    if ('status' in selected) return selected
+    const given = { token, hashed, marks: selected.marks, before: stamp, nowMs: epochMs() }
     const inTurn = schedule && (<T>(work: () => T) => schedule(context, 0, work))
-    const verified = verifyToken<Reply>(token, sources, { rules, nowMs: given.nowMs }, inTurn)
+    const verified = verifyToken<Reply>(
+      token,
+      selected.sources,
+      { rules, nowMs: given.nowMs },
+      inTurn,
+    )
     if (!(verified instanceof Promise)) return admitted(context, accept(verified, given))
     return verified.then((later) =>
       'status' in later ? later : admitted(context, accept(later, given)),
@@ -99,14 +110,15 @@ export function jwt(
 
   function accept(
     verified: TokenVerification,
-    { token, hashed, before, nowMs }: PendingVerification,
+    { token, hashed, marks, before, nowMs }: PendingVerification,
   ): Identity | Reply {
     if (verified.type !== 'good') return withReason(TOKEN_REPLIES[verified.type], verified.reason)
-    const { claims, headerType } = verified
+    const { headerType } = verified
+    const claims = marks === undefined ? verified.claims : { ...verified.claims, ...marks }
     // The option `type` has already decided about the header.
     if (!isAccessToken(claims, options, options.type === undefined ? headerType : undefined))
       return TOKEN_REPLIES.otherType
-    if (isRevoked(claims)) return TOKEN_REPLIES.revoked
+    if (revoked.has(claims['jti'])) return TOKEN_REPLIES.revoked
     // If keys changed during the verification, do not cache the result: it may depend on an old key.
     const untilMs = before === currentStamp() ? goodUntilMs(claims, rules, nowMs) : nowMs
     return known.offer(hashed, { claims, untilMs, chars: token.length })
@@ -114,6 +126,7 @@ export function jwt(
 
   function admitted(context: RequestContext, result: Identity | Reply): Identity | Reply {
     if (!(result instanceof Identity)) return result
+    if (own.hasEnded(result)) return KEY_EXPIRED
     if (!mayPresent(result.claims, context, options, dependencies.tls)) return TOKEN_REPLIES.bound
     if (!isForRequest(result.claims, resources, context)) return TOKEN_REPLIES.otherUrl
     places.accept(context)
@@ -126,7 +139,7 @@ export function jwt(
     removeUnverified: places.removeUnverified,
     parameter: options.query,
     missing: TOKEN_REPLIES.missing,
-    isRevoked: (identity) => isRevoked(identity.claims),
+    isRevoked: (identity) => revoked.has(identity.claims?.['jti']) || own.hasEnded(identity),
   }
 }
 
@@ -136,11 +149,12 @@ export function jwt(
  */
 function keyStamp(
   sources: readonly KeySource[],
-  secrets: TokenDependencies['secrets'],
+  others: readonly { readonly version: number }[],
 ): () => number {
   const documents = sources.flatMap(({ document }) => (document === null ? [] : [document]))
   return () => {
-    let sum = secrets.version
+    let sum = 0
+    for (const { version } of others) sum += version
     for (const document of documents) {
       document.keepFresh()
       sum += document.version

@@ -1,6 +1,7 @@
 import { generateKeyPairSync, sign } from 'node:crypto'
 import type { TestCredentials } from 'raftway/callers'
-import { addTestSubject, createTestClaims } from '../tokens/test-tokens.ts'
+import { createTokenSigner } from '../tokens/own-tokens.ts'
+import { addTestKey, addTestSubject, createTestClaims } from '../tokens/test-tokens.ts'
 import type { JwtOptions } from './options.ts'
 
 type KeySpec = NonNullable<JwtOptions['keys']>[number]
@@ -34,6 +35,15 @@ export const testCredentials: TestCredentials<JwtOptions> = {
       keys.find((each) => each.consumer === undefined)
     const iss = key?.issuer ?? options.issuers?.[0]
     const [aud] = key?.audiences ?? options.audiences ?? []
+    const signOwn = iss === undefined ? null : createTokenSigner(iss, request.services)
+    if (signOwn !== null) {
+      const apiKey = addTestKey(request)
+      if (apiKey === null) return false
+      const scopes = apiKey.identity.consumer?.spec.plans ?? []
+      const grant = { audiences: aud === undefined ? [] : [aud], lifetimeSeconds: 60, scopes }
+      request.addToken(signOwn({ ...grant, key: apiKey, claims: given }), options)
+      return true
+    }
     const claims = { ...key?.claims, ...createTestClaims(request, { ...options, iss, aud }) }
     const input = [{ alg: ALGORITHM, kid: KEY_ID, typ: options.type }, claims]
       .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))

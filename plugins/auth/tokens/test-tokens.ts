@@ -1,4 +1,10 @@
-import type { Claims, TestCaller, TestRequest } from 'raftway/callers'
+import {
+  hashApiKey,
+  type ApiKeyCredential,
+  type Claims,
+  type TestCaller,
+  type TestRequest,
+} from 'raftway/callers'
 import type { ClaimUseOptions } from './options.ts'
 
 const LIFETIME_SECONDS = 60
@@ -27,6 +33,19 @@ export function createTestClaims(
 /** Lets the name of the Consumer be its subject, for `createTestClaims`. */
 export function addTestSubject({ caller: { consumer }, addCredentials }: TestRequest): void {
   if (consumer !== null) addCredentials({ subjects: [{ subject: consumer.name }] })
+}
+
+/** Gives the Consumer a copy of its first key that is enabled, with the secret of the test. Null: the gateway has no such Consumer. */
+export function addTestKey({
+  caller: { consumer },
+  addCredentials,
+  services,
+}: TestRequest): ApiKeyCredential | null {
+  if (consumer === null) return null
+  const { keys = [] } = consumer.credentials
+  const original = keys.find(({ enabled }) => enabled !== false) ?? keys[0]
+  addCredentials({ keys: [{ name: 'test', ...original, hash: hashApiKey(consumer.secret) }] })
+  return services.consumers.byApiKey(consumer.secret)
 }
 
 function toClaim(path: string, value: string): Claims {

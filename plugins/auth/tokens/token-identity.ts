@@ -25,9 +25,13 @@ export type Identify = (claims: Claims) => Identity | Reply
 
 /**
  * Returns the function that identifies clients by claims, according to the options. It is pure: after a Consumer changed, the same
- * claims are evaluated again.
+ * claims are evaluated again. `identifyOwn` replaces the lookup of the Consumer, unless it returns null.
  */
-export function identifier(options: ClaimUseOptions, consumers: Consumers): Identify {
+export function identifier(
+  options: ClaimUseOptions,
+  consumers: Consumers,
+  identifyOwn?: (claims: Claims, plans: readonly string[]) => Identity | Reply | null,
+): Identify {
   const wanted = Object.entries(options.claims ?? {})
   const required = options.scopes?.required ?? []
   const usual = options.scopes?.default
@@ -81,6 +85,8 @@ export function identifier(options: ClaimUseOptions, consumers: Consumers): Iden
     const plans = named.length === 0 && usual !== undefined ? [usual] : named
     // Without any Plan a client would have full access. A token must not gain that by having no scope.
     if (planned.size > 0 && plans.length === 0) return lacksPlan
+    const own = identifyOwn?.(claims, plans) ?? null
+    if (own !== null) return own
     const consumer = findConsumer(claims)
     const isNeeded = needsConsumer || claims[KEY_OWNER] !== undefined
     if (consumer === null && isNeeded)

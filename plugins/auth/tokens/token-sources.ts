@@ -20,6 +20,8 @@ type TokensOf = {
   readonly claims?: Readonly<Record<string, string>> | undefined
   /** The Consumer that all tokens of these keys belong to. */
   readonly consumer?: string | undefined
+  /** The options name only the issuer, whose metadata has the URL of the keys. */
+  readonly isDiscovered?: boolean
 }
 
 /** A source of keys. */
@@ -56,7 +58,10 @@ export function keySources(
       const { issuer = '', timeoutMs = 5_000 } = spec
       const times = { cacheMs: cacheSeconds * 1_000, staleMs: staleSeconds * 1_000, timeoutMs }
       const from = { url: jwks ?? issuer, isIssuer: jwks === undefined, ca, secret: token?.secret }
-      return remoteSource(remoteKeys({ ...from, ...times }, dependencies), of)
+      return remoteSource(remoteKeys({ ...from, ...times }, dependencies), {
+        ...of,
+        isDiscovered: from.isIssuer,
+      })
     }
     const key = 'pem' in spec ? keyOfPem(spec.pem, spec.kid) : keyOfJwk(spec.jwk)
     const known = key === null ? [] : [key]

@@ -1,0 +1,165 @@
+import { unescape } from 'node:querystring'
+import { basicCredentials, type ApiKeyCredential } from 'raftway/callers'
+import { AddressThrottle } from 'raftway/counters'
+import {
+  errorReply,
+  HttpHeaders,
+  reply,
+  withHeaders,
+  withRetryAfter,
+  type PluginHost,
+  type Reply,
+  type RequestContext,
+} from 'raftway/plugin'
+import { createTokenSigner } from '#plugins/auth/tokens/own-tokens.ts'
+import type { plugin } from './manifest.ts'
+import type { OAuthServerOptions } from './options.ts'
+
+type Host = PluginHost<typeof plugin>
+type Client = { readonly id: string; readonly secret: string }
+
+const LIFETIME_SECONDS_DEFAULT = 900
+/** As in `key-auth`: failures count only for secrets that are short enough to guess. */
+const GUESSABLE_SECRET_CHARS = 20
+const FAILURES = { name: 'oauth-server', limit: 20, windowMs: 60_000 }
+const TOO_MANY_ATTEMPTS = errorReply('TOO_MANY_ATTEMPTS')
+
+/** RFC 6749 5.1. */
+const HEADERS = {
+  'Content-Type': 'application/json',
+  'Cache-Control': 'no-store',
+  Pragma: 'no-cache',
+}
+const FORM_TYPE = /^application\/x-www-form-urlencoded\s*(;|$)/i
+const SINGLE_PARAMETERS = ['grant_type', 'scope', 'client_id', 'client_secret']
+
+/** Returns the handler of requests for tokens (RFC 6749 4.4). */
+export function createTokenEndpoint(
+  { issuer, audiences: known, lifetimeSeconds = LIFETIME_SECONDS_DEFAULT }: OAuthServerOptions,
+  host: Host,
+): (context: RequestContext) => Reply {
+  const { refuse } = host
+  const issuers = host.findService('ownIssuers')
+  const authenticate = createClientCheck(host)
+  let signer = { version: -1, sign: null as ReturnType<typeof createTokenSigner> }
+
+  return (context) => {
+    const { exchange, outgoing } = context
+    if (exchange.method !== 'POST' || !FORM_TYPE.test(exchange.header('content-type') ?? ''))
+      return refuse('OAUTH_INVALID_REQUEST', 'the request is not a POST with a form')
+    const form = new URLSearchParams(outgoing.body?.toString())
+    // RFC 6749 3.1: a parameter without a value counts as omitted.
+    const values = (name: string): string[] => form.getAll(name).filter((value) => value !== '')
+    const repeated = SINGLE_PARAMETERS.find((name) => values(name).length > 1)
+    if (repeated !== undefined) return refuse('OAUTH_INVALID_REQUEST', `${repeated} is repeated`)
+    const [[grantType], [id = ''], [secret = ''], [scope = '']] = [
+      values('grant_type'),
+      values('client_id'),
+      values('client_secret'),
+      values('scope'),
+    ]
+    if (grantType === undefined) return refuse('OAUTH_INVALID_REQUEST', 'grant_type is missing')
+    if (grantType !== 'client_credentials') return refuse('OAUTH_UNSUPPORTED_GRANT_TYPE')
+    const basic = readBasic(exchange.header('authorization'))
+    if (basic !== null && (secret !== '' || (id !== '' && id !== basic[0]?.id)))
+      return refuse('OAUTH_INVALID_REQUEST', 'the client is in both Authorization and the form')
+    const key = authenticate(context, basic ?? [{ id, secret }])
+    if ('status' in key) return key
+
+    const plans = key.identity.consumer?.spec.plans ?? []
+    const asked = [...new Set(scope.split(' '))].filter((each) => each !== '')
+    if (asked.some((each) => !plans.includes(each)))
+      return refuse(
+        'OAUTH_INVALID_SCOPE',
+        `the Plans of the Consumer are: ${plans.join(', ') || 'none'}`,
+      )
+    const targets = [...new Set([...values('resource'), ...values('audience')])]
+    if (targets.some((each) => !known.includes(each))) return refuse('OAUTH_INVALID_TARGET')
+
+    if (issuers !== null && signer.version !== issuers.version) {
+      const isOwn = issuers.findSigningKey(issuer)?.api === host.api
+      signer = { version: issuers.version, sign: isOwn ? createTokenSigner(issuer, host) : null }
+    }
+    if (signer.sign === null)
+      return refuse(
+        'OAUTH_KEYS_UNAVAILABLE',
+        'the gateway has not received the SigningKeySet of this API, or cannot decrypt it',
+      )
+    const scopes = asked.length > 0 ? asked : plans
+    const audiences = targets.length > 0 ? targets : known
+    const body = JSON.stringify({
+      access_token: signer.sign({ key, audiences, scopes, lifetimeSeconds }),
+      token_type: 'Bearer',
+      expires_in: lifetimeSeconds,
+      // Some clients fail if they get a scope that they have not sent.
+      scope: asked.join(' ') || undefined,
+    })
+    return { ...reply({ headers: HEADERS, body }), isLogin: true }
+  }
+}
+
+/** RFC 6749 2.3.1 has both parts form-encoded, but some clients encode nothing. Returns both readings, or null without Basic. */
+function readBasic(field: string | undefined): readonly Client[] | null {
+  const given = basicCredentials(field)
+  if (given === null) return null
+  const id = unescape(given.username)
+  return [unescape(given.password.replaceAll('+', ' ')), given.password].map((secret) => ({
+    id,
+    secret,
+  }))
+}
+
+/** The `apis` of the key and the `access` of the Plans apply where the token is used, so they need not list this API. */
+function createClientCheck(
+  host: Host,
+): (context: RequestContext, readings: readonly Client[]) => ApiKeyCredential | Reply {
+  const failures = new AddressThrottle(FAILURES, host)
+  const challenge = { 'WWW-Authenticate': `Basic realm="${host.api}", charset="UTF-8"` }
+  const refuse = (reason: string): Reply =>
+    withHeaders(host.refuse('OAUTH_INVALID_CLIENT', reason), challenge)
+  return ({ access, exchange: { clientAddress } }, readings) => {
+    if (readings.every(({ secret }) => secret === ''))
+      return refuse('the request has no client secret')
+    const isGuessable = readings.some(({ secret }) => secret.length < GUESSABLE_SECRET_CHARS)
+    const waitMs = isGuessable ? failures.waitMs(clientAddress) : 0
+    if (waitMs > 0) return withRetryAfter(TOO_MANY_ATTEMPTS, waitMs)
+    const [key] = readings.flatMap(({ id, secret }) => {
+      const found = host.consumers.byApiKey(secret)
+      return found?.identity.consumer?.name === id ? found : []
+    })
+    if (key === undefined) {
+      if (isGuessable) failures.count(clientAddress)
+      return refuse(
+        'no Consumer has this name and key: one is mistyped, was revoked, or is not for this gateway group',
+      )
+    }
+    const { identity } = key
+    access.presented = identity
+    if (identity.validity(identity) <= host.epochMs())
+      return refuse('the key or its Consumer is disabled, or has expired')
+    if (identity.consumer?.networks?.hasText(clientAddress) === false)
+      return refuse('the address of the client is not in the networks of the Consumer')
+    return key
+  }
+}
+
+/** Formats an error of any plugin as in RFC 6749 5.2. Without a member `error`, some clients would store the body as their token. */
+export function formatError(given: Reply): Reply {
+  const { code, status, message = '' } = given
+  const isOwn = code?.startsWith('OAUTH_') === true && status < 500
+  const other =
+    status === 429 || status >= 500
+      ? 'temporarily_unavailable'
+      : status === 401
+        ? 'invalid_client'
+        : 'invalid_request'
+  const error = isOwn ? code.slice('OAUTH_'.length).toLowerCase() : other
+  const headers = new HttpHeaders(given.headers)
+  for (const [name, value] of Object.entries(HEADERS)) headers.set(name, value)
+  const description = message.replaceAll(/[^\x20\x21\x23-\x5b\x5d-\x7e]/g, '')
+  return {
+    ...given,
+    headers,
+    body: Buffer.from(JSON.stringify({ error, error_description: description })),
+  }
+}

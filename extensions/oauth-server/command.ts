@@ -1,7 +1,5 @@
-import { CONTROL_OPTION, callOnce } from '#cli/client-options.ts'
+import { reportWrite, WRITE_OPTIONS, writeOnce } from '#cli/rollout.ts'
 import { defineCommand } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { OUTPUT_OPTION, printJson } from '#shared/command/output.ts'
 import { OAUTH_SERVER } from './contracts.ts'
 
 /** `raftway issuer rotate`. */
@@ -21,19 +19,16 @@ export const COMMANDS = [
         type: 'boolean',
         describe: 'drop all keys, so that every client needs a new token',
       },
-      ...CONTROL_OPTION,
-      ...OUTPUT_OPTION,
+      ...WRITE_OPTIONS,
     },
     run: async (args, terminal) => {
       const revoke = args.revoke === true
-      const done = await callOnce(args, terminal, OAUTH_SERVER.rotateIssuerKeys, {
+      const done = await writeOnce(args, terminal, OAUTH_SERVER.rotateIssuerKeys, {
         params: { name: args.api },
         body: { revoke },
       })
-      if (args.output === 'json') printJson(terminal, done)
-      else
-        terminal.log(`signing keys ${revoke ? 'revoked' : 'rotated'} at revision ${done.revision}`)
-      return EXIT.ok
+      const line = `signing keys of ${args.api} ${revoke ? 'revoked' : 'rotated'}`
+      return reportWrite(args, terminal, done, line)
     },
   }),
 ]

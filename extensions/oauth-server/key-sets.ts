@@ -97,7 +97,7 @@ function createKey({ seal }: KeyContext) {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const { x = '', y = '' } = publicKey.export({ format: 'jwk' })
   const kid = `k${randomBytes(8).toString('hex')}`
-  const pem = privateKey.export({ format: 'pem', type: 'pkcs8' }).toString()
+  const pem = privateKey.export({ format: 'pem', type: 'pkcs8' })
   const jwk = { kty: 'EC', crv: 'P-256', x, y, kid, use: 'sig', alg: 'ES256' }
   return { kid, jwk, secret: seal(`spec.privateKeys.${kid}`, pem) }
 }

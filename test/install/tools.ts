@@ -97,6 +97,23 @@ export const TOOLS: readonly Tool[] = [
     programs: { 'python-clients': 'env/bin/python' },
   },
   {
+    name: 'authlib',
+    version: '1.10.0',
+    steps: [pip('authlib==1.10.0', 'requests-oauthlib==2.0.0')],
+    programs: { authlib: 'env/bin/python' },
+  },
+  {
+    name: 'openid-client',
+    version: '6.9.1',
+    steps: [
+      {
+        using: 'npm',
+        script: 'npm install --silent --prefix . --ignore-scripts openid-client@6.9.1',
+      },
+    ],
+    programs: { 'openid-client': 'package.json' },
+  },
+  {
     name: 'bun',
     version: '1.5.0',
     steps: [{ using: 'npm', script: 'npm install --silent --prefix . bun@1.5.0' }],

@@ -58,7 +58,7 @@ function codesIn(path: string, seen = new Set<string>()): ReadonlySet<string> {
       for (const code of bearerCodesIn(text)) codes.add(code)
       continue
     }
-    if (!/^plugins\/[\w-]+\//.test(target)) continue
+    if (!/^(plugins\/[\w-]+|extensions\/oauth-server)\//.test(target)) continue
     for (const code of codesIn(target, seen)) codes.add(code)
   }
   return codes

@@ -135,7 +135,6 @@ export const ADDRESS_FIELDS = {
     syslog.url targets.url`.split(/\s+/),
   inert:
     `AcmeAccount.directory Publication.url adopt.url forward-auth.loginUrl oauth-resource.authorizationServers order.url
-    oauth2-introspection.issuers oidc.baseUrl portal.url scopes.plansByIssuer subjects.issuer`.split(
-      /\s+/,
-    ),
+    oauth2-introspection.issuers oidc.baseUrl portal.url scopes.plansByIssuer subjects.issuer
+    oauth-server.issuer plugins.oauth-server SigningKeySet.issuer TokenIssuer.issuer`.split(/\s+/),
 }

@@ -33,7 +33,7 @@ export type Pair = {
   readonly plugins: readonly string[]
   /** False: one of the plugins responds instead of the target. */
   readonly isForwarded: boolean
-  /** The status of the sample requests. A portal has no page at their paths. */
+  /** The status of the sample requests. A portal and `oauth-server` have nothing at their paths. */
   readonly status: number
   readonly hasCaller: boolean
 }
@@ -169,7 +169,7 @@ function pairOf(own: readonly PluginName[], always: readonly PluginName[]): Pair
     name: own.join('--'),
     plugins,
     isForwarded: !has(RESPOND),
-    status: has(['portal']) && !has(['reply', 'usage']) ? 404 : 200,
+    status: has(['oauth-server', 'portal']) && !has(['reply', 'usage']) ? 404 : 200,
     hasCaller: has(catalog().authenticators),
   }
 }

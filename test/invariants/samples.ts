@@ -49,7 +49,7 @@ export const NEED_CALLER: readonly string[] = [
 ]
 
 /** These plugins respond instead of the target. */
-export const RESPOND: readonly string[] = ['portal', 'reply', 'usage']
+export const RESPOND: readonly string[] = ['oauth-server', 'portal', 'reply', 'usage']
 
 /** Request headers that a plugin requires. `mtls` and `oidc` get theirs from the connection and from a login. */
 export const HEADERS: Partial<Record<string, (request: Signed) => Record<string, string>>> = {

@@ -70,7 +70,7 @@ export async function startGroups(nodes = 1) {
     },
     gateway: async (
       group: string,
-      given: { readonly dataDir?: string; readonly node?: number } = {},
+      given: { readonly dataDir?: string; readonly node?: number; readonly port?: number } = {},
     ) => {
       const dataDir = given.dataDir ?? temporaryFolder()
       const options = {
@@ -78,7 +78,7 @@ export async function startGroups(nodes = 1) {
         group,
         dataDir,
         workers: 1,
-        http: '127.0.0.1:0',
+        http: `127.0.0.1:${given.port ?? 0}`,
         status: '127.0.0.1:0',
       }
       const controlUrls = [given.node === -1 ? 'http://127.0.0.1:9' : cluster.url(given.node ?? 0)]

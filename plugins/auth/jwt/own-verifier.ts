@@ -2,7 +2,13 @@ import { Identity, type Claims, type Consumer } from 'raftway/callers'
 import { withReason, type PluginServices, type Reply } from 'raftway/plugin'
 import { insufficientScope, TOKEN_REPLIES } from '../tokens/bearer.ts'
 import { splitClaim } from '../tokens/claim-values.ts'
-import { computeBinding, findOwnIssuers, KEY_CLAIM, type OwnIssuer, type OwnIssuers } from '../tokens/own-tokens.ts'
+import {
+  computeBinding,
+  findOwnIssuers,
+  KEY_CLAIM,
+  type OwnIssuer,
+  type OwnIssuers,
+} from '../tokens/own-tokens.ts'
 import { readToken } from '../tokens/read-token.ts'
 import { keyOfJwk } from '../tokens/token-keys.ts'
 import type { KeySource } from '../tokens/token-sources.ts'

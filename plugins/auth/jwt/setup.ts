@@ -7,7 +7,7 @@ import {
   type Setup,
 } from 'raftway/plugin'
 import type { JwtOptions } from './options.ts'
-import { TOKEN_REPLIES, tokenLocations } from '../tokens/bearer.ts'
+import { TOKEN_REPLIES, tokenLocations, type TokenLocations } from '../tokens/bearer.ts'
 import { parseSeconds } from '../tokens/claim-values.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
 import { isForRequest, listedAudiences } from '../tokens/resource-urls.ts'
@@ -71,6 +71,7 @@ export function jwt(
   const known = new KnownTokens(identify, consumers, PARSED_TOKENS_MAX)
   const revoked = new Set<unknown>(options.revoked)
   const rules = { ...compileRules(options), allowsUrlsBelow: resources !== undefined }
+  const admitted = admission(options, { own, places, resources, tls: dependencies.tls })
   let stamp = -1
 
   function authenticate(
@@ -94,14 +95,10 @@ export function jwt(
   ): Identity | Reply | Promise<Identity | Reply> {
     const selected = own.selectSources(token)
     if ('status' in selected) return selected
-    const given = { token, hashed, marks: selected.marks, before: stamp, nowMs: epochMs() }
+    const { sources: keys, marks } = selected
+    const given = { token, hashed, marks, before: stamp, nowMs: epochMs() }
     const inTurn = schedule && (<T>(work: () => T) => schedule(context, 0, work))
-    const verified = verifyToken<Reply>(
-      token,
-      selected.sources,
-      { rules, nowMs: given.nowMs },
-      inTurn,
-    )
+    const verified = verifyToken<Reply>(token, keys, { rules, nowMs: given.nowMs }, inTurn)
     if (!(verified instanceof Promise)) return admitted(context, accept(verified, given))
     return verified.then((later) =>
       'status' in later ? later : admitted(context, accept(later, given)),
@@ -124,15 +121,6 @@ export function jwt(
     return known.offer(hashed, { claims, untilMs, chars: token.length })
   }
 
-  function admitted(context: RequestContext, result: Identity | Reply): Identity | Reply {
-    if (!(result instanceof Identity)) return result
-    if (own.hasEnded(result)) return KEY_EXPIRED
-    if (!mayPresent(result.claims, context, options, dependencies.tls)) return TOKEN_REPLIES.bound
-    if (!isForRequest(result.claims, resources, context)) return TOKEN_REPLIES.otherUrl
-    places.accept(context)
-    return result
-  }
-
   return {
     authenticate,
     fields: places.fields,
@@ -140,6 +128,30 @@ export function jwt(
     parameter: options.query,
     missing: TOKEN_REPLIES.missing,
     isRevoked: (identity) => revoked.has(identity.claims?.['jti']) || own.hasEnded(identity),
+  }
+}
+
+/** Returns the checks that run for each request, even if its token is cached. */
+function admission(
+  options: JwtOptions,
+  {
+    own,
+    places,
+    resources,
+    tls,
+  }: Pick<JwtSite, 'resources'> & {
+    readonly own: OwnVerifier
+    readonly places: TokenLocations
+    readonly tls: TokenDependencies['tls'] | undefined
+  },
+): (context: RequestContext, result: Identity | Reply) => Identity | Reply {
+  return (context, result) => {
+    if (!(result instanceof Identity)) return result
+    if (own.hasEnded(result)) return KEY_EXPIRED
+    if (!mayPresent(result.claims, context, options, tls)) return TOKEN_REPLIES.bound
+    if (!isForRequest(result.claims, resources, context)) return TOKEN_REPLIES.otherUrl
+    places.accept(context)
+    return result
   }
 }
 

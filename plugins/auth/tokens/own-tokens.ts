@@ -33,7 +33,9 @@ export type OwnIssuers = {
 }
 
 /** Returns the service of the extension `oauth-server`. Null: this build lacks it. */
-export function findOwnIssuers({ findService }: Pick<PluginServices, 'findService'>): OwnIssuers | null {
+export function findOwnIssuers({
+  findService,
+}: Pick<PluginServices, 'findService'>): OwnIssuers | null {
   // The extension declares the type of the service, and plugins must compile without it.
   return (findService as (name: string) => OwnIssuers | null)('ownIssuers')
 }

@@ -43,9 +43,16 @@ test('only an admin writes tokens and revocations', () => {
     const isAccess = kind === 'Token' || kind === 'Revocation'
     const need = { right: 'write', kind } as const
     if (
-      ['Purge', 'Rollout', 'StagedChange', 'AcmeAccount', 'AcmeOrder', 'MeshAuthority'].includes(
-        kind,
-      )
+      [
+        'Purge',
+        'Rollout',
+        'StagedChange',
+        'AcmeAccount',
+        'AcmeOrder',
+        'MeshAuthority',
+        'SigningKeySet',
+        'TokenIssuer',
+      ].includes(kind)
     )
       continue
     expect(missingRight({ role: 'admin', kinds: null }, need)).toBeNull()

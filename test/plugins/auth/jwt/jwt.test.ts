@@ -7,6 +7,7 @@ import { createServer as createTlsServer } from 'node:https'
 import type { ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
+import { CurrentTable } from '#gateway/base/current-table.ts'
 import {
   api,
   consumer,
@@ -627,7 +628,11 @@ describe('keys at a URL', () => {
       epochMs: () => START_MS,
       warn: () => {},
     }
-    const { authenticate } = jwt({ keys: [{ jwks: issuer.url }] }, parts, { leavesOpaque: false })
+    const { authenticate } = jwt(
+      { keys: [{ jwks: issuer.url }] },
+      { ...parts, current: new CurrentTable(), findService: () => null },
+      { leavesOpaque: false },
+    )
     const field = `Bearer ${token(rsa, CLAIMS)}`
     const context: RequestContext = new RequestContext(
       { query: '', header: () => field } as unknown as HttpExchange,

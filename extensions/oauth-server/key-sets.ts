@@ -14,11 +14,10 @@ export type KeyContext = {
   readonly seal: (path: string, pem: string) => KeySet['privateKeys'][string]
 }
 
-const DAY_MS = 86_400_000
 /** How long a key of `oauth-server` signs. @limit Authentication */
-const SIGNING_KEY_ROTATION_MS = 30 * DAY_MS
-/** How long it stays published afterwards. That covers the longest token, and gateways that miss the rotation for days. @limit Authentication */
-const RETIRED_KEY_MS = 7 * DAY_MS
+const SIGNING_KEY_ROTATION_MS = 30 * 86_400_000
+/** How long a retired key of `oauth-server` stays published, for its tokens and for gateways that miss the rotation. @limit Authentication */
+const RETIRED_KEY_MS = 7 * 86_400_000
 
 /** Returns the issuer of an API, the path of its options, and the groups that serve it. Null if it has none. */
 export function findIssuer(api: DefinitionInput | undefined) {

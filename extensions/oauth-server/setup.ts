@@ -10,7 +10,7 @@ import { findApi } from '#shared/routing/table.ts'
 import { findMainRoute, type plugin } from './manifest.ts'
 import { createTokenEndpoint, formatError } from './token-endpoint.ts'
 
-/** The body of a request for a token. @limit Authentication */
+/** The body of a request to `oauth-server`. @limit Authentication */
 const TOKEN_FORM_BYTES_MAX = 16_384
 const FORM_BODY: WholeBody = { bytesMax: TOKEN_FORM_BYTES_MAX, whole: (body) => body }
 

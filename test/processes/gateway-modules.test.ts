@@ -58,4 +58,5 @@ test('an idle gateway that follows a node loads no yargs, zod or undici, and onl
     modules.flatMap((url) => /plugins\/(.+)\/setup\.ts$/.exec(url)?.[1] ?? []),
   )
   expect([...plugins]).toEqual(['compress'])
+  expect(modules.filter((url) => /oauth-server\/(?!manifest)|own-tokens/.test(url))).toEqual([])
 })

@@ -645,6 +645,34 @@ export interface Calls {
   listMeshAuthorities(input?: CallOptions & {
     readonly query?: ListUpstreamsQueryFields | undefined
   }): Promise<ListMeshAuthoritiesResult>
+  /** Read one definition of kind SigningKeySet. `GET /v1/signingkeysets/{name}`. For tokens of role admin, editor, viewer. */
+  getSigningKeySet(input: CallOptions & {
+    readonly params: {
+      readonly name: string
+    }
+    readonly query?: {
+      /** `stale` responds immediately, from the data of this node. Default linearizable. */
+      readonly consistency?: "linearizable" | "stale" | undefined
+    } | undefined
+  }): Promise<SigningKeySet>
+  /** List definitions of kind SigningKeySet. `GET /v1/signingkeysets`. For tokens of role admin, editor, viewer. */
+  listSigningKeySets(input?: CallOptions & {
+    readonly query?: ListUpstreamsQueryFields | undefined
+  }): Promise<ListSigningKeySetsResult>
+  /** Read one definition of kind TokenIssuer. `GET /v1/tokenissuers/{name}`. For tokens of role admin, editor, viewer. */
+  getTokenIssuer(input: CallOptions & {
+    readonly params: {
+      readonly name: string
+    }
+    readonly query?: {
+      /** `stale` responds immediately, from the data of this node. Default linearizable. */
+      readonly consistency?: "linearizable" | "stale" | undefined
+    } | undefined
+  }): Promise<TokenIssuer>
+  /** List definitions of kind TokenIssuer. `GET /v1/tokenissuers`. For tokens of role admin, editor, viewer. */
+  listTokenIssuers(input?: CallOptions & {
+    readonly query?: ListUpstreamsQueryFields | undefined
+  }): Promise<ListTokenIssuersResult>
   /** Read one definition of kind Publication. `GET /v1/publications/{name}`. For tokens of role admin, editor, viewer. */
   getPublication(input: CallOptions & {
     readonly params: {
@@ -1409,6 +1437,27 @@ export interface Calls {
     } | undefined
     readonly body?: RotateMeshRootBody | undefined
   }): Promise<RotateMeshRootResult>
+  /** Change the signing key of an API with `oauth-server`. `POST /v1/tokenissuers/{name}/rotate`. For tokens of role admin. */
+  rotateIssuerKeys(input: CallOptions & {
+    readonly params: {
+      readonly name: string
+    }
+    readonly query?: {
+      /** Respond when the gateways of the groups that the write touches serve it. */
+      readonly wait?: "applied" | undefined
+      /** How long `wait` waits. */
+      readonly timeoutMs?: number | undefined
+      /** Check everything, and change nothing. */
+      readonly dryRun?: boolean | undefined
+    } | undefined
+    readonly headers?: {
+      /** A write that is repeated with the same key is applied once. */
+      readonly "Idempotency-Key"?: string | undefined
+      /** The author, for the history. */
+      readonly "Raftway-Author"?: string | undefined
+    } | undefined
+    readonly body?: RotateIssuerKeysBody | undefined
+  }): Promise<RotateIssuerKeysResult>
   /** List the developers who wait for the approval of a Plan, oldest first. `GET /v1/portal/requests`. For tokens of role admin, editor, viewer. */
   listPortalRequests(input?: CallOptions & {
     readonly query?: {
@@ -1802,7 +1851,7 @@ type PutUpstreamBody = {
 }
 
 type DeleteUpstreamResult = {
-  readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "Publication" | "Sink" | "Webhook"
+  readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "SigningKeySet" | "TokenIssuer" | "Publication" | "Sink" | "Webhook"
   readonly name: string
   readonly revision: number
   /** With `wait=applied`: which gateways serve the write. */
@@ -2942,6 +2991,15 @@ type PluginScript = {
   readonly responseTypes?: ReadonlyArray<string> | undefined
 }
 
+type PluginOauthServer = {
+  /** The `iss` of the tokens: a URL with the scheme, host and port at which clients reach this API. Only an admin may add or change it. */
+  readonly issuer: string
+  /** The `aud` of the tokens. A client may ask for some of them with `resource` or `audience`. Otherwise it gets all. */
+  readonly audiences: ReadonlyArray<string>
+  /** How long a token is valid. Default 900. */
+  readonly lifetimeSeconds?: number | undefined
+}
+
 type PluginPortalPlansFields = {
   /** Name of a Plan. */
   readonly name: string
@@ -3169,6 +3227,7 @@ type DefaultsSpecPluginsFields = {
   readonly headers?: PluginHeaders | undefined
   readonly deprecation?: PluginDeprecation | undefined
   readonly script?: PluginScript | undefined
+  readonly "oauth-server"?: PluginOauthServer | undefined
   readonly portal?: PluginPortal | undefined
   readonly files?: PluginFiles | undefined
   readonly cache?: PluginCache | undefined
@@ -3479,6 +3538,8 @@ type ApiSpecRoutesPluginsFields = {
   readonly deprecation?: PluginDeprecation | false | undefined
   /** Runs your JavaScript on requests and responses. */
   readonly script?: PluginScript | false | undefined
+  /** Exchanges the name and an API key of a Consumer for a short-lived JWT (OAuth client credentials). `jwt` checks the tokens. */
+  readonly "oauth-server"?: PluginOauthServer | false | undefined
   /** Serves a developer portal, where people find APIs, sign up and manage their keys. */
   readonly portal?: PluginPortal | false | undefined
   /** Serves static files from a folder of the gateway. */
@@ -4485,6 +4546,100 @@ type ListMeshAuthoritiesResult = {
   readonly items: ReadonlyArray<MeshAuthority>
 }
 
+type SigningKeySetSpec = {
+  /** The `iss` of the tokens. */
+  readonly issuer: string
+  /** The gateway groups that issue them. */
+  readonly groups: ReadonlyArray<string>
+  /** A random value in the digest that binds a token to an API key. */
+  readonly salt: string
+  /** The published keys: the next one, the one that signs, and the retired ones. */
+  readonly keys: ReadonlyArray<{
+    /** The public key. */
+    readonly jwk: {
+      readonly [name: string]: string
+    }
+    /** When it stopped signing, in milliseconds since 1970. */
+    readonly retiredAtMs?: number | undefined
+  }>
+  /** The id of the key that signs. */
+  readonly signingKey: string
+  /** That key and the next one, by their ids. */
+  readonly privateKeys: {
+    readonly [name: string]: string | {
+      readonly sealed: string
+    } | {
+      readonly redacted: string
+    }
+  }
+  /** When the first keys were created, in milliseconds since 1970. */
+  readonly createdAtMs: number
+  /** The time of the last rotation. */
+  readonly rotatedAtMs?: number | undefined
+  /** The cluster that has created the keys. A restored cluster replaces them. */
+  readonly clusterId: string
+}
+
+type SigningKeySet = {
+  readonly kind: "SigningKeySet"
+  readonly name: string
+  readonly labels?: {
+    readonly [name: string]: string
+  } | undefined
+  readonly spec: SigningKeySetSpec
+  readonly revision: number
+  readonly createdRevision: number
+  /** With `wait=applied`: which gateways serve the write. */
+  readonly rollout?: UpstreamRolloutFields | undefined
+  /** What the write leaves unusable, with remedies: routes without their Secret, keys that are not valid where they are meant to be, and doubtful options of plugins. */
+  readonly warnings?: ReadonlyArray<string> | undefined
+}
+
+type ListSigningKeySetsResult = {
+  /** For the next page. Null on the last one. */
+  readonly cursor: string | null
+  readonly items: ReadonlyArray<SigningKeySet>
+}
+
+type TokenIssuerSpec = {
+  /** The `iss` of the tokens. */
+  readonly issuer: string
+  /** The gateway groups that issue them. */
+  readonly groups: ReadonlyArray<string>
+  /** A random value in the digest that binds a token to an API key. */
+  readonly salt: string
+  /** The published keys: the next one, the one that signs, and the retired ones. */
+  readonly keys: ReadonlyArray<{
+    /** The public key. */
+    readonly jwk: {
+      readonly [name: string]: string
+    }
+    /** When it stopped signing, in milliseconds since 1970. */
+    readonly retiredAtMs?: number | undefined
+  }>
+}
+
+type TokenIssuer = {
+  readonly kind: "TokenIssuer"
+  readonly name: string
+  readonly labels?: {
+    readonly [name: string]: string
+  } | undefined
+  readonly spec: TokenIssuerSpec
+  readonly revision: number
+  readonly createdRevision: number
+  /** With `wait=applied`: which gateways serve the write. */
+  readonly rollout?: UpstreamRolloutFields | undefined
+  /** What the write leaves unusable, with remedies: routes without their Secret, keys that are not valid where they are meant to be, and doubtful options of plugins. */
+  readonly warnings?: ReadonlyArray<string> | undefined
+}
+
+type ListTokenIssuersResult = {
+  /** For the next page. Null on the last one. */
+  readonly cursor: string | null
+  readonly items: ReadonlyArray<TokenIssuer>
+}
+
 type PublicationSpec = {
   /** The API. Only a token that may write it may publish it. */
   readonly api: string
@@ -5129,6 +5284,38 @@ type PutMeshAuthorityOperation = {
   readonly ifChanged?: boolean | undefined
 }
 
+type PutSigningKeySetOperation = {
+  readonly kind: "SigningKeySet"
+  readonly name: string
+  readonly labels?: {
+    readonly [name: string]: string
+  } | undefined
+  readonly spec: SigningKeySetSpec
+  readonly revision?: unknown
+  readonly createdRevision?: unknown
+  readonly op: "put"
+  /** Only if the definition is at this revision. 0: only if it does not exist. */
+  readonly ifRevision?: number | null | undefined
+  /** Skip the put if it would change nothing. */
+  readonly ifChanged?: boolean | undefined
+}
+
+type PutTokenIssuerOperation = {
+  readonly kind: "TokenIssuer"
+  readonly name: string
+  readonly labels?: {
+    readonly [name: string]: string
+  } | undefined
+  readonly spec: TokenIssuerSpec
+  readonly revision?: unknown
+  readonly createdRevision?: unknown
+  readonly op: "put"
+  /** Only if the definition is at this revision. 0: only if it does not exist. */
+  readonly ifRevision?: number | null | undefined
+  /** Skip the put if it would change nothing. */
+  readonly ifChanged?: boolean | undefined
+}
+
 type PutPublicationOperation = {
   readonly kind: "Publication"
   readonly name: string
@@ -5178,14 +5365,14 @@ type PutWebhookOperation = {
 }
 
 type DeleteOperation = {
-  readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "Publication" | "Sink" | "Webhook"
+  readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "SigningKeySet" | "TokenIssuer" | "Publication" | "Sink" | "Webhook"
   readonly name: string
   readonly op: "delete"
   /** Only if the definition is at this revision. 0: only if it does not exist. */
   readonly ifRevision?: number | null | undefined
 }
 
-type Operation = PutUpstreamOperation | PutDefaultsOperation | PutApiOperation | PutListenerOperation | PutStreamOperation | PutPlanOperation | PutConsumerOperation | PutSecretOperation | PutCertificateOperation | PutTokenOperation | PutRevocationOperation | PutRolloutOperation | PutStagedChangeOperation | PutAcmeAccountOperation | PutAcmeOrderOperation | PutPurgeOperation | PutMeshAuthorityOperation | PutPublicationOperation | PutSinkOperation | PutWebhookOperation | DeleteOperation
+type Operation = PutUpstreamOperation | PutDefaultsOperation | PutApiOperation | PutListenerOperation | PutStreamOperation | PutPlanOperation | PutConsumerOperation | PutSecretOperation | PutCertificateOperation | PutTokenOperation | PutRevocationOperation | PutRolloutOperation | PutStagedChangeOperation | PutAcmeAccountOperation | PutAcmeOrderOperation | PutPurgeOperation | PutMeshAuthorityOperation | PutSigningKeySetOperation | PutTokenIssuerOperation | PutPublicationOperation | PutSinkOperation | PutWebhookOperation | DeleteOperation
 
 type TransactBody = {
   readonly operations: ReadonlyArray<Operation>
@@ -5197,15 +5384,17 @@ type TransactBody = {
   readonly ifConfigRevision?: number | undefined
 }
 
+type TransactResultResultsFields = {
+  readonly op: "put" | "delete"
+  readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "SigningKeySet" | "TokenIssuer" | "Publication" | "Sink" | "Webhook"
+  readonly name: string
+  readonly revision: number
+  readonly created: boolean
+}
+
 type TransactResult = {
   readonly revision: number
-  readonly results: ReadonlyArray<{
-    readonly op: "put" | "delete"
-    readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "Publication" | "Sink" | "Webhook"
-    readonly name: string
-    readonly revision: number
-    readonly created: boolean
-  }>
+  readonly results: ReadonlyArray<TransactResultResultsFields>
   /** Nothing differed, so there is no new revision. */
   readonly unchanged: boolean
   /** With `wait=applied`: which gateways serve the write. */
@@ -5229,7 +5418,7 @@ type Rollout = {
   readonly warnings?: ReadonlyArray<string> | undefined
 }
 
-export type Definition = Upstream | Defaults | Api | Listener | Stream | Plan | Consumer | Secret | Certificate | Token | Revocation | Rollout | StagedChange | AcmeAccount | AcmeOrder | Purge | MeshAuthority | Publication | Sink | Webhook
+export type Definition = Upstream | Defaults | Api | Listener | Stream | Plan | Consumer | Secret | Certificate | Token | Revocation | Rollout | StagedChange | AcmeAccount | AcmeOrder | Purge | MeshAuthority | SigningKeySet | TokenIssuer | Publication | Sink | Webhook
 
 type GetConfigResult = {
   readonly revision: number
@@ -5425,6 +5614,28 @@ type MeshAuthorityInput = {
   readonly createdRevision?: unknown
 }
 
+type SigningKeySetInput = {
+  readonly kind: "SigningKeySet"
+  readonly name: string
+  readonly labels?: {
+    readonly [name: string]: string
+  } | undefined
+  readonly spec: SigningKeySetSpec
+  readonly revision?: unknown
+  readonly createdRevision?: unknown
+}
+
+type TokenIssuerInput = {
+  readonly kind: "TokenIssuer"
+  readonly name: string
+  readonly labels?: {
+    readonly [name: string]: string
+  } | undefined
+  readonly spec: TokenIssuerSpec
+  readonly revision?: unknown
+  readonly createdRevision?: unknown
+}
+
 type PublicationInput = {
   readonly kind: "Publication"
   readonly name: string
@@ -5458,7 +5669,7 @@ type WebhookInput = {
   readonly createdRevision?: unknown
 }
 
-export type DefinitionInput = UpstreamInput | DefaultsInput | ApiInput | ListenerInput | StreamInput | PlanInput | ConsumerInput | SecretInput | CertificateInput | TokenInput | RevocationInput | RolloutInput | StagedChangeInput | AcmeAccountInput | AcmeOrderInput | PurgeInput | MeshAuthorityInput | PublicationInput | SinkInput | WebhookInput
+export type DefinitionInput = UpstreamInput | DefaultsInput | ApiInput | ListenerInput | StreamInput | PlanInput | ConsumerInput | SecretInput | CertificateInput | TokenInput | RevocationInput | RolloutInput | StagedChangeInput | AcmeAccountInput | AcmeOrderInput | PurgeInput | MeshAuthorityInput | SigningKeySetInput | TokenIssuerInput | PublicationInput | SinkInput | WebhookInput
 
 type ReplaceConfigBody = {
   readonly definitions: ReadonlyArray<DefinitionInput>
@@ -5497,7 +5708,7 @@ type ListGatewaysResultItemsFields = {
   readonly status: string | null
   /** Definitions that the gateway cannot use, and why. */
   readonly quarantined: ReadonlyArray<{
-    readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "Publication" | "Sink" | "Webhook"
+    readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "SigningKeySet" | "TokenIssuer" | "Publication" | "Sink" | "Webhook"
     readonly name: string
     readonly reason: string
   }>
@@ -5606,7 +5817,7 @@ type ForgetGatewayResult = {
 type CompareGatewayResultDifferencesFields = {
   /** `lost`: only the gateway has it. `revived`: only the backup has it. `reverted`: the version of the backup replaces that of the gateway. `updated`: it was written in this cluster. */
   readonly effect: "lost" | "revived" | "reverted" | "updated"
-  readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "Publication" | "Sink" | "Webhook"
+  readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "SigningKeySet" | "TokenIssuer" | "Publication" | "Sink" | "Webhook"
   readonly name: string
 }
 
@@ -5961,7 +6172,7 @@ type GetHistoryQueryFields = {
 
 type GetHistoryResultItemsChangesFields = {
   readonly op: "put" | "delete"
-  readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "Publication" | "Sink" | "Webhook"
+  readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "SigningKeySet" | "TokenIssuer" | "Publication" | "Sink" | "Webhook"
   readonly name: string
   /** Only with `effects=true`. */
   readonly effect?: "added" | "changed" | "deleted" | undefined
@@ -5990,7 +6201,7 @@ type GetHistoryResult = {
 
 type GetDiffResultChangesFields = {
   readonly op: "added" | "changed" | "removed"
-  readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "Publication" | "Sink" | "Webhook"
+  readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "SigningKeySet" | "TokenIssuer" | "Publication" | "Sink" | "Webhook"
   readonly name: string
   readonly before?: Definition | undefined
   readonly after?: Definition | undefined
@@ -6014,13 +6225,7 @@ type RollBackBody = {
 
 type RollBackResult = {
   readonly revision: number
-  readonly results: ReadonlyArray<{
-    readonly op: "put" | "delete"
-    readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "Publication" | "Sink" | "Webhook"
-    readonly name: string
-    readonly revision: number
-    readonly created: boolean
-  }>
+  readonly results: ReadonlyArray<TransactResultResultsFields>
   /** Nothing differed, so there is no new revision. */
   readonly unchanged: boolean
   /** With `wait=applied`: which gateways serve the write. */
@@ -6070,13 +6275,7 @@ type RevertBody = {
 
 type RevertResult = {
   readonly revision: number
-  readonly results: ReadonlyArray<{
-    readonly op: "put" | "delete"
-    readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "Publication" | "Sink" | "Webhook"
-    readonly name: string
-    readonly revision: number
-    readonly created: boolean
-  }>
+  readonly results: ReadonlyArray<TransactResultResultsFields>
   /** Nothing differed, so there is no new revision. */
   readonly unchanged: boolean
   /** With `wait=applied`: which gateways serve the write. */
@@ -6140,13 +6339,7 @@ type StartRolloutResult = {
   /** The gateways that serve the change, or last did. */
   readonly canaries?: ReadonlyArray<string> | undefined
   readonly revision: number
-  readonly results: ReadonlyArray<{
-    readonly op: "put" | "delete"
-    readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "Publication" | "Sink" | "Webhook"
-    readonly name: string
-    readonly revision: number
-    readonly created: boolean
-  }>
+  readonly results: ReadonlyArray<TransactResultResultsFields>
   /** Nothing differed, so there is no new revision. */
   readonly unchanged: boolean
   /** With `wait=applied`: which gateways serve the write. */
@@ -6232,13 +6425,7 @@ type PromoteRolloutResult = {
   /** The gateways that serve the change, or last did. */
   readonly canaries: ReadonlyArray<string>
   readonly revision: number
-  readonly results: ReadonlyArray<{
-    readonly op: "put" | "delete"
-    readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "Publication" | "Sink" | "Webhook"
-    readonly name: string
-    readonly revision: number
-    readonly created: boolean
-  }>
+  readonly results: ReadonlyArray<TransactResultResultsFields>
   /** Nothing differed, so there is no new revision. */
   readonly unchanged: boolean
   /** With `wait=applied`: which gateways serve the write. */
@@ -6558,13 +6745,7 @@ type ResealBody = {
 
 type ResealResult = {
   readonly revision: number
-  readonly results: ReadonlyArray<{
-    readonly op: "put" | "delete"
-    readonly kind: "Upstream" | "Defaults" | "Api" | "Listener" | "Stream" | "Plan" | "Consumer" | "Secret" | "Certificate" | "Token" | "Revocation" | "Rollout" | "StagedChange" | "AcmeAccount" | "AcmeOrder" | "Purge" | "MeshAuthority" | "Publication" | "Sink" | "Webhook"
-    readonly name: string
-    readonly revision: number
-    readonly created: boolean
-  }>
+  readonly results: ReadonlyArray<TransactResultResultsFields>
   /** Nothing differed, so there is no new revision. */
   readonly unchanged: boolean
   /** With `wait=applied`: which gateways serve the write. */
@@ -6986,6 +7167,19 @@ type RotateMeshRootResult = {
   readonly revision: number
   /** When gateways stop trusting the previous root. */
   readonly retiresAt: string
+  /** With `wait=applied`: which gateways serve the write. */
+  readonly rollout?: UpstreamRolloutFields | undefined
+  /** What the write leaves unusable, with remedies: routes without their Secret, keys that are not valid where they are meant to be, and doubtful options of plugins. */
+  readonly warnings?: ReadonlyArray<string> | undefined
+}
+
+type RotateIssuerKeysBody = {
+  /** Drop all keys, which ends all tokens at once. Default false. */
+  readonly revoke?: boolean | undefined
+}
+
+type RotateIssuerKeysResult = {
+  readonly revision: number
   /** With `wait=applied`: which gateways serve the write. */
   readonly rollout?: UpstreamRolloutFields | undefined
   /** What the write leaves unusable, with remedies: routes without their Secret, keys that are not valid where they are meant to be, and doubtful options of plugins. */

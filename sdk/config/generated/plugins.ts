@@ -106,6 +106,8 @@ export interface BuiltInPlugins {
   readonly deprecation: DeprecationFields
   /** Runs your JavaScript on requests and responses. */
   readonly script: ScriptFields
+  /** Exchanges the name and an API key of a Consumer for a short-lived JWT (OAuth client credentials). `jwt` checks the tokens. */
+  readonly "oauth-server": OauthServerFields
   /** Serves a developer portal, where people find APIs, sign up and manage their keys. */
   readonly portal: PortalFields
   /** Serves static files from a folder of the gateway. */
@@ -1181,6 +1183,15 @@ type ScriptFields = {
   readonly bodyBytesMax?: number | undefined
   /** Read only response bodies with these content types, such as application/json. Others are streamed unchanged, as event streams always are. */
   readonly responseTypes?: ReadonlyArray<TextOrFile> | undefined
+}
+
+type OauthServerFields = {
+  /** The `iss` of the tokens: a URL with the scheme, host and port at which clients reach this API. Only an admin may add or change it. */
+  readonly issuer: TextOrFile
+  /** The `aud` of the tokens. A client may ask for some of them with `resource` or `audience`. Otherwise it gets all. */
+  readonly audiences: ReadonlyArray<TextOrFile>
+  /** How long a token is valid. Default 900. */
+  readonly lifetimeSeconds?: number | undefined
 }
 
 type PortalPlansFields = {

@@ -1,5 +1,5 @@
 // Goal: only an admin introduces an issuer, its private keys stay with its groups, and they change without a failed call.
-import { writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { createKeySet, maintainKeys } from '#extensions/oauth-server/key-sets.ts'
@@ -67,16 +67,14 @@ test('the leader makes the changes that are due, and gateways get them', async (
     type: 'operations',
     operations: [{ op: 'put', definition, ifRevision: null }],
   } as const
-  await cluster
-    .node(0)
-    .plane.write({
-      action,
-      author: 'test',
-      message: null,
-      key: null,
-      ifConfigRevision: null,
-      dryRun: false,
-    })
+  await cluster.node(0).plane.write({
+    action,
+    author: 'test',
+    message: null,
+    key: null,
+    ifConfigRevision: null,
+    dryRun: false,
+  })
   await expect
     .poll(async () => decode(await fetchToken(), 0)['kid'], { timeout: 30_000 })
     .not.toBe(decode(token, 0)['kid'])
@@ -110,7 +108,7 @@ test('only an admin introduces or moves an issuer, and it belongs to one API', a
 })
 
 test('private keys reach only the groups of the API, are never shown, and outlive a replaced config', async () => {
-  const { admin, api, as, cluster, put, tokenOf } = await startGroups()
+  const { admin, api, cluster, gateway, put } = await startGroups()
   const stored = () =>
     JSON.stringify([...cluster.node(0).state.view('SigningKeySet')].map(({ spec }) => spec))
   const definitions = [
@@ -126,7 +124,13 @@ test('private keys reach only the groups of the API, are never shown, and outliv
     expect([path, status, /"sealed"|PRIVATE KEY/.test(text)]).toEqual([path, 200, false])
   }
   const received = async (group: string) => {
-    const { text } = await as(await tokenOf(group))('GET /v1/config')
+    const { dataDir, stop } = await gateway(group)
+    await stop()
+    const files = readdirSync(dataDir, { recursive: true, withFileTypes: true }).filter((each) =>
+      each.isFile(),
+    )
+    const text = files.map(({ parentPath, name }) => readFileSync(join(parentPath, name))).join()
+    expect(text).not.toContain('PRIVATE KEY')
     return ['SigningKeySet', 'TokenIssuer'].filter((kind) => text.includes(kind))
   }
   expect([await received('a'), await received('c')]).toEqual([

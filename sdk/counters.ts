@@ -10,8 +10,11 @@ export { LIMIT_WINDOW_MS_MAX } from '#shared/limits.ts'
 // Quotas
 export { compileQuotas, Quota } from './counters/quotas.ts'
 
+// Amounts with fractions
+export { formatAmount, fromParts, toParts } from '#shared/callers/model-counts.ts'
+
 // Limits for models
-export type { CalledModel } from '#gateway/request/context.ts'
+export { isLimitedBy, type CalledModel } from '#gateway/request/context.ts'
 export { MODEL_NAME_CHARS_MAX } from '#shared/limits.ts'
 
 // Counters in shared memory

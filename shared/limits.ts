@@ -57,6 +57,8 @@ export const REFERERS_MAX = 1_000
 export const LIMITS_PER_OWNER_MAX = 32
 /** Highest value of a rate limit. @limit Consumers and rate limits */
 export const LIMIT_MAX = 1_000_000_000
+/** Highest value of a limit or quota with `count: cost`. Sums of billionths are exact up to here. @limit Consumers and rate limits */
+export const FRACTIONAL_LIMIT_MAX = 9_000_000
 /** Longest window of a rate limit. @limit Consumers and rate limits */
 export const LIMIT_WINDOW_MS_MAX = 31 * 24 * 3_600_000
 /** Consumers that a limit can exempt by name. Use a role or a label for more. @limit Consumers and rate limits */

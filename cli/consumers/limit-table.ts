@@ -1,6 +1,6 @@
 import type { ConsumerUsage } from '#shared/api/consumers.ts'
 import { renderTable } from '../render/table.ts'
-import { onlyText, sourceText, timeText } from './words.ts'
+import { amountCell, onlyText, sourceText, timeText } from './words.ts'
 
 type Limit = ConsumerUsage['limits'][number]
 type Usage = NonNullable<Limit['usage']>[number]
@@ -10,11 +10,11 @@ export function limitTable(limits: readonly Limit[]): string {
   if (limits.length === 0)
     return 'no limit of its own, of a plan, or of a route that counts by consumer\n'
   return renderTable(
-    ['LIMIT', 'REQUESTS', 'WITHIN', 'BUCKET', 'USED', 'LEFT', 'RESETS', 'GATEWAY', 'ONLY', 'FROM'],
+    ['LIMIT', 'ALLOWED', 'WITHIN', 'BUCKET', 'USED', 'LEFT', 'RESETS', 'GATEWAY', 'ONLY', 'FROM'],
     limits.flatMap((limit) =>
       buildLines(limit).map(({ key, cells }) => [
         limit.name + (key === undefined ? '' : ` (key ${key})`),
-        limit.count === undefined ? (limit.limit ?? 'unlimited') : `${limit.limit} ${limit.count}`,
+        limit.limit === undefined ? 'unlimited' : amountCell(limit.limit, limit.count),
         limit.windowMs === undefined ? '' : timeText(limit.windowMs),
         limit.bucket ?? '',
         ...cells,
@@ -36,12 +36,15 @@ function buildLines({ by, limit, usage }: Limit): readonly Line[] {
     const idle = items.filter(({ used }) => used === 0)
     for (const { used, left, resetSeconds, ...item } of items) {
       if (used > 0)
-        lines.push({ key, cells: [used, left, aboutText(resetSeconds), placeText(item)] })
+        lines.push({
+          key,
+          cells: [amountCell(used), amountCell(left), aboutText(resetSeconds), placeText(item)],
+        })
     }
     const [first] = idle
     if (first === undefined) continue
     const where = idle.length === 1 ? placeText(first) : `${idle.length} more`
-    lines.push({ key, cells: [0, first.left, '', where] })
+    lines.push({ key, cells: [0, amountCell(first.left), '', where] })
   }
   return lines
 }

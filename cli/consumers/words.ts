@@ -1,10 +1,17 @@
 import type { ConsumerUsage } from '#shared/api/consumers.ts'
+import { formatAmount } from '#shared/callers/model-counts.ts'
 
 type Quota = ConsumerUsage['quotas'][number]
 
 /** Formats a source: `consumer`, `plan gold` or `api petstore`. */
 export function sourceText(from: Quota['from']): string {
   return 'name' in from ? `${from.type} ${from.name}` : from.type
+}
+
+/** Returns the cell of a table for an amount: `600`, `0.00002` or, with a unit, `5000 tokens`. Tables align whole numbers. */
+export function amountCell(amount: number, unit?: string): string | number {
+  if (unit !== undefined) return `${formatAmount(amount)} ${unit}`
+  return Number.isInteger(amount) ? amount : formatAmount(amount)
 }
 
 /** Formats the requests that rules cover: `POST petstore /pets/`. Empty for all. */

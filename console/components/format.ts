@@ -8,6 +8,13 @@ export function formatCount(count: number): string {
   return COUNT.format(count)
 }
 
+const EXACT = new Intl.NumberFormat('en', { maximumFractionDigits: 9 })
+
+/** `1,200`, `0.00002` */
+export function formatExact(amount: number): string {
+  return EXACT.format(amount)
+}
+
 /** `12.3K`, `0.05` */
 export function formatShort(count: number): string {
   if (count > 0 && count < 1) return String(Number(count.toPrecision(2)))

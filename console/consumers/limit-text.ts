@@ -1,7 +1,7 @@
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import { windowText } from '../components/durations.ts'
-import { formatCount } from '../components/format.ts'
+import { formatExact } from '../components/format.ts'
 
 type LimitSummary = Partial<
   Pick<RateLimitSpec, 'limit' | 'count' | 'windowMs'> & Pick<QuotaSpec, 'period' | 'everyMs'>
@@ -16,7 +16,8 @@ export function limitText({
   period,
 }: LimitSummary): string {
   if (limit === undefined) return 'unlimited'
-  const amount = formatCount(limit) + (count === 'requests' ? '' : ` ${count.replace('-', ' ')}`)
+  const unit = count === 'requests' ? '' : ` ${count.replace('-', ' ')}`
+  const amount = count === 'cost' ? `a cost of ${formatExact(limit)}` : formatExact(limit) + unit
   if (period !== undefined)
     return period === 'forever' ? `${amount} in total` : `${amount} per ${period}`
   if (everyMs === undefined) return `${amount} at a time`

@@ -1,6 +1,6 @@
 import type { ConsumerUsage } from '#shared/api/consumers.ts'
 import { Bar } from '../components/bar.tsx'
-import { formatAgo, formatCount, formatSome } from '../components/format.ts'
+import { formatAgo, formatExact, formatSome } from '../components/format.ts'
 import { Notice, Waiting } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
 import { useApi } from '../shell/api.ts'
@@ -82,7 +82,7 @@ function buildRows({ quotas, limits }: ConsumerUsage): readonly Row[] {
 }
 
 function computeShare({ used, limit }: Row): number {
-  return (used ?? 0) / Math.max(1, limit)
+  return (used ?? 0) / (limit || 1)
 }
 
 const COLUMNS: readonly Column<Row>[] = [
@@ -101,7 +101,7 @@ const COLUMNS: readonly Column<Row>[] = [
   {
     id: 'used',
     title: 'Used',
-    cell: ({ used }) => (used === null ? '–' : formatCount(used)),
+    cell: ({ used }) => (used === null ? '–' : formatExact(used)),
     sort: computeShare,
     isNumber: true,
   },

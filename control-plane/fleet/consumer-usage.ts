@@ -2,6 +2,7 @@ import type { ConsumerUsage } from '#shared/api/consumers.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import { fromParts, toParts } from '#shared/callers/model-counts.ts'
 import { countOwner, readCounted, sharedName } from '#shared/callers/quota-count.ts'
 import { calendarStart, isFuture, periodEnd } from '#shared/callers/quota-period.ts'
 import type { ControlPlane, PeriodUsage, QuotaUsage } from '../ports.ts'
@@ -85,18 +86,21 @@ function usageItem(quota: QuotaSpec, name: string, current: QuotaUsage | undefin
   )
   const beganMs = running?.startMs ?? startMs
   const used = running?.used ?? 0
+  const { limit, count } = quota
   const { key, group } = readCounted(name)
   const endMs = beganMs === null ? null : periodEnd(quota, beganMs)
   const before = periods.find((each) => each !== running)
   return {
     ...(key === null ? {} : { key }),
     ...(group === null ? {} : { group }),
-    used,
-    left: Math.max(0, quota.limit - used),
+    used: fromParts(used, count),
+    left: fromParts(Math.max(0, toParts(limit, count) - used), count),
     startedAt: endMs === Infinity ? null : timeText(beganMs),
     endsAt: endMs === Infinity ? null : timeText(endMs),
     previous:
-      before === undefined ? null : { startedAt: timeText(before.startMs), used: before.used },
+      before === undefined
+        ? null
+        : { startedAt: timeText(before.startMs), used: fromParts(before.used, count) },
   }
 }
 
@@ -143,8 +147,17 @@ async function limitUsage(
 }
 
 /** The gateways need only these members. The others may be long. */
-function toCountedLimit({ name, limit, windowMs, algorithm, burst, by, scope }: RateLimitSpec) {
-  return { name, limit, windowMs, algorithm, burst, by, scope }
+function toCountedLimit({
+  name,
+  limit,
+  count,
+  windowMs,
+  algorithm,
+  burst,
+  by,
+  scope,
+}: RateLimitSpec) {
+  return { name, limit, count, windowMs, algorithm, burst, by, scope }
 }
 
 /** Null if the usage cannot be determined. `first`: index of the limit's first counter in the request. */
@@ -154,16 +167,16 @@ function computeUsage(
   responses: readonly GatewayReadings[],
 ): readonly UsageItem[] | null {
   if (counters === null) return null
-  const { limit: rate = 0, burst = rate, algorithm, scope } = limit
-  const most = rate === 0 ? 0 : burst
+  const { limit: rate = 0, burst = rate, algorithm, scope, count } = limit
+  const most = rate === 0 ? 0 : toParts(burst, count)
   return counters.flatMap(({ credential }, at) => {
     const items = responses.flatMap(({ gateway, readings }) =>
       (readings[first + at] ?? []).map(({ left, resetMs }, worker): UsageItem => ({
         ...(credential === null ? {} : { key: credential }),
         gateway,
         ...(scope === 'worker' ? { worker } : {}),
-        used: Math.max(0, most - left),
-        left,
+        used: fromParts(Math.max(0, most - left), count),
+        left: fromParts(left, count),
         resetSeconds: Math.min(Math.ceil(resetMs / 1_000), Number.MAX_SAFE_INTEGER),
       })),
     )

@@ -5,6 +5,7 @@ import { describeError } from '#shared/errors.ts'
 import { QUOTA_EVENT } from '#shared/events.ts'
 import type { ServiceRegistry } from '#shared/extension.ts'
 import type { Logger } from '#shared/logger.ts'
+import { fromParts, toParts } from '#shared/callers/model-counts.ts'
 import { readCounted } from '#shared/callers/quota-count.ts'
 import { periodEnd } from '#shared/callers/quota-period.ts'
 import { sleep, type Clock } from '../clock.ts'
@@ -32,6 +33,8 @@ type Alert = {
   /** The label by which Consumers share the quota: `org=acme`. */
   readonly group: string | null
   readonly percent: number
+  /** The unit of `limit` and `used`, if the quota has one. */
+  readonly count?: QuotaSpec['count']
   readonly limit: number
   readonly used: number
   /** Null, like the end, if the quota never renews. */
@@ -102,7 +105,7 @@ export class QuotaAlerts {
     if (quota?.alerts === undefined) return
     const { percents, url } = quota.alerts
     for (const percent of percents) {
-      const at = (percent * quota.limit) / 100
+      const at = (percent * toParts(quota.limit, quota.count)) / 100
       if (step.before >= at || step.used < at) continue
       const alert: Alert = {
         event: QUOTA_EVENT,
@@ -111,8 +114,9 @@ export class QuotaAlerts {
         key,
         group,
         percent,
+        ...(quota.count && { count: quota.count }),
         limit: quota.limit,
-        used: step.used,
+        used: fromParts(step.used, quota.count),
         ...describePeriod(quota, step.startMs),
       }
       alerts.push(alert)

@@ -187,7 +187,7 @@ export class Usage {
     const period = periodToAdjust(current, atMs)
     const next = withCurrent(current, {
       ...period,
-      used: amount === null ? 0 : period.used - amount,
+      used: amount === null ? 0 : Math.max(period.used - amount, -Number.MAX_SAFE_INTEGER),
     })
     this.#set(consumer, quota, amount === null ? withoutFuture(next, atMs) : next)
     return true

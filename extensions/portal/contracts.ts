@@ -79,8 +79,10 @@ const usageSchema = z.strictObject({
       name: z.string(),
       /** Set if each key has its own count. */
       key: z.string().nullable(),
-      limit: z.int(),
-      used: z.int(),
+      /** It counts money. */
+      isBudget: z.literal(true).optional(),
+      limit: z.number(),
+      used: z.number(),
       endsAt: z.string().nullable(),
     }),
   ),

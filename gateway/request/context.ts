@@ -1,4 +1,4 @@
-import { isPrepaid, UNITS, type Unit } from '#shared/callers/model-counts.ts'
+import { hasFractions, isPrepaid, toParts, UNITS, type Unit } from '#shared/callers/model-counts.ts'
 import type { CountedUnit } from '#shared/definitions/consumers/counted.ts'
 import type { ErrorCode } from '#shared/errors.ts'
 import type { CompiledRoute, CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
@@ -93,6 +93,7 @@ export class RequestContext {
       states: null,
       fields: null,
       charges: null,
+      limited: null,
       watchers: null,
       upstreamKey: null,
       upstreamPlugin: null,
@@ -158,9 +159,9 @@ export class RequestContext {
    *
    * - `query-cost` is charged in advance: call it in `beforeLimits`, and the request passes only if the whole amount is left. In a
    *   tunnel, call it for each message, and await the refusal, if any, before the next one.
-   * - Tokens are counted after the phase `done`, even beyond the limit. Charge at least 0 in `beforeLimits`, so that these limits apply.
+   * - Tokens and `cost` are counted after the phase `done`, even beyond the limit. Charge at least 0 in `beforeLimits`, so that these limits apply.
    *
-   * Amounts are rounded up. Throws for a negative amount, and for a charge in advance of a request that was already sent.
+   * Amounts are rounded up, but `cost` to the nearest billionth. Throws for a negative amount, and for a charge in advance of a request that was already sent.
    */
   charge(unit: Unit, amount: number): StageResult {
     const { internal } = this
@@ -175,7 +176,8 @@ export class RequestContext {
     }
     if (isPrepaid(unit) && (this.attempt.count > 0 || this.response.status !== 0))
       throw new Error(`it is too late to charge ${unit}: the limits have been counted`)
-    charges[unit] = Math.min((charges[unit] ?? 0) + Math.ceil(amount), CHARGE_MAX)
+    const sum = (charges[unit] ?? 0) + Math.ceil(toParts(amount, unit))
+    charges[unit] = Math.min(sum, hasFractions(unit) ? Number.MAX_SAFE_INTEGER : CHARGE_MAX)
     return undefined
   }
 
@@ -322,6 +324,8 @@ type Internal = HeaderState & {
   states: Map<object, unknown> | null
   /** What plugins have charged, by unit. */
   charges: Partial<Record<Unit, number>> | null
+  /** See `isLimitedBy`. */
+  limited: CountedUnit['count'][] | null
   /** The record fields that plugins have set. */
   fields: (Record<string, FieldValue> & FieldValues) | null
   watchers: { readonly watcher: RequestWatcher; readonly scope: PluginScope | undefined }[] | null
@@ -426,7 +430,24 @@ export function allowsOrigin(context: RequestContext): boolean {
   return context.internal.plugins?.allowsOrigin?.some((allows) => allows(context)) === true
 }
 
-/** Returns what plugins have charged in the unit of a limit or quota. Null: nothing, or it counts requests. */
+/**
+ * Whether an enforced limit or quota with this `count` will count a request when it ends. It is known from the phase `respond` on, where
+ * a plugin can refuse a request that it cannot measure.
+ */
+export function isLimitedBy(
+  { internal }: RequestContext,
+  count: NonNullable<CountedUnit['count']>,
+): boolean {
+  return internal.limited?.includes(count) === true
+}
+
+/** Notes that an enforced limit or quota will count a request when it ends. */
+export function markLimited({ internal }: RequestContext, { count }: CountedUnit): void {
+  internal.limited ??= []
+  internal.limited.push(count)
+}
+
+/** Returns what plugins have charged in the unit of a limit or quota, in its parts (`toParts`). Null: nothing, or it counts requests. */
 export function findCharged(
   { internal: { charges } }: RequestContext,
   count: CountedUnit['count'],

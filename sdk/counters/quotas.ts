@@ -2,9 +2,9 @@ import type { Consumer } from '#gateway/callers/consumers/consumer.ts'
 import type { Entitlements } from '#gateway/callers/consumers/grants.ts'
 import type { Identity } from '#gateway/callers/consumers/identity.ts'
 import type { QuotaOwner } from '#gateway/callers/quotas/usage-book.ts'
-import { findCharged, type RequestContext } from '#gateway/request/context.ts'
+import { findCharged, markLimited, type RequestContext } from '#gateway/request/context.ts'
 import { fitsModel, fitsUnit, isFor } from '#gateway/request/limits/limit-scope.ts'
-import { countsQueryCost, countsTokens, isForModels } from '#shared/callers/model-counts.ts'
+import { countsAfterwards, countsCharges, isForModels } from '#shared/callers/model-counts.ts'
 import { sharedName } from '#shared/callers/quota-count.ts'
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
 
@@ -13,8 +13,8 @@ export class Quota {
   readonly spec: QuotaSpec
   /** It comes from the Consumer or its Plan, not from the route. */
   readonly isConsumers: boolean
-  /** Tokens are counted when the request has ended. */
-  readonly countsTokens: boolean
+  /** Its unit, such as tokens, is counted when the request has ended. */
+  readonly countsAfterwards: boolean
   readonly #isForModels: boolean
   /** The name that its use is counted under. */
   readonly #name: string
@@ -24,7 +24,7 @@ export class Quota {
   constructor(spec: QuotaSpec, api: string | null, replacedBy: QuotaSpec | null) {
     this.spec = spec
     this.isConsumers = api === null
-    this.countsTokens = countsTokens(spec)
+    this.countsAfterwards = countsAfterwards(spec)
     this.#isForModels = isForModels(spec)
     // The cluster keeps one count, with one period, for each name. Another API may use the same name differently.
     this.#name = api === null ? spec.name : `${spec.name}@${api}`
@@ -43,21 +43,24 @@ export class Quota {
     const { spec } = this
     if (!fitsUnit(spec.count, context) || (this.#isForModels && !fitsModel(spec, context)))
       return false
-    // An internal API continues a request that was already charged to the Consumer's quotas. Tokens and query cost are the
+    // An internal API continues a request that was already charged to the Consumer's quotas. Other units than requests are the
     // exceptions, because only some routes count them.
     const isCounted =
       calledBy?.identity?.consumer?.name === consumer &&
       fitsUnit(spec.count, calledBy) &&
-      (!this.#isForModels || this.countsTokens || calledBy.access.model !== null)
+      (!this.#isForModels || this.countsAfterwards || calledBy.access.model !== null)
     return !(isCounted && this.isConsumers) && this.selects(context)
   }
 
-  /** Returns what plugins have charged in its unit so far, or `requestCost` if it counts requests. */
+  /** Returns what plugins have charged so far, in parts of its unit (`toParts`), or `requestCost` if it counts requests. */
   cost(context: RequestContext, requestCost: number): number {
     const { spec } = this
-    return this.countsTokens || countsQueryCost(spec)
-      ? (findCharged(context, spec.count) ?? 0)
-      : requestCost
+    return countsCharges(spec) ? (findCharged(context, spec.count) ?? 0) : requestCost
+  }
+
+  /** Notifies plugins that it will count the request when it ends: see `isLimitedBy`. */
+  announce(context: RequestContext): void {
+    markLimited(context, this.spec)
   }
 
   /** Returns the owner that it is charged to, given the credential. */

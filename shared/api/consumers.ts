@@ -76,19 +76,19 @@ const rateLimitSchema = planSpecSchema.shape.limits.unwrap().element
 const quotaUsageSchema = z.strictObject({
   key: z.string().optional().describe('The key, if keys are counted separately.'),
   group: z.string().optional().describe('The label value, if Consumers share the quota.'),
-  used: z.int(),
-  left: z.int(),
+  used: z.number(),
+  left: z.number(),
   startedAt: timeSchema.nullable(),
   endsAt: timeSchema.nullable(),
-  previous: z.strictObject({ startedAt: timeSchema.nullable(), used: z.int() }).nullable(),
+  previous: z.strictObject({ startedAt: timeSchema.nullable(), used: z.number() }).nullable(),
 })
 
 const limitUsageSchema = z.strictObject({
   key: z.string().optional(),
   gateway: z.string().optional().describe('Where it is counted. Omitted: across all gateways.'),
   worker: z.int().optional(),
-  used: z.int(),
-  left: z.int(),
+  used: z.number(),
+  left: z.number(),
   resetSeconds: z.int(),
 })
 
@@ -124,7 +124,7 @@ const usageSchema = z.strictObject({
 const quotaStandSchema = z.strictObject({
   consumer: z.string(),
   quota: z.string(),
-  used: z.int(),
+  used: z.number(),
   startedAt: timeSchema.nullable(),
 })
 
@@ -224,7 +224,9 @@ export const CONSUMERS = defineContracts('Consumers', {
     route: 'POST /v1/consumers/{name}/quotas/{quota}/top-up',
     need: { right: 'write', kind: 'Consumer' },
     summary: 'Increase a quota for the current period',
-    body: z.strictObject({ amount: z.int().min(1).max(LIMIT_MAX) }),
+    body: z.strictObject({
+      amount: z.number().positive().max(LIMIT_MAX).describe('In the unit of the quota’s `limit`.'),
+    }),
     response: quotaStandSchema,
     errors: ['DEFINITION_NOT_FOUND'],
   },

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { COUNTS_MAX, SHARED_ALGORITHMS, type SharedCount } from './count-sum.ts'
-import { LIMIT_MAX, LIMIT_WINDOW_MS_MAX, NAME_CHARS_MAX } from '../limits.ts'
+import { LIMIT_WINDOW_MS_MAX, NAME_CHARS_MAX } from '../limits.ts'
 
 const halfSchema = z
   .int()
@@ -14,9 +14,9 @@ const countedSchema: z.ZodType<SharedCount> = z.tuple([
     .int()
     .min(0)
     .max(SHARED_ALGORITHMS.length - 1),
-  z.int().min(0).max(LIMIT_MAX),
+  z.int().min(0),
   z.int().min(1).max(LIMIT_WINDOW_MS_MAX),
-  z.int().min(0).max(LIMIT_MAX),
+  z.int().min(0),
   z.int().min(1),
   z.string().max(NAME_CHARS_MAX).exactOptional(),
 ])

@@ -1,4 +1,4 @@
-import { LIMIT_MAX, LIMIT_WINDOW_MS_MAX, NAME_CHARS_MAX } from '../limits.ts'
+import { LIMIT_WINDOW_MS_MAX, NAME_CHARS_MAX } from '../limits.ts'
 import { isClientChosen } from '../client-chosen-keys.ts'
 
 /** Keys in one exchange of shared counts. */
@@ -31,9 +31,9 @@ export function isCounted(value: unknown): value is SharedCount {
     isWithin(value[0], -(2 ** 31), 2 ** 31 - 1) &&
     isWithin(value[1], -(2 ** 31), 2 ** 31 - 1) &&
     isWithin(value[2], 0, SHARED_ALGORITHMS.length - 1) &&
-    isWithin(value[3], 0, LIMIT_MAX) &&
+    isWithin(value[3], 0, Number.MAX_SAFE_INTEGER) &&
     isWithin(value[4], 1, LIMIT_WINDOW_MS_MAX) &&
-    isWithin(value[5], 0, LIMIT_MAX) &&
+    isWithin(value[5], 0, Number.MAX_SAFE_INTEGER) &&
     isWithin(value[6], 1, Number.MAX_SAFE_INTEGER)
   )
 }

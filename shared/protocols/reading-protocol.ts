@@ -1,13 +1,13 @@
 import { z } from 'zod'
 import type { RateLimitSpec } from '../definitions/consumers/rate-limit.ts'
-import { COUNTERS_READ_MAX, GATEWAYS_MAX, LIMIT_MAX, WORKERS_MAX } from '../limits.ts'
+import { COUNTERS_READ_MAX, GATEWAYS_MAX, WORKERS_MAX } from '../limits.ts'
 
 const READING_ID_CHARS_MAX = 36
 
 /** The fields of a limit that decide how it counts. */
 export type CountedLimit = Pick<
   RateLimitSpec,
-  'name' | 'limit' | 'windowMs' | 'algorithm' | 'burst' | 'by' | 'scope'
+  'name' | 'limit' | 'count' | 'windowMs' | 'algorithm' | 'burst' | 'by' | 'scope'
 >
 
 /** Identifies a counter of a rate limit without a request. */
@@ -30,8 +30,8 @@ export type ReadingRequest = {
 }
 
 const readingSchema = z.strictObject({
-  /** How much is left. */
-  left: z.int().min(0).max(LIMIT_MAX),
+  /** How much is left, in parts of the unit: see `toParts`. */
+  left: z.int().min(0),
   /** Milliseconds until the window ends or the bucket is full. */
   resetMs: z.number().min(0),
 })

@@ -11,7 +11,7 @@ const countSchema = z.strictObject({
    * shared by label.
    */
   quota: z.string().min(1).max(USAGE_ID_CHARS_MAX),
-  /** Usage since the last report. 0 only requests the total. */
+  /** Usage since the last report, in parts of the unit (`toParts`). 0 only requests the total. */
   used: z.int().min(0),
   /** Start of a calendar period. Null: the period begins with the first use after the last one. */
   startMs: z.int().min(0).nullable(),

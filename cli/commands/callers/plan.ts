@@ -1,3 +1,4 @@
+import { COUNTED_FIELDS, findAmountIssue } from '#shared/definitions/consumers/counted.ts'
 import { LIMIT_MAX } from '#shared/limits.ts'
 import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
@@ -20,15 +21,20 @@ const CREATE = defineCommand({
   examples: [
     ['raftway plan create gold --limit minute=600/1m', 'How often'],
     ['raftway plan create silver --quota calls=100000/month', 'How much'],
+    ['raftway plan create models --quota budget=200cost/month', 'How much money, for model APIs'],
     ['raftway plan create readers --api petstore=GET,HEAD', 'Restrict APIs and methods'],
   ],
   positionals: NAME,
   options: {
-    limit: { type: 'list', describe: 'NAME=REQUESTS/TIME, such as minute=600/1m; may be repeated' },
+    limit: {
+      type: 'list',
+      describe:
+        'NAME=REQUESTS/TIME, such as minute=600/1m, or with a unit: 5000tokens/1m, 0.5cost/1h; may be repeated',
+    },
     quota: {
       type: 'list',
       describe:
-        'NAME=REQUESTS/PERIOD: hour, day, week, month, year, forever, or a time; may be repeated',
+        'NAME=REQUESTS/PERIOD: hour, day, week, month, year, forever, or a time; with a unit like --limit; may be repeated',
     },
     api: {
       type: 'list',
@@ -111,15 +117,19 @@ function readQuota(text: string): QuotaSpec {
     : { ...quota, period }
 }
 
-/** Parses `minute=600/1m`. */
+/** Parses `minute=600/1m` or `hour=0.5cost/1h`. */
 function readCount(
   text: string,
   wanted: string,
-): { readonly name: string; readonly limit: number; readonly time: string } {
-  const [, name = '', count = '', time = ''] = /^([^=]+)=(\d{1,10})\/(\w+)$/.exec(text) ?? []
-  const limit = Number(count)
-  if (name === '' || limit > LIMIT_MAX) throw new UsageError(`${wanted}, not "${text}"`)
-  return { name, limit, time }
+): Pick<QuotaSpec, 'name' | 'limit' | 'count'> & { readonly time: string } {
+  const [, name = '', amount = '', unit, time = ''] =
+    /^([^=]+)=(\d{1,10}(?:\.\d+)?) ?([a-z-]+)?\/(\w+)$/.exec(text) ?? []
+  const limit = Number(amount)
+  const { success, data: count } = COUNTED_FIELDS.count.safeParse(unit)
+  if (name === '' || !success || limit > LIMIT_MAX) throw new UsageError(`${wanted}, not "${text}"`)
+  const issue = findAmountIssue(limit, count)
+  if (issue !== null) throw new UsageError(`${wanted}, not "${text}": the amount ${issue}`)
+  return { name, limit, ...(count && { count }), time }
 }
 
 function readRule(text: string): AccessRule {

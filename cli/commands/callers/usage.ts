@@ -9,7 +9,7 @@ import { EXIT } from '#shared/command/exit-codes.ts'
 import { ApiProblem } from '#shared/command/failures.ts'
 import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
 import { limitTable, silenceText } from '../../consumers/limit-table.ts'
-import { onlyText, sourceText } from '../../consumers/words.ts'
+import { amountCell, onlyText, sourceText } from '../../consumers/words.ts'
 import { renderTable } from '../../render/table.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
@@ -59,15 +59,15 @@ export const USAGE_COMMANDS = [
 function quotasText(quotas: ConsumerUsage['quotas']): string {
   if (quotas.length === 0) return 'no quota of its own or of a plan; routes may have some\n'
   return renderTable(
-    ['QUOTA', 'REQUESTS', 'USED', 'LEFT', 'ENDS', 'ONLY', 'FROM'],
+    ['QUOTA', 'ALLOWED', 'USED', 'LEFT', 'ENDS', 'ONLY', 'FROM'],
     quotas.flatMap((quota) =>
       quota.usage.map(({ key, group, used, left, endsAt }) => [
         quota.name +
           (key === undefined ? '' : ` (key ${key})`) +
           (group === undefined ? '' : ` (${group})`),
-        quota.limit,
-        used,
-        left,
+        amountCell(quota.limit, quota.count),
+        amountCell(used),
+        amountCell(left),
         endsAt ?? (quota.period === 'forever' ? 'never' : 'not started'),
         onlyText(quota.only),
         sourceText(quota.from),

@@ -34,7 +34,8 @@ const NAME = text('name', { label: 'Name', size: 'small' })
 /** The amount is labeled with what it counts. */
 const AMOUNTS = [
   when(number('limit', { label: 'Requests' }), ({ count = 'requests' }) => count === 'requests'),
-  when(number('limit', { label: 'Tokens' }), ({ count = 'requests' }) => count !== 'requests'),
+  when(number('limit', { label: 'Tokens' }), ({ count }) => String(count).endsWith('tokens')),
+  when(number('limit', { label: 'Cost' }), ({ count }) => String(count).endsWith('cost')),
 ]
 
 /** The rate limits of a route, an API, a Plan or a Consumer. */

@@ -1,9 +1,14 @@
 import { CONSUMERS } from '#shared/api/consumers.ts'
 import { RaftwayError } from '#shared/errors.ts'
-import { countOwner } from '#shared/callers/quota-count.ts'
+import { fromParts, toParts } from '#shared/callers/model-counts.ts'
+import { countOwner, quotasGivenBy, readCounted } from '#shared/callers/quota-count.ts'
+import { findAmountIssue } from '#shared/definitions/consumers/counted.ts'
+import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
 import { ALL_GROUPS, groupsOutside, groupsText } from '#shared/groups.ts'
 import { allowedGroups } from '#shared/routing/groups/credential-groups.ts'
-import { consumerUsage } from '../../fleet/consumer-usage.ts'
+import { consumerUsage, resolveEntitlements } from '../../fleet/consumer-usage.ts'
+import type { ControlPlane } from '../../ports.ts'
 import { type Call, type IncomingCall, leaderCall, localCall } from '../calls.ts'
 import { findShown, seenBy } from '../definitions/shown.ts'
 
@@ -24,19 +29,23 @@ async function adjust(
   }: Omit<IncomingCall<typeof CONSUMERS.resetQuota>, 'contract'>,
   amount: number | null,
 ) {
-  const { spec } = findShown(api, request, { kind: 'Consumer', name: consumer })
+  const found = findShown(api, request, { kind: 'Consumer', name: consumer })
   const { groups = [ALL_GROUPS] } = api.authenticator.admitted(request).caller
   // Consumers of any group may share a count by their labels.
   const isShared = countOwner(consumer, quota) !== consumer
   const owners = isShared
     ? [ALL_GROUPS]
-    : allowedGroups(spec, (kind, name) => api.plane.state.get(kind, name))
+    : allowedGroups(found.spec, (kind, name) => api.plane.state.get(kind, name))
   const others = groupsOutside(owners, groups)
   if (others.length > 0) {
     const detail = `The quota ${quota} of ${consumer} counts in ${groupsText(others)}, but this token is limited to ${groupsText(groups)}.`
     throw new RaftwayError('FORBIDDEN', detail)
   }
-  const [total] = (await api.plane.usage.adjust({ consumer, quota, amount })).totals
+  const count = findQuota(api.plane.state, found, quota)?.count
+  const issue = findAmountIssue(amount ?? 0, count)
+  if (issue !== null) throw new RaftwayError('INVALID_REQUEST', `The amount ${issue}.`)
+  const parts = amount === null ? null : toParts(amount, count)
+  const [total] = (await api.plane.usage.adjust({ consumer, quota, amount: parts })).totals
   if (total === undefined)
     throw new RaftwayError(
       'DEFINITION_NOT_FOUND',
@@ -44,5 +53,22 @@ async function adjust(
     )
   // The period of a quota that never renews starts in 1970.
   const startedAt = total.startMs === 0 ? null : new Date(total.startMs).toISOString()
-  return { consumer, quota, used: total.used, startedAt }
+  return { consumer, quota, used: fromParts(total.used, count), startedAt }
+}
+
+/** Finds the quota of a count by its name, such as `calls@shop/main`. */
+function findQuota(
+  state: ControlPlane['state'],
+  consumer: Extract<Definition, { kind: 'Consumer' }>,
+  counted: string,
+): QuotaSpec | undefined {
+  const [name, api] = readCounted(counted).quota.split('@')
+  const isMeant = (quota: QuotaSpec): boolean => quota.name === name
+  if (api !== undefined) {
+    const sources = [state.get('Api', api), state.get('Defaults', 'default')]
+    return sources.flatMap((source) => quotasGivenBy(source ?? undefined)).find(isMeant)
+  }
+  const own = resolveEntitlements(state, consumer).quotas.map(({ quota }) => quota)
+  // A token can assign a Plan that the Consumer does not list.
+  return own.find(isMeant) ?? [...state.view('Plan')].flatMap(quotasGivenBy).find(isMeant)
 }

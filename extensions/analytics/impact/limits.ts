@@ -10,7 +10,7 @@ import {
 } from '#gateway/callers/limits/rules.ts'
 import { networkText } from '#gateway/request/limits/compiled-limit.ts'
 import { mergeLimits } from '#shared/callers/merge-limits.ts'
-import { countsQueryCost, isForModels } from '#shared/callers/model-counts.ts'
+import { countsCharges, isForModels } from '#shared/callers/model-counts.ts'
 import { countOwner, sharedName } from '#shared/callers/quota-count.ts'
 import { calendarStart, periodEnd } from '#shared/callers/quota-period.ts'
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
@@ -36,6 +36,7 @@ export type Charge = {
   /** Null: it counts by something that the records do not have. */
   readonly key: string | null
   readonly isPerGateway: boolean
+  readonly unit: string
   readonly counting: CountingRule
 }
 
@@ -50,10 +51,10 @@ export function listCharges(visit: Visit, sender: Sender): readonly Charge[] {
 
 /** Whether the current config has the same counter, and allows no more in it. */
 export function isCovered(charge: Charge, current: readonly Charge[]): boolean {
-  const parts = ({ title, key, isPerGateway, counting }: Charge) => {
+  const parts = ({ title, key, isPerGateway, unit, counting }: Charge) => {
     const { limit, burst, ...rest } =
       'rule' in counting ? counting.rule : { ...counting.quota, burst: 0 }
-    return { same: [title, key, isPerGateway, counting.cost, rest], limit, burst }
+    return { same: [title, key, isPerGateway, unit, counting.cost, rest], limit, burst }
   }
   const now = parts(charge)
   return current
@@ -88,7 +89,7 @@ function listLimitCharges(visit: Visit, sender: Sender): readonly Charge[] {
     const isKnown =
       !values.includes(undefined) &&
       !isForModels(spec) &&
-      !countsQueryCost(spec) &&
+      !countsCharges(spec) &&
       algorithm !== 'concurrency' &&
       typeof cost === 'number'
     const rule = { algorithm, limit, windowMs, burst: limit === 0 ? 0 : (spec.burst ?? limit) }
@@ -97,6 +98,7 @@ function listLimitCharges(visit: Visit, sender: Sender): readonly Charge[] {
       isGiven: !own.includes(spec),
       key: isKnown ? JSON.stringify([spec.bucket ?? bucket, spec.by, values]) : null,
       isPerGateway: spec.scope !== 'cluster',
+      unit: spec.count ?? 'requests',
       counting: { rule, cost: typeof cost === 'number' ? cost : cost.max },
     }
   })
@@ -150,10 +152,11 @@ function listQuotaCharges(visit: Visit, sender: Sender): readonly Charge[] {
       title: `quota "${name}"`,
       isGiven,
       key:
-        isForModels(spec) || countsQueryCost(spec)
+        isForModels(spec) || countsCharges(spec)
           ? null
           : `${countOwner(consumer.name, counted)} ${counted}`,
       isPerGateway: false,
+      unit: spec.count ?? 'requests',
       counting: { quota: { limit, period, utcOffsetMinutes, everyMs }, cost },
     }
   })

@@ -29,8 +29,8 @@ export function renderTime(time: string): Content {
   return html`<time datetime="${time}">${text} UTC</time>`
 }
 
-function quotaCard({ name, key, limit, used, endsAt }: Usage['quotas'][number]): Content {
-  const title = key === null ? `Quota ${name}` : `Quota ${name} of key ${key}`
+function quotaCard({ name, key, isBudget, limit, used, endsAt }: Usage['quotas'][number]): Content {
+  const title = `${isBudget ? 'Budget' : 'Quota'} ${name}${key === null ? '' : ` of key ${key}`}`
   return html`<li class="card">
     <h3>${title}</h3>
     <progress class="quota" aria-label="${title}" value="${used}" max="${limit}"></progress>
@@ -102,5 +102,5 @@ function errorTable({ errors }: Traffic): Content {
 }
 
 function formatNumber(count: number): string {
-  return count.toLocaleString('en-US')
+  return count.toLocaleString('en-US', { maximumFractionDigits: 6 })
 }

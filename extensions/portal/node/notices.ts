@@ -1,6 +1,7 @@
 import type { ApiContext } from '#control-plane/api/context.ts'
 import { resolveEntitlements } from '#control-plane/fleet/consumer-usage.ts'
 import type { UsageStep } from '#control-plane/ports.ts'
+import { toParts } from '#shared/callers/model-counts.ts'
 import { readCounted } from '#shared/callers/quota-count.ts'
 import { periodEnd } from '#shared/callers/quota-period.ts'
 import { RaftwayError } from '#shared/errors.ts'
@@ -28,8 +29,9 @@ export function noticeQuota(
   )?.quota
   if (quota === undefined) return
   const { limit } = quota
+  const parts = toParts(limit, quota.count)
   const percent = QUOTA_PERCENTS.find(
-    (each) => 100 * step.before < each * limit && 100 * step.used >= each * limit,
+    (each) => 100 * step.before < each * parts && 100 * step.used >= each * parts,
   )
   const portal = percent === undefined ? null : findDeveloperPortal(state, consumer)
   if (percent === undefined || portal === null) return

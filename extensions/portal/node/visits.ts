@@ -306,10 +306,17 @@ export class Visits {
     if (consumer === null) return { quotas: [], traffic: null }
     const { clock, plane } = this.#api
     // The count of a shared quota includes the requests of others.
-    const quotas = quotaUsage(plane, consumer).flatMap(({ name: quota, limit, usage }) =>
+    const quotas = quotaUsage(plane, consumer).flatMap(({ name: quota, limit, count, usage }) =>
       usage
         .filter(({ group }) => group === undefined)
-        .map(({ key = null, used, endsAt }) => ({ name: quota, key, limit, used, endsAt })),
+        .map(({ key = null, used, endsAt }) => ({
+          name: quota,
+          key,
+          ...(count === 'cost' && { isBudget: true as const }),
+          limit,
+          used,
+          endsAt,
+        })),
     )
     const createdMs = Date.parse(consumer.spec.metadata?.[METADATA.createdAt] ?? '') || 0
     const fromMs = Math.max(createdMs, clock.now() - TRAFFIC_DAYS * DAY_MS)

@@ -1,4 +1,5 @@
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import { toParts } from '#shared/callers/model-counts.ts'
 import { countOwner } from '#shared/callers/quota-count.ts'
 import { calendarStart, periodEnd } from '#shared/callers/quota-period.ts'
 import type { UsageCount, UsageTotal } from '#shared/protocols/usage-protocol.ts'
@@ -101,10 +102,12 @@ export class UsageBook {
     return at
   }
 
-  /** What is left of a quota. Negative if more was used. */
-  left(at: number, { limit }: QuotaSpec): number {
+  /** What is left of a quota, in parts of its unit (`toParts`), like all amounts here. Negative if more was used. */
+  left(at: number, { limit, count }: QuotaSpec): number {
     const table = this.#table
-    return limit - table.get(at, KNOWN) - table.get(at, PENDING) - table.get(at, HANDED)
+    return (
+      toParts(limit, count) - table.get(at, KNOWN) - table.get(at, PENDING) - table.get(at, HANDED)
+    )
   }
 
   /** When the period of an entry ends. Infinity while that is unknown. */

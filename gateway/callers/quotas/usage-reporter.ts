@@ -172,7 +172,8 @@ export class UsageReporter {
   #reports(): UsageReport[] {
     const all: UsageCount[] = []
     for (const { used: sums, ...rest } of this.#gathered.sums.values()) {
-      for (const [consumer, used] of sums.entries()) all.push({ consumer, ...rest, used })
+      for (const [consumer, used] of sums.entries())
+        all.push({ consumer, ...rest, used: Math.min(used, Number.MAX_SAFE_INTEGER) })
     }
     const reports: UsageReport[] = []
     for (let at = 0; at < all.length; at += USAGE_COUNTS_MAX) {

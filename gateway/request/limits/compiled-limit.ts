@@ -1,6 +1,14 @@
 import { parseAddress } from '#shared/addresses/ip-address.ts'
 import { Networks } from '#shared/addresses/networks.ts'
-import { countsQueryCost, countsTokens, isForModels } from '#shared/callers/model-counts.ts'
+import {
+  countsAfterwards,
+  countsCharges,
+  countsQueryCost,
+  fromParts,
+  hasFractions,
+  isForModels,
+  toParts,
+} from '#shared/callers/model-counts.ts'
 import type { CountedUnit } from '#shared/definitions/consumers/counted.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import type { CountedLimit, CounterName } from '#shared/protocols/reading-protocol.ts'
@@ -14,6 +22,7 @@ import { findCallerPart } from '../../callers/limits/store-key.ts'
 /** A limit, compiled for requests. */
 export type CompiledLimit = {
   readonly name: string
+  /** In parts of the unit: see `toParts`. */
   readonly rule: CounterRule
   /** The API or the named bucket that it counts in, or `*`. Nodes send its counts to the groups that use it. */
   readonly bucket: string
@@ -34,7 +43,7 @@ export type CompiledLimit = {
   /** What the limit counts of calls to models. Null: it applies to all requests. */
   readonly ofModels: CountedUnit | null
   readonly count: CountedUnit['count']
-  /** 0 for tokens: they count when the call has ended. */
+  /** 0 for a unit that is counted when the request has ended. */
   readonly costOf: (context: RequestContext) => number
   /** The limit's part of the RateLimit-Policy field. */
   readonly policy: string
@@ -75,7 +84,7 @@ export function compileLimit(spec: RateLimitSpec, place: LimitNamespace): Compil
     ofModels: isForModels(spec) ? spec : null,
     count: spec.count,
     costOf: compileCost(spec),
-    policy: formatPolicy(spec.name, rule) + formatUnit(spec),
+    policy: formatPolicy(spec, rule) + formatUnit(spec),
   }
 }
 
@@ -99,22 +108,35 @@ function compileRule({
   algorithm = 'sliding-window',
   limit = 0,
   windowMs = 1,
-  burst,
+  burst = limit,
+  count,
 }: CountedLimit): CounterRule {
   // A limit of 0 never refills, so a burst would never be forgotten.
-  return { algorithm, limit, windowMs, burst: limit === 0 ? 0 : (burst ?? limit) }
+  return {
+    algorithm,
+    limit: toParts(limit, count),
+    windowMs,
+    burst: limit === 0 ? 0 : toParts(burst, count),
+  }
 }
 
 /** A structured field of draft-ietf-httpapi-ratelimit-headers-10. */
-function formatPolicy(name: string, { algorithm, limit, windowMs, burst }: CounterRule): string {
+function formatPolicy(
+  { name, count }: RateLimitSpec,
+  { algorithm, limit, windowMs, burst }: CounterRule,
+): string {
   if (algorithm === 'concurrency') return `"${name}";q=${limit};qu="concurrent-requests"`
-  const quota = algorithm === 'token-bucket' ? burst : limit
+  const quota = toFieldNumber(algorithm === 'token-bucket' ? burst : limit, count)
   return `"${name}";q=${quota};w=${Math.ceil(windowMs / 1_000)}`
 }
 
+/** Converts parts to a number for a structured field, which has at most three decimals (RFC 9651 3.3.2). Rounds down. */
+export function toFieldNumber(parts: number, count: CountedUnit['count']): number {
+  return hasFractions(count) ? fromParts(parts - (parts % toParts(0.001, count)), count) : parts
+}
+
 function formatUnit(spec: RateLimitSpec): string {
-  if (countsQueryCost(spec)) return ';qu="query-cost"'
-  return countsTokens(spec) ? ';qu="tokens"' : ''
+  return countsCharges(spec) ? `;qu="${spec.count?.replace(/.*-tokens$/, 'tokens')}"` : ''
 }
 
 /** Whether the client is authenticated, not anonymous. */
@@ -188,6 +210,7 @@ function hashPrefix(
   hash.text(place.bucket)
   hash.text(spec.name)
   hash.text(JSON.stringify([spec.by ?? 'consumer', rule.algorithm, rule.windowMs]))
+  if (hasFractions(spec.count)) hash.text('parts')
   if (place.isTrial === true) hash.text('trial')
   if (spec.scope === 'worker') hash.number(place.worker)
   return [hash.a, hash.b]
@@ -239,7 +262,7 @@ export function networkText(address: string, bytes = 8): string {
 
 function compileCost(spec: RateLimitSpec): CompiledLimit['costOf'] {
   if (countsQueryCost(spec)) return (context) => findCharged(context, spec.count) ?? 0
-  const cost = countsTokens(spec) ? 0 : (spec.cost ?? 1)
+  const cost = countsAfterwards(spec) ? 0 : (spec.cost ?? 1)
   if (typeof cost === 'number') return () => cost
   const { header, max, default: usual = 1 } = cost
   const name = header.toLowerCase()

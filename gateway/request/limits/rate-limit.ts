@@ -1,11 +1,11 @@
-import { countsTokens } from '#shared/callers/model-counts.ts'
+import { countsAfterwards, formatAmount, fromParts } from '#shared/callers/model-counts.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import type { PluginServices } from '../phases/plugin.ts'
 import { KeyHash } from '#shared/callers/key-hash.ts'
 import { PAGE_FULL, type Charge, type Counters } from '../../callers/limits/counters.ts'
 import type { SharedCounts } from '../../callers/limits/shared-counts.ts'
 import { StoreKey } from '../../callers/limits/store-key.ts'
-import { findCharged, type Check, type RequestContext } from '../context.ts'
+import { findCharged, markLimited, type Check, type RequestContext } from '../context.ts'
 import type { LimitStore, StoreCharge, StoreDecision } from '../../callers/limits/limit-store.ts'
 import type { WorkerMetrics } from '../../base/metrics/worker-metrics.ts'
 import { errorReply, withReason, type Reply } from '../../http/reply.ts'
@@ -13,7 +13,7 @@ import { unreachable } from '#shared/assert.ts'
 import { limitNamespace } from './limit-namespace.ts'
 import { countByGroups } from './client-groups.ts'
 import { MergedLimits } from './merged-limits.ts'
-import type { CompiledLimit } from './compiled-limit.ts'
+import { toFieldNumber, type CompiledLimit } from './compiled-limit.ts'
 import { fitsModel, fitsUnit } from './limit-scope.ts'
 import { withRetryAfter } from './retry-after.ts'
 import { isEnforced } from '#shared/plugins/enforce.ts'
@@ -102,8 +102,8 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
     if (states.length === 0 && stored === null) return undefined
     if (isOldForm) dropOldFields(context)
     const refusing = states.length === 0 ? -1 : decide(context, charged, dependencies)
-    if (refusing < 0 && findCharged(context, 'tokens') !== null)
-      countTokensLater(context, states, stored, dependencies)
+    if (refusing < 0 && context.internal.charges !== null)
+      countAfterwards(context, { here: states, stored, options }, dependencies)
     // If a local limit refuses, the store need not be asked.
     if (store !== null && stored !== null && refusing < 0) {
       const here = states.map(({ limit }) => limit)
@@ -167,18 +167,26 @@ function shareCounts(
   }
 }
 
+type AdmittingLimits = {
+  readonly here: readonly { readonly limit: CompiledLimit }[]
+  readonly stored: readonly StoredLimit[] | null
+  readonly options: RateLimitOptions
+}
+
 /**
- * Counts the tokens of a model call when it ends, even beyond the limits. Call it right after the decision: `here` has the limit
+ * Counts units such as tokens when the request ends, even beyond the limits. Call it right after the decision: `here` has the limit
  * of each charge in the counters.
  */
-function countTokensLater(
+function countAfterwards(
   context: RequestContext,
-  here: readonly { readonly limit: CompiledLimit }[],
-  stored: readonly StoredLimit[] | null,
+  { here, stored, options }: AdmittingLimits,
   { counters, steadyMs, limitStore, workerMetrics: metrics, sharedCounts }: PluginServices,
 ): void {
+  const later = [...here, ...(stored ?? [])].filter(({ limit }) => countsAfterwards(limit))
+  if (later.length === 0) return
+  if (isEnforced(options)) for (const { limit } of later) markLimited(context, limit)
   const spent = (limit: CompiledLimit): number =>
-    countsTokens(limit) ? (findCharged(context, limit.count) ?? 0) : 0
+    countsAfterwards(limit) ? (findCharged(context, limit.count) ?? 0) : 0
   const keys = here.map(({ limit }, at) => ({ limit, a: counters.at(at).a, b: counters.at(at).b }))
   const store = async (charges: readonly StoreCharge[]): Promise<void> => {
     const decision = await limitStore?.decide(charges)
@@ -270,7 +278,10 @@ function overReply(waitMs: number, limit: CompiledLimit | undefined): Reply {
   if (limit === undefined) return reply
   const { algorithm, limit: most, windowMs } = limit.rule
   const per = algorithm === 'concurrency' ? 'at once' : `per ${windowMs / 1_000} s`
-  return withReason(reply, `the limit "${limit.name}" of ${most} ${per} is exceeded`)
+  return withReason(
+    reply,
+    `the limit "${limit.name}" of ${formatParts(most, limit)} ${per} is exceeded`,
+  )
 }
 
 /** Releases the hold of a concurrency limit when the request ends. */
@@ -315,9 +326,10 @@ function rateLimitFields(): LimitFields {
     }
     let lines = ''
     for (let at = 0; at < states.length; at++) {
-      const { remaining, resetMs } = (states[at] as LimitState).charge // `at` is below the length.
+      const { charge, limit } = states[at] as LimitState // `at` is below the length.
+      const { remaining, resetMs } = charge
       lines += begins[at] ?? ''
-      lines += remaining
+      lines += toFieldNumber(remaining, limit.count)
       if (resetMs > 0) lines += `;t=${seconds(resetMs)}`
     }
     return `${lines}\r\n`
@@ -335,8 +347,8 @@ function xRateLimit(states: readonly LimitState[], refusing: LimitState | null):
   const shown = states.find(({ limit }) => limit.isShown) ?? refusing ?? tightest(states)
   if (shown === undefined) return ''
   const { rule } = shown.limit
-  const most = rule.algorithm === 'token-bucket' ? rule.burst : rule.limit
-  const left = refusing === null ? shown.charge.remaining : 0
+  const most = formatParts(rule.algorithm === 'token-bucket' ? rule.burst : rule.limit, shown.limit)
+  const left = refusing === null ? formatParts(shown.charge.remaining, shown.limit) : 0
   const reset = seconds((refusing ?? shown).charge.resetMs)
   return `X-RateLimit-Limit: ${most}\r\nX-RateLimit-Remaining: ${left}\r\nX-RateLimit-Reset: ${reset}\r\n`
 }
@@ -344,9 +356,17 @@ function xRateLimit(states: readonly LimitState[], refusing: LimitState | null):
 function tightest(states: readonly LimitState[]): LimitState | undefined {
   let least = states[0]
   for (const each of states) {
-    if (least !== undefined && each.charge.remaining < least.charge.remaining) least = each
+    if (least !== undefined && amountLeft(each) < amountLeft(least)) least = each
   }
   return least
+}
+
+function amountLeft({ charge, limit }: LimitState): number {
+  return fromParts(charge.remaining, limit.count)
+}
+
+function formatParts(parts: number, { count }: CompiledLimit): string {
+  return formatAmount(fromParts(parts, count))
 }
 
 function seconds(ms: number): number {

@@ -1,4 +1,4 @@
-import { compileQuotas, isEnforced, type Quota } from 'raftway/counters'
+import { compileQuotas, formatAmount, fromParts, isEnforced, type Quota } from 'raftway/counters'
 import { retryAfterHeaders } from 'raftway/http'
 import {
   errorReply,
@@ -49,18 +49,17 @@ function quotaCheck(
     if (quotas.length === 0) return undefined
     nowMs = epochMs()
     for (const merged of quotas) {
-      const { spec, countsTokens } = merged
+      const { spec, countsAfterwards } = merged
       if (!merged.counts(context, identity.consumer.name)) continue
-      const cost = countsTokens ? 0 : merged.cost(context, requestCost)
-      const needed = countsTokens ? 1 : cost
+      const cost = countsAfterwards ? 0 : merged.cost(context, requestCost)
+      const needed = countsAfterwards ? 1 : cost
       const owner = merged.owner(identity.consumer, identity)
       const entry = usage.entry(owner, spec, nowMs)
       const left = usage.left(entry, spec)
       // A free request passes, even if the gateways together have exceeded the limit.
       if (spec.onExceeded !== 'count' && left < needed && needed > 0) {
         usage.watch(entry, owner)
-        const reply = refusal(context, headers ? left : null, buildInfo(usage, entry, spec, nowMs))
-        return withReason(reply, `the quota "${spec.name}" of ${spec.limit} is exhausted`)
+        return refusal(context, headers ? left : null, buildInfo(usage, entry, spec, nowMs))
       }
       checked[count++] = { quota: merged, owner, entry, left, cost }
     }
@@ -72,8 +71,9 @@ function quotaCheck(
     for (let at = 0; at < count; at++) {
       const one = checked[at] as QuotaState // `at` is within bounds.
       usage.use(one.entry, one.cost, one.owner)
-      if (one.quota.countsTokens) useTokensLater(context, one, services)
-      if (tightest === null || one.left < tightest.left) tightest = one
+      if (one.quota.countsAfterwards) useAfterwards(context, one, services)
+      if (one.quota.countsAfterwards && isEnforced(options)) one.quota.announce(context)
+      if (tightest === null || amountLeft(one) < amountLeft(tightest)) tightest = one
     }
     if (headers && tightest !== null) {
       const { cost, entry, left } = tightest
@@ -113,8 +113,8 @@ function countedQuotas(options: QuotaOptions, api: string): ReturnType<typeof co
   return (entitlements) => all(entitlements).filter(({ isConsumers }) => !isConsumers)
 }
 
-/** Counts the tokens of a model call in the period in which it ends, even beyond the quota. */
-function useTokensLater(
+/** Counts a unit such as tokens in the period in which the request ends, even beyond the quota. */
+function useAfterwards(
   context: RequestContext,
   { owner, quota }: QuotaState,
   { epochMs, usage }: PluginServices,
@@ -135,8 +135,12 @@ type QuotaState = {
   readonly cost: number
 }
 
+function amountLeft({ left, quota }: QuotaState): number {
+  return fromParts(left, quota.spec.count)
+}
+
 /** Values for the quota headers. Times in milliseconds since 1970. `endMs` is Infinity while unknown. */
-type QuotaInfo = { readonly limit: number; readonly endMs: number; readonly nowMs: number }
+type QuotaInfo = { readonly spec: Quota['spec']; readonly endMs: number; readonly nowMs: number }
 
 function buildInfo(
   usage: PluginServices['usage'],
@@ -144,22 +148,24 @@ function buildInfo(
   spec: Quota['spec'],
   nowMs: number,
 ): QuotaInfo {
-  return { limit: spec.limit, endMs: usage.endMs(entry, spec), nowMs }
+  return { spec, endMs: usage.endMs(entry, spec), nowMs }
 }
 
 /** `left` is null if the headers are switched off. */
 function refusal(context: RequestContext, left: number | null, info: QuotaInfo): Reply {
   if (left !== null) addHeaders(context, left, info)
-  if (info.endMs === Infinity) return OVER_QUOTA
-  return withHeaders(OVER_QUOTA, retryAfterHeaders(secondsTo(info)))
+  const { name, limit } = info.spec
+  const reply = withReason(OVER_QUOTA, `the quota "${name}" of ${formatAmount(limit)} is exhausted`)
+  if (info.endMs === Infinity) return reply
+  return withHeaders(reply, retryAfterHeaders(secondsTo(info)))
 }
 
 function addHeaders({ response }: RequestContext, left: number, info: QuotaInfo): void {
   // A query in a tunnel is charged after the head was sent.
   if (response.status !== 0) return
   const { headers } = response
-  headers.append('X-Quota-Limit', String(info.limit))
-  headers.append('X-Quota-Remaining', String(Math.max(0, left)))
+  headers.append('X-Quota-Limit', formatAmount(info.spec.limit))
+  headers.append('X-Quota-Remaining', formatAmount(fromParts(Math.max(0, left), info.spec.count)))
   if (info.endMs !== Infinity) headers.append('X-Quota-Reset', String(secondsTo(info)))
 }
 

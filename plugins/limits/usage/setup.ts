@@ -1,7 +1,9 @@
 import {
   compileQuotas,
+  fromParts,
   ifEnforced,
   rateLimitReader,
+  toParts,
   type LimitUsage,
   type Quota,
 } from 'raftway/counters'
@@ -72,11 +74,11 @@ function limitItem({ limit, state }: LimitUsage): object {
   const { algorithm, limit: most, windowMs, burst } = limit.rule
   return {
     name: limit.name,
-    limit: most,
+    limit: fromParts(most, limit.count),
     ...extractUnit(limit.ofModels ?? { count: limit.count }),
     ...(algorithm === 'concurrency' ? { algorithm } : { windowMs }),
-    ...(algorithm === 'token-bucket' ? { burst } : {}),
-    left: state?.remaining ?? null,
+    ...(algorithm === 'token-bucket' ? { burst: fromParts(burst, limit.count) } : {}),
+    left: state === null ? null : fromParts(state.remaining, limit.count),
     resetSeconds: state === null ? null : Math.ceil(state.resetMs / 1_000),
   }
 }
@@ -89,8 +91,8 @@ function quotaItem({ owner, quota }: OwnedQuota, { usage: book, epochMs }: Plugi
     name: quota.name,
     limit: quota.limit,
     ...extractUnit(quota),
-    used: quota.limit - left,
-    left: Math.max(0, left),
+    used: fromParts(toParts(quota.limit, quota.count) - left, quota.count),
+    left: fromParts(Math.max(0, left), quota.count),
     endsAt: endMs === Infinity ? null : new Date(endMs).toISOString(),
   }
 }

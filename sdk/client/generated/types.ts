@@ -2591,8 +2591,8 @@ type PluginRateLimitLimitsFields = {
   readonly name: string
   /** How many requests are allowed in one window. With concurrency: how many at a time. */
   readonly limit?: number | undefined
-  /** What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is left, and its usage is counted when it ends. `query-cost` counts on routes with a plugin that calculates the cost of queries: a query passes if its whole cost is left. */
-  readonly count?: "requests" | "tokens" | "input-tokens" | "output-tokens" | "query-cost" | undefined
+  /** What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is left, and its usage is counted when it ends. So does `cost`, in the unit of that plugin’s `prices`, and only it allows fractions. `query-cost` counts on routes with a plugin that calculates the cost of queries: a query passes if its whole cost is left. */
+  readonly count?: "requests" | "tokens" | "input-tokens" | "output-tokens" | "cost" | "query-cost" | undefined
   /** Applies only to calls of these models, by the names that clients send. They count together. Omitted: to all requests. */
   readonly models?: ReadonlyArray<string> | undefined
   /** Instead of `limit`: removes the limit with this name. */
@@ -2672,8 +2672,8 @@ type PluginQuotaQuotasFields = {
   readonly name: string
   /** How much may be used in one period. */
   readonly limit: number
-  /** What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is left, and its usage is counted when it ends. `query-cost` counts on routes with a plugin that calculates the cost of queries: a query passes if its whole cost is left. */
-  readonly count?: "requests" | "tokens" | "input-tokens" | "output-tokens" | "query-cost" | undefined
+  /** What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is left, and its usage is counted when it ends. So does `cost`, in the unit of that plugin’s `prices`, and only it allows fractions. `query-cost` counts on routes with a plugin that calculates the cost of queries: a query passes if its whole cost is left. */
+  readonly count?: "requests" | "tokens" | "input-tokens" | "output-tokens" | "cost" | "query-cost" | undefined
   /** Applies only to calls of these models, by the names that clients send. They count together. Omitted: to all requests. */
   readonly models?: ReadonlyArray<string> | undefined
   /** Calendar periods begin at midnight, weeks on Monday. forever: the quota is never renewed, only reset or topped up manually. */
@@ -2794,7 +2794,7 @@ type PluginModelProvidersFields = {
 type PluginModelPricesTiersFields = {
   /** The price of a million input tokens. */
   readonly input: number
-  /** The price of a million output tokens. Default 0. */
+  /** The price of a million output tokens. Default 0, but a budget requires it, except for embeddings. */
   readonly output?: number | undefined
   /** For input tokens that the provider read from its cache. Default `input`. */
   readonly cacheRead?: number | undefined
@@ -2807,7 +2807,7 @@ type PluginModelPricesTiersFields = {
 type PluginModelPricesFields = {
   /** The price of a million input tokens. */
   readonly input: number
-  /** The price of a million output tokens. Default 0. */
+  /** The price of a million output tokens. Default 0, but a budget requires it, except for embeddings. */
   readonly output?: number | undefined
   /** For input tokens that the provider read from its cache. Default `input`. */
   readonly cacheRead?: number | undefined
@@ -2846,7 +2846,7 @@ type PluginModel = {
       readonly model?: string | undefined
     }>
   } | undefined
-  /** Prices for `cost` in access records, all in one currency. The provider’s name of the model is looked up first, then the client’s, then both without a date. */
+  /** Prices for `cost` in access records and for limits and quotas with `count: cost`, all in one currency. The provider’s name of the model is looked up first, then the client’s, then both without a date. */
   readonly prices?: {
     readonly [name: string]: PluginModelPricesFields
   } | undefined
@@ -5982,8 +5982,8 @@ type GetUsageResultQuotasFields = {
   readonly name: string
   /** How much may be used in one period. */
   readonly limit: number
-  /** What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is left, and its usage is counted when it ends. `query-cost` counts on routes with a plugin that calculates the cost of queries: a query passes if its whole cost is left. */
-  readonly count?: "requests" | "tokens" | "input-tokens" | "output-tokens" | "query-cost" | undefined
+  /** What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is left, and its usage is counted when it ends. So does `cost`, in the unit of that plugin’s `prices`, and only it allows fractions. `query-cost` counts on routes with a plugin that calculates the cost of queries: a query passes if its whole cost is left. */
+  readonly count?: "requests" | "tokens" | "input-tokens" | "output-tokens" | "cost" | "query-cost" | undefined
   /** Applies only to calls of these models, by the names that clients send. They count together. Omitted: to all requests. */
   readonly models?: ReadonlyArray<string> | undefined
   /** Calendar periods begin at midnight, weeks on Monday. forever: the quota is never renewed, only reset or topped up manually. */
@@ -6039,8 +6039,8 @@ type GetUsageResultLimitsFields = {
   readonly name: string
   /** How many requests are allowed in one window. With concurrency: how many at a time. */
   readonly limit?: number | undefined
-  /** What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is left, and its usage is counted when it ends. `query-cost` counts on routes with a plugin that calculates the cost of queries: a query passes if its whole cost is left. */
-  readonly count?: "requests" | "tokens" | "input-tokens" | "output-tokens" | "query-cost" | undefined
+  /** What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is left, and its usage is counted when it ends. So does `cost`, in the unit of that plugin’s `prices`, and only it allows fractions. `query-cost` counts on routes with a plugin that calculates the cost of queries: a query passes if its whole cost is left. */
+  readonly count?: "requests" | "tokens" | "input-tokens" | "output-tokens" | "cost" | "query-cost" | undefined
   /** Applies only to calls of these models, by the names that clients send. They count together. Omitted: to all requests. */
   readonly models?: ReadonlyArray<string> | undefined
   /** Instead of `limit`: removes the limit with this name. */
@@ -6146,6 +6146,7 @@ type ResetQuotaResult = {
 }
 
 type TopUpQuotaBody = {
+  /** In the unit of the quota’s `limit`. */
   readonly amount: number
 }
 

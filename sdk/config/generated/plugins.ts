@@ -792,8 +792,8 @@ type RateLimitLimitsFields = {
   readonly name: TextOrFile
   /** How many requests are allowed in one window. With concurrency: how many at a time. */
   readonly limit?: number | undefined
-  /** What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is left, and its usage is counted when it ends. `query-cost` counts on routes with a plugin that calculates the cost of queries: a query passes if its whole cost is left. */
-  readonly count?: "requests" | "tokens" | "input-tokens" | "output-tokens" | "query-cost" | undefined
+  /** What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is left, and its usage is counted when it ends. So does `cost`, in the unit of that plugin’s `prices`, and only it allows fractions. `query-cost` counts on routes with a plugin that calculates the cost of queries: a query passes if its whole cost is left. */
+  readonly count?: "requests" | "tokens" | "input-tokens" | "output-tokens" | "cost" | "query-cost" | undefined
   /** Applies only to calls of these models, by the names that clients send. They count together. Omitted: to all requests. */
   readonly models?: ReadonlyArray<TextOrFile> | undefined
   /** Instead of `limit`: removes the limit with this name. */
@@ -873,8 +873,8 @@ type QuotaQuotasFields = {
   readonly name: TextOrFile
   /** How much may be used in one period. */
   readonly limit: number
-  /** What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is left, and its usage is counted when it ends. `query-cost` counts on routes with a plugin that calculates the cost of queries: a query passes if its whole cost is left. */
-  readonly count?: "requests" | "tokens" | "input-tokens" | "output-tokens" | "query-cost" | undefined
+  /** What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is left, and its usage is counted when it ends. So does `cost`, in the unit of that plugin’s `prices`, and only it allows fractions. `query-cost` counts on routes with a plugin that calculates the cost of queries: a query passes if its whole cost is left. */
+  readonly count?: "requests" | "tokens" | "input-tokens" | "output-tokens" | "cost" | "query-cost" | undefined
   /** Applies only to calls of these models, by the names that clients send. They count together. Omitted: to all requests. */
   readonly models?: ReadonlyArray<TextOrFile> | undefined
   /** Calendar periods begin at midnight, weeks on Monday. forever: the quota is never renewed, only reset or topped up manually. */
@@ -988,7 +988,7 @@ type ModelProvidersFields = {
 type ModelPricesTiersFields = {
   /** The price of a million input tokens. */
   readonly input: number
-  /** The price of a million output tokens. Default 0. */
+  /** The price of a million output tokens. Default 0, but a budget requires it, except for embeddings. */
   readonly output?: number | undefined
   /** For input tokens that the provider read from its cache. Default `input`. */
   readonly cacheRead?: number | undefined
@@ -1001,7 +1001,7 @@ type ModelPricesTiersFields = {
 type ModelPricesFields = {
   /** The price of a million input tokens. */
   readonly input: number
-  /** The price of a million output tokens. Default 0. */
+  /** The price of a million output tokens. Default 0, but a budget requires it, except for embeddings. */
   readonly output?: number | undefined
   /** For input tokens that the provider read from its cache. Default `input`. */
   readonly cacheRead?: number | undefined
@@ -1040,7 +1040,7 @@ type ModelFields = {
       readonly model?: TextOrFile | undefined
     }>
   } | undefined
-  /** Prices for `cost` in access records, all in one currency. The provider’s name of the model is looked up first, then the client’s, then both without a date. */
+  /** Prices for `cost` in access records and for limits and quotas with `count: cost`, all in one currency. The provider’s name of the model is looked up first, then the client’s, then both without a date. */
   readonly prices?: {
     readonly [name: string]: ModelPricesFields
   } | undefined

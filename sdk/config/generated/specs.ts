@@ -615,8 +615,8 @@ type PlanLimitsFields = {
   readonly name: TextOrFile
   /** How many requests are allowed in one window. With concurrency: how many at a time. */
   readonly limit?: number | undefined
-  /** What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is left, and its usage is counted when it ends. `query-cost` counts on routes with a plugin that calculates the cost of queries: a query passes if its whole cost is left. */
-  readonly count?: "requests" | "tokens" | "input-tokens" | "output-tokens" | "query-cost" | undefined
+  /** What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is left, and its usage is counted when it ends. So does `cost`, in the unit of that plugin’s `prices`, and only it allows fractions. `query-cost` counts on routes with a plugin that calculates the cost of queries: a query passes if its whole cost is left. */
+  readonly count?: "requests" | "tokens" | "input-tokens" | "output-tokens" | "cost" | "query-cost" | undefined
   /** Applies only to calls of these models, by the names that clients send. They count together. Omitted: to all requests. */
   readonly models?: ReadonlyArray<TextOrFile> | undefined
   /** Instead of `limit`: removes the limit with this name. */
@@ -687,8 +687,8 @@ type PlanQuotasFields = {
   readonly name: TextOrFile
   /** How much may be used in one period. */
   readonly limit: number
-  /** What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is left, and its usage is counted when it ends. `query-cost` counts on routes with a plugin that calculates the cost of queries: a query passes if its whole cost is left. */
-  readonly count?: "requests" | "tokens" | "input-tokens" | "output-tokens" | "query-cost" | undefined
+  /** What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is left, and its usage is counted when it ends. So does `cost`, in the unit of that plugin’s `prices`, and only it allows fractions. `query-cost` counts on routes with a plugin that calculates the cost of queries: a query passes if its whole cost is left. */
+  readonly count?: "requests" | "tokens" | "input-tokens" | "output-tokens" | "cost" | "query-cost" | undefined
   /** Applies only to calls of these models, by the names that clients send. They count together. Omitted: to all requests. */
   readonly models?: ReadonlyArray<TextOrFile> | undefined
   /** Calendar periods begin at midnight, weeks on Monday. forever: the quota is never renewed, only reset or topped up manually. */

@@ -7,7 +7,7 @@ import {
   URL_CHARS_MAX,
 } from '../../limits.ts'
 import { accessRulesSchema } from './access-rule.ts'
-import { COUNTED_FIELDS } from './counted.ts'
+import { COUNTED_FIELDS, findAmountIssue } from './counted.ts'
 import { byLabelSchema, nameSchema } from '../common.ts'
 
 const QUOTA_ALERTS_MAX = 16
@@ -23,7 +23,7 @@ const quotaSchema = z
     name: nameSchema.describe(
       'Name of the quota. If several have the same name, the Consumer’s wins, then the Plan’s, then the route’s.',
     ),
-    limit: z.int().min(0).max(LIMIT_MAX).describe('How much may be used in one period.'),
+    limit: z.number().min(0).max(LIMIT_MAX).describe('How much may be used in one period.'),
     ...COUNTED_FIELDS,
     period: z
       .enum(QUOTA_PERIODS)
@@ -71,6 +71,10 @@ const quotaSchema = z
       })
       .optional()
       .describe('Sends an alert when this share of the quota is used, once in each period.'),
+  })
+  .superRefine(({ limit, count }, context) => {
+    const message = findAmountIssue(limit, count)
+    if (message !== null) context.addIssue({ code: 'custom', path: ['limit'], message })
   })
   .refine(({ period, everyMs }) => (period === undefined) !== (everyMs === undefined), {
     path: ['period'],

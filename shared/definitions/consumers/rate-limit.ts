@@ -7,9 +7,9 @@ import {
   LIMIT_WINDOW_MS_MAX,
   ROLES_MAX,
 } from '../../limits.ts'
-import { countsQueryCost, countsTokens } from '../../callers/model-counts.ts'
+import { countsCharges } from '../../callers/model-counts.ts'
 import { accessRulesSchema } from './access-rule.ts'
-import { COUNTED_FIELDS } from './counted.ts'
+import { COUNTED_FIELDS, findAmountIssue } from './counted.ts'
 import { byLabelSchema, labelsSchema, nameSchema, networksSchema, roleSchema } from '../common.ts'
 import { headerNameSchema } from '../key-source.ts'
 
@@ -76,7 +76,7 @@ const rateLimitSchema = z
       'Name of the limit. A limit of a Consumer or Plan replaces the route’s limit with the same name.',
     ),
     limit: z
-      .int()
+      .number()
       .min(0)
       .max(LIMIT_MAX)
       .optional()
@@ -103,8 +103,8 @@ const rateLimitSchema = z
           'time, without a window.',
       ),
     burst: z
-      .int()
-      .min(1)
+      .number()
+      .positive()
       .max(LIMIT_MAX)
       .optional()
       .describe('For token-bucket: the largest burst of requests. Default `limit`.'),
@@ -169,12 +169,14 @@ const rateLimitSchema = z
     if (limit.burst !== undefined && limit.algorithm !== 'token-bucket') {
       report('burst', 'applies only to algorithm token-bucket')
     }
-    if (countsTokens(limit) && limit.cost !== undefined) report('cost', 'does not apply to tokens')
-    if (countsQueryCost(limit) && limit.cost !== undefined)
-      report('cost', 'does not apply to query-cost')
+    for (const field of ['limit', 'burst'] as const) {
+      const issue = findAmountIssue(limit[field] ?? 0, limit.count)
+      if (issue !== null) report(field, issue)
+    }
+    if (countsCharges(limit) && limit.cost !== undefined)
+      report('cost', `does not apply to ${limit.count}`)
     if (!isConcurrency) return
-    if (countsTokens(limit) || countsQueryCost(limit))
-      report('count', 'must be requests for algorithm concurrency')
+    if (countsCharges(limit)) report('count', 'must be requests for algorithm concurrency')
     if (limit.windowMs !== undefined) report('windowMs', 'does not apply to algorithm concurrency')
     if (limit.cost !== undefined) report('cost', 'does not apply to algorithm concurrency')
   })

@@ -2,14 +2,20 @@ import { catalog } from '../../plugins/catalog.ts'
 import type { PluginSet, PluginsOrOff } from '../../plugins/schema.ts'
 import { countsQueryCost, isForModels } from '../../callers/model-counts.ts'
 import type { ApiSpec } from '../../definitions/api.ts'
+import type { CountedUnit } from '../../definitions/consumers/counted.ts'
 import type { RequestToExplain } from '../../plugins/definition.ts'
 import type { ExplainedResponse, Report } from '../types.ts'
 import { optionsOf, listPluginRules } from '../../plugins/sections.ts'
 
 /** Limits and quotas that count only on routes with a plugin that measures their unit. */
 const METERS = [
-  { isMeant: isForModels, unit: 'tokens', purpose: 'calls to models' },
-  { isMeant: countsQueryCost, unit: 'query-cost', purpose: 'the cost of queries' },
+  { isMeant: isForModels, unit: /tokens$/, purpose: 'calls to models' },
+  {
+    isMeant: ({ count }: CountedUnit) => count === 'cost',
+    unit: /^cost$/,
+    purpose: 'the cost of calls',
+  },
+  { isMeant: countsQueryCost, unit: /^query-cost$/, purpose: 'the cost of queries' },
 ] as const
 
 /** Whether a route with these plugins needs an upstream. */
@@ -82,7 +88,7 @@ function checkMeteredLimits(
 ): void {
   const listMeters = (): readonly string[] =>
     [...catalog().rules]
-      .filter(([, rules]) => rules.units?.some((each) => each.endsWith(unit)))
+      .filter(([, rules]) => rules.units?.some((each) => unit.test(each)))
       .map(([name]) => name)
   const hasMeter = (own: PluginsOrOff | undefined): boolean => {
     const all: Readonly<Record<string, unknown>> = { ...plugins, ...own }

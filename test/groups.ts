@@ -33,7 +33,7 @@ export const SLOW_GROUPS = {
     'test/extensions/{hooks,analytics/removed,analytics/processes,key-adoption/processes,mesh/processes,mesh/records,mesh/tools,portal/flood,sinks/reload}.test.ts',
     'test/processes/client.test.ts',
     'test/extensions/oauth-server/{keys,tokens}.test.ts',
-    'test/processes/{access,changes-under-load,clocks,dev,gateways-alone,guides}.test.ts',
+    'test/processes/{access,budgets,changes-under-load,clocks,dev,gateways-alone,guides}.test.ts',
     'test/processes/{hostile-clients,membership,quiet-restarts,quotas,reload,renewals,restarts,rollouts,tls,walk-through}.test.ts',
   ],
   /** Outside servers and SDKs. */

@@ -1,5 +1,5 @@
 import type { Price, Rates } from './options.ts'
-import type { Tokens, Usage } from './usage.ts'
+import { NO_USAGE, type Tokens, type Usage } from './usage.ts'
 
 /** What a call has cost, in the currency of the prices. */
 export type Cost = {
@@ -35,15 +35,18 @@ export function priceCall(
     const exact = named.filter(({ sent }) => sent === model)
     return exact.length > 0 ? exact : named.filter(({ sent }) => undated(sent) === undated(model))
   }
-  const costAt = (used: Usage, { name, sent }: NamedPair, reported: string | null): Cost => {
-    const names = [sent, name, undated(sent), undated(name)]
-    if (reported) names.push(reported, undated(reported))
-    const price = names.map((each) => prices.get(each)).find((each) => each !== undefined)
+  const costAt = (used: Usage, pair: NamedPair, reported: string | null): Cost => {
+    const { sent } = pair
+    const price = findPrice(prices, pair, reported)
     return price === undefined ? { amount: 0, missingPrice: sent } : computeCost(used, price, sent)
   }
   const ofParts = usage.parts.map(({ model, ...tokens }) => {
     const pair = pairsOf(model)[0] ?? { name: model, sent: model }
-    return costAt({ ...usage, ...tokens, webSearches: 0 }, pair, model)
+    const used = { ...usage, ...tokens, webSearches: 0 }
+    if (findPrice(prices, pair, model) !== undefined) return costAt(used, pair, model)
+    // A provider may report a priced model under another name, and its tokens must not be free.
+    const amounts = named.map((each) => costAt(used, each, null).amount)
+    return { amount: Math.max(0, ...amounts), missingPrice: pair.sent }
   })
   const rest = usage.parts.reduce((left, part) => ({ ...left, ...minus(left, part) }), usage)
   const serving = served ? pairsOf(served) : []
@@ -55,6 +58,41 @@ export function priceCall(
     amount: Math.round(ofParts.reduce((sum, { amount }) => sum + amount, highest) * 1e9) / 1e9,
     missingPrice: [...ofParts, ...ofRest].find((each) => each.missingPrice)?.missingPrice ?? null,
   }
+}
+
+/** What a request reveals about its cost. */
+type PlannedUse = Pick<Usage, 'serviceTier' | 'speed'> & {
+  readonly hasOutput: boolean
+  readonly maySearch: boolean
+}
+
+/** Returns the entry that `prices` lacks for a model of a call that was not sent yet, or null. */
+export function findMissingPrice(
+  prices: ReadonlyMap<string, Price>,
+  pair: NamedPair,
+  { hasOutput, maySearch, ...tiers }: PlannedUse,
+): string | null {
+  const price = findPrice(prices, pair, null)
+  if (price === undefined) return pair.sent
+  const usage = { ...NO_USAGE, ...tiers, webSearches: maySearch ? 1 : 0 }
+  const { missingPrice } = computeCost(usage, price, pair.sent)
+  const lacksOutput = hasOutput && (findTier(usage, price).rates ?? price).output === undefined
+  return missingPrice ?? (lacksOutput ? `${pair.sent} output` : null)
+}
+
+function findPrice(
+  prices: ReadonlyMap<string, Price>,
+  { name, sent }: NamedPair,
+  reported: string | null,
+): Price | undefined {
+  const names = [sent, name, undated(sent), undated(name)]
+  if (reported) names.push(reported, undated(reported))
+  return names.map((each) => prices.get(each)).find((each) => each !== undefined)
+}
+
+function findTier({ serviceTier, speed }: Usage, { tiers = {} }: Price) {
+  const tier = [speed, serviceTier].find((each) => each !== null && !STANDARD_TIERS.includes(each))
+  return { tier, rates: Object.entries(tiers).find(([name]) => name === tier)?.[1] }
 }
 
 function minus(all: Tokens, part: Tokens): Tokens {
@@ -69,9 +107,8 @@ function minus(all: Tokens, part: Tokens): Tokens {
 }
 
 function computeCost(usage: Usage, price: Price, model: string): Cost {
-  const { serviceTier, speed, webSearches } = usage
-  const tier = [speed, serviceTier].find((each) => each !== null && !STANDARD_TIERS.includes(each))
-  const ofTier = Object.entries(price.tiers ?? {}).find(([name]) => name === tier)?.[1]
+  const { webSearches } = usage
+  const { tier, rates: ofTier } = findTier(usage, price)
   const amount =
     perMillion(usage, ofTier ?? price) / 1e6 + (webSearches * (price.webSearch ?? 0)) / 1e3
   if (tier && ofTier === undefined) return { amount, missingPrice: `${model} tiers.${tier}` }

@@ -9,6 +9,10 @@ export const ownError = defineErrorMessages({
     'this stored prompt is not served here without a model: add "model" to the call',
   'NOT_FOUND.model-call':
     'the supported endpoints are chat/completions, completions, responses, embeddings, messages and models, directly below the route or its /v1',
+  'ACCESS_DENIED.model-price': ({ name }: { readonly name: string }) =>
+    `a budget applies to this call, and "${name}" has no price: call without it, or ask the operator to add it to the prices`,
+  'ACCESS_DENIED.model-images':
+    'a budget applies to this call, and the cost of generated images cannot be counted: omit the tool image_generation',
   'BAD_REQUEST.model-body': 'the body must be one JSON object with members, not compressed',
   'BAD_REQUEST.model-name': 'the body must have the name of a model in "model"',
   'BAD_REQUEST.model-member': ({ name }: { readonly name: string }) =>

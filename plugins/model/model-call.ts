@@ -1,5 +1,5 @@
 import { parseContentEncoding } from 'raftway/content'
-import { MODEL_NAME_CHARS_MAX, type CalledModel } from 'raftway/counters'
+import { isLimitedBy, MODEL_NAME_CHARS_MAX, type CalledModel } from 'raftway/counters'
 import {
   HttpHeaders,
   NO_HEADERS,
@@ -20,7 +20,7 @@ import {
   type Endpoint,
   type Format,
 } from './endpoints.ts'
-import { priceCall, undated } from './cost.ts'
+import { findMissingPrice, priceCall, undated, type NamedPair } from './cost.ts'
 import type { Price } from './options.ts'
 import { modelEntry, modelList, type ModelRefusal } from './own-responses.ts'
 import {
@@ -57,6 +57,7 @@ const NO_PROMPT: ModelRefusal = {
 }
 const FOREIGN_STATE = ownError('BAD_REQUEST.model-state')
 const NO_WEBSOCKET = ownError('BAD_REQUEST.model-websocket')
+const NO_IMAGES = ownError('ACCESS_DENIED.model-images')
 const NO_BODY = Buffer.alloc(0)
 const KEY_REFUSED = ownError('UPSTREAM_BAD_RESPONSE.provider-key')
 const NO_EVENTS = ownError('UPSTREAM_BAD_RESPONSE.no-events')
@@ -132,6 +133,7 @@ export class ModelCall implements CalledModel {
     const isUnlisted = this.#settings.providers.choices === null
     this.name = model
     this.#charge(0, 0)
+    void this.#context.charge('cost', 0)
     this.otherNames = [...otherModels, ...[model, ...otherModels].map(undated)]
     // With `"fallbacks": "default"`, Anthropic chooses.
     this.mayUseAnyModel = isUnlisted && (isStoredPrompt || otherModels.includes('default'))
@@ -164,7 +166,26 @@ export class ModelCall implements CalledModel {
     // Only the route's upstream gets the client's path.
     if (!isFixed && this.#choices.some(({ provider }) => provider.named === null))
       return NO_ENDPOINT
-    return this.next() === null ? NO_PROVIDER : undefined
+    return this.#refuseUnpriced() ?? (this.next() === null ? NO_PROVIDER : undefined)
+  }
+
+  /** Under a budget, every provider that may get the call needs a price. A failover must not be the first to reveal a missing one. */
+  #refuseUnpriced(): Reply | null {
+    const body = this.#body
+    const type = this.endpoint?.type
+    if (body === null || type === 'free' || !isLimitedBy(this.#context, 'cost')) return null
+    const tools = body.listToolTypes()
+    if (tools.includes('image_generation')) return NO_IMAGES
+    const maySearch = tools.some((tool) => tool.startsWith('web_search'))
+    const use = { ...body.tiers, maySearch, hasOutput: type !== 'embeddings' }
+    const name = this.#choices
+      .flatMap((choice) => this.#namedPairs(body, choice))
+      .map((pair) => findMissingPrice(this.#settings.prices, pair, use))
+      .find((missing) => missing !== null)
+      ?.slice(0, MODEL_NAME_CHARS_MAX)
+    if (name === undefined) return null
+    this.#context.record({ missingPrice: name })
+    return ownError('ACCESS_DENIED.model-price', { name })
   }
 
   /** Addresses the request to the next provider, and returns its upstream. Null: none is left. */
@@ -277,12 +298,10 @@ export class ModelCall implements CalledModel {
   }
 
   /** `served` is the model that the response names. */
-  #recordCost({ model, otherModels, tiers }: CallBody, usage: Usage, served: string | null): void {
+  #recordCost(body: CallBody, usage: Usage, served: string | null): void {
     const { api, prices, services } = this.#settings
-    const named = [
-      { name: model, sent: this.providerModel ?? model },
-      ...otherModels.map((name) => ({ name, sent: this.#providerName(name) })),
-    ]
+    const { tiers } = body
+    const named = this.#current === null ? [] : this.#namedPairs(body, this.#current)
     // A provider may serve a call in a lower tier than it asked for, so the response decides.
     const billed = {
       ...usage,
@@ -290,6 +309,7 @@ export class ModelCall implements CalledModel {
       speed: usage.speed ?? tiers.speed,
     }
     const { amount: cost, missingPrice } = priceCall(billed, { named, served }, prices)
+    void this.#context.charge('cost', cost)
     this.#context.record({
       cost,
       missingPrice: missingPrice?.slice(0, MODEL_NAME_CHARS_MAX) ?? null,
@@ -331,10 +351,27 @@ export class ModelCall implements CalledModel {
     return branches.filter(({ weight }) => weight > 0).map(({ upstreamKey }) => upstreamKey)
   }
 
-  /** The current provider's name for a model. */
-  #providerName(name: string): string {
-    const choices = this.#choicesFor(name)
-    return choices.find(({ provider }) => provider === this.#current?.provider)?.model ?? name
+  /** A provider's name for a model. */
+  #providerName(name: string, { provider }: Choice): string {
+    return this.#choicesFor(name).find((each) => each.provider === provider)?.model ?? name
+  }
+
+  /** The models of the call, as a provider gets them. */
+  #namedPairs(body: CallBody, choice: Choice): readonly NamedPair[] {
+    return [
+      { name: body.model, sent: this.#sentModel(body, choice) },
+      ...body.otherModels.map((name) => ({ name, sent: this.#providerName(name, choice) })),
+    ]
+  }
+
+  #sentModel({ model }: CallBody, choice: Choice): string {
+    return choice.model ?? extractDeployment(this.#pathFor(choice)) ?? model
+  }
+
+  #pathFor({ provider: { named }, model }: Choice): string {
+    if (named !== null) return `${named.path}${this.endpoint?.path}`
+    const given = buildPath(this.#prepared.path)
+    return model === null ? given : withDeployment(given, model)
   }
 
   /** The choices for a model whose provider also serves the other models of the call. */
@@ -354,18 +391,15 @@ export class ModelCall implements CalledModel {
 
   #address(choice: Candidate): void {
     const context = this.#context
-    const { named } = choice.provider
-    const given = buildPath(this.#prepared.path)
-    const own = choice.model === null ? given : withDeployment(given, choice.model)
-    const path = named === null ? own : `${named.path}${this.endpoint?.path}`
-    context.outgoing.path = path + this.#prepared.path.slice(given.length)
+    const query = this.#prepared.path.slice(buildPath(this.#prepared.path).length)
+    context.outgoing.path = this.#pathFor(choice) + query
     this.#current = choice
     this.response = null
     this.#isDeclined = false
     if (this.#body === null) return
-    this.providerModel = choice.model ?? extractDeployment(path) ?? this.#body.model
+    this.providerModel = this.#sentModel(this.#body, choice)
     context.outgoing.body = this.#body.forProvider(this.providerModel, choice.provider, (other) =>
-      this.#providerName(other),
+      this.#providerName(other, choice),
     )
     context.outgoing.bodyLength = context.outgoing.body.length
   }

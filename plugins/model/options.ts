@@ -77,7 +77,11 @@ const amountSchema = z.number().min(0).max(MODEL_PRICE_MAX)
 
 const ratesSchema = z.strictObject({
   input: amountSchema.describe('The price of a million input tokens.'),
-  output: amountSchema.optional().describe('The price of a million output tokens. Default 0.'),
+  output: amountSchema
+    .optional()
+    .describe(
+      'The price of a million output tokens. Default 0, but a budget requires it, except for embeddings.',
+    ),
   cacheRead: amountSchema
     .optional()
     .describe('For input tokens that the provider read from its cache. Default `input`.'),
@@ -133,7 +137,7 @@ export const schema = z
       .check(atMost(MODELS_MAX, 'MODELS_MAX'))
       .optional()
       .describe(
-        'Prices for `cost` in access records, all in one currency. The provider’s name of the model is looked up first, then the client’s, then both without a date.',
+        'Prices for `cost` in access records and for limits and quotas with `count: cost`, all in one currency. The provider’s name of the model is looked up first, then the client’s, then both without a date.',
       ),
     forwardHeaders: z
       .array(

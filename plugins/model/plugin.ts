@@ -6,7 +6,7 @@ export default definePlugin({
   group: 'AI',
   summary:
     'Serves model APIs in the formats of OpenAI and Anthropic: counts tokens, adds the provider’s key, and fails over.',
-  codes: ['BAD_REQUEST', 'NOT_FOUND', 'PLUGIN_UNUSABLE', 'UPSTREAM_BAD_RESPONSE'],
+  codes: ['ACCESS_DENIED', 'BAD_REQUEST', 'NOT_FOUND', 'PLUGIN_UNUSABLE', 'UPSTREAM_BAD_RESPONSE'],
   stage: 'processing',
   load: {
     options: () => import('./options.ts'),
@@ -63,7 +63,7 @@ export default definePlugin({
       type: 'text',
       title: 'Missing price',
       description:
-        'the entry that `prices` lacks, so that `cost` is too low: a model, `MODEL tiers.NAME` or `MODEL webSearch`; else null',
+        'the entry that `prices` lacks, so that `cost` is too low, or a budget refused the call: a model, `MODEL tiers.NAME` or `MODEL webSearch`; else null',
     },
   },
   metrics: {
@@ -108,7 +108,7 @@ export default definePlugin({
       })),
     ],
     warnings: aliasWarnings,
-    units: ['input-tokens', 'output-tokens'],
+    units: ['input-tokens', 'output-tokens', 'cost'],
     notInDefaults:
       'is for APIs and routes: in Defaults, it would reject the requests of all other APIs',
   },

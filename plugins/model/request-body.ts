@@ -5,7 +5,7 @@ import { ownError } from './error-messages.ts'
 import { findModels, mayNameModels, OTHER_MODELS_MAX, type NamedModel } from './other-models.ts'
 import type { Endpoint } from './endpoints.ts'
 import type { Provider } from './providers.ts'
-import { JsonMembers, memberOf, type Member } from './json-members.ts'
+import { JsonMembers, memberOf, parseJson, type Member } from './json-members.ts'
 import { readTier, type Usage } from './usage.ts'
 
 /** The parsed body of a call. */
@@ -18,6 +18,8 @@ export type CallBody = {
   readonly tiers: Pick<Usage, 'serviceTier' | 'speed'>
   /** The models that it names elsewhere, such as fallbacks and the models of tools. */
   readonly otherModels: readonly string[]
+  /** Parses its tools, and returns their types. */
+  readonly listToolTypes: () => readonly string[]
   readonly isStreamed: boolean
   /** It has `n` above 1, or a list of prompts. */
   readonly hasSeveralChoices: boolean
@@ -87,6 +89,7 @@ export function readBody(
     isStoredPrompt,
     tiers: { serviceTier: tierIn('service_tier'), speed: tierIn('speed') },
     otherModels: others.map(({ name }) => name),
+    listToolTypes: () => listToolTypes(bytes, scanned.found),
     isStreamed,
     hasSeveralChoices: isList || (n !== undefined && n.value !== 1 && n.value !== null),
     hidesUsage: needsQuery && memberOf(options?.value, 'include_usage') !== true,
@@ -121,6 +124,14 @@ function otherModelsIn(bytes: Buffer, members: readonly Member[]): readonly Name
       })
   }
   return all
+}
+
+function listToolTypes(bytes: Buffer, members: readonly Member[]): readonly string[] {
+  return members
+    .filter(({ name }) => foldCase(name) === 'tools')
+    .flatMap(({ from, to }) => parseJson(bytes.toString('utf8', from, to)))
+    .map((tool) => memberOf(tool, 'type'))
+    .filter((type) => typeof type === 'string')
 }
 
 /** Python servers treat `"stream": 1` as true. */

@@ -27,3 +27,29 @@ test(
     expect(await statuses(await open({ name: 'tiny', limit: 1 }), ['ann', 'ann'])).toBe('200 429')
   },
 )
+
+test('gateways count the cost of calls exactly in a Redis', needs('redis-server'), async () => {
+  const server = await RedisServer.open()
+  const { limits: limitStore } = await limitsOf(server.settings)
+  onTestFinished(async () => {
+    limitStore.close()
+    await server.close()
+  })
+  const limits = [
+    {
+      name: 'all',
+      count: 'cost',
+      windowMs: longWindowMs(),
+      limit: 9_000_000,
+      scope: 'cluster',
+    } as const,
+  ]
+  const model = { prices: { small: { input: 0.4, output: 2 / 3 } } }
+  const bench = await modelBench(
+    { 'rate-limit': { limits, headers: 'x-ratelimit' }, model },
+    { limitStore },
+  )
+  expect(await statuses(bench, ['ann', 'ann huge', 'ann'])).toBe('200 403 200')
+  const { headers } = await bench.post('/v1/messages', { model: 'small' })
+  expect(headers.get('x-ratelimit-remaining')).toBe('8999999.99996')
+})

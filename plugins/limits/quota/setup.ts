@@ -71,8 +71,7 @@ function quotaCheck(
     for (let at = 0; at < count; at++) {
       const one = checked[at] as QuotaState // `at` is within bounds.
       usage.use(one.entry, one.cost, one.owner)
-      if (one.quota.countsAfterwards) useAfterwards(context, one, services)
-      if (one.quota.countsAfterwards && isEnforced(options)) one.quota.announce(context)
+      if (one.quota.countsAfterwards) useAfterwards(context, one, options, services)
       if (tightest === null || amountLeft(one) < amountLeft(tightest)) tightest = one
     }
     if (headers && tightest !== null) {
@@ -117,8 +116,10 @@ function countedQuotas(options: QuotaOptions, api: string): ReturnType<typeof co
 function useAfterwards(
   context: RequestContext,
   { owner, quota }: QuotaState,
+  options: QuotaOptions,
   { epochMs, usage }: PluginServices,
 ): void {
+  if (isEnforced(options)) quota.announce(context)
   context.whenOver({
     requestOver() {
       usage.use(usage.entry(owner, quota.spec, epochMs()), quota.cost(context, 0), owner)

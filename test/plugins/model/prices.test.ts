@@ -58,7 +58,7 @@ const CASES: readonly (readonly [
   [
     { fallbacks: 'default' },
     { usage: { iterations: [{ type: 'fallback_message', model: 'x', ...TOKENS }] } },
-    0,
+    2,
     'x',
   ],
   [

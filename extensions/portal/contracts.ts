@@ -52,6 +52,8 @@ const actionSchema = z.discriminatedUnion('type', [
 ])
 
 const accountSchema = z.strictObject({
+  /** The name of the Consumer. */
+  clientId: z.string(),
   email: z.string(),
   /** 0 until the developer has chosen a Plan. */
   revision: z.int(),

@@ -1,11 +1,13 @@
 import type { Reply } from 'raftway/plugin'
 import type { Account, Action, Result } from '../contracts.ts'
 import { KEY_DEFAULTS, listOffers, type Offer } from '../settings.ts'
+import { listTokenUrls } from './catalog.ts'
 import { renderAlert, personalPage } from './forms.ts'
 import { html, type Content } from './html.ts'
 import type { Refusal } from './leader.ts'
 import { markdown } from './markdown.ts'
 import type { Visit } from './page.ts'
+import { renderTokenSteps } from './tokens.ts'
 import { renderTime, usageSection } from './usage.ts'
 
 type View = Visit & { readonly account: Account }
@@ -29,13 +31,13 @@ export function accountPage(
     ${renderAlert(refusal)}
     ${isSuspended && html`<p class="notice error">Your account is suspended, and its keys do not work. Contact the operators of this portal.</p>`}
     ${pending !== null && html`<p class="notice">Your request for the plan <strong>${formatTitle(view, pending)}</strong> is waiting for approval. We will notify you by mail.</p>`}
-    ${plans.length + keys.length > 0 && [keySection(view), usage && usageSection(usage, visit.services.epochMs())]}
+    ${plans.length + keys.length > 0 && [keySection(view), tokenSection(view), usage && usageSection(usage, visit.services.epochMs())]}
     ${planSection(view)} ${revision > 0 && !isSuspended && deleteSection(view)}`
   return personalPage(visit, { title, body }, refusal)
 }
 
 /** The only page that shows a key. */
-export function keyPage(visit: Visit, secret: string): Reply {
+export function keyPage(visit: View, secret: string): Reply {
   const body = html`<h1>Your API key</h1>
     <p class="notice">Copy this key now, and keep it secret. We cannot show it again.</p>
     <pre class="secret" id="secret">${secret}</pre>
@@ -43,10 +45,20 @@ export function keyPage(visit: Visit, secret: string): Reply {
       <button class="button" id="copy" aria-live="polite" hidden>Copy key</button>
       <a class="button plain" href="${visit.base}account">Go to your account</a>
     </div>
-    <p class="muted">
-      The <a href="${visit.base}">reference of each API</a> shows how to send it.
-    </p>`
+    <p class="muted">The <a href="${visit.base}">reference of each API</a> shows how to send it.</p>
+    ${tokenSection(visit, secret)}`
   return personalPage(visit, { title: 'Your API key', width: 'narrow', body })
+}
+
+function tokenSection(view: View, secret?: string): Content {
+  const { clientId: id, plans } = view.account
+  return Array.from(
+    listTokenUrls(view, plans),
+    ([url, titles]) =>
+      html`<h2>Get an access token</h2>
+        <p>For ${titles.join(', ')}, exchange your key for a token.</p>
+        ${renderTokenSteps(url, { id, secret })}`,
+  )
 }
 
 function keySection(view: View): Content {

@@ -33,7 +33,7 @@ export const changeAccount = withForm(async (visit, form) => {
   // Only this response contains the key. A reload repeats an outdated revision, which the leader refuses.
   return result.secret === undefined
     ? redirect(`${visit.base}account`)
-    : keyPage(visit, result.secret)
+    : keyPage({ ...visit, account: result.account }, result.secret)
 })
 
 function parseAction(form: Form, session: string): Action | null {

@@ -7,6 +7,7 @@ import { compressFile, sendFile, type CompressedFile } from './compressed-file.t
 import { html, type Content } from './html.ts'
 import { notFound, page, type Handler, type Visit } from './page.ts'
 import { resolveAccess, publicDocument, type Access } from './published.ts'
+import { findTokenUrl, renderTokenSteps } from './tokens.ts'
 import { loadViewer } from './viewer.ts'
 
 type Publication = { readonly name: string; readonly spec: PublicationSpec }
@@ -70,6 +71,7 @@ async function referencePage(visit: Visit, { name, spec }: Publication, access: 
   const { origin, key } = access
   const url = `${base}apis/${name}/openapi.json`
   const address = origin !== null && spec.openapi === undefined && origin + access.toPublicPath('')
+  const tokenUrl = findTokenUrl(visit, spec.api)
   const intro = html`<h1>${spec.title}</h1>
     ${spec.summary !== undefined && html`<p>${spec.summary}</p>`} ${renderPlans(visit, spec)}
     ${address !== false && html`<p>Base URL: <code>${address || '/'}</code></p>`}
@@ -79,6 +81,12 @@ async function referencePage(visit: Visit, { name, spec }: Publication, access: 
         Send your key in the ${key.in === 'header' ? 'header' : 'query parameter'}
         <code>${key.name}</code>. <a href="${base}account">Get an API key</a>
       </p>`
+    }
+    ${
+      tokenUrl !== null &&
+      html`<h2>Get an access token</h2>
+        <p><a href="${base}account">Your account</a> shows your client ID and your API keys.</p>
+        ${renderTokenSteps(tokenUrl, {})}`
     }`
   if (spec.openapi === undefined) return page(visit, { title: spec.title, body: intro })
   const { script, style } = await loadViewer()
@@ -95,6 +103,27 @@ async function referencePage(visit: Visit, { name, spec }: Publication, access: 
   })
 }
 
+/** Returns the token URLs of the published APIs that these Plans allow, each with the titles of its APIs. */
+export function listTokenUrls(
+  visit: Visit,
+  plans: readonly string[],
+): ReadonlyMap<string, readonly string[]> {
+  const titles = new Map<string, string[]>()
+  for (const { spec } of listPublications(visit)) {
+    // A Plan that this gateway does not have may allow the API.
+    const isAllowed = plans.some((name) => allowsApi(visit, name, spec.api) !== false)
+    const url = isAllowed ? findTokenUrl(visit, spec.api) : null
+    if (url !== null) titles.set(url, [...(titles.get(url) ?? []), spec.title])
+  }
+  return titles
+}
+
+/** Null: the Plan is unknown. */
+function allowsApi({ services }: Visit, name: string, api: string): boolean | null {
+  const plan = services.definitionsOf('Plan').get(name)?.spec as PlanSpec | undefined // Its kind says so.
+  return plan === undefined ? null : (plan.access?.some((rule) => rule.api === api) ?? true)
+}
+
 function listPublications({ services, options }: Visit): readonly Publication[] {
   return [...services.definitionsOf('Publication').values()]
     .filter((each) => selects(options.catalog ?? {}, each))
@@ -102,11 +131,9 @@ function listPublications({ services, options }: Visit): readonly Publication[] 
 }
 
 /** Lists the Plans of the portal that allow calls to an API. */
-function renderPlans({ services, options }: Visit, { api }: PublicationSpec): Content {
-  const badges = listOffers(options).flatMap(({ name, title = name, access }) => {
-    const plan = services.definitionsOf('Plan').get(name)?.spec as PlanSpec | undefined // Its kind says so.
-    if (plan === undefined || access === 'hidden') return []
-    if (plan.access?.some((rule) => rule.api === api) === false) return []
+function renderPlans(visit: Visit, { api }: PublicationSpec): Content {
+  const badges = listOffers(visit.options).flatMap(({ name, title = name, access }) => {
+    if (access === 'hidden' || allowsApi(visit, name, api) !== true) return []
     return html` <span class="badge">${title}</span>`
   })
   return badges.length > 0 && html`<p class="muted">Plans:${badges}</p>`

@@ -113,9 +113,10 @@ function withoutOidcSession({ context, plugins }: Visit): string[] {
 /** A sign-up with the form of API Umbrella ends with a key. */
 function loggedIn(
   visit: Visit,
-  { secret, session = '' }: Extract<Result, { type: 'account' }>,
+  { account, secret, session = '' }: Extract<Result, { type: 'account' }>,
 ): Reply {
-  const reply = secret === undefined ? redirect(`${visit.base}account`) : keyPage(visit, secret)
+  const reply =
+    secret === undefined ? redirect(`${visit.base}account`) : keyPage({ ...visit, account }, secret)
   return { ...withHeaders(reply, { 'Set-Cookie': sessionCookie(visit, session) }), isLogin: true }
 }
 

@@ -63,6 +63,7 @@ main.wide { max-width: none; padding: 0; }
 .form p { margin: 0; }
 .portal-details { margin-top: .75rem; }
 .portal-details summary { padding: .25rem 0; color: var(--accent); font-weight: 600; cursor: pointer; }
+.command { user-select: all; }
 .secret { margin: 1rem 0; font-size: 1rem; user-select: all; }
 .quota { width: 100%; height: .6rem; border: 0; border-radius: .3rem; background: var(--line); appearance: none; overflow: hidden; }
 .quota::-webkit-progress-bar { background: var(--line); }

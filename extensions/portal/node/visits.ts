@@ -294,12 +294,10 @@ export class Visits {
     return { ...makeKey(days === undefined ? {} : { ttlSeconds: days * 86_400 }, nowMs), nowMs }
   }
 
-  #show({ portal, mailbox, consumer }: Visitor): AccountResult {
+  #show({ portal, mailbox, name, consumer }: Visitor): AccountResult {
     const nowMs = this.#api.clock.now()
-    return {
-      type: 'account',
-      account: toAccount(portal, consumer ?? newDeveloper(portal, mailbox.address, nowMs), nowMs),
-    }
+    const developer = consumer ?? newDeveloper(portal, mailbox.address, nowMs)
+    return { type: 'account', account: { clientId: name, ...toAccount(portal, developer, nowMs) } }
   }
 
   async #readUsage({ name, consumer }: Visitor): Promise<Usage> {

@@ -1,6 +1,7 @@
 import { createPublicKey } from 'node:crypto'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { METADATA_CHARS_MAX, ROLE_CHARS_MAX } from '#shared/limits.ts'
+import { NAME_PATTERN } from '#shared/definitions/common.ts'
 import { Names } from '../parts/names.ts'
 import { Fields, textAt } from './read/fields.ts'
 import type { KongConfig, KongConsumer, WithOwner } from './read/entities.ts'
@@ -37,7 +38,14 @@ export class Callers {
     this.#config = config
     this.#ended = ended
     const names = new Names()
+    // An OAuth client sends the name of its Consumer as its id.
+    for (const { owner, value } of config.credentials.get('oauth2_credentials') ?? []) {
+      const id = textAt(value, 'client_id')
+      if (NAME_PATTERN.test(id) && !this.#names.has(owner.place))
+        this.#names.set(owner.place, names.allocate(id, 'consumer'))
+    }
     for (const consumer of config.consumers) {
+      if (this.#names.has(consumer.place)) continue
       this.#names.set(consumer.place, names.allocate(formatTitle(consumer), 'consumer'))
     }
     for (const { owner, value } of config.credentials.get('acls') ?? []) {

@@ -8,7 +8,9 @@ import { hashedKey } from '#cli/consumers/import/rows.ts'
 import { Names } from '../parts/names.ts'
 import { hashedPassword } from '../parts/password.ts'
 import type { ImportedDefinition } from '../source.ts'
+import { convertClient, listScopes } from './oauth.ts'
 import type { Callers } from './callers.ts'
+import type { RouteDraft } from './draft.ts'
 import { Fields, textAt } from './read/fields.ts'
 import { isLimiter, convertLimits } from './limits.ts'
 import { readAddressLists } from './plugins/access.ts'
@@ -61,6 +63,7 @@ type RulesOf = (plugin: KongPlugin) => readonly AccessRule[] | undefined
 type Parts = {
   readonly callers: Callers
   readonly remarks: Remarks
+  readonly apis: readonly { readonly name: string; readonly drafts: readonly RouteDraft[] }[]
   readonly rulesOf: RulesOf
   readonly buckets: ReadonlyMap<string, string>
 }
@@ -93,13 +96,23 @@ export function consumerDefinitions(
     ({ owner }) => owner.place,
   )
   const known = new Set<string>()
+  const scopes = listScopes(
+    parts.apis.flatMap((api) => api.drafts),
+    [...plans.values()],
+    remarks,
+  )
+  const validIn = findKeyApis(parts.apis)
   const consumers = config.consumers.map((consumer): ImportedDefinition => {
     const own = plugins.get(consumer.place) ?? []
     const names = (members.get(consumer.place) ?? []).flatMap(({ place }) => plans.get(place) ?? [])
     const credentials = convertCredentials(owned.get(consumer.place) ?? [], config, {
       known,
       remarks,
+      validIn,
+      consumer: callers.nameOf(consumer),
     })
+    if (owned.get(consumer.place)?.some(({ list }) => list === 'oauth2_credentials'))
+      names.push(...scopes)
     const roles = callers.groupsOf(consumer).map((group) => callers.roleForGroup(group))
     const metadata = callers.buildMetadata(consumer)
     const labels = callers.buildLabels(consumer)
@@ -114,7 +127,27 @@ export function consumerDefinitions(
     const name = callers.nameOf(consumer)
     return { kind: 'Consumer', name, ...withoutEmpty({ labels }), spec }
   })
-  return [...ofGroups, ...consumers]
+  const ofScopes = scopes.map((name) => ({
+    kind: 'Plan',
+    name,
+    spec: { description: 'An OAuth scope.' },
+  }))
+  return [...ofGroups, ...ofScopes, ...consumers]
+}
+
+/** The APIs in which each type of key is valid. Undefined: all. */
+type KeyApis = Readonly<Record<'keys' | 'secrets', string[] | undefined>>
+
+/** A client secret is an API key here, so each must be limited to the APIs that accepted it. */
+function findKeyApis(apis: Parts['apis']): KeyApis {
+  const namesWith = (has: (draft: RouteDraft) => boolean): string[] =>
+    apis
+      .filter(({ drafts }) => drafts.some((draft) => draft.closedBy === null && has(draft)))
+      .map(({ name }) => name)
+  const secrets = namesWith(({ oauth }) => oauth !== null)
+  if (secrets.length === 0) return { keys: undefined, secrets: undefined }
+  const keys = namesWith(({ plugins }) => plugins['key-auth'] !== undefined)
+  return { keys: keys.length === 0 ? ['no-api'] : keys, secrets }
 }
 
 /** Returns the names of the limits that plugins have. */
@@ -184,10 +217,18 @@ function convertNetworks(plugins: readonly KongPlugin[]): readonly string[] {
     .filter(isNetwork)
 }
 
+type CredentialContext = {
+  /** The keys of earlier consumers. */
+  readonly known: Set<string>
+  readonly remarks: Remarks
+  readonly validIn: KeyApis
+  readonly consumer: string
+}
+
 function convertCredentials(
   owned: readonly (WithOwner<KongConsumer> & { readonly list: string })[],
   { hasPlainPasswords, isDeck }: KongConfig,
-  { known, remarks }: { readonly known: Set<string>; readonly remarks: Remarks },
+  { known, remarks, validIn, consumer }: CredentialContext,
 ): Credentials {
   const own = (list: string): readonly WithOwner<KongConsumer>[] =>
     owned.filter((item) => item.list === list)
@@ -199,7 +240,9 @@ function convertCredentials(
     const reason = fault ?? (isRepeated ? 'another consumer has the same key' : null)
     if (reason === null && (fields.number('ttl') ?? 0) === 0) {
       known.add(key)
-      return [{ name: `key-${at + 1}`, ...hashedKey(key) }]
+      return [
+        { name: `key-${at + 1}`, ...hashedKey(key), ...(validIn.keys && { apis: validIn.keys }) },
+      ]
     }
     remarks.lost(
       credential.place,
@@ -224,11 +267,16 @@ function convertCredentials(
     )
     return []
   })
-  for (const list of ['keyauth_enc', 'hmacauth', 'oauth2', 'mtls_auth']) {
+  const apis = validIn.secrets
+  const secrets = (apis ? own('oauth2_credentials') : []).flatMap((credential, at) => {
+    const key = convertClient(new Fields(credential), consumer, { known, remarks })
+    return key === null ? [] : [{ name: `client-secret-${at + 1}`, ...key, apis }]
+  })
+  for (const list of ['keyauth_enc', 'hmacauth', 'mtls_auth', ...(apis ? [] : ['oauth2'])]) {
     for (const { place } of own(`${list}_credentials`))
       remarks.lost(place, 'no plugin accepts these credentials')
   }
-  return withoutEmpty({ keys, basic })
+  return withoutEmpty({ keys: [...keys, ...secrets], basic })
 }
 
 /** Why a credential cannot be used. Null: it can. */

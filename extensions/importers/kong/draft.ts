@@ -41,6 +41,14 @@ export type RouteDraft = {
   readonly response: Edits
   readonly query: Edits
   readonly logins: Login[]
+  /** The plugin `oauth2`, if it issues tokens for client credentials. */
+  oauth: {
+    readonly place: string
+    readonly scopes: readonly string[]
+    readonly lifetimeSeconds: number
+    /** Its tokens are also valid for other services. */
+    readonly isGlobal: boolean
+  } | null
   /** Groups of consumers, from `acl`. */
   groups: {
     readonly allow: readonly string[]
@@ -70,6 +78,7 @@ export function newDraft(): RouteDraft {
     response: newEdits(),
     query: newEdits(),
     logins: [],
+    oauth: null,
     groups: null,
     uri: null,
     computed: [],

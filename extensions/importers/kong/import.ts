@@ -16,6 +16,8 @@ import { Callers } from './callers.ts'
 import { consumerDefinitions, endedConsumers } from './consumers.ts'
 import { Extras } from '../parts/extras.ts'
 import { nameBuckets } from './limits.ts'
+import { linkTokenServers } from './token-urls.ts'
+import { TokenServers } from '../parts/token-servers.ts'
 import { orderedEntries } from './order.ts'
 import { planRoute, type RoutePlan } from './routes.ts'
 import { resolvePlugins, runsForStreams } from './scopes.ts'
@@ -33,10 +35,12 @@ export const importKong: ImportSource = (input) => {
   const callers = new Callers(config, endedConsumers(config, remarks), remarks)
   const extras = new Extras()
   const buckets = nameBuckets(config)
-  const plans = listRoutes(config).flatMap((route) => {
+  const read = listRoutes(config).flatMap((route) => {
     const target = route.service === null ? null : convertTarget(route.service, config, remarks)
     return planRoute(route, target, { config, callers, extras, buckets, remarks })
   })
+  const servers = new TokenServers(extras.apiNames, remarks)
+  const plans = linkTokenServers(read, servers, remarks)
   const apis = buildApis(orderedEntries(plans, remarks), extras.apiNames)
   const named = namedUpstreams(plans)
   for (const service of config.services) new Fields(service).reportUnknown(SERVICE_FIELDS, remarks)
@@ -44,6 +48,10 @@ export const importKong: ImportSource = (input) => {
     callers,
     remarks,
     buckets,
+    apis: apis.map(({ definition: { name }, plans: own }) => ({
+      name,
+      drafts: own.map(({ draft }) => draft),
+    })),
     rulesOf: (plugin) => buildAccessRules(plugin, apis),
   })
   const written = apis.map(({ definition, plans: own }) => {
@@ -60,6 +68,7 @@ export const importKong: ImportSource = (input) => {
     ),
     ...streamDefinitions(config, remarks),
     ...extras.definitions,
+    ...servers.definitions,
     ...consumers,
     ...callers.tokens.definitions,
     ...certificateDefinitions(config, remarks),

@@ -28,6 +28,7 @@ import {
   readRequestTransformer,
   readResponseTransformer,
 } from './plugins/transformers.ts'
+import { readOAuth } from './oauth.ts'
 import { readAiProxy } from './plugins/model.ts'
 import type { KongPlugin } from './read/entities.ts'
 import type { PluginReader, PluginSite } from './plugin-reader.ts'
@@ -43,6 +44,7 @@ const READERS: Readonly<Record<string, PluginReader>> = {
   'ip-restriction': readIpRestriction,
   'mtls-auth': readMtlsAuth,
   jwt: readJwt,
+  oauth2: readOAuth,
   'key-auth': readKeyAuth,
   'basic-auth': readBasicAuth,
   acl: readAcl,

@@ -20,6 +20,8 @@ import { missingVariables, type TykFiles } from './files.ts'
 import type { Endpoint, TykApi } from './model.ts'
 import { oasApi, oasVersions, type VersionIds } from './oas/oas.ts'
 import { resolveApiId } from './callers/policies.ts'
+import { addTokenServer, withIssuers } from './callers/oauth.ts'
+import { TokenServers } from '../parts/token-servers.ts'
 import { Remarks } from '../parts/remarks.ts'
 
 /** The Apis of an import. */
@@ -29,6 +31,8 @@ export type ReadApis = {
   /** Those that serve requests. */
   readonly made: readonly MadeApi[]
   readonly definitions: readonly ImportedDefinition[]
+  /** The APIs that issue tokens. */
+  readonly servers: readonly ImportedDefinition[]
 }
 
 /** A version of an API, before its name is known. */
@@ -42,6 +46,10 @@ export function convertApis(files: TykFiles, context: Context): ReadApis {
   const all = files.definitions.map((field) => ({ field, api: readApi(field, context) }))
   const served = selectServed(all, context)
   const { isStrict } = context.settings
+  const servers = new TokenServers(names, context.remarks)
+  context.issuers.push(
+    ...new Set(served.flatMap(({ api }) => addTokenServer(api, servers, context))),
+  )
   if (served.length > 0) context.remarks.note(BY_ID)
   for (const { field, api } of served) {
     const versions = isOas(field) ? oasVersions(field) : null
@@ -88,7 +96,7 @@ export function convertApis(files: TykFiles, context: Context): ReadApis {
         ),
       )
   }
-  return { read: all.map(({ api }) => api), made, definitions }
+  return { read: all.map(({ api }) => api), made, definitions, servers: servers.definitions }
 }
 
 /**
@@ -303,7 +311,8 @@ function otherDrafts(
 type SharedInputs = Pick<Unit, 'inner'> & { readonly files: TykFiles; readonly context: Context }
 
 function buildApi(draft: Draft, name: string, { files, context, inner }: SharedInputs): MadeApi {
-  const { api, version } = draft
+  const { version } = draft
+  const api = withIssuers(draft.api, context.issuers)
   const { reading, isStrict } = context.settings
   const ruled = ruledPaths(api, files).map(
     (path) => new EndpointPath(path, reading, api.listenPath),
@@ -324,7 +333,16 @@ function buildApi(draft: Draft, name: string, { files, context, inner }: SharedI
     context.remarks.note(SETTINGS)
   }
   reportUnrooted(version.endpoints, ruled, context)
-  const unit = { ...draft, name, ruled, inner, isStrict, nowMs: context.nowMs, errors: undefined }
+  const unit = {
+    ...draft,
+    api,
+    name,
+    ruled,
+    inner,
+    isStrict,
+    nowMs: context.nowMs,
+    errors: undefined,
+  }
   const made = makeApi(unit)
   for (const { field, path } of new Set(made.routes.flatMap(({ lost }) => lost ?? []))) {
     context.remarks.lost(

@@ -19,6 +19,8 @@ export type Context = {
   readonly groupsOf: GroupsOf
   /** Fingerprints of the client certificates that APIs list, by the role that admits them. */
   readonly certificates: Map<string, readonly string[]>
+  /** The issuers that replace Tyk's OAuth server. */
+  readonly issuers: string[]
   /** Values of Secrets by name. */
   readonly secrets: Map<string, string>
 }

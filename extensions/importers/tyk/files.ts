@@ -11,6 +11,8 @@ export type TykFiles = {
   /** Null: no file has policies. */
   readonly policies: readonly (readonly [id: string, field: Field])[] | null
   readonly sessions: readonly Session[]
+  /** Clients of Tyk's OAuth server. */
+  readonly clients: readonly Field[]
   /** `tyk.conf`. Null: it is not there. */
   readonly conf: Field | null
 }
@@ -21,6 +23,7 @@ export function readFiles({ files, isFolder, env }: ImportInput, remarks: Remark
   const definitions: Field[] = []
   const policies: [string, Field][] = []
   const sessions: Session[] = []
+  const clients: Field[] = []
   let conf: Field | null = null
   let hasPolicies = false
   for (const { name, text } of files) {
@@ -36,6 +39,7 @@ export function readFiles({ files, isFolder, env }: ImportInput, remarks: Remark
       hasPolicies = true
       policies.push(...policiesIn(field))
     }
+    if (kind === 'clients') clients.push(...clientsIn(field))
     if (kind === 'keys')
       sessions.push(...field.members.map(([key, session]) => ({ key, field: session })))
     if (kind === null)
@@ -44,7 +48,7 @@ export function readFiles({ files, isFolder, env }: ImportInput, remarks: Remark
   if (definitions.length + policies.length + sessions.length === 0) {
     throw new ImportFault(files[0]?.name ?? '', 'contains no Tyk definition, policy or key')
   }
-  return { definitions, policies: hasPolicies ? policies : null, sessions, conf }
+  return { definitions, policies: hasPolicies ? policies : null, sessions, clients, conf }
 }
 
 const TYK_WORDS = /"(?:listen_path|listenPath|access_rights|apply_policies|listen_port)"/
@@ -100,9 +104,10 @@ export function missingVariables(field: Field): readonly (readonly [name: string
 function classifyFile(
   name: string,
   field: Field,
-): 'conf' | 'definitions' | 'policies' | 'keys' | null {
+): 'conf' | 'definitions' | 'policies' | 'keys' | 'clients' | null {
   if (/(?:^|\/)tyk[^/]*\.conf$/.test(name)) return 'conf'
   if (definitionsIn(field).length > 0) return 'definitions'
+  if (clientsIn(field).length > 0) return 'clients'
   if (/(?:^|\/)polic(?:y|ies)[^/]*(?:\/|\.json$)/.test(name)) return 'policies'
   const [first] = Array.isArray(field.value) ? field.items : field.members.map(([, each]) => each)
   if (first === undefined) return /keys[^/]*\.json$/.test(name) ? 'keys' : null
@@ -111,6 +116,11 @@ function classifyFile(
   )
   if (/keys[^/]*\.json$/.test(name) || (isSession && !Array.isArray(field.value))) return 'keys'
   return first.at('access_rights').value === undefined ? null : 'policies'
+}
+
+/** The gateway lists clients in an array, and the Dashboard in `apps`. */
+function clientsIn(field: Field): readonly Field[] {
+  return [...field.items, ...field.at('apps').items].filter((each) => !each.at('client_id').isEmpty)
 }
 
 /** A file has one definition, or a list as `GET /tyk/apis` sends it. */

@@ -11,6 +11,7 @@ import {
   computeRate,
   type MadeApis,
 } from './callers/plans.ts'
+import { convertClients } from './callers/oauth.ts'
 import { Policies, type Policy } from './callers/policies.ts'
 import { certificateConsumers } from './callers/certificates.ts'
 import { Remarks } from '../parts/remarks.ts'
@@ -36,7 +37,7 @@ export function importTyk(input: ImportInput): ImportOutput {
   const context: Context = {
     remarks,
     settings,
-    policies: new Policies(files.policies, new Set(files.sessions.flatMap(listPolicies))),
+    policies: new Policies(files.policies, listKeyedPolicies(files)),
     input,
     // The time affects only how expired versions are written.
     nowMs: Date.now(),
@@ -45,6 +46,7 @@ export function importTyk(input: ImportInput): ImportOutput {
     loops: new Loops(files.definitions, groupsOf),
     groupsOf,
     certificates: new Map(),
+    issuers: [],
   }
   const apis = convertApis(files, context)
   const listenPaths = new Map(apis.read.map(({ id, listenPath }) => [id, listenPath]))
@@ -59,7 +61,11 @@ export function importTyk(input: ImportInput): ImportOutput {
   }))
   reportRights(files, context)
   const plans = buildPlans(apis, made, { files, context })
-  const consumers = convertConsumers(files.sessions, { ...made, plans }, context)
+  const names = new Names()
+  const consumers = [
+    ...convertClients(files.clients, names, context),
+    ...convertConsumers(files.sessions, { ...made, plans, names }, context),
+  ]
   const others = [
     ...certificateConsumers(context, consumers),
     ...convertWebhooks(files.definitions, apis.made, context),
@@ -72,13 +78,21 @@ export function importTyk(input: ImportInput): ImportOutput {
     context,
   })
   return {
-    definitions: [...secrets, ...served, ...plans, ...consumers, ...others],
+    definitions: [...secrets, ...served, ...apis.servers, ...plans, ...consumers, ...others],
     losses: remarks.losses,
     notes: remarks.notes,
   }
 }
 
 type SharedInputs = { readonly files: TykFiles; readonly context: Context }
+
+/** Returns the ids of the policies that Consumers get. */
+function listKeyedPolicies({ sessions, clients }: TykFiles): ReadonlySet<string> {
+  return new Set([
+    ...sessions.flatMap(listPolicies),
+    ...clients.map((each) => each.at('policy_id').text),
+  ])
+}
 
 function reportRights({ policies, sessions }: TykFiles, { remarks }: Context): void {
   const free = sessions.flatMap((session) =>
@@ -106,7 +120,7 @@ function buildPlans(
         : login.policies.ids.map((id) => [id, login.policies?.callerClaim ?? 'sub'] as const),
     ),
   )
-  const keyed = new Set(files.sessions.flatMap(listPolicies))
+  const keyed = listKeyedPolicies(files)
   const isRanked = files.sessions.some((session) => listPolicies(session).length > 1)
   const all = context.policies.all ?? []
   const rates = all.map(({ field }) => computeRate(field))

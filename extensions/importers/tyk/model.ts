@@ -39,7 +39,13 @@ export type Target = {
 export type Login =
   | { readonly type: 'none' }
   /** `plugins`: the login, and what belongs to it. */
-  | { readonly type: 'login'; readonly plugins: Plugins; readonly policies: TokenPolicies | null }
+  | {
+      readonly type: 'login'
+      readonly plugins: Plugins
+      readonly policies: TokenPolicies | null
+      /** The setting that makes Tyk issue the tokens. */
+      readonly tokenServer?: Field
+    }
 
 /** Policies that tokens name. */
 export type TokenPolicies = {

@@ -7,6 +7,8 @@ export type TykSettings = {
   readonly hasDomains: boolean
   /** The hash algorithm named in new keys. */
   readonly keyHash: string
+  /** How long the tokens of Tyk's OAuth server are valid. */
+  readonly tokenSeconds: number
   /** A listen path `/x` matches only whole segments. */
   readonly isStrict: boolean
   readonly reading: PathReading
@@ -22,6 +24,7 @@ export function readSettings(conf: Field | null): TykSettings {
   return {
     hasDomains: conf === null || conf.at('enable_custom_domains').isOn,
     keyHash: conf?.at('hash_key_function').text || 'murmur64',
+    tokenSeconds: conf?.at('oauth_token_expire').number || 3_600,
     isStrict: http?.at('enable_strict_routes').isOn === true,
     mayBeSegmented:
       conf === null ||

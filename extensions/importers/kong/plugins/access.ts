@@ -122,11 +122,13 @@ export const readMtlsAuth: PluginReader = (config, draft, site) => {
   draft.plugins.mtls = { authorities: `${pems.join('\n')}\n`, rules }
 }
 
-function convertKeep(config: Fields): { readonly keep?: true } {
+/** Kong forwards credentials, unless they are hidden. */
+export function convertKeep(config: Fields): { readonly keep?: true } {
   return config.flag('hide_credentials') === true ? {} : { keep: true }
 }
 
-function addLogin(
+/** Records that a route identifies callers with a plugin. */
+export function addLogin(
   plugin: Login['plugin'],
   config: Fields,
   draft: Parameters<PluginReader>[1],

@@ -4,7 +4,7 @@ import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
-import { allowedName, Names } from '../../parts/names.ts'
+import { allowedName, type Names } from '../../parts/names.ts'
 import type { ImportedDefinition } from '../../source.ts'
 import type { Context } from '../context.ts'
 import type { Field } from '../field.ts'
@@ -35,10 +35,9 @@ export function listPolicies({ field }: Session): readonly string[] {
 /** Turns keys into Consumers. A key without a policy for its rights gets its own Plan. */
 export function convertConsumers(
   sessions: readonly Session[],
-  made: ConvertedApis,
+  { names, ...made }: ConvertedApis & { readonly names: Names },
   context: Context,
 ): readonly ImportedDefinition[] {
-  const names = new Names()
   const owners = findOwners(sessions, context.settings.keyHash)
   return sessions.flatMap((session): readonly ImportedDefinition[] => {
     const { key, field } = session

@@ -1,4 +1,5 @@
 import { allowedName } from '../../parts/names.ts'
+import { hasTokenServer, WITHOUT_ISSUERS } from '../../parts/token-servers.ts'
 import type { Context } from '../context.ts'
 import { fromBase64 } from '../effects.ts'
 import type { Field } from '../field.ts'
@@ -82,6 +83,26 @@ function convertLocations({ header, query, cookie, keep }: Locations) {
     ...(cookie === '' ? {} : { cookie }),
     ...(keep ? { keep } : {}),
   }
+}
+
+/** Returns the login by tokens of Tyk's own server, without its issuers. `grants` are named as in RFC 6749. */
+export function oauthLogin(
+  { field, grants }: { readonly field: Field; readonly grants: readonly string[] },
+  places: Locations,
+  { remarks }: Context,
+): Login | string {
+  if (!grants.includes('client_credentials') || !hasTokenServer()) return 'the OAuth 2.0 server'
+  const others = grants.filter((grant) => grant !== 'client_credentials')
+  if (others.length > 0)
+    remarks.lost(
+      field,
+      `clients get no tokens for ${others.join(', ')}: that needs an identity provider`,
+    )
+  remarks.note(
+    `${field.place}: only APIs with OAuth accept its tokens. Clients come from the file of GET /tyk/oauth/clients/API_ID`,
+  )
+  const jwt = { ...convertLocations(places), ...WITHOUT_ISSUERS }
+  return { type: 'login', plugins: { jwt }, policies: null, tokenServer: field }
 }
 
 /** A provider of OpenID Connect, and the policy of each of its clients. */

@@ -5,6 +5,7 @@ import {
   hmacLogin,
   jwtLogin,
   keyLogin,
+  oauthLogin,
   openIdLogin,
   WITHOUT_USERS,
   refused,
@@ -14,7 +15,6 @@ import type { Login } from '../model.ts'
 
 /** Logins that have no equivalent, by the member that switches them on. */
 const WITHOUT_COUNTERPART: Readonly<Record<string, string>> = {
-  use_oauth2: 'the OAuth 2.0 server',
   enable_coprocess_auth: 'the login by a plugin',
   use_go_plugin_auth: 'the login by a plugin',
   custom_plugin_auth_enabled: 'the login by a plugin',
@@ -34,6 +34,7 @@ export function classicLogin(field: Field, context: Context): Login | string {
   if (external.isOn) return refused(external, 'the login by an OAuth server', context)
   if (first !== undefined) return refused(field.at(first[0]), first[1], context)
   const chosen = [
+    'use_oauth2',
     'enable_jwt',
     'use_openid',
     'use_basic_auth',
@@ -50,6 +51,10 @@ export function classicLogin(field: Field, context: Context): Login | string {
 function loginBy(method: string, field: Field, context: Context): Login | string {
   const api = field.at('api_id').text
   switch (method) {
+    case 'use_oauth2': {
+      const grants = field.at('oauth_meta', 'allowed_access_types').texts
+      return oauthLogin({ field: field.at(method), grants }, readLocations('oauth', field), context)
+    }
     case 'enable_jwt':
       return jwtLogin(classicJwt(field), api, { places: readLocations('jwt', field), context })
     case 'use_openid': {

@@ -5,6 +5,7 @@ import {
   hmacLogin,
   jwtLogin,
   keyLogin,
+  oauthLogin,
   openIdLogin,
   WITHOUT_USERS,
   refused,
@@ -76,6 +77,13 @@ function loginBy(
       return 'the login by a password in the body'
     context.remarks.lost(scheme, WITHOUT_USERS)
     return basicLogin(keep)
+  }
+  // With `providers`, another server issues the tokens.
+  if (kind === 'oauth2' && scheme.at('providers').isEmpty) {
+    const grants = component
+      .at('flows')
+      .members.map(([flow]) => flow.replace(/[A-Z]/, '_$&').toLowerCase())
+    return oauthLogin({ field: scheme, grants }, places, context)
   }
   if (kind !== 'http bearer') return 'the OAuth 2.0 server'
   if (!scheme.at('customClaimValidation').isEmpty) return 'the custom validation of claims'

@@ -36,6 +36,11 @@ export const setup: Setup<typeof plugin> = (options, host) => {
     return (spec && findMainRoute(spec)?.route.path.replace(/\/$/, '')) ?? ''
   }
 
+  /** Clients of Tyk send a final slash. */
+  function isTokenPath(path: string): boolean {
+    return path.replace(/\/$/, '') === `${findBase()}/token`
+  }
+
   function serveKeys(): Reply {
     const keys = host
       .findService('ownIssuers')
@@ -49,7 +54,7 @@ export const setup: Setup<typeof plugin> = (options, host) => {
     respond(context) {
       const { method, path } = context.exchange
       const base = findBase()
-      if (path === `${base}/token`) return issueToken(context)
+      if (isTokenPath(path)) return issueToken(context)
       if (method !== 'GET' && method !== 'HEAD') return NOT_FOUND
       if (path === `${base}/jwks`) return serveKeys()
       if (!metadataPaths.includes(path)) return NOT_FOUND
@@ -62,8 +67,7 @@ export const setup: Setup<typeof plugin> = (options, host) => {
         response_types_supported: [],
       })
     },
-    ownError: ({ exchange }, error) =>
-      exchange.path === `${findBase()}/token` ? formatError(error) : error,
+    ownError: ({ exchange }, error) => (isTokenPath(exchange.path) ? formatError(error) : error),
   }
 }
 

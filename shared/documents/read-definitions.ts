@@ -6,10 +6,17 @@ import { withJsonDocuments } from '../definitions/embedded/json-text.ts'
 import type { CheckResult } from '../definitions/issues.ts'
 import type { DefinitionInput } from '../definitions/kinds.ts'
 import type { Issue } from '../errors.ts'
+import { catalog } from '../plugins/catalog.ts'
 import { getOwnMember } from '../text/json.ts'
 import type { AllowedFiles } from './allowed-files.ts'
 import type { PlacedDefinition, PlacedIssue } from './placed-definitions.ts'
-import { isWrittenByNode, readText, UnreadableInput, type InputText } from './read-files.ts'
+import {
+  isWrittenByNode,
+  readBase64,
+  readText,
+  UnreadableInput,
+  type InputText,
+} from './read-files.ts'
 import { splitText, type Candidate, type SplitText } from './split-text.ts'
 import {
   findRequiredVariables,
@@ -156,7 +163,7 @@ async function parseWithFiles<Parsed>(
       referenced.add(from)
       try {
         allowed.check(from)
-        const { text } = await readText(from)
+        const text = isBinaryOption(path) ? await readBase64(from) : (await readText(from)).text
         // Editors end a file with a line break, which would be part of a secret.
         value = withPart(value, path, text.replace(/\r?\n$/, ''))
       } catch (error) {
@@ -165,6 +172,12 @@ async function parseWithFiles<Parsed>(
       }
     }
   }
+}
+
+function isBinaryOption(path: readonly string[]): boolean {
+  const [holder, plugin = '', option = ''] = path.slice(-3)
+  const binary = holder === 'plugins' ? catalog().rules.get(plugin)?.binaryOptions : undefined
+  return binary?.includes(option) === true
 }
 
 type FileReference = { readonly path: readonly string[]; readonly file: string }

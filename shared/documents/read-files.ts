@@ -115,10 +115,22 @@ async function walk(folder: string, names: RegExp, depth: number, files: string[
 
 /** Reads one file. Throws UnreadableInput. */
 export async function readText(file: string): Promise<InputText> {
+  return { file, text: await readAs(file, decode) }
+}
+
+/** Reads one binary file as base64. Throws UnreadableInput. */
+export function readBase64(file: string): Promise<string> {
+  return readAs(file, (bytes) => bytes.toString('base64'))
+}
+
+async function readAs(
+  file: string,
+  toText: (bytes: Buffer, file: string) => string,
+): Promise<string> {
   try {
     const { size } = await stat(file)
     if (size > INPUT_BYTES_MAX) throw tooLarge(file)
-    return { file, text: decode(await readFile(file), file) }
+    return toText(await readFile(file), file)
   } catch (error) {
     throw unreadable(file, error)
   }

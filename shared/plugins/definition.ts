@@ -214,6 +214,8 @@ export type DefinitionRules<Options = never> = {
   readonly documentOptions?: readonly string[]
   /** The options that contain a JSON Schema. They may be written as YAML or JSON text. */
   readonly schemaOptions?: readonly string[]
+  /** The options that contain base64. For them, `{file: PATH}` stands for the bytes of the file, and not for its text. */
+  readonly binaryOptions?: readonly string[]
   /** Merges options with those inherited from Defaults or the Api. Default, or if it returns `own`: they replace them. */
   readonly merge?: (inherited: Options, own: Options) => unknown
   /** Options with a path that browsers return to. It must match a route of the same Api whose options are compatible. */

@@ -18,6 +18,7 @@ import cors from './cors/plugin.ts'
 import deprecation from './deprecation/plugin.ts'
 import files from './files/plugin.ts'
 import graphql from './graphql/plugin.ts'
+import grpcJson from './grpc-json/plugin.ts'
 import grpcWeb from './grpc-web/plugin.ts'
 import headers from './headers/plugin.ts'
 import ipAllow from './addresses/ip-allow/plugin.ts'
@@ -86,6 +87,8 @@ export const PLUGINS = [
   // Its 410 protects nothing, so other spellings of a path need no check.
   deprecation,
   script,
+  // After every plugin that reads the request as JSON, and before `compress`, which gets its response.
+  grpcJson,
   // Before `cache`, which gets only the requests that fall through to the upstream.
   files,
   cache,

@@ -36,7 +36,7 @@ test('every definition in the pages is valid, and so is every fragment of an API
   expect(given.length).toBeGreaterThan(15)
   // The pages use an ellipsis or a variable for certificates and keys, and a file for documents.
   const isKnown =
-    /^spec\.(certificate|key|ocsp|acme\.trust|clients\.authorities|plugins\.mtls\.authorities|plugins\.tenant|(plugins\.(validate|reply)\.|routes\.\d\.plugins\.mcp-from-openapi\.)?openapi|plugins\.portal\.pages\.\d\.text)$/
+    /^spec\.(certificate|key|ocsp|acme\.trust|clients\.authorities|plugins\.mtls\.authorities|plugins\.tenant|plugins\.grpc-json\.descriptors|(plugins\.(validate|reply)\.|routes\.\d\.plugins\.mcp-from-openapi\.)?openapi|plugins\.portal\.pages\.\d\.text)$/
   expect(issues.filter(({ path }) => !isKnown.test(path))).toEqual([])
 })
 

@@ -24,6 +24,7 @@ export const MANIFEST = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf
 export const INSTALLED = [
   'level',
   'quickjs-wasi',
+  '@bufbuild/protobuf',
   'string-width',
   ...Object.keys(MANIFEST.optionalDependencies),
 ]

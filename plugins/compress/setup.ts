@@ -1,5 +1,11 @@
 import { decompressIfSmall } from 'raftway/content'
-import { isSignedForTarget, parseAcceptEncoding, typeMatcher, type Coding } from 'raftway/http'
+import {
+  isRpc,
+  isSignedForTarget,
+  parseAcceptEncoding,
+  typeMatcher,
+  type Coding,
+} from 'raftway/http'
 import {
   NO_HEADERS,
   type HttpHeaders,
@@ -45,12 +51,17 @@ export const setup: Setup<typeof plugin> = ({ types, bytesMin = BYTES_MIN }, { a
       restoreTags(context)
     },
     responseWriter: (context, owner, out) =>
-      context.isGrpc || context.response.isLive || isSignedForTarget(context)
+      getsGrpc(context) || context.response.isLive || isSignedForTarget(context)
         ? out
         : new CompressedResponse(context, { owner, out, addTime }, rules),
     ownResponse: (context, reply) =>
-      context.isGrpc ? reply : compressedReply(context, reply, rules),
+      getsGrpc(context) ? reply : compressedReply(context, reply, rules),
   }
+}
+
+/** Whether the client receives gRPC messages. Another plugin may translate them for a client that is not an RPC client. */
+function getsGrpc({ exchange, isGrpc }: RequestContext): boolean {
+  return isGrpc && isRpc(exchange)
 }
 
 /** Restores the target's original entity tags in the request. */

@@ -37,6 +37,7 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
     'gateway-api-conformance',
     'go-clients',
     'gpg',
+    'grpc-gateway',
     'grpc-interop',
     'grpc-web-clients',
     'kafka',

@@ -23,6 +23,18 @@ echo '[{"Config":"config.json","RepoTags":["'$image':v0.1.0","'$image':v0.2.0"],
 tar -cf echo-basic.tar manifest.json config.json layer.tar
 rm manifest.json config.json layer.tar echo-basic`
 
+// Generates the Go code for library.proto, and builds the program around it.
+const GRPC_GATEWAY = `
+export GOFLAGS=-mod=mod
+gateway=github.com/grpc-ecosystem/grpc-gateway/v2
+go mod init peer
+go get $gateway@v2.34.0 google.golang.org/grpc@v1.86.0 google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.5.1
+go build -o bin/ $gateway/protoc-gen-grpc-gateway google.golang.org/protobuf/cmd/protoc-gen-go google.golang.org/grpc/cmd/protoc-gen-go-grpc
+out=module=peer,Mlibrary.proto=peer/library:.
+PATH=$PWD/bin:$PATH env/bin/python -m grpc_tools.protoc -I . -I env/lib/python3*/site-packages \\
+  --go_out=$out --go-grpc_out=$out --grpc-gateway_out=$out library.proto
+go build -o peer .`
+
 type Tool = Recipe & {
   /** The name by which tests look up a program → its path in the recipe's folder. */
   readonly programs: Readonly<Record<string, string>>
@@ -197,6 +209,22 @@ export const TOOLS: readonly Tool[] = [
       },
     ],
     programs: { 'go-clients': 'proxy-client' },
+  },
+  {
+    name: 'grpc-gateway',
+    version: '2.34.0',
+    steps: [
+      pip('grpcio-tools==1.86.1', 'googleapis-common-protos==1.76.0'),
+      {
+        using: 'go',
+        script: [
+          copyOfGoFile('main.go', 'grpc-gateway'),
+          `cat > library.proto <<'END_OF_FILE'\n${clientFile('../../examples/grpc-json/library.proto')}END_OF_FILE`,
+          GRPC_GATEWAY,
+        ].join('\n'),
+      },
+    ],
+    programs: { 'grpc-gateway': 'peer' },
   },
   {
     name: 'h2spec',

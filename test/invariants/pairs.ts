@@ -180,9 +180,11 @@ function apiOf(
   target: TestTarget,
   more: Partial<ApiSpec> = {},
 ): DefinitionInput {
-  const { 'mcp-from-openapi': tools, ...plugins }: PluginSet = Object.fromEntries(
-    names.map((each) => [each, options[each]]),
-  )
+  const {
+    'mcp-from-openapi': tools,
+    'grpc-json': rules,
+    ...plugins
+  }: PluginSet = Object.fromEntries(names.map((each) => [each, options[each]]))
   const spec = {
     hosts: [`${name}.pairs.test`],
     routes: [{ path: '/' }],
@@ -190,7 +192,9 @@ function apiOf(
   }
   // This plugin takes a route for itself, and sends requests to the others.
   const own = tools === undefined ? [] : [{ path: '/mcp', plugins: { 'mcp-from-openapi': tools } }]
-  const routes = [...(more.routes ?? spec.routes), ...own]
+  // This one needs a gRPC target. grpc-json.test.ts sends requests to its route.
+  const rest = rules === undefined ? [] : [{ path: '/v1/books', plugins: { 'grpc-json': rules } }]
+  const routes = [...(more.routes ?? spec.routes), ...own, ...rest]
   return {
     kind: 'Api',
     name,

@@ -61,7 +61,7 @@ export class PageRunner {
   async follow(page: string, typed = 'dev'): Promise<void> {
     const blocks = blocksOf(page)
     for (const [at, { mark, text }] of blocks.entries()) {
-      if (/^[\w/-]+\.\w+$/.test(mark)) {
+      if (/^[\w/-]+(?:\.test)?\.\w+$/.test(mark)) {
         const file = join(this.#folder, mark)
         await mkdir(dirname(file), { recursive: true })
         await writeFile(file, this.withPorts(text))

@@ -2991,6 +2991,17 @@ type PluginScript = {
   readonly responseTypes?: ReadonlyArray<string> | undefined
 }
 
+type PluginGrpcJson = {
+  /** A FileDescriptorSet with all its imports, as base64. For the command line: {file: PATH}, the output of protoc or buf. */
+  readonly descriptors: string
+  /** The full names of the services that REST clients may call, such as library.v1.Library. Default: all in `descriptors`. */
+  readonly services?: ReadonlyArray<string> | undefined
+  /** Responses contain the fields that have their default value, such as 0 or an empty list. Default false. */
+  readonly emitDefaults?: boolean | undefined
+  /** The largest request body, and the largest message of a response. Larger ones get 413 BODY_TOO_LARGE and 502 RESPONSE_TOO_LARGE. Default 1 MiB. */
+  readonly bodyBytesMax?: number | undefined
+}
+
 type PluginOauthServer = {
   /** The `iss` of the tokens: a URL with the scheme, host and port at which clients reach this API. Only an admin may add or change it. */
   readonly issuer: string
@@ -3227,6 +3238,7 @@ type DefaultsSpecPluginsFields = {
   readonly headers?: PluginHeaders | undefined
   readonly deprecation?: PluginDeprecation | undefined
   readonly script?: PluginScript | undefined
+  readonly "grpc-json"?: PluginGrpcJson | undefined
   readonly "oauth-server"?: PluginOauthServer | undefined
   readonly portal?: PluginPortal | undefined
   readonly files?: PluginFiles | undefined
@@ -3538,6 +3550,8 @@ type ApiSpecRoutesPluginsFields = {
   readonly deprecation?: PluginDeprecation | false | undefined
   /** Runs your JavaScript on requests and responses. */
   readonly script?: PluginScript | false | undefined
+  /** Translates REST requests with JSON to gRPC calls, by their `google.api.http` rules. */
+  readonly "grpc-json"?: PluginGrpcJson | false | undefined
   /** Exchanges the name and an API key of a Consumer for a short-lived JWT (OAuth client credentials). `jwt` checks the tokens. */
   readonly "oauth-server"?: PluginOauthServer | false | undefined
   /** Serves a developer portal, where people find APIs, sign up and manage their keys. */

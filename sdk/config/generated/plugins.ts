@@ -106,6 +106,8 @@ export interface BuiltInPlugins {
   readonly deprecation: DeprecationFields
   /** Runs your JavaScript on requests and responses. */
   readonly script: ScriptFields
+  /** Translates REST requests with JSON to gRPC calls, by their `google.api.http` rules. */
+  readonly "grpc-json": GrpcJsonFields
   /** Exchanges the name and an API key of a Consumer for a short-lived JWT (OAuth client credentials). `jwt` checks the tokens. */
   readonly "oauth-server": OauthServerFields
   /** Serves a developer portal, where people find APIs, sign up and manage their keys. */
@@ -1183,6 +1185,17 @@ type ScriptFields = {
   readonly bodyBytesMax?: number | undefined
   /** Read only response bodies with these content types, such as application/json. Others are streamed unchanged, as event streams always are. */
   readonly responseTypes?: ReadonlyArray<TextOrFile> | undefined
+}
+
+type GrpcJsonFields = {
+  /** A FileDescriptorSet with all its imports, as base64. For the command line: {file: PATH}, the output of protoc or buf. */
+  readonly descriptors: TextOrFile
+  /** The full names of the services that REST clients may call, such as library.v1.Library. Default: all in `descriptors`. */
+  readonly services?: ReadonlyArray<TextOrFile> | undefined
+  /** Responses contain the fields that have their default value, such as 0 or an empty list. Default false. */
+  readonly emitDefaults?: boolean | undefined
+  /** The largest request body, and the largest message of a response. Larger ones get 413 BODY_TOO_LARGE and 502 RESPONSE_TOO_LARGE. Default 1 MiB. */
+  readonly bodyBytesMax?: number | undefined
 }
 
 type OauthServerFields = {

@@ -1,0 +1,22 @@
+import { definePlugin } from 'raftway/define'
+
+export default definePlugin({
+  name: 'grpc-json',
+  group: 'Transformation',
+  summary: 'Translates REST requests with JSON to gRPC calls, by their `google.api.http` rules.',
+  codes: [
+    'BODY_TOO_LARGE',
+    'METHOD_NOT_ALLOWED',
+    'NOT_FOUND',
+    'REQUEST_INVALID',
+    'RESPONSE_TOO_LARGE',
+    'UNSUPPORTED_MEDIA_TYPE',
+    'UPSTREAM_BAD_RESPONSE',
+  ],
+  stage: 'processing',
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+  },
+  definition: { binaryOptions: ['descriptors'], impact: { protects: false } },
+})

@@ -30,6 +30,8 @@ type Catalog = {
   readonly authenticators: readonly string[]
   /** They run on every route with authentication, even without options: a caller's Plan may have limits and quotas. */
   readonly withCallers: readonly string[]
+  /** The plugins that charge units, such as tokens. */
+  readonly charging: readonly string[]
   /** The plugins that may refuse requests. */
   readonly refusing: readonly string[]
 }
@@ -105,6 +107,7 @@ function createCatalog(): Catalog {
     withCallers: namesWhere(
       ({ name, ownLimits }) => name === authentication || ownLimits !== undefined,
     ),
+    charging: namesWhere(({ definition }) => definition?.units !== undefined),
     refusing: namesWhere(({ protocol, refuses }) => protocol === undefined && refuses !== false),
   }
 }

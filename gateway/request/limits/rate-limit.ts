@@ -1,4 +1,9 @@
-import { countsAfterwards, formatAmount, fromParts } from '#shared/callers/model-counts.ts'
+import {
+  countsAfterwards,
+  countsCharges,
+  formatAmount,
+  fromParts,
+} from '#shared/callers/model-counts.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import type { PluginServices } from '../phases/plugin.ts'
 import { KeyHash } from '#shared/callers/key-hash.ts'
@@ -37,6 +42,8 @@ type RateLimitOptions = {
   readonly bucket: string
   /** Limits of the caller's Consumer and Plans do not count here. */
   readonly isAlone?: true
+  /** Limits that count requests do not apply here, because the calling API has counted them. */
+  readonly countsOnlyCharges?: boolean
   readonly enforce?: boolean | undefined
 }
 
@@ -70,8 +77,7 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
   /** Limits of the current request, in the order of their charges. Later items are left over from other requests. */
   const charged: CompiledLimit[] = []
   /** The last result for a list of limits that all applied. Most clients have the same list. */
-  let usual: { readonly limits: readonly CompiledLimit[]; readonly states: readonly LimitState[] } =
-    NONE
+  let usual: CachedStates = NONE
 
   function createStates(limits: readonly CompiledLimit[], count: number): readonly LimitState[] {
     if (limits === usual.limits && count === limits.length) return usual.states
@@ -88,6 +94,7 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
     let stored: StoredLimit[] | null = null
     const all = limits.of(options.isAlone ? null : context.access.entitlements)
     for (const limit of all) {
+      if (options.countsOnlyCharges === true && !countsCharges(limit)) continue
       if (!limit.concerns(context) || !fitsCall(limit, context)) continue
       if (store !== null && limit.scope === 'cluster') {
         const one = storedLimit(context, limit)
@@ -124,6 +131,11 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
     shareCounts(states, counters, sharedCounts)
     return undefined
   }
+}
+
+type CachedStates = {
+  readonly limits: readonly CompiledLimit[]
+  readonly states: readonly LimitState[]
 }
 
 /** Returns the index of the limit that refuses the charges in the counters, or a negative number. */

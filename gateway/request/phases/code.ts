@@ -8,7 +8,7 @@ import type { PluginService, SetupFunction } from './plugin.ts'
 /** The `setup` functions of the plugins that are loaded, by name. */
 export type PluginCode = ReadonlyMap<string, SetupFunction>
 
-const { authentication, authenticators, plugins, withCallers } = catalog()
+const { authentication, authenticators, charging, plugins, withCallers } = catalog()
 /** A key or a value that is the name of a plugin, or starts with it like the header `Mcp-Session-Id`. */
 const MENTION = new RegExp(
   `"(?:${[...plugins.keys()].toSorted((a, b) => b.length - a.length).join('|')})(?=["-])`,
@@ -23,7 +23,9 @@ export function mentionedPlugins(texts: readonly string[]): ReadonlySet<string> 
   }
   // Without plugins, the pattern matches the empty name.
   names.delete('')
-  const hasCallers = [authentication, ...authenticators].some((name) => names.has(name))
+  const hasCallers = [authentication, ...authenticators, ...charging].some((name) =>
+    names.has(name),
+  )
   return hasCallers ? names.union(new Set(withCallers)) : names
 }
 

@@ -134,7 +134,7 @@ export class Plugins {
     const set = effectivePlugins(defaults, route)
     const bucket = ownPlugins.route?.[catalog().limiter] === undefined ? route.api : route.id
     const place = { plugins: set ?? {}, api: route.api, bucket }
-    const plugins = this.#compile(place, this.#before.get(ownPlugins))
+    const plugins = this.#compile(place, this.#before.get(ownPlugins), ownPlugins)
     const own = {
       fields: [...plugins.values()].flatMap(({ authenticator }) => authenticator?.fields ?? []),
       schemes: withIdentityHeaders(NO_IDENTITY_HEADERS, set).schemes,
@@ -193,6 +193,7 @@ export class Plugins {
   #compile(
     place: Omit<SharedSite, 'authenticators'>,
     before: CompiledPlugins | undefined,
+    { isInternal }: Pick<OwnPlugins, 'isInternal'> = { isInternal: false },
   ): ReadonlyMap<string, CompiledPlugin> {
     const { plugins } = place
     const kept =
@@ -218,7 +219,11 @@ export class Plugins {
       ({ authenticator }) => authenticator ?? [],
     )
     const isRequested = authenticators.length > 0 || given[catalog().authentication] !== undefined
-    compileAll((name) => isLate(name) && (isRequested || given[name] !== undefined), {
+    // The calling API has authenticated the caller, but only this one can count tokens or cost against their limits.
+    const charges = isInternal && catalog().charging.some((name) => given[name] !== undefined)
+    const isImplied = (name: string): boolean =>
+      isRequested || (charges && name !== catalog().authentication)
+    compileAll((name) => isLate(name) && (isImplied(name) || given[name] !== undefined), {
       ...place,
       authenticators,
     })

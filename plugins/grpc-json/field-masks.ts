@@ -1,5 +1,6 @@
 import type { DescField, DescMessage } from '@bufbuild/protobuf'
 import { isObject, type JsonObject } from 'raftway/content'
+import { getOrCreate } from 'raftway/util'
 import { findField, hasOwnFormat, nestedMessage } from './fields.ts'
 import { InvalidField } from './invalid-field.ts'
 import { protobuf } from './library.ts'
@@ -102,4 +103,39 @@ export function deriveMask(type: DescMessage, body: JsonObject): string[] {
   visit(body, type, '')
   if (paths.length === 0) throw new InvalidField('has no field to update')
   return paths.toSorted()
+}
+
+/**
+ * Throws InvalidField if the body of a PATCH with a mask of the client probably resets a field by mistake: it is missing, or it lacks a
+ * field of the mask and has an unknown key in its place.
+ */
+export function checkMaskedBody(type: DescMessage, mask: string, body: unknown): void {
+  if (body === undefined)
+    throw new InvalidField('is missing: send {} to reset the fields of the mask')
+  // Each object is searched once, however many paths the mask has.
+  const unknownKeys = new Map<object, string | null>()
+  const check = (
+    [step, ...rest]: readonly string[],
+    within: DescMessage | null,
+    json: unknown,
+  ): void => {
+    const field = within === null || step === undefined ? undefined : findField(within, step)
+    if (within === null || field === undefined || !isObject(json)) return
+    const key =
+      [field.jsonName, field.name].find((each) => Object.hasOwn(json, each)) ??
+      getOrCreate(
+        unknownKeys,
+        json,
+        () => Object.keys(json).find((each) => findField(within, each) === undefined) ?? null,
+      )
+    if (key === null) return
+    try {
+      if (findField(within, key) === undefined)
+        throw new InvalidField(`is not a field, so the mask would reset ${field.jsonName}`)
+      check(rest, nestedMessage(field), json[key])
+    } catch (error) {
+      throw InvalidField.within(key, error)
+    }
+  }
+  for (const path of new Set(parseMask(mask, [type]))) check(path.match(STEP) ?? [], type, body)
 }

@@ -22,6 +22,7 @@ const { BinaryWriter, fromJson, isWrapperDesc, ScalarType, toBinary, WireType } 
 const LONG_NUMBER = /(?:^|[:,[])\s*-?\d{16}/
 /** A writer that has grown beyond this is not used again. */
 const REUSED_BYTES_MAX = 64 * 1_024
+const TIMESTAMP = 'google.protobuf.Timestamp'
 const NULL_VALUE = 'google.protobuf.NullValue'
 
 /** A new writer allocates several buffers while it grows. */
@@ -39,7 +40,10 @@ export function parseBody(bytes: Buffer): unknown {
 
 function keepDigits(_key: string, value: unknown, context?: { source?: string }): unknown {
   const isLarge = typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER
-  return isLarge ? new LongNumber(context?.source ?? '') : value
+  // Parsing may have rounded a fraction away.
+  const hasFraction =
+    Number.isInteger(value) && /^-?\d{16,}\.\d*[1-9]\d*$/.test(context?.source ?? '')
+  return isLarge || hasFraction ? new LongNumber(context?.source ?? '') : value
 }
 
 /** The types that an Any may contain, and those that field masks may describe besides their neighbors. */
@@ -92,6 +96,8 @@ class JsonEncoder {
   #wellKnown(type: DescMessage, json: unknown): void {
     if (isWrapperDesc(type)) return this.#tagged(type.fields[0], 1, json)
     if (type.typeName === ANY) return this.#any(json)
+    if (type.typeName === TIMESTAMP && hasImpossibleDay(json))
+      throw new InvalidField(`must be a valid ${TIMESTAMP}`)
     try {
       // A Struct contains only doubles, so the digits of large numbers are not needed.
       const plain = (
@@ -186,6 +192,13 @@ class JsonEncoder {
     for (const path of parseMask(json, maskSubjects(field, this.#known.subjects)))
       this.#writer.tag(1, WireType.LengthDelimited).string(path)
   }
+}
+
+/** The library would turn February 31 into March 3. */
+function hasImpossibleDay(json: unknown): boolean {
+  const day = typeof json === 'string' ? json.slice(0, 'YYYY-MM-DD'.length) : ''
+  const date = new Date(`${day}T00:00:00Z`)
+  return Number.isNaN(date.getTime()) || !date.toISOString().startsWith(day)
 }
 
 /** For all other fields, null means that they are not set. */

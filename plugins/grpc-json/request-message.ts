@@ -2,7 +2,7 @@ import { unescape } from 'node:querystring'
 import type { DescField, Registry } from '@bufbuild/protobuf'
 import { asObject, getOwnMember, isObject, setOwn } from 'raftway/content'
 import { FIELD_MASK } from './descriptors.ts'
-import { deriveMask } from './field-masks.ts'
+import { checkMaskedBody, deriveMask } from './field-masks.ts'
 import { findFieldPath, isHttpBody, nestedMessage, scalarOf } from './fields.ts'
 import { InvalidField } from './invalid-field.ts'
 import { encodeJson, isJsonObject, parseBody } from './json-encoder.ts'
@@ -101,7 +101,7 @@ function addMask({ body: fields, updateMask }: Binding, query: Members, body: un
   const type = fields?.at(-1)?.message
   if (updateMask === null || type === undefined) return
   const given = getOwnMember(query, updateMask.jsonName)
-  if (typeof given === 'string' && /[^\s,]/.test(given)) return
+  if (typeof given === 'string' && /[^\s,]/.test(given)) return checkMaskedBody(type, given, body)
   setOwn(query, updateMask.jsonName, deriveMask(type, asObject(body)).join(','))
 }
 

@@ -134,6 +134,20 @@ test.for<[string, string, string?]>([
   ['PATCH /items/1', 'body.size.widht is not a field', '{"size":{"widht":1}}'],
   ['PATCH /items/1', 'body has no field to update', '{}'],
   ['PATCH /items/1', 'body has no field to update'],
+  ['PATCH /items/1?updateMask=*', 'body is missing'],
+  [
+    'PATCH /items/1?updateMask=displayName',
+    'body.dispalyName is not a field',
+    '{"dispalyName":"a"}',
+  ],
+  [
+    'PATCH /items/1?updateMask=size.width',
+    'body.size.widht is not a field',
+    '{"size":{"widht":1}}',
+  ],
+  // The library would change these values.
+  ['GET /files?createTime=2030-02-31T00:00:00Z', 'query.createTime must be a valid'],
+  ['POST /items', 'body.serial must be', '{"serial":4503599627370496.5}'],
 ])('%s is refused: %s', async ([line, issue, body]) => {
   const { calls, send } = await start()
   const { status, json } = await send(line, body)

@@ -176,7 +176,7 @@ export class ModelCall implements CalledModel {
     if (body === null || type === 'free' || !isLimitedBy(this.#context, 'cost')) return null
     const tools = body.listToolTypes()
     if (tools.includes('image_generation')) return NO_IMAGES
-    const maySearch = tools.some((tool) => tool.startsWith('web_search'))
+    const maySearch = body.searchesWeb || tools.some((tool) => tool.startsWith('web_search'))
     const use = { ...body.tiers, maySearch, hasOutput: type !== 'embeddings' }
     const name = this.#choices
       .flatMap((choice) => this.#namedPairs(body, choice))
@@ -298,7 +298,11 @@ export class ModelCall implements CalledModel {
   }
 
   /** `served` is the model that the response names. */
-  #recordCost(body: CallBody, usage: Usage, served: string | null): void {
+  #recordCost(body: CallBody, reported: Usage, served: string | null): void {
+    const usage = {
+      ...reported,
+      webSearches: Math.max(reported.webSearches, Number(body.searchesWeb)),
+    }
     const { api, prices, services } = this.#settings
     const { tiers } = body
     const named = this.#current === null ? [] : this.#namedPairs(body, this.#current)

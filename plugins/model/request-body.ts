@@ -20,6 +20,8 @@ export type CallBody = {
   readonly otherModels: readonly string[]
   /** Parses its tools, and returns their types. */
   readonly listToolTypes: () => readonly string[]
+  /** It has `web_search_options` of Chat Completions, whose usage does not report the search. */
+  readonly searchesWeb: boolean
   readonly isStreamed: boolean
   /** It has `n` above 1, or a list of prompts. */
   readonly hasSeveralChoices: boolean
@@ -90,6 +92,9 @@ export function readBody(
     tiers: { serviceTier: tierIn('service_tier'), speed: tierIn('speed') },
     otherModels: others.map(({ name }) => name),
     listToolTypes: () => listToolTypes(bytes, scanned.found),
+    searchesWeb: scanned.found.some(
+      ({ name, value }) => foldCase(name) === 'web_search_options' && value !== null,
+    ),
     isStreamed,
     hasSeveralChoices: isList || (n !== undefined && n.value !== 1 && n.value !== null),
     hidesUsage: needsQuery && memberOf(options?.value, 'include_usage') !== true,

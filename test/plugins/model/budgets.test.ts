@@ -3,6 +3,7 @@
  * stand-in whose calls use 30 + 12 tokens.
  */
 import { describe, expect, test } from 'vitest'
+import { api, consumer, plan, withKey } from 'raftway/testing'
 import { fromParts, formatAmount, toParts } from '#shared/callers/model-counts.ts'
 import { planSpecSchema } from '#shared/definitions/consumers/plan.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
@@ -62,6 +63,7 @@ describe.each<readonly [string, (fields: Fields, enforce?: false) => PluginSet]>
     ['vectors output', { model: 'vectors' }],
     ['small tiers.priority', { model: 'small', service_tier: 'priority' }],
     ['small webSearch', { model: 'small', tools: [{ type: 'web_search_preview' }] }],
+    ['small webSearch', { model: 'small', web_search_options: {} }],
     ['image_generation', { model: 'small', tools: [{ type: 'image_generation' }] }],
   ])('refuses a call without a price for %s', async (missing, body) => {
     const bench = await modelBench({ ...budget({ limit: 200 }), model: { prices } })
@@ -134,4 +136,50 @@ test.each([
   const spec = { limits: [{ ...HOUR, ...fields }], quotas: [{ ...MONTH, ...fields }] }
   const issue = { message: expect.stringContaining(message) }
   expect(planSpecSchema.safeParse(spec).error?.issues).toMatchObject([issue, issue])
+})
+
+test('a search of Chat Completions costs its price', async () => {
+  const bench = await modelBench({ model: { prices } })
+  await (
+    await bench.post('/v1/chat/completions', { model: 'large', web_search_options: {} })
+  ).text()
+  expect(await bench.records(1)).toMatchObject([{ cost: 30.01 }])
+})
+
+test.each([
+  { limits: [{ ...HOUR, limit: 30 }] },
+  { quotas: [{ ...MONTH, limit: 30 }] },
+  {
+    limits: [
+      { ...HOUR, count: 'tokens', limit: 42 },
+      { ...HOUR, name: 'cost', limit: 99 },
+    ],
+  },
+] as const)('the Plan %j applies behind an API that authenticates', async (given) => {
+  const bench = await modelBench({})
+  const { first, worker } = bench
+  // A request must count only once against this limit.
+  const requests = { name: 'requests', limit: 3, windowMs: 3_600_000, bucket: 'all' }
+  const spec = planSpecSchema.parse({
+    ...given,
+    limits: [...('limits' in given ? given.limits : []), requests],
+  })
+  worker.apply(
+    plan('budget', spec),
+    consumer('ann', { ...withKey('key-of-ann'), plans: ['budget'] }),
+    api('inner', '/', 'first', { internal: true, plugins: { model: { prices } } }),
+    api(
+      'models',
+      '/',
+      { api: 'inner' },
+      { plugins: { 'key-auth': { header: ['Authorization', 'X-Api-Key'] } } },
+    ),
+  )
+  const seen = []
+  for (const model of ['huge', 'large', 'large']) {
+    const response = await bench.post('/v1/chat/completions', { model })
+    await response.text()
+    seen.push(response.status)
+  }
+  expect([seen, first.calls.length]).toEqual([[403, 200, 429], 1])
 })

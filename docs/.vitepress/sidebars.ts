@@ -31,12 +31,12 @@ export function sidebars(): Record<string, Group[]> {
   return { '/': [...guides, decisions], '/reference/': reference }
 }
 
-/** Reads the groups of docs/README.md: each heading with its list of links. Only the first group starts open. */
+/** Reads the groups of docs/README.md: each heading with its list of links. The first three groups start open. */
 function contents(): readonly Group[] {
   const sections = readFileSync(join(DOCS, 'README.md'), 'utf8').split('\n## ').slice(1)
   return sections.map((section, at) => ({
     text: section.slice(0, section.indexOf('\n')),
-    collapsed: at > 0,
+    collapsed: at > 2,
     items: [...section.matchAll(/^- \[(.+?)\]\((.+?)\)/gm)].map(([, text = '', page = '']) => ({
       text,
       link: linkOf(page),

@@ -7,10 +7,11 @@ import {
 } from '#shared/protocols/watch-format.ts'
 import { sendResponse } from './response.ts'
 import { type Call, type IncomingCall, localCall, rawCall } from './calls.ts'
+import { listCertificates } from './certificate-metrics.ts'
 import type { ApiContext } from './context.ts'
 import type { MetricsSource } from './metrics.ts'
 import type { Kind } from '#shared/definitions/kinds.ts'
-import { seenByName } from './definitions/shown.ts'
+import { seenBy, seenByName } from './definitions/shown.ts'
 
 /** Calls for health, readiness and metrics. */
 export const HEALTH_CALLS: readonly Call[] = [
@@ -23,11 +24,13 @@ export const HEALTH_CALLS: readonly Call[] = [
   rawCall(NODE.getMetrics, async ({ api, request, response }) => {
     const { contentType, text: all } = await api.metrics.text()
     const sees = seenByName(api, request)
-    // A series with these two labels is about one definition.
-    const text = all.replaceAll(
-      /^\w+\{kind="(\w+)",name="([^"]+)"\}.*\n/gm,
-      (line, kind: Kind, name: string) => (sees(kind, name) ? line : ''),
-    )
+    // A series that starts with these two labels is about one definition. One that starts with a group may be about any API.
+    const text = all
+      .replaceAll(
+        /^\w+\{kind="([A-Z]\w+)",name="([^"]+)".*\n/gm,
+        (line, kind: Kind, name: string) => (sees(kind, name) ? line : ''),
+      )
+      .replaceAll(/^\w+\{group=.*\n/gm, seenBy(api, request)({ kind: 'Api' }) ? '$&' : '')
     const { revision } = api.plane.state
     sendResponse(response, { status: 200, revision, contentType, body: Buffer.from(text) })
   }),
@@ -54,7 +57,9 @@ export function metricsSource(api: Omit<ApiContext, 'metrics' | 'forwarder'>): M
     watcherBytesQueued: hub.bytesQueued,
     gatewaysConnected: connected.length,
     gatewaysBehind: connected.filter((status) => !hub.groups.isCurrent(status, revision)).length,
-    rolloutsWaiting: rollouts.count,
+    writesWaiting: rollouts.count,
+    rollouts: [...plane.state.view('Rollout')].filter((each) => each.kind === 'Rollout'),
+    listCertificates: () => listCertificates(api),
     deadMembersRemoved: plane.deadMembersRemoved,
     alarms: members.find(({ name }) => name === node)?.alarms.length ?? 0,
     scrub: api.scrub(),

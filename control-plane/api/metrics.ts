@@ -1,4 +1,9 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client'
+import {
+  CERTIFICATE_METRICS,
+  type CertificateSeries,
+} from '#shared/definitions/certificate-expiry.ts'
+import type { RolloutSpec } from '#shared/definitions/rollout.ts'
 import type { FreeSpace, SpaceLevel, ScrubReport } from '../ports.ts'
 
 /** Values that `/metrics` reads on each scrape. */
@@ -16,7 +21,10 @@ export type MetricsSource = {
   readonly watcherBytesQueued: number
   readonly gatewaysConnected: number
   readonly gatewaysBehind: number
-  readonly rolloutsWaiting: number
+  readonly writesWaiting: number
+  /** The running rollouts, and the latest that have ended. */
+  readonly rollouts: readonly { readonly name: string; readonly spec: RolloutSpec }[]
+  readonly listCertificates: () => Promise<readonly CertificateSeries[]>
   readonly deadMembersRemoved: number
   readonly alarms: number
   readonly scrub: ScrubReport
@@ -94,6 +102,7 @@ export class Metrics {
       })
     }
     addLabelledGauges(registers, read)
+    addDefinitionGauges(registers, read)
     if (disk !== undefined) addDiskMetrics(registers, disk)
   }
 
@@ -145,7 +154,7 @@ const GAUGES: Readonly<
   watcher_queue_bytes: ['Bytes waiting for watchers.', (source) => source.watcherBytesQueued],
   gateways_connected: ['Connected gateways of the cluster.', (source) => source.gatewaysConnected],
   gateways_behind: ['Connected gateways behind this node.', (source) => source.gatewaysBehind],
-  rollouts_waiting: ['Writes waiting for gateways.', (source) => source.rolloutsWaiting],
+  writes_waiting: ['Writes waiting for gateways.', (source) => source.writesWaiting],
   alarms: ['Alarms that this node has raised.', (source) => source.alarms],
   members: ['Members of the cluster.', (source) => source.members.length],
   members_full: [
@@ -204,6 +213,36 @@ function addLabelledGauges(registers: Registry[], read: () => MetricsSource): vo
     registers,
     collect() {
       build.set({ version: read().version }, 1)
+    },
+  })
+}
+
+function addDefinitionGauges(registers: Registry[], read: () => MetricsSource): void {
+  for (const [name, help, valueOf] of CERTIFICATE_METRICS) {
+    const gauge = new Gauge({
+      name,
+      help,
+      labelNames: ['kind', 'name', 'use'],
+      registers,
+      async collect() {
+        const certificates = await read().listCertificates()
+        gauge.reset()
+        for (const each of certificates) gauge.set(each.labels, valueOf(each))
+      },
+    })
+  }
+  const progress = new Gauge({
+    name: 'raftway_rollout_progress_ratio',
+    help: 'Share of its gateways that a rollout has reached, with its state: running, promoted, halted or aborted.',
+    labelNames: ['kind', 'name', 'state'],
+    registers,
+    collect() {
+      progress.reset()
+      for (const { name, spec } of read().rollouts) {
+        const { state, step, steps } = spec
+        const percent = state === 'promoted' ? 100 : (steps[step - 1] ?? 0)
+        progress.set({ kind: 'Rollout', name, state }, percent / 100)
+      }
     },
   })
 }

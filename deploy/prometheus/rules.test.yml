@@ -105,9 +105,18 @@ tests:
               summary: No good backup in /b for 40m 0s
               runbook: docs/operate/monitoring.md#raftwaybackupmissing
 
-  - name: one Api fails, the others do not
+  - name: one API fails, the others do not, and the fleet is not in alarm
     interval: 1m
     input_series:
+      - { series: 'raftway_gateway_info{job="gws",instance="gw1",group="edge"}', values: '1x30' }
+      - {
+          series: 'raftway_gateway_requests_total{job="gws",instance="gw1",class="2xx"}',
+          values: '0+660x30',
+        }
+      - {
+          series: 'raftway_gateway_requests_total{job="gws",instance="gw1",class="5xx"}',
+          values: '0+61x30',
+        }
       - {
           series: 'raftway_gateway_route_requests_total{job="gws",instance="gw1",api="pets",route="pets/0",class="2xx"}',
           values: '0+60x30',
@@ -125,12 +134,13 @@ tests:
           values: '0+1x30',
         }
     alert_rule_test:
+      - { eval_time: 20m, alertname: RaftwayManyErrors }
       - eval_time: 20m
         alertname: RaftwayApiFails
         exp_alerts:
-          - exp_labels: { severity: warning, job: gws, api: pets }
+          - exp_labels: { severity: warning, job: gws, group: edge, api: pets }
             exp_annotations:
-              summary: 50% of the requests to pets fail
+              summary: 50% of the requests to pets fail in the group edge
               runbook: docs/operate/monitoring.md#raftwayapifails
 
   - name: a slow and a full disk
@@ -169,6 +179,12 @@ tests:
   - name: targets, breakers and overload
     interval: 1m
     input_series:
+      - { series: 'raftway_gateway_info{job="gws",instance="gw1",group="edge"}', values: '1x30' }
+      - { series: 'raftway_gateway_info{job="gws",instance="gw2",group="edge"}', values: '1x30' }
+      - {
+          series: 'raftway_gateway_upstream_breaker{job="gws",instance="gw2",upstream="Upstream/a"}',
+          values: '2x30',
+        }
       - {
           series: 'raftway_gateway_target_workers_up{job="gws",instance="gw1",upstream="Upstream/a",target="http://a"}',
           values: '0x30',
@@ -194,9 +210,10 @@ tests:
       - eval_time: 10m
         alertname: RaftwayTargetDown
         exp_alerts:
-          - exp_labels: { severity: warning, job: gws, upstream: Upstream/a, target: 'http://a' }
+          - exp_labels:
+              { severity: warning, job: gws, group: edge, upstream: Upstream/a, target: 'http://a' }
             exp_annotations:
-              summary: No gateway sends requests to http://a of Upstream/a
+              summary: No gateway of the group edge sends requests to http://a of Upstream/a
               runbook: docs/operate/monitoring.md#raftwaytargetdown
       - eval_time: 10m
         alertname: RaftwayOverloaded
@@ -205,3 +222,150 @@ tests:
             exp_annotations:
               summary: gw1 refuses clients because it is overloaded
               runbook: docs/operate/monitoring.md#raftwayoverloaded
+      - eval_time: 10m
+        alertname: RaftwayBreakerOpen
+        exp_alerts:
+          - exp_labels: { severity: warning, job: gws, group: edge, upstream: Upstream/a }
+            exp_annotations:
+              summary: The breaker of Upstream/a is open in the group edge
+              runbook: docs/operate/monitoring.md#raftwaybreakeropen
+
+  - name: the fleet is in alarm if several APIs fail, if its only API does, or if it has no series by route
+    interval: 1m
+    input_series:
+      - { series: 'raftway_gateway_requests_total{job="several",class="5xx"}', values: '0+6000x30' }
+      - {
+          series: 'raftway_gateway_route_requests_total{job="several",api="big",class="5xx"}',
+          values: '0+5940x30',
+        }
+      - {
+          series: 'raftway_gateway_route_requests_total{job="several",api="small",class="5xx"}',
+          values: '0+60x30',
+        }
+      - { series: 'raftway_gateway_requests_total{job="single",class="5xx"}', values: '0+60x30' }
+      - {
+          series: 'raftway_gateway_route_requests_total{job="single",api="only",class="5xx"}',
+          values: '0+60x30',
+        }
+      - { series: 'raftway_gateway_requests_total{job="basic",class="5xx"}', values: '0+60x30' }
+      - { series: 'raftway_gateway_requests_total{job="basic",class="2xx"}', values: '0+60x30' }
+      - { series: 'raftway_gateway_requests_total{job="unrouted",class="5xx"}', values: '0+60x30' }
+      - { series: 'raftway_gateway_requests_total{job="unrouted",class="2xx"}', values: '0+60x30' }
+      - {
+          series: 'raftway_gateway_route_requests_total{job="unrouted",api="none",class="5xx"}',
+          values: '0+60x30',
+        }
+      - {
+          series: 'raftway_gateway_route_requests_total{job="unrouted",api="shop",class="5xx"}',
+          values: '0+0x30',
+        }
+      - {
+          series: 'raftway_gateway_route_requests_total{job="unrouted",api="shop",class="2xx"}',
+          values: '0+60x30',
+        }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: RaftwayManyErrors
+        exp_alerts:
+          - exp_labels: { severity: critical, job: several }
+            exp_annotations:
+              summary: 100% of all requests fail
+              runbook: docs/operate/monitoring.md#raftwaymanyerrors
+          - exp_labels: { severity: critical, job: single }
+            exp_annotations:
+              summary: 100% of all requests fail
+              runbook: docs/operate/monitoring.md#raftwaymanyerrors
+          - exp_labels: { severity: critical, job: basic }
+            exp_annotations:
+              summary: 50% of all requests fail
+              runbook: docs/operate/monitoring.md#raftwaymanyerrors
+          - exp_labels: { severity: critical, job: unrouted }
+            exp_annotations:
+              summary: 50% of all requests fail
+              runbook: docs/operate/monitoring.md#raftwaymanyerrors
+
+  - name: certificates are judged by their lifetime, once for all who report them
+    interval: 1m
+    input_series:
+      - {
+          series: 'raftway_certificate_expiry_timestamp_seconds{instance="n1",kind="Certificate",name="shop",use="certificate"}',
+          values: '865200x30',
+        }
+      - {
+          series: 'raftway_certificate_lifetime_seconds{instance="n1",kind="Certificate",name="shop",use="certificate"}',
+          values: '7776000x30',
+        }
+      - {
+          series: 'raftway_certificate_expiry_timestamp_seconds{instance="gw1",kind="Certificate",name="shop",use="certificate"}',
+          values: '865200x30',
+        }
+      - {
+          series: 'raftway_certificate_lifetime_seconds{instance="gw1",kind="Certificate",name="shop",use="certificate"}',
+          values: '7776000x30',
+        }
+      - {
+          series: 'raftway_certificate_expiry_timestamp_seconds{instance="gw1",kind="gateway",name="gw1",use="mesh"}',
+          values: '28800x30',
+        }
+      - {
+          series: 'raftway_certificate_lifetime_seconds{instance="gw1",kind="gateway",name="gw1",use="mesh"}',
+          values: '86400x30',
+        }
+      - {
+          series: 'raftway_certificate_expiry_timestamp_seconds{instance="n1",kind="Upstream",name="bank",use="tls.ca"}',
+          values: '31536000x30',
+        }
+      - {
+          series: 'raftway_certificate_lifetime_seconds{instance="n1",kind="Upstream",name="bank",use="tls.ca"}',
+          values: '315360000x30',
+        }
+      - {
+          series: 'raftway_certificate_expiry_timestamp_seconds{instance="n1",kind="Certificate",name="old",use="certificate"}',
+          values: '60x30',
+        }
+      - {
+          series: 'raftway_certificate_lifetime_seconds{instance="n1",kind="Certificate",name="old",use="certificate"}',
+          values: '7776000x30',
+        }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: RaftwayCertificateExpiring
+        exp_alerts:
+          - exp_labels: { severity: warning, kind: Certificate, name: shop, use: certificate }
+            exp_annotations:
+              summary: Certificate/shop (certificate) expires in 10d 0h 0m 0s
+              runbook: docs/operate/monitoring.md#raftwaycertificateexpiring
+      - eval_time: 20m
+        alertname: RaftwayCertificateExpired
+        exp_alerts:
+          - exp_labels: { severity: critical, kind: Certificate, name: old, use: certificate }
+            exp_annotations:
+              summary: Certificate/old (certificate) has expired
+              runbook: docs/operate/monitoring.md#raftwaycertificateexpired
+
+  - name: a service without replicas matters only if it is called
+    interval: 1m
+    input_series:
+      - { series: 'raftway_service_ready_replicas{job="nodes",group="orders"}', values: '0x30' }
+      - {
+          series: 'raftway_service_calls_per_second{job="nodes",group="orders",caller="web",outcome="failed"}',
+          values: '2x30',
+        }
+      - { series: 'raftway_service_ready_replicas{job="nodes",group="idle"}', values: '0x30' }
+      - {
+          series: 'raftway_service_calls_per_second{job="nodes",group="idle",caller="web",outcome="failed"}',
+          values: '0x30',
+        }
+      - { series: 'raftway_service_ready_replicas{job="nodes",group="cart"}', values: '1x30' }
+      - {
+          series: 'raftway_service_calls_per_second{job="nodes",group="cart",caller="web",outcome="failed"}',
+          values: '2x30',
+        }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: RaftwayServiceDown
+        exp_alerts:
+          - exp_labels: { severity: critical, job: nodes, group: orders }
+            exp_annotations:
+              summary: The service orders has no ready replica, and calls to it fail
+              runbook: docs/operate/monitoring.md#raftwayservicedown

@@ -98,6 +98,39 @@ groups:
           summary: '{{ $value }} gateways do not serve the newest config'
           runbook: docs/operate/monitoring.md#raftwaygatewaysbehind
 
+      - alert: RaftwayServiceDown
+        expr: |
+          max by (job, group) (raftway_service_ready_replicas) == 0
+            and sum by (job, group) (raftway_service_calls_per_second{outcome="failed"}) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The service {{ $labels.group }} has no ready replica, and calls to it fail'
+          runbook: docs/operate/monitoring.md#raftwayservicedown
+
+  # Nodes and gateways report the same certificate, so these alerts have no job or instance.
+  - name: raftway-certificates
+    rules:
+      # Automatic renewals start when a third of the lifetime is left.
+      - alert: RaftwayCertificateExpiring
+        expr: |
+          min by (kind, name, use) (
+            0 < raftway_certificate_expiry_timestamp_seconds - time()
+              < clamp_max(raftway_certificate_lifetime_seconds / 5, 30 * 86400)
+          )
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.kind }}/{{ $labels.name }} ({{ $labels.use }}) expires in {{ $value | humanizeDuration }}'
+          runbook: docs/operate/monitoring.md#raftwaycertificateexpiring
+
+      - alert: RaftwayCertificateExpired
+        expr: min by (kind, name, use) (raftway_certificate_expiry_timestamp_seconds) <= time()
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.kind }}/{{ $labels.name }} ({{ $labels.use }}) has expired'
+          runbook: docs/operate/monitoring.md#raftwaycertificateexpired
+
   - name: raftway-gateways
     rules:
       - alert: RaftwayGatewayAlone
@@ -124,10 +157,18 @@ groups:
           summary: '{{ $labels.instance }} cannot use {{ $value }} definitions'
           runbook: docs/operate/monitoring.md#raftwayquarantine
 
+      # The part after `unless` leaves out the API with the most failures, which RaftwayApiFails reports.
       - alert: RaftwayManyErrors
         expr: |
           sum by (job) (rate(raftway_gateway_requests_total{class="5xx"}[5m]))
             / sum by (job) (rate(raftway_gateway_requests_total[5m])) > 0.05
+          unless
+          sum by (job) (rate(raftway_gateway_route_requests_total{class="5xx"}[5m]))
+            - max by (job) (sum by (job, api) (rate(raftway_gateway_route_requests_total{class="5xx",api!~"none|other"}[5m])))
+            < 0.05 * (
+              sum by (job) (rate(raftway_gateway_route_requests_total[5m]))
+                - max by (job) (sum by (job, api) (rate(raftway_gateway_route_requests_total{class="5xx",api!~"none|other"}[5m])))
+            )
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -136,28 +177,37 @@ groups:
 
       - alert: RaftwayApiFails
         expr: |
-          sum by (job, api) (rate(raftway_gateway_route_requests_total{class="5xx"}[5m]))
-            / sum by (job, api) (rate(raftway_gateway_route_requests_total[5m])) > 0.2
+          sum by (job, group, api) (
+            rate(raftway_gateway_route_requests_total{class="5xx"}[5m]) * on (job, instance) group_left (group) raftway_gateway_info
+          ) / sum by (job, group, api) (
+            rate(raftway_gateway_route_requests_total[5m]) * on (job, instance) group_left (group) raftway_gateway_info
+          ) > 0.05
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $value | humanizePercentage }} of the requests to {{ $labels.api }} fail'
+          summary: '{{ $value | humanizePercentage }} of the requests to {{ $labels.api }} fail in the group {{ $labels.group }}'
           runbook: docs/operate/monitoring.md#raftwayapifails
 
       - alert: RaftwayTargetDown
-        expr: max by (job, upstream, target) (raftway_gateway_target_workers_up) == 0
+        expr: |
+          max by (job, group, upstream, target) (
+            raftway_gateway_target_workers_up * on (job, instance) group_left (group) raftway_gateway_info
+          ) == 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: 'No gateway sends requests to {{ $labels.target }} of {{ $labels.upstream }}'
+          summary: 'No gateway of the group {{ $labels.group }} sends requests to {{ $labels.target }} of {{ $labels.upstream }}'
           runbook: docs/operate/monitoring.md#raftwaytargetdown
 
       - alert: RaftwayBreakerOpen
-        expr: max by (job, upstream) (raftway_gateway_upstream_breaker) == 2
+        expr: |
+          max by (job, group, upstream) (
+            raftway_gateway_upstream_breaker * on (job, instance) group_left (group) raftway_gateway_info
+          ) == 2
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: 'The breaker of {{ $labels.upstream }} is open'
+          summary: 'The breaker of {{ $labels.upstream }} is open in the group {{ $labels.group }}'
           runbook: docs/operate/monitoring.md#raftwaybreakeropen
 
       - alert: RaftwayOverloaded

@@ -5,6 +5,7 @@ import { prometheusText } from '#gateway/base/metrics/prometheus.ts'
 import { StreamMetrics } from '#gateway/base/metrics/stream-metrics.ts'
 import { deliveryText } from '#gateway/observe/delivery/deliveries.ts'
 import { targetSeries } from '#gateway/observe/target-series.ts'
+import { certificateLines } from '#gateway/process/certificate-metrics.ts'
 import { makeMetrics, WorkerMetrics } from '#gateway/base/metrics/worker-metrics.ts'
 import type { UpstreamReport } from '#gateway/upstream/report.ts'
 import { code, page, table } from './markdown.ts'
@@ -18,20 +19,20 @@ export async function metricsPage(): Promise<string> {
     'Nodes and gateways serve `GET /metrics` in the Prometheus text format. Names that end in `_total` are counters. Histograms are in seconds.',
     '## Gateways',
     'On the status port, summed over the workers.',
-    familyTable(gatewayText()),
+    familyTable(familiesIn(gatewayText())),
     '## Nodes',
     'On the API port. The usual metrics of a Node.js process (`process_…`, `nodejs_…`) are included.',
-    familyTable(await nodeText()),
+    familyTable(await nodeFamilies()),
   )
 }
 
 /** Everything that nodes and gateways export, by name. */
 export async function metricFamilies(): Promise<ReadonlyMap<string, Family>> {
-  return new Map([...familiesIn(gatewayText()), ...familiesIn(await nodeText())])
+  return new Map([...familiesIn(gatewayText()), ...(await nodeFamilies())])
 }
 
-function familyTable(text: string): string {
-  const rows = [...familiesIn(text)]
+function familyTable(families: ReadonlyMap<string, Family>): string {
+  const rows = [...families]
     .filter(([name]) => name.startsWith('raftway_'))
     .map(([name, { type, help, labels }]) => [
       code(name),
@@ -85,6 +86,7 @@ function gatewayText(): string {
   streams.failed('a', 'UPSTREAM_TIMEOUT')
   const gauges = {
     version: '',
+    group: '',
     revision: 0,
     swaps: 0,
     workers: 1,
@@ -96,7 +98,13 @@ function gatewayText(): string {
     recordsLost: 0,
   }
   const delivery = { to: 'nodes', delivered: 1, pending: 1, dropped: 1, bytes: 1, error: null }
-  return prometheusText(memory, gauges) + deliveryText([delivery], 0) + targetSeries([UPSTREAM])
+  const labels = { kind: 'Certificate', name: 'a', use: 'certificate' }
+  return [
+    prometheusText(memory, gauges),
+    deliveryText([delivery], 0),
+    targetSeries([UPSTREAM]),
+    certificateLines([{ labels, validFromMs: 0, validToMs: 0 }]),
+  ].join('')
 }
 
 const UPSTREAM: UpstreamReport = {
@@ -123,17 +131,20 @@ const UPSTREAM: UpstreamReport = {
   ],
 }
 
-async function nodeText(): Promise<string> {
+async function nodeFamilies(): Promise<ReadonlyMap<string, Family>> {
   const metrics = new Metrics(() => NODE, {
     space: { freeBytes: 0, reserveBytes: 0 },
     onSynced: (tell) => tell(1),
   })
   for (const extension of NODE_PARTS) extension.addMetrics?.([metrics.registry], null)
-  metrics.observe('GET /healthz', 200, 1)
-  metrics.onForwarded('answered')
-  const { text } = await metrics.text()
+  const families = familiesIn((await metrics.text()).text)
+  for (const metric of metrics.registry.getMetricsAsArray()) {
+    // A metric without values shows no labels, and the types of prom-client omit this member.
+    const { labelNames } = metric as unknown as { readonly labelNames: readonly string[] }
+    for (const label of labelNames) families.get(metric.name)?.labels.add(label)
+  }
   metrics.close()
-  return text
+  return families
 }
 
 const NODE: MetricsSource = {
@@ -150,7 +161,9 @@ const NODE: MetricsSource = {
   watcherBytesQueued: 0,
   gatewaysConnected: 0,
   gatewaysBehind: 0,
-  rolloutsWaiting: 0,
+  writesWaiting: 0,
+  rollouts: [],
+  listCertificates: () => Promise.resolve([]),
   deadMembersRemoved: 0,
   alarms: 0,
   scrub: { bytes: 0, passes: 0, damages: 0, isDamaged: false },

@@ -15,8 +15,6 @@ import { ACME } from './contracts.ts'
 import { parseRecord } from './issuance.ts'
 import type { OrderRecord } from './kinds.ts'
 import { Renewer } from './renewer.ts'
-import { readValidity } from './schedule.ts'
-import type { CertificateSpec } from '#shared/definitions/certificate.ts'
 
 /** The admin calls of this extension. */
 export const calls: readonly Call[] = [
@@ -27,31 +25,19 @@ export const calls: readonly Call[] = [
 
 /** Registers the metrics of this extension. */
 export function addMetrics(registers: Registry[], api: ApiContext | null): void {
-  const gauge = (name: string, help: string, valueOf: (spec: CertificateSpec) => number | null) =>
-    new Gauge({
-      name,
-      help,
-      labelNames: ['kind', 'name'],
-      registers,
-      collect() {
-        this.reset()
-        for (const each of api?.plane.state.view('Certificate') ?? []) {
-          const value = each.kind === 'Certificate' && each.spec.acme ? valueOf(each.spec) : null
-          if (value !== null) this.set({ kind: each.kind, name: each.name }, value)
-        }
-      },
-    })
-  gauge(
-    'raftway_acme_expiry_timestamp_seconds',
-    'When the certificate of a Certificate with acme expires. Absent until one is issued.',
-    ({ certificate }) =>
-      certificate === undefined ? null : readValidity(certificate).toMs / 1_000,
-  )
-  gauge(
-    'raftway_acme_failing',
-    '1 while the order of a Certificate fails, or waits for gateways.',
-    ({ status }) => (status?.error === undefined ? 0 : 1),
-  )
+  void new Gauge({
+    name: 'raftway_acme_failing',
+    help: '1 while the order of a Certificate fails, or waits for gateways.',
+    labelNames: ['kind', 'name'],
+    registers,
+    collect() {
+      this.reset()
+      for (const each of api?.plane.state.view('Certificate') ?? []) {
+        if (each.kind === 'Certificate' && each.spec.acme)
+          this.set({ kind: each.kind, name: each.name }, each.spec.status?.error ? 1 : 0)
+      }
+    },
+  })
 }
 
 /** What ACME adds to a node. */

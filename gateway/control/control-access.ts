@@ -2,6 +2,7 @@ import type { Agent, AgentOptions } from 'node:http'
 import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { Validity } from '#shared/definitions/certificate-expiry.ts'
 import { Alarms } from '#shared/alarms.ts'
 import { fetchAuthority } from '#shared/net/pinned-authority.ts'
 import { signEnrolment } from '#shared/protocols/enrolment.ts'
@@ -92,6 +93,12 @@ export class ControlAccess {
   /** Whether the token may change. If so, call `prepare` before each watch. */
   get hasTokenFile(): boolean {
     return typeof this.#dependencies.tokenFile === 'string'
+  }
+
+  /** The validity of the certificate in use. Null without one. */
+  get validity(): Validity | null {
+    const pair = this.#pair
+    return pair && { validFromMs: pair.validFromMs, validToMs: pair.validToMs }
   }
 
   /** The token for `Authorization: Bearer`. Null if the certificate is enough. */

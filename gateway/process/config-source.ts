@@ -1,3 +1,4 @@
+import type { Validity } from '#shared/definitions/certificate-expiry.ts'
 import type { Alarms } from '#shared/alarms.ts'
 import type { ServiceRegistry } from '#shared/extension.ts'
 import type { Logger } from '#shared/logger.ts'
@@ -15,6 +16,8 @@ export type ConfigSource = {
   readonly status: (DefinitionSource['status'] & { readonly clusterId?: string | null }) | null
   /** When the stored config expires, in milliseconds since 1970. Null: never. */
   readonly configExpiresAtMs?: number | null
+  /** The certificate that identifies the gateway to the source, if it has one. */
+  readonly certificate?: Validity | null
   /** Loads the first config, while the workers start. If it throws, the gateway does not start. */
   open(inherited?: Inheritance): Promise<void>
   /** The files of the previous process have been taken over. Resolves when the ports may open. */

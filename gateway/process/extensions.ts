@@ -1,4 +1,5 @@
 import type { MessagePort } from 'node:worker_threads'
+import type { Validity } from '#shared/definitions/certificate-expiry.ts'
 import type { OwnPort } from '#shared/addresses/denied-targets.ts'
 import type { Alarms } from '#shared/alarms.ts'
 import { describeError } from '#shared/errors.ts'
@@ -65,6 +66,8 @@ export type SupervisorHooks = {
   report?(): object | null
   /** Returns why the gateway is not ready, or null. Anyone can read the reason at `/readyz`. */
   unready?(): string | null
+  /** Returns the validity of the certificate that the extension holds for this gateway, for the metrics. Null: it has none. */
+  certificate?(): Validity | null
   /** The gateway is about to drain. It keeps serving until the promise resolves. */
   beforeDrain?(): Promise<void>
 }

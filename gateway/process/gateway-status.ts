@@ -1,6 +1,7 @@
 import { hostname, networkInterfaces } from 'node:os'
 import { OwnHosts } from '#shared/addresses/own-hosts.ts'
 import type { Alarms } from '#shared/alarms.ts'
+import type { CertificateSeries } from '#shared/definitions/certificate-expiry.ts'
 import { QUARANTINED_MAX } from '#shared/limits.ts'
 import { VERSION } from '#shared/version.ts'
 import { processLines } from '../base/metrics/process-lines.ts'
@@ -9,6 +10,7 @@ import type { Deliveries } from '../observe/delivery/deliveries.ts'
 import type { RecordFile } from '../observe/record-file.ts'
 import { targetSeries } from '../observe/target-series.ts'
 import { summarize } from '../upstream/report.ts'
+import { certificateLines, type ServedCertificates } from './certificate-metrics.ts'
 import type { ConfigPipeline } from './config-pipeline.ts'
 import type { ConfigSource } from './config-source.ts'
 import type { GatewayExtensions, SupervisorHost } from './extensions.ts'
@@ -22,6 +24,7 @@ type StatusParts = {
   readonly pool: WorkerPool
   readonly pipeline: ConfigPipeline
   readonly source: ConfigSource
+  readonly certificates: ServedCertificates
   readonly deliveries: Deliveries
   readonly records: RecordFile | null
   readonly extensions: GatewayExtensions
@@ -86,6 +89,7 @@ async function formatMetrics(parts: StatusParts): Promise<string> {
   const upstreams = await pool.queryTargets()
   const counters = prometheusText(pool.metrics, {
     version: VERSION,
+    group: parts.settings.group,
     revision: pipeline.applied?.revision ?? 0,
     swaps: pipeline.swaps,
     workers: pool.listening,
@@ -96,5 +100,19 @@ async function formatMetrics(parts: StatusParts): Promise<string> {
     isConnected: source.status?.isConnected ?? false,
     recordsLost: records?.dropped ?? 0,
   })
-  return counters + deliveries.metrics() + targetSeries(upstreams) + processLines()
+  const certificates = certificateLines([
+    ...listOwnCertificates(parts),
+    ...parts.certificates.list(),
+  ])
+  return counters + deliveries.metrics() + targetSeries(upstreams) + certificates + processLines()
+}
+
+function listOwnCertificates({ settings, source, extensions }: StatusParts): CertificateSeries[] {
+  const owners = [
+    ['cluster', source.certificate] as const,
+    ...extensions.hooks.map((hooks) => [hooks.name, hooks.certificate?.()] as const),
+  ]
+  return owners.flatMap(([use, validity]) =>
+    validity ? { ...validity, labels: { kind: 'gateway', name: settings.name, use } } : [],
+  )
 }

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Validity } from '#shared/definitions/certificate-expiry.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import type { AffinityKey } from '../base/affinity-key.ts'
 import { ClusterGuard } from '../config/cluster-guard.ts'
@@ -30,6 +31,7 @@ export class NodeSource implements ConfigSource {
   readonly #parts: NodeSourceParts
   /** Resolves when no node can be watched. */
   readonly #alone = Promise.withResolvers<void>()
+  #access: ControlAccess | null = null
   #follower: ConfigFollower | null = null
   #ports: GatewayPorts | null = null
   #clusterId: string | null = null
@@ -46,12 +48,17 @@ export class NodeSource implements ConfigSource {
     return this.#follower?.configExpiresAtMs ?? null
   }
 
+  get certificate(): Validity | null {
+    return this.#access?.validity ?? null
+  }
+
   async open(inherited?: Inheritance): Promise<void> {
     const { settings, logger, alarms, pipeline, uplink } = this.#parts
     const { name, dataDir, storedConfigAgeMaxMs: ageMaxMs } = settings
     const { replica } = pipeline
     await pipeline.restore()
     const access = new ControlAccess({ ...settings, logger, alarms })
+    this.#access = access
     await uplink.open(access)
     const guard = new ClusterGuard({ name, dataDir, replica, alarms, logger })
     const inheritedExpiryMs = inherited?.configExpiresAtMs

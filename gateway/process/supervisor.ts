@@ -13,6 +13,7 @@ import { GatewayEvents } from '../observe/events/gateway-events.ts'
 import { RecordFile } from '../observe/record-file.ts'
 import { loadPluginServices } from '../request/phases/code.ts'
 import { applicationCheck } from './application-check.ts'
+import { ServedCertificates } from './certificate-metrics.ts'
 import { ConfigPipeline } from './config-pipeline.ts'
 import { createDirectorySource, createStoreSource, type ConfigSource } from './config-source.ts'
 import { drainTimesAfterReload, computeDrainTimes, type EndlessStreams } from './drain.ts'
@@ -169,6 +170,7 @@ function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSe
     records,
     deliveries,
     events: new GatewayEvents(),
+    certificates: new ServedCertificates({ served, guard, sealKeys: settings.sealKeys }),
   }
   const uplink: Uplink = new Uplink({ ...common, pool: () => pool })
   const pool: WorkerPool = new WorkerPool({

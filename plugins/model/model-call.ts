@@ -282,13 +282,17 @@ export class ModelCall implements CalledModel {
       reading?.isCut !== true
     const inputTokens = Math.max(usage.input ?? 0, input)
     const outputTokens = Math.max(usage.output ?? 0, isOutputKnown ? 0 : estimate)
-    const metrics = this.#settings.services.workerMetrics.of(plugin)
     this.#charge(inputTokens, outputTokens)
-    metrics.inputTokens.add(inputTokens)
-    metrics.outputTokens.add(outputTokens)
+    this.#count('inputTokens', inputTokens)
+    this.#count('outputTokens', outputTokens)
     context.record({ inputTokens, outputTokens })
     const used = { ...usage, input: inputTokens, output: outputTokens }
     this.#recordCost(body, used, reading?.model ?? null)
+  }
+
+  #count(metric: 'cost' | 'inputTokens' | 'outputTokens', amount: number): void {
+    const route = this.#context.route?.id ?? 'none'
+    this.#settings.services.workerMetrics.of(plugin)[metric].add(amount, { route })
   }
 
   #charge(inputTokens: number, outputTokens: number): void {
@@ -314,6 +318,7 @@ export class ModelCall implements CalledModel {
     }
     const { amount: cost, missingPrice } = priceCall(billed, { named, served }, prices)
     void this.#context.charge('cost', cost)
+    this.#count('cost', cost)
     this.#context.record({
       cost,
       missingPrice: missingPrice?.slice(0, MODEL_NAME_CHARS_MAX) ?? null,

@@ -75,12 +75,20 @@ export default definePlugin({
     inputTokens: {
       type: 'counter',
       name: 'model_input_tokens_total',
-      help: 'Input tokens of calls to models.',
+      help: 'Input tokens of calls to models, by route.',
+      labels: { route: 'route' },
     },
     outputTokens: {
       type: 'counter',
       name: 'model_output_tokens_total',
-      help: 'Output tokens of calls to models.',
+      help: 'Output tokens of calls to models, by route.',
+      labels: { route: 'route' },
+    },
+    cost: {
+      type: 'counter',
+      name: 'model_cost_total',
+      help: 'Cost of calls to models, by route, in the currency of `prices`.',
+      labels: { route: 'route' },
     },
     failovers: {
       type: 'counter',

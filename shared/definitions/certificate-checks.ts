@@ -57,7 +57,7 @@ export function certificateWarnings(
 }
 
 /** Parses each certificate of a PEM text. Damaged ones are null. OpenSSL silently skips those in a list of authorities. */
-function readChain(pem: string): readonly (X509Certificate | null)[] {
+export function readChain(pem: string): readonly (X509Certificate | null)[] {
   const blocks = pem.split(/(?=-----BEGIN )/)
   return blocks
     .filter((block) => block.startsWith('-----BEGIN CERT'))

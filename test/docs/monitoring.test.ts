@@ -114,7 +114,8 @@ test('the variables of dashboards find their values', () => {
     templating.list.flatMap(({ query }) => (typeof query === 'string' ? [] : [query.query])),
   )
   const empty = asked.filter((query) => {
-    const [, metric = '', label = ''] = /^label_values\((\w+), (\w+)\)$/.exec(query) ?? []
+    const [, metric = '', label = ''] =
+      /^label_values\((\w+)(?:\{.*\})?, (\w+)\)$/.exec(query) ?? []
     return ![...ALWAYS, ...(families.get(metric) ?? [])].includes(label)
   })
   expect(asked.length).toBeGreaterThan(4)

@@ -34,6 +34,8 @@ test('canaries get the change with what it refers to, and access changes reach b
   const withKey = { 'x-api-key': KEY }
   expect(await answers(fleet, withKey)).toEqual(['/new/ first', '/old/', '/old/'])
   expect((await admin('GET /v1/apis/shop')).text).toContain('/old/')
+  const progress = `raftway_rollout_progress_ratio{kind="Rollout",name="${id}"`
+  expect((await admin('GET /metrics')).text).toContain(`${progress},state="running"} 0.5\n`)
   const explained = async (more: string) =>
     (await admin(`GET /v1/explain?url=/${more}`)).body.matched.targetPath
   expect([await explained(''), await explained(`&rollout=${id}`)]).toEqual(['/old/', '/new/'])
@@ -45,6 +47,7 @@ test('canaries get the change with what it refers to, and access changes reach b
 
   const promoted = await admin(`POST /v1/rollouts/${id}/promote?wait=applied`, {})
   expect(promoted.body).toMatchObject({ state: 'promoted', rollout: { applied: 4, behind: [] } })
+  expect((await admin('GET /metrics')).text).toContain(`${progress},state="promoted"} 1\n`)
   expect(new Set(await answers([...fleet, late], withKey))).toEqual(new Set(['/new/ second']))
   expect((await admin(`POST /v1/rollouts/${id}/abort`, {})).body.code).toBe('ROLLOUT_ENDED')
   await admin('POST /v1/revert', { revisions: [promoted.body.revision] })

@@ -1,5 +1,6 @@
 import { APIS, GATEWAYS } from './of-gateways.ts'
 import { FLEET, NODES } from './of-nodes.ts'
+import { SERVICES } from './of-services.ts'
 import type { Dashboard, Panel, Variable } from './panels.ts'
 
 const LABEL_OF: Readonly<Record<string, string>> = {
@@ -7,6 +8,7 @@ const LABEL_OF: Readonly<Record<string, string>> = {
   api: 'api',
   gateway: 'instance',
   node: 'instance',
+  service: 'group',
 }
 const SOURCE = { type: 'prometheus', uid: '${datasource}' }
 const ROW_HEIGHT = 8
@@ -14,7 +16,7 @@ const NUMBER_HEIGHT = 4
 
 /** The dashboards for Grafana by file name, as JSON. */
 export function dashboards(): ReadonlyMap<string, string> {
-  const files = { fleet: FLEET, gateways: GATEWAYS, apis: APIS, nodes: NODES }
+  const files = { fleet: FLEET, gateways: GATEWAYS, apis: APIS, services: SERVICES, nodes: NODES }
   return new Map(
     Object.entries(files).map(([name, dashboard]) => [
       `${name}.json`,
@@ -61,7 +63,7 @@ function buildVariable({ name, metric }: Variable): object {
   const query = `label_values(${metric}, ${LABEL_OF[name] ?? name})`
   return {
     name,
-    label: `${name[0]?.toUpperCase() ?? ''}${name.slice(1)}`,
+    label: name === 'api' ? 'API' : `${name[0]?.toUpperCase() ?? ''}${name.slice(1)}`,
     type: 'query',
     datasource: SOURCE,
     query: { query, refId: name },

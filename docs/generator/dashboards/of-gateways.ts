@@ -1,15 +1,18 @@
 import { errorShare, latencies, quantile, rate, type Dashboard } from './panels.ts'
 
 const GATEWAY = 'job=~"$job",instance=~"$gateway"'
-const API = 'job=~"$job",api=~"$api"'
+const API = `${GATEWAY},api=~"$api"`
+
+const GATEWAY_VARIABLES = [
+  { name: 'job', metric: 'raftway_gateway_info' },
+  { name: 'group', metric: 'raftway_gateway_info{job=~"$job"}' },
+  { name: 'gateway', metric: 'raftway_gateway_info{job=~"$job",group=~"$group"}' },
+]
 
 export const GATEWAYS: Dashboard = {
   title: 'Raftway: gateways',
   about: 'Each gateway: load, errors, connections and rejected requests.',
-  variables: [
-    { name: 'job', metric: 'raftway_gateway_info' },
-    { name: 'gateway', metric: 'raftway_gateway_info' },
-  ],
+  variables: GATEWAY_VARIABLES,
   rows: {
     Requests: [
       {
@@ -130,29 +133,29 @@ export const GATEWAYS: Dashboard = {
 }
 
 export const APIS: Dashboard = {
-  title: 'Raftway: Apis',
+  title: 'Raftway: APIs',
   about: 'Traffic, errors and latency of each API, and the targets behind them.',
   variables: [
-    { name: 'job', metric: 'raftway_gateway_info' },
-    { name: 'api', metric: 'raftway_gateway_route_requests_total' },
+    ...GATEWAY_VARIABLES,
+    { name: 'api', metric: `raftway_gateway_route_requests_total{${GATEWAY}}` },
   ],
   rows: {
-    Apis: [
+    APIs: [
       {
         title: 'Requests',
-        about: 'By Api.',
+        about: 'By API.',
         unit: 'reqps',
         queries: { '{{api}}': rate('raftway_gateway_route_requests_total', API, 'api') },
       },
       {
         title: 'Share of failures',
-        about: 'By Api.',
+        about: 'By API.',
         unit: 'percentunit',
         queries: { '{{api}}': errorShare('raftway_gateway_route_requests_total', API, 'api') },
       },
       {
         title: 'Duration, p95',
-        about: 'By Api.',
+        about: 'By API.',
         unit: 's',
         queries: {
           '{{api}}': quantile(0.95, 'raftway_gateway_route_request_duration_seconds', API, 'api'),
@@ -180,6 +183,30 @@ export const APIS: Dashboard = {
         queries: { '{{api}}': rate('raftway_gateway_route_response_bytes_total', API, 'api') },
       },
     ],
+    Models: [
+      {
+        title: 'Tokens per second',
+        about: 'By API. Empty without the plugin `model`.',
+        queries: {
+          '{{api}} input': rate('raftway_gateway_model_input_tokens_total', API, 'api'),
+          '{{api}} output': rate('raftway_gateway_model_output_tokens_total', API, 'api'),
+        },
+      },
+      {
+        title: 'Cost per hour',
+        about: 'By API, in the currency of `prices`.',
+        queries: { '{{api}}': `3600 * ${rate('raftway_gateway_model_cost_total', API, 'api')}` },
+      },
+      {
+        title: 'Failovers and missing prices',
+        about: 'Calls that moved to the next provider, and calls whose cost is too low.',
+        unit: 'ops',
+        queries: {
+          failovers: rate('raftway_gateway_model_failovers_total', GATEWAY, ''),
+          'without a price': rate('raftway_gateway_model_unpriced_calls_total', GATEWAY, ''),
+        },
+      },
+    ],
     Targets: [
       {
         title: 'Answers, p95',
@@ -189,7 +216,7 @@ export const APIS: Dashboard = {
           '{{upstream}}': quantile(
             0.95,
             'raftway_gateway_upstream_answer_seconds',
-            'job=~"$job"',
+            GATEWAY,
             'upstream',
           ),
         },
@@ -201,7 +228,7 @@ export const APIS: Dashboard = {
         queries: {
           '{{upstream}} {{code}}': rate(
             'raftway_gateway_upstream_failures_total',
-            'job=~"$job"',
+            GATEWAY,
             'upstream, code',
           ),
         },
@@ -210,8 +237,7 @@ export const APIS: Dashboard = {
         title: 'Targets out of rotation',
         about: 'Unavailable in every worker of every gateway. Normally empty.',
         queries: {
-          '{{upstream}} {{target}}':
-            'max by (upstream, target) (raftway_gateway_target_workers_up{job=~"$job"}) == 0',
+          '{{upstream}} {{target}}': `max by (upstream, target) (raftway_gateway_target_workers_up{${GATEWAY}}) == 0`,
         },
       },
     ],

@@ -1,4 +1,4 @@
-import { latencies, quantile, rate, type Dashboard } from './panels.ts'
+import { latencies, quantile, rate, rateByGroup, type Dashboard } from './panels.ts'
 
 const NODE = 'job=~"$job",instance=~"$node"'
 
@@ -72,7 +72,50 @@ export const FLEET: Dashboard = {
         queries: latencies('raftway_gateway_request_duration_seconds', ''),
       },
     ],
+    Groups: [
+      {
+        title: 'Requests by group',
+        about: 'The ten groups of gateways with the most requests.',
+        unit: 'reqps',
+        queries: { '{{group}}': `topk(10, ${rateByGroup('raftway_gateway_requests_total', '')})` },
+      },
+      {
+        title: 'Share of failures by group',
+        about: 'Only groups with failures.',
+        unit: 'percentunit',
+        queries: {
+          '{{group}}': `${rateByGroup('raftway_gateway_requests_total', 'class="5xx"')} / ${rateByGroup('raftway_gateway_requests_total', '')} > 0`,
+        },
+      },
+      {
+        title: 'Certificates that expire next',
+        about: 'The time that is left, for the five certificates with the least.',
+        unit: 's',
+        queries: {
+          '{{kind}}/{{name}} {{use}}':
+            'bottomk(5, min by (kind, name, use) (raftway_certificate_expiry_timestamp_seconds) - time())',
+        },
+      },
+    ],
     Changes: [
+      {
+        title: 'Rollouts',
+        about: 'The share of gateways that each running rollout has reached.',
+        unit: 'percentunit',
+        width: 12,
+        queries: {
+          'rollout {{name}}': 'max by (name) (raftway_rollout_progress_ratio{state="running"})',
+        },
+      },
+      {
+        title: 'Latest rollouts by state',
+        about: 'Nodes keep the last 20. `raftway rollout status` says why one has halted.',
+        width: 12,
+        queries: {
+          '{{state}}':
+            'max by (state) (count by (instance, state) (raftway_rollout_progress_ratio))',
+        },
+      },
       {
         title: 'Revisions served',
         about: 'All lines should overlap.',

@@ -11,6 +11,7 @@ export type Panel = {
   readonly queries: Readonly<Record<string, string>>
 }
 
+/** `metric` may have a selector that uses earlier variables. */
 export type Variable = { readonly name: string; readonly metric: string }
 
 export type Dashboard = {
@@ -24,6 +25,12 @@ export type Dashboard = {
 /** The per-second rate of a counter, summed by these labels. */
 export function rate(metric: string, filter: string, by: string): string {
   return `sum by (${by}) (rate(${metric}{${filter}}[$__rate_interval]))`
+}
+
+/** The per-second rate of a counter of gateways, summed by their group. */
+export function rateByGroup(metric: string, filter: string): string {
+  const group = 'on (job, instance) group_left (group) raftway_gateway_info'
+  return `sum by (group) (rate(${metric}{${filter}}[$__rate_interval]) * ${group})`
 }
 
 /** A percentile of a histogram, by these labels. */

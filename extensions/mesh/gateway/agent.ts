@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { MessagePort } from 'node:worker_threads'
 import type { SupervisorHost } from '#gateway/process/extensions.ts'
+import { readValidity, type Validity } from '#shared/definitions/certificate-expiry.ts'
 import { describeError } from '#shared/errors.ts'
 import type { NodeMessage, ServiceChanges, ServiceView, Trust } from '../protocol.ts'
 import type { MeshReport } from '../schemas.ts'
@@ -41,6 +42,11 @@ export class Agent {
     if (credential !== undefined) agent.#renewer.restore(credential)
     agent.#apply(rest)
     return agent
+  }
+
+  /** The validity of the gateway's certificate. Null without one. */
+  get validity(): Validity | null {
+    return readValidity(this.#renewer.credential?.chain ?? '')
   }
 
   /** Keeps a worker up to date until it closes the channel. */

@@ -28,6 +28,7 @@ export async function start(host: SupervisorHost): Promise<AsyncDisposable> {
     onNodeMessage: (body) => agent?.onNodeMessage(body),
     onListening: (ports) => agent?.onListening(ports['mesh']),
     report: () => agent?.report() ?? null,
+    certificate: () => agent?.validity ?? null,
     unready: () => (isSidecar ? (agent?.unready() ?? null) : null),
     beforeDrain: async () => agent?.leave(),
   })

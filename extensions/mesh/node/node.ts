@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import type { Registry } from 'prom-client'
 import { localCall, rawCall, resolveSender } from '#control-plane/api/calls.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import { seenBy } from '#control-plane/api/definitions/shown.ts'
@@ -10,6 +11,7 @@ import { definitionKey } from '#shared/changes.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { MESH } from '../contracts.ts'
 import { ROOTS_MAX } from '../schemas.ts'
+import { addServiceMetrics } from './metrics.ts'
 import { Publisher } from './publisher.ts'
 import { ServiceRegistry } from './registry.ts'
 import { sumTraffic } from './traffic.ts'
@@ -22,6 +24,7 @@ const LAG_MS_MAX = 300_000
 
 type Mesh = {
   readonly certificateLifetimeMs: number
+  isOpen(): boolean
   /** Starts the parts on first use, so that a cluster without a mesh pays nothing. */
   open(): { readonly trust: TrustKeeper; readonly registry: ServiceRegistry }
 }
@@ -52,6 +55,17 @@ export const calls = [
   ),
 ]
 
+/** Registers the metrics of this extension. */
+export function addMetrics(registers: Registry[], api: ApiContext | null): void {
+  addServiceMetrics(registers, () => {
+    if (api === null || !meshOf(api).isOpen()) return null
+    const { registry } = meshOf(api).open()
+    const services = registry.list(() => true)
+    const names = new Set(services.map(({ name }) => name))
+    return { services, traffic: sumTraffic(api.gateways.statuses(), names) }
+  })
+}
+
 /** Serves the mesh from the first report of one of its gateways on. */
 export function start({ api, options, services }: NodeHost): AsyncDisposable {
   const stack = new AsyncDisposableStack()
@@ -64,7 +78,8 @@ export function start({ api, options, services }: NodeHost): AsyncDisposable {
     new Publisher(api, trust, registry).start(stack)
     return (parts = { trust, registry })
   }
-  services.provide('mesh', { certificateLifetimeMs: options.mesh.certificateLifetimeMs, open })
+  const { certificateLifetimeMs } = options.mesh
+  services.provide('mesh', { certificateLifetimeMs, isOpen: () => parts !== null, open })
   services.provide('listReplicas', (group, sees) => {
     const service = open()
       .registry.list(sees)

@@ -20,6 +20,7 @@ import { sumSeries } from './series.ts'
 /** Values of the supervisor, in addition to the workers' counters. */
 export type GatewayGauges = {
   readonly version: string
+  readonly group: string
   readonly revision: number
   readonly swaps: number
   readonly workers: number
@@ -93,8 +94,8 @@ function levelLines(
     ['control_plane_connected', 'Whether a node is being watched.', gauges.isConnected ? 1 : 0],
   ] as const
   for (const [name, help, value] of levels) lines.single(name, 'gauge', help, value)
-  lines.family('info', 'gauge', 'Always 1; the version is in the label.')
-  lines.value('info', { version: gauges.version }, 1)
+  lines.family('info', 'gauge', 'Always 1; the group and the version are labels.')
+  lines.value('info', { group: gauges.group, version: gauges.version }, 1)
 }
 
 /** Adds the metrics by route and by upstream. Omits series that have counted nothing. */

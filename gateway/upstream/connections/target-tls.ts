@@ -119,7 +119,7 @@ function refuseClusterCertificate(pem: Buffer, source: string): void {
 }
 
 /** Refuses pipes, which would block the whole worker, and devices, which may never end. */
-function readSmallFile(path: string): Buffer {
+export function readSmallFile(path: string): Buffer {
   const found = statSync(path)
   if (!found.isFile()) throw new Error(`${path} is not a file`)
   if (found.size <= CERTIFICATES_CHARS_MAX) return readFileSync(path)

@@ -153,7 +153,7 @@ test('closing answers a write that waits for gateways, and refuses the next one'
   const pending = call(running.url(0), line, { json: { spec: apiSpec('a') } })
   await until(async () => {
     const { text } = await call(running.url(0), 'GET /metrics')
-    return text.includes('raftway_rollouts_waiting 1')
+    return text.includes('raftway_writes_waiting 1')
   })
   const closing = running.node(0).stop()
   expect((await pending).body.rollout).toMatchObject({ gateways: 1, applied: 0 })

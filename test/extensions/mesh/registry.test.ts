@@ -6,6 +6,7 @@ import { createInterface } from 'node:readline'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import type { NodeMessage } from '#extensions/mesh/protocol.ts'
 import { until } from '../../kit/until.ts'
+import { addToken } from '../../nodes/tokens.ts'
 import { TestMesh } from './test-mesh.ts'
 
 let mesh: TestMesh
@@ -132,6 +133,21 @@ test('a gateway is believed only about calls from or to its own group, and not a
     { from: 'liar', to: 'victim', callsPerSecond: 1, successRate: 0, p50Ms: null },
     { from: 'other', to: 'liar', callsPerSecond: 2, successRate: 0.5, p50Ms: 105_000 },
   ])
+  expect((await mesh.admin('GET /metrics')).text.split('\n')).toEqual(
+    expect.arrayContaining([
+      'raftway_service_ready_replicas{group="victim"} 0',
+      'raftway_service_calls_per_second{group="victim",caller="liar",outcome="answered"} 0',
+      'raftway_service_calls_per_second{group="victim",caller="liar",outcome="failed"} 1',
+      'raftway_service_call_duration_p95_seconds{group="liar"} 105',
+    ]),
+  )
+  const team = await addToken(mesh.cluster, 'team', {
+    role: 'viewer',
+    scope: { labels: { team: 'a' } },
+  })
+  const limited = await mesh.admin('GET /metrics', undefined, team)
+  expect(limited.text).toContain('raftway_ready 1')
+  expect(limited.text).not.toContain('victim')
   for (const address of ['0.0.0.0:1', 'a b:1', 'no-port'])
     expect((await liar.report({ replica: { address, ready: true } })).status).toBe(400)
 })

@@ -94,6 +94,8 @@ test('a POST or a gRPC call moves to another replica only if the first applicati
   expect(application.seen.filter(({ url }) => url === '/order')).toHaveLength(bodies.length)
   const metrics = await (await fetch(`http://127.0.0.1:${caller.statusPort}/metrics`)).text()
   expect(metrics).toMatch(/^raftway_gateway_\w*retries_total [1-9]/m)
+  expect(metrics).toMatch(/^raftway_certificate_expiry_timestamp_seconds\{.*use="mesh"\} \d{10}$/m)
+  expect(metrics).toContain('raftway_gateway_info{group="caller",')
 
   const dropped = await caller.call('http://stock/drop', { method: 'POST', body: 'once' })
   expect([dropped.code, dropped.headers['proxy-status']]).toEqual([

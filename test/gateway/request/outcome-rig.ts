@@ -71,7 +71,14 @@ export async function recordsAfter(calls: number, rig: Rig, worker: OneWorker) {
 
 function metricsOf({ metricsMemory }: OneWorker): string {
   const counts = { revision: 1, swaps: 0, workers: 1, workerRestarts: 0, routes: 1 }
-  const rest = { version: '', quarantined: 0, alarms: 0, isConnected: true, recordsLost: 0 }
+  const rest = {
+    version: '',
+    group: '',
+    quarantined: 0,
+    alarms: 0,
+    isConnected: true,
+    recordsLost: 0,
+  }
   return prometheusText(metricsMemory, { ...counts, ...rest })
 }
 

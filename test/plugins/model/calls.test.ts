@@ -43,7 +43,10 @@ describe.each(ALL_CALLS)('%s', (name, ask) => {
     expect(record).toMatchObject({ ...COUNTED, model: 'small', team: 'search', code: null })
     expect(record?.cost).toBe(0.000_162)
     expect(record?.firstTokenMs !== null).toBe(name.endsWith('streamed'))
-    expect(bench.worker.metrics()['model_output_tokens_total']).toBe(USED.output)
+    expect(bench.worker.metrics()).toMatchObject({
+      'model_output_tokens_total{api="models",route="models/0"}': USED.output,
+      'model_cost_total{api="models",route="models/0"}': 0.000_162,
+    })
     const { authorization, 'x-api-key': key, host } = bench.first.calls[0]?.headers ?? {}
     expect([authorization, key]).toEqual(
       name.startsWith('OpenAI') ? ['Bearer sk-first', undefined] : [undefined, 'sk-first'],

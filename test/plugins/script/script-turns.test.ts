@@ -73,7 +73,14 @@ test('the time of the thread counts for the API', async () => {
   const { worker } = bench
   const seconds = (): number => {
     const counts = { revision: 1, swaps: 0, workers: 1, workerRestarts: 0, routes: 1, alarms: 0 }
-    const gauges = { ...counts, quarantined: 0, version: '', isConnected: true, recordsLost: 0 }
+    const gauges = {
+      ...counts,
+      quarantined: 0,
+      version: '',
+      group: '',
+      isConnected: true,
+      recordsLost: 0,
+    }
     const text = prometheusText(worker.metricsMemory, gauges)
     return Number(/plugin_seconds_total\{api="shop",plugin="script"\} (\S+)/.exec(text)?.[1])
   }

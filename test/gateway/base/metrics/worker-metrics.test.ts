@@ -6,6 +6,7 @@ import { SERIES_GONE_CHECKS } from '#gateway/base/metrics/series.ts'
 
 const GAUGES = {
   version: '1.0.0',
+  group: 'default',
   revision: 7,
   swaps: 2,
   workers: 2,

@@ -130,6 +130,7 @@ test.each(Object.entries(PLUGINS))(
     const text = prometheusText(worker.metricsMemory, {
       ...gauges,
       version: '',
+      group: '',
       isConnected: true,
       recordsLost: 0,
     })

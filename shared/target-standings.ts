@@ -7,6 +7,14 @@ export const TARGET_STANDINGS = ['up', 'starting', 'out', 'failing', 'ejected', 
 /** The state of a target. */
 export type TargetStanding = (typeof TARGET_STANDINGS)[number]
 
+/** The reason in a gateway's report if discovery works, but returns an empty list. */
+export const NO_TARGETS_FOUND = 'no targets were found'
+
+/** Whether a target fails requests or health checks. */
+export function isFailing({ state }: { readonly state: TargetStanding }): boolean {
+  return state === 'failing' || state === 'ejected' || state === 'down'
+}
+
 /** Sorts targets from the worst state to the best. */
 export function worstFirst(
   a: { readonly state: TargetStanding },

@@ -1,4 +1,4 @@
-import { GATEWAYS, type FleetTarget } from '#shared/api/gateways.ts'
+import { GATEWAYS, type FleetTarget, type TargetList } from '#shared/api/gateways.ts'
 import { colours, type Colours } from '#shared/command/colour.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
@@ -33,9 +33,9 @@ export const TARGETS_COMMANDS = [
       const query = { group: args.group }
       const found = await callOnce(args, terminal, GATEWAYS.listTargets, { query })
       if (args.output === 'json') printJson(terminal, found)
-      else if (found.items.length === 0)
+      else if (found.items.length + found.discoveryFailures.length === 0)
         terminal.log('no gateway has called or checked a target yet')
-      else terminal.out(renderTargets(found.items, colours(terminal)))
+      else terminal.out(renderTargets(found, colours(terminal)))
       if (found.incomplete.length > 0) {
         const names = found.incomplete.join(', ')
         terminal.log(`some targets of ${names} are not listed: see /targets on the status port`)
@@ -45,7 +45,7 @@ export const TARGETS_COMMANDS = [
   }),
 ]
 
-function renderTargets(targets: readonly FleetTarget[], colour: Colours): string {
+function renderTargets({ items: targets, discoveryFailures }: TargetList, colour: Colours): string {
   const optional = Object.entries(OPTIONAL_COLUMNS).filter(([, cell]) => targets.some(cell))
   const head = ['UPSTREAM', 'TARGET', ...optional.map(([title]) => title), ...STATE_HEAD]
   const rows = targets.map((target) => [
@@ -54,8 +54,17 @@ function renderTargets(targets: readonly FleetTarget[], colour: Colours): string
     ...optional.map(([, cell]) => cell(target) ?? '-'),
     ...formatState(target, colour),
   ])
+  const failures = discoveryFailures.map(({ upstream, gateways, since, reason }) => [
+    upstream,
+    '(discovery)',
+    ...optional.map(() => '-'),
+    colour.red('failing'),
+    String(gateways.length),
+    `since ${since.slice(0, 19)}Z`,
+    reason,
+  ])
   // A reason is useless if it is cut off at the edge of the terminal.
-  return renderTable(head, rows, Infinity)
+  return renderTable(head, [...failures, ...rows], Infinity)
 }
 
 function formatState(target: FleetTarget, { green, red, yellow }: Colours): readonly string[] {

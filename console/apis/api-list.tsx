@@ -94,7 +94,9 @@ export function ApiList({ query }: { readonly query: Readonly<Record<string, str
           </select>
         </SearchList>
       )}
-      {traffic.notice === undefined ? null : <Notice type="info">{traffic.notice}</Notice>}
+      {traffic.isOff && traffic.notice !== undefined ? (
+        <Notice type="info">{traffic.notice}</Notice>
+      ) : null}
     </>
   )
 }

@@ -4,12 +4,11 @@ import type { DefinitionResponse } from '#shared/api/common.ts'
 import type { History } from '#shared/api/config.ts'
 import { findAccessList } from '#shared/definitions/access-lists.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
-import { formatShare, formatShort } from '../components/format.ts'
 import { Table, type Column } from '../components/table.tsx'
 import { Ago } from '../components/time.tsx'
 import { useApi } from '../shell/api.ts'
 import { useDefinitions } from '../shell/definitions.ts'
-import { Panels, useTraffic } from '../shell/extensions.tsx'
+import { Panels, useTraffic, type Traffic } from '../shell/extensions.tsx'
 import { conditionMark, routeName } from '#shared/definitions/route-name.ts'
 import { href } from '../shell/router.ts'
 import type { Gateway, GatewayList } from '#shared/api/gateways.ts'
@@ -31,6 +30,8 @@ import {
   upstreamText,
   usesUpstream,
 } from './api-summary.ts'
+import { DiscoveryFailures, useTargetList } from '../definitions/discovery-failures.tsx'
+import { TRAFFIC_COLUMNS } from './traffic-columns.tsx'
 import { curlText } from './curl-text.ts'
 import { PluginTime } from '../cluster/plugin-time.tsx'
 import { Fact } from '../definitions/definition-view.tsx'
@@ -123,21 +124,19 @@ type RouteRow = {
   readonly target: string
   /** Empty without an access list. */
   readonly access: string
-  readonly requests: number
-  readonly errors: number
+  readonly traffic: Traffic | null
 }
 
 function Routes({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
-  const { byName, isOff } = useTraffic('route', `api:${api.name}`)
+  const { find, isOff } = useTraffic('route', `api:${api.name}`)
   const { spec, name } = api
   const rows = spec.routes.map((route, at): RouteRow => {
     const upstream = route.split === undefined ? (route.upstream ?? spec.upstream) : undefined
-    const { requests = 0, errors = 0 } =
-      byName.get(routeName(name, route, conditionMark(route))) ?? {}
+    const traffic = find(routeName(name, route, conditionMark(route)))
     const target = upstream === undefined ? otherTargetText([route]) : upstreamText(upstream)
     const list = findAccessList(route) ?? findAccessList(spec)
     const access = list === null ? '' : accessListText(list)
-    return { at, route, target, access, requests, errors }
+    return { at, route, target, access, traffic }
   })
   const columns = findAccessList(spec) === null ? ROUTE_COLUMNS : [...ROUTE_COLUMNS, ROUTE_ACCESS]
   return (
@@ -146,7 +145,7 @@ function Routes({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
       <Table
         label="Routes"
         rows={rows}
-        columns={isOff ? columns : [...columns, ...ROUTE_TRAFFIC]}
+        columns={isOff ? columns : [...columns, ...TRAFFIC_COLUMNS]}
         keyOf={({ at }) => String(at)}
         empty="There are no routes."
       />
@@ -171,22 +170,6 @@ const ROUTE_ACCESS: Column<RouteRow> = {
   title: 'Access',
   cell: ({ access }) => access,
 }
-
-const ROUTE_TRAFFIC: readonly Column<RouteRow>[] = [
-  {
-    id: 'requests',
-    title: 'Requests/h',
-    cell: ({ requests }) => formatShort(requests),
-    isNumber: true,
-  },
-  {
-    id: 'errors',
-    title: 'Errors',
-    cell: ({ requests, errors }) =>
-      errors === 0 ? '' : <span class="bad">{formatShare(errors, requests)}</span>,
-    isNumber: true,
-  },
-]
 
 function LastChange({ name }: { readonly name: string }) {
   const { data } = useApi<History>(`v1/history?kind=Api&name=${encodeURIComponent(name)}&limit=1`, {
@@ -262,6 +245,7 @@ function withKeys(spec: DefinitionResponse<ApiSpec>['spec']): DefinitionResponse
 function ApiProblems({ api, gateways: connected }: TargetsProps) {
   const { groups, internal } = api.spec
   const gateways = connected.filter(({ group }) => internal === true || hasGroup(groups, group))
+  const failures = useTargetList().data?.discoveryFailures ?? []
   const refused = gateways
     .flatMap(({ quarantined }) => quarantined)
     .find(({ kind, name }) => kind === 'Api' && name === api.name)
@@ -275,6 +259,9 @@ function ApiProblems({ api, gateways: connected }: TargetsProps) {
       {refused === undefined ? null : (
         <Notice type="error">Gateways reject this API: {refused.reason}</Notice>
       )}
+      <DiscoveryFailures
+        failures={failures.filter(({ upstream }) => usesUpstream(api, upstream))}
+      />
       <FailingTargets api={api} gateways={gateways} />
     </>
   )

@@ -1,20 +1,21 @@
 import type { DefinitionResponse } from '#shared/api/common.ts'
-import type { ResponseOf } from '#shared/api/contract.ts'
-import type { FleetTarget, GATEWAYS } from '#shared/api/gateways.ts'
+import type { FleetTarget } from '#shared/api/gateways.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import { Table, type Column } from '../components/table.tsx'
 import { Ago } from '../components/time.tsx'
+import { DiscoveryFailures, useTargetList } from '../definitions/discovery-failures.tsx'
 import { TargetName } from '../definitions/target-name.tsx'
-import { useApi } from '../shell/api.ts'
 import { href } from '../shell/router.ts'
 import { sharedUpstreams, usesUpstream } from './api-summary.ts'
 
 /** The state of an API's targets, as the gateways report it. */
 export function TargetHealth({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
-  const { data } = useApi<ResponseOf<typeof GATEWAYS.listTargets>>('v1/targets', { everyMs: 5_000 })
+  const { data } = useTargetList()
   const rows = data?.items.filter(({ upstream }) => usesUpstream(api, upstream)) ?? []
+  const failures = data?.discoveryFailures.filter(({ upstream }) => usesUpstream(api, upstream))
   return (
     <>
+      <DiscoveryFailures failures={failures ?? []} />
       {rows.length === 0 ? null : (
         <div class="api-targets">
           <Table

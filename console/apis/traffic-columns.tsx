@@ -1,13 +1,14 @@
 import { formatMs, formatShare, formatShort } from '../components/format.ts'
+import { Unknown } from '../components/notice.tsx'
 import type { Column } from '../components/table.tsx'
 import type { Traffic } from '../shell/extensions.tsx'
 
-/** Columns for the traffic of the last hour, in lists of APIs and of Consumers. */
+/** Columns for the traffic of the last hour, in lists of APIs, routes and Consumers. Null: it is unknown. */
 export const TRAFFIC_COLUMNS: readonly Column<{ readonly traffic: Traffic | null }>[] = [
   {
     id: 'requests',
     title: 'Requests/h',
-    cell: ({ traffic }) => (traffic === null ? '0' : formatShort(traffic.requests)),
+    cell: ({ traffic }) => (traffic === null ? <Unknown /> : formatShort(traffic.requests)),
     sort: ({ traffic }) => traffic?.requests ?? 0,
     isNumber: true,
   },
@@ -20,13 +21,14 @@ export const TRAFFIC_COLUMNS: readonly Column<{ readonly traffic: Traffic | null
       ) : (
         <span class="bad">{formatShare(traffic.errors, traffic.requests)}</span>
       ),
-    sort: ({ traffic }) => (traffic === null ? 0 : traffic.errors / traffic.requests),
+    sort: ({ traffic }) => (traffic === null ? 0 : traffic.errors / (traffic.requests || 1)),
     isNumber: true,
   },
   {
     id: 'p95',
     title: 'p95',
-    cell: ({ traffic }) => (traffic === null ? '' : formatMs(traffic.p95Ms)),
+    cell: ({ traffic }) =>
+      traffic === null || traffic.requests === 0 ? '' : formatMs(traffic.p95Ms),
     sort: ({ traffic }) => traffic?.p95Ms ?? 0,
     isNumber: true,
     isWide: true,

@@ -3,7 +3,7 @@ import type { DefinitionPage } from '#shared/api/definitions.ts'
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import { Confirm } from '../components/dialog.tsx'
 import { TextField } from '../components/field.tsx'
-import { Waiting } from '../components/notice.tsx'
+import { Unknown, Waiting } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
 import { toast } from '../components/toast.tsx'
 import type { SecretSpec } from '#shared/definitions/secrets/secret.ts'
@@ -31,13 +31,8 @@ export function Secrets() {
   const mayWrite = useMay('write')
   if (data === null) return <Waiting error={error} />
   const close = (): void => setAsked(null)
-  const source: Column<Secret> = {
-    id: 'source',
-    title: 'Rotation',
-    cell: ({ name }) => <Renewal {...statuses.data?.items.find((each) => each.name === name)} />,
-  }
   const columns = data.items.some(({ spec }) => spec.from !== undefined)
-    ? COLUMNS.toSpliced(1, 0, source)
+    ? COLUMNS.toSpliced(1, 0, createRotationColumn(statuses.data?.items ?? null))
     : COLUMNS
   const action: Column<Secret> = {
     id: 'actions',
@@ -146,4 +141,18 @@ function DeleteSecret({ name, onClose }: { readonly name: string; readonly onClo
       <p>A Secret cannot be deleted while a definition uses it.</p>
     </Confirm>
   )
+}
+
+/** `statuses` is null until they have loaded. */
+function createRotationColumn(statuses: readonly SecretStatus[] | null): Column<Secret> {
+  return {
+    id: 'source',
+    title: 'Rotation',
+    cell: ({ name }) =>
+      statuses === null ? (
+        <Unknown />
+      ) : (
+        <Renewal {...statuses.find((each) => each.name === name)} />
+      ),
+  }
 }

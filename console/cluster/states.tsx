@@ -24,6 +24,7 @@ export function GatewayState({ gateway }: { readonly gateway: Gateway }) {
     return <span class={status === 'stopped' ? 'badge' : 'badge bad'}>{text}</span>
   }
   if (revision === null) return <span class="badge">starting</span>
+  if (gateway.otherCluster !== null) return <span class="badge bad">serves another cluster</span>
   if (quarantined.length > 0)
     return <span class="badge bad">{formatCounted(quarantined.length, 'definition')} rejected</span>
   if (alarms.length > 0)
@@ -32,7 +33,7 @@ export function GatewayState({ gateway }: { readonly gateway: Gateway }) {
   return (
     <span class={isCurrent ? 'badge good' : 'badge warning'}>
       serves revision {revision}
-      {isCurrent ? '' : `, ${behind} behind`}
+      {isCurrent || behind === null ? '' : `, ${behind} behind`}
     </span>
   )
 }

@@ -34,6 +34,15 @@ export function Problem({ error }: { readonly error: unknown }) {
   )
 }
 
+/** Placeholder for a figure that is loading, or has failed to load. A 0 would be a false statement. */
+export function Unknown() {
+  return (
+    <span class="muted" role="img" aria-label="unknown" title="Not available">
+      –
+    </span>
+  )
+}
+
 /** Placeholder for content that is still loading. Shows the error if loading has failed. */
 export function Waiting({ error }: { readonly error: unknown }) {
   return error === null ? <p class="muted">Loading …</p> : <Problem error={error} />

@@ -1,7 +1,7 @@
 import type { ConsumerUsage } from '#shared/api/consumers.ts'
 import { Bar } from '../components/bar.tsx'
 import { formatAgo, formatExact, formatSome } from '../components/format.ts'
-import { Notice, Waiting } from '../components/notice.tsx'
+import { Notice, Unknown, Waiting } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
 import { useApi } from '../shell/api.ts'
 import { href } from '../shell/router.ts'
@@ -14,7 +14,7 @@ type Row = {
   readonly name: string
   readonly allowed: string
   readonly limit: number
-  /** Null: it depends on the request. */
+  /** Null: it depends on the request, or the gateways that may have counted are not responding. */
   readonly used: number | null
   readonly from: ConsumerUsage['quotas'][number]['from']
   readonly resetsAt?: string | null | undefined
@@ -62,7 +62,7 @@ export function Usage({
   )
 }
 
-function buildRows({ quotas, limits }: ConsumerUsage): readonly Row[] {
+function buildRows({ quotas, limits, silent }: ConsumerUsage): readonly Row[] {
   return [...quotas, ...limits]
     .map((each, id): Row => {
       const { name, from, only, limit = 0, usage } = each
@@ -70,8 +70,9 @@ function buildRows({ quotas, limits }: ConsumerUsage): readonly Row[] {
         ('api' in each ? each.api : undefined) ?? (from.type === 'api' ? from.name : undefined)
       const apis = own === undefined ? only && [...new Set(only.map(({ api }) => api))] : [own]
       // Keys and gateways count separately, and the highest count is rejected first.
+      const isUnknown = usage === null || (usage.length === 0 && silent.length > 0)
       const used =
-        usage === null || each.limit === undefined
+        isUnknown || each.limit === undefined
           ? null
           : Math.max(0, ...usage.map((count) => count.used))
       const [first] = usage ?? []
@@ -101,19 +102,22 @@ const COLUMNS: readonly Column<Row>[] = [
   {
     id: 'used',
     title: 'Used',
-    cell: ({ used }) => (used === null ? '–' : formatExact(used)),
+    cell: ({ used }) => (used === null ? <Unknown /> : formatExact(used)),
     sort: computeShare,
     isNumber: true,
   },
   {
     id: 'share',
     title: 'Share',
-    cell: (row) => (
-      <Bar
-        share={computeShare(row)}
-        tone={computeShare(row) >= 1 ? 'bad' : computeShare(row) >= WARNING_SHARE ? 'warning' : ''}
-      />
-    ),
+    cell: (row) =>
+      row.used === null ? null : (
+        <Bar
+          share={computeShare(row)}
+          tone={
+            computeShare(row) >= 1 ? 'bad' : computeShare(row) >= WARNING_SHARE ? 'warning' : ''
+          }
+        />
+      ),
     isWide: true,
   },
   {

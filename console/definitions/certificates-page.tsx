@@ -44,7 +44,7 @@ function CertificateList({ query }: Pick<PageProps, 'query'>) {
   const specs = new Map(definitions.items.map(({ name, spec }) => [name, spec]))
   const rows = (data?.items ?? []).map((status) => ({
     ...status,
-    groups: groupsText(specs.get(status.name)),
+    groups: specs.has(status.name) ? groupsText(specs.get(status.name)) : '',
     words: [status.name, status.issuer, ...status.hosts].join(' ').toLowerCase(),
   }))
   const list = { ...definitions, isComplete: data !== null, error }

@@ -9,6 +9,7 @@ import { Tabs } from '../components/tabs.tsx'
 import { docsHref } from '../shell/docs.ts'
 import {
   listExtensions,
+  NO_TRAFFIC,
   type PageProps,
   type TrafficByName,
   type Starter,
@@ -25,7 +26,6 @@ type PageKind = 'Upstream' | 'Certificate' | 'Plan'
 export const ADD = '+new'
 
 const PARTS = { '': 'Overview', edit: 'Edit' }
-const NO_TRAFFIC: TrafficByName = { byName: new Map(), isOff: true }
 
 /** `Add an Upstream` */
 export function addTitle(kind: string): string {

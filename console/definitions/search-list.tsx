@@ -27,8 +27,9 @@ export function SearchList<Row>(props: SearchListProps<Row>) {
     const words = search.toLowerCase().split(/\s+/)
     return rows
       .filter((row) => words.every((word) => row.words.includes(word)))
-      .map((row) => ({ ...row, traffic: traffic.byName.get(row.name) ?? null }))
-  }, [rows, search, traffic.byName])
+      .map((row) => ({ ...row, traffic: traffic.find(row.name) }))
+  }, [rows, search, traffic.find])
+  const progress = total === 0 ? '' : `${formatCount(total)} loaded …`
   return (
     <>
       <div class="filters">
@@ -41,7 +42,7 @@ export function SearchList<Row>(props: SearchListProps<Row>) {
         />
         {children}
         <span class="muted" role="status">
-          {isComplete ? formatFound(shown.length, total, noun) : `${formatCount(total)} loaded …`}
+          {isComplete ? formatFound(shown.length, total, noun) : progress}
         </span>
       </div>
       <Table
@@ -51,6 +52,7 @@ export function SearchList<Row>(props: SearchListProps<Row>) {
         keyOf={({ name }) => name}
         empty={isComplete ? `No ${noun} matches the search.` : 'Loading …'}
       />
+      {traffic.isOff || traffic.notice === undefined ? null : <p class="hint">{traffic.notice}</p>}
     </>
   )
 }

@@ -1,22 +1,23 @@
 import { useMemo } from 'preact/hooks'
 import type { DefinitionResponse } from '#shared/api/common.ts'
-import type { FleetTarget } from '#shared/api/gateways.ts'
+import type { DiscoveryFailure, FleetTarget } from '#shared/api/gateways.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import {
   findProviderDefaults,
   formatDiscovery,
 } from '#shared/definitions/upstreams/discovery-providers.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
+import { isFailing } from '#shared/target-standings.ts'
 import { formatSome } from '../components/format.ts'
+import { Unknown } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
 import { Ago } from '../components/time.tsx'
-import { useApi } from '../shell/api.ts'
 import { useDefinitions } from '../shell/definitions.ts'
 import { Panels, useTraffic, type PageProps } from '../shell/extensions.tsx'
 import { Fact } from './definition-view.tsx'
+import { DiscoveryFailures, useTargetList } from './discovery-failures.tsx'
 import { KindList, KindPage, Links } from './kind-page.tsx'
 import { TargetName } from './target-name.tsx'
-import { isFailing } from './targets.ts'
 
 /** `#/upstreams`: the Upstreams, with the health of their targets. */
 export function UpstreamsPage({ path, query }: PageProps) {
@@ -33,9 +34,15 @@ type Target = Partial<Omit<FleetTarget, 'backup'>> & {
   readonly backup?: boolean | undefined
 }
 
+type UpstreamState = {
+  readonly targets: readonly Target[]
+  readonly failures: readonly DiscoveryFailure[]
+  readonly isLoaded: boolean
+}
+
 /** Returns a function that lists the configured and the discovered targets of an Upstream. */
-function useTargets(): (name: string, spec: UpstreamSpec) => readonly Target[] {
-  const { data } = useApi<{ items: readonly FleetTarget[] }>('v1/targets', { everyMs: 5_000 })
+function useTargets(): (name: string, spec: UpstreamSpec) => UpstreamState {
+  const { data } = useTargetList()
   const byUpstream = useMemo(
     () => Map.groupBy(data?.items ?? [], ({ upstream }) => upstream),
     [data],
@@ -43,7 +50,12 @@ function useTargets(): (name: string, spec: UpstreamSpec) => readonly Target[] {
   return (name, { targets = [] }) => {
     const seen = byUpstream.get(`Upstream/${name}`) ?? []
     const origins = new Set(seen.map(({ url }) => originOf(url)))
-    return [...seen, ...targets.filter(({ url }) => !origins.has(originOf(url)))]
+    return {
+      targets: [...seen, ...targets.filter(({ url }) => !origins.has(originOf(url)))],
+      failures:
+        data?.discoveryFailures.filter(({ upstream }) => upstream === `Upstream/${name}`) ?? [],
+      isLoaded: data !== null,
+    }
   }
 }
 
@@ -51,10 +63,11 @@ function originOf(url: string): string {
   return URL.parse(url)?.href ?? url
 }
 
-/** Returns the names of the APIs that use each Upstream. */
-function useUsers(): ReadonlyMap<string, readonly string[]> {
-  const { items } = useDefinitions<ApiSpec>('Api')
+/** Returns the names of the APIs that use each Upstream. Null until all APIs have loaded. */
+function useUsers(): ReadonlyMap<string, readonly string[]> | null {
+  const { items, isComplete } = useDefinitions<ApiSpec>('Api')
   return useMemo(() => {
+    if (!isComplete) return null
     const users = new Map<string, string[]>()
     for (const { name, spec } of items) {
       const holders = [
@@ -72,12 +85,11 @@ function useUsers(): ReadonlyMap<string, readonly string[]> {
       }
     }
     return users
-  }, [items])
+  }, [items, isComplete])
 }
 
-type Row = {
+type Row = UpstreamState & {
   readonly name: string
-  readonly targets: readonly Target[]
   readonly apis: readonly string[]
 }
 
@@ -85,16 +97,13 @@ function UpstreamList({ query }: Pick<PageProps, 'query'>) {
   const list = useDefinitions<UpstreamSpec>('Upstream')
   const [targetsOf, users] = [useTargets(), useUsers()]
   const traffic = useTraffic('upstream', 'upstream:Upstream/*')
-  const byName = new Map(
-    [...traffic.byName].map(([id, each]) => [id.replace('Upstream/', ''), each]),
-  )
   const rows = list.items.map(({ name, spec }) => {
-    const [targets, apis] = [targetsOf(name, spec), users.get(name) ?? []]
+    const [state, apis] = [targetsOf(name, spec), users?.get(name) ?? []]
     return {
+      ...state,
       name,
-      targets,
       apis,
-      words: [name, ...apis, ...targets.map(({ url }) => url)].join(' ').toLowerCase(),
+      words: [name, ...apis, ...state.targets.map(({ url }) => url)].join(' ').toLowerCase(),
     }
   })
   return (
@@ -102,7 +111,7 @@ function UpstreamList({ query }: Pick<PageProps, 'query'>) {
       kind="Upstream"
       docs="guides/upstreams"
       columns={COLUMNS}
-      traffic={{ ...traffic, byName }}
+      traffic={{ ...traffic, find: (name) => traffic.find(`Upstream/${name}`) }}
       {...{ query, list, rows }}
     />
   )
@@ -112,16 +121,20 @@ const COLUMNS: readonly Column<Row>[] = [
   {
     id: 'health',
     title: 'Health',
-    cell: ({ targets }) => <Health targets={targets} />,
-    sort: ({ targets }) => -countFailing(targets),
+    cell: (row) => <Health {...row} />,
+    sort: ({ targets, failures }) => -countFailing(targets) - failures.length,
   },
   {
     id: 'targets',
     title: 'Targets',
-    cell: ({ targets }) =>
-      formatSome(
-        targets.map(({ url }) => url),
-        1,
+    cell: ({ targets, failures: [failure] }) =>
+      failure === undefined ? (
+        formatSome(
+          targets.map(({ url }) => url),
+          1,
+        )
+      ) : (
+        <span title={failure.reason}>{failure.reason}</span>
       ),
     isWide: true,
   },
@@ -132,7 +145,9 @@ function countFailing(targets: readonly Target[]): number {
   return targets.filter(({ state = 'up' }) => isFailing({ state })).length
 }
 
-function Health({ targets }: { readonly targets: readonly Target[] }) {
+function Health({ targets, failures, isLoaded }: UpstreamState) {
+  if (!isLoaded) return <Unknown />
+  if (failures.length > 0) return <span class="badge bad">discovery failing</span>
   const known = targets.filter(({ state }) => state !== undefined).length
   const failing = countFailing(targets)
   if (known === 0) return <span class="badge">no data</span>
@@ -145,7 +160,7 @@ function Health({ targets }: { readonly targets: readonly Target[] }) {
 }
 
 function UpstreamOverview({ name, spec }: DefinitionResponse<UpstreamSpec>) {
-  const targets = useTargets()(name, spec)
+  const [state, users] = [useTargets()(name, spec), useUsers()]
   const {
     balance = 'round-robin',
     health,
@@ -154,22 +169,23 @@ function UpstreamOverview({ name, spec }: DefinitionResponse<UpstreamSpec>) {
   const checks = Object.keys(health ?? {}).filter((each) => each === 'active' || each === 'passive')
   return (
     <>
+      <DiscoveryFailures failures={state.failures} />
       <section class="panel facts">
         <Fact title="Health">
-          <Health targets={targets} />
+          <Health {...state} />
         </Fact>
         {discover === undefined ? null : <Fact title="Source">{formatDiscovery(discover)}</Fact>}
         <Fact title="Load balancing">{balance}</Fact>
         <Fact title="Health checks">{checks.join(' and ') || 'None'}</Fact>
         <Fact title="Used by">
-          <Links plural="apis" names={useUsers().get(name) ?? []} />
+          {users === null ? <Unknown /> : <Links plural="apis" names={users.get(name) ?? []} />}
         </Fact>
       </section>
       <section class="group">
         <h2>Targets</h2>
         <Table
           label="Targets"
-          rows={targets}
+          rows={state.targets}
           columns={TARGET_COLUMNS}
           keyOf={({ url }) => url}
           empty={

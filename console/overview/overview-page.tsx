@@ -16,8 +16,8 @@ import { Panels } from '../shell/extensions.tsx'
 export function OverviewPage() {
   const { data: apis } = useApi<DefinitionPage>('v1/apis?limit=1', { on: ['Api'] })
   const fleet = {
-    cluster: useApi<Cluster>('v1/cluster', { on: ['cluster', '*'] }).data,
-    gateways: useApi<GatewayList>('v1/gateways', { on: ['gateways', '*'] }).data,
+    cluster: useApi<Cluster>('v1/cluster', { on: ['cluster', '*'] }),
+    gateways: useApi<GatewayList>('v1/gateways', { on: ['gateways', '*'] }),
   }
   return (
     <>

@@ -1,18 +1,21 @@
 import type { CertificateStatus, SecretStatus } from '#shared/api/certificates.ts'
 import type { Cluster } from '#shared/api/cluster.ts'
-import type { FleetTarget, Gateway } from '#shared/api/gateways.ts'
+import type { Gateway, TargetList } from '#shared/api/gateways.ts'
 import type { RolloutStatus } from '#shared/api/rollouts.ts'
+import { isFailing, NO_TARGETS_FOUND } from '#shared/target-standings.ts'
 import { formatAgo, formatCounted, formatSentence, formatSome } from '../components/format.ts'
-import { isFailing, upstreamHref } from '../definitions/targets.ts'
-import { changesText } from '../history/changes-text.ts'
+import { upstreamHref } from '../definitions/targets.ts'
+import { changesText, kindTitle, mainChanges } from '../history/changes-text.ts'
 import type { Problem } from '../shell/extensions.tsx'
 import { href } from '../shell/router.ts'
+import { ownerOf } from './causes.ts'
 
 const HALTED_SHOWN_MS = 3_600_000
 
 /** Nodes that do not respond, and their alarms. */
 export function nodeProblems({ leader, members }: Cluster): readonly Problem[] {
-  const problem = (title: string, detail: string): Problem => ({
+  const problem = (title: string, detail: string, cause = 'nodes'): Problem => ({
+    causes: [cause],
     severity: 'bad',
     title,
     detail,
@@ -26,7 +29,9 @@ export function nodeProblems({ leader, members }: Cluster): readonly Problem[] {
     ...(leader === null ? [noLeader] : []),
     ...members.flatMap(({ name, healthy, alarms }) =>
       healthy
-        ? alarms.map(({ reason }) => problem(`Node ${name} has an alarm`, formatSentence(reason)))
+        ? alarms.map((alarm) =>
+            problem(`Node ${name} has an alarm`, formatSentence(alarm.reason), alarm.name),
+          )
         : [
             problem(
               `Node ${name} is not responding`,
@@ -45,16 +50,16 @@ export function gatewayProblems(gateways: readonly Gateway[]): readonly Problem[
   const alike = Map.groupBy(found, ({ one, detail }) => `${one} ${detail}`)
   return [...alike.values()].flatMap(([first, ...others]) => {
     if (first === undefined) return []
-    const { severity, name, one, many, detail } = first
+    const { name, one, many, ...fault } = first
     if (others.length === 0)
-      return { severity, title: `Gateway ${name} ${one}`, detail, href: href(['gateways', name]) }
+      return { ...fault, title: `Gateway ${name} ${one}`, href: href(['gateways', name]) }
     const names = formatSome([first, ...others].map((each) => each.name))
-    return { severity, title: `Gateways ${names} ${many}`, detail, href: href(['gateways']) }
+    return { ...fault, title: `Gateways ${names} ${many}`, href: href(['gateways']) }
   })
 }
 
 /** `one` and `many` continue a sentence about one gateway, or about several. */
-type Fault = Pick<Problem, 'severity' | 'detail'> & Readonly<Record<'one' | 'many', string>>
+type Fault = Omit<Problem, 'title' | 'href'> & Readonly<Record<'one' | 'many', string>>
 
 function collectFaults({
   connected,
@@ -93,29 +98,73 @@ function collectFaults({
     `${formatCounted(behind ?? 0, 'change')} not yet applied.`,
   )
   return [
-    ...((behind ?? 0) > 0 ? [{ ...late, severity: 'warning' } as const] : []),
-    ...quarantined.map(({ kind, name, reason }) =>
-      fault(`rejects ${kind} ${name}`, `reject ${kind} ${name}`, formatSentence(reason)),
-    ),
-    ...alarms.map(({ reason }) => fault('has an alarm', 'have an alarm', formatSentence(reason))),
+    ...((behind ?? 0) > 0 ? [{ ...late, severity: 'warning', causes: ['behind'] } as const] : []),
+    ...quarantined.map(({ kind, name, reason }) => {
+      const [what, definitions] = [`${kindTitle(kind)} ${name}`, [`${kind}/${name}`]]
+      return {
+        ...fault(`rejects ${what}`, `reject ${what}`, formatSentence(reason)),
+        causes: definitions,
+        // A gateway rejects the latest version of a definition.
+        origin: { definitions, beganBetween: () => true },
+      }
+    }),
+    ...alarms.map(({ name, reason, since }) => ({
+      ...fault('has an alarm', 'have an alarm', formatSentence(reason)),
+      causes: [name],
+      ...(name.includes('/') && createOrigin(name, since)),
+    })),
   ]
 }
 
-/** One entry for each upstream with failing targets. */
-export function targetProblems(targets: readonly FleetTarget[]): readonly Problem[] {
-  return [...Map.groupBy(targets, ({ upstream }) => upstream)].flatMap(([upstream, all]) => {
-    const failing = all.filter(isFailing)
+function createOrigin(definition: string, since: string | undefined): Pick<Problem, 'origin'> {
+  if (since === undefined) return {}
+  const sinceMs = Date.parse(since)
+  const beganBetween = (fromMs: number, toMs: number) => sinceMs >= fromMs && sinceMs <= toMs
+  return { origin: { definitions: [definition], beganBetween } }
+}
+
+function formatOwner(owner: string): string {
+  const [kind = '', name = ''] = owner.split('/')
+  return `${kindTitle(kind)} ${name}`
+}
+
+/** One entry for each upstream whose discovery fails. */
+export function discoveryProblems({ items, discoveryFailures }: TargetList): readonly Problem[] {
+  return discoveryFailures.map(({ upstream, reason, since }) => {
+    const owner = ownerOf(upstream)
+    const isEmpty = reason === NO_TARGETS_FOUND
+    const hasTargets = !isEmpty && items.some((target) => target.upstream === upstream)
+    return {
+      severity: hasTargets ? 'warning' : 'bad',
+      title: `Discovery of ${formatOwner(owner)} is failing`,
+      detail: `${formatSentence(reason)}${hasTargets ? ' The last targets stay in use.' : ''}`,
+      href: upstreamHref(upstream),
+      causes: isEmpty ? [owner] : [owner, reason],
+      ...createOrigin(owner, since),
+    }
+  })
+}
+
+/** One entry for each definition with failing targets. */
+export function targetProblems({ items }: TargetList): readonly Problem[] {
+  return [...Map.groupBy(items, ({ upstream }) => ownerOf(upstream))].flatMap(([owner, listed]) => {
+    // Several routes of an API may have the same target.
+    const count = new Set(listed.map(({ url }) => url)).size
+    const failing = listed.filter(isFailing)
+    const urls = [...new Set(failing.map(({ url }) => url))]
     const [first] = failing
     if (first === undefined) return []
-    const owner = upstream.replace('/', ' ').replace(/^Api /, 'API ')
-    const count = all.length === 1 ? 'The target' : `${failing.length} of ${all.length} targets`
+    const subject = count === 1 ? 'The target' : `${urls.length} of ${count} targets`
     const reason =
       first.lastFailure === null ? '' : ` · ${formatSentence(first.lastFailure.reason)}`
+    const [since] = failing.flatMap(({ failingSince }) => failingSince ?? []).sort()
     return {
-      severity: failing.length === all.length ? 'bad' : 'warning',
-      title: `${count} of ${owner} ${failing.length === 1 ? 'is' : 'are'} failing`,
-      detail: `${formatSome(failing.map(({ url }) => url))}${reason}`,
-      href: upstreamHref(upstream),
+      severity: urls.length === count ? 'bad' : 'warning',
+      title: `${subject} of ${formatOwner(owner)} ${urls.length === 1 ? 'is' : 'are'} failing`,
+      detail: `${formatSome(urls)}${reason}`,
+      href: upstreamHref(owner),
+      causes: [owner, ...urls],
+      ...createOrigin(owner, since),
     }
   })
 }
@@ -130,6 +179,7 @@ export function certificateProblems(
         severity: state === 'valid' ? 'warning' : 'bad',
         title: `Certificate ${name} cannot be ${state === 'pending' ? 'issued' : 'renewed'}`,
         detail: formatSentence(error.message),
+        causes: [`Certificate/${name}`, error.message],
         href: href(['certificates', name]),
       }
     if (state === 'valid' || state === 'pending') return []
@@ -138,6 +188,7 @@ export function certificateProblems(
       severity: state === 'expiring' ? 'warning' : 'bad',
       title: `Certificate ${name} ${state === 'not yet valid' ? 'is not valid yet' : `${verb} ${formatAgo(validTo)}`}`,
       detail: hosts.length === 0 ? '' : `It is served for ${formatSome(hosts)}.`,
+      causes: [`Certificate/${name}`],
       href: href(['certificates', name]),
     }
   })
@@ -153,6 +204,7 @@ export function secretProblems(secrets: readonly SecretStatus[]): readonly Probl
       title: `${own.length === 1 ? 'Secret' : 'Secrets'} ${formatSome(own.map(({ name }) => name))} cannot be refreshed`,
       detail: `${formatSentence(message)} The last value stays in use.`,
       href: href(['cluster', 'secrets']),
+      causes: [message],
     }),
   )
 }
@@ -169,11 +221,14 @@ export function rolloutProblems(rollouts: readonly RolloutStatus[]): readonly Pr
       }
     const isRecent = at === 0 && Date.now() - Date.parse(startedAt) < HALTED_SHOWN_MS
     if (state !== 'halted' || !isRecent) return []
+    const changed = mainChanges(changes).map(({ kind, name }) => `${kind}/${name}`)
     return {
       ...about,
       severity: 'warning',
       title: `Rollout ${id} was halted`,
       detail: formatSentence(reason ?? ''),
+      // A large rollout would join problems that are unrelated.
+      causes: changed.length === 1 ? changed : [],
     }
   })
 }

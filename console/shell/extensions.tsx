@@ -45,9 +45,10 @@ export type PanelProps = { readonly name: string; readonly proposed?: object | u
 /** Requests of one group within the last hour. */
 export type Traffic = { readonly requests: number; readonly errors: number; readonly p95Ms: number }
 
-/** Traffic by the values of one field. `isOff`: none is recorded, and `notice` may explain why. */
+/** Traffic by the values of one field. `isOff`: none is recorded, or the user may not read it. `notice` explains missing figures. */
 export type TrafficByName = {
-  readonly byName: ReadonlyMap<string, Traffic>
+  /** Null: the traffic is unknown, because it is loading or has failed to load. */
+  readonly find: (name: string) => Traffic | null
   readonly isOff: boolean
   readonly notice?: string
 }
@@ -58,6 +59,15 @@ export type Problem = {
   readonly title: string
   readonly detail: string
   readonly href: string
+  /** Its subject, such as `Upstream/pets`, and then what causes it, such as the URL of a target. Problems that have one in common share a row. */
+  readonly causes?: readonly string[]
+  /** How to find the change with which it began. */
+  readonly origin?: {
+    /** The latest change of these is the suspect. Each is `KIND/NAME`. */
+    readonly definitions: readonly string[]
+    /** Whether the problem began in this period, in milliseconds since 1970. May throw ApiError. */
+    readonly beganBetween: (fromMs: number, toMs: number) => boolean | Promise<boolean>
+  }
 }
 
 /** A way to add a definition: a tab at `#/KINDS/+new/PATH`, and the spec to start from. */
@@ -93,7 +103,8 @@ export function listExtensions(): readonly ConsoleExtension[] {
   return extensions
 }
 
-const NO_TRAFFIC: TrafficByName = { byName: new Map(), isOff: true }
+/** For lists without traffic columns. */
+export const NO_TRAFFIC: TrafficByName = { find: () => null, isOff: true }
 
 /** Returns the traffic of the last hour, if an extension provides it. */
 export function useTraffic(field: string, filter?: string): TrafficByName {

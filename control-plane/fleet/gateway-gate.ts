@@ -178,12 +178,13 @@ export class GatewayGate {
       return own
     }
     const hasUpstream = ({ upstream }: { upstream: string }) => this.isKeyInScope(sender, upstream)
-    const { failing, targets, alarms, labels, pluginLoads } = report
+    const { failing, targets, discoveryFailures, alarms, labels, pluginLoads } = report
     return {
       ...report,
       quarantined: keep(report.quarantined, ({ kind, name }) => this.isInScope(sender, kind, name)),
       ...(failing && { failing: keep(failing, hasUpstream) }),
       ...(targets && { targets: keep(targets, hasUpstream) }),
+      ...(discoveryFailures && { discoveryFailures: keep(discoveryFailures, hasUpstream) }),
       ...(alarms && {
         alarms: keep(alarms, ({ name }) => !name.includes('/') || this.isKeyInScope(sender, name)),
       }),
@@ -252,6 +253,11 @@ function truncated(report: GatewayReport, itemsMax: number): GatewayReport {
     failing: failing.slice(0, itemsMax),
     targets: targets.slice(0, itemsMax),
     ...(omitted > 0 && { targetsOmitted: omitted }),
+    ...(report.discoveryFailures && {
+      discoveryFailures: report.discoveryFailures
+        .slice(0, itemsMax)
+        .map((each) => ({ ...each, reason: shorten(each.reason) })),
+    }),
     alarms: alarms.slice(0, itemsMax),
     pluginLoads: pluginLoads.slice(0, itemsMax),
     ...(report.plugins && { plugins: report.plugins.slice(0, itemsMax) }),

@@ -53,7 +53,7 @@ export type UpstreamReport = {
   readonly breaker: BreakerState | null
   /** Mirrored requests that were cancelled or never sent. */
   readonly mirrorsDropped: number
-  /** From the worker with the oldest result. Null when the definition lists the targets. */
+  /** From a worker whose lookup failed, or else the one with the oldest result. Null when the definition lists the targets. */
   readonly discovery: DiscoveryReport | null
   readonly targets: readonly TargetReport[]
 }
@@ -121,6 +121,7 @@ function reportDiscovery({ standing }: Discovery, nowMs: number): DiscoveryRepor
 
 function worseKnown(a: DiscoveryReport | null, b: DiscoveryReport | null): DiscoveryReport | null {
   if (a === null || b === null) return a ?? b
+  if ((a.failure === null) !== (b.failure === null)) return a.failure === null ? b : a
   const age = (report: DiscoveryReport): number => report.foundAgoMs ?? Number.POSITIVE_INFINITY
   return age(a) > age(b) ? a : b
 }

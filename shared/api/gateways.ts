@@ -72,12 +72,25 @@ const targetsSchema = z.strictObject({
         zone: z.string().optional().describe('Its availability zone, if it has one.'),
         state: standingSchema.describe('The worst state on any gateway.'),
         gateways: z.array(z.strictObject({ name: z.string(), state: standingSchema })),
+        failingSince: timeSchema
+          .optional()
+          .describe('When a gateway first saw it fail. Omitted: it is not failing.'),
         lastFailure: z
           .strictObject({ time: timeSchema, reason: z.string(), gateway: z.string() })
           .nullable(),
       }),
     )
     .describe('The targets that connected gateways have called or checked, the worst first.'),
+  discoveryFailures: z
+    .array(
+      z.strictObject({
+        upstream: z.string(),
+        reason: z.string().describe('From the gateway on which it has failed the longest.'),
+        since: timeSchema,
+        gateways: z.array(z.string()).describe('The gateways on which it fails.'),
+      }),
+    )
+    .describe('The upstreams whose discovery fails, or finds no targets.'),
   incomplete: z
     .array(z.string())
     .describe('Gateways with too many targets to report. They omit the healthy ones first.'),
@@ -183,5 +196,9 @@ export const GATEWAYS = defineContracts('Gateways', {
 export type GatewayList = ResponseOf<typeof GATEWAYS.listGateways>
 /** A gateway in the list. */
 export type Gateway = GatewayList['items'][number]
+/** The targets of all gateways, and the upstreams whose discovery fails. */
+export type TargetList = ResponseOf<typeof GATEWAYS.listTargets>
 /** A target, as all gateways see it. */
-export type FleetTarget = ResponseOf<typeof GATEWAYS.listTargets>['items'][number]
+export type FleetTarget = TargetList['items'][number]
+/** An upstream whose discovery fails on some gateways. */
+export type DiscoveryFailure = TargetList['discoveryFailures'][number]

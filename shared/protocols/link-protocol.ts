@@ -34,6 +34,7 @@ export function isSameButProgress(before: GatewayReport | null, report: GatewayR
     isSame(before.failing, report.failing) &&
     isSame(before.targets, report.targets) &&
     before.targetsOmitted === report.targetsOmitted &&
+    isSame(before.discoveryFailures, report.discoveryFailures) &&
     isSame(before.extensions, report.extensions) &&
     isSame(before.alarms, report.alarms) &&
     isSame(before.quarantined, report.quarantined)

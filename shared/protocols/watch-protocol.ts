@@ -147,6 +147,7 @@ export const gatewayReportSchema = z.strictObject({
         state: z.enum(TARGET_STANDINGS),
         backup: z.literal(true).optional(),
         zone: z.string().regex(ZONE_NAME).optional(),
+        failingSince: z.iso.datetime().optional(),
         lastFailure: z
           .strictObject({ time: z.iso.datetime(), reason: z.string().max(4_096) })
           .optional(),
@@ -156,6 +157,17 @@ export const gatewayReportSchema = z.strictObject({
     .optional(),
   /** How many further targets there are. */
   targetsOmitted: z.int().min(1).optional(),
+  /** The upstreams whose discovery fails, or finds no targets. */
+  discoveryFailures: z
+    .array(
+      z.strictObject({
+        upstream: z.string().max(300),
+        reason: z.string().max(4_096),
+        since: z.iso.datetime(),
+      }),
+    )
+    .max(FAILING_TARGETS_MAX)
+    .optional(),
   /** The busiest plugins of the last few seconds. */
   pluginLoads: z.array(pluginLoadSchema).max(PLUGIN_LOADS_MAX).optional(),
   alarms: alarmsSchema.optional(),

@@ -145,9 +145,21 @@ test('a team sees neither the targets nor the past routes of other teams', async
     url: 'http://a',
     state: 'up',
   }))
-  const report = { revision, hash: '0'.repeat(64), version: '1', quarantined: [], targets }
+  const since = new Date().toISOString()
+  const discoveryFailures = targets.map(({ upstream }) => ({ upstream, reason: 'refused', since }))
+  const report = {
+    revision,
+    hash: '0'.repeat(64),
+    version: '1',
+    quarantined: [],
+    targets,
+    discoveryFailures,
+  }
   await callAs(cluster.adminToken, url, 'POST /v1/gateways/gw1/report', { json: report })
   const seenBy = async (token: string) => (await callAs(token, url, 'GET /v1/targets')).body.items
   expect(await seenBy(cluster.adminToken)).toHaveLength(2)
   expect(await seenBy(team)).toMatchObject([{ upstream: 'Api/shop' }])
+  expect((await callAs(team, url, 'GET /v1/targets')).body.discoveryFailures).toMatchObject([
+    { upstream: 'Api/shop', gateways: ['gw1'] },
+  ])
 })

@@ -81,8 +81,9 @@ describe('the demo', needs('chromium'), () => {
 
     await page.goto(consoleUrl)
     click = clicker()
-    await click(page.getByRole('link', { name: 'Move payments to the new host' }))
-    await click(page.getByRole('button', { name: 'Revert this change' }))
+    const row = attention.getByRole('listitem').filter({ hasText: 'payments' })
+    await row.getByText(/Began with revision \d+: Move payments to the new host/).waitFor()
+    await click(row.getByRole('button', { name: 'Revert' }))
     await click(page.getByRole('dialog').getByRole('button', { name: 'Revert' }))
     await page.getByText(/Gateways serve it/).waitFor()
     expect((await send('/payments/refunds', 'demo-key-of-acme-web')).status).toBe(200)

@@ -1,4 +1,4 @@
-import { GATEWAYS, type FleetTarget } from '#shared/api/gateways.ts'
+import { GATEWAYS, type DiscoveryFailure, type FleetTarget } from '#shared/api/gateways.ts'
 import { parseKind } from '#shared/definitions/kinds.ts'
 import { DEFAULT_GROUP } from '#shared/groups.ts'
 import { sliced } from '#shared/process/slices.ts'
@@ -13,6 +13,7 @@ type ReportedTarget = NonNullable<GatewayReport['targets']>[number] & { readonly
 export const TARGETS_CALL = localCall(GATEWAYS.listTargets, async ({ api, request, query }) => {
   const sees = seenByName(api, request)
   const byTarget = new Map<string, [ReportedTarget, ...ReportedTarget[]]>()
+  const failures = new Map<string, Omit<DiscoveryFailure, 'gateways'> & { gateways: string[] }>()
   const incomplete: string[] = []
   for await (const { status } of sliced(api.gateways.list())) {
     const { connected, group = DEFAULT_GROUP, name: gateway, report } = status
@@ -20,6 +21,11 @@ export const TARGETS_CALL = localCall(GATEWAYS.listTargets, async ({ api, reques
     if (!connected || report === null || report.otherCluster !== undefined) continue
     if (group !== (query.group ?? group)) continue
     if (report.targetsOmitted !== undefined) incomplete.push(gateway)
+    for (const failure of report.discoveryFailures ?? []) {
+      const known = failures.get(failure.upstream) ?? { ...failure, gateways: [] }
+      known.gateways.push(gateway)
+      failures.set(failure.upstream, failure.since < known.since ? { ...known, ...failure } : known)
+    }
     for (const target of report.targets ?? []) {
       const key = `${target.upstream} ${target.url}`
       const reports = byTarget.get(key)
@@ -27,15 +33,19 @@ export const TARGETS_CALL = localCall(GATEWAYS.listTargets, async ({ api, reques
       else reports.push({ ...target, gateway })
     }
   }
+  const isVisible = ({ upstream }: { readonly upstream: string }): boolean => {
+    const [prefix = '', name = ''] = upstream.split('/')
+    const kind = parseKind(prefix)
+    return kind !== null && sees(kind, name)
+  }
   const items = [...byTarget]
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([, reports]) => merged(reports))
-    .filter(({ upstream }) => {
-      const [prefix = '', name = ''] = upstream.split('/')
-      const kind = parseKind(prefix)
-      return kind !== null && sees(kind, name)
-    })
-  return { items: items.sort(worstFirst), incomplete }
+    .filter(isVisible)
+  const discoveryFailures = [...failures.values()]
+    .filter(isVisible)
+    .sort((a, b) => (a.upstream < b.upstream ? -1 : 1))
+  return { items: items.sort(worstFirst), discoveryFailures, incomplete }
 })
 
 function merged(reports: [ReportedTarget, ...ReportedTarget[]]): FleetTarget {
@@ -44,8 +54,9 @@ function merged(reports: [ReportedTarget, ...ReportedTarget[]]): FleetTarget {
   for (const { gateway, lastFailure: own } of reports) {
     if (own !== undefined && own.time > (lastFailure?.time ?? '')) lastFailure = { ...own, gateway }
   }
+  const [failingSince] = reports.flatMap((each) => each.failingSince ?? []).sort()
   const gateways = reports.map((each) => ({ name: each.gateway, state: each.state }))
   const backup = reports.every((each) => each.backup) || undefined
   const zone = reports.find((each) => each.zone !== undefined)?.zone
-  return { upstream, url, backup, zone, state, gateways, lastFailure }
+  return { upstream, url, backup, zone, state, gateways, failingSince, lastFailure }
 }

@@ -18,8 +18,8 @@ const BUSIEST_MAX = 5
 /** The busiest APIs, and the traffic of all. */
 export function OverviewTraffic() {
   const { rows, isOff, error } = useTraffic('api', '!api:')
-  if (isOff) return <AnalyticsOff />
   if (error?.status === 403) return null
+  if (isOff) return <AnalyticsOff />
   if (rows === null || error?.code === 'OVERLOADED') return <Waiting error={error} />
   const busiest = rows.toSorted((a, b) => b.requests - a.requests).slice(0, BUSIEST_MAX)
   const most = busiest[0]?.requests ?? 1

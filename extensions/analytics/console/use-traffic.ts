@@ -6,6 +6,8 @@ import type { LastUses, Totals, TotalsRow } from '../contracts.ts'
 const NOTICE =
   'Analytics is off. Start the nodes with “--analytics on” to see the traffic of each API.'
 
+const NO_REQUESTS = { requests: 0, errors: 0, p95Ms: 0 }
+
 /** Traffic and errors of the last hour, grouped by a field of access records, and renewed every ten seconds. */
 export function useTraffic(
   field: string,
@@ -15,12 +17,24 @@ export function useTraffic(
   const { data, error } = useApi<Totals>(`v1/analytics?by=${field}${filtered}`, {
     everyMs: 10_000,
   })
-  const byName = useMemo(
-    () => new Map(data?.rows.map((row) => [String(row[field]), row] as const)),
-    [data, field],
-  )
-  const isOff = error?.code === 'ANALYTICS_OFF'
-  return { byName, rows: data?.rows ?? null, error, isOff, ...(isOff && { notice: NOTICE }) }
+  const find = useMemo(() => {
+    // Old figures would look current.
+    if (data === null || error !== null) return () => null
+    const byName = new Map(data.rows.map((row) => [String(row[field]), row] as const))
+    const absent = data.more === true || data.missing.length > 0 ? null : NO_REQUESTS
+    return (name: string) => byName.get(name) ?? absent
+  }, [data, error, field])
+  const isOff = error?.code === 'ANALYTICS_OFF' || error?.status === 403
+  const notice = describeGaps(data, error)
+  return { find, rows: data?.rows ?? null, error, isOff, ...(notice !== null && { notice }) }
+}
+
+function describeGaps(data: Totals | null, error: ApiError | null): string | null {
+  if (error?.code === 'ANALYTICS_OFF') return NOTICE
+  if (error !== null)
+    return error.status === 403 ? null : `The traffic is unknown. ${error.message}`
+  if (data === null || data.missing.length === 0) return null
+  return `The traffic is incomplete: the records of ${data.missing.join(', ')} are missing.`
 }
 
 /** When each key of a Consumer was last used. Null while that is unknown, or if the records of a node are missing. */

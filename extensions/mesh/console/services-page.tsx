@@ -34,8 +34,9 @@ export function ServicesPage({ path: [name], query }: PageProps) {
   const traffic = useApi<ResponseOf<typeof MESH.getServiceTraffic>>('v1/services/traffic', {
     everyMs: REFRESH_MS,
   })
-  const hasTraffic = traffic.error?.status !== 403
-  const error = listed.error ?? (hasTraffic ? traffic.error : null)
+  const isForbidden = traffic.error?.status === 403
+  const hasTraffic = traffic.data !== null
+  const error = listed.error ?? (isForbidden ? null : traffic.error)
   const byName = new Map(traffic.data?.services.map((each) => [each.name, each]))
   const services = (listed.data?.items ?? []).map((each) => ({
     ...each,
@@ -55,7 +56,7 @@ export function ServicesPage({ path: [name], query }: PageProps) {
       ) : (
         <>
           {error === null ? null : <Problem error={error} />}
-          {hasTraffic ? null : (
+          {!isForbidden ? null : (
             <Notice type="info">
               Your token may not read traffic, so this page shows only who may call whom.
             </Notice>

@@ -5770,6 +5770,8 @@ type ListTargetsResultItemsFields = {
     readonly name: string
     readonly state: "up" | "starting" | "out" | "failing" | "ejected" | "down"
   }>
+  /** When a gateway first saw it fail. Omitted: it is not failing. */
+  readonly failingSince?: string | undefined
   readonly lastFailure: {
     /** A time in UTC: 2026-01-31T12:00:00.000Z */
     readonly time: string
@@ -5781,6 +5783,16 @@ type ListTargetsResultItemsFields = {
 type ListTargetsResult = {
   /** The targets that connected gateways have called or checked, the worst first. */
   readonly items: ReadonlyArray<ListTargetsResultItemsFields>
+  /** The upstreams whose discovery fails, or finds no targets. */
+  readonly discoveryFailures: ReadonlyArray<{
+    readonly upstream: string
+    /** From the gateway on which it has failed the longest. */
+    readonly reason: string
+    /** A time in UTC: 2026-01-31T12:00:00.000Z */
+    readonly since: string
+    /** The gateways on which it fails. */
+    readonly gateways: ReadonlyArray<string>
+  }>
   /** Gateways with too many targets to report. They omit the healthy ones first. */
   readonly incomplete: ReadonlyArray<string>
 }

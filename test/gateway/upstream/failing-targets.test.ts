@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { failingTargets } from '#gateway/upstream/failing-targets.ts'
+import { failingTargets, FailingTargetWatch } from '#gateway/upstream/failing-targets.ts'
 import type { TargetReport, UpstreamReport } from '#gateway/upstream/report.ts'
 import { FAILING_TARGETS_MAX } from '#shared/limits.ts'
 
@@ -46,6 +46,22 @@ test('a target that failed is reported with its reason, and healthy ones are not
     ['http://c', 'is in a denied network'],
     ['http://e', 'refused'],
   ])
+})
+
+test('a failure keeps its start time through a short recovery, and has none while the target is up', async () => {
+  let state: TargetReport['state'] = 'failing'
+  const watch = new FailingTargetWatch(
+    async () => [upstream([{ ...TARGET, state }])],
+    () => {},
+  )
+  const poll = async (next: TargetReport['state']) => {
+    state = next
+    await watch.poll()
+    return watch.latest.targets?.[0]?.failingSince
+  }
+  const since = await poll('failing')
+  await expect.poll(() => Date.now()).toBeGreaterThan(Date.parse(since ?? ''))
+  expect([await poll('up'), await poll('down')]).toEqual([undefined, since])
 })
 
 test('thousands of failing targets do not produce a large report', () => {

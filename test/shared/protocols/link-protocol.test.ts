@@ -24,6 +24,7 @@ const OTHER: Required<GatewayReport> = {
   failing: [{ upstream: 'Api/pets', url: 'http://pets', reason: 'down' }],
   targets: [{ upstream: 'Api/pets', url: 'http://pets', state: 'down' }],
   targetsOmitted: 1,
+  discoveryFailures: [{ upstream: 'Api/pets', reason: 'down', since: '2026-01-01T00:00:00.000Z' }],
   extensions: {},
   pluginLoads: [{ api: 'pets', plugin: 'validate', msPerSecond: 1 }],
   alarms: [{ name: 'disk', reason: 'full', since: '2026-01-01T00:00:00.000Z' }],

@@ -3,13 +3,15 @@ import type { Cluster, Member } from '#shared/api/cluster.ts'
 import { Confirm } from '../components/dialog.tsx'
 import { TextField } from '../components/field.tsx'
 import { formatCount } from '../components/format.ts'
-import { Notice, Waiting } from '../components/notice.tsx'
+import { Notice, Unknown, Waiting } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
 import { toast } from '../components/toast.tsx'
 import { MemberState } from './states.tsx'
 import { call, useApi } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
 import { Alarms } from './alarms.tsx'
+import { ClusterMap } from './cluster-map.tsx'
+import { findLag } from './spread.ts'
 
 type PendingAction =
   | { readonly what: 'lead' | 'remove'; readonly name: string }
@@ -17,7 +19,10 @@ type PendingAction =
 
 /** The nodes with their role and lag, and actions to transfer leadership, add nodes and remove them. */
 export function Members() {
-  const { data, error, reload } = useApi<Cluster>('v1/cluster', { on: ['cluster', '*'] })
+  const { data, error, reload } = useApi<Cluster>('v1/cluster', {
+    on: ['cluster', '*'],
+    everyMs: 1_000,
+  })
   const [asked, setAsked] = useState<PendingAction | null>(null)
   const mayOperate = useMay('operate')
   if (data === null) return <Waiting error={error} />
@@ -31,6 +36,7 @@ export function Members() {
     <>
       <Health voters={voters.length} lost={lost} />
       <Alarms sources={data.members} />
+      <ClusterMap cluster={data} />
       <Table
         label="Nodes"
         rows={data.members}
@@ -67,8 +73,8 @@ function Health({ voters, lost }: { readonly voters: number; readonly lost: numb
     const left = spare - lost
     return (
       <Notice type="warning">
-        {lost} of {voters} nodes is not responding. The cluster can lose {left === 0 ? 'no' : left}{' '}
-        more.
+        {lost} of {voters} nodes {lost === 1 ? 'is' : 'are'} not responding. The cluster can lose{' '}
+        {left === 0 ? 'no' : left} more.
       </Notice>
     )
   }
@@ -83,14 +89,16 @@ function buildColumns(
   cluster: Cluster,
   ask: ((asked: PendingAction) => void) | null,
 ): readonly Column<Member>[] {
-  const commit = Math.max(...cluster.members.map(({ matchIndex }) => matchIndex))
   const columns: Column<Member>[] = [
     { id: 'name', title: 'Name', cell: ({ name }) => name, sort: ({ name }) => name },
     { id: 'state', title: 'State', cell: (member) => <MemberState member={member} /> },
     {
       id: 'behind',
       title: 'Entries behind',
-      cell: ({ matchIndex }) => formatCount(commit - matchIndex),
+      cell(member) {
+        const lag = findLag(cluster, member)
+        return lag === null ? <Unknown /> : formatCount(lag)
+      },
       isNumber: true,
       isWide: true,
     },
@@ -111,7 +119,7 @@ function buildColumns(
       </button>
     </>
   )
-  return [...columns, { id: 'actions', title: 'Actions', cell: actions }]
+  return [...columns, { id: 'actions', title: 'Actions', cell: actions, isText: true }]
 }
 
 type ConfirmProps = {

@@ -30,7 +30,7 @@ export const SLOW_GROUPS = {
     'test/extensions/analytics/{deliveries,fail-on}.test.ts',
     'test/extensions/importers/{nginx/real-nginx,tyk/protection}.test.ts',
     'test/processes/{bundle,large-bodies,launcher,missing-plugins,plugin-manifest,plugin-services}.test.ts',
-    'test/extensions/{hooks,analytics/removed,analytics/processes,key-adoption/processes,mesh/processes,mesh/records,mesh/tools,portal/flood,sinks/reload}.test.ts',
+    'test/extensions/{hooks,analytics/removed,analytics/processes,analytics/sample-history,key-adoption/processes,mesh/processes,mesh/records,mesh/tools,portal/flood,sinks/reload}.test.ts',
     'test/processes/client.test.ts',
     'test/extensions/oauth-server/{keys,tokens}.test.ts',
     'test/processes/{access,budgets,changes-under-load,clocks,dev,gateways-alone,guides}.test.ts',

@@ -9,6 +9,7 @@ import { defineCommand, type OptionSpecs, type Terminal } from '#shared/command/
 import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
 import { readKind } from '../parse/kind-argument.ts'
 import { printJson, printYaml } from '#shared/command/output.ts'
+import { fetchCurrency } from '../consumers/words.ts'
 import { definitionTable, type Status } from '../render/definition-table.ts'
 import { parseKinds, SELECTION_OPTIONS, parseSelection } from '../selection.ts'
 import { writeOnce, WRITE_OPTIONS, reportWrite, type WaitArguments } from '../rollout.ts'
@@ -155,7 +156,7 @@ export async function showDefinitions(
   const { name } = args
   const consistency = args.stale === true ? ('stale' as const) : undefined
   const query = { label: args.label, consistency }
-  const [found, statuses] = await withClient(
+  const [found, statuses, currency] = await withClient(
     args,
     terminal,
     async (client) =>
@@ -167,12 +168,13 @@ export async function showDefinitions(
               query: { consistency },
             })),
         args.output === 'table' ? await readStatuses(client, kind, { consistency }) : undefined,
+        kind === 'Plan' ? await fetchCurrency(client) : undefined,
       ] as const,
   )
   const items = 'items' in found ? found.items : [found]
   if (args.output === 'json') printJson(terminal, found)
   else if (args.output === 'yaml') await printYaml(terminal, items)
-  else if (items.length > 0) terminal.out(definitionTable(kind, items, statuses))
+  else if (items.length > 0) terminal.out(definitionTable(kind, items, statuses, currency))
   else terminal.log(`there is no ${kind} yet`)
   return EXIT.ok
 }

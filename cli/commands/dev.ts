@@ -39,7 +39,8 @@ export const DEV_COMMANDS = [
       },
       demo: {
         type: 'boolean',
-        describe: 'add sample APIs, consumers and services, and send requests to them',
+        describe:
+          'add sample APIs, consumers, services and a day of history, and send requests to them',
       },
       reset: { type: 'boolean', describe: 'delete the data of the last run' },
       ports: {

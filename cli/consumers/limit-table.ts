@@ -1,12 +1,12 @@
 import type { ConsumerUsage } from '#shared/api/consumers.ts'
 import { renderTable } from '../render/table.ts'
-import { amountCell, onlyText, sourceText, timeText } from './words.ts'
+import { amountCell, onlyText, sourceText, timeText, unitText } from './words.ts'
 
 type Limit = ConsumerUsage['limits'][number]
 type Usage = NonNullable<Limit['usage']>[number]
 
 /** Prints rate limits with their usage, one line for each separate counter. */
-export function limitTable(limits: readonly Limit[]): string {
+export function limitTable(limits: readonly Limit[], currency: string): string {
   if (limits.length === 0)
     return 'no limit of its own, of a plan, or of a route that counts by consumer\n'
   return renderTable(
@@ -14,7 +14,9 @@ export function limitTable(limits: readonly Limit[]): string {
     limits.flatMap((limit) =>
       buildLines(limit).map(({ key, cells }) => [
         limit.name + (key === undefined ? '' : ` (key ${key})`),
-        limit.limit === undefined ? 'unlimited' : amountCell(limit.limit, limit.count),
+        limit.limit === undefined
+          ? 'unlimited'
+          : amountCell(limit.limit, unitText(limit.count, currency)),
         limit.windowMs === undefined ? '' : timeText(limit.windowMs),
         limit.bucket ?? '',
         ...cells,

@@ -1,5 +1,6 @@
 import type { ConsumerUsage } from '#shared/api/consumers.ts'
-import { formatAmount } from '#shared/callers/model-counts.ts'
+import { DEFAULT_CURRENCY, formatAmount } from '#shared/callers/model-counts.ts'
+import type { ControlClient } from '../client.ts'
 
 type Quota = ConsumerUsage['quotas'][number]
 
@@ -12,6 +13,18 @@ export function sourceText(from: Quota['from']): string {
 export function amountCell(amount: number, unit?: string): string | number {
   if (unit !== undefined) return `${formatAmount(amount)} ${unit}`
   return Number.isInteger(amount) ? amount : formatAmount(amount)
+}
+
+/** The unit of a limit or quota for `amountCell`. */
+export function unitText(count: string | undefined, currency: string): string | undefined {
+  return count === 'cost' ? currency : count
+}
+
+/** Returns the unit of costs and budgets. */
+export async function fetchCurrency(client: ControlClient): Promise<string> {
+  // `raftway get` needs these contracts only for Plans.
+  const { NODE } = await import('#shared/api/cluster.ts')
+  return (await client.call(NODE.getSession)).currency ?? DEFAULT_CURRENCY
 }
 
 /** Formats the requests that rules cover: `POST petstore /pets/`. Empty for all. */

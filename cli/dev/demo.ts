@@ -6,36 +6,21 @@ import { CommandFailure } from '#shared/command/failures.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import type { ControlClient } from '../client.ts'
 import type { DemoPart } from './demo-parts.ts'
+import {
+  DEMO_APIS,
+  DEMO_CONSUMERS,
+  DEMO_HOST,
+  drawRequest,
+  FREE_APIS,
+  pick,
+} from './demo-traffic.ts'
 
-const HOST = 'api.demo.example.com'
 const DAY_MS = 86_400_000
 const REQUEST_EVERY_MS = 150
 const WAVE_MS = 40_000
 const REQUEST_MS_MAX = 5_000
 /** Nothing listens on the port of the discard protocol. */
 const DEAD_TARGET = 'http://127.0.0.1:9'
-
-/** The sample APIs. `share` is their part of the traffic, and `ms` the usual latency of their target. */
-const APIS = [
-  { name: 'catalog', team: 'shop', share: 10, ms: 12, paths: ['products', 'products/ID'] },
-  { name: 'orders', team: 'shop', share: 7, ms: 45, paths: ['', 'ID', 'ID/items'] },
-  { name: 'search', team: 'discovery', share: 5, ms: 80, paths: ['products', 'suggestions'] },
-  { name: 'payments', team: 'billing', share: 2, ms: 150, paths: ['charges/ID', 'refunds'] },
-  { name: 'shipping', team: 'logistics', share: 2, ms: 60, paths: ['rates', 'parcels/ID'] },
-  { name: 'invoices', team: 'billing', share: 1, ms: 110, paths: ['ID'] },
-  { name: 'reviews', team: 'discovery', share: 1, ms: 25, paths: ['products/ID'] },
-] as const
-
-const CONSUMERS = {
-  'acme-mobile': 'business',
-  'acme-web': 'business',
-  'back-office': 'internal',
-  'globex-marketplace': 'business',
-  'price-watch': 'free',
-  'warehouse-sync': 'internal',
-} as const
-
-const FREE_APIS: readonly string[] = ['catalog', 'search', 'reviews']
 
 const PLANS = {
   free: {
@@ -99,9 +84,9 @@ function put(kind: string, name: string, spec: object, labels = {}) {
 async function fetchRevisions(url: string) {
   const upstream = (name: string, target: string) =>
     put('Upstream', name, { targets: [{ url: target }] })
-  const options = { name: HOST, lifetimeMs: 100 * DAY_MS }
+  const options = { name: DEMO_HOST, lifetimeMs: 100 * DAY_MS }
   const { cert: certificate, key } = await createSelfSigned(
-    [HOST],
+    [DEMO_HOST],
     Date.now() - 88 * DAY_MS,
     options,
   )
@@ -110,9 +95,9 @@ async function fetchRevisions(url: string) {
       author: 'ci',
       message: 'Add the shop APIs',
       operations: [
-        ...APIS.map(({ name }) => upstream(name, url)),
-        ...APIS.map(({ name, team }) => put('Api', name, apiSpec(name), { team })),
-        put('Certificate', HOST, { certificate, key }),
+        ...DEMO_APIS.map(({ name }) => upstream(name, url)),
+        ...DEMO_APIS.map(({ name, team }) => put('Api', name, apiSpec(name), { team })),
+        put('Certificate', DEMO_HOST, { certificate, key }),
       ],
     },
     {
@@ -120,7 +105,7 @@ async function fetchRevisions(url: string) {
       message: 'Add plans and the first customers',
       operations: [
         ...Object.entries(PLANS).map(([name, spec]) => put('Plan', name, spec)),
-        ...Object.entries(CONSUMERS).map(([name, plan]) =>
+        ...Object.entries(DEMO_CONSUMERS).map(([name, plan]) =>
           put('Consumer', name, consumerSpec(name, plan)),
         ),
       ],
@@ -136,7 +121,7 @@ async function fetchRevisions(url: string) {
 function apiSpec(name: string): object {
   const health = { path: `/${name}/health`, methods: ['GET'], plugins: { 'key-auth': false } }
   return {
-    hosts: [HOST],
+    hosts: [DEMO_HOST],
     routes: [{ path: `/${name}/` }, health],
     upstream: name,
     plugins: {
@@ -162,23 +147,16 @@ function deriveKey(consumer: string): string {
 /** Sends about five requests per second to the gateways on these ports, until the signal aborts. */
 export function startDemoTraffic(ports: readonly number[], signal: AbortSignal): void {
   if (ports.length === 0) return
-  const apis = APIS.flatMap((api) => Array.from({ length: api.share }, () => api))
   const timer = setInterval(() => {
     if (Math.random() > 0.75 + Math.sin(Date.now() / WAVE_MS) / 5) return
-    const { name, paths, ms } = pick(apis)
-    const callers = Object.entries(CONSUMERS).filter(
-      ([, plan]) => plan !== 'free' || FREE_APIS.includes(name),
-    )
-    const chance = Math.random()
+    const { path, consumer, status, delayMs } = drawRequest()
     const headers = {
-      host: HOST,
+      host: DEMO_HOST,
       'user-agent': 'raftway-demo',
-      'x-api-key': deriveKey(chance < 0.02 ? 'a-former-customer' : pick(callers)[0]),
-      'sample-status': chance > 0.96 ? '404' : '200',
-      'sample-delay-ms': String(Math.round(ms * (0.5 - Math.log(1 - Math.random()) / 2))),
+      'x-api-key': deriveKey(consumer ?? 'a-former-customer'),
+      'sample-status': String(status),
+      'sample-delay-ms': String(Math.round(delayMs)),
     }
-    const id = String(1_000 + Math.floor(Math.random() * 9_000))
-    const path = `/${name}/${pick(paths).replace('ID', id)}`
     const options = { host: '127.0.0.1', port: pick(ports), path, headers, signal }
     const sent = request({ ...options, timeout: REQUEST_MS_MAX }, (response) => response.resume())
     sent.on('timeout', () => sent.destroy())
@@ -186,8 +164,4 @@ export function startDemoTraffic(ports: readonly number[], signal: AbortSignal):
     sent.on('error', () => {}).end()
   }, REQUEST_EVERY_MS)
   signal.addEventListener('abort', () => clearInterval(timer))
-}
-
-function pick<T>(list: readonly T[]): T {
-  return list[Math.floor(Math.random() * list.length)] as T // No list is empty.
 }

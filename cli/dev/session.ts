@@ -72,6 +72,8 @@ export class DevSession {
     await mkdir(logs, { recursive: true })
     await makeSealKey(this.#sealKey)
     await makeLocalCertificate(this.#dataDir)
+    const nodeDirs = this.#plan.nodes.map(({ name }) => join(this.#dataDir, name))
+    for (const setUp of SERVICES.findAll('devNodeSetup')) await setUp({ nodeDirs, isDemo })
     const parts = isDemo ? await this.#demoParts() : []
     this.#target = await startSampleTarget(this.#plan.target, parts)
     const gateways = [

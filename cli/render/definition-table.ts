@@ -1,7 +1,8 @@
 import type { CertificateStatus } from '#shared/api/certificates.ts'
+import { DEFAULT_CURRENCY } from '#shared/callers/model-counts.ts'
 import { counted } from '#shared/command/output.ts'
 import { hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
-import { timeText } from '../consumers/words.ts'
+import { timeText, unitText } from '../consumers/words.ts'
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import { ACCESS_LISTS, findAccessList, mergeAccessLists } from '#shared/definitions/access-lists.ts'
 import { KIND_RULES, type Kind } from '#shared/definitions/kinds.ts'
@@ -18,7 +19,7 @@ export type Status = Partial<CertificateStatus>
 
 type Column = {
   readonly head: string
-  readonly cell: (definition: DefinitionResponse, status: Status) => string
+  readonly cell: (definition: DefinitionResponse, status: Status, currency: string) => string
 }
 
 /** The columns between name and revision, by kind. A kind without an entry shows its labels. */
@@ -48,11 +49,13 @@ const COLUMNS: Readonly<Partial<Record<Kind, readonly Column[]>>> = {
     },
     {
       head: 'LIMITS',
-      cell: ({ spec }) => few(listAt(spec, 'limits').map(limitText)),
+      cell: ({ spec }, _, currency) =>
+        few(listAt(spec, 'limits').map((each) => limitText(each, currency))),
     },
     {
       head: 'QUOTAS',
-      cell: ({ spec }) => few(listAt(spec, 'quotas').map(limitText)),
+      cell: ({ spec }, _, currency) =>
+        few(listAt(spec, 'quotas').map((each) => limitText(each, currency))),
     },
     { head: 'PRIORITY', cell: ({ spec }) => numberAt(spec, 'priority') || '0' },
     { head: 'DESCRIPTION', cell: ({ spec }) => textAt(spec, 'description') },
@@ -133,6 +136,7 @@ export function definitionTable(
   kind: Kind,
   definitions: readonly DefinitionResponse[],
   statuses: ReadonlyMap<string, Status> = new Map(),
+  currency = DEFAULT_CURRENCY,
 ): string {
   const statusOf = ({ name }: DefinitionResponse): Status => statuses.get(name) ?? {}
   const managed = definitions.some((each) => statusOf(each).source !== undefined)
@@ -148,7 +152,7 @@ export function definitionTable(
     ['NAME', ...columns.map(({ head }) => head), 'REVISION'],
     definitions.map((definition) => [
       definition.name,
-      ...columns.map(({ cell }) => cell(definition, statusOf(definition))),
+      ...columns.map(({ cell }) => cell(definition, statusOf(definition), currency)),
       definition.revision,
     ]),
   )
@@ -189,11 +193,12 @@ function few(texts: readonly string[]): string {
 }
 
 /** Formats a rate limit or a quota: `600/1m`, `10000/month`, `5000 tokens/1h`, `10 concurrent`. */
-function limitText(limit: unknown): string {
+function limitText(limit: unknown, currency: string): string {
   if (memberAt(limit, 'limit') === undefined) return `${textAt(limit, 'name')} unlimited`
   const count = textAt(limit, 'count')
   const amount =
-    numberAt(limit, 'limit') + (count === '' || count === 'requests' ? '' : ` ${count}`)
+    numberAt(limit, 'limit') +
+    (count === '' || count === 'requests' ? '' : ` ${unitText(count, currency)}`)
   const ms = memberAt(limit, 'windowMs') ?? memberAt(limit, 'everyMs')
   const period = typeof ms === 'number' ? timeText(ms) : textAt(limit, 'period')
   if (period === 'forever') return `${amount} in total`

@@ -58,5 +58,6 @@ const COLUMNS: readonly Column<FleetTarget>[] = [
         </span>
       ),
     isWide: true,
+    hideIf: 'empty',
   },
 ]

@@ -1,48 +1,67 @@
 import uPlot from 'uplot'
 import 'uplot/dist/uPlot.min.css'
-import { formatTime } from './format.ts'
 
-/** Theme colours that work in light and dark mode. */
-type SeriesColour = 'accent' | 'good' | 'warning' | 'bad' | 'muted'
+/** The height and the margins are the same as in chart.css. */
+const HEIGHT_PX = 260
+const AXIS_PX = 68
+const RIGHT_PX = 16
 
-type Series = {
+/** A line, or one layer of stacked bars. */
+export type Series = {
   readonly label: string
   /** One value for each time. Null leaves a gap. */
   readonly values: readonly (number | null)[]
-  readonly colour: SeriesColour
+  /** A colour of the theme. The numbered ones have no meaning. */
+  readonly colour: 'accent' | 'good' | 'warning' | 'bad' | 'muted' | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8
 }
 
+/** A change of the config. `time` is in seconds since 1970. */
+export type Mark = { readonly time: number; readonly title: string; readonly href: string }
+
+/** All times are in seconds since 1970. */
 export type ChartProps = {
   /** What the chart shows, such as `Requests per second`. */
   readonly label: string
-  /** Seconds since 1970, ascending. */
+  /** The ends of the time axis. */
+  readonly range: { readonly from: number; readonly to: number }
+  /** Ascending. */
   readonly times: readonly number[]
   readonly series: readonly Series[]
+  /** Formats a value with its unit. */
   readonly format: (value: number) => string
-  /** Called with the range that the user selected by dragging, in seconds since 1970. */
+  /** Called with the range that the user selected by dragging. */
   readonly onSelect?: (from: number, to: number) => void
-  readonly heightPx?: number
   /** Draws the series as bars, each on top of the one before. Every bar starts at its time. */
   readonly isStacked?: boolean
-  /** Events, such as changes of the config. `time` is in seconds since 1970. */
-  readonly marks?: readonly {
-    readonly time: number
-    readonly title: string
-    readonly href: string
-  }[]
+  readonly marks?: readonly Mark[]
+  /** Shades and labels the part of the chart before a time. */
+  readonly band?: { readonly until: number; readonly label: string }
+}
+
+/** The index of the time at the pointer, and the pointer's distance from the nearer edge of the chart. */
+export type Cursor = {
+  readonly index: number
+  readonly edge: 'left' | 'right'
+  readonly edgePx: number
 }
 
 /** Draws a chart into an element, in its width, and in the colours of the theme. */
 export class ChartCanvas {
   readonly #box: HTMLElement
   readonly #props: () => ChartProps
+  readonly #onCursor: (cursor: Cursor | null) => void
   readonly #scheme = matchMedia('(prefers-color-scheme: dark)')
   readonly #observer = new ResizeObserver(() => this.#resize())
   #plot: uPlot | null = null
   /** The properties that require a new plot when they change. */
   #shape = ''
 
-  constructor(box: HTMLElement, props: () => ChartProps) {
+  constructor(
+    box: HTMLElement,
+    props: () => ChartProps,
+    onCursor: (cursor: Cursor | null) => void,
+  ) {
+    this.#onCursor = onCursor
     this.#box = box
     this.#props = props
     this.#observer.observe(box)
@@ -65,7 +84,7 @@ export class ChartCanvas {
   }
 
   readonly #rebuild = (): void => {
-    const { series, onSelect, heightPx = 160, isStacked = false } = this.#props()
+    const { series, onSelect, isStacked = false } = this.#props()
     this.#shape = series.map(({ label, colour }) => `${label} ${colour}`).join()
     this.#plot?.destroy()
     const style = getComputedStyle(this.#box)
@@ -79,39 +98,39 @@ export class ChartCanvas {
     }
     const options: uPlot.Options = {
       width: this.#box.clientWidth,
-      height: heightPx,
-      legend: { show: series.length > 1 },
+      height: HEIGHT_PX,
+      legend: { show: false },
       cursor: {
         y: false,
+        ...(isStacked && {
+          dataIdx: (plot, _series, nearest, time) => findBar(plot, nearest, time),
+        }),
         points: { show: !isStacked },
         drag: { x: onSelect !== undefined, y: false, setScale: false },
       },
-      padding: [10, 12, 0, 0],
+      padding: [10, RIGHT_PX, 0, 0],
       scales: {
-        x: { range: (_plot, min, max) => [min, max + (isStacked ? this.#step() : 0)] },
-        y: { range: (_plot, _min, max) => [0, max > 0 ? max * 1.1 : 1] },
+        x: { range: () => [this.#props().range.from, this.#props().range.to] },
+        y: { range: (_plot, _min, max) => [0, max > 0 ? max * 1.15 : 1] },
       },
       axes: [
-        { ...axis, size: 28, values: timeLabels },
-        { ...axis, size: 56, values: (_plot, ticks) => ticks.map(format) },
+        { ...axis, size: 28, space: 70, values: timeLabels },
+        { ...axis, size: AXIS_PX, space: 40, values: (_plot, ticks) => ticks.map(format) },
       ],
       series: [
-        {
-          value: (_plot, time) => (time === null ? '' : formatTime(time * 1_000)),
-        },
-        ...inDrawingOrder(series, this.#props()).map(({ label, colour: name }) => ({
-          label,
-          ...(isStacked
-            ? createBarSeries(colour(`chart-${name}`))
-            : createLineSeries(colour(`chart-${name}`))),
-          value: (_plot: uPlot, _value: unknown, _series: number, at: number | null) => {
-            const own =
-              this.#props().series.find((each) => each.label === label)?.values[at ?? -1] ?? null
-            return own === null ? '' : format(own)
-          },
-        })),
+        {},
+        ...series
+          .toReversed()
+          .map(({ colour: name }) =>
+            (isStacked ? createBarSeries : createLineSeries)(colour(`chart-${name}`)),
+          ),
       ],
-      hooks: { setSelect: [(plot) => this.#select(plot)], draw: [(plot) => this.#mark(plot)] },
+      hooks: {
+        setSelect: [(plot) => this.#select(plot)],
+        setCursor: [(plot) => this.#onCursor(readCursor(plot))],
+        drawClear: [(plot) => this.#shade(plot, colour('chart-band'))],
+        draw: [(plot) => this.#labelBand(plot, colour('chart-text'), style.fontFamily)],
+      },
     }
     this.#plot = new uPlot(options, this.#data(), this.#box)
   }
@@ -125,27 +144,37 @@ export class ChartCanvas {
           : value,
       ),
     )
-    return [[...times], ...inDrawingOrder(heights, this.#props())]
+    // The bars of a stack all start at zero, so the highest is drawn first.
+    return [[...times], ...heights.toReversed()]
   }
 
-  #step(): number {
-    const [first = 0, second = first] = this.#props().times
-    return second - first
+  /** In the pixels of the canvas. */
+  #bandWidth(plot: uPlot): number {
+    const { band, range } = this.#props()
+    const share = ((band?.until ?? range.from) - range.from) / (range.to - range.from)
+    return plot.bbox.width * Math.max(0, Math.min(1, share))
   }
 
-  #mark(plot: uPlot): void {
-    for (const old of plot.over.querySelectorAll('.chart-mark')) old.remove()
-    for (const { time, title, href } of this.#props().marks ?? []) {
-      const left = plot.valToPos(time, 'x')
-      if (left < 0) continue
-      const [line, dot] = [document.createElement('div'), document.createElement('span')]
-      line.className = 'chart-mark'
-      line.style.left = `${Math.min(left, plot.over.clientWidth)}px`
-      dot.title = title
-      dot.addEventListener('click', () => location.assign(href))
-      line.append(dot)
-      plot.over.append(line)
-    }
+  #shade(plot: uPlot, colour: string): void {
+    const { ctx, bbox } = plot
+    ctx.save()
+    ctx.fillStyle = colour
+    ctx.fillRect(bbox.left, bbox.top, this.#bandWidth(plot), bbox.height)
+    ctx.restore()
+  }
+
+  #labelBand(plot: uPlot, colour: string, fontFamily: string): void {
+    const { ctx, bbox } = plot
+    const label = this.#props().band?.label ?? ''
+    const insetPx = 6 * devicePixelRatio
+    ctx.save()
+    ctx.font = `${12 * devicePixelRatio}px ${fontFamily}`
+    ctx.fillStyle = colour
+    ctx.textAlign = 'left'
+    ctx.textBaseline = 'top'
+    if (ctx.measureText(label).width + insetPx < this.#bandWidth(plot))
+      ctx.fillText(label, bbox.left + insetPx, bbox.top + insetPx)
+    ctx.restore()
   }
 
   #select(plot: uPlot): void {
@@ -156,11 +185,25 @@ export class ChartCanvas {
   }
 
   #resize(): void {
-    const { heightPx = 160 } = this.#props()
     const width = this.#box.clientWidth
     if (this.#plot !== null && this.#plot.width !== width)
-      this.#plot.setSize({ width, height: heightPx })
+      this.#plot.setSize({ width, height: HEIGHT_PX })
   }
+}
+
+/** A bar starts at its time, so over its second half, the nearest time is that of the next bar. */
+function findBar(plot: uPlot, nearest: number, time: number): number {
+  return (plot.data[0][nearest] ?? 0) > time ? Math.max(0, nearest - 1) : nearest
+}
+
+function readCursor({ cursor, width }: uPlot): Cursor | null {
+  const { left = -1, idxs } = cursor
+  const index = idxs?.[1] ?? null
+  if (index === null || left < 0) return null
+  const leftPx = AXIS_PX + left
+  return leftPx < width / 2
+    ? { index, edge: 'left', edgePx: leftPx }
+    : { index, edge: 'right', edgePx: width - leftPx }
 }
 
 const DAY_SECONDS = 86_400
@@ -195,16 +238,11 @@ function lonePoints(plot: uPlot, series: number): number[] {
   )
 }
 
-/** The bars of a stack all start at zero, so the highest is drawn first. */
-function inDrawingOrder<T>(list: readonly T[], { isStacked = false }: ChartProps): readonly T[] {
-  return isStacked ? list.toReversed() : list
-}
-
 function createLineSeries(stroke: string): uPlot.Series {
   return { stroke, width: 1.5, points: { show: true, size: 4, filter: lonePoints } }
 }
 
 function createBarSeries(fill: string): uPlot.Series {
-  const paths = uPlot.paths.bars?.({ align: 1, size: [0.8, Infinity] })
+  const paths = uPlot.paths.bars?.({ align: 1, size: [0.88, Infinity] })
   return { fill, stroke: fill, width: 0, points: { show: false }, ...(paths && { paths }) }
 }

@@ -14,6 +14,9 @@ const SPARE_ROWS = 12
  */
 const SPARE_ROWS_AFTER_JUMP = 2
 
+/** Rows that are examined to decide whether a column is mostly empty. */
+const EXAMINED_ROWS_MAX = 200
+
 export type Column<T> = {
   readonly id: string
   readonly title: string
@@ -24,6 +27,11 @@ export type Column<T> = {
   readonly isNumber?: boolean
   /** Left out on narrow screens. */
   readonly isWide?: boolean
+  /**
+   * When the column is hidden until the user asks for it. `empty` suits failures, which matter even in one row. Default: `mostly-empty`
+   * with `isWide`, otherwise never.
+   */
+  readonly hideIf?: 'mostly-empty' | 'empty'
   /** Wraps instead of being cut off. Long tables cut it off anyway, because their rows have one height. */
   readonly isText?: boolean
 }
@@ -40,10 +48,52 @@ export type TableProps<T> = {
   readonly sortParameter?: string
 }
 
-/** A sortable table. Thousands of rows scroll smoothly, because only the visible ones are in the page. */
+/** A sortable table. A button below it shows the columns that are hidden because few rows have a value. */
 export function Table<T>(props: TableProps<T>) {
-  const { label, rows, columns, keyOf, empty, sortParameter = 'sort' } = props
+  const { rows, columns, sortParameter = 'sort' } = props
   const order = useRoute().query[sortParameter] ?? ''
+  const [showsAll, setShowsAll] = useState(false)
+  const [sparse, filled] = useMemo(() => {
+    const found = columns.filter(
+      (column) => column.id !== order.replace(/^-/, '') && isSparse(column, rows),
+    )
+    return [found, columns.filter((column) => !found.includes(column))] as const
+  }, [rows, columns, order])
+  const titles = sparse.map(({ title }) => title).join(', ')
+  return (
+    <>
+      <Rows
+        {...props}
+        {...{ order, sortParameter, showsAll }}
+        columns={showsAll ? columns : filled}
+      />
+      {sparse.length === 0 ? null : (
+        <p class="table-more">
+          <button type="button" class="plain" onClick={() => setShowsAll(!showsAll)}>
+            {showsAll ? 'Hide' : 'Show'} mostly empty columns
+          </button>{' '}
+          {titles}
+        </p>
+      )}
+    </>
+  )
+}
+
+function isSparse<T>(column: Column<T>, rows: readonly T[]): boolean {
+  const { cell, isWide, hideIf = isWide === true ? 'mostly-empty' : null } = column
+  if (hideIf === null || rows.length === 0) return false
+  const isEmpty = (row: T): boolean => (cell(row) ?? '') === ''
+  if (hideIf === 'empty') return rows.every(isEmpty)
+  const stride = Math.ceil(rows.length / EXAMINED_ROWS_MAX)
+  const examined = rows.filter((_, at) => at % stride === 0)
+  return examined.filter(isEmpty).length > examined.length / 2
+}
+
+type RowsProps<T> = Required<TableProps<T>> & { readonly order: string; readonly showsAll: boolean }
+
+/** Thousands of rows scroll smoothly, because only the visible ones are in the page. */
+function Rows<T>(props: RowsProps<T>) {
+  const { label, rows, columns, keyOf, empty, order, sortParameter, showsAll } = props
   const sorted = useMemo(() => sortRows(rows, columns, order), [rows, columns, order])
   const isWhole = sorted.length <= WHOLE_ROWS_MAX
   const box = useRef<HTMLElement>(null)
@@ -81,7 +131,7 @@ export function Table<T>(props: TableProps<T>) {
       aria-label={label}
       tabIndex={0}
     >
-      <table aria-rowcount={sorted.length + 1}>
+      <table class={showsAll ? 'all-columns' : ''} aria-rowcount={sorted.length + 1}>
         <thead>
           <tr>
             {columns.map((column) => (

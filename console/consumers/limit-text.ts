@@ -7,19 +7,19 @@ type LimitSummary = Partial<
   Pick<RateLimitSpec, 'limit' | 'count' | 'windowMs'> & Pick<QuotaSpec, 'period' | 'everyMs'>
 >
 
-/** `600 per minute`, `10,000 tokens per month`, `5 at a time` */
-export function limitText({
-  limit,
-  count = 'requests',
-  windowMs,
-  everyMs = windowMs,
-  period,
-}: LimitSummary): string {
+/** `600 per minute`, `10,000 tokens per month`, `200 USD per month`, `5 at a time` */
+export function limitText(summary: LimitSummary, currency: string): string {
+  const { limit, count, windowMs, everyMs = windowMs, period } = summary
   if (limit === undefined) return 'unlimited'
-  const unit = count === 'requests' ? '' : ` ${count.replace('-', ' ')}`
-  const amount = count === 'cost' ? `a cost of ${formatExact(limit)}` : formatExact(limit) + unit
+  const amount = amountText(limit, count, currency)
   if (period !== undefined)
     return period === 'forever' ? `${amount} in total` : `${amount} per ${period}`
   if (everyMs === undefined) return `${amount} at a time`
   return `${amount} per ${windowText(everyMs)}`
+}
+
+/** `600`, `10,000 tokens`, `0.5 USD` */
+export function amountText(amount: number, count: LimitSummary['count'], currency: string): string {
+  if (count === undefined || count === 'requests') return formatExact(amount)
+  return `${formatExact(amount)} ${count === 'cost' ? currency : count.replace('-', ' ')}`
 }

@@ -9,6 +9,7 @@ import { useApi } from '../shell/api.ts'
 import { useDefinitions } from '../shell/definitions.ts'
 import type { PageProps } from '../shell/extensions.tsx'
 import { href } from '../shell/router.ts'
+import { useCurrency } from '../shell/session.tsx'
 import { AccessRules } from './access.tsx'
 import { limitText } from './limit-text.ts'
 
@@ -23,7 +24,7 @@ export function PlansPage({ path, query }: PageProps) {
   )
 }
 
-function describe({ name, spec = {} }: Plan) {
+function describe({ name, spec = {} }: Plan, currency: string) {
   const { description = '', access, limits = [], quotas = [] } = spec
   const apis = access && [...new Set(access.map(({ api }) => api))]
   const words = [name, description, ...(apis ?? [])].join(' ').toLowerCase()
@@ -32,19 +33,20 @@ function describe({ name, spec = {} }: Plan) {
     description,
     apis,
     words,
-    limits: limits.map(limitText).join(', '),
-    quotas: quotas.map(limitText).join(', '),
+    limits: limits.map((each) => limitText(each, currency)).join(', '),
+    quotas: quotas.map((each) => limitText(each, currency)).join(', '),
   }
 }
 
 function PlanList({ query }: Pick<PageProps, 'query'>) {
   const list = useDefinitions<PlanSpec | undefined>('Plan')
+  const currency = useCurrency()
   return (
     <KindList
       kind="Plan"
       docs="guides/rate-limiting"
       columns={COLUMNS}
-      rows={list.items.map(describe)}
+      rows={list.items.map((plan) => describe(plan, currency))}
       {...{ query, list }}
     />
   )
@@ -71,7 +73,7 @@ const COLUMNS: readonly Column<ReturnType<typeof describe>>[] = [
 const CONSUMERS_SHOWN = 30
 
 function PlanOverview(plan: Plan) {
-  const { name, description, limits, quotas } = describe(plan)
+  const { name, description, limits, quotas } = describe(plan, useCurrency())
   const { access, roles = [] } = plan.spec ?? {}
   const path = `v1/consumers?plan=${encodeURIComponent(name)}&limit=${CONSUMERS_SHOWN}`
   const { data } = useApi<DefinitionPage>(path, { on: ['Consumer'] })

@@ -1,11 +1,12 @@
 import type { ConsumerUsage } from '#shared/api/consumers.ts'
 import { Bar } from '../components/bar.tsx'
-import { formatAgo, formatExact, formatSome } from '../components/format.ts'
+import { formatAgo, formatSome } from '../components/format.ts'
 import { Notice, Unknown, Waiting } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
 import { useApi } from '../shell/api.ts'
 import { href } from '../shell/router.ts'
-import { limitText } from './limit-text.ts'
+import { useCurrency } from '../shell/session.tsx'
+import { amountText, limitText } from './limit-text.ts'
 
 type Row = {
   readonly id: number
@@ -16,6 +17,7 @@ type Row = {
   readonly limit: number
   /** Null: it depends on the request, or the gateways that may have counted are not responding. */
   readonly used: number | null
+  readonly usedText: string
   readonly from: ConsumerUsage['quotas'][number]['from']
   readonly resetsAt?: string | null | undefined
 }
@@ -35,6 +37,7 @@ export function Usage({
     on: ['Consumer', 'Plan', 'Api'],
     everyMs: 5_000,
   })
+  const currency = useCurrency()
   const isCallable = (row: Row): boolean =>
     apis === null || (row.apis?.some((api) => apis.includes(api)) ?? true)
   return (
@@ -51,7 +54,7 @@ export function Usage({
       ) : (
         <Table
           label="Limits and quotas"
-          rows={buildRows(data).filter(isCallable)}
+          rows={buildRows(data, currency).filter(isCallable)}
           columns={COLUMNS}
           keyOf={({ id }) => String(id)}
           empty="No limits apply to this Consumer."
@@ -62,7 +65,7 @@ export function Usage({
   )
 }
 
-function buildRows({ quotas, limits, silent }: ConsumerUsage): readonly Row[] {
+function buildRows({ quotas, limits, silent }: ConsumerUsage, currency: string): readonly Row[] {
   return [...quotas, ...limits]
     .map((each, id): Row => {
       const { name, from, only, limit = 0, usage } = each
@@ -77,7 +80,9 @@ function buildRows({ quotas, limits, silent }: ConsumerUsage): readonly Row[] {
           : Math.max(0, ...usage.map((count) => count.used))
       const [first] = usage ?? []
       const resetsAt = first !== undefined && 'endsAt' in first ? first.endsAt : null
-      return { id, apis: apis ?? null, name, allowed: limitText(each), limit, used, from, resetsAt }
+      const allowed = limitText(each, currency)
+      const usedText = used === null ? '–' : amountText(used, each.count, currency)
+      return { id, apis: apis ?? null, name, allowed, limit, used, usedText, from, resetsAt }
     })
     .sort((a, b) => (a.apis?.join() ?? '').localeCompare(b.apis?.join() ?? ''))
 }
@@ -102,7 +107,7 @@ const COLUMNS: readonly Column<Row>[] = [
   {
     id: 'used',
     title: 'Used',
-    cell: ({ used }) => (used === null ? <Unknown /> : formatExact(used)),
+    cell: ({ used, usedText }) => (used === null ? <Unknown /> : usedText),
     sort: computeShare,
     isNumber: true,
   },

@@ -53,6 +53,7 @@ export function SearchList<Row>(props: SearchListProps<Row>) {
         empty={isComplete ? `No ${noun} matches the search.` : 'Loading …'}
       />
       {traffic.isOff || traffic.notice === undefined ? null : <p class="hint">{traffic.notice}</p>}
+      {traffic.caveat === undefined ? null : <p class="hint">{traffic.caveat}</p>}
     </>
   )
 }

@@ -218,9 +218,11 @@ const TARGET_COLUMNS: readonly Column<Target>[] = [
     title: 'Failing on',
     cell: ({ gateways = [] }) => formatSome(gateways.filter(isFailing).map(({ name }) => name)),
     isWide: true,
+    hideIf: 'empty',
   },
   {
     id: 'failure',
+    hideIf: 'empty',
     title: 'Last failure',
     cell: ({ lastFailure }) => lastFailure?.reason,
     isText: true,
@@ -230,5 +232,6 @@ const TARGET_COLUMNS: readonly Column<Target>[] = [
     title: 'Time',
     cell: ({ lastFailure }) => lastFailure && <Ago time={lastFailure.time} />,
     isWide: true,
+    hideIf: 'empty',
   },
 ]

@@ -113,7 +113,7 @@ const COLUMNS: readonly Column<Revision>[] = [
   {
     id: 'message',
     title: 'Message',
-    cell: ({ message }) => <span title={message ?? ''}>{message}</span>,
+    cell: ({ message }) => message && <span title={message}>{message}</span>,
     isWide: true,
   },
   { id: 'author', title: 'Author', cell: ({ author }) => author, isWide: true },

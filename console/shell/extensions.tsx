@@ -51,6 +51,8 @@ export type TrafficByName = {
   readonly find: (name: string) => Traffic | null
   readonly isOff: boolean
   readonly notice?: string
+  /** A remark about the figures, to show next to them. */
+  readonly caveat?: string | undefined
 }
 
 /** Something that needs attention. `title` is a sentence without a full stop, and leads to `href`. */

@@ -5,7 +5,7 @@ import { TextField } from '../components/field.tsx'
 import { Notice, Problem } from '../components/notice.tsx'
 import logo from '../icon.svg'
 import { API_BASE, ApiError, call, onRefused } from './api.ts'
-import { openLive, useConnection } from './live.ts'
+import { onChange, openLive, useConnection } from './live.ts'
 import { expectSessionKey, keepSessionKey } from './session-key.ts'
 import { useAction } from '../components/hooks.ts'
 
@@ -22,6 +22,11 @@ export function useSession(): Session | null {
 /** Whether the user has a permission. Used to hide what they cannot do; the API enforces it anyway. */
 export function useMay(right: Right): boolean {
   return useSession()?.caller?.rights.includes(right) ?? false
+}
+
+/** The unit of costs and budgets. */
+export function useCurrency(): string {
+  return useSession()?.currency ?? ''
 }
 
 const RETRY_MS = 1_000
@@ -57,6 +62,12 @@ export function useSignedIn(): {
       stop()
     }
   }, [update, isRefused])
+  // The currency is in Defaults. After a failure, the old one stays.
+  useEffect(
+    () =>
+      onChange(['Defaults'], () => void call<Session>('GET v1/session').then(setSession, () => {})),
+    [],
+  )
   return { session, error, update }
 }
 

@@ -1,3 +1,4 @@
+import { DEFAULT_CURRENCY } from '#shared/callers/model-counts.ts'
 import { type CallerInfo, NODE, SHOWN_RIGHTS } from '#shared/api/cluster.ts'
 import { isRaftwayError, type RaftwayError } from '#shared/errors.ts'
 import type { Caller } from '../access/caller.ts'
@@ -36,5 +37,12 @@ export function describeCaller({ plane, version }: ApiContext, caller: Caller | 
       role: caller.role,
       rights: SHOWN_RIGHTS.filter((right) => missingRight(caller, { right }) === null),
     },
+    ...(caller && { currency: readCurrency(plane) }),
   }
+}
+
+/** Returns the unit of prices, costs and budgets. */
+export function readCurrency({ state }: ApiContext['plane']): string {
+  const defaults = state.get('Defaults', 'default')
+  return (defaults?.kind === 'Defaults' && defaults.spec.currency) || DEFAULT_CURRENCY
 }

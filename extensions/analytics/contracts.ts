@@ -38,6 +38,11 @@ const selection = {
 const missing = z
   .array(z.string())
   .describe('Nodes that did not respond. Their records are missing.')
+const sampleUntil = timeSchema
+  .optional()
+  .describe(
+    'Only in `raftway dev --demo`: the range includes generated records, which end at this time.',
+  )
 const value = z.union([z.string(), z.number()]).nullable()
 
 const pluginTotals = TOTAL_FIELDS.flatMap(
@@ -80,6 +85,7 @@ const openRowSchema: z.ZodType<
 const totalsSchema = z.strictObject({
   from: timeSchema,
   to: timeSchema,
+  sampleUntil,
   rows: z.array(openRowSchema),
   missing,
   more: z.literal(true).optional().describe('There are more groups, with fewer requests.'),
@@ -104,6 +110,7 @@ const partialSchema = z.strictObject({
 const recordsSchema = z.strictObject({
   from: timeSchema,
   to: timeSchema,
+  sampleUntil,
   items: z
     .array(z.object({ time: timeSchema }).catchall(value))
     .describe('Access records with all their fields, and `country`.'),
@@ -217,6 +224,7 @@ export const ANALYTICS = defineContracts('Analytics', {
           name: z.string(),
           title: z.string(),
           type: z.enum(['count', 'amount', 'millis']),
+          currency: z.string().optional().describe('The unit of an amount of money.'),
         }),
       ),
       callers: z.array(z.string()).describe('The fields that contain the calling service.'),

@@ -81,8 +81,8 @@ const usageSchema = z.strictObject({
       name: z.string(),
       /** Set if each key has its own count. */
       key: z.string().nullable(),
-      /** It counts money. */
-      isBudget: z.literal(true).optional(),
+      /** Set if it counts money. */
+      currency: z.string().optional(),
       limit: z.number(),
       used: z.number(),
       endsAt: z.string().nullable(),

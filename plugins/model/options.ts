@@ -137,7 +137,7 @@ export const schema = z
       .check(atMost(MODELS_MAX, 'MODELS_MAX'))
       .optional()
       .describe(
-        'Prices for `cost` in access records and for limits and quotas with `count: cost`, all in one currency. The provider’s name of the model is looked up first, then the client’s, then both without a date.',
+        'Prices for `cost` in access records and for limits and quotas with `count: cost`, in `currency` of Defaults. The provider’s name of the model is looked up first, then the client’s, then both without a date.',
       ),
     forwardHeaders: z
       .array(

@@ -56,6 +56,7 @@ export default definePlugin({
     cost: {
       type: 'amount',
       title: 'Cost',
+      isMoney: true,
       totalWhere: 'model',
       description: 'the cost of the tokens, by the `prices` of the plugin `model`; else 0',
     },

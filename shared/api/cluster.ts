@@ -78,6 +78,10 @@ const callerInfoSchema = z.strictObject({
     })
     .nullable()
     .describe('Null if the caller has to sign in.'),
+  currency: z
+    .string()
+    .optional()
+    .describe('The unit of costs and budgets: `currency` of Defaults. Only after signing in.'),
 })
 
 /** Calls for members, leadership, certificates and tokens. */

@@ -10,6 +10,9 @@ type CountedUnit = { readonly count?: Count; readonly models?: readonly string[]
 /** Counters hold whole numbers, so that sums are exact. A unit with fractions is counted in this many parts. */
 const SCALES: Partial<Record<NonNullable<Count>, number>> = { cost: 1e9 }
 
+/** The currency of prices, costs and budgets, unless Defaults has another. */
+export const DEFAULT_CURRENCY = 'USD'
+
 /** Whether amounts of a unit may have fractions. */
 export function hasFractions(count: Count): boolean {
   return count !== undefined && SCALES[count] !== undefined

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { DEFAULT_CURRENCY } from '../callers/model-counts.ts'
 import { pluginsSchema } from '../plugins/schema.ts'
 import { apiErrorsSchema } from './api-errors.ts'
 import { groupsSchema } from './common.ts'
@@ -21,6 +22,13 @@ export const defaultsSpecSchema = z.strictObject({
     .describe(
       'The gateway groups that may receive Secrets, Consumers and Plans without `groups`. ["*"] suits a cluster with one team. ' +
         'Only an admin may change it. Omitted: [default].',
+    ),
+  currency: z
+    .string()
+    .regex(/^\p{L}{1,16}$/u, 'must be up to 16 letters, such as EUR or credits')
+    .optional()
+    .describe(
+      `The unit in which prices and budgets are written, such as EUR or credits. It labels amounts, and converts none. Default ${DEFAULT_CURRENCY}.`,
     ),
 })
 

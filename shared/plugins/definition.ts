@@ -322,6 +322,8 @@ export type PluginField = {
   readonly cardinality?: 'low' | 'high' | 'unique'
   /** Totals cover the records in which the named field is set. Default: the field itself. */
   readonly totalWhere?: string
+  /** The `amount` is shown with `currency` of Defaults. */
+  readonly isMoney?: boolean
   /** The OpenTelemetry attribute. Default: `raftway.NAME`. */
   readonly otlp?: string
 }

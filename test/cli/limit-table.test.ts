@@ -9,7 +9,10 @@ const idle = { used: 0, left: 60, resetSeconds: 60 }
 
 /** The rows of a limit table, with single spaces between cells. */
 function rows(...limits: readonly object[]): string[] {
-  const table = limitTable(limits.map((limit) => limitResponse.parse({ ...MINUTE, ...limit })))
+  const table = limitTable(
+    limits.map((limit) => limitResponse.parse({ ...MINUTE, ...limit })),
+    'USD',
+  )
   return table
     .trimEnd()
     .split('\n')

@@ -113,6 +113,8 @@ describe('the demo', needs('chromium'), () => {
 
   test.each([
     ['', /^Requests per minute.*Failed.*Revision \d+: Move payments/, 'img'],
+    ['analytics?range=24h', /^Requests per minute by API.*catalog.*Sample history/, 'img'],
+    ['requests?filter=requestId%253Asample-*', /^sample .* GET \//, 'row'],
     ['upstreams', /catalog 1 of 1 up/, 'row'],
     ['upstreams/catalog', /http:\S+ up/, 'row'],
     ['certificates', /expires in 12 days Manual api.demo.example.com/, 'row'],

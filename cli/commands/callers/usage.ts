@@ -9,7 +9,7 @@ import { EXIT } from '#shared/command/exit-codes.ts'
 import { ApiProblem } from '#shared/command/failures.ts'
 import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
 import { limitTable, silenceText } from '../../consumers/limit-table.ts'
-import { amountCell, onlyText, sourceText } from '../../consumers/words.ts'
+import { amountCell, fetchCurrency, onlyText, sourceText, unitText } from '../../consumers/words.ts'
 import { renderTable } from '../../render/table.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
@@ -29,13 +29,22 @@ export const USAGE_COMMANDS = [
     positionals: { consumer: { describe: 'the consumer', required: true } },
     options: { ...CONTROL_OPTION, ...OUTPUT_OPTION },
     run: async (args, terminal) => {
-      const { found, entitled, used } = await withClient(args, terminal, async (client) => {
-        const consumer = await readConsumer(client, args.consumer)
-        const spec = consumerSpec(consumer)
-        const plans = await readPlans(client, spec.plans ?? [])
-        const used = await client.call(CONSUMERS.getUsage, { params: { name: args.consumer } })
-        return { found: spec, entitled: summarizeEntitlements(spec, plans), used }
-      })
+      const { found, entitled, used, currency } = await withClient(
+        args,
+        terminal,
+        async (client) => {
+          const consumer = await readConsumer(client, args.consumer)
+          const spec = consumerSpec(consumer)
+          const plans = await readPlans(client, spec.plans ?? [])
+          const used = await client.call(CONSUMERS.getUsage, { params: { name: args.consumer } })
+          return {
+            found: spec,
+            entitled: summarizeEntitlements(spec, plans),
+            used,
+            currency: await fetchCurrency(client),
+          }
+        },
+      )
       const enabled = found.enabled ?? true
       const expiresAt = found.expiresAt ?? null
       const { limits, silent, quotas } = used
@@ -47,16 +56,16 @@ export const USAGE_COMMANDS = [
         const state = enabled ? '' : ' (disabled)'
         terminal.out(`${args.consumer}${state}, expires ${expiresAt ?? 'never'}\n`)
         terminal.out(plansText(entitled))
-        terminal.out(`\n${limitTable(limits)}${silenceText(limits, silent)}`)
+        terminal.out(`\n${limitTable(limits, currency)}${silenceText(limits, silent)}`)
         terminal.out(accessText(entitled))
-        terminal.out(`\n${quotasText(quotas)}`)
+        terminal.out(`\n${quotasText(quotas, currency)}`)
       }
       return EXIT.ok
     },
   }),
 ]
 
-function quotasText(quotas: ConsumerUsage['quotas']): string {
+function quotasText(quotas: ConsumerUsage['quotas'], currency: string): string {
   if (quotas.length === 0) return 'no quota of its own or of a plan; routes may have some\n'
   return renderTable(
     ['QUOTA', 'ALLOWED', 'USED', 'LEFT', 'ENDS', 'ONLY', 'FROM'],
@@ -65,7 +74,7 @@ function quotasText(quotas: ConsumerUsage['quotas']): string {
         quota.name +
           (key === undefined ? '' : ` (key ${key})`) +
           (group === undefined ? '' : ` (${group})`),
-        amountCell(quota.limit, quota.count),
+        amountCell(quota.limit, unitText(quota.count, currency)),
         amountCell(used),
         amountCell(left),
         endsAt ?? (quota.period === 'forever' ? 'never' : 'not started'),

@@ -1,4 +1,5 @@
 import { asObject } from '#shared/text/json.ts'
+import { useCurrency } from '../../shell/session.tsx'
 import type { Control } from './compact-form.tsx'
 import { choice, control, number, rows, text } from './controls.tsx'
 import { windowText } from '../../components/durations.ts'
@@ -29,14 +30,20 @@ const WINDOW = control(
   },
 )
 
+const COST = number('limit', { label: 'Cost' })
 const NAME = text('name', { label: 'Name', size: 'small' })
 
 /** The amount is labeled with what it counts. */
 const AMOUNTS = [
   when(number('limit', { label: 'Requests' }), ({ count = 'requests' }) => count === 'requests'),
   when(number('limit', { label: 'Tokens' }), ({ count }) => String(count).endsWith('tokens')),
-  when(number('limit', { label: 'Cost' }), ({ count }) => String(count).endsWith('cost')),
+  when(COST, ({ count }) => count === 'query-cost'),
+  when({ ...COST, render: (props) => <Budget {...props} /> }, ({ count }) => count === 'cost'),
 ]
+
+function Budget(props: Parameters<Control['render']>[0]) {
+  return <>{number('limit', { label: `Cost in ${useCurrency()}` }).render(props)}</>
+}
 
 /** The rate limits of a route, an API, a Plan or a Consumer. */
 export const LIMITS = rows('limits', {

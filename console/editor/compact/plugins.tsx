@@ -17,6 +17,7 @@ import {
 import { AddButton, RemoveButton } from './controls.tsx'
 import { createControls } from './plugin-forms.ts'
 import { usePlugins } from '../../shell/plugins.ts'
+import { useCurrency } from '../../shell/session.tsx'
 import { pluginText } from './wording.ts'
 
 /** The plugins of a route, an API or Defaults. */
@@ -31,6 +32,7 @@ export const PLUGINS: Control = {
 }
 
 function Plugins({ path, schema, value }: ControlProps) {
+  const currency = useCurrency()
   const { schemas, edit } = useForm()
   const [isAdding, setAdding] = useState(false)
   const [latest, setLatest] = useState<string | null>(null)
@@ -67,7 +69,7 @@ function Plugins({ path, schema, value }: ControlProps) {
         <div key={name} class="plugin-head inherited">
           <strong>{name}</strong>
           <span class="muted">
-            {[`From ${from}`, pluginText(options)].filter(Boolean).join(': ')}
+            {[`From ${from}`, pluginText(options, currency)].filter(Boolean).join(': ')}
           </span>
           {own[name] === undefined ? (
             <button

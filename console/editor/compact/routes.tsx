@@ -8,6 +8,7 @@ import { CompactForm, OtherIssues, type Control, type ControlProps } from './com
 import { AddButton, choice, methods, nested, text } from './controls.tsx'
 import { PLUGINS } from './plugins.tsx'
 import { UPSTREAM } from './upstream.tsx'
+import { useCurrency } from '../../shell/session.tsx'
 import { pluginText } from './wording.ts'
 
 /** With more routes than this, there is a search field. */
@@ -102,6 +103,7 @@ type RouteProps = ControlProps & {
 }
 
 function Route({ isOpen, onToggle, onRemove, ...props }: RouteProps) {
+  const currency = useCurrency()
   const { issues } = useForm()
   const {
     path,
@@ -122,7 +124,7 @@ function Route({ isOpen, onToggle, onRemove, ...props }: RouteProps) {
     upstream === undefined ? [] : ['own upstream'],
     split === undefined ? [] : ['split'],
     Object.entries(asObject(plugins)).map(([name, options]) =>
-      [name, pluginText(options)].filter(Boolean).join(': '),
+      [name, pluginText(options, currency)].filter(Boolean).join(': '),
     ),
   ].flat()
   return (

@@ -21,6 +21,8 @@ import {
   localCall,
   rawCall,
 } from '#control-plane/api/calls.ts'
+import { readCurrency } from '#control-plane/api/caller-info.ts'
+import type { ApiContext } from '#control-plane/api/context.ts'
 import { isForwarded } from '#control-plane/api/cluster/forward.ts'
 import { streamResponse } from '#control-plane/api/response.ts'
 import { sameFor, visibleApis } from './scope.ts'
@@ -41,7 +43,7 @@ export const ANALYTICS_CALLS: readonly Call[] = [
     )
   }),
   rawCall(ANALYTICS.listRequests, showRecords),
-  localCall(ANALYTICS.listRecordFields, recordFields),
+  localCall(ANALYTICS.listRecordFields, ({ api }) => recordFields(readCurrency(api.plane))),
   localCall(
     ANALYTICS.forgetConsumer,
     async ({ api, request, params: { name: consumer }, query }) => {
@@ -72,7 +74,7 @@ async function showTotals(call: TotalsCall): Promise<void> {
   )
   const { rows, hasMore } = await runInSlices(mergeTotals(parts, query))
   await sendLong(call, 'rows', {
-    ...shownRange(query),
+    ...shownRange(api, query),
     missing,
     more: hasMore || undefined,
     // `mergeTotals` builds rows by the names of fields.
@@ -104,11 +106,11 @@ async function showRecords(call: RecordsCall): Promise<void> {
     ...record,
     time: new Date(Number(record.time)).toISOString(),
   }))
-  await sendLong(call, 'items', { ...shownRange(query), cursor, missing, items: shown })
+  await sendLong(call, 'items', { ...shownRange(api, query), cursor, missing, items: shown })
 }
 
 /** Of the gateway's own fields, only those with a title are offered. A duration's total is its median. */
-function recordFields(): RecordFields {
+function recordFields(currency: string): RecordFields {
   const groups = STORED_FIELDS.filter(
     ({ name, title, plugin }) => GROUP_FIELDS.includes(name) && (title ?? plugin) !== null,
   )
@@ -116,9 +118,9 @@ function recordFields(): RecordFields {
     groups: groups
       .map(({ name, title = name }) => ({ name, title }))
       .toSorted((a, b) => a.title.localeCompare(b.title, 'en')),
-    totals: TOTAL_FIELDS.map(({ name, title = name, type }) =>
+    totals: TOTAL_FIELDS.map(({ name, title = name, type, isMoney }) =>
       type === 'count' || type === 'amount'
-        ? { name, title, type }
+        ? { name, title, type, ...(isMoney === true && { currency }) }
         : { name: percentileName(name, 50), title, type: 'millis' },
     ),
     callers: CALLER_FIELDS,
@@ -126,8 +128,13 @@ function recordFields(): RecordFields {
   }
 }
 
-function shownRange({ fromMs, toMs }: Selection): { readonly from: string; readonly to: string } {
-  return { from: new Date(fromMs).toISOString(), to: new Date(toMs).toISOString() }
+function shownRange(api: ApiContext, { fromMs, toMs }: Selection) {
+  const untilMs = trafficOf(api).sampleUntilMs ?? 0
+  return {
+    from: new Date(fromMs).toISOString(),
+    to: new Date(toMs).toISOString(),
+    ...(fromMs < untilMs && { sampleUntil: new Date(untilMs).toISOString() }),
+  }
 }
 
 function readTotalsQuery({ api, request, query }: Omit<TotalsCall, 'contract'>): TotalsQuery {

@@ -17,6 +17,8 @@ import { propose, type Proposal } from '../impact/proposal.ts'
 import { Tally } from '../impact/tally.ts'
 import { findUnprotectedRoutes } from '../impact/unprotected-routes.ts'
 import { visibleApis } from './scope.ts'
+import { SAMPLE_GATEWAY } from '../sample/label.ts'
+import type { Filter } from '../store/traffic-query.ts'
 import { buildSelection } from './selection.ts'
 import { trafficOf } from './traffic.ts'
 
@@ -116,10 +118,12 @@ async function* findHere(
 ): AsyncGenerator<readonly Finding[]> {
   const traffic = trafficOf(api)
   const { store, hasAddresses } = traffic
-  const filter =
-    consumer === undefined
-      ? []
-      : [{ field: 'consumer', isNot: false, type: 'equals', value: consumer } as const]
+  const filter: Filter[] = []
+  if (consumer !== undefined)
+    filter.push({ field: 'consumer', isNot: false, type: 'equals', value: consumer })
+  // Generated requests say nothing about what is in use.
+  if (traffic.sampleUntilMs !== null)
+    filter.push({ field: 'gateway', isNot: true, type: 'equals', value: SAMPLE_GATEWAY })
   const range = buildSelection({ from, to, filter }, api.clock.now())
   const records = { store, hasAddresses, selection: { ...range, apis: visibleApis(api, request) } }
   if (about === 'keys') {

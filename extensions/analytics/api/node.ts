@@ -7,6 +7,7 @@ import { Counter, Gauge, type Registry } from 'prom-client'
 import type { Request } from 'express'
 import type { NodeHost } from '#control-plane/api/extensions.ts'
 import { parseClickhouseSettings } from '../options.ts'
+import { addSampleHistory, readSamplePlan } from '../sample/history.ts'
 import type { Sender } from '#control-plane/fleet/rate-budget.ts'
 import type { BatchScope } from '../store/record-references.ts'
 import type { StoreClient } from '../store/store-client.ts'
@@ -112,9 +113,21 @@ export async function start({
   const dir = join(options.dataDir, 'analytics')
   const freeBytesMin = RESERVES * options.diskReserveBytes
   const analytics = own.store === 'off' ? null : { ...stored, dir, freeBytesMin }
-  const traffic = await startTraffic(api, { alarms, tls: api.tls, analytics })
+  // ClickHouse may be shared with a real cluster, so it never gets sample history.
+  const sample = own.store === 'on' ? await readSamplePlan(options.dataDir) : null
+  const sampleUntilMs = sample?.untilMs ?? null
+  const traffic = await startTraffic(api, { alarms, tls: api.tls, analytics, sampleUntilMs })
+  const stopping = new AbortController()
+  const job = { dataDir: options.dataDir, logger: api.logger, signal: stopping.signal }
+  const adding = sample && addSampleHistory(sample, { ...job, store: traffic.store })
   services.provide('consumerTraffic', (consumer, fromMs) => consumerTraffic(api, consumer, fromMs))
-  return { [Symbol.asyncDispose]: () => traffic.close() }
+  return {
+    async [Symbol.asyncDispose]() {
+      stopping.abort()
+      await traffic.close()
+      await adding
+    },
+  }
 }
 
 /** The store of access records. `report` is null until it has responded. */

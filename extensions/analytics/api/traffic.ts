@@ -40,6 +40,8 @@ type TrafficOptions = NodeCallsOptions & {
   readonly alarms: Alarms
   /** Null: this node keeps no records. */
   readonly analytics: StoreOptions | null
+  /** When the demo's sample history ends, in milliseconds since 1970. Null: there is none. */
+  readonly sampleUntilMs: number | null
 }
 
 /** By node: tests run several in one process. */
@@ -48,7 +50,7 @@ const running = new WeakMap<ApiContext, Traffic>()
 /** Opens the access records of a node. */
 export async function startTraffic(
   api: ApiContext,
-  options: Pick<TrafficOptions, 'alarms' | 'tls' | 'analytics'>,
+  options: Pick<TrafficOptions, 'alarms' | 'tls' | 'analytics' | 'sampleUntilMs'>,
 ): Promise<Traffic> {
   const { plane, clock, logger } = api
   const traffic = new Traffic({ plane, clock, logger, ...options })
@@ -79,6 +81,7 @@ class Traffic {
   readonly prefersSink: boolean
   /** Null: this node keeps no records. */
   readonly doubts: BatchDeduplication | null
+  readonly sampleUntilMs: TrafficOptions['sampleUntilMs']
   readonly #store: StoreClient | null
   readonly #beginnings: ApiDeletions | null
   readonly #logger: Logger
@@ -94,6 +97,7 @@ class Traffic {
     const { analytics, logger, clock } = options
     const dir = analytics?.dir ?? null
     this.#logger = logger
+    this.sampleUntilMs = options.sampleUntilMs
     this.hasAddresses = analytics?.shortensAddresses === false
     this.#self = options.plane.self.name
     this.prefersSink = analytics?.clickhouse?.writers === 'gateways'

@@ -24,8 +24,11 @@ export function renderTotals(
     'P95 MS',
     'P99 MS',
     'SENT',
-    ...more.map(({ title, type }) =>
-      (type === 'millis' ? `${title.split(' ')[0]} ms` : title).toUpperCase(),
+    ...more.map(({ title, type, currency = '' }) =>
+      (type === 'millis'
+        ? `${title.split(' ')[0]} ms`
+        : `${title} ${currency}`.trim()
+      ).toUpperCase(),
     ),
   ]
   const cells = rows.map((row) => [

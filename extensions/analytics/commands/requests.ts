@@ -13,6 +13,7 @@ import { renderTable } from '#cli/render/table.ts'
 import { COPY } from './copy.ts'
 import { followRequests, type ListedRecord } from './follow.ts'
 import { missingNote, SELECTION_OPTIONS, selectionQuery } from './selection.ts'
+import { describeSample, SAMPLE_GATEWAY } from '../sample/label.ts'
 import { ANALYTICS } from '../contracts.ts'
 
 /** How long nodes may prepare an export. */
@@ -123,6 +124,8 @@ const LIST = defineCommand({
     }
     const note = missingNote(found.missing)
     if (note !== null) terminal.log(note)
+    if (found.sampleUntil && found.items.some(({ gateway }) => gateway === SAMPLE_GATEWAY))
+      terminal.log(describeSample(found.sampleUntil))
     const rows = found.items.map((item) => formatRow(item, terminal))
     if (rows.length === 0) terminal.log('no requests in this period')
     // An id or a reason is useless if it is cut off at the edge of the terminal.

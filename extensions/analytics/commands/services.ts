@@ -8,4 +8,7 @@ export function start({ services }: CliHost): void {
     (await import('./find-request.ts')).findRecords(...args),
   )
   services.provide('devNodeFlags', { analytics: 'on' })
+  services.provide('devNodeSetup', async (dev) =>
+    (await import('../sample/history.ts')).planSampleHistory(dev),
+  )
 }

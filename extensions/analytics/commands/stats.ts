@@ -5,6 +5,7 @@ import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
 import { readDuration } from '#cli/start/option-values.ts'
 import { renderTotals } from './render.ts'
 import { completeGroups, missingNote, SELECTION_OPTIONS, selectionQuery } from './selection.ts'
+import { describeSample } from '../sample/label.ts'
 import { ANALYTICS } from '../contracts.ts'
 
 /** `raftway stats`: counts requests, errors, bytes and durations. */
@@ -55,6 +56,7 @@ export const STATS_COMMANDS = [
       }
       const note = missingNote(totals.missing)
       if (note !== null) terminal.log(note)
+      if (totals.sampleUntil !== undefined) terminal.log(describeSample(totals.sampleUntil))
       const fields = by.split(',').filter((field) => field !== '')
       const options = { hasColour: terminal.hasColour, seconds: null, totals: known.totals }
       if (totals.rows.length === 0) terminal.log('no requests in this period')

@@ -4,6 +4,7 @@ import type { ControlClient } from '#cli/client.ts'
 import { defineCommand, type Screen, type Terminal } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { describeError } from '#shared/errors.ts'
+import { describeSample } from '../sample/label.ts'
 import { renderTotals } from './render.ts'
 import { completeGroups, missingNote, SELECTION_OPTIONS, selectionQuery } from './selection.ts'
 import { ANALYTICS, type Totals } from '../contracts.ts'
@@ -147,6 +148,7 @@ async function readPage(
   const note = missingNote(groups.missing) ?? (isPartial ? `among the ${limit} busiest` : null)
   return [
     `${summary(all)}\n`,
+    ...(all.sampleUntil === undefined ? [] : [`${describeSample(all.sampleUntil)}\n`]),
     ...(note === null ? [] : [`${note}\n`]),
     `\n${groups.rows.length === 0 ? '' : renderTotals({ rows: sorted }, fields, options)}`,
   ].join('')

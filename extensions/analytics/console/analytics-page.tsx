@@ -4,7 +4,7 @@ import { href } from '#console/shell/router.ts'
 import type { RecordFields } from '../contracts.ts'
 import { Breakdown } from './breakdown.tsx'
 import { AnalyticsOff, Charts } from './charts.tsx'
-import { Filters, setTimes } from './filters.tsx'
+import { Filters, GroupBy, setTimes } from './filters.tsx'
 import { useIsOff } from './use-traffic.ts'
 import { parseView } from './view.ts'
 
@@ -26,10 +26,15 @@ export function AnalyticsPage({ query }: PageProps) {
         <AnalyticsOff />
       ) : (
         <>
-          <Filters view={view} />
+          <div class="title">
+            <Filters view={view} />
+            <GroupBy view={view} />
+          </div>
           <section class="panel">
-            <Charts view={view} onSelect={setTimes} />
-            <p class="hint">Drag across a chart to zoom in.</p>
+            <Charts view={view} onSelect={setTimes} isGrouped />
+            <p class="hint">
+              Drag across a chart to zoom in. Select a name in a legend to show only that series.
+            </p>
           </section>
           <Breakdown view={view} />
         </>

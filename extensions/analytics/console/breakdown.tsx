@@ -1,13 +1,19 @@
 import { useMemo } from 'preact/hooks'
-import { formatBytes, formatMs, formatShare, formatShort } from '#console/components/format.ts'
+import {
+  formatBytes,
+  formatMs,
+  formatShare,
+  formatShort,
+  formatTime,
+} from '#console/components/format.ts'
 import { Bar } from '#console/components/bar.tsx'
 import { Waiting } from '#console/components/notice.tsx'
 import { Table, type Column } from '#console/components/table.tsx'
 import { useApi } from '#console/shell/api.ts'
-import { setQuery } from '#console/shell/router.ts'
 import { setFilters } from './filters.tsx'
 import { callQuery, fieldLabel, type View } from './view.ts'
 import type { RecordFields, Totals, TotalsRow } from '../contracts.ts'
+import { describeSample } from '../sample/label.ts'
 
 const GROUPS_MAX = 500
 const REFRESH_MS = 5_000
@@ -23,21 +29,7 @@ export function Breakdown({ view }: { readonly view: View }) {
   )
   return (
     <section class="group">
-      <div class="filters">
-        <h2>Requests by</h2>
-        <select
-          aria-label="Group by"
-          class="by"
-          value={by}
-          onChange={({ currentTarget }) => setQuery({ by: currentTarget.value })}
-        >
-          {view.fields.groups.map(({ name, title }) => (
-            <option key={name} value={name}>
-              {title}
-            </option>
-          ))}
-        </select>
-      </div>
+      <h2>Requests by {fieldLabel(by, view)}</h2>
       {data === null ? (
         <Waiting error={error} />
       ) : (
@@ -48,6 +40,9 @@ export function Breakdown({ view }: { readonly view: View }) {
           keyOf={(row) => String(row[by])}
           empty="No requests."
         />
+      )}
+      {data?.sampleUntil === undefined ? null : (
+        <p class="hint">{describeSample(data.sampleUntil, formatTime)}</p>
       )}
       {data?.more === true ? <p class="muted">Only the largest groups are shown.</p> : null}
     </section>
@@ -69,7 +64,7 @@ function buildColumns(
         const value = row[by] ?? ''
         return (
           <button type="button" class="plain" onClick={() => filter(`${by}:${value}`)}>
-            {value === '' ? 'none' : value}
+            {value === '' ? '(none)' : value}
           </button>
         )
       },
@@ -116,19 +111,29 @@ function buildColumns(
   ]
 }
 
+const WHOLE = new Intl.NumberFormat('en', { minimumFractionDigits: 2, maximumFractionDigits: 2 })
+const FRACTION = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 })
+
 const FORMATS = {
   count: formatShort,
   millis: formatMs,
-  amount: (amount: number) => amount.toFixed(amount >= 1 ? 2 : 6),
+  amount: (amount: number) => (amount >= 1 ? WHOLE : FRACTION).format(amount),
 }
 
-function totalColumn({ name, title, type }: RecordFields['totals'][number]): Column<TotalsRow> {
+function totalColumn({
+  name,
+  title,
+  type,
+  currency = '',
+}: RecordFields['totals'][number]): Column<TotalsRow> {
   return {
     id: name,
     title,
-    cell: ({ [name]: value }) => (typeof value === 'number' ? FORMATS[type](value) : ''),
+    cell: ({ [name]: value }) =>
+      typeof value === 'number' ? `${FORMATS[type](value)} ${currency}`.trim() : '',
     sort: (row) => row[name] ?? 0,
     isNumber: true,
     isWide: type !== 'amount',
+    hideIf: 'mostly-empty',
   }
 }

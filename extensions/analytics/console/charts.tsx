@@ -1,106 +1,143 @@
-import type { History } from '#shared/api/config.ts'
 import { Chart } from '#console/components/chart.tsx'
 import type { ChartProps } from '#console/components/chart-canvas.ts'
 import { formatBytes, formatMs, formatShare, formatShort } from '#console/components/format.ts'
 import { Notice, Waiting } from '#console/components/notice.tsx'
-import { changesText } from '#console/history/changes-text.ts'
 import { useApi } from '#console/shell/api.ts'
-import { href } from '#console/shell/router.ts'
 import type { Totals } from '../contracts.ts'
 import './analytics.css'
-import { callQuery, listSteps, type View } from './view.ts'
+import { GROUP_COLOURS, listGroups, listRates } from './series.ts'
+import { useMarks } from './use-marks.ts'
+import { callQuery, fieldLabel, listSteps, type Step, type View } from './view.ts'
 
 const REFRESH_MS = 5_000
-/** More lines would hide the chart. */
-const MARKS_MAX = 20
+const SAMPLE = 'Sample history'
 
-/** From the bottom of a stack to its top. */
-const OUTCOMES = [
-  { outcome: 'ok', label: 'OK', colour: 'good' },
-  { outcome: 'cancelled', label: 'Cancelled', colour: 'muted' },
-  { outcome: 'refused', label: 'Refused', colour: 'warning' },
-  { outcome: 'failed', label: 'Failed', colour: 'bad' },
-] as const
+type ChartsProps = Pick<ChartProps, 'onSelect'> & {
+  readonly view: View
+  /** Draws a series for each of the largest groups of the view. */
+  readonly isGrouped?: boolean
+}
 
-type ChartsProps = Pick<ChartProps, 'onSelect'> & { readonly view: View }
+/** What differs between the charts of a view. */
+type Content = Pick<ChartProps, 'label' | 'series' | 'format' | 'isStacked'>
 
-/** The totals of a view, and charts of its requests by outcome and of its latency. Config changes are marked. */
-export function Charts({ view, onSelect }: ChartsProps) {
+/** The totals of a view, and charts of its requests and its latency. Relevant config changes are marked below them. */
+export function Charts({ view, onSelect, isGrouped = false }: ChartsProps) {
+  const { by, everySeconds } = view
   const path = `v1/analytics?${callQuery(view)}`
+  const stepped = `${path}&every=${everySeconds}`
   const refresh = view.to === '' ? { everyMs: REFRESH_MS } : {}
+  // Only a query that mentions the called service counts the records of callers. This filter excludes nothing.
+  const asGrouped = isGrouped && view.fields.callees.includes(by) ? `&filter=!${by}:-` : ''
   const whole = useApi<Totals>(path, refresh)
-  const byOutcome = useApi<Totals>(`${path}&every=${view.everySeconds}&by=outcome`, refresh)
-  const overTime = useApi<Totals>(`${path}&every=${view.everySeconds}`, refresh)
-  const history =
-    useApi<History>('v1/history?effects=true&limit=100', { on: ['*'] }).data?.items ?? []
-  const error = whole.error ?? byOutcome.error ?? overTime.error
+  const byOutcome = useApi<Totals>(`${stepped}&by=outcome`, refresh)
+  const overTime = useApi<Totals>(stepped + asGrouped, refresh)
+  const byGroup = useApi<Totals>(
+    isGrouped ? `${stepped}&by=${by}&limit=${GROUP_COLOURS.length}` : null,
+    refresh,
+  )
+  const consumers = byGroup.data?.rows.flatMap(({ consumer }) => (consumer ? String(consumer) : []))
+  const marks = useMarks(view, byOutcome.data, [...new Set(consumers)])
+  const error = whole.error ?? byOutcome.error ?? overTime.error ?? byGroup.error
   if (error?.code === 'ANALYTICS_OFF') return <AnalyticsOff />
   // Old figures would look current.
   if (error?.code === 'OVERLOADED') return <Waiting error={error} />
   if (whole.data === null || byOutcome.data === null || overTime.data === null)
     return <Waiting error={error} />
-  const { from, to, missing } = byOutcome.data
-  const marks = history
-    .filter(({ at }) => at >= from && at <= to)
-    .slice(0, MARKS_MAX)
-    .map(({ at, revision, message, changes }) => ({
-      time: Date.parse(at) / 1_000,
-      title: `Revision ${revision}: ${message ?? changesText(changes)}`,
-      href: href(['history', String(revision)]),
-    }))
-  const shared = { marks, ...(onSelect && { onSelect }) }
+  const totals = byOutcome.data
+  // An open-ended view ends at the node's time, which may differ from the browser's.
+  const endMs = view.to === '' ? Date.parse(totals.to) : Date.now()
+  // All charts have the same steps, although their calls were made at different times.
+  const stepsOf = ({ rows }: Totals) => listSteps({ ...totals, rows }, everySeconds, endMs)
+  const [outcomes, all] = [stepsOf(totals), stepsOf(overTime.data)]
+  const contents =
+    byGroup.data === null
+      ? [outcomeChart(outcomes), latencyChart(all)]
+      : [
+          ...groupCharts(view, { steps: stepsOf(byGroup.data), all, more: byGroup.data.more }),
+          by === 'outcome' ? latencyChart(all) : outcomeChart(outcomes),
+        ]
+  const shared = { ...buildTimeAxis(totals, outcomes, view), marks, ...(onSelect && { onSelect }) }
   return (
     <>
-      <Missing nodes={missing} />
-      <Figures totals={whole.data} />
-      <div class="charts">
-        <Chart {...shared} {...outcomeChart(byOutcome.data, view)} />
-        <Chart {...shared} {...latencyChart(overTime.data, view)} />
-      </div>
+      <Missing nodes={totals.missing} />
+      <Figures totals={whole.data} hasSample={shared.band !== undefined} />
+      {isGrouped && byGroup.data === null ? (
+        <Waiting error={error} />
+      ) : (
+        <div class="charts">
+          {contents.map((content) => (
+            <Chart key={content.label} {...shared} {...content} />
+          ))}
+        </div>
+      )}
     </>
   )
 }
 
-/** An open-ended view ends at the node's time, which may differ from the browser's. */
-function viewEnd({ to }: Totals, view: View): number {
-  return view.to === '' ? Date.parse(to) : Date.now()
+/** The axis spans the view, and the whole of its first and last bars. */
+function buildTimeAxis(totals: Totals, steps: readonly Step[], { everySeconds }: View) {
+  const times = steps.map(({ time }) => time)
+  const from = Math.min(Date.parse(totals.from) / 1_000, ...times)
+  const to = Math.max(Date.parse(totals.to) / 1_000, (times.at(-1) ?? 0) + everySeconds)
+  const until = findSampleEnd(totals)
+  return { times, range: { from, to }, ...(until !== null && { band: { until, label: SAMPLE } }) }
 }
 
-function outcomeChart(totals: Totals, view: View): ChartProps {
-  const steps = listSteps(totals, view.everySeconds, viewEnd(totals, view))
-  const series = OUTCOMES.map(({ outcome, label, colour }) => ({
-    label,
-    colour,
-    values: steps.map(({ rows, seconds }) => {
-      const own = rows.filter((row) => row['outcome'] === outcome)
-      return (60 * own.reduce((sum, { requests }) => sum + requests, 0)) / seconds
-    }),
-  })).filter(({ label, values }) => label !== 'Cancelled' || values.some((value) => value > 0))
-  return {
-    label: 'Requests per minute',
-    times: steps.map(({ time }) => time),
-    series,
-    format: formatShort,
-    isStacked: true,
-  }
+/** When the demo's sample history ends, in seconds since 1970. Null if the rows, which have times, include none of it. */
+function findSampleEnd({ sampleUntil = '', rows }: Totals): number | null {
+  return rows.some(({ time = '' }) => time < sampleUntil) ? Date.parse(sampleUntil) / 1_000 : null
 }
 
-function latencyChart(totals: Totals, view: View): ChartProps {
-  const steps = listSteps(totals, view.everySeconds, viewEnd(totals, view))
-  const line = (label: 'p50' | 'p95', colour: 'muted' | 'accent') => ({
+const RATES = { format: (rate: number) => `${formatShort(rate)}/min`, isStacked: true }
+
+function outcomeChart(steps: readonly Step[]): Content {
+  const series = listRates(steps, listGroups(steps, 'outcome'), 'requests')
+  return { label: 'Requests per minute by outcome', series, ...RATES }
+}
+
+function latencyChart(steps: readonly Step[]): Content {
+  const line = (label: 'p50' | 'p95' | 'p99', colour: 1 | 3 | 4) => ({
     label,
     colour,
     values: steps.map(({ rows }) => rows[0]?.[`${label}Ms`] ?? null),
   })
   return {
     label: 'Latency',
-    times: steps.map(({ time }) => time),
-    series: [line('p50', 'muted'), line('p95', 'accent')],
+    series: [line('p50', 3), line('p95', 1), line('p99', 4)],
     format: formatMs,
   }
 }
 
-function Figures({ totals }: { readonly totals: Totals }) {
+type GroupedSteps = Pick<Totals, 'more'> & Readonly<Record<'steps' | 'all', readonly Step[]>>
+
+function groupCharts(view: View, { steps, all, more }: GroupedSteps): readonly Content[] {
+  const title = fieldLabel(view.by, view).replace(/^[A-Z](?=[a-z])/, (first) => first.toLowerCase())
+  const groups = listGroups(steps, view.by)
+  const totals = more ? all.map(({ rows }) => rows[0]) : null
+  // Percentiles cannot be subtracted, so the remainder has no latency of its own.
+  const overall =
+    totals === null ? [] : [{ label: '(all)', colour: 'muted', rows: totals } as const]
+  const latencies = [...groups, ...overall].map(({ label, colour, rows }) => ({
+    label,
+    colour,
+    values: rows.map((row) => row?.p95Ms ?? null),
+  }))
+  const failures = listRates(steps, groups, 'errors', totals).filter(({ values }) =>
+    values.some((value) => value !== 0),
+  )
+  return [
+    {
+      label: `Requests per minute by ${title}`,
+      series: listRates(steps, groups, 'requests', totals),
+      ...RATES,
+    },
+    { label: `p95 latency by ${title}`, series: latencies, format: formatMs },
+    { label: `Failures per minute by ${title}`, series: failures, ...RATES },
+  ]
+}
+
+function Figures({ totals, hasSample }: { readonly totals: Totals; readonly hasSample: boolean }) {
   const { requests = 0, errors = 0, p95Ms = 0, responseBytes = 0 } = totals.rows[0] ?? {}
   return (
     <p class="figures">
@@ -115,7 +152,8 @@ function Figures({ totals }: { readonly totals: Totals }) {
       </span>{' '}
       <span>
         <strong>{formatBytes(responseBytes)}</strong> sent
-      </span>
+      </span>{' '}
+      {hasSample ? <span class="badge warning sample">Includes sample history</span> : null}
     </p>
   )
 }

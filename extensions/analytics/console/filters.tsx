@@ -35,6 +35,26 @@ export function Filters({ view }: { readonly view: View }) {
   )
 }
 
+/** Chooses the field by which the charts and the table are grouped. */
+export function GroupBy({ view }: { readonly view: View }) {
+  return (
+    <div class="group-by">
+      <span aria-hidden="true">Group by</span>
+      <select
+        aria-label="Group by"
+        value={view.by}
+        onChange={({ currentTarget }) => setQuery({ by: currentTarget.value })}
+      >
+        {view.fields.groups.map(({ name, title }) => (
+          <option key={name} value={name}>
+            {title}
+          </option>
+        ))}
+      </select>
+    </div>
+  )
+}
+
 const FIXED = 'fixed'
 
 function Range({ view: { from, to } }: { readonly view: View }) {

@@ -17,7 +17,7 @@ const BUSIEST_MAX = 5
 
 /** The busiest APIs, and the traffic of all. */
 export function OverviewTraffic() {
-  const { rows, isOff, error } = useTraffic('api', '!api:')
+  const { rows, isOff, error, caveat } = useTraffic('api', '!api:')
   if (error?.status === 403) return null
   if (isOff) return <AnalyticsOff />
   if (rows === null || error?.code === 'OVERLOADED') return <Waiting error={error} />
@@ -51,6 +51,7 @@ export function OverviewTraffic() {
           keyOf={({ traffic }) => String(traffic['api'])}
           empty="No requests in the last hour."
         />
+        {caveat === undefined ? null : <p class="hint">{caveat}</p>}
       </section>
       {rows.length === 0 ? null : (
         <TrafficPanel filters={[]} range="15m">
@@ -121,7 +122,7 @@ type GroupsProps = {
 
 /** The most frequent values of a field, each with a link to its requests. */
 function Groups({ title, field, filter, nameless }: GroupsProps) {
-  const { rows, isOff } = useTraffic(field, filter)
+  const { rows, isOff, caveat } = useTraffic(field, filter)
   if (isOff || rows === null) return null
   const known = rows.filter((row) => row[field] !== null || nameless !== null)
   return (
@@ -149,6 +150,9 @@ function Groups({ title, field, filter, nameless }: GroupsProps) {
           )
         })}
       </ul>
+      {caveat === undefined || known.length === 0 ? null : (
+        <p class="hint">Includes sample history.</p>
+      )}
     </section>
   )
 }

@@ -1,6 +1,7 @@
-import { formatBytes, formatMs, formatSentence } from '#console/components/format.ts'
+import { formatBytes, formatExact, formatMs, formatSentence } from '#console/components/format.ts'
 import { GRPC_STATUSES } from '#shared/records/grpc-status.ts'
 import { CLIENT_GONE } from '#shared/records/outcome.ts'
+import type { RecordFields } from '../contracts.ts'
 import type { ListedRecord } from './view.ts'
 
 /** Says in a sentence or two what happened to a request. */
@@ -90,6 +91,7 @@ export type ShownField = { readonly name: string; readonly title: string; readon
 /** Returns the fields that apply to a request, by section. */
 export function listFields(
   record: ListedRecord,
+  totals: RecordFields['totals'],
 ): readonly (readonly [section: string, fields: readonly ShownField[]])[] {
   const listed = new Set([
     ...SUMMARIZED,
@@ -111,7 +113,11 @@ export function listFields(
           value === '' ||
           (value === 0 && name !== 'durationMs' && name !== 'grpcStatus') ||
           (name === 'attempts' && value === 1)
-        return isDefault ? [] : { name, title, text: formatValue(name, value) }
+        const currency = totals.find((total) => total.name === name)?.currency
+        const text = currency
+          ? `${formatExact(Number(value))} ${currency}`
+          : formatValue(name, value)
+        return isDefault ? [] : { name, title, text }
       })
       return [section, fields] as const
     })

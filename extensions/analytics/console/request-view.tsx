@@ -9,6 +9,7 @@ import { upstreamHref } from '#console/definitions/targets.ts'
 import { useApi } from '#console/shell/api.ts'
 import { href } from '#console/shell/router.ts'
 import type { RecordFields } from '../contracts.ts'
+import { SAMPLE_GATEWAY } from '../sample/label.ts'
 import { filteredHref } from './link.ts'
 import { listFields, whatHappened, type ShownField } from './request-text.ts'
 import type { ListedRecord, RecordPage } from './view.ts'
@@ -69,13 +70,20 @@ export function StatusBadge({ record }: { readonly record: ListedRecord }) {
 
 function Record({ record }: { readonly record: ListedRecord }) {
   const [isExplained, setExplained] = useState(false)
+  const totals = useApi<RecordFields>('v1/analytics/fields').data?.totals ?? []
+  const isSample = record['gateway'] === SAMPLE_GATEWAY
   return (
     <>
+      {isSample ? (
+        <Notice type="info">
+          This record is part of the demo's generated sample history. No such request was sent.
+        </Notice>
+      ) : null}
       <p class="panel outcome">
         <StatusBadge record={record} /> {whatHappened(record)}
       </p>
       <div class="records">
-        {listFields(record).map(([section, fields]) => (
+        {listFields(record, totals).map(([section, fields]) => (
           <section key={section} class="panel">
             <h2>{section}</h2>
             <dl class="record">
@@ -93,7 +101,7 @@ function Record({ record }: { readonly record: ListedRecord }) {
       </div>
       {isExplained ? (
         <Explanation record={record} />
-      ) : record['host'] && record['path'] ? (
+      ) : record['host'] && record['path'] && !isSample ? (
         <div class="actions">
           <button type="button" onClick={() => setExplained(true)}>
             Explain the routing
@@ -115,7 +123,7 @@ const FILTERS = ['client', 'code', 'target', 'route', 'host']
 
 function Value({ name, text }: ShownField) {
   const page = PAGES[name]
-  if (page !== undefined) return <a href={href([page, text])}>{text}</a>
+  if (page !== undefined && text !== SAMPLE_GATEWAY) return <a href={href([page, text])}>{text}</a>
   if (name === 'upstream') return <a href={upstreamHref(text)}>{text.replace(/^\w+\//, '')}</a>
   if (FILTERS.includes(name))
     return (

@@ -10,6 +10,7 @@ import { call, download, useApi } from '#console/shell/api.ts'
 import type { PageProps } from '#console/shell/extensions.tsx'
 import { go, href, setQuery, useRoute } from '#console/shell/router.ts'
 import type { RecordFields } from '../contracts.ts'
+import { SAMPLE_GATEWAY } from '../sample/label.ts'
 import { AnalyticsOff, Missing } from './charts.tsx'
 import { Filters } from './filters.tsx'
 import { RequestView, StatusBadge } from './request-view.tsx'
@@ -131,11 +132,27 @@ function RequestTable({
 }
 
 const COLUMNS: readonly Column<ListedRecord>[] = [
-  { id: 'time', title: 'Time', cell: ({ time }) => shortTime(time) },
+  {
+    id: 'time',
+    title: 'Time',
+    cell: ({ time, gateway }) => (
+      <>
+        {gateway === SAMPLE_GATEWAY ? <span class="badge warning">sample</span> : null}{' '}
+        {shortTime(time)}
+      </>
+    ),
+  },
   {
     id: 'status',
     title: 'Status',
-    cell: (record) => <StatusBadge record={record} />,
+    cell: (record) => (
+      <span title={String(record['reason'] ?? '')}>
+        <StatusBadge record={record} />{' '}
+        {record['wouldRefuse'] && !record['code'] ? (
+          <span class="badge">would refuse: {record['wouldRefuse']}</span>
+        ) : null}
+      </span>
+    ),
     sort: ({ status }) => Number(status),
   },
   {
@@ -152,12 +169,8 @@ const COLUMNS: readonly Column<ListedRecord>[] = [
   {
     id: 'reason',
     title: 'Reason',
-    cell: ({ reason, code, wouldRefuse }) =>
-      wouldRefuse && !code ? (
-        <span class="badge">would refuse: {wouldRefuse}</span>
-      ) : (
-        <span title={String(reason ?? '')}>{reason ?? code}</span>
-      ),
+    cell: ({ reason, code }) =>
+      (reason ?? code) && <span title={String(reason ?? '')}>{reason ?? code}</span>,
     isWide: true,
   },
   {

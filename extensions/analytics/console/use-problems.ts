@@ -4,9 +4,10 @@ import { call, useApi } from '#console/shell/api.ts'
 import type { Problem } from '#console/shell/extensions.tsx'
 import { KINDS } from '#shared/definitions/kinds.ts'
 import type { Totals, TotalsRow } from '../contracts.ts'
+import { SAMPLE_GATEWAY } from '../sample/label.ts'
 import { filteredHref } from './link.ts'
 
-const PATH = 'v1/analytics?from=-5m&filter=!api:'
+const PATH = `v1/analytics?from=-5m&filter=!api:&filter=!gateway:${encodeURIComponent(SAMPLE_GATEWAY)}`
 const REFRESH = { everyMs: 5_000 }
 
 /** When an API is listed. Some rejections are normal for a protected API, so they count only if there is little else. */

@@ -1,7 +1,9 @@
 import { useMemo } from 'preact/hooks'
+import { formatTime } from '#console/components/format.ts'
 import { useApi, type ApiError } from '#console/shell/api.ts'
 import type { TrafficByName } from '#console/shell/extensions.tsx'
 import type { LastUses, Totals, TotalsRow } from '../contracts.ts'
+import { describeSample } from '../sample/label.ts'
 
 const NOTICE =
   'Analytics is off. Start the nodes with “--analytics on” to see the traffic of each API.'
@@ -26,7 +28,8 @@ export function useTraffic(
   }, [data, error, field])
   const isOff = error?.code === 'ANALYTICS_OFF' || error?.status === 403
   const notice = describeGaps(data, error)
-  return { find, rows: data?.rows ?? null, error, isOff, ...(notice !== null && { notice }) }
+  const caveat = data?.sampleUntil && describeSample(data.sampleUntil, formatTime)
+  return { find, rows: data?.rows ?? null, error, isOff, caveat, ...(notice !== null && { notice }) }
 }
 
 function describeGaps(data: Totals | null, error: ApiError | null): string | null {

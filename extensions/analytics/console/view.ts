@@ -7,7 +7,7 @@ export type RecordPage = ResponseOf<typeof ANALYTICS.listRequests>
 /** An access record, as the API returns it. */
 export type ListedRecord = RecordPage['items'][number]
 
-/** The view in the URL: the time range, the filters, and what the table groups by. */
+/** The view in the URL: the time range, the filters, and what the charts and the table group by. */
 export type View = {
   /** In the format of the API: an ISO time, or `-1h`. */
   readonly from: string

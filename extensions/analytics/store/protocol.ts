@@ -43,6 +43,9 @@ export type IncomingBatch = {
   readonly doubt: Doubt | null
 }
 
+/** A part of the demo's sample history, which ends at `untilMs`. In milliseconds since 1970. */
+export type SampleRange = Readonly<Record<'fromMs' | 'toMs' | 'untilMs', number>>
+
 /** Other nodes may also have a batch, but could not be queried yet. Its records count until one of them reports having it. */
 export type Doubt = {
   /** The gateway that sent the batch. */
@@ -105,6 +108,8 @@ export type StoreCalls = {
   references(batch: Pick<IncomingBatch, 'bytes' | 'scope'>): Promise<References>
   /** Resolves when a batch is durable. A repeat counts once. Rejects with INVALID_REQUEST if it is damaged. */
   add(batch: IncomingBatch): Promise<null>
+  /** Generates and adds records. The store's process does this, because it would delay consensus in the node's. */
+  addSample(range: SampleRange): Promise<null>
   /** Whether the store has a batch. If not, this node will not accept it. */
   claim(id: string): Promise<boolean>
   /** The batches that other nodes may have as well. */
@@ -128,7 +133,7 @@ export type StoreCalls = {
 export type StoreCall = keyof StoreCalls
 
 /** A store, as its process sees it. */
-export type Store = Omit<StoreCalls, 'references'> & {
+export type Store = Omit<StoreCalls, 'references' | 'addSample'> & {
   readonly report: StoreReport
   /** How often to call `maintain`. */
   readonly maintenanceMs: number

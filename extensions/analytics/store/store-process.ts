@@ -82,12 +82,7 @@ function sendReport(): void {
 async function respond(message: ToStore): Promise<void> {
   const { id } = message
   try {
-    const store = await opening
-    // `StoreClient.ask` has checked the type of the argument.
-    const result =
-      message.call === 'references'
-        ? readReferences(message.ask as never)
-        : await store[message.call](message.ask as never)
+    const result = await runCall(await opening, message)
     send({ type: 'result', id, result })
     if (message.call === 'add') sendReport()
   } catch (error) {
@@ -95,6 +90,14 @@ async function respond(message: ToStore): Promise<void> {
     send({ type: 'error', id, code: errorCode(error), detail: describeError(error) })
     if (FATAL.test(describeError(error))) process.exit(1)
   }
+}
+
+/** `StoreClient.call` has checked the type of the argument. */
+async function runCall(store: Store, { call, ask }: ToStore): Promise<unknown> {
+  if (call === 'references') return readReferences(ask as never)
+  if (call !== 'addSample') return store[call](ask as never)
+  const { generateBatch } = await import('../sample/records.ts')
+  return store.add(generateBatch(ask as never))
 }
 
 function readReferences({ bytes, scope }: IncomingBatch): References {

@@ -128,7 +128,7 @@ const REPLICA_COLUMNS: readonly Column<Service['replicas'][number]>[] = [
   {
     id: 'zone',
     title: 'Zone',
-    cell: ({ zone }) => zone ?? <span class="muted">None</span>,
+    cell: ({ zone }) => zone,
     isWide: true,
   },
 ]

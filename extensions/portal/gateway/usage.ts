@@ -29,13 +29,14 @@ export function renderTime(time: string): Content {
   return html`<time datetime="${time}">${text} UTC</time>`
 }
 
-function quotaCard({ name, key, isBudget, limit, used, endsAt }: Usage['quotas'][number]): Content {
-  const title = `${isBudget ? 'Budget' : 'Quota'} ${name}${key === null ? '' : ` of key ${key}`}`
+function quotaCard({ name, key, currency, limit, used, endsAt }: Usage['quotas'][number]): Content {
+  const format = (amount: number): string => `${formatNumber(amount)} ${currency ?? ''}`.trim()
+  const title = `${currency ? 'Budget' : 'Quota'} ${name}${key === null ? '' : ` of key ${key}`}`
   return html`<li class="card">
     <h3>${title}</h3>
     <progress class="quota" aria-label="${title}" value="${used}" max="${limit}"></progress>
     <p>
-      <strong>${formatNumber(Math.max(0, limit - used))} left</strong> of ${formatNumber(limit)}<br />
+      <strong>${format(Math.max(0, limit - used))} left</strong> of ${format(limit)}<br />
       ${endsAt !== null && html`<span class="muted">Renews ${renderTime(endsAt)}</span>`}
     </p>
   </li>`

@@ -1,3 +1,4 @@
+import { readCurrency } from '#control-plane/api/caller-info.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import { makeKey } from '#control-plane/api/definitions/consumer-credentials.ts'
 
@@ -310,7 +311,7 @@ export class Visits {
         .map(({ key = null, used, endsAt }) => ({
           name: quota,
           key,
-          ...(count === 'cost' && { isBudget: true as const }),
+          ...(count === 'cost' && { currency: readCurrency(plane) }),
           limit,
           used,
           endsAt,

@@ -2846,7 +2846,7 @@ type PluginModel = {
       readonly model?: string | undefined
     }>
   } | undefined
-  /** Prices for `cost` in access records and for limits and quotas with `count: cost`, all in one currency. The provider’s name of the model is looked up first, then the client’s, then both without a date. */
+  /** Prices for `cost` in access records and for limits and quotas with `count: cost`, in `currency` of Defaults. The provider’s name of the model is looked up first, then the client’s, then both without a date. */
   readonly prices?: {
     readonly [name: string]: PluginModelPricesFields
   } | undefined
@@ -3289,6 +3289,8 @@ type DefaultsSpec = {
   readonly errors?: DefaultsSpecErrorsFields | undefined
   /** The gateway groups that may receive Secrets, Consumers and Plans without `groups`. ["*"] suits a cluster with one team. Only an admin may change it. Omitted: [default]. */
   readonly credentialGroups?: ReadonlyArray<string> | undefined
+  /** The unit in which prices and budgets are written, such as EUR or credits. It labels amounts, and converts none. Default USD. */
+  readonly currency?: string | undefined
 }
 
 type Defaults = {
@@ -6570,6 +6572,8 @@ type GetSessionResult = {
     readonly role: string
     readonly rights: ReadonlyArray<"read" | "write" | "replace" | "rollback" | "operate">
   } | null
+  /** The unit of costs and budgets: `currency` of Defaults. Only after signing in. */
+  readonly currency?: string | undefined
   /** Why an earlier session has ended. */
   readonly reason: string | null
   /** After signing in: send it in Raftway-Session-Key, with the cookie. */
@@ -6922,6 +6926,8 @@ type GetAnalyticsResult = {
   readonly from: string
   /** A time in UTC: 2026-01-31T12:00:00.000Z */
   readonly to: string
+  /** Only in `raftway dev --demo`: the range includes generated records, which end at this time. */
+  readonly sampleUntil?: string | undefined
   readonly rows: ReadonlyArray<GetAnalyticsResultRowsFields>
   /** Nodes that did not respond. Their records are missing. */
   readonly missing: ReadonlyArray<string>
@@ -6947,6 +6953,8 @@ type ListRequestsResult = {
   readonly from: string
   /** A time in UTC: 2026-01-31T12:00:00.000Z */
   readonly to: string
+  /** Only in `raftway dev --demo`: the range includes generated records, which end at this time. */
+  readonly sampleUntil?: string | undefined
   /** Access records with all their fields, and `country`. */
   readonly items: ReadonlyArray<{
     /** A time in UTC: 2026-01-31T12:00:00.000Z */
@@ -6968,6 +6976,8 @@ type ListRecordFieldsResult = {
     readonly name: string
     readonly title: string
     readonly type: "count" | "amount" | "millis"
+    /** The unit of an amount of money. */
+    readonly currency?: string | undefined
   }>
   /** The fields that contain the calling service. */
   readonly callers: ReadonlyArray<string>

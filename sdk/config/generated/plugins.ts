@@ -1042,7 +1042,7 @@ type ModelFields = {
       readonly model?: TextOrFile | undefined
     }>
   } | undefined
-  /** Prices for `cost` in access records and for limits and quotas with `count: cost`, all in one currency. The provider’s name of the model is looked up first, then the client’s, then both without a date. */
+  /** Prices for `cost` in access records and for limits and quotas with `count: cost`, in `currency` of Defaults. The provider’s name of the model is looked up first, then the client’s, then both without a date. */
   readonly prices?: {
     readonly [name: string]: ModelPricesFields
   } | undefined

@@ -364,6 +364,8 @@ type DefaultsFields = {
   readonly errors?: DefaultsErrorsFields | undefined
   /** The gateway groups that may receive Secrets, Consumers and Plans without `groups`. ["*"] suits a cluster with one team. Only an admin may change it. Omitted: [default]. */
   readonly credentialGroups?: ReadonlyArray<TextOrFile> | undefined
+  /** The unit in which prices and budgets are written, such as EUR or credits. It labels amounts, and converts none. Default USD. */
+  readonly currency?: TextOrFile | undefined
 }
 
 type ApiRoutesRewriteQueryFields = {

@@ -11,11 +11,12 @@ test.each([
     { quotas: [{ limit: 1_000, count: 'input-tokens', period: 'month' }] },
     '1,000 input tokens per month',
   ],
+  [{ quotas: [{ limit: 0.5, count: 'cost', period: 'day' }] }, '0.5 EUR per day'],
   [{ defaultSeconds: 7_200 }, '2 hours'],
   [{ networks: ['10.0.0.0/8', '::1'] }, '10.0.0.0/8 and 1 more'],
   [false, 'disabled'],
 ])('%j reads as "%s"', (options, text) => {
-  expect(pluginText(options)).toBe(text)
+  expect(pluginText(options, 'EUR')).toBe(text)
 })
 
 test('every built-in plugin is in a group of the catalog', () => {

@@ -6,6 +6,7 @@ import { encodeRecords } from '#shared/records/codec.ts'
 import { call } from '../../conformance/api-client.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 import { ANALYTICS } from './store/store-options.ts'
+import { put } from '#test/kit/put.ts'
 import { accessRecord } from '../../shared/records/access-record.ts'
 import { raftway } from '../../cli/terminal.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
@@ -132,9 +133,25 @@ test('stats has a column for each total of a plugin that the rows contain', asyn
     headers: { 'raftway-batch': 'b' },
   })
   const { out } = await run('stats --by model --since 3h')
-  expect(out).toMatch(/SENT +TOKENS IN +TOKENS OUT +FIRST MS +COST\n/)
+  expect(out).toMatch(/SENT +TOKENS IN +TOKENS OUT +FIRST MS +COST USD\n/)
   expect(out).toMatch(/^small .* 7 +3 +\d{3} +0\.250000$/m)
   expect(out).toMatch(/^- .* - +- +- +-$/m)
+})
+
+test('costs and budgets have the currency of Defaults', async () => {
+  const quotas = [{ name: 'budget', count: 'cost', limit: 200, period: 'month' }]
+  await put(running.url(0), 'defaults/default', { currency: 'EUR' })
+  await put(running.url(0), 'plans/budget', { quotas })
+  await put(running.url(0), 'consumers/spender', { plans: ['budget'] })
+  await call(running.url(0), 'POST /v1/gateways/gw1/records', {
+    text: Buffer.from(
+      encodeRecords([accessRecord({ time: Date.now() - 7_200_000, model: 'm', cost: 1 })]),
+    ),
+    headers: { 'raftway-batch': 'euros' },
+  })
+  expect((await run('stats --by model --since 3h')).out).toContain('COST EUR')
+  expect((await run('get plans')).out).toContain('200 EUR/month')
+  expect((await run('usage spender')).out).toMatch(/^budget +200 EUR /m)
 })
 
 test('requests shows what `enforce: false` has let pass, and stats groups by it', async () => {

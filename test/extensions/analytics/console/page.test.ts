@@ -2,6 +2,7 @@
 import { request } from 'undici'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { encodeRecords } from '#shared/records/codec.ts'
+import { put } from '#test/kit/put.ts'
 import { Fleet } from '#test/processes/processes.ts'
 import { accessRecord } from '#test/shared/records/access-record.ts'
 import { needs } from '#test/skips/needs.ts'
@@ -30,6 +31,7 @@ beforeAll(async () => {
       api: at % 3 === 0 ? 'shop' : 'news',
       consumer: at % 2 === 0 ? 'billing' : null,
       credential: null,
+      client: `10.0.0.${at % 12}`,
       path: at === 7 ? '/pay' : '/items',
       status: at === 7 ? 502 : 200,
       code: at === 7 ? 'UPSTREAM_UNREACHABLE' : null,
@@ -37,6 +39,7 @@ beforeAll(async () => {
       reason: at === 7 ? 'the connection was refused' : null,
       durationMs: 5 + (at % 50),
       requestId: `request-${at}`,
+      ...(at === 7 && { model: 'small', cost: 0.25 }),
     }),
   )
   const { statusCode, body } = await request(`${node}/v1/gateways/gw1/records`, {
@@ -57,13 +60,13 @@ describe('Analytics', needs('chromium'), () => {
     const page = await browser.open(`${node}/console/#/analytics`)
     const errors = errorsOf(page)
     await page.getByText('600 requests').waitFor()
-    await page.getByRole('button', { name: 'news' }).waitFor()
+    await page.getByRole('button', { name: 'news', exact: true }).waitFor()
     await page.locator('.u-over').first().waitFor()
     await expectAccessible(page)
     await expectFits(page)
     await shoot(page, 'analytics')
     await page.getByLabel('Group by').selectOption('Error code')
-    await page.getByRole('button', { name: 'UPSTREAM_UNREACHABLE' }).click()
+    await page.getByRole('button', { name: 'UPSTREAM_UNREACHABLE', exact: true }).click()
     await page.getByText(/^1 request$/).waitFor()
     const copy = await browser.open(page.url())
     await copy.getByText(/^1 request$/).waitFor()
@@ -79,6 +82,56 @@ describe('Analytics', needs('chromium'), () => {
     await page.getByRole('button', { name: /^Remove the filter/ }).click()
     await page.getByText('600 requests').waitFor()
     expect(errors).toEqual([])
+  })
+
+  test('draws a series for each group, with a tooltip, and the rest as one series', async () => {
+    const page = await browser.open(`${node}/console/#/analytics`)
+    const chart = page.getByRole('figure', { name: 'Requests per minute by API' })
+    const legend = chart.getByRole('button', { name: /^Show only/ })
+    await expect.poll(() => legend.allInnerTexts()).toEqual(['news', 'shop'])
+    await chart.locator('.u-over').hover()
+    const tooltip = () => chart.getByRole('tooltip').innerText()
+    await expect.poll(tooltip).toMatch(/news\s+8\/min\s+shop\s+4\/min\s+Total\s+12\/min/)
+    await legend.last().click()
+    await chart.locator('.u-over').hover()
+    await expect.poll(tooltip).toMatch(/:\d\d\s+shop\s+4\/min$/)
+    await page.getByLabel('Group by').selectOption('Address')
+    const addresses = page.getByRole('figure', { name: 'Requests per minute by address' })
+    await addresses.locator('.u-over').hover()
+    expect(await addresses.getByRole('tooltip').innerText()).toMatch(/Total\s+12\/min/)
+    expect(await addresses.getByRole('button', { name: /^Show only/ }).count()).toBe(9)
+    await addresses.getByRole('img', { name: /\(other\): latest \S+ highest [1-9]/ }).waitFor()
+  })
+
+  test('hides columns that most rows lack, and shows costs with their currency', async () => {
+    const page = await browser.open(`${node}/console/#/analytics?by=client`)
+    await page.getByRole('columnheader', { name: 'Errors' }).waitFor()
+    const show = page.getByRole('button', { name: 'Show mostly empty columns' })
+    await show.waitFor()
+    expect(await page.getByRole('columnheader', { name: 'Cost' }).count()).toBe(0)
+    await show.click()
+    await page.getByRole('cell', { name: '0.25 USD' }).waitFor()
+    await put(node, 'defaults/default', { currency: 'EUR' })
+    const record = await browser.open(`${node}/console/#/requests/request-7`)
+    await record.getByText('0.25 EUR').waitFor()
+  })
+
+  test('marks only the changes that concern a chart, below its data', async () => {
+    const upstream = { targets: [{ url: 'http://127.0.0.1:1' }] }
+    await put(node, 'upstreams/feeds', upstream)
+    await put(node, 'upstreams/unused', upstream)
+    await put(node, 'apis/news', { routes: [{ path: '/news' }], upstream: 'feeds' })
+    await put(node, 'apis/idle', { routes: [{ path: '/idle' }], upstream: 'unused' })
+    const page = await browser.open(`${node}/console/#/apis/news`)
+    const chart = page.getByRole('figure', { name: 'Latency' })
+    const strip = chart.getByRole('list', { name: 'Changes' })
+    await expect.poll(() => strip.textContent()).toMatch(/Changed API news.*Added Upstream feeds/)
+    expect(await strip.textContent()).not.toMatch(/unused|idle|shop|billing/)
+    const [plot, marks] = [await chart.getByRole('img').boundingBox(), await strip.boundingBox()]
+    expect(marks!.y).toBeGreaterThanOrEqual(plot!.y + plot!.height)
+    await strip.getByRole('button').last().focus()
+    await strip.getByRole('link', { name: /Changed API news/ }).click()
+    expect(page.url()).toMatch(/#\/history\/\d+$/)
   })
 
   test('the review dialog shows the impact of a change, and keys show their last use', async () => {

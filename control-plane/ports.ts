@@ -80,6 +80,8 @@ export type WriteRequest = {
   readonly managed?: ReadonlyMap<string, ManagedFields> | undefined
   /** Adds operations to the write. Omitted: none. */
   readonly derivers?: readonly Deriver[] | undefined
+  /** Adds warnings to the response. Omitted: none. */
+  readonly reviewers?: readonly Reviewer[] | undefined
   /** Starts a rollout of the action's changes. Omitted: all gateways get them at once. */
   readonly rollout?: RolloutOptions | undefined
   /** Whether the caller may write Secrets, and so may refer to any of them. Omitted: only to Secrets that allow it. */
@@ -99,6 +101,20 @@ export type WriteRequest = {
   readonly dryRun: boolean
   /** The client waits at another node until that node has applied the write too. */
   readonly isForwarded?: boolean
+}
+
+/** Returns warnings about a write. Only callers who may see `subject` get one. It runs while the leader plans, so it must return early. */
+export type Reviewer = (write: {
+  /** What the write creates, changes or deletes. */
+  readonly written: readonly { readonly kind: Kind; readonly name: string }[]
+  readonly before: ReviewedConfig
+  readonly after: ReviewedConfig
+}) => readonly { readonly subject: Definition; readonly text: string }[]
+
+/** `listOf` is not for Consumers. */
+type ReviewedConfig = {
+  readonly get: (kind: Kind, name: string) => Definition | undefined
+  readonly listOf: (kind: Kind) => readonly Definition[]
 }
 
 /**

@@ -214,7 +214,8 @@ async function writeHere(
       plan.managed ??
       (await runWriteHooks(api.services?.findAll('writeHook') ?? [], action, caller))
     const derivers = api.services?.findAll('deriver')
-    written = await api.plane.write({ ...request, managed, derivers })
+    const reviewers = api.services?.findAll('reviewer')
+    written = await api.plane.write({ ...request, managed, derivers, reviewers })
   } catch (error) {
     if (plan.reword !== undefined) throw plan.reword(error)
     throw plan.hiddenPath === undefined ? error : withoutPath(error, plan.hiddenPath)

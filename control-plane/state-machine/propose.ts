@@ -354,7 +354,14 @@ export class WritePlanner {
     const invalid = [...issues, ...usedPlanIssues(config, this.#overlay)]
     if (invalid.length > 0) throw compileError(invalid, expanded)
     const ofKeys = yield* findKeyWarnings(config, this.#overlay, receiving(CONSUMERS))
-    return listWarnings([...warnings, ...ofKeys, ...(yield* findPluginWarnings(config))], scope)
+    const ofPlugins = yield* findPluginWarnings(config)
+    const write = {
+      written: config.changes.filter((each) => each.after === null || config.isEdited(each)),
+      before: this.#overlay,
+      after: { get: config.after, listOf: config.listOf },
+    }
+    const ofExtensions = request.reviewers?.flatMap((review) => review(write)) ?? []
+    return listWarnings([...warnings, ...ofKeys, ...ofPlugins, ...ofExtensions], scope)
   }
 
   readonly #find = (kind: Kind, name: string): Definition | undefined =>

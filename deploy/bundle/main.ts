@@ -7,7 +7,7 @@ import { rolldown, type OutputChunk, type Plugin } from 'rolldown'
 import { rollup } from 'rollup'
 import '#bin/modules.ts'
 import { registered } from '#shared/registry.ts'
-import { readLicence } from '../packages/licences.ts'
+import { listWithDependencies, readLicence } from '../packages/licences.ts'
 import { INSTALLED, ROOT } from '../packages/program.ts'
 import { writeCodeCache } from './code-cache.ts'
 import { mergeWorkerChunks } from './worker-chunks.ts'
@@ -143,11 +143,13 @@ function writeEntry({ name, fileName, exports }: OutputChunk): Promise<void> {
   return write(`sdk/${name.slice(ENTRY_PREFIX.length)}.mjs`, `${lines.join('\n')}\n`)
 }
 
-/** Returns the licences of the libraries in the chunks. */
+/** Returns the licences of the libraries in the chunks and in the copied files. */
 async function licences(all: readonly OutputChunk[]): Promise<string> {
   const ids = all.flatMap(({ moduleIds }) => moduleIds)
-  ids.push(...LIBRARY_FILES.map((file) => join(ROOT, 'node_modules', file)))
-  const folders = new Set(ids.flatMap((id) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id) ?? []))
+  const toFolder = (id: string) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id) ?? []
+  // A script for browsers is itself a bundle of the dependencies of its package.
+  const prebuilt = LIBRARY_FILES.flatMap((file) => toFolder(join(ROOT, 'node_modules', file)))
+  const folders = new Set([...ids.flatMap(toFolder), ...(await listWithDependencies(prebuilt))])
   return (await Promise.all([...folders].toSorted().map(readLicence))).join('\n')
 }
 

@@ -1,4 +1,6 @@
+import { existsSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
+import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { PackageError } from './run.ts'
 
@@ -6,6 +8,7 @@ type Manifest = {
   readonly name?: string
   readonly version?: string
   readonly license?: string
+  readonly dependencies?: Readonly<Record<string, string>>
   readonly author?: string | { readonly name?: string }
 }
 
@@ -18,6 +21,23 @@ export async function collectLicences(modules: string): Promise<string> {
   const texts: string[] = []
   for (const folder of folders) texts.push(await readLicence(join(modules, folder)))
   return texts.join('\n')
+}
+
+/** Returns the folders of these installed packages, and of all packages that they depend on. */
+export async function listWithDependencies(folders: readonly string[]): Promise<readonly string[]> {
+  const found = new Set(folders)
+  for (const folder of found) {
+    const file = join(folder, 'package.json')
+    const { dependencies = {} } = JSON.parse(await readFile(file, 'utf8')) as Manifest
+    for (const name of Object.keys(dependencies)) {
+      // Many packages do not export their manifest, so `resolve` would fail.
+      const places = createRequire(file).resolve.paths(`${name}/package.json`) ?? []
+      const installed = places.map((place) => join(place, name)).find((each) => existsSync(each))
+      if (installed === undefined) throw new PackageError(`${name} is not installed: run npm ci`)
+      found.add(installed)
+    }
+  }
+  return [...found]
 }
 
 /** Returns the licence text of the package in a folder. */

@@ -58,6 +58,8 @@ const accountSchema = z.strictObject({
   /** 0 until the developer has chosen a Plan. */
   revision: z.int(),
   plans: z.array(z.string()),
+  /** The Plans that do not exist, among those that the developer has, has requested or is offered. They allow nothing. */
+  missingPlans: z.array(z.string()),
   /** The Plan that waits for approval. */
   pending: z.string().nullable(),
   /** False if an operator has assigned a Plan that the portal does not offer. */

@@ -15,11 +15,22 @@ const CITY = {
   name: 'city',
   in: 'path',
   required: true,
+  description: 'The name of a city, in lower case.',
   schema: { type: 'string' },
   example: 'lisbon',
 }
 const RESPONSES = {
-  200: { description: 'The sample target echoes the request.' },
+  200: {
+    description: 'The sample target echoes the request.',
+    content: {
+      'application/json': {
+        schema: {
+          type: 'object',
+          properties: { path: { type: 'string', examples: ['/weather/current/lisbon'] } },
+        },
+      },
+    },
+  },
   401: { description: 'The key is missing or invalid.' },
   429: { description: 'The daily quota of your plan is used up.' },
 }
@@ -29,7 +40,8 @@ const DOCUMENT = {
   info: {
     title: 'Weather',
     version: '1.0.0',
-    description: 'Sign up to get a key. Then choose **Authorize**, and try an operation.',
+    description:
+      'Sign up to get a key. Then enter it under **Authentication**, and choose **Test Request** at an operation.',
   },
   paths: {
     '/current/{city}': {
@@ -116,13 +128,15 @@ function buildDefinitions(
     url: `${gatewayUrl}/weather`,
     openapi: JSON.stringify(DOCUMENT),
   }
-  const plan = (name: string, description: string, limit: number) => {
+  const plan = (name: string, description: string, limit: number, perSecond: number) => {
     const quotas = [{ name: 'daily', limit, period: 'day' }]
-    return { kind: 'Plan', name, spec: { description, access: [{ api: 'weather' }], quotas } }
+    const limits = [{ name: 'burst', limit: perSecond, windowMs: 1_000 }]
+    const spec = { description, access: [{ api: 'weather' }], quotas, limits }
+    return { kind: 'Plan', name, spec }
   }
   return [
-    plan('starter', 'For trying the API', 20),
-    plan('partner', 'For applications in production', 100_000),
+    plan('starter', 'For trying the API', 20, 50),
+    plan('partner', 'For applications in production', 100_000, 500),
     { kind: 'Upstream', name: 'weather', spec: { targets: [{ url: targetUrl }] } },
     {
       kind: 'Api',

@@ -16,12 +16,8 @@ export const OPENID_PATH = /\/openid\/?$/
 /** Size of a Publication as JSON, with its OpenAPI document. @limit Developer portal */
 const PUBLICATION_BYTES_MAX = 10 * 1024 * 1024
 
-/** The script, the style sheet and the licence of the viewer of OpenAPI documents. */
-export const VIEWER_FILES = [
-  'swagger-ui-dist/swagger-ui-bundle.js',
-  'swagger-ui-dist/swagger-ui.css',
-  'swagger-ui-dist/swagger-ui-bundle.js.LICENSE.txt',
-] as const
+/** The viewer of OpenAPI documents: one script, which contains its styles. */
+export const VIEWER_FILE = '@scalar/api-reference/dist/browser/standalone.js'
 
 const EVENTS = ['portal-sign-up', 'portal-request', 'portal-approved', 'portal-rejected'] as const
 
@@ -91,7 +87,7 @@ export const portal = defineExtension({
       schema: async () => (await import('./publication.ts')).publicationSchema,
     },
   },
-  libraryFiles: VIEWER_FILES,
+  libraryFiles: [VIEWER_FILE],
   plugins: [plugin],
 })
 

@@ -53,11 +53,13 @@ const look = {
           'is too light to read as text (WCAG requires a contrast of 4.5): choose a darker color, and use this one for `header`',
         )
         .optional()
-        .describe(`Of links and buttons. Default \`${COLOR_DEFAULTS.accent}\`.`),
+        .describe(
+          `Of links and buttons. The dark theme uses a lighter shade of it. Default \`${COLOR_DEFAULTS.accent}\`.`,
+        ),
       header: colorSchema
         .optional()
         .describe(
-          `Of the top bar, whose text is black or white to match. Default \`${COLOR_DEFAULTS.header}\`.`,
+          'Of the top bar, whose text is black or white to match. Default: the background of the page.',
         ),
     })
     .optional()

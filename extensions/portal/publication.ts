@@ -22,7 +22,7 @@ export const publicationSchema = z.strictObject({
     .union([headerNameSchema, z.literal(false)])
     .optional()
     .describe(
-      'The header in which "Try it out" sends the key. false: the security schemes of the document apply. Default: as in ' +
+      'The header in which the reference and the sample commands send the key. false: the security schemes of the document apply. Default: as in ' +
         '`key-auth` of the API, or X-Api-Key if the gateways of the portal do not serve the API.',
     ),
   openapi: z

@@ -55,7 +55,7 @@ export function listOffers({
 }
 
 /** The defaults of `colors`. */
-export const COLOR_DEFAULTS = { accent: '#1f56c9', header: '#ffffff' } as const
+export const COLOR_DEFAULTS = { accent: '#1f56c9' } as const
 
 /** The contrast of two colors `#rrggbb`, from 1 to 21 (WCAG 2.2, "contrast ratio"). */
 export function contrastRatio(first: string, second: string): number {

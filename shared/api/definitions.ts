@@ -31,6 +31,7 @@ const deletionSchema = definitionSchema.pick({
   name: true,
   revision: true,
   rollout: true,
+  warnings: true,
 })
 
 const CONSUMER_FILTERS = {

@@ -2,7 +2,7 @@ import { definitionKey } from '#shared/changes.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { managerOf, type ManagedFields } from '#shared/definitions/managed.ts'
 import type { Caller } from '../../access/caller.ts'
-import type { Deriver, WriteRequest } from '../../ports.ts'
+import type { Deriver, Reviewer, WriteRequest } from '../../ports.ts'
 
 /** A managed definition in a write, and its path in the request. */
 export type ManagedWrite = {
@@ -56,5 +56,7 @@ declare module '#shared/extension.ts' {
     writeHook: WriteHook
     /** In nodes: runs for each write of the admin API. */
     deriver: Deriver
+    /** In nodes: adds warnings to each write of the admin API. */
+    reviewer: Reviewer
   }
 }

@@ -2,11 +2,14 @@ import type { Reply } from 'raftway/plugin'
 import type { Account, Action, Result } from '../contracts.ts'
 import { KEY_DEFAULTS, listOffers, type Offer } from '../settings.ts'
 import { listTokenUrls } from './catalog.ts'
+import { renderCode } from './code-block.ts'
+import { renderFirstRequests } from './first-request.ts'
 import { renderAlert, personalPage } from './forms.ts'
 import { html, type Content } from './html.ts'
 import type { Refusal } from './leader.ts'
 import { markdown } from './markdown.ts'
 import type { Visit } from './page.ts'
+import { renderPlanCard } from './plan-cards.ts'
 import { renderTokenSteps } from './tokens.ts'
 import { renderTime, usageSection } from './usage.ts'
 
@@ -19,7 +22,9 @@ export function accountPage(
   refusal?: Refusal,
 ): Reply {
   const view = { ...visit, account }
-  const { email, isSuspended, keys, pending, plans, revision } = account
+  const { email, isSuspended, keys, pending, plans, missingPlans, revision } = account
+  const ended = plans.filter((plan) => missingPlans.includes(plan))
+  const hasPlan = listActivePlans(view).length > 0
   const title = revision === 0 ? 'Choose a plan' : 'Your account'
   const body = html`<div class="row">
       <div>
@@ -30,30 +35,53 @@ export function accountPage(
     </div>
     ${renderAlert(refusal)}
     ${isSuspended && html`<p class="notice error">Your account is suspended, and its keys do not work. Contact the operators of this portal.</p>`}
-    ${pending !== null && html`<p class="notice">Your request for the plan <strong>${formatTitle(view, pending)}</strong> is waiting for approval. We will notify you by mail.</p>`}
-    ${plans.length + keys.length > 0 && [keySection(view), tokenSection(view), usage && usageSection(usage, visit.services.epochMs())]}
-    ${planSection(view)} ${revision > 0 && !isSuspended && deleteSection(view)}`
-  return personalPage(visit, { title, body }, refusal)
+    ${ended.map((plan) => html`<p class="notice warning">Your plan <strong>${formatTitle(view, plan)}</strong> no longer exists.${!hasPlan && ' Your keys do not work until you have another plan.'}</p>`)}
+    ${pending !== null && renderRequest(view, pending)} ${!hasPlan && planSection(view)}
+    ${(hasPlan || keys.length > 0) && [keySection(view), !isSuspended && keys.some(({ isValid }) => isValid) && requestSection(view), tokenSection(view), usage && usageSection(usage, visit.services.epochMs())]}
+    ${hasPlan && planSection(view)} ${revision > 0 && !isSuspended && deleteSection(view)}`
+  return personalPage(visit, { title, width: 'medium', body }, refusal)
 }
 
 /** The only page that shows a key. */
 export function keyPage(visit: View, secret: string): Reply {
   const body = html`<h1>Your API key</h1>
-    <p class="notice">Copy this key now, and keep it secret. We cannot show it again.</p>
-    <pre class="secret" id="secret">${secret}</pre>
-    <div class="form">
-      <button class="button" id="copy" aria-live="polite" hidden>Copy key</button>
-      <a class="button plain" href="${visit.base}account">Go to your account</a>
-    </div>
-    <p class="muted">The <a href="${visit.base}">reference of each API</a> shows how to send it.</p>
-    ${tokenSection(visit, secret)}`
-  return personalPage(visit, { title: 'Your API key', width: 'narrow', body })
+    <p class="notice warning">Copy this key now, and keep it secret. We cannot show it again.</p>
+    ${renderCode('Secret key', html`<pre class="secret" id="secret">${secret}</pre>`)}
+    ${requestSection(visit, secret)} ${tokenSection(visit, secret)}
+    <p class="actions">
+      <a class="button" href="${visit.base}account">Go to your account</a>
+      <a class="button plain" href="${visit.base}">Browse the APIs</a>
+    </p>`
+  return personalPage(visit, { title: 'Your API key', width: 'medium', body })
+}
+
+function renderRequest(view: View, plan: string): Content {
+  const title = html`<strong>${formatTitle(view, plan)}</strong>`
+  return view.account.missingPlans.includes(plan)
+    ? html`<p class="notice warning">The plan ${title}, which you requested, no longer exists.</p>`
+    : html`<p class="notice">
+        Your request for the plan ${title} is waiting for approval. We will notify you by mail.
+      </p>`
+}
+
+function requestSection(view: View, secret?: string): Content {
+  const commands = renderFirstRequests(
+    view,
+    listActivePlans(view),
+    secret === undefined ? {} : { secret },
+  )
+  if (commands.length === 0) return null
+  return html`<h2>Send a request</h2>
+    <p class="muted">
+      ${secret === undefined ? html`Set <code>API_KEY</code> in your shell, and run:` : 'Paste this into a terminal. It contains your key.'}
+    </p>
+    ${commands}`
 }
 
 function tokenSection(view: View, secret?: string): Content {
-  const { clientId: id, plans } = view.account
+  const id = view.account.clientId
   return Array.from(
-    listTokenUrls(view, plans),
+    listTokenUrls(view, listActivePlans(view)),
     ([url, titles]) =>
       html`<h2>Get an access token</h2>
         <p>For ${titles.join(', ')}, exchange your key for a token.</p>
@@ -62,7 +90,7 @@ function tokenSection(view: View, secret?: string): Content {
 }
 
 function keySection(view: View): Content {
-  const { keys, isSuspended } = view.account
+  const { keys } = view.account
   const { max = KEY_DEFAULTS.max } = view.options.keys ?? {}
   const creation = formFor(
     view,
@@ -79,13 +107,13 @@ function keySection(view: View): Content {
       </label>
       <button class="button">Create key</button>`,
   )
-  const mayCreate = !isSuspended && keys.filter(({ isValid }) => isValid).length < max
+  const mayCreate = mayGetKeys(view) && keys.filter(({ isValid }) => isValid).length < max
   if (keys.length === 0)
     return html`<h2>API keys</h2>
       <p class="muted">You have no key.</p>
       ${mayCreate && creation}`
   return html`<h2>API keys</h2>
-    <ul class="cards">
+    <ul class="cards keys">
       ${keys.map((key) => keyCard(view, key))}
     </ul>
     ${mayCreate && disclosure('Add a key', creation)}`
@@ -102,9 +130,10 @@ function keyCard(view: View, key: Account['keys'][number]): Content {
         <p>${effect}</p>
         <button class="button ${type === 'revoke-key' ? 'danger' : 'plain'}">${label}</button>`,
     )
+  const state = formatState(view, key)
   const grace = `${graceHours} more ${graceHours === 1 ? 'hour' : 'hours'}`
   const choices = [
-    !view.account.isSuspended && [
+    mayGetKeys(view) && [
       isValid &&
         graceHours > 0 &&
         choice('rotate-key', 'Rotate key', `Get a new key. This one works for up to ${grace}.`),
@@ -119,48 +148,66 @@ function keyCard(view: View, key: Account['keys'][number]): Content {
   return html`<li class="card">
     <div class="row">
       <h3>${name}</h3>
-      <span class="badge">${isValid ? 'Active' : 'Not valid'}</span>
+      <span class="badge ${state === 'Active' ? 'good' : 'warning'}">${state}</span>
     </div>
-    <p class="muted">
-      ${lastFour !== null && html`Ends in <code>${lastFour}</code><br />`}
-      ${createdAt !== null && html`Created ${renderTime(createdAt)}<br />`}
-      ${expiresAt === null ? 'Does not expire' : html`Valid until ${renderTime(expiresAt)}`}
-    </p>
+    <div class="meta">
+      ${lastFour !== null && html`<p>Ends in <code>${lastFour}</code></p>`}
+      ${createdAt !== null && html`<p>Created ${renderTime(createdAt)}</p>`}
+      <p>${expiresAt === null ? 'Does not expire' : html`Valid until ${renderTime(expiresAt)}`}</p>
+    </div>
     ${disclosure('Manage', choices)}
   </li>`
 }
 
+/** A valid key works only while its account has a Plan and is not suspended. */
+function formatState(view: View, { isValid }: Account['keys'][number]): string {
+  if (!isValid) return 'Not valid'
+  if (view.account.isSuspended) return 'Suspended'
+  return view.account.plans.length > 0 && listActivePlans(view).length === 0 ? 'No plan' : 'Active'
+}
+
 function planSection(view: View): Content {
-  const { plans, mayChoosePlan, isSuspended } = view.account
-  const offers = listOffers(view.options).filter(
-    ({ name, access }) => access !== 'hidden' && !plans.includes(name),
+  const { missingPlans, mayChoosePlan, isSuspended, revision } = view.account
+  const plans = listActivePlans(view)
+  const listed = listOffers(view.options)
+  const offers = listed.filter(
+    ({ name, access }) =>
+      access !== 'hidden' && !plans.includes(name) && !missingPlans.includes(name),
   )
   const cards = html`<ul class="cards">
-    ${offers.map((offer) => planCard(view, offer))}
+    ${offers.map((offer) => renderPlanCard(view, offer, { footer: choiceForm(view, offer) }))}
   </ul>`
   const mayChoose = mayChoosePlan && !isSuspended && offers.length > 0
   if (plans.length === 0)
-    return html`<h2>Plans</h2>
+    return html`<h2>${revision === 0 ? 'Plans' : 'Choose a plan'}</h2>
       ${mayChoose ? cards : html`<p>No plan is available. Contact the operators of this portal.</p>`}`
+  const current = plans.map(
+    (name): Offer => listed.find((each) => each.name === name) ?? { name, access: 'hidden' },
+  )
   return html`<h2>Plan</h2>
-    <p>Your plan is <strong>${plans.map((plan) => formatTitle(view, plan)).join(', ')}</strong>.</p>
+    <ul class="cards">
+      ${current.map((offer) => renderPlanCard(view, offer, { badge: 'Your plan' }))}
+    </ul>
     ${mayChoose && disclosure('Change plan', cards)}`
 }
 
-function planCard(view: View, { name, title = name, access, description, terms }: Offer): Content {
+function choiceForm(view: View, { name, title = name, access, terms }: Offer): Content {
   const fields = html`<input name="plan" type="hidden" value="${name}" />
-    ${access === 'approval' && html`<label class="field">How will you use the APIs? <textarea name="note" rows="3" maxlength="1000"></textarea></label>`}
+    ${access === 'approval' && html`<label class="field">How will you use the APIs? <textarea name="note" rows="2" maxlength="1000"></textarea></label>`}
     ${terms !== undefined && html`<label class="check"><input name="terms" type="checkbox" required /> I accept the terms of ${title}</label>`}
     <button class="button">${access === 'approval' ? 'Request' : 'Choose'} ${title}</button>`
-  return html`<li class="card">
-    <div class="row">
-      <h3>${title}</h3>
-      ${access === 'approval' && html`<span class="badge">Needs approval</span>`}
-    </div>
-    ${description !== undefined && markdown(description, 4)}
-    ${terms !== undefined && disclosure('Read the terms', markdown(terms, 4))}
-    ${formFor(view, 'choose-plan', fields)}
-  </li>`
+  return [
+    terms !== undefined && disclosure('Read the terms', markdown(terms, 4)),
+    formFor(view, 'choose-plan', fields),
+  ]
+}
+
+function listActivePlans({ account: { plans, missingPlans } }: View): readonly string[] {
+  return plans.filter((plan) => !missingPlans.includes(plan))
+}
+
+function mayGetKeys(view: View): boolean {
+  return !view.account.isSuspended && listActivePlans(view).length > 0
 }
 
 function deleteSection(view: View): Content {
@@ -181,7 +228,7 @@ function formFor({ account, base }: View, type: Action['type'], fields: Content)
 }
 
 function disclosure(summary: string, content: Content): Content {
-  return html`<details class="portal-details">
+  return html`<details>
     <summary>${summary}</summary>
     ${content}
   </details>`

@@ -6,7 +6,7 @@ import { SESSION_SECONDS } from '../settings.ts'
 import { html, type Content } from './html.ts'
 import type { Refusal } from './leader.ts'
 import { messagePage, page, type Handler, type Page, type Visit } from './page.ts'
-import { SCRIPT } from './script.ts'
+import { renderScript } from './script.ts'
 
 /** The contract of the leader accepts no longer values. */
 const VALUE_CHARS_MAX = 8_192
@@ -41,7 +41,7 @@ export function readForm({ context }: Visit): Form {
 
 /** Returns a page for one visitor. `refusal` sets its status. */
 export function personalPage(visit: Visit, content: Page, refusal?: Refusal): Reply {
-  const head = html`<script type="module" src="${visit.base}${SCRIPT.name}"></script>`
+  const head = renderScript(visit)
   return { ...page(visit, { ...content, head, status: refusal?.status ?? 200 }), isLogin: true }
 }
 

@@ -41,8 +41,10 @@ export type Page = {
   readonly status?: number
   /** Scripts and style sheets. */
   readonly head?: Content
-  /** The class of `<main>`: `narrow` for a form, `wide` for the whole window. */
-  readonly width?: 'narrow' | 'wide'
+  /** `narrow` for a form, `medium` for a text. */
+  readonly width?: 'narrow' | 'medium'
+  /** Fills the window below `body`, and brings its own `<main>` and styles. */
+  readonly viewer?: Content
   /** Adds or replaces directives of the content security policy. */
   readonly policy?: Readonly<Record<string, string>>
 }
@@ -71,7 +73,7 @@ export const NO_STORE = { 'Cache-Control': 'no-store' }
 /** Returns a page in the layout of the portal. No cache stores it. */
 export function page(visit: Visit, content: Page): Reply {
   const { base, options, style } = visit
-  const { title, body, status = 200, head, width = '', policy } = content
+  const { title, body, status = 200, head, width = '', viewer, policy } = content
   const { text } = html`<!doctype html>
     <html lang="en">
       <head>
@@ -83,14 +85,19 @@ export function page(visit: Visit, content: Page): Reply {
         ${head}
       </head>
       <body class="portal">
-        <header class="top">
+        <header class="portal-header">
           <a class="brand" href="${base}">
             ${options.logo !== undefined && html`<img src="${options.logo}" alt="" />`}
             ${options.title}
           </a>
           <nav aria-label="Portal">${navigation(visit)}</nav>
         </header>
-        <main class="${width}">${body}</main>
+        ${
+          viewer === undefined
+            ? html`<main class="portal-page ${width}">${body}</main>`
+            : html`<section class="portal-page wide" aria-label="Overview">${body}</section>
+                ${viewer}`
+        }
       </body>
     </html>`
   const directives = Object.entries({ ...POLICY, ...policy }).map((each) => each.join(' '))

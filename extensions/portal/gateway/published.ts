@@ -42,7 +42,11 @@ export function resolveAccess({ services, options }: Site, spec: PublicationSpec
     return { origin, toPublicPath: () => pathname.replace(/\/$/, ''), revision: 0, key }
   }
   const toPublicPath = (documented: string): string => {
-    const restored = routes.map((route) => route.traits.restorePath(`${documented}/`, route.path))
+    const restored = routes.flatMap(({ traits, path }) => {
+      const each = traits.restorePath(`${documented}/`, path)
+      // A route that rewrites to another path, such as that of one operation, says nothing about the base path.
+      return traits.newAddress !== null && each === `${documented}/` ? [] : each
+    })
     // If routes rewrite differently, there is no common base path.
     return new Set(restored).size === 1 ? String(restored[0]).replace(/\/$/, '') : documented
   }
@@ -67,11 +71,7 @@ function resolveOrigin(
 /** Returns the JSON of a document with the public address as its only server, and with the gateway's key as its security scheme. */
 export function publicDocument(text: string, { origin, toPublicPath, key }: Access): string {
   const root = JSON.parse(text) as Record<string, unknown> // The Publication was validated.
-  const first = listParts(root, 'servers')[0]?.value
-  const documented = getOwnMember(first, 'url')
-  const path = toPublicPath(
-    typeof documented === 'string' ? basePath(withDefaults(documented, first), {}) : '',
-  )
+  const path = toPublicPath(findDocumentedPath(root))
   const components = asObject(root['components'])
   const items = [...listValues(root, 'paths'), ...listValues(components, 'pathItems')]
   const operations = items.flatMap((item) => [
@@ -96,6 +96,13 @@ export function publicDocument(text: string, { origin, toPublicPath, key }: Acce
     root['security'] = [{ ApiKey: [] }]
   }
   return JSON.stringify(root)
+}
+
+/** The path of the first server of a document, without a final slash. */
+export function findDocumentedPath(root: Record<string, unknown>): string {
+  const first = listParts(root, 'servers')[0]?.value
+  const url = getOwnMember(first, 'url')
+  return typeof url === 'string' ? basePath(withDefaults(url, first), {}) : ''
 }
 
 function withDefaults(url: string, server: unknown): string {

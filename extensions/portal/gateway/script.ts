@@ -1,7 +1,8 @@
 import { PROOF_SECONDS } from '../settings.ts'
-import { createAsset } from './page.ts'
+import { html, type Content } from './html.ts'
+import { createAsset, type Visit } from './page.ts'
 
-/** The script of the login and account pages. It solves challenges, reads the link from a mail, and copies a new key. */
+/** The script of the pages. It solves challenges, reads the link from a mail, and copies keys and commands. */
 export const SCRIPT = createAsset(
   'js',
   `const { login, confirm } = document.forms
@@ -65,13 +66,18 @@ function readLink() {
 readLink()
 addEventListener('hashchange', readLink)
 
-const copy = document.getElementById('copy')
-if (copy && navigator.clipboard) {
+for (const copy of navigator.clipboard ? document.querySelectorAll('.code .copy') : []) {
   copy.hidden = false
   copy.addEventListener('click', async () => {
-    await navigator.clipboard.writeText(document.getElementById('secret').textContent)
+    await navigator.clipboard.writeText(copy.closest('.code').querySelector('pre').textContent)
     copy.textContent = 'Copied'
+    setTimeout(() => (copy.textContent = 'Copy'), 2000)
   })
 }
 `,
 )
+
+/** Loads the script, in the head of a page. */
+export function renderScript({ base }: Visit): Content {
+  return html`<script type="module" src="${base}${SCRIPT.name}"></script>`
+}

@@ -111,6 +111,7 @@ function showOwnPage(visit: Visit): Reply {
   if (own === undefined) return notFound(visit)
   return page(visit, {
     title: own.title,
+    width: 'medium',
     body: html`<h1>${own.title}</h1>
       ${markdown(own.text)}`,
   })

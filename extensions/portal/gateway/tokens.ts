@@ -1,6 +1,7 @@
 // Shows developers how to exchange their key for an access token, for APIs that accept the tokens of `oauth-server`.
 import { effectivePlugins, findApi } from '#shared/routing/table.ts'
 import { getOwnMember } from '#shared/text/json.ts'
+import { quote, renderCommand } from './code-block.ts'
 import { html, type Content } from './html.ts'
 import type { Site } from './page.ts'
 
@@ -42,15 +43,10 @@ export function renderTokenSteps(url: string, { id, secret }: Client): Content {
       ${id !== undefined && html`Client ID: <code>${id}</code><br />`} Client secret: your API key
     </p>
     ${variables.length > 0 && html`<p>Set ${variables.join(' and ')} in your shell, and run:</p>`}
-    <pre class="command">${command}</pre>
+    ${renderCommand('Request a token', command)}
     <p class="muted">
       Send the <code>access_token</code> of the response as
       <code>Authorization: Bearer TOKEN</code>. Request a new one before
       <code>expires_in</code> seconds have passed.
     </p>`
-}
-
-/** Quotes a word for a POSIX shell. */
-function quote(word: string): string {
-  return `'${word.replaceAll("'", `'\\''`)}'`
 }

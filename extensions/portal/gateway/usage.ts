@@ -102,6 +102,7 @@ function errorTable({ errors }: Traffic): Content {
     </div>`
 }
 
-function formatNumber(count: number): string {
+/** Formats an amount with separators of thousands. */
+export function formatNumber(count: number): string {
   return count.toLocaleString('en-US', { maximumFractionDigits: 6 })
 }

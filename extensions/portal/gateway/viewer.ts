@@ -1,14 +1,12 @@
-// The viewer of OpenAPI documents is Swagger UI. It needs no inline styles, and it sanitizes descriptions with DOMPurify.
+// The viewer of OpenAPI documents is Scalar. It sanitizes descriptions, and all of its features that use other hosts are turned off.
 import { readFile } from 'node:fs/promises'
-import { VIEWER_FILES } from '../manifest.ts'
+import { VIEWER_FILE } from '../manifest.ts'
 import { compressFile, type CompressedFile } from './compressed-file.ts'
 
-type Viewer = { readonly script: CompressedFile; readonly style: CompressedFile }
+let viewer: Promise<CompressedFile> | null = null
 
-let viewer: Promise<Viewer> | null = null
-
-/** Reads and compresses the files of the viewer, when the first visitor needs them. After a failure, the next call tries again. */
-export function loadViewer(): Promise<Viewer> {
+/** Reads and compresses the script of the viewer, when the first visitor needs it. After a failure, the next call tries again. */
+export function loadViewer(): Promise<CompressedFile> {
   viewer ??= readViewer().catch((error: unknown) => {
     viewer = null
     throw error
@@ -16,93 +14,78 @@ export function loadViewer(): Promise<Viewer> {
   return viewer
 }
 
-async function readViewer(): Promise<Viewer> {
-  const [script, style] = VIEWER_FILES
-  return {
-    script: await compressFile('text/javascript', `${await read(script)}\n;${START}`),
-    style: await compressFile('text/css', `${await read(style)}\n${STYLE}`),
-  }
+async function readViewer(): Promise<CompressedFile> {
+  // The package does not export this file, so it is found from the main entry.
+  const url = import.meta.url.endsWith('.ts')
+    ? new URL(`../../../${VIEWER_FILE}`, import.meta.resolve('@scalar/api-reference'))
+    : new URL(`files/${VIEWER_FILE}`, import.meta.url)
+  const library = (await readFile(url, 'utf8')).replace(/^\/\/# sourceMappingURL=.*/m, '')
+  return compressFile('text/javascript', `${PREPARE}\n${library}\n;${START}`)
 }
 
-function read(file: string): Promise<string> {
-  const isBundled = !import.meta.url.endsWith('.ts')
-  return readFile(
-    new URL(isBundled ? `files/${file}` : import.meta.resolve(file), import.meta.url),
-    'utf8',
-  )
+/** Otherwise the viewer's copy of zod tests whether it may use `eval`, which browsers report as a violation of the policy. */
+const PREPARE = 'globalThis.__zod_globalConfig = { jitless: true };'
+
+/** Gives the viewer the colors and fonts of the portal, and the contrast that WCAG requires. */
+const STYLE = `
+:root, .light-mode, .dark-mode {
+  --scalar-font: var(--sans); --scalar-font-code: var(--mono);
+  --scalar-radius: .375rem; --scalar-radius-lg: .5rem; --scalar-radius-xl: .625rem; --scalar-border-width: 1px;
+  --scalar-background-1: var(--paper); --scalar-background-2: var(--shade); --scalar-background-3: var(--line);
+  --scalar-background-accent: color-mix(in srgb, var(--accent) 10%, var(--paper));
+  --scalar-color-1: var(--text); --scalar-color-2: var(--muted); --scalar-color-3: var(--muted);
+  --scalar-color-accent: var(--accent); --scalar-link-color: var(--accent); --scalar-border-color: var(--line);
+  --scalar-button-1: var(--accent); --scalar-button-1-hover: var(--accent); --scalar-button-1-color: var(--on-accent);
+  --scalar-color-green: var(--good); --scalar-color-red: var(--danger); --scalar-color-orange: var(--warning); --scalar-color-yellow: var(--warning);
+  --scalar-color-blue: #1756b8; --scalar-color-purple: #6b35c9;
+  --scalar-sidebar-background-1: var(--paper); --scalar-sidebar-border-color: var(--line);
+  --scalar-sidebar-color-1: var(--text); --scalar-sidebar-color-2: var(--muted); --scalar-sidebar-color-active: var(--accent);
+  --scalar-sidebar-item-hover-background: var(--shade); --scalar-sidebar-item-active-background: var(--shade);
+  --scalar-sidebar-search-background: var(--paper); --scalar-sidebar-search-border-color: var(--line); --scalar-sidebar-search-color: var(--muted);
 }
+/* The viewer shows requests in its dark mode, whatever the theme is. */
+.light-mode .dark-mode {
+  --paper: #1a2136; --shade: #1a2136; --line: #343d58; --text: #e9eefb; --muted: #b4bdd4;
+  --good: #6fd79b; --danger: #ff9a90; --warning: #f2bd6b; --accent: #e9eefb; --on-accent: #1a2136;
+}
+.dark-mode { --scalar-color-blue: #8fbaff; --scalar-color-purple: #c9adff; }
+/* The page has its own heading. */
+.scalar-app .introduction-section .section-header-wrapper { display: none; }
+.scalar-app .section { padding-block: 2.5rem; }
+`
 
 const START = `{
   const node = document.getElementById('reference')
-  const { url } = node.dataset
-  // The viewer leaves some controls without a name for screen readers, or with one that differs from their text.
-  const label = (selector, nameOf) => {
-    for (const each of node.querySelectorAll(selector)) each.setAttribute('aria-label', nameOf(each))
-  }
+  Scalar.createApiReference(node, {
+    url: node.dataset.url,
+    baseServerURL: location.origin,
+    hideTestRequestButton: !('try' in node.dataset),
+    // A document may describe the portal's own paths, which must not get the visitor's session.
+    customFetch: (input, options) => fetch(input, { ...options, credentials: 'omit' }),
+    theme: 'none',
+    customCss: ${JSON.stringify(STYLE)},
+    hideDarkModeToggle: true,
+    documentDownloadType: 'none',
+    persistAuth: false,
+    // Each of these would use a service of Scalar.
+    proxyUrl: '',
+    withDefaultFonts: false,
+    telemetry: false,
+    agent: { disabled: true },
+    mcp: { disabled: true },
+    hideClientButton: true,
+    showDeveloperTools: 'never',
+  })
+  const repair = (selector, change) => document.querySelectorAll(selector).forEach(change)
   new MutationObserver(() => {
-    node.querySelector('main')?.setAttribute('role', 'region')
-    label('main', () => 'Operations')
-    label('.close-modal', () => 'Close')
-    label('.modal-btn', (each) => each.textContent)
-    label('[data-param-name] :is(input, select, textarea)', (each) => each.closest('[data-param-name]').dataset.paramName)
-    label('[data-property-name] :is(input, select, textarea)', (each) => each.closest('[data-property-name]').dataset.propertyName)
-    label('.body-param__text', () => 'Request body')
-    label('.examples-select select', () => 'Example')
-  }).observe(node, { childList: true, subtree: true })
-  fetch(url).then((response) => response.ok ? response.json() : Promise.reject()).then((spec) => {
-    const mayTry = 'try' in node.dataset
-    SwaggerUIBundle({
-      domNode: node,
-      spec,
-      deepLinking: true,
-      validatorUrl: null,
-      // Thousands of open entries take seconds to render.
-      docExpansion: Object.keys(spec.paths ?? {}).length > 100 ? 'none' : 'list',
-      defaultModelsExpandDepth: -1,
-      // The highlighter has too little contrast, and is slow for large responses.
-      syntaxHighlight: false,
-      ...(mayTry ? {} : { supportedSubmitMethods: [] }),
-      // A document may describe the portal's own paths, which must not get the visitor's session.
-      requestInterceptor: (request) => Object.assign(request, { credentials: 'omit' }),
-      plugins: [({ React }) => ({
-        components: {
-          // A link inside a button is not accessible. Opening an operation still puts it into the address.
-          DeepLink: ({ text }) => React.createElement('span', null, text),
-          // The page has its own heading, and there is only one server.
-          InfoContainer: ({ getComponent }) =>
-            React.createElement('div', { className: 'info' }, React.createElement(getComponent('Markdown', true), { source: spec.info?.description })),
-          ServersContainer: () => mayTry &&
-            React.createElement('p', null, 'Base URL: ', React.createElement('code', null, new URL(spec.servers[0].url, location).href)),
-        },
-      })],
+    // The placeholder of the viewer looks like a real key.
+    repair('input[placeholder^=QUxM]', (each) => (each.placeholder = 'Paste it here'))
+    // The viewer leaves some controls without the state or the name that screen readers need.
+    repair('[role=combobox]:not([aria-expanded])', (each) => each.setAttribute('aria-expanded', each.matches('input[aria-controls]')))
+    repair('button[role=none]', (each) => each.removeAttribute('role'))
+    repair('.cm-content:not([aria-label])', (each) => each.setAttribute('aria-label', 'Body'))
+    repair('button[aria-controls]', (each) => {
+      if (each.matches('[class*=copy-button]') && !document.getElementById(each.getAttribute('aria-controls'))) each.removeAttribute('aria-controls')
     })
-  }).catch(() => { node.textContent = 'The reference could not be loaded. Reload the page to try again.' })
+  }).observe(document.body, { childList: true, subtree: true })
 }`
-
-/** Fits the viewer into the page, and raises its contrast to what WCAG requires. */
-const STYLE = `
-.swagger-ui .wrapper { padding: 0; }
-.swagger-ui main { padding: 0; }
-.swagger-ui .highlight-code > .microlight { padding-bottom: 3rem; }
-.swagger-ui .response-col_links pre { padding: 0; background: none; overflow-wrap: normal; }
-@media (max-width: 40rem) { .swagger-ui .response-col_links { display: none; } }
-.swagger-ui .info { margin: 1.5rem 0; }
-.swagger-ui .scheme-container { padding: 1rem; border-radius: .5rem; background: var(--shade); box-shadow: none; }
-.swagger-ui .scheme-container .schemes { align-items: center; }
-.swagger-ui .scheme-container p { margin: 0; overflow-wrap: anywhere; }
-.swagger-ui .info a, .swagger-ui .renderedMarkdown a { color: var(--accent); font-size: inherit; }
-.swagger-ui .opblock.opblock-get .opblock-summary-method { background: #1763b8; }
-.swagger-ui .opblock.opblock-post .opblock-summary-method { background: #17734a; }
-.swagger-ui .opblock.opblock-put .opblock-summary-method { background: #9a5700; }
-.swagger-ui .opblock.opblock-patch .opblock-summary-method { background: #0d7063; }
-.swagger-ui .opblock.opblock-delete .opblock-summary-method { background: var(--danger); }
-.swagger-ui .opblock.opblock-deprecated { opacity: 1; }
-.swagger-ui .opblock.opblock-deprecated .opblock-summary-method { background: var(--muted); }
-.swagger-ui .btn.authorize { border-color: var(--accent); color: var(--accent); }
-.swagger-ui .btn.execute { border-color: var(--accent); background: var(--accent); }
-.swagger-ui .btn.cancel { border-color: var(--danger); color: var(--danger); }
-.swagger-ui .parameter__name.required::after, .swagger-ui .parameter__name.required span { color: var(--danger); }
-.swagger-ui :is(.parameter__in, .parameter__extension, .prop-format, .response-col_status .response-undocumented) { color: var(--muted); }
-.swagger-ui .response-control-media-type__accept-message { color: #17734a; }
-.swagger-ui .download-contents { background: var(--muted); }
-`

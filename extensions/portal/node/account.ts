@@ -106,7 +106,7 @@ export function toAccount(
   portal: Portal,
   developer: Developer & { readonly revision?: number },
   nowMs: number,
-): Omit<Account, 'clientId'> {
+): Omit<Account, 'clientId' | 'missingPlans'> {
   const { labels, spec, revision = 0 } = developer
   const { plans = [] } = spec
   const offered = listOffers(portal.options).filter(({ access }) => access !== 'hidden')

@@ -27,6 +27,7 @@ import {
 } from './portals.ts'
 import { loadRenames, findDeveloperPortal } from './renames.ts'
 import { Visits } from './visits.ts'
+import { reviewPublications } from './warnings.ts'
 import { buildEdit } from './writes.ts'
 
 /** A new leader reviews the accounts at once, and then at this interval. */
@@ -94,6 +95,7 @@ export function start({ api, services, guard, repeatAsLeader }: NodeHost): Dispo
   const visits = new Visits(api, mailer, guard)
   SERVICES.set(api, { mailer, visits })
   services.provide('revisionEvents', deriveEvents)
+  services.provide('reviewer', reviewPublications)
   let reviewedAtMs = -Infinity
   repeatAsLeader('review of portal accounts', 1_000, async () => {
     const nowMs = api.clock.monotonic()

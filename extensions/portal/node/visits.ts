@@ -7,7 +7,7 @@ import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import type { Action, Result, Usage } from '../contracts.ts'
-import { resolveLimits, PROOF_SECONDS } from '../settings.ts'
+import { listOffers, resolveLimits, PROOF_SECONDS } from '../settings.ts'
 import { WindowCounts } from '../window-counts.ts'
 import {
   toAccount,
@@ -189,8 +189,11 @@ export class Visits {
         throw new Refusal(400, 'Accept the terms of the plan to continue.')
       return this.#choose(visitor, action.plan, { [METADATA.note]: action.note })
     }
-    if (consumer === null) throw new Refusal(403, 'You need a plan before you can create a key.')
     const { type, key: name } = action
+    const plans = consumer?.spec.plans ?? []
+    const hasEnded = plans.length > 0 && plans.every((plan) => this.#isMissing(plan))
+    if (consumer === null || (hasEnded && type !== 'revoke-key'))
+      throw new Refusal(403, 'You need a plan before you can create a key.')
     const { key, secret, nowMs } = this.#newKey(portal)
     const shown = await this.#put(
       visitor,
@@ -216,7 +219,7 @@ export class Visits {
       )
     const { key, secret, nowMs } = this.#newKey(portal)
     const before = consumer ?? newDeveloper(portal, mailbox.address, nowMs)
-    if (!toAccount(portal, before, nowMs).mayChoosePlan)
+    if (!this.#mayChoosePlan(portal, before))
       throw new Refusal(403, 'An operator has assigned your plan. Contact them to change it.')
     const chosen = withMetadata(withChoice(before, offer, nowMs), metadata)
     const isFirst =
@@ -298,7 +301,22 @@ export class Visits {
   #show({ portal, mailbox, name, consumer }: Visitor): AccountResult {
     const nowMs = this.#api.clock.now()
     const developer = consumer ?? newDeveloper(portal, mailbox.address, nowMs)
-    return { type: 'account', account: { clientId: name, ...toAccount(portal, developer, nowMs) } }
+    const account = toAccount(portal, developer, nowMs)
+    const offered = listOffers(portal.options).filter(({ access }) => access !== 'hidden')
+    const named = [account.plans, account.pending ?? [], offered.map((each) => each.name)].flat()
+    const missingPlans = [...new Set(named)].filter((plan) => this.#isMissing(plan))
+    const mayChoosePlan = this.#mayChoosePlan(portal, developer)
+    return { type: 'account', account: { clientId: name, ...account, missingPlans, mayChoosePlan } }
+  }
+
+  /** A deleted Plan does not bind its developers, even if an operator has assigned it. */
+  #mayChoosePlan(portal: Portal, { spec }: Developer): boolean {
+    const plans = (spec.plans ?? []).filter((plan) => !this.#isMissing(plan))
+    return toAccount(portal, { spec: { ...spec, plans } }, this.#api.clock.now()).mayChoosePlan
+  }
+
+  #isMissing(plan: string): boolean {
+    return this.#api.plane.state.get('Plan', plan) === undefined
   }
 
   async #readUsage({ name, consumer }: Visitor): Promise<Usage> {

@@ -1856,6 +1856,8 @@ type DeleteUpstreamResult = {
   readonly revision: number
   /** With `wait=applied`: which gateways serve the write. */
   readonly rollout?: UpstreamRolloutFields | undefined
+  /** What the write leaves unusable, with remedies: routes without their Secret, keys that are not valid where they are meant to be, and doubtful options of plugins. */
+  readonly warnings?: ReadonlyArray<string> | undefined
 }
 
 type ListUpstreamsQueryFields = {
@@ -3105,9 +3107,9 @@ type PluginPortal = {
   readonly logo?: string | undefined
   /** The colors of the pages. */
   readonly colors?: {
-    /** Of links and buttons. Default `#1f56c9`. */
+    /** Of links and buttons. The dark theme uses a lighter shade of it. Default `#1f56c9`. */
     readonly accent?: string | undefined
-    /** Of the top bar, whose text is black or white to match. Default `#ffffff`. */
+    /** Of the top bar, whose text is black or white to match. Default: the background of the page. */
     readonly header?: string | undefined
   } | undefined
   /** Your own pages, such as a guide or a privacy notice. */
@@ -4665,7 +4667,7 @@ type PublicationSpec = {
   readonly summary?: string | undefined
   /** The public base URL, to which the paths of the document are appended. Default: derived from the hosts and routes of the API. Set it if the gateways of the portal do not serve the API. */
   readonly url?: string | undefined
-  /** The header in which "Try it out" sends the key. false: the security schemes of the document apply. Default: as in `key-auth` of the API, or X-Api-Key if the gateways of the portal do not serve the API. */
+  /** The header in which the reference and the sample commands send the key. false: the security schemes of the document apply. Default: as in `key-auth` of the API, or X-Api-Key if the gateways of the portal do not serve the API. */
   readonly keyHeader?: string | false | undefined
   /** An OpenAPI 3 document for the reference page, as JSON or YAML. In a file, write `{file: PATH}`. It keeps its descriptions. The public address replaces its `servers`. */
   readonly openapi?: string | undefined

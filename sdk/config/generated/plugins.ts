@@ -1301,9 +1301,9 @@ type PortalFields = {
   readonly logo?: TextOrFile | undefined
   /** The colors of the pages. */
   readonly colors?: {
-    /** Of links and buttons. Default `#1f56c9`. */
+    /** Of links and buttons. The dark theme uses a lighter shade of it. Default `#1f56c9`. */
     readonly accent?: TextOrFile | undefined
-    /** Of the top bar, whose text is black or white to match. Default `#ffffff`. */
+    /** Of the top bar, whose text is black or white to match. Default: the background of the page. */
     readonly header?: TextOrFile | undefined
   } | undefined
   /** Your own pages, such as a guide or a privacy notice. */

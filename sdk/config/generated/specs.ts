@@ -1036,7 +1036,7 @@ type PublicationFields = {
   readonly summary?: TextOrFile | undefined
   /** The public base URL, to which the paths of the document are appended. Default: derived from the hosts and routes of the API. Set it if the gateways of the portal do not serve the API. */
   readonly url?: TextOrFile | undefined
-  /** The header in which "Try it out" sends the key. false: the security schemes of the document apply. Default: as in `key-auth` of the API, or X-Api-Key if the gateways of the portal do not serve the API. */
+  /** The header in which the reference and the sample commands send the key. false: the security schemes of the document apply. Default: as in `key-auth` of the API, or X-Api-Key if the gateways of the portal do not serve the API. */
   readonly keyHeader?: TextOrFile | false | undefined
   /** An OpenAPI 3 document for the reference page, as JSON or YAML. In a file, write `{file: PATH}`. It keeps its descriptions. The public address replaces its `servers`. */
   readonly openapi?: TextOrFile | undefined

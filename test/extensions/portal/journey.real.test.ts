@@ -80,7 +80,7 @@ async function startPortal(context: TestContext): Promise<string> {
   return origin
 }
 
-/** Waits for a page, and checks it with all of its sections open. */
+/** Waits for a page, and checks it in both themes with all of its sections open. */
 async function check(page: Page, heading: string): Promise<void> {
   await page.getByRole('heading', { name: heading, level: 1 }).waitFor()
   await page.waitForLoadState()
@@ -88,6 +88,12 @@ async function check(page: Page, heading: string): Promise<void> {
   await page.evaluate('document.querySelectorAll("details").forEach((each) => (each.open = true))')
   await expectAccessible(page)
   await expectFits(page)
+  await page.emulateMedia({ colorScheme: 'dark' })
+  await page.evaluate(
+    'new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))',
+  )
+  await expectAccessible(page)
+  await page.emulateMedia({ colorScheme: null })
 }
 
 test(
@@ -106,8 +112,8 @@ test(
     await page.getByRole('link', { name: 'Guide' }).click()
     await check(page, 'Guide')
     await page.getByRole('link', { name: 'APIs', exact: true }).click()
-    await page.getByRole('link', { name: 'Pets' }).click()
-    await page.getByText('Get a pet').waitFor()
+    await page.getByRole('heading', { name: 'Pets' }).getByRole('link').click()
+    await page.getByRole('heading', { name: 'Get a pet' }).waitFor()
     await check(page, 'Pets')
     await page.getByRole('link', { name: 'Get an API key' }).click()
     await check(page, 'Log in or sign up')

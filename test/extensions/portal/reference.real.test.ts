@@ -20,17 +20,20 @@ import { petsApi, petstore, PLANS, portalApi } from './petstore.ts'
 const KEY = 'the-key-of-ada-0123456789'
 const DESCRIPTION =
   'Adopt a **friend**. See the [rules](https://example.com/rules).\n\n' +
-  '<form action="/portal/account" method="post"></form><script>document.title = "changed"</script>'
+  '<form action="/portal/account" method="post"></form><script>document.title = "changed"</script>' +
+  '<style>.injected { color: red }</style><p style="position: fixed">Overlay</p>'
 
 const browser = useBrowser()
 
 test(
-  'a developer reads the reference and tries a call with their key',
+  'a developer searches the reference, reads a code sample and tries a call with their key',
   needs('chromium'),
   async () => {
     const cluster = await startCluster(1)
     const target = await startTarget(({ url, headers }, response) =>
-      response.end(`Rex at ${url}, cookie ${headers.cookie ?? 'none'}`),
+      response
+        .setHeader('content-type', 'text/plain')
+        .end(`Rex at ${url}, cookie ${headers.cookie ?? 'none'}`),
     )
     const addresses = { http: '127.0.0.1:0', status: '127.0.0.1:0', controlUrls: [cluster.url(0)] }
     const spec = {
@@ -69,27 +72,43 @@ test(
     const errors = errorsOf(page)
     const origins = new Set<string>()
     page.on('request', (request) => origins.add(new URL(request.url()).origin))
+    // The browser does not log a violation that a script catches.
+    await page.addInitScript(
+      'addEventListener("securitypolicyviolation", (event) => console.error(event.violatedDirective, event.blockedURI))',
+    )
     await expectAccessible(page)
     await shoot(page, 'catalog')
-    await page.getByRole('link', { name: 'Pets' }).click()
+    await page.getByRole('heading', { name: 'Pets' }).getByRole('link').click()
     await page.locator('strong', { hasText: 'friend' }).waitFor()
-    expect(await page.locator('#reference :is(form, script)').count()).toBe(0)
+    const injected =
+      '#reference :is(form[action], script, .markdown style, .markdown [style*=fixed])'
+    expect(await page.locator(injected).count()).toBe(0)
+    const { headers } = await fetch(page.url())
+    expect(headers.get('content-security-policy')).toContain("script-src 'self';")
 
-    await page.getByRole('button', { name: 'Authorize', exact: true }).click()
-    await page.getByRole('textbox').fill(KEY)
+    await page.getByRole('textbox', { name: 'Value' }).fill(KEY)
     await expectAccessible(page)
     await shoot(page, 'reference-key')
-    await page.keyboard.press('Enter')
-    await page.locator('.btn-done').click()
-    await page.getByText('Add a pet').click()
-    await page.getByText('Get a pet').click()
-    await page.getByText('The number on its tag.').waitFor()
+    await page.getByRole('button', { name: 'Open Search' }).click()
+    await page.getByRole('combobox', { name: 'Enter search query' }).fill('get a pet')
     await expectAccessible(page)
-    await page.getByRole('button', { name: 'Try it out' }).last().click()
-    await page.getByRole('button', { name: 'Try it out' }).click()
-    await page.getByPlaceholder('id').fill('7')
-    await page.getByRole('button', { name: 'Execute' }).first().click()
-    await page.getByText('Rex at /v1/pets/7, cookie none').waitFor()
+    await page.getByRole('option', { name: 'Get a pet' }).click()
+    const operation = page.getByRole('region', { name: 'Get a pet', exact: true })
+    await operation.getByText('The number on its tag.').waitFor()
+    expect(await operation.getByRole('group', { name: 'Code sample: Shell' }).innerText()).toMatch(
+      new RegExp(`curl '?${origin}/animals/v1/pets/[^]*X-Token`),
+    )
+    await page.emulateMedia({ colorScheme: 'dark' })
+    await page.locator('body.dark-mode').waitFor()
+    await expectAccessible(page)
+    await expectFits(page)
+
+    await operation.getByRole('button', { name: 'Test Request' }).click()
+    const client = page.getByRole('dialog', { name: 'API Client' })
+    const row = client.getByRole('row', { name: 'Include id in request' })
+    await row.getByRole('combobox', { name: 'Value' }).fill('7')
+    await client.getByRole('button', { name: 'Send get request' }).click()
+    await client.getByText('Rex at /v1/pets/7, cookie none').waitFor()
 
     await shoot(page, 'reference')
     await expectAccessible(page)

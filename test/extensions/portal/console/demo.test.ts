@@ -18,8 +18,8 @@ test('the demo shows the mail of its portal, and the key works', needs('chromium
   await dev.says(/Who changed what/)
   const [, portalUrl = '', inboxUrl = ''] = /portal is at (\S+) .* at (\S+)/.exec(dev.out) ?? []
   const page = await browser.open(portalUrl)
-  await page.getByRole('link', { name: 'Weather' }).click()
-  await page.getByText('Get the forecast').waitFor()
+  await page.getByRole('heading', { name: 'Weather' }).getByRole('link').click()
+  await page.getByRole('heading', { name: 'Get the forecast' }).waitFor()
   await shoot(page, 'demo-reference')
 
   await page.goto(`${portalUrl}login`)

@@ -1,0 +1,37 @@
+// What a portal publishes, and which of it a Plan allows.
+import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
+import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
+import { selects } from '#shared/routing/groups/references.ts'
+import type { PublicationSpec } from '../publication.ts'
+import type { Site } from './page.ts'
+
+/** An entry of the catalog. */
+export type Publication = { readonly name: string; readonly spec: PublicationSpec }
+
+/** The Publications that a portal shows, by title. */
+export function listPublications({ services, options }: Site): readonly Publication[] {
+  return [...services.definitionsOf('Publication').values()]
+    .filter((each) => selects(options.catalog ?? {}, each))
+    .map(({ name, spec }) => ({ name, spec: spec as PublicationSpec })) // Its kind says so.
+    .toSorted((a, b) => a.spec.title.localeCompare(b.spec.title, 'en'))
+}
+
+/** Undefined: the Plan does not exist, or the group of this gateway does not receive it. */
+export function findPlan({ services }: Site, name: string): PlanSpec | undefined {
+  return services.definitionsOf('Plan').get(name)?.spec as PlanSpec | undefined // Its kind says so.
+}
+
+/** The rules with which a Plan allows calls to an API. Null: the Plan is unknown. */
+export function findRules(site: Site, name: string, api: string): readonly AccessRule[] | null {
+  const plan = findPlan(site, name)
+  return plan === undefined ? null : (plan.access?.filter((rule) => rule.api === api) ?? [{ api }])
+}
+
+/** The rules of a developer's Plans for an API. A Plan that this gateway does not have may allow all of it. */
+export function mergeRules(
+  site: Site,
+  plans: readonly string[],
+  api: string,
+): readonly AccessRule[] {
+  return plans.flatMap((name) => findRules(site, name, api) ?? [{ api }])
+}

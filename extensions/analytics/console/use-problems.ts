@@ -83,6 +83,7 @@ async function beganBetween(
 ): Promise<boolean> {
   const measure = async (startMs: number, endMs?: number): Promise<number> => {
     const query = new URLSearchParams({ by: 'outcome', filter: `api:${api}` })
+    query.append('filter', `!gateway:${SAMPLE_GATEWAY}`)
     query.set('from', new Date(startMs).toISOString())
     if (endMs !== undefined) query.set('to', new Date(endMs).toISOString())
     const { rows, missing } = await call<Totals>(`GET v1/analytics?${query.toString()}`)

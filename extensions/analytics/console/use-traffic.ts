@@ -29,7 +29,14 @@ export function useTraffic(
   const isOff = error?.code === 'ANALYTICS_OFF' || error?.status === 403
   const notice = describeGaps(data, error)
   const caveat = data?.sampleUntil && describeSample(data.sampleUntil, formatTime)
-  return { find, rows: data?.rows ?? null, error, isOff, caveat, ...(notice !== null && { notice }) }
+  return {
+    find,
+    rows: data?.rows ?? null,
+    error,
+    isOff,
+    caveat,
+    ...(notice !== null && { notice }),
+  }
 }
 
 function describeGaps(data: Totals | null, error: ApiError | null): string | null {

@@ -9,6 +9,14 @@ import { accessRecord } from '#test/shared/records/access-record.ts'
 const SAMPLES = 'v1/analytics?from=-2d&filter=gateway:sample history'
 const HOUR_MS = 3_600_000
 
+/** The members that this test reads from the responses of several calls. */
+type Body = {
+  readonly rows: readonly { readonly requests: number }[]
+  readonly sampleUntil: string
+  readonly requests: number
+  readonly quotas: readonly { readonly usage: readonly { readonly used: number }[] }[]
+}
+
 async function startDev(folder: string, ...flags: readonly string[]) {
   const args = ['dev', ...flags, '--ports', 'auto', '--data-dir', folder]
   const dev = new Command(process.execPath, [LAUNCHER, ...args], ROOT)
@@ -16,7 +24,7 @@ async function startDev(folder: string, ...flags: readonly string[]) {
   onTestFinished(async () => void (await stop()))
   await dev.says(/Who changed what/)
   const [, url = ''] = /(http:\S+)\/console\//.exec(dev.out) ?? []
-  const get = async (path: string) => (await call(`${url}/${path}`)).body
+  const get = async (path: string) => (await call(`${url}/${path}`)).body as Body
   // The store opens after the node is ready.
   await expect.poll(() => get(SAMPLES), { interval: 250 }).toHaveProperty('rows')
   return { url, get, stop }
@@ -61,5 +69,5 @@ test('the demo adds a labeled day of history once, even if it is interrupted', a
   const { requests } = await get('v1/analytics/unused')
   const live = 'v1/analytics?from=-2d&filter=!gateway:sample history'
   await expect.poll(async () => (await get(live)).rows[0]?.requests).toBeGreaterThan(requests)
-  expect(quotas[0].usage[0].used).toBeLessThan(newest[0].requests / 10)
+  expect(quotas[0]?.usage[0]?.used).toBeLessThan((newest[0]?.requests ?? 0) / 10)
 })

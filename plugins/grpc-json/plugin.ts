@@ -6,6 +6,7 @@ export default definePlugin({
   summary: 'Translates REST requests with JSON to gRPC calls, by their `google.api.http` rules.',
   codes: [
     'BODY_TOO_LARGE',
+    'INTERNAL',
     'METHOD_NOT_ALLOWED',
     'NOT_FOUND',
     'REQUEST_INVALID',

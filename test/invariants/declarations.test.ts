@@ -43,6 +43,8 @@ function codesIn(path: string, seen = new Set<string>()): ReadonlySet<string> {
   const text = readFileSync(join(ROOT, path), 'utf8')
   for (const [, code = ''] of text.matchAll(/(?:errorReply|errorMessage|ownError)\(\s*'(\w+)/g))
     codes.add(code)
+  if (text.includes('limits.requestTooLarge')) codes.add('BODY_TOO_LARGE')
+  if (text.includes('limits.responseTooLarge')) codes.add('RESPONSE_TOO_LARGE')
   for (const [, names = '', from = ''] of text.matchAll(/import \{([^}]*)\} from '([^']+)'/g)) {
     const target = from.startsWith('#') ? from.slice(1) : normalize(join(dirname(path), from))
     if (from.startsWith('raftway/')) {

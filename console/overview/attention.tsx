@@ -5,10 +5,12 @@ import type { Cluster } from '#shared/api/cluster.ts'
 import type { GatewayList } from '#shared/api/gateways.ts'
 import type { RolloutStatus } from '#shared/api/rollouts.ts'
 import { formatCounted } from '../components/format.ts'
+import { useLoaded } from '../components/hooks.ts'
+import { Waiting } from '../components/notice.tsx'
 import { Ago } from '../components/time.tsx'
 import { useTargetList } from '../definitions/discovery-failures.tsx'
 import { changesText } from '../history/changes-text.ts'
-import { UndoDialog } from '../history/undo-dialog.tsx'
+import type { UndoDialog } from '../history/undo-dialog.tsx'
 import { useApi, type LoadState } from '../shell/api.ts'
 import { listExtensions, type Problem } from '../shell/extensions.tsx'
 import { href } from '../shell/router.ts'
@@ -64,7 +66,7 @@ export function Attention(fleet: FleetProps) {
         </button>
       ) : null}
       {reverted === null ? null : (
-        <UndoDialog
+        <LazyUndoDialog
           type="revert"
           revision={reverted}
           current={current}
@@ -73,6 +75,12 @@ export function Attention(fleet: FleetProps) {
       )}
     </section>
   )
+}
+
+/** The dialog shows differences, whose code is large, so it is loaded on demand. */
+function LazyUndoDialog(props: Parameters<typeof UndoDialog>[0]) {
+  const { data, error } = useLoaded(() => import('../history/undo-dialog.tsx'))
+  return data === null ? <Waiting error={error} /> : <data.UndoDialog {...props} />
 }
 
 type RowProps = {

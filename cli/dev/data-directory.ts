@@ -6,6 +6,7 @@ import { EXIT } from '#shared/command/exit-codes.ts'
 import { CommandFailure } from '#shared/command/failures.ts'
 import { makeDirectory } from '#shared/process/own-directory.ts'
 import { asObject } from '#shared/text/json.ts'
+import { isGatewayRunning } from '../start/reload-socket.ts'
 
 /** The stored plan. It also marks a folder as created by `raftway dev`. */
 export const PLAN_FILE = 'raftway-dev.json'
@@ -33,11 +34,12 @@ export async function checkOwnership(dataDir: string): Promise<void> {
   throw new CommandFailure(EXIT.error, reason)
 }
 
-/** Deletes the data of earlier runs from a locked folder. Throws a failure, and deletes nothing, if a node uses it (exit 4). */
+/** Deletes the data of earlier runs from a locked folder. Throws a failure, and deletes nothing, if a node or gateway uses it (exit 4). */
 export async function deleteData(dataDir: string): Promise<void> {
   const names = (await listData(dataDir)).filter((name) => name !== PLAN_FILE)
-  // A node that was restarted by hand outlives `raftway dev`.
+  // A node or gateway that was started by hand outlives `raftway dev`.
   for (const folder of names.map((name) => join(dataDir, name))) {
+    if (await isGatewayRunning(folder)) throw inUse(`a gateway is running in ${folder}`)
     if (!existsSync(join(folder, 'db'))) continue
     // A damaged database is a reason to reset, not an obstacle.
     const database = await tryLock(join(folder, 'db')).catch(() => undefined)

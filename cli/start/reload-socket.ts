@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { open, rename, rm } from 'node:fs/promises'
-import { connect, createServer } from 'node:net'
+import { connect, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { describeError } from '#shared/errors.ts'
 import { RELOAD_SOCKET } from '#shared/net/allowed-sockets.ts'
@@ -59,11 +59,7 @@ export async function sendToGateway(
   dataDir: string,
   request: keyof Requests,
 ): Promise<ReloadResult> {
-  const socket = await withShortPath(dataDir, RELOAD_SOCKET, async (path) => {
-    const connecting = connect(path)
-    await once(connecting, 'connect')
-    return connecting
-  })
+  const socket = await connectToGateway(dataDir)
   socket.setEncoding('utf8').write(`${request}\n`)
   try {
     const { ok, pid, version, reason } = asObject(JSON.parse((await socket.toArray()).join('')))
@@ -75,6 +71,21 @@ export async function sendToGateway(
       reason: `the gateway did not respond (${describeError(error)}). See its log`,
     }
   }
+}
+
+/** Whether a gateway listens on the socket of this data directory. */
+export async function isGatewayRunning(dataDir: string): Promise<boolean> {
+  const socket = await connectToGateway(dataDir).catch(() => null)
+  socket?.destroy()
+  return socket !== null
+}
+
+function connectToGateway(dataDir: string): Promise<Socket> {
+  return withShortPath(dataDir, RELOAD_SOCKET, async (path) => {
+    const socket = connect(path)
+    await once(socket, 'connect')
+    return socket
+  })
 }
 
 /** On Linux, the descriptor of a directory stands in for a path that is too long. */

@@ -1,9 +1,11 @@
 // Goal: `npm start` runs a whole cluster, every command that it prints works, and no process is left behind. Method:
 // run the real command, paste its output into shells, and check the process ids that it names.
+import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { RELOAD_SOCKET } from '#shared/net/allowed-sockets.ts'
 import { until } from '../kit/until.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { Command, isGone, LAUNCHER, paste, pasteWell, ROOT } from './command.ts'
@@ -203,6 +205,20 @@ describe('a cluster of three with a gateway', () => {
     expect(await readFile(join(folder, 'seal.key'), 'utf8')).not.toBe('')
     node.process.kill('SIGTERM')
     await node.ended
+  })
+
+  test('--reset refuses while a gateway that was started by hand uses the folder', async () => {
+    const addresses = ['--http', '127.0.0.1:0', '--status', '127.0.0.1:0', '--workers', '1']
+    const own = ['--data-dir', join(folder, 'stock-1'), '--definitions', 'examples/hello.yaml']
+    const args = [LAUNCHER, 'gateway', 'start', ...own, ...addresses]
+    const gateway = new Command(process.execPath, args, ROOT)
+    started.push(gateway)
+    await expect.poll(() => existsSync(join(folder, 'stock-1', RELOAD_SOCKET))).toBe(true)
+    const refused = dev('--data-dir', folder, '--reset', '--ports', 'auto')
+    expect((await refused.ended).code).toBe(4)
+    expect(refused.said).toContain(`a gateway is running in ${join(folder, 'stock-1')}`)
+    gateway.process.kill('SIGTERM')
+    await gateway.ended
   })
 
   test('refuses fewer nodes than the data has', async () => {

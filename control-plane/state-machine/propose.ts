@@ -23,6 +23,7 @@ import { Overlay } from './overlay.ts'
 import {
   accessListIssues,
   managedByIssues,
+  newServiceIssues,
   orphanedNameIssues,
   refuseOutOfScope,
   serviceGroupIssues,
@@ -316,6 +317,7 @@ export class WritePlanner {
         : [...consumerGrantIssues(changes), ...credentialGroupsIssues(config)]),
       ...accessListIssues(changes, request),
       ...serviceGroupIssues(changes, request, this.#overlay),
+      ...newServiceIssues(config, request, this.#overlay),
       ...(yield* targetIssues(changes, request, this.#overlay)),
     ]
     if (ofOthers.length > 0) throw forbiddenError(ofOthers, expanded)

@@ -21,6 +21,7 @@ import { placesOfCalls } from '#shared/routing/compile/api-calls.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange, WriteRequest, WriteScope } from '../ports.ts'
 import type { Overlay } from './overlay.ts'
+import type { ProposedConfig } from './proposed-config.ts'
 import { findUnservedParts, readPlaces } from '#shared/routing/served-paths.ts'
 import { hasManager, MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
 
@@ -188,7 +189,7 @@ export function accessListIssues(
 
 /**
  * A definition in the group of a service runs on its sidecars, where it can reach the application without the checks of the access list.
- * So a token without `groups` may not use the groups in which other teams have such a list. The default group belongs to everyone.
+ * So a token without `groups` may not use the groups in which other teams have such a list.
  */
 export function serviceGroupIssues(
   changes: readonly StoredChange[],
@@ -203,15 +204,59 @@ export function serviceGroupIssues(
     if (wanted.every((group) => group === DEFAULT_GROUP)) return []
     services ??= config
       .listOf('Api')
-      .filter(
-        (api) => api.kind === 'Api' && !isInScope(scope, api) && findAccessList(api.spec) !== null,
-      )
-      .flatMap((api) => servingGroups(api) ?? [])
-      .filter((group) => group !== DEFAULT_GROUP && group !== ALL_GROUPS)
+      .filter((api) => !isInScope(scope, api))
+      .flatMap(servicesOf)
     const service = services.find((group) => hasGroup(wanted, group))
     const message = `would run on the sidecars of the service ${service}, which belongs to another team: list only your own groups`
     return service === undefined ? [] : [{ kind, name, path: 'spec.groups', message }]
   })
+}
+
+/**
+ * The same rule in the other order: a group may not become a service while it has a definition that a token without `groups` may write,
+ * unless that token may also write the service. Only a caller without a scope learns the names.
+ */
+export function newServiceIssues(
+  config: ProposedConfig,
+  { scope }: Pick<WriteRequest, 'scope'>,
+  stored: Pick<Overlay, 'listOf'>,
+): readonly CompileIssue[] {
+  const services = config.edited.filter((api) =>
+    servicesOf(api).some((group) => !servicesOf(config.before('Api', api.name)).includes(group)),
+  )
+  if (services.length === 0) return []
+  const existing = new Set(stored.listOf('Api').flatMap(servicesOf))
+  const tokens = config.listOf('Token').flatMap(({ kind, name, spec }) => {
+    if (kind !== 'Token' || spec.role !== 'editor' || spec.groups !== undefined) return []
+    return spec.scope === undefined ? [] : { name, scope: spec.scope }
+  })
+  const serving = tokens.length === 0 ? [] : SERVING_KINDS.flatMap(config.listOf)
+  const byGroup = Map.groupBy(
+    serving.flatMap((each) => (servingGroups(each) ?? []).map((group) => ({ group, each }))),
+    ({ group }) => group,
+  )
+  return services.flatMap((api) => {
+    const groups = servicesOf(api).filter((group) => !existing.has(group))
+    if (groups.length === 0) return []
+    const neighbors = [...groups, ALL_GROUPS].flatMap((group) => byGroup.get(group) ?? [])
+    for (const token of tokens.filter((each) => !isInScope(each.scope, api))) {
+      const found = neighbors.find(({ each }) => isInScope(token.scope, each))?.each
+      if (found === undefined) continue
+      const message =
+        scope === undefined
+          ? `${found.kind} "${found.name}" would run on the sidecars of this service, and belongs to the token "${token.name}": change its \`groups\`, or give that token --groups`
+          : 'a definition of another team would run on the sidecars of this service: have an admin apply this API to see which one'
+      return { kind: 'Api', name: api.name, path: 'spec.groups', message }
+    }
+    return []
+  })
+}
+
+/** The groups that a definition turns into services. The default group belongs to everyone. */
+function servicesOf(definition: Definition | undefined): readonly string[] {
+  if (definition?.kind !== 'Api' || findAccessList(definition.spec) === null) return []
+  const groups = servingGroups(definition) ?? []
+  return groups.filter((group) => group !== DEFAULT_GROUP && group !== ALL_GROUPS)
 }
 
 const SERVING_KINDS: readonly Kind[] = ['Api', 'Stream', 'Listener']

@@ -375,6 +375,24 @@ test.each([
   },
 )
 
+test("a group cannot become a service while another team's token has an API in it", async () => {
+  const token = await addToken(mesh.cluster, 'team-early', {
+    role: 'editor',
+    scope: { labels: { team: 'early' } },
+  })
+  const common = { groups: ['ledger'], upstream: paymentsUrl }
+  const early = { labels: { team: 'early' }, spec: { ...common, routes: [{ path: '/early' }] } }
+  expect((await mesh.admin('PUT /v1/apis/early', early, token)).status).toBe(201)
+  const spec = { ...common, callers: ['orders'], routes: [{ path: '/' }] }
+  const put = (labels: object) => mesh.admin('PUT /v1/apis/ledger?dryRun=true', { labels, spec })
+  expect((await put({ team: 'late' })).body.issues).toMatchObject([
+    { path: 'spec.groups', message: expect.stringMatching(/Api "early".* token "team-early"/) },
+  ])
+  expect((await put({ team: 'early' })).status).toBe(201)
+  expect((await mesh.admin('DELETE /v1/apis/early', undefined, token)).status).toBe(200)
+  expect((await put({ team: 'late' })).status).toBe(201)
+})
+
 test('a limited token cannot call a group through an internal API', async () => {
   await mesh.putApi('lender', {
     internal: true,

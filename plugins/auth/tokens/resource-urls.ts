@@ -6,6 +6,9 @@ import type { Exchange, PluginSite, RequestContext } from 'raftway/plugin'
 /** A URL parser removes dot segments and white space, and reads a backslash as a slash. `/team/../mcp` must not become `/mcp`. */
 const DISGUISED = /^[^?]*(?:[\0- \\]|\/(?:\.|%2e){1,2}(?:[/?#]|$))/i
 
+/** Marks the claims of a token with the audiences of the key that has verified it. A token cannot contain a symbol. */
+export const KEY_AUDIENCES = Symbol('audiences of the key')
+
 /** The audiences that the token plugins of a route list. */
 export function listedAudiences(plugins: PluginSite['plugins']): readonly string[] {
   const { jwt, 'oauth2-introspection': introspection } = plugins
@@ -38,11 +41,12 @@ export function withUrlsBelow(listed: readonly string[], ofToken: unknown): read
 
 /** False if a token has no listed audience, and was issued for a URL below one that is not the URL which the client called. */
 export function isForRequest(
-  claims: Claims | null,
-  listed: readonly string[] | undefined,
+  claims: (Claims & { readonly [KEY_AUDIENCES]?: readonly string[] }) | null,
+  ofRoute: readonly string[] | undefined,
   context: RequestContext,
 ): boolean {
-  if (listed === undefined) return true
+  if (ofRoute === undefined) return true
+  const listed = claims?.[KEY_AUDIENCES] ?? ofRoute
   const ofToken = [claims?.['aud']].flat().filter((each) => typeof each === 'string')
   if (ofToken.some((each) => listed.includes(each))) return true
   const below = withUrlsBelow(listed, ofToken).slice(listed.length)

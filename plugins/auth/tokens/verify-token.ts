@@ -1,7 +1,7 @@
 import { KEY_OWNER, type Claims } from 'raftway/callers'
 import { otherClaim, quotedClaim, parseSeconds, timeText } from './claim-values.ts'
 import { needsExtension, readToken, type UnverifiedToken } from './read-token.ts'
-import { withUrlsBelow } from './resource-urls.ts'
+import { KEY_AUDIENCES, withUrlsBelow } from './resource-urls.ts'
 import { verifySignature } from './signature.ts'
 import { isKeyFor, type TokenKey } from './token-keys.ts'
 import type { FoundKeys, KeySource } from './token-sources.ts'
@@ -82,7 +82,7 @@ function* verifyInSteps(
     return invalid('the header crit of the token requires an unsupported extension')
   let failure: TokenVerification | null = null
   let refusal: 'key' | 'signature' | null = null
-  for (const source of sources) {
+  for (const [at, source] of sources.entries()) {
     if (!isSourceFor(source, read)) continue
     refusal ??= 'key'
     const keys = yield* keysFor(source, read)
@@ -100,7 +100,9 @@ function* verifyInSteps(
       refusal = 'signature'
       const isSigned = verifySignature(read, key)
       if (isSigned === 'weak') return invalid('the RSA key of the issuer has fewer than 2048 bits')
-      if (isSigned) return verifyClaims(read, source, { rules, nowMs })
+      if (!isSigned) continue
+      const verified = verifyClaims(read, source, { rules, nowMs })
+      return withKeyAudiences(verified, listed[at], given)
     }
   }
   if (failure !== null) return failure
@@ -110,6 +112,19 @@ function* verifyInSteps(
       ? 'the signature does not match any key of the issuer'
       : `the issuer has no key with the id ${quotedClaim(read.kid)} for the algorithm ${quotedClaim(alg)}`,
   )
+}
+
+/** Otherwise a token for a URL below its key's audience would be valid everywhere if it also listed the audience of another key. */
+function withKeyAudiences(
+  verified: TokenVerification,
+  source: KeySource | undefined,
+  rules: TokenRules,
+): TokenVerification {
+  const audiences = source?.audiences ?? rules.audiences
+  if (verified.type !== 'good' || rules.allowsUrlsBelow !== true || audiences === null)
+    return verified
+  const claims = { ...verified.claims, [KEY_AUDIENCES]: audiences }
+  return { ...verified, claims }
 }
 
 function withoutKeys(

@@ -151,6 +151,31 @@ test.each(['jwt', 'key of jwt', 'oauth2-introspection'])(
   },
 )
 
+test('a key cannot widen its token with the audience of another key', async () => {
+  const { worker } = await toolBench()
+  const { url } = worker
+  const target = await startTarget((_request, response) => response.end())
+  closing.push(() => target.close())
+  const other = newSigner('ES256', 'other').publicKey.export({ format: 'pem', type: 'spki' })
+  const keys = [
+    { pem: PEM, audiences: [`${url}/a`] },
+    { pem: other, audiences: [`${url}/b`] },
+  ]
+  worker.apply(
+    api('both', '/', targets(target.url), {
+      plugins: { 'oauth-resource': RESOURCE, jwt: { keys } },
+    }),
+  )
+  const statusAt = async (path: string, paths: readonly string[]): Promise<number> => {
+    const aud = paths.map((each) => url + each)
+    const bearer = token(SIGNER, { sub: 'ada', exp: 4_102_444_800, aud })
+    return (await fetch(url + path, { headers: { Authorization: `Bearer ${bearer}` } })).status
+  }
+  expect(await statusAt('/a/x', ['/a/x', '/b'])).toBe(200)
+  expect(await statusAt('/a/y', ['/a/x', '/b'])).toBe(401)
+  expect(await statusAt('/b/y', ['/a/x', '/b/y'])).toBe(401)
+})
+
 test('a token for the URL that the client called is valid in its tool calls and in internal APIs', async () => {
   const { worker, call } = await toolBench()
   const { url } = worker

@@ -1,3 +1,4 @@
+import { DEFAULT_CURRENCY } from '#shared/callers/model-counts.ts'
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
 import type { Offer } from '../settings.ts'
 import { html, type Content } from './html.ts'
@@ -25,7 +26,7 @@ const UNITS = {
   tokens: ['token', 'tokens'],
   'input-tokens': ['input token', 'input tokens'],
   'output-tokens': ['output token', 'output tokens'],
-  cost: ['in model costs', 'in model costs'],
+  cost: ['of model usage', 'of model usage'],
   'query-cost': ['point of query cost', 'points of query cost'],
 } as const
 
@@ -59,6 +60,8 @@ function renderFacts(visit: Visit, name: string): Content {
       ${isPartial && html`<span class="muted">(some operations)</span>`}
     </dd>`
   })
+  const { currency = DEFAULT_CURRENCY } =
+    visit.services.current.table.defaults.definition?.spec ?? {}
   const limits = [...(plan.quotas ?? []), ...(plan.limits ?? [])].flatMap((each) => {
     if (each.limit === undefined) return []
     const titles = (each.only ?? []).map(({ api, routes, methods }) =>
@@ -74,7 +77,12 @@ function renderFacts(visit: Visit, name: string): Content {
       'onExceeded' in each && each.onExceeded === 'count' && 'included',
     ].filter(Boolean)
     const unit = UNITS[each.count ?? 'requests'][each.limit === 1 ? 0 : 1]
-    const text = [unit, formatPeriod(each), ...notes].join(' ')
+    const text = [
+      ...(each.count === 'cost' ? [currency] : []),
+      unit,
+      formatPeriod(each),
+      ...notes,
+    ].join(' ')
     return html`<dd><strong>${formatNumber(each.limit)}</strong> ${text}</dd>`
   })
   return html`<dl class="facts">

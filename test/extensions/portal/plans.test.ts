@@ -113,6 +113,7 @@ test('the card of a Plan shows its limits, and only its published APIs', async (
     quotas: [
       { name: 'monthly', limit: 10_000, period: 'month' },
       { name: 'trial', limit: 1, period: 'forever', by: 'key', only: secret },
+      { name: 'budget', limit: 50, period: 'day', count: 'cost' },
     ],
     limits: [
       { name: 'burst', limit: 5, windowMs: 10_000, only: [{ api: 'shop' }] },
@@ -125,7 +126,7 @@ test('the card of a Plan shows its limits, and only its published APIs', async (
     await ann.send(`GET /portal/${path}`)
     expect(readText(ann)).toContain(
       'free Limits 10,000 requests per month 1 request in total for each key for some operations ' +
-        '5 requests per 10 seconds for Shop 2 requests at a time APIs Shop (some operations)',
+        '50 USD of model usage per day 5 requests per 10 seconds for Shop 2 requests at a time APIs Shop (some operations)',
     )
     expect(ann.page).not.toContain('unpublished')
   }

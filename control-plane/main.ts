@@ -2,6 +2,7 @@ import { randomBytes, randomInt, randomUUID } from 'node:crypto'
 import { access } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { findOptionCertificates } from '#shared/definitions/certificate-expiry.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { describeError, RaftwayError } from '#shared/errors.ts'
 import { OWN_RELEASE } from '#shared/features.ts'
@@ -276,6 +277,11 @@ class ServerProcess {
         sealKeys: this.#sealKeys,
         scrub: () => this.#scrub?.report ?? null,
         node: this.#options,
+        optionCertificates: findOptionCertificates(
+          { kind: 'node', name: this.#options.name },
+          NODE_OPTIONS,
+          this.#options,
+        ),
         disk: { space: this.#space, onSynced: (listener) => this.#store.onSynced(listener) },
         denied: denyList(this.#options, transport.address),
         access: resolveApiAccess(this.#options),

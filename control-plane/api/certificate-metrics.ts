@@ -1,6 +1,6 @@
 import {
   findCertificates,
-  readValidity,
+  readEarliestExpiry,
   toSeries,
   type CertificateField,
   type CertificateSeries,
@@ -18,13 +18,16 @@ const FOUND = new WeakMap<Definition, readonly CertificateField[]>()
 
 /** Lists the certificates of this node, and those in all definitions. Only gateways can read the files that definitions name. */
 export async function listCertificates(
-  api: Pick<ApiContext, 'plane' | 'sealKeys' | 'tls'>,
+  api: Pick<ApiContext, 'optionCertificates' | 'plane' | 'sealKeys' | 'tls'>,
 ): Promise<CertificateSeries[]> {
   const { plane, sealKeys, tls } = api
-  const fields: CertificateField[] = []
+  const fields = api.optionCertificates.map(({ labels, ...value }): CertificateField => ({
+    labels,
+    value,
+  }))
   const pairs = { cluster: tls?.credentials.pair, api: tls?.given?.pair, console: tls?.forBrowsers }
   for (const [use, pair] of Object.entries(pairs)) {
-    const value = readValidity(pair?.cert ?? '')
+    const value = readEarliestExpiry(pair?.cert ?? '')
     if (value !== null)
       fields.push({ labels: { kind: 'node', name: plane.status().node, use }, value })
   }

@@ -1,4 +1,5 @@
 import type { X509Certificate } from 'node:crypto'
+import type { CertificateSeries } from '#shared/definitions/certificate-expiry.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { ComparisonReport } from '#shared/protocols/comparison-protocol.ts'
 import type { Logger } from '#shared/logger.ts'
@@ -58,6 +59,8 @@ export type ApiContext = {
   readonly comparisons: Map<string, (report: ComparisonReport) => void>
   /** Null without TLS. */
   readonly tls: ApiTls | null
+  /** The certificates in the files that the node's options name. */
+  readonly optionCertificates: readonly CertificateSeries[]
   readonly metrics: Metrics
   /** What extensions provide to this node, and to each other. */
   readonly services: ServiceRegistry

@@ -86,6 +86,7 @@ export type ApiOptions = {
   readonly certificateService?: CertificateService
   /** Omitted: plain HTTP. */
   readonly tls?: ApiTls
+  readonly optionCertificates: ApiContext['optionCertificates']
   /** Keys for sealing secrets. Without them, definitions with secrets are refused. */
   readonly sealKeys?: SealKeys
   /** Targets that definitions must not call. The port of this API is added. */
@@ -237,6 +238,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
     strangers: new UnauthenticatedConnections(bounds.strangersMax),
     certificateService: options.certificateService ?? null,
     sealKeys,
+    optionCertificates: options.optionCertificates,
     hub,
     ...fleet,
     forwarder,

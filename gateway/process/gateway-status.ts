@@ -1,7 +1,11 @@
 import { hostname, networkInterfaces } from 'node:os'
 import { OwnHosts } from '#shared/addresses/own-hosts.ts'
 import type { Alarms } from '#shared/alarms.ts'
-import type { CertificateSeries } from '#shared/definitions/certificate-expiry.ts'
+import {
+  findOptionCertificates,
+  readEarliestExpiry,
+  type CertificateSeries,
+} from '#shared/definitions/certificate-expiry.ts'
 import { QUARANTINED_MAX } from '#shared/limits.ts'
 import { VERSION } from '#shared/version.ts'
 import { processLines } from '../base/metrics/process-lines.ts'
@@ -14,7 +18,7 @@ import { certificateLines, type ServedCertificates } from './certificate-metrics
 import type { ConfigPipeline } from './config-pipeline.ts'
 import type { ConfigSource } from './config-source.ts'
 import type { GatewayExtensions, SupervisorHost } from './extensions.ts'
-import type { GatewaySettings } from './options.ts'
+import { GATEWAY_OPTIONS, type GatewaySettings } from './options.ts'
 import type { StatusSource } from './status-server.ts'
 import type { WorkerPool } from './worker-pool.ts'
 
@@ -108,11 +112,16 @@ async function formatMetrics(parts: StatusParts): Promise<string> {
 }
 
 function listOwnCertificates({ settings, source, extensions }: StatusParts): CertificateSeries[] {
-  const owners = [
+  const owner = { kind: 'gateway', name: settings.name }
+  const uses = [
+    ['--ca', readEarliestExpiry(settings.ca ?? '')] as const,
     ['cluster', source.certificate] as const,
     ...extensions.hooks.map((hooks) => [hooks.name, hooks.certificate?.()] as const),
   ]
-  return owners.flatMap(([use, validity]) =>
-    validity ? { ...validity, labels: { kind: 'gateway', name: settings.name, use } } : [],
-  )
+  return [
+    ...uses.flatMap(([use, validity]) =>
+      validity ? { ...validity, labels: { ...owner, use } } : [],
+    ),
+    ...findOptionCertificates(owner, GATEWAY_OPTIONS, settings),
+  ]
 }

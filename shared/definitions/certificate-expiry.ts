@@ -1,11 +1,13 @@
 // The metrics about the expiry of certificates, which nodes and gateways both export.
+import { flattenRows, type OptionTable } from '../process/options.ts'
+import { asObject } from '../text/json.ts'
 import { readChain } from './certificate-checks.ts'
 import type { DefinitionInput } from './kinds.ts'
 
 /** Milliseconds since 1970. */
 export type Validity = { readonly validFromMs: number; readonly validToMs: number }
 
-/** `use` is the field of a definition, or what a node or gateway uses a certificate of its own for. */
+/** `use` is the field of a definition, the option of a process, or what the process uses a certificate of its own for. */
 type Labels = { readonly kind: string; readonly name: string; readonly use: string }
 
 /** One series of each metric. */
@@ -40,7 +42,7 @@ export const CERTIFICATE_MENTION = /-----BEGIN CERTIFICATE-----|"clientCertifica
 const PEM_FIELDS: ReadonlySet<string> = new Set(['authorities', 'ca', 'certificate'])
 
 /** Returns the validity of the certificate in a PEM text that expires first. Null if the text has none. */
-export function readValidity(pem: string): Validity | null {
+export function readEarliestExpiry(pem: string): Validity | null {
   const chain = readChain(pem).flatMap((certificate) => certificate ?? [])
   const [first] = chain.toSorted((a, b) => a.validToDate.getTime() - b.validToDate.getTime())
   if (first === undefined) return null
@@ -61,6 +63,21 @@ export function findCertificates({ kind, name, spec }: DefinitionInput): Certifi
   return fields
 }
 
+/** Finds the certificates that the options of a process have read from files. `settings` has the parsed values of `table`. */
+export function findOptionCertificates(
+  owner: Omit<Labels, 'use'>,
+  table: OptionTable,
+  settings: object,
+): CertificateSeries[] {
+  return flattenRows(table).flatMap(({ path, flag }) => {
+    const value = path.reduce<unknown>((parent, name) => asObject(parent)[name], settings)
+    // A parsed URL has the authorities that it names in `ca`.
+    const pem = typeof value === 'string' ? value : asObject(value)['ca']
+    const validity = typeof pem === 'string' ? readEarliestExpiry(pem) : null
+    return validity === null ? [] : { ...validity, labels: { ...owner, use: `--${flag}` } }
+  })
+}
+
 /** Returns the series of fields. `read` returns the PEM of a reference. If it throws or returns null, the field has no series. */
 export function toSeries(
   fields: readonly CertificateField[],
@@ -68,7 +85,7 @@ export function toSeries(
 ): CertificateSeries[] {
   return fields.flatMap(({ labels, value }) => {
     try {
-      const validity = 'validToMs' in value ? value : readValidity(read(value) ?? '')
+      const validity = 'validToMs' in value ? value : readEarliestExpiry(read(value) ?? '')
       return validity === null ? [] : { labels, ...validity }
     } catch {
       return [] // Requests that need this certificate fail, and report the reason.
@@ -77,7 +94,7 @@ export function toSeries(
 }
 
 function readField(key: string, value: unknown): CertificateField['value'] | null {
-  if (typeof value === 'string') return PEM_FIELDS.has(key) ? readValidity(value) : null
+  if (typeof value === 'string') return PEM_FIELDS.has(key) ? readEarliestExpiry(value) : null
   if (key !== 'clientCertificate' || typeof value !== 'object' || value === null) return null
   if ('certFile' in value && typeof value.certFile === 'string') return { certFile: value.certFile }
   return 'secret' in value && typeof value.secret === 'string' ? { secret: value.secret } : null

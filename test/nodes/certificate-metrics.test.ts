@@ -60,6 +60,8 @@ test('nodes and gateways report their own certificates, and those of definitions
   }
   const token = aToken('j', { role: 'gateway' }, node.server.fingerprint ?? '')
   await put(`tokens/${token.name}`, token.spec)
+  const httpsCertificate = join(closed, 'pair')
+  await writeFile(httpsCertificate, renewed.certificate + renewed.key)
   const gateway = await startGateway(
     {
       name: 'gw',
@@ -68,6 +70,8 @@ test('nodes and gateways report their own certificates, and those of definitions
       dataDir: temporaryFolder(),
       workers: 1,
       http: '127.0.0.1:0',
+      https: '127.0.0.1:0',
+      httpsCertificate,
       status: '127.0.0.1:0',
       drainMs: 0,
       network: { allowFiles: [open] },
@@ -99,6 +103,7 @@ test('nodes and gateways report their own certificates, and those of definitions
       ...ofBoth,
       'Upstream/filed tls.clientCertificate': secondsOf(certificate),
       'gateway/gw cluster': expect.any(Number),
+      'gateway/gw --https-certificate': secondsOf(renewed.certificate),
     })
   }
 })

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { MessagePort } from 'node:worker_threads'
 import type { SupervisorHost } from '#gateway/process/extensions.ts'
-import { readValidity, type Validity } from '#shared/definitions/certificate-expiry.ts'
+import { readEarliestExpiry, type Validity } from '#shared/definitions/certificate-expiry.ts'
 import { describeError } from '#shared/errors.ts'
 import type { NodeMessage, ServiceChanges, ServiceView, Trust } from '../protocol.ts'
 import type { MeshReport } from '../schemas.ts'
@@ -46,7 +46,7 @@ export class Agent {
 
   /** The validity of the gateway's certificate. Null without one. */
   get validity(): Validity | null {
-    return readValidity(this.#renewer.credential?.chain ?? '')
+    return readEarliestExpiry(this.#renewer.credential?.chain ?? '')
   }
 
   /** Keeps a worker up to date until it closes the channel. */

@@ -119,7 +119,7 @@ function buildColumns(
       </button>
     </>
   )
-  return [...columns, { id: 'actions', title: 'Actions', cell: actions, isText: true }]
+  return [...columns, { id: 'actions', title: 'Actions', cell: actions }]
 }
 
 type ConfirmProps = {

@@ -1,4 +1,5 @@
 import type { RolloutStatus } from '#shared/api/rollouts.ts'
+import { formatCounted } from '../components/format.ts'
 import { useAction } from '../components/hooks.ts'
 import { Problem } from '../components/notice.tsx'
 import { Ago } from '../components/time.tsx'
@@ -45,8 +46,9 @@ function Rollout({ listed }: { readonly listed: RolloutStatus }) {
           {message ?? changesText(changes)}
         </a>
         <div class="muted">
-          Rollout {id}, step {step} of {steps.length}, on {canaries.length} of {gateways} gateways.
-          Started by {rest.author}, <Ago time={rest.startedAt} />
+          Rollout {id}, step {step} of {steps.length}, on {canaries.length} of{' '}
+          {formatCounted(gateways, 'gateway')}. Started by {rest.author},{' '}
+          <Ago time={rest.startedAt} />
         </div>
         <div>{reason}</div>
       </div>

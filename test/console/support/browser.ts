@@ -96,7 +96,7 @@ export async function shoot(page: Page, name: string): Promise<void> {
   await page.setViewportSize(before)
 }
 
-/** Fails if the page is wider than the screen of a small phone. */
+/** Fails if the page is wider than the screen of a small phone, or if a table cuts off its actions there. */
 export async function expectFits(page: Page): Promise<void> {
   const before = page.viewportSize() ?? WIDE
   await page.setViewportSize(NARROW)
@@ -105,6 +105,12 @@ export async function expectFits(page: Page): Promise<void> {
     'new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))',
   )
   const width = await page.evaluate<number>('document.documentElement.scrollWidth')
+  const cutOff = await page.evaluate<string[]>(
+    `[...document.querySelectorAll('td:last-child:has(> button)')]
+      .filter((cell) => cell.scrollWidth > cell.clientWidth)
+      .map((cell) => cell.textContent)`,
+  )
   await page.setViewportSize(before)
   expect(width).toBeLessThanOrEqual(NARROW.width)
+  expect(cutOff).toEqual([])
 }

@@ -24,7 +24,7 @@ export function useLoaded<T>(load: (signal: AbortSignal) => Promise<T>, key?: un
   useEffect(() => {
     const abort = new AbortController()
     load(abort.signal).then(
-      (data) => setState({ data, error: null }),
+      (data) => abort.signal.aborted || setState({ data, error: null }),
       (error: unknown) => abort.signal.aborted || setState({ data: null, error }),
     )
     return () => abort.abort()

@@ -4,7 +4,7 @@ import type { CertificateStatus, SecretStatus } from '#shared/api/certificates.t
 import type { Cluster } from '#shared/api/cluster.ts'
 import type { GatewayList } from '#shared/api/gateways.ts'
 import type { RolloutStatus } from '#shared/api/rollouts.ts'
-import { formatCounted } from '../components/format.ts'
+import { formatCounted, formatSentence } from '../components/format.ts'
 import { useLoaded } from '../components/hooks.ts'
 import { Waiting } from '../components/notice.tsx'
 import { Ago } from '../components/time.tsx'
@@ -54,7 +54,9 @@ export function Attention(fleet: FleetProps) {
           {isComplete ? 'No problems found.' : 'Checking …'}
         </p>
       )}
-      {error === null ? null : <p class="muted">Some checks did not run. {error.message}</p>}
+      {error === null ? null : (
+        <p class="muted">Some checks did not run. {formatSentence(error.message)}</p>
+      )}
       <ul>
         {rows.slice(0, isExpanded ? undefined : SHOWN).map((row) => (
           <Row key={row[0]?.causes?.[0] ?? row[0]?.title} problems={row} onRevert={setReverted} />
@@ -167,8 +169,9 @@ function useProblems({ cluster, gateways }: FleetProps) {
     each.useProblems === undefined ? [] : each.useProblems(),
   )
   const problems: readonly Problem[] = [
-    ...added.flatMap((list) => list ?? []),
+    // Without a leader nothing can be reverted, so that row must not be hidden below those of APIs.
     ...(cluster.data === null ? [] : nodeProblems(cluster.data)),
+    ...added.flatMap((list) => list ?? []),
     ...(targets.data === null
       ? []
       : [...discoveryProblems(targets.data), ...targetProblems(targets.data)]),

@@ -76,11 +76,14 @@ describe('an incident', needs('chromium'), () => {
     await rows.getByText(`Began with revision ${revision}: move the backend`).waitFor()
     expect(await rows.count()).toBe(1)
     await check(page, 'attention')
+    const other = await browser.open(`${url}/console/`)
+    await other.getByText('Began with').waitFor()
     await rows.getByRole('button', { name: 'Revert' }).click()
     await page.getByRole('dialog').getByRole('button', { name: 'Revert' }).click()
     await page.getByText(/Gateways serve it/).waitFor()
     await send('a', 200)
-    await page.close()
+    await other.getByText('Began with').waitFor({ state: 'hidden' })
+    await Promise.all([page.close(), other.close()])
   })
 
   test('a change is not blamed for a problem that is older than it', async () => {

@@ -49,6 +49,8 @@ const STYLE = `
   --good: #6fd79b; --danger: #ff9a90; --warning: #f2bd6b; --accent: #e9eefb; --on-accent: #1a2136;
 }
 .dark-mode { --scalar-color-blue: #8fbaff; --scalar-color-purple: #c9adff; }
+/* A description keeps its class attributes, and the viewer's own classes could lay a link over the whole page. */
+.scalar-app .markdown { contain: paint; }
 /* The page has its own heading. */
 .scalar-app .introduction-section .section-header-wrapper { display: none; }
 .scalar-app .section { padding-block: 2.5rem; }

@@ -21,7 +21,8 @@ const KEY = 'the-key-of-ada-0123456789'
 const DESCRIPTION =
   'Adopt a **friend**. See the [rules](https://example.com/rules).\n\n' +
   '<form action="/portal/account" method="post"></form><script>document.title = "changed"</script>' +
-  '<style>.injected { color: red }</style><p style="position: fixed">Overlay</p>'
+  '<style>.injected { color: red }</style><p style="position: fixed">Overlay</p>' +
+  '<a class="fixed inset-0 z-context" href="https://example.com/login">Cover</a>'
 
 const browser = useBrowser()
 
@@ -83,6 +84,7 @@ test(
     const injected =
       '#reference :is(form[action], script, .markdown style, .markdown [style*=fixed])'
     expect(await page.locator(injected).count()).toBe(0)
+    expect(await page.evaluate('document.elementFromPoint(5, 5).closest("#reference")')).toBeNull()
     const { headers } = await fetch(page.url())
     expect(headers.get('content-security-policy')).toContain("script-src 'self';")
 

@@ -143,6 +143,72 @@ tests:
               summary: 50% of the requests to pets fail in the group edge
               runbook: docs/operate/monitoring.md#raftwayapifails
 
+  - name: one broken service does not raise the alert for the fleet, although its callers count the failures too
+    interval: 1m
+    input_series:
+      - { series: 'raftway_gateway_requests_total{job="gws",class="2xx"}', values: '0+600x30' }
+      - { series: 'raftway_gateway_requests_total{job="gws",class="5xx"}', values: '0+120x30' }
+      - {
+          series: 'raftway_gateway_route_requests_total{job="gws",api="shop",class="2xx"}',
+          values: '0+600x30',
+        }
+      - {
+          series: 'raftway_gateway_route_requests_total{job="gws",api="stock",class="5xx"}',
+          values: '0+60x30',
+        }
+      - {
+          series: 'raftway_gateway_route_requests_total{job="gws",api="none",class="5xx"}',
+          values: '0+60x30',
+        }
+      - {
+          series: 'raftway_service_calls_per_second{job="nodes",instance="n1",group="stock",caller="web",outcome="failed"}',
+          values: '1x30',
+        }
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RaftwayManyErrors }
+
+  - name: two unreachable services raise the alert for the fleet
+    interval: 1m
+    input_series:
+      - { series: 'raftway_gateway_requests_total{job="gws",class="2xx"}', values: '0+480x30' }
+      - { series: 'raftway_gateway_requests_total{job="gws",class="5xx"}', values: '0+120x30' }
+      - {
+          series: 'raftway_gateway_route_requests_total{job="gws",api="shop",class="2xx"}',
+          values: '0+480x30',
+        }
+      - {
+          series: 'raftway_gateway_route_requests_total{job="gws",api="shop",class="5xx"}',
+          values: '0+0x30',
+        }
+      - {
+          series: 'raftway_gateway_route_requests_total{job="gws",api="none",class="5xx"}',
+          values: '0+120x30',
+        }
+      - {
+          series: 'raftway_service_calls_per_second{job="nodes",instance="n1",group="stock",caller="web",outcome="failed"}',
+          values: '1x30',
+        }
+      - {
+          series: 'raftway_service_calls_per_second{job="nodes",instance="n1",group="pay",caller="web",outcome="failed"}',
+          values: '1x30',
+        }
+      - {
+          series: 'raftway_service_calls_per_second{job="nodes",instance="n2",group="stock",caller="web",outcome="failed"}',
+          values: '1x30',
+        }
+      - {
+          series: 'raftway_service_calls_per_second{job="nodes",instance="n2",group="pay",caller="web",outcome="failed"}',
+          values: '1x30',
+        }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: RaftwayManyErrors
+        exp_alerts:
+          - exp_labels: { severity: critical, job: gws }
+            exp_annotations:
+              summary: 20% of all requests fail
+              runbook: docs/operate/monitoring.md#raftwaymanyerrors
+
   - name: a slow and a full disk
     interval: 1m
     input_series:

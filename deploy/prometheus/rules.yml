@@ -157,17 +157,30 @@ groups:
           summary: '{{ $labels.instance }} cannot use {{ $value }} definitions'
           runbook: docs/operate/monitoring.md#raftwayquarantine
 
-      # The part after `unless` leaves out the API with the most failures, which RaftwayApiFails reports.
+      # The part after `unless` leaves out the API with the most failures, which RaftwayApiFails reports. Sidecars count their
+      # outbound calls as the API `none`, so it also leaves out the calls to the service with the most failures.
       - alert: RaftwayManyErrors
         expr: |
           sum by (job) (rate(raftway_gateway_requests_total{class="5xx"}[5m]))
             / sum by (job) (rate(raftway_gateway_requests_total[5m])) > 0.05
           unless
           sum by (job) (rate(raftway_gateway_route_requests_total{class="5xx"}[5m]))
-            - max by (job) (sum by (job, api) (rate(raftway_gateway_route_requests_total{class="5xx",api!~"none|other"}[5m])))
+            - sum by (job) (
+              max by (job) (sum by (job, api) (rate(raftway_gateway_route_requests_total{class="5xx",api!~"none|other"}[5m])))
+              or clamp_max(
+                sum by (job, api) (rate(raftway_gateway_route_requests_total{class="5xx",api="none"}[5m])),
+                scalar(max(sum by (job, group) (max without (instance) (raftway_service_calls_per_second{outcome="failed"}))) or vector(0))
+              )
+            )
             < 0.05 * (
               sum by (job) (rate(raftway_gateway_route_requests_total[5m]))
-                - max by (job) (sum by (job, api) (rate(raftway_gateway_route_requests_total{class="5xx",api!~"none|other"}[5m])))
+                - sum by (job) (
+                  max by (job) (sum by (job, api) (rate(raftway_gateway_route_requests_total{class="5xx",api!~"none|other"}[5m])))
+                  or clamp_max(
+                    sum by (job, api) (rate(raftway_gateway_route_requests_total{class="5xx",api="none"}[5m])),
+                    scalar(max(sum by (job, group) (max without (instance) (raftway_service_calls_per_second{outcome="failed"}))) or vector(0))
+                  )
+                )
             )
         for: 5m
         labels: { severity: critical }

@@ -22,7 +22,7 @@ const DESCRIPTION =
   'Adopt a **friend**. See the [rules](https://example.com/rules).\n\n' +
   '<form action="/portal/account" method="post"></form><script>document.title = "changed"</script>' +
   '<style>.injected { color: red }</style><p style="position: fixed">Overlay</p>' +
-  '<a class="fixed inset-0 z-context" href="https://example.com/login">Cover</a>'
+  '<div class="fixed inset-0 z-context">Cover</div>'
 
 const browser = useBrowser()
 

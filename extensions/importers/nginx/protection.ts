@@ -107,7 +107,7 @@ function convertBasicAuth(
   const who = names.length === 0 ? 'each user' : names.join(', ')
   remarks.lost(
     file?.place ?? closest(scope, 'auth_basic').at(-1)?.place ?? '',
-    `password hashes cannot be imported, so all callers get 401. Write a Consumer with a new password for ${who}`,
+    `the password file is not imported, so all callers get 401. Put it into a Secret for \`htpasswd\` of basic-auth, or write a Consumer for ${who}`,
   )
   const isPlain = /^[\x20\x21\x23-\x5b\x5d-\x7e]+$/.test(realm)
   // nginx passes the password on.

@@ -48,7 +48,21 @@ export async function readLicence(folder: string): Promise<string> {
   const texts = await Promise.all(found.map((name) => readFile(join(folder, name), 'utf8')))
   const { name, version, license = 'unknown' } = manifest
   const head = `${'='.repeat(80)}\n${name} ${version}: ${license}\n${'='.repeat(80)}\n`
+  for (const file of LICENSED_SOURCES[name ?? ''] ?? [])
+    texts.push(await readHeader(join(folder, file)))
   return `${head}\n${texts.length > 0 ? texts.join('\n') : standardText(manifest)}`
+}
+
+/** Packages without a licence file, and the source files that begin with their licences. */
+const LICENSED_SOURCES: Readonly<Record<string, readonly string[]>> = {
+  '@bufbuild/protobuf': ['dist/esm/index.js', 'dist/esm/wire/varint.js'],
+}
+
+/** Returns the line comments at the start of a source file. */
+async function readHeader(file: string): Promise<string> {
+  const [header = ''] = /^(\/\/.*\n)+/.exec(await readFile(file, 'utf8')) ?? []
+  if (!header.includes('Copyright')) throw new PackageError(`${file} does not begin with a licence`)
+  return header.replaceAll(/^\/\/ ?/gm, '')
 }
 
 /** Some packages only name their licence. */

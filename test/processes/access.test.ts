@@ -11,7 +11,7 @@ import { makeFoundingToken } from '#control-plane/founding-token.ts'
 import { openSecret, readSealKeys } from '#shared/definitions/secrets/seal.ts'
 import { eventually } from '../kit/until.ts'
 import { LAUNCHER } from './command.ts'
-import { call, Fleet, type Json, type Process } from './processes.ts'
+import { call as callKeptAlive, Fleet, type Json, type Process } from './processes.ts'
 
 const SECRET = 'correct-horse-battery-staple'
 const TOKEN = /bootstrap admin token: (rwt_bootstrap\.\S+)/
@@ -26,6 +26,10 @@ beforeEach(async () => {
 })
 
 afterEach(() => fleet.close())
+
+/** Commands block this process, so it would not notice that a node has closed an idle connection meanwhile. */
+const call: typeof callKeptAlive = (url, method, body, headers) =>
+  callKeptAlive(url, method, body, { ...headers, connection: 'close' })
 
 type Ran = { readonly code: number | null; readonly out: string; readonly said: string }
 

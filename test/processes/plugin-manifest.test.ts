@@ -73,7 +73,9 @@ test('declared fields reach the access log and analytics, and declared metrics r
   const { gateway, log, analytics } = await serve(MANIFEST)
   await expect
     .poll(() => readFile(log, 'utf8'))
-    .toContain('"cost":0,"missingPrice":null,"tenant":"acme","order":200,"lookupMs":20.000}\n')
+    .toContain(
+      '"callerService":null,"calledService":null,"tenant":"acme","order":200,"lookupMs":20.000}\n',
+    )
   const metrics = await (await fetch(`${gateway.url}/metrics`)).text()
   expect(metrics).toContain('raftway_gateway_shop_seen_total{tenant="acme",result="good"} 1\n')
   expect(metrics).toContain('raftway_gateway_shop_seen_total{tenant="other",result="good"} 1\n')

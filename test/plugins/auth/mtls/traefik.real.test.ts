@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process'
 import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
+import type { IncomingMessage } from 'node:http'
 import { get } from 'node:https'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -47,11 +48,14 @@ test('a client with a chain is identified by its own certificate', needs('traefi
     await once(traefik, 'exit')
   })
   const options = { cert: certificate + issuer.pem, key, rejectUnauthorized: false, agent: false }
-  const status = await eventually('a response of the gateway', async () => {
+  const send = async (): Promise<IncomingMessage> => {
     const [response] = await once(get(`https://127.0.0.1:${port}/`, options), 'response')
-    return response.resume().headers.via !== undefined || response.statusCode === 401
-      ? response.statusCode
-      : null
+    return response.resume()
+  }
+  // The handshake of this request may precede the TLS options, and then Traefik asks for no certificate.
+  await eventually('a response of the gateway', async () => {
+    const { headers, statusCode } = await send()
+    return headers.via !== undefined || statusCode === 401 || null
   })
-  expect(status).toBe(200)
+  expect((await send()).statusCode).toBe(200)
 })

@@ -1,4 +1,5 @@
 // Shows developers how to exchange their key for an access token, for APIs that accept the tokens of `oauth-server`.
+import { findOwnIssuers } from '#plugins/auth/tokens/own-tokens.ts'
 import { effectivePlugins, findApi } from '#shared/routing/table.ts'
 import { getOwnMember } from '#shared/text/json.ts'
 import { quote, renderCommand } from './code-block.ts'
@@ -18,7 +19,7 @@ export function findTokenUrl({ services }: Site, api: string): string | null {
     })
   const issuers = optionsOf(api, 'jwt').flatMap(({ options }) => getOwnMember(options, 'issuers'))
   for (const issuer of issuers.filter((each) => typeof each === 'string')) {
-    const owner = services.findService('ownIssuers')?.findSigningKey(issuer)?.api ?? ''
+    const owner = findOwnIssuers(services)?.findSigningKey(issuer)?.api ?? ''
     const [path] = optionsOf(owner, 'oauth-server')
       .map((each) => each.path)
       .filter((each) => !each.includes('/.well-known'))

@@ -17,7 +17,7 @@ const PAGES = {
   'console-requests': '#/requests',
   'console-history': '#/history',
 }
-const VIEWPORT = { width: 1280, height: 800 }
+const VIEWPORT = { width: 1280, height: 1140 }
 
 /** The console uses the system's font. The site's font makes the images the same on every machine. */
 const FONT = 'node_modules/vitepress/dist/client/theme-default/fonts/inter-roman-latin.woff2'

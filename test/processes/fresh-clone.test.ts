@@ -72,7 +72,10 @@ test('a changed console is rebuilt while the node keeps serving it', async () =>
   expect(await built).toContain('Building the web console')
   expect([...statuses]).toEqual([200])
   const scriptOf = (page: string): string => /src="\.\/([^"]+\.js)"/.exec(page)?.[1] ?? ''
-  expect((await get(scriptOf((await get('')).text))).text).toContain('Changed')
+  // The page's script registers the extensions, and then loads the console.
+  const entry = await get(scriptOf((await get('')).text))
+  const [main = ''] = /main-[\w-]+\.js/.exec(entry.text) ?? []
+  expect((await get(main)).text).toContain('Changed')
   expect((await get(scriptOf(before.text))).status).toBe(404)
 })
 

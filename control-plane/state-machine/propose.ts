@@ -24,6 +24,7 @@ import {
   accessListIssues,
   managedByIssues,
   newServiceIssues,
+  newServiceWarnings,
   orphanedNameIssues,
   refuseOutOfScope,
   serviceGroupIssues,
@@ -363,7 +364,9 @@ export class WritePlanner {
       after: { get: config.after, listOf: config.listOf },
     }
     const ofExtensions = request.reviewers?.flatMap((review) => review(write)) ?? []
-    return listWarnings([...warnings, ...ofKeys, ...ofPlugins, ...ofExtensions], scope)
+    const ofServices = newServiceWarnings(config, this.#overlay)
+    const all = [...ofServices, ...warnings, ...ofKeys, ...ofPlugins, ...ofExtensions]
+    return listWarnings(all, scope)
   }
 
   readonly #find = (kind: Kind, name: string): Definition | undefined =>

@@ -20,6 +20,7 @@ import { createsConsumers } from '#shared/plugins/creates-consumers.ts'
 import { placesOfCalls } from '#shared/routing/compile/api-calls.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange, WriteRequest, WriteScope } from '../ports.ts'
+import type { Warning } from './delivery-rules.ts'
 import type { Overlay } from './overlay.ts'
 import type { ProposedConfig } from './proposed-config.ts'
 import { findUnservedParts, readPlaces } from '#shared/routing/served-paths.ts'
@@ -221,26 +222,15 @@ export function newServiceIssues(
   { scope }: Pick<WriteRequest, 'scope'>,
   stored: Pick<Overlay, 'listOf'>,
 ): readonly CompileIssue[] {
-  const services = config.edited.filter((api) =>
-    servicesOf(api).some((group) => !servicesOf(config.before('Api', api.name)).includes(group)),
-  )
+  const services = findNewServices(config, stored)
   if (services.length === 0) return []
-  const existing = new Set(stored.listOf('Api').flatMap(servicesOf))
   const tokens = config.listOf('Token').flatMap(({ kind, name, spec }) => {
     if (kind !== 'Token' || spec.role !== 'editor' || spec.groups !== undefined) return []
     return spec.scope === undefined ? [] : { name, scope: spec.scope }
   })
-  const serving = tokens.length === 0 ? [] : SERVING_KINDS.flatMap(config.listOf)
-  const byGroup = Map.groupBy(
-    serving.flatMap((each) => (servingGroups(each) ?? []).map((group) => ({ group, each }))),
-    ({ group }) => group,
-  )
-  return services.flatMap((api) => {
-    const groups = servicesOf(api).filter((group) => !existing.has(group))
-    if (groups.length === 0) return []
-    const neighbors = [...groups, ALL_GROUPS].flatMap((group) => byGroup.get(group) ?? [])
+  return services.flatMap(({ api, neighbors }) => {
     for (const token of tokens.filter((each) => !isInScope(each.scope, api))) {
-      const found = neighbors.find(({ each }) => isInScope(token.scope, each))?.each
+      const found = neighbors.find((each) => isInScope(token.scope, each))
       if (found === undefined) continue
       const message =
         scope === undefined
@@ -249,6 +239,53 @@ export function newServiceIssues(
       return { kind: 'Api', name: api.name, path: 'spec.groups', message }
     }
     return []
+  })
+}
+
+/** Names what the group of a new service already contains. Its author is unknown if the token has been revoked or changed since. */
+export function newServiceWarnings(
+  config: ProposedConfig,
+  stored: Pick<Overlay, 'listOf'>,
+): readonly Warning[] {
+  return findNewServices(config, stored).flatMap(({ group, neighbors }) =>
+    neighbors
+      .filter((each) => !config.isWritten(each))
+      .map((subject) => ({
+        subject,
+        text: `${definitionKey(subject.kind, subject.name)} runs on the sidecars of the new service ${group}, where it can reach the application: change its \`groups\` unless that is intended`,
+      })),
+  )
+}
+
+/** A group that gets its first access list from `api`. `neighbors` are all definitions that its sidecars serve. */
+type NewService = {
+  readonly group: string
+  readonly api: Definition
+  readonly neighbors: readonly Definition[]
+}
+
+function findNewServices(
+  config: ProposedConfig,
+  stored: Pick<Overlay, 'listOf'>,
+): readonly NewService[] {
+  const added = config.edited.flatMap((api) =>
+    servicesOf(api)
+      .filter((group) => !servicesOf(config.before('Api', api.name)).includes(group))
+      .map((group) => ({ group, api })),
+  )
+  if (added.length === 0) return []
+  const existing = new Set(stored.listOf('Api').flatMap(servicesOf))
+  const services = added.filter(({ group }) => !existing.has(group))
+  if (services.length === 0) return []
+  const byGroup = Map.groupBy(
+    SERVING_KINDS.flatMap(config.listOf).flatMap((each) =>
+      (servingGroups(each) ?? []).map((group) => ({ group, each })),
+    ),
+    ({ group }) => group,
+  )
+  return services.map(({ group, api }) => {
+    const entries = [group, ALL_GROUPS].flatMap((name) => byGroup.get(name) ?? [])
+    return { group, api, neighbors: entries.map(({ each }) => each) }
   })
 }
 

@@ -393,6 +393,26 @@ test("a group cannot become a service while another team's token has an API in i
   expect((await put({ team: 'late' })).status).toBe(201)
 })
 
+test('the first `callers` of a group warn of what an earlier token has left in it', async () => {
+  const token = await addToken(mesh.cluster, 'team-gone', {
+    role: 'editor',
+    scope: { labels: { team: 'gone' } },
+  })
+  const common = { groups: ['archive'], upstream: paymentsUrl }
+  const left = { labels: { team: 'gone' }, spec: { ...common, routes: [{ path: '/left' }] } }
+  expect((await mesh.admin('PUT /v1/apis/left', left, token)).status).toBe(201)
+  expect((await mesh.admin('DELETE /v1/tokens/team-gone')).status).toBe(200)
+  const put = async (name: string) => {
+    const spec = { ...common, callers: ['orders'], routes: [{ path: `/${name}` }] }
+    return (await mesh.admin(`PUT /v1/apis/${name}`, { spec })).body.warnings ?? []
+  }
+  const warning = expect.stringMatching(/^Api.left .* sidecars of the new service archive/)
+  expect(await put('archive')).toContainEqual(warning)
+  expect(await put('archive-search')).not.toContainEqual(warning)
+  for (const name of ['left', 'archive', 'archive-search'])
+    expect((await mesh.admin(`DELETE /v1/apis/${name}`)).status).toBe(200)
+})
+
 test('a limited token cannot call a group through an internal API', async () => {
   await mesh.putApi('lender', {
     internal: true,

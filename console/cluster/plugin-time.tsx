@@ -56,6 +56,7 @@ const COLUMNS: readonly Column<Row>[] = [
     title: 'Time per second',
     cell: ({ msPerSecond }) => formatMs(msPerSecond),
     isNumber: true,
+    isWide: true,
   },
   {
     id: 'share',

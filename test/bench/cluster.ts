@@ -51,7 +51,7 @@ async function withFleet(work: (fleet: Fleet) => Promise<void>): Promise<void> {
 async function withEtcd(dir: string, work: (etcd: Etcd | null) => Promise<void>): Promise<void> {
   const version = etcdVersion()
   if (version === null) {
-    printFigure({ bench: 'cluster', missing: 'etcd (apt-get install etcd-server)' })
+    printFigure({ bench: 'cluster', missing: 'etcd (npm run test:install -- etcd)' })
     return work(null)
   }
   printFigure({ bench: 'cluster', etcd: version })

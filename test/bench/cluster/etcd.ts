@@ -7,9 +7,10 @@ import { call } from '../../processes/processes.ts'
 import { eventually } from '../../kit/until.ts'
 import { bytesField, grpcCall, RawGrpc, type GrpcCall } from './raw-grpc.ts'
 import { RawHttp, requestBytes } from './raw-http.ts'
+import { programOf } from '../../programs.ts'
 import type { Client } from './load.ts'
 
-const PROGRAM = 'etcd'
+const PROGRAM = programOf('etcd') ?? 'etcd'
 
 export type KeyValue = { readonly key: string; readonly value: string }
 

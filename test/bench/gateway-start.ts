@@ -1,7 +1,7 @@
 // Goal: measure what a gateway costs before its first request. Method: memory of an idle gateway with one worker and one API. Then
 // starts from the last-good file of a missing control plane, with as many routes as a large fleet has, until the status port reports
-// ready.
-import { spawn } from 'node:child_process'
+// ready. It builds the bundle first.
+import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -14,7 +14,8 @@ import { temporaryFolder } from '../kit/folders.ts'
 import { percentile, printFigure } from './figures.ts'
 import { answersOk, residentMb } from './gateway/observed.ts'
 
-const RAFTWAY = join(import.meta.dirname, '../../bin/raftway.js')
+const ROOT = join(import.meta.dirname, '../..')
+const RAFTWAY = join(ROOT, 'dist/raftway/bin/raftway')
 /** The number of APIs, and of routes in each. */
 const CONFIGS = [
   { apis: 1, routesPerApi: 1 },
@@ -26,6 +27,7 @@ const REST_MS = 5_000
 /** Prints how long a start takes, and the memory of an idle gateway. */
 export async function run(): Promise<void> {
   const rounds = Number(process.env['BENCH_ROUNDS'] ?? 5)
+  execFileSync(process.execPath, [join(ROOT, 'deploy/bundle/main.ts')])
   for (const { apis, routesPerApi } of CONFIGS) {
     const dir = temporaryFolder()
     try {
@@ -78,11 +80,11 @@ type Started = { readonly readyMs: number; readonly readyMb: number; readonly re
 
 async function startAndRest(dir: string): Promise<Started> {
   const [status, nobody] = [await freePort(), await freePort()]
-  const args = [RAFTWAY, 'gateway', 'start', '--workers', '1', '--log-level', 'error']
+  const args = ['gateway', 'start', '--workers', '1', '--log-level', 'error']
   args.push('--http', '127.0.0.1:0', '--status', `127.0.0.1:${status}`, '--data-dir', dir)
   args.push('--control', `http://127.0.0.1:${nobody}`)
   const began = performance.now()
-  const child = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'inherit'] })
+  const child = spawn(RAFTWAY, args, { stdio: ['ignore', 'ignore', 'inherit'] })
   try {
     const isReady = async () => (await answersOk(`http://127.0.0.1:${status}/readyz`)) || null
     await eventually('the gateway is ready', isReady)

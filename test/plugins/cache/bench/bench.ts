@@ -12,7 +12,7 @@ import { printFigure, percentile } from '#test/bench/figures.ts'
 import { apply, type Answered } from '#test/bench/proxy/loads.ts'
 import { RivalCache } from '#test/bench/cache/rival-cache.ts'
 
-const ROOT = join(import.meta.dirname, '../..')
+const ROOT = join(import.meta.dirname, '../../../..')
 const RIVALS = ['nginx-cache', 'varnish', 'trafficserver']
 const SIZES = { '1 KB': '/1k', '64 KB': '/64k' }
 const CONNECTIONS = 64

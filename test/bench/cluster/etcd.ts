@@ -7,10 +7,11 @@ import { call } from '../../processes/processes.ts'
 import { eventually } from '../../kit/until.ts'
 import { bytesField, grpcCall, RawGrpc, type GrpcCall } from './raw-grpc.ts'
 import { RawHttp, requestBytes } from './raw-http.ts'
-import { programOf } from '../../programs.ts'
+import { homeOf, isInstalled } from '../../install/recipe.ts'
+import { ETCD } from '../../servers/catalog/etcd.ts'
 import type { Client } from './load.ts'
 
-const PROGRAM = programOf('etcd') ?? 'etcd'
+const PROGRAM = isInstalled(ETCD) ? join(homeOf(ETCD), 'etcd') : 'etcd'
 
 export type KeyValue = { readonly key: string; readonly value: string }
 

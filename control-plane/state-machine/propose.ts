@@ -364,8 +364,8 @@ export class WritePlanner {
       after: { get: config.after, listOf: config.listOf },
     }
     const ofExtensions = request.reviewers?.flatMap((review) => review(write)) ?? []
-    const ofServices = newServiceWarnings(config, this.#overlay)
-    const all = [...ofServices, ...warnings, ...ofKeys, ...ofPlugins, ...ofExtensions]
+    const ofServices = newServiceWarnings(config, request, this.#overlay)
+    const all = [...warnings, ...ofKeys, ...ofPlugins, ...ofExtensions, ...ofServices]
     return listWarnings(all, scope)
   }
 

@@ -222,16 +222,22 @@ export function newServiceIssues(
   { scope }: Pick<WriteRequest, 'scope'>,
   stored: Pick<Overlay, 'listOf'>,
 ): readonly CompileIssue[] {
-  const services = findNewServices(config, stored)
+  const { services, inAllGroups } = findNewServices(config, stored)
   if (services.length === 0) return []
   const tokens = config.listOf('Token').flatMap(({ kind, name, spec }) => {
     if (kind !== 'Token' || spec.role !== 'editor' || spec.groups !== undefined) return []
     return spec.scope === undefined ? [] : { name, scope: spec.scope }
   })
-  return services.flatMap(({ api, neighbors }) => {
-    for (const token of tokens.filter((each) => !isInScope(each.scope, api))) {
-      const found = neighbors.find((each) => isInScope(token.scope, each))
-      if (found === undefined) continue
+  const findOwned = (definitions: readonly Definition[]) =>
+    tokens.flatMap((token) => {
+      const found = definitions.find((each) => isInScope(token.scope, each))
+      return found === undefined ? [] : { token, found }
+    })
+  const everywhere = findOwned(inAllGroups)
+  return services.flatMap(({ apis, members }) => {
+    for (const { token, found } of [...findOwned(members), ...everywhere]) {
+      const api = apis.find((each) => !isInScope(token.scope, each))
+      if (api === undefined) continue
       const message =
         scope === undefined
           ? `${found.kind} "${found.name}" would run on the sidecars of this service, and belongs to the token "${token.name}": change its \`groups\`, or give that token --groups`
@@ -245,48 +251,71 @@ export function newServiceIssues(
 /** Names what the group of a new service already contains. Its author is unknown if the token has been revoked or changed since. */
 export function newServiceWarnings(
   config: ProposedConfig,
+  { scope }: Pick<WriteRequest, 'scope'>,
   stored: Pick<Overlay, 'listOf'>,
 ): readonly Warning[] {
-  return findNewServices(config, stored).flatMap(({ group, neighbors }) =>
-    neighbors
-      .filter((each) => !config.isWritten(each))
-      .map((subject) => ({
-        subject,
-        text: `${definitionKey(subject.kind, subject.name)} runs on the sidecars of the new service ${group}, where it can reach the application: change its \`groups\` unless that is intended`,
-      })),
-  )
+  const { services, inAllGroups } = findNewServices(config, stored)
+  return services.flatMap(({ group, apis: [api], members }, at) => {
+    if (api === undefined) return []
+    // A definition in all groups is named once.
+    const left = [...members, ...(at === 0 ? inAllGroups : [])].filter(
+      (each) => !config.isWritten(each),
+    )
+    const effect = `runs on the sidecars of the new service ${group}, where it can reach the application`
+    return left.map((each) => {
+      const text =
+        scope === undefined || isInScope(scope, each)
+          ? `${definitionKey(each.kind, each.name)} ${effect}: change its \`groups\` unless that is intended`
+          : `A definition of another team ${effect}: have an admin check that group`
+      return { subject: api, text }
+    })
+  })
 }
 
-/** A group that gets its first access list from `api`. `neighbors` are all definitions that its sidecars serve. */
+/** A group that gets its first access lists from `apis`. `members` are all definitions that list the group. */
 type NewService = {
   readonly group: string
-  readonly api: Definition
-  readonly neighbors: readonly Definition[]
+  readonly apis: readonly Definition[]
+  readonly members: readonly Definition[]
 }
 
+/** `inAllGroups` is empty if there is no new service. */
 function findNewServices(
   config: ProposedConfig,
   stored: Pick<Overlay, 'listOf'>,
-): readonly NewService[] {
-  const added = config.edited.flatMap((api) =>
-    servicesOf(api)
-      .filter((group) => !servicesOf(config.before('Api', api.name)).includes(group))
-      .map((group) => ({ group, api })),
-  )
-  if (added.length === 0) return []
-  const existing = new Set(stored.listOf('Api').flatMap(servicesOf))
-  const services = added.filter(({ group }) => !existing.has(group))
-  if (services.length === 0) return []
-  const byGroup = Map.groupBy(
-    SERVING_KINDS.flatMap(config.listOf).flatMap((each) =>
-      (servingGroups(each) ?? []).map((group) => ({ group, each })),
-    ),
-    ({ group }) => group,
-  )
-  return services.map(({ group, api }) => {
-    const entries = [group, ALL_GROUPS].flatMap((name) => byGroup.get(name) ?? [])
-    return { group, api, neighbors: entries.map(({ each }) => each) }
+): { readonly services: readonly NewService[]; readonly inAllGroups: readonly Definition[] } {
+  const added = indexByGroup(config.edited, (api) => {
+    const groups = servicesOf(api)
+    const before = groups.length === 0 ? [] : servicesOf(config.before('Api', api.name))
+    return groups.filter((group) => !before.includes(group))
   })
+  if (added.size > 0)
+    for (const group of stored.listOf('Api').flatMap(servicesOf)) added.delete(group)
+  const serving = added.size === 0 ? [] : SERVING_KINDS.flatMap(config.listOf)
+  const members = indexByGroup(serving, (each) => servingGroups(each) ?? [])
+  return {
+    services: Array.from(added, ([group, apis]) => ({
+      group,
+      apis,
+      members: members.get(group) ?? [],
+    })),
+    inAllGroups: members.get(ALL_GROUPS) ?? [],
+  }
+}
+
+function indexByGroup(
+  definitions: readonly Definition[],
+  groupsOf: (definition: Definition) => readonly string[],
+): Map<string, Definition[]> {
+  const index = new Map<string, Definition[]>()
+  for (const definition of definitions) {
+    for (const group of groupsOf(definition)) {
+      const listed = index.get(group) ?? []
+      listed.push(definition)
+      index.set(group, listed)
+    }
+  }
+  return index
 }
 
 /** The groups that a definition turns into services. The default group belongs to everyone. */

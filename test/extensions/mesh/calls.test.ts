@@ -407,6 +407,18 @@ test('the first `callers` of a group warn of what an earlier token has left in i
     return (await mesh.admin(`PUT /v1/apis/${name}`, { spec })).body.warnings ?? []
   }
   const warning = expect.stringMatching(/^Api.left .* sidecars of the new service archive/)
+  const owner = await addToken(mesh.cluster, 'team-archive', {
+    role: 'editor',
+    scope: { labels: { team: 'archive' } },
+    groups: ['archive'],
+  })
+  const own = {
+    labels: { team: 'archive' },
+    spec: { ...common, callers: ['orders'], routes: [{ path: '/' }] },
+  }
+  expect((await mesh.admin('PUT /v1/apis/own?dryRun=true', own, owner)).body.warnings).toEqual([
+    expect.stringMatching(/^A definition of another team runs .* service archive/),
+  ])
   expect(await put('archive')).toContainEqual(warning)
   expect(await put('archive-search')).not.toContainEqual(warning)
   for (const name of ['left', 'archive', 'archive-search'])

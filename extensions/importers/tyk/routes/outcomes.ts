@@ -16,6 +16,8 @@ export type Outcome = {
   /** `refused`: the path is in no list of allowed ones. `closed`: a setting could not be converted. */
   readonly type: 'served' | 'blocked' | 'refused' | 'closed'
   readonly isOpen: boolean
+  /** The path is blocked, but an open endpoint wins. It does so in APIs without a login too. */
+  readonly overridesBlock?: boolean
   /** The endpoints whose settings apply, one of each kind. */
   readonly endpoints: readonly Endpoint[]
   /** Equal for requests that are treated alike. */
@@ -46,8 +48,9 @@ export function outcomeAt(paths: Samples, method: string | null, rules: Rules): 
   const places = endpoints.map((each) => rules.endpoints.indexOf(each))
   const isEarly = endpoints.some(({ effect }) => effect.type === 'reply' && effect.isOpen)
   const isLoginOff = (isOpen || isEarly) && rules.hasLogin
-  const key = JSON.stringify([isLoginOff, isOpen && isBlocked, places, isLoginOff ? [] : ruled])
-  return { type: 'served', isOpen: isLoginOff, endpoints, key }
+  const overridesBlock = isOpen && isBlocked
+  const key = JSON.stringify([isLoginOff, overridesBlock, places, isLoginOff ? [] : ruled])
+  return { type: 'served', isOpen: isLoginOff, overridesBlock, endpoints, key }
 }
 
 /** Returns the methods that endpoints name for a region. */

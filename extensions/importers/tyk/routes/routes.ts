@@ -192,7 +192,8 @@ function findGroups(samples: Samples, around: Samples | null, rules: Rules): rea
     if (around === null) return true
     const outer = outcomeAt(around, method, rules)
     // Blocked paths have routes of their own, except within an open region.
-    return outcome.type === 'blocked' ? outer.isOpen : outer.key !== outcome.key
+    if (outcome.type === 'blocked') return outer.isOpen || outer.overridesBlock === true
+    return outer.key !== outcome.key
   }
   const isWhole = differs(null, others)
   const byKey = new Map<string, { methods: string[]; outcome: Outcome }>()

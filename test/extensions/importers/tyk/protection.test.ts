@@ -171,6 +171,17 @@ test('what Tyk refuses, the gateway refuses', async () => {
           },
           [{ path: 'a', method: 'POST', hasKey: true }],
         ],
+        [
+          {
+            ...BLOCKED_BELOW_RIGHT,
+            isKeyless: true,
+            ignored: [{ path: '/[0-9]+/{id}/*', method: 'GET' }],
+            black: [{ path: '/b', method: 'GET' }],
+            limits: [{ path: '/7/b', method: 'GET' }],
+            rights: [null],
+          },
+          [{ path: '7/b', method: 'GET', hasKey: true }],
+        ],
       ],
     },
   )

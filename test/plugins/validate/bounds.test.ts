@@ -128,7 +128,13 @@ const CASES: readonly Case[] = [
   [
     'an expression with many states, and a long text',
     { pattern: '(a|b)*a(a|b){500}$' },
-    JSON.stringify('abbabaa'.repeat(100_000)),
+    // A fast machine matches a text that repeats itself before the deadline.
+    JSON.stringify(
+      schemas(45_000, (at) => at.toString(2))
+        .join('')
+        .replaceAll('0', 'a')
+        .replaceAll('1', 'b'),
+    ),
   ],
   [
     'many lengths',

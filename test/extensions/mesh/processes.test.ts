@@ -1,6 +1,6 @@
 // Goal: no call between services fails while certificates are renewed, the root is rotated, sidecars restart or reload, and all nodes
 // are gone. Method: three nodes and two services of three sidecars, as processes, with short-lived certificates. Clients of undici and
-// grpc-js call in both directions all the time, without retries of their own.
+// grpc-js call in both directions all the time, without retries of their own. Only a call that grpc-js never sent is repeated.
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Agent, request } from 'undici'
@@ -17,9 +17,15 @@ const SERVICES = ['orders', 'payments'] as const
 
 type Sidecar = { readonly process: Process; readonly group: string; readonly outbound: number }
 
+/** grpc-js read GOAWAY before it had written the call. No server can prevent that: see findings/grpc-js-refuses-own-call.sh. */
+const NEVER_SENT =
+  '14 UNAVAILABLE: Write error: Stream closed with error code NGHTTP2_REFUSED_STREAM'
+
 /** Calls the other service through a sidecar until it is stopped. */
 class Caller {
   calls = 0
+  /** Its sidecar is about to send one GOAWAY, which may catch one call. */
+  expectsGoAway = false
   readonly #done: Promise<unknown>
   #isStopped = false
 
@@ -38,6 +44,12 @@ class Caller {
       const { body, headers } = JSON.parse(text)
       return body === undefined ? text : `${headers['x-caller-service']}: ${body}`
     }
+    const unary = async (): Promise<string> => {
+      const result = await grpc.unary('hello')
+      if (result !== NEVER_SENT || !this.expectsGoAway) return result
+      this.expectsGoAway = false
+      return grpc.unary('hello')
+    }
     const repeat = async (send: () => Promise<string>): Promise<void> => {
       while (!this.#isStopped) {
         const result = await send().catch(String)
@@ -45,7 +57,7 @@ class Caller {
         else failures.push(`${new Date().toISOString()} ${group}: ${result}`)
       }
     }
-    this.#done = Promise.all([repeat(post), repeat(() => grpc.unary('hello'))]).then(() => {
+    this.#done = Promise.all([repeat(post), repeat(unary)]).then(() => {
       grpc.close()
       return dispatcher.close()
     })
@@ -177,6 +189,7 @@ test(
     await whenAllReady()
     await keepCalling()
 
+    for (const caller of callers) caller.expectsGoAway = true
     for (const { process } of callingSidecars) {
       const { out } = await raftway([
         'gateway',

@@ -365,8 +365,7 @@ export class WritePlanner {
     }
     const ofExtensions = request.reviewers?.flatMap((review) => review(write)) ?? []
     const ofServices = newServiceWarnings(config, request, this.#overlay)
-    const all = [...warnings, ...ofKeys, ...ofPlugins, ...ofExtensions, ...ofServices]
-    return listWarnings(all, scope)
+    return listWarnings([warnings, ofKeys, ofPlugins, ofExtensions, ofServices], scope)
   }
 
   readonly #find = (kind: Kind, name: string): Definition | undefined =>
@@ -502,14 +501,23 @@ export class WritePlanner {
   }
 }
 
-/** The texts of the warnings about definitions that the caller may see. The others are counted. */
+/**
+ * The texts of the warnings about definitions that the caller may see. The others are counted. Each check has a share of the list, so
+ * that one with many warnings cannot hide those of another.
+ */
 function listWarnings(
-  warnings: readonly Warning[],
+  byCheck: readonly (readonly Warning[])[],
   scope: WriteRequest['scope'],
 ): readonly string[] {
-  const visible = warnings.filter(({ subject }) => scope === undefined || isInScope(scope, subject))
-  const texts = [...new Set(visible.map(({ text }) => text))].slice(0, WARNINGS_MAX)
-  const more = new Set(warnings.map(({ text }) => text)).size - texts.length
+  const visible = byCheck.map((warnings) =>
+    warnings.flatMap(({ subject, text }) =>
+      scope === undefined || isInScope(scope, subject) ? text : [],
+    ),
+  )
+  const first = visible.flatMap((texts) => texts.slice(0, WARNINGS_MAX / byCheck.length))
+  const shown = new Set([...new Set([...first, ...visible.flat()])].slice(0, WARNINGS_MAX))
+  const texts = [...new Set(visible.flat())].filter((text) => shown.has(text))
+  const more = new Set(byCheck.flat().map(({ text }) => text)).size - texts.length
   return more === 0 ? texts : [...texts, `${more} more warnings are not shown`]
 }
 

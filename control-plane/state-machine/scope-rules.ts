@@ -255,21 +255,30 @@ export function newServiceWarnings(
   stored: Pick<Overlay, 'listOf'>,
 ): readonly Warning[] {
   const { services, inAllGroups } = findNewServices(config, stored)
-  return services.flatMap(({ group, apis: [api], members }, at) => {
-    if (api === undefined) return []
-    // A definition in all groups is named once.
-    const left = [...members, ...(at === 0 ? inAllGroups : [])].filter(
-      (each) => !config.isWritten(each),
-    )
-    const effect = `runs on the sidecars of the new service ${group}, where it can reach the application`
-    return left.map((each) => {
+  const warn = (
+    definitions: readonly Definition[],
+    subject: Definition | undefined,
+    effect: string,
+  ) =>
+    definitions.flatMap((each) => {
+      if (subject === undefined || config.isWritten(each)) return []
+      const danger = `${effect}, where it can reach the application`
       const text =
         scope === undefined || isInScope(scope, each)
-          ? `${definitionKey(each.kind, each.name)} ${effect}: change its \`groups\` unless that is intended`
-          : `A definition of another team ${effect}: have an admin check that group`
-      return { subject: api, text }
+          ? `${definitionKey(each.kind, each.name)} ${danger}: change its \`groups\` unless that is intended`
+          : `A definition of another team ${danger}: have an admin check it`
+      return { subject, text }
     })
-  })
+  return [
+    ...warn(
+      inAllGroups,
+      services[0]?.apis[0],
+      'is in all groups, so it runs on the sidecars of every new service',
+    ),
+    ...services.flatMap(({ group, apis, members }) =>
+      warn(members, apis[0], `runs on the sidecars of the new service ${group}`),
+    ),
+  ]
 }
 
 /** A group that gets its first access lists from `apis`. `members` are all definitions that list the group. */

@@ -425,6 +425,30 @@ test('the first `callers` of a group warn of what an earlier token has left in i
     expect((await mesh.admin(`DELETE /v1/apis/${name}`)).status).toBe(200)
 })
 
+test('thousands of new services get one warning of a definition in all groups, among other warnings', async () => {
+  const common = { upstream: paymentsUrl }
+  await mesh.putApi('everywhere', { ...common, groups: ['*'], routes: [{ path: '/everywhere' }] })
+  const apis = Array.from({ length: 2_000 }, (_, at) => {
+    const name = `many-${at}`
+    const spec = { ...common, groups: [name], callers: ['orders'], routes: [{ path: '/many' }] }
+    return { op: 'put', kind: 'Api', name, spec }
+  })
+  // The Plan is not delivered to these groups, which causes a warning for each.
+  const access = apis.slice(0, 30).map(({ name }) => ({ api: name }))
+  const operations = [...apis, { op: 'put', kind: 'Plan', name: 'many', spec: { access } }]
+  const { warnings, issues = [] } = (
+    await mesh.admin('POST /v1/transactions?dryRun=true', { operations })
+  ).body
+  expect((await mesh.admin('DELETE /v1/apis/everywhere')).status).toBe(200)
+  expect(issues.slice(0, 3)).toEqual([])
+  expect(warnings.filter((text: string) => text.includes('everywhere'))).toEqual([
+    expect.stringMatching(
+      /^Api.everywhere is in all groups, so it runs on the sidecars of every new service/,
+    ),
+  ])
+  expect(warnings.at(-1)).toMatch(/more warnings are not shown/)
+})
+
 test('a limited token cannot call a group through an internal API', async () => {
   await mesh.putApi('lender', {
     internal: true,

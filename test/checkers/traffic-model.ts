@@ -42,11 +42,11 @@ export class ModelGateway {
   readonly #perSecond: number
   #nowMs = 0
 
-  /** It has served the stable side for `pastMs`. */
-  constructor(random: Random, perSecond: number, pastMs = 10_000) {
+  /** It has served `past` for `pastMs`. */
+  constructor(random: Random, perSecond: number, pastMs = 10_000, past = STEADY) {
     this.#random = random
     this.#perSecond = perSecond
-    this.serve(STEADY, pastMs)
+    this.serve(past, pastMs)
   }
 
   serve(behaviour: Behaviour, ms: number): void {

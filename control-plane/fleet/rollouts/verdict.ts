@@ -176,13 +176,22 @@ function compareLatency(cohorts: RolloutCohorts, scope: Scope): Comparison {
   const slowMs = Math.max(2 * usualMs, usualMs + SLOWER_MS_MIN)
   // Past the last bucket, no request counts as slow.
   const bucket = LATENCY_BUCKETS_MS.filter((ms) => ms < slowMs).length
+  const canary = sumPeriod(cohorts.canaries, 'now')[scope]
+  const { count, of } = slowIn(traffic[scope], bucket)
+  // Failures are often instant. So a request that the change repairs may take any time.
+  const repaired = Math.max(0, Math.round(of * (failureRate(traffic[scope]) - failureRate(canary))))
   return {
     what: `took longer than ${LATENCY_BUCKETS_MS[bucket]} ms`,
-    canary: slowIn(sumPeriod(cohorts.canaries, 'now')[scope], bucket),
-    reference: slowIn(traffic[scope], bucket),
-    where,
+    canary: slowIn(canary, bucket),
+    reference: { count: Math.min(of, count + repaired), of },
+    where: repaired === 0 ? where : `${where}, counting the failures that the change repairs`,
     growthMin: SLOW_GROWTH_MIN,
   }
+}
+
+/** The share of requests with any result other than `ok`. */
+function failureRate(counts: readonly number[]): number {
+  return computeRate(computeShare(counts, sum(failureKinds([]).map(([, at]) => counts[at] ?? 0))))
 }
 
 /** Finds that the affected APIs have lost half of their successful requests, for example to a route that matches everything. */

@@ -20,6 +20,8 @@ type Plan = {
   readonly perSecond: number
   readonly changed: Behaviour
   readonly stable?: Behaviour
+  /** The traffic before the rollout. */
+  readonly past?: Behaviour
   readonly expect?: RolloutSpec['expect']
 }
 
@@ -27,7 +29,7 @@ type Plan = {
 function rollOut(random: Random, plan: Plan): Verdict {
   const fleet = Array.from(
     { length: plan.gateways },
-    () => new ModelGateway(random, plan.perSecond),
+    () => new ModelGateway(random, plan.perSecond, 10_000, plan.past),
   )
   const rules = { expect: plan.expect ?? [], bakeMs: BAKE_MS, isNew: false }
   let verdict: Verdict = { type: 'unknown', reason: '' }
@@ -71,6 +73,46 @@ test('in 1,000 runs at a steady error rate of 2 %, at most 2 % of harmless chang
   })
   expect(types.filter((type) => type === 'worse').length).toBeLessThanOrEqual(0.02 * RUNS)
   expect(types).not.toContain('unknown')
+})
+
+test.each<[string, ReturnType<Behaviour>]>([
+  ['an unreachable target', ['orders', 502, 1]],
+  ['a key that nobody has', ['orders', 401, 1]],
+  ['a missing route', [null, 404, 1]],
+])('the repair of %s is not slower, although the failures were fast', (_name, broken) => {
+  const halted = Array.from({ length: 200 }, (_, seed) => {
+    const random = new Random(seed)
+    const share = oneOf(random, [0.3, 0.5, 1])
+    const mix =
+      (request: ReturnType<Behaviour>): Behaviour =>
+      () =>
+        random.fraction() < share ? request : ['other', 200, 3]
+    const stable = mix(broken)
+    return {
+      seed,
+      ...rollOut(random, {
+        ...sizeOf(random),
+        past: stable,
+        stable,
+        changed: mix(['orders', 200, 80]),
+      }),
+    }
+  }).filter(({ type }) => type !== 'same')
+  expect(halted).toEqual([])
+})
+
+test('a repair halts if it slows down the other APIs too', () => {
+  const stable: Behaviour = (random) =>
+    random.fraction() < 0.3 ? ['orders', 502, 1] : ['other', 200, 3]
+  const changed: Behaviour = (random) => [random.fraction() < 0.3 ? 'orders' : 'other', 200, 80]
+  expect(
+    rollOut(new Random(1), { gateways: 4, perSecond: 50, past: stable, stable, changed }),
+  ).toEqual({
+    type: 'worse',
+    reason: expect.stringMatching(
+      /took longer.* without it, counting the failures that the change repairs/,
+    ),
+  })
 })
 
 const OUTAGE: Behaviour = (random) => ['orders', random.fraction() < 0.5 ? 503 : 200, 3]

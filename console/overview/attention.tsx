@@ -138,7 +138,7 @@ function Row({ problems, onRevert }: RowProps) {
                 · {change.author}, <Ago time={change.at} />
               </span>
             </p>
-            {mayRevert ? (
+            {mayRevert && change.isLatest ? (
               <button
                 type="button"
                 aria-label={`Revert revision ${change.revision}`}

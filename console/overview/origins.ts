@@ -7,12 +7,16 @@ import { groupByCause } from './causes.ts'
 /** A problem began with a change if it began this soon after it. Health checks and quiet APIs need some time to show it. */
 const ONSET_MS = 300_000
 const CHANGE_AGE_MS_MAX = 86_400_000
-/** Each takes up to five calls. */
+/** Each takes up to two calls, and three more for each suspect. */
 const TRACED_MAX = 20
+const SUSPECTS_MAX = 3
 const RETRACE_MS = 60_000
 
+/** `isLatest`: the definitions with the problem have not changed since, as a revert requires. */
+type Change = Revision & { readonly isLatest: boolean }
+
 /** A problem, and the change with which it began. Null: there is no evidence for one. */
-export type TracedProblem = Problem & { readonly change: Revision | null }
+export type TracedProblem = Problem & { readonly change: Change | null }
 
 /** Adds to each problem the change with which it began, also as a cause. `revision`: the latest one of the cluster. */
 export function useOrigins(
@@ -50,24 +54,32 @@ function identify({ href, causes = [] }: Problem): string {
   return [href, ...causes].join(' ')
 }
 
-/** Only the latest change is a suspect: it may have fixed an earlier one, which could then not be reverted either. */
-async function findChange({ origin }: Problem, signal: AbortSignal): Promise<Revision | null> {
+/** Looks at the last few changes of the problem's definitions, the newest first. */
+async function findChange({ origin }: Problem, signal: AbortSignal): Promise<Change | null> {
   if (origin === undefined) return null
   try {
     const pages = await Promise.all(
       origin.definitions.map((definition) => {
         const [kind = '', name = ''] = definition.split('/')
-        const query = new URLSearchParams({ kind, name, limit: '1', effects: 'true' })
+        const query = new URLSearchParams({
+          kind,
+          name,
+          limit: String(SUSPECTS_MAX),
+          effects: 'true',
+        })
         return call<History>(`GET v1/history?${query.toString()}`, { signal }).catch(ignoreRefusal)
       }),
     )
-    const [latest] = pages
-      .flatMap((page) => page?.items ?? [])
-      .sort((a, b) => b.revision - a.revision)
-    if (latest === undefined) return null
-    const atMs = Date.parse(latest.at)
-    if (Date.now() - atMs > CHANGE_AGE_MS_MAX) return null
-    return (await origin.beganBetween(atMs, atMs + ONSET_MS)) ? latest : null
+    const histories = pages.map((page) => page?.items ?? [])
+    const suspects = histories.flat().sort((a, b) => b.revision - a.revision)
+    for (const suspect of suspects.slice(0, SUSPECTS_MAX)) {
+      const atMs = Date.parse(suspect.at)
+      if (Date.now() - atMs > CHANGE_AGE_MS_MAX) break
+      if (!(await origin.beganBetween(atMs, atMs + ONSET_MS))) continue
+      const older = histories.flatMap((items) => items.slice(1))
+      return { ...suspect, isLatest: older.every(({ revision }) => revision !== suspect.revision) }
+    }
+    return null
   } catch (error) {
     if (error instanceof ApiError) return null
     throw error

@@ -77,16 +77,16 @@ describe('an incident', needs('chromium'), () => {
     expect(await rows.count()).toBe(1)
     await check(page, 'attention')
     const other = await browser.open(`${url}/console/`)
-    await other.getByText('Began with').waitFor()
+    await other.getByRole('button', { name: 'Revert' }).waitFor()
     await rows.getByRole('button', { name: 'Revert' }).click()
     await page.getByRole('dialog').getByRole('button', { name: 'Revert' }).click()
     await page.getByText(/Gateways serve it/).waitFor()
     await send('a', 200)
-    await other.getByText('Began with').waitFor({ state: 'hidden' })
+    await other.getByRole('button', { name: 'Revert' }).waitFor({ state: 'hidden' })
     await Promise.all([page.close(), other.close()])
   })
 
-  test('a change is not blamed for a problem that is older than it', async () => {
+  test('a later edit is not blamed, and the change that began the problem is still named', async () => {
     await write('add old', putApi('old', 'http://127.0.0.1:1'))
     await send('old', 502)
     const page = await browser.open(`${url}/console/`)
@@ -94,8 +94,9 @@ describe('an incident', needs('chromium'), () => {
     await row.getByText('API old fails').waitFor()
     await row.getByText(/Began with revision \d+: add old/).waitFor()
     await write('unrelated', { ...putApi('old', 'http://127.0.0.1:1'), labels: { team: 'x' } })
-    await row.getByText('Began with').waitFor({ state: 'hidden' })
-    expect(await row.innerText()).not.toContain('Revert')
+    await row.getByRole('button', { name: 'Revert' }).waitFor({ state: 'hidden' })
+    await row.getByText(/Began with revision \d+: add old/).waitFor()
+    expect(await row.innerText()).not.toMatch(/Revert|unrelated/)
     await page.close()
   })
 

@@ -393,6 +393,10 @@ tests:
           series: 'raftway_certificate_lifetime_seconds{instance="n1",kind="Certificate",name="old",use="certificate"}',
           values: '7776000x30',
         }
+      - {
+          series: 'raftway_certificate_expiry_timestamp_seconds{instance="n1",kind="Upstream",name="bundle",use="tls.ca"}',
+          values: '60x30',
+        }
     alert_rule_test:
       - eval_time: 20m
         alertname: RaftwayCertificateExpiring
@@ -407,6 +411,10 @@ tests:
           - exp_labels: { severity: critical, kind: Certificate, name: old, use: certificate }
             exp_annotations:
               summary: Certificate/old (certificate) has expired
+              runbook: docs/operate/monitoring.md#raftwaycertificateexpired
+          - exp_labels: { severity: warning, kind: Upstream, name: bundle, use: tls.ca }
+            exp_annotations:
+              summary: Upstream/bundle (tls.ca) has expired
               runbook: docs/operate/monitoring.md#raftwaycertificateexpired
 
   - name: a service without replicas matters only if it is called

@@ -126,7 +126,9 @@ groups:
 
       - alert: RaftwayCertificateExpired
         expr: min by (kind, name, use) (raftway_certificate_expiry_timestamp_seconds) <= time()
-        labels: { severity: critical }
+        labels:
+          # A list of authorities often keeps an expired one that nothing needs.
+          severity: '{{ if match "(ca|authorities)$" $labels.use }}warning{{ else }}critical{{ end }}'
         annotations:
           summary: '{{ $labels.kind }}/{{ $labels.name }} ({{ $labels.use }}) has expired'
           runbook: docs/operate/monitoring.md#raftwaycertificateexpired

@@ -2,7 +2,8 @@ import { randomInt } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { connect, isIP } from 'node:net'
 import { decode, encode, RECURSION_DESIRED, type DecodedPacket } from 'dns-packet'
-import { describeError } from '#shared/errors.ts'
+import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
+import { hostPortText } from '#shared/process/options.ts'
 import {
   isTruncated,
   readResponse,
@@ -72,7 +73,8 @@ async function queryServer(
     )
     return whole?.type === 'found' ? whole : outcome
   } catch (error) {
-    return { type: 'failed', reason: limit.aborted ? 'no response in time' : describeError(error) }
+    const cause = limit.aborted ? 'no response in time' : describeConnectionFailure(error)
+    return { type: 'failed', reason: `DNS server ${hostPortText(server)}: ${cause}` }
   }
 }
 

@@ -75,7 +75,7 @@ describe('the client', () => {
     })
     expect(await client(silent).query(question, soon())).toEqual({
       type: 'failed',
-      reason: 'no response in time',
+      reason: `DNS server 127.0.0.1:${silent.port}: no response in time`,
     })
     expect(silent.questions).toHaveLength(3)
     expect(await client(broken).query(question, soon())).toEqual({
@@ -85,7 +85,10 @@ describe('the client', () => {
     const gone = await dns(() => null)
     await gone.close()
     closing.pop()
-    expect(await client(gone).query(question, soon())).toMatchObject({ type: 'failed' })
+    expect(await client(gone).query(question, soon())).toEqual({
+      type: 'failed',
+      reason: expect.stringContaining(`DNS server 127.0.0.1:${gone.port}: `),
+    })
   })
 
   test('skips a server that this machine cannot reach', async () => {
@@ -106,7 +109,10 @@ describe('the client', () => {
     // The other server's response comes from a wrong port, and is ignored.
     void client(server).query({ name: 'other.example', type: 'A' }, soon())
     const outcome = await client(asked).query({ name: 'x.example', type: 'A' }, soon())
-    expect(outcome).toEqual({ type: 'failed', reason: 'no response in time' })
+    expect(outcome).toEqual({
+      type: 'failed',
+      reason: `DNS server 127.0.0.1:${asked.port}: no response in time`,
+    })
   })
 })
 

@@ -59,6 +59,7 @@ function generateRecord(time: number, ageHours: number): FieldValues {
     api,
     route: `${api} /${api}/`,
     upstream: `Upstream/${api}`,
+    target: consumer && 'sample target',
     attempts: consumer === null ? 0 : 1,
     responseBytes: 400 + path.length,
     durationMs: (upstreamMs ?? 0) + 0.5,

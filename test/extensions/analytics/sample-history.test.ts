@@ -61,6 +61,9 @@ test('the demo adds a labeled day of history once, even if it is interrupted', a
     .toHaveLength(1)
   expect(await get(hour(1))).toMatchObject({ sampleUntil, rows: newest })
   expect((await get(`${SAMPLES}&every=3600`)).rows.length).toBeGreaterThanOrEqual(24)
+  expect((await get(`${SAMPLES}&filter=status:200&by=target`)).rows).toMatchObject([
+    { target: 'sample target' },
+  ])
   expect(await get('v1/analytics?from=-1s')).not.toHaveProperty('sampleUntil')
   const stats = new Command(process.execPath, [LAUNCHER, 'stats', '--control', url], ROOT)
   await stats.says(/generated sample history/)

@@ -17,7 +17,10 @@ const SERVICES = ['orders', 'payments'] as const
 
 type Sidecar = { readonly process: Process; readonly group: string; readonly outbound: number }
 
-/** grpc-js read GOAWAY before it had written the call. No server can prevent that: see findings/grpc-js-refuses-own-call.sh. */
+/**
+ * grpc-js read GOAWAY before it had written the call. No server can prevent that: see findings/grpc-js-refuses-own-call.sh. A server's
+ * refusal has another text, as long as the message is small enough to be written at once.
+ */
 const NEVER_SENT =
   '14 UNAVAILABLE: Write error: Stream closed with error code NGHTTP2_REFUSED_STREAM'
 
@@ -206,6 +209,7 @@ test(
       await until(() => !process.isRunning)
     }
     await keepCalling()
+    for (const caller of callers) caller.expectsGoAway = false
 
     expect(
       (await raftway(['gateway', 'drain', '--data-dir', restarted.process.dataDir])).exit,

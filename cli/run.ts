@@ -69,7 +69,9 @@ function report(error: unknown, path: string, terminal: Terminal): ExitCode {
     terminal.log(`${error.code}: ${error.message}`)
     for (const issue of error.issues) {
       // Skip an issue that only repeats the line above.
-      if (issue.message !== error.message) terminal.log(`  ${placed({ ...issue, place: '' })}`)
+      const isRepeated =
+        issue.path === '' ? error.message.endsWith(issue.message) : issue.message === error.message
+      if (!isRepeated) terminal.log(`  ${placed({ ...issue, place: '' })}`)
     }
     return toExitCode(error)
   }

@@ -365,7 +365,7 @@ export class WritePlanner {
     }
     const ofExtensions = request.reviewers?.flatMap((review) => review(write)) ?? []
     const ofServices = newServiceWarnings(config, request, this.#overlay)
-    return listWarnings([warnings, ofKeys, ofPlugins, ofExtensions, ofServices], scope)
+    return listWarnings([warnings, ofKeys, ofPlugins, ofExtensions, ...ofServices], scope)
   }
 
   readonly #find = (kind: Kind, name: string): Definition | undefined =>
@@ -528,7 +528,15 @@ function refusalError({ code, detail, at, currentRevision }: Refusal): RaftwayEr
 
 function compileError(issues: readonly CompileIssue[], expanded: ExpandedAction): RaftwayError {
   const placed = placedIssues(issues, expanded)
-  const detail = placed.length === 1 ? 'a definition is not valid' : 'definitions are not valid'
+  const [first] = issues
+  let detail = placed.length === 1 ? 'a definition is not valid' : 'definitions are not valid'
+  // An issue of a whole definition, such as one that cannot be deleted, needs its subject.
+  if (
+    placed.length === 1 &&
+    first?.path === '' &&
+    expanded.paths.has(definitionKey(first.kind, first.name))
+  )
+    detail = `${first.kind} "${first.name}" ${first.message}`
   return new RaftwayError('INVALID_DEFINITION', detail, { issues: placed })
 }
 

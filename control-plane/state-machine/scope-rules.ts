@@ -248,12 +248,15 @@ export function newServiceIssues(
   })
 }
 
-/** Names what the group of a new service already contains. Its author is unknown if the token has been revoked or changed since. */
+/**
+ * Names what the group of a new service already contains. Its author is unknown if the token has been revoked or changed since. Returns
+ * two lists: for the definitions that name the group, and for those in all groups.
+ */
 export function newServiceWarnings(
   config: ProposedConfig,
   { scope }: Pick<WriteRequest, 'scope'>,
   stored: Pick<Overlay, 'listOf'>,
-): readonly Warning[] {
+): readonly (readonly Warning[])[] {
   const { services, inAllGroups } = findNewServices(config, stored)
   const warn = (
     definitions: readonly Definition[],
@@ -270,13 +273,13 @@ export function newServiceWarnings(
       return { subject, text }
     })
   return [
-    ...warn(
+    services.flatMap(({ group, apis, members }) =>
+      warn(members, apis[0], `runs on the sidecars of the new service ${group}`),
+    ),
+    warn(
       inAllGroups,
       services[0]?.apis[0],
       'is in all groups, so it runs on the sidecars of every new service',
-    ),
-    ...services.flatMap(({ group, apis, members }) =>
-      warn(members, apis[0], `runs on the sidecars of the new service ${group}`),
     ),
   ]
 }

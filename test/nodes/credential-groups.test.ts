@@ -173,7 +173,9 @@ test('a Plan brings Consumers to further groups only for a caller who may write 
   expect((await admin(`POST /v1/rollouts/${id}/promote`, {})).status).toBe(403)
 
   await put(plan('gold', { groups: ['a'] }), ada({ plans: ['gold'] }))
-  expect((await admin('DELETE /v1/plans/gold')).text).toContain('is still used by 1 Consumer')
+  expect((await admin('DELETE /v1/plans/gold')).body['detail']).toContain(
+    'Plan "gold" is still used by 1 Consumer',
+  )
 })
 
 test('editors of different groups manage their own Consumers, and cannot reset the quotas of others', async () => {

@@ -449,6 +449,27 @@ test('thousands of new services get one warning of a definition in all groups, a
   expect(warnings.at(-1)).toMatch(/more warnings are not shown/)
 })
 
+test("definitions in all groups do not hide one in the new service's own group", async () => {
+  const api = (name: string, groups: string[], more = {}) => ({
+    op: 'put',
+    kind: 'Api',
+    name,
+    spec: { upstream: paymentsUrl, groups, routes: [{ path: `/${name}` }], ...more },
+  })
+  const stored = [
+    api('hidden', ['vault']),
+    ...Array.from({ length: 25 }, (_, at) => api(`all-${at}`, ['*'])),
+  ]
+  expect((await mesh.admin('POST /v1/transactions', { operations: stored })).status).toBe(200)
+  const { body } = await mesh.admin('POST /v1/transactions?dryRun=true', {
+    operations: [api('vault', ['vault'], { callers: ['orders'] })],
+  })
+  const operations = stored.map(({ kind, name }) => ({ op: 'delete', kind, name }))
+  expect((await mesh.admin('POST /v1/transactions', { operations })).status).toBe(200)
+  expect(body.warnings).toContainEqual(expect.stringMatching(/^Api.hidden /))
+  expect(body.warnings).toContainEqual(expect.stringMatching(/^Api.all-0 /))
+})
+
 test('a limited token cannot call a group through an internal API', async () => {
   await mesh.putApi('lender', {
     internal: true,

@@ -47,7 +47,7 @@ export const DEV_COMMANDS = [
         type: 'string',
         choices: ['default', 'auto'],
         describe:
-          'default: nodes 7400, 7410 …, gateways 8080, 8090 … (https 8443, 8453 …), target 9000; auto: free ones. Later runs keep the ports',
+          'default: nodes 7400, 7410 …, gateways 8080, 8090 … (https 8443, 8453 …), target 9000; auto: free ones from 11000 to 19999. Later runs keep the ports',
       },
       ...OUTPUT_OPTION,
     },

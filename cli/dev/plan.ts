@@ -1,5 +1,6 @@
+import { randomInt } from 'node:crypto'
 import { readFile, rename, writeFile } from 'node:fs/promises'
-import { createServer, type AddressInfo } from 'node:net'
+import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { CommandFailure, UsageError } from '#shared/command/failures.ts'
@@ -8,6 +9,10 @@ import { deleteData, PLAN_FILE } from './data-directory.ts'
 
 const DEV_NODES_MAX = 7
 const DEV_GATEWAYS_MAX = 16
+/** Below the ephemeral ports, which any outgoing connection could take before a process listens, or between two runs. */
+const AUTO_PORTS = { from: 11_000, to: 19_999 }
+/** Ports that this process must not choose again. Their processes may not be listening yet. */
+const reservedPorts = new Set<number>()
 
 const port = z.int().min(1).max(65_535)
 
@@ -50,6 +55,7 @@ export async function makePlan(request: DevRequest): Promise<DevPlan> {
         '"raftway cluster remove", or start over with --reset',
     )
   }
+  for (const each of saved === null ? [] : listPorts(saved)) reservedPorts.add(each.port)
   const ports = await portsFor(choosePortMode(request, saved), { nodes, gateways })
   const plan: DevPlan = {
     expect: saved?.expect ?? nodes,
@@ -121,7 +127,7 @@ async function portsFor(
     }
   }
   const free = await findFreePorts(2 * counts.nodes + 3 * counts.gateways + 1)
-  const take = (): number => free.pop() ?? 0
+  const take = (): number => free.shift() ?? 0
   return {
     node: (at) => node(at, take(), take()),
     gateway: (at) => gateway(at, take(), take(), take()),
@@ -129,8 +135,8 @@ async function portsFor(
   }
 }
 
-async function checkPorts(plan: DevPlan, isSaved: boolean): Promise<void> {
-  const wanted = [
+function listPorts(plan: DevPlan): readonly { readonly port: number; readonly use: string }[] {
+  return [
     ...plan.nodes.flatMap(({ name, api, peer }) => [
       { port: api, use: `--api of ${name}` },
       { port: peer, use: `--peer of ${name}` },
@@ -142,6 +148,10 @@ async function checkPorts(plan: DevPlan, isSaved: boolean): Promise<void> {
     ]),
     { port: plan.target, use: 'the sample target' },
   ]
+}
+
+async function checkPorts(plan: DevPlan, isSaved: boolean): Promise<void> {
+  const wanted = listPorts(plan)
   const free = await Promise.all(wanted.map(({ port: each }) => isPortFree('127.0.0.1', each)))
   const taken = wanted.filter((_, at) => free[at] !== true)
   if (taken.length === 0) return
@@ -165,16 +175,25 @@ async function isPortFree(host: string, port: number): Promise<boolean> {
   }
 }
 
-/** Finds different free ports. Another process may still take one before it is used. */
+/**
+ * Finds free ports, and never returns one twice. They are neighbors from a random start, so that two clusters which start at
+ * the same time rarely choose the same one. Throws a failure if there are too few.
+ */
 export async function findFreePorts(count: number): Promise<number[]> {
-  const probes = Array.from({ length: count }, () => createServer())
-  try {
-    await Promise.all(probes.map((probe) => listen(probe, '127.0.0.1', 0)))
-    // A listening TCP server has an address with a port.
-    return probes.map((probe) => (probe.address() as AddressInfo).port)
-  } finally {
-    await Promise.all(probes.map(close))
+  const size = AUTO_PORTS.to - AUTO_PORTS.from + 1
+  const start = randomInt(size)
+  const free: number[] = []
+  for (let at = 0; at < size && free.length < count; at++) {
+    const next = AUTO_PORTS.from + ((start + at) % size)
+    if (reservedPorts.has(next)) continue
+    reservedPorts.add(next)
+    if (await isPortFree('127.0.0.1', next)) free.push(next)
   }
+  if (free.length === count) return free
+  throw new CommandFailure(
+    EXIT.error,
+    `Fewer than ${count} ports from ${AUTO_PORTS.from} to ${AUTO_PORTS.to} are free on 127.0.0.1. Stop the programs that use them`,
+  )
 }
 
 function listen(

@@ -63,7 +63,7 @@ function refuse() {
   const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
   console.error(
     `raftway needs Node ${engines.node}; this is ${process.version} (${process.execPath}).\n` +
-      'Install a newer Node, or run "npm ci" in the checkout, which brings one along.',
+      'Install a newer Node, or run "npm run setup" in the checkout, which brings one along.',
   )
   process.exitCode = 1
 }

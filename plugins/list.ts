@@ -8,11 +8,9 @@ import keyAuth from './auth/key-auth/plugin.ts'
 import mtls from './auth/mtls/plugin.ts'
 import oauthResource from './auth/oauth-resource/plugin.ts'
 import oauth2Introspection from './auth/oauth2-introspection/plugin.ts'
-import oidc from './auth/oidc/plugin.ts'
 import botDeny from './bot-deny/plugin.ts'
 import brownout from './brownout/plugin.ts'
 import buffer from './buffer/plugin.ts'
-import cache from './cache/plugin.ts'
 import compress from './compress/plugin.ts'
 import cors from './cors/plugin.ts'
 import deprecation from './deprecation/plugin.ts'
@@ -41,7 +39,10 @@ import transform from './transform/plugin.ts'
 import upstreamAuth from './upstream-auth/plugin.ts'
 import validate from './validate/plugin.ts'
 
-/** Every plugin, in the order in which they handle a request. Only `bin/` imports this file. */
+/**
+ * Every plugin, in the order in which they handle a request. A name in quotes is the position of a plugin that an extension contains.
+ * Only `bin/` imports this file.
+ */
 export const PLUGINS = [
   mcp,
   cors,
@@ -63,7 +64,7 @@ export const PLUGINS = [
   mtls,
   jwt,
   oauth2Introspection,
-  oidc,
+  'oidc',
   forwardAuth,
   roles,
   acl,
@@ -91,11 +92,11 @@ export const PLUGINS = [
   grpcJson,
   // Before `cache`, which gets only the requests that fall through to the upstream.
   files,
-  cache,
+  'cache',
   compress,
 ] as const
 
-type ByName = { [Each in (typeof PLUGINS)[number] as Each['name']]: Each }
+type ByName = { [Each in Exclude<(typeof PLUGINS)[number], string> as Each['name']]: Each }
 
 declare module '#shared/registry.ts' {
   interface Plugins extends ByName {}

@@ -9,7 +9,7 @@ import type { Plugin } from './plugins/definition.ts'
 export interface Extension {
   /** The name of its folder, or of its file. */
   readonly name: string
-  /** The extensions whose services or kinds it cannot work without. They start before it, and stop after it. */
+  /** The extensions whose services, kinds or code it cannot work without. It may import them. They start before it, and stop after it. */
   readonly needs?: readonly string[]
   /** The plugins that it cannot work without. It may import their folders, and is deleted with them. */
   readonly needsPlugins?: readonly string[]

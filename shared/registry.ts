@@ -15,8 +15,11 @@ export type ProtocolName = {
 
 /** What a build consists of, besides the core. */
 export type Modules = {
-  /** Within a stage, plugins handle a request in this order, after those of extensions. */
-  readonly plugins: readonly Plugin[]
+  /**
+   * Within a stage, plugins handle a request in this order. A name is the position of an extension's plugin. The other plugins of
+   * extensions come first.
+   */
+  readonly plugins: readonly (Plugin | string)[]
   readonly extensions: readonly Extension[]
   /**
    * Returns an entry point. `main` is the command. `thread` registers the same modules, and then runs its last argument. `plugin-thread`
@@ -37,7 +40,7 @@ export function register(given: Modules): void {
   for (const { name, needsPlugins = [] } of given.extensions) {
     for (const need of needsPlugins)
       assert(
-        given.plugins.some((plugin) => plugin.name === need),
+        given.plugins.some((plugin) => typeof plugin !== 'string' && plugin.name === need),
         `the plugin "${need}" is listed, because the extension "${name}" needs it`,
       )
   }

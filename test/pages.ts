@@ -16,7 +16,10 @@ export type Block = {
 /** README and all handwritten pages under docs/, as paths from the root. */
 export const PAGES: readonly string[] = [
   'README.md',
-  ...globSync('docs/**/*.md', { cwd: ROOT, exclude: ['docs/reference'] }).toSorted(),
+  ...globSync('docs/**/*.md', {
+    cwd: ROOT,
+    exclude: ['docs/reference', 'docs/generator'],
+  }).toSorted(),
 ]
 
 export function readPage(page: string): string {

@@ -1,8 +1,10 @@
+// @module-tag slow
 import { execFileSync } from 'node:child_process'
 import { existsSync, globSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
+import { isTestFile } from '#deploy/bundle/sources.ts'
 import { sidebars } from '#docs/.vitepress/sidebars.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import { blocksOf, PAGES, readPage } from './pages.ts'
@@ -89,8 +91,14 @@ function linksOf(page: string): readonly Link[] {
 const REFERENCE = globSync('docs/reference/**/*.md', { cwd: ROOT })
 const LINKED = [...PAGES, ...REFERENCE, ...globSync('*.md', { cwd: ROOT })]
 
+/** The pages for developers that are next to the code. */
+const READMES = globSync(
+  '{cli,control-plane,deploy,docs/generator,extensions,gateway,plugins,shared,test}/**/README.md',
+  { cwd: ROOT },
+).filter((page) => !/^test\/.+\/|\/samples\//.test(page))
+
 test('every link points to an existing file and heading', () => {
-  const broken = LINKED.flatMap(linksOf).filter(({ to, anchor }) => {
+  const broken = [...LINKED, ...READMES].flatMap(linksOf).filter(({ to, anchor }) => {
     if (!existsSync(join(ROOT, to))) return true
     const headings = [...readPage(to).matchAll(/^#+ (.*)$/gm)].map(([, text = '']) =>
       anchorOf(text),
@@ -107,8 +115,11 @@ test('the package has every page that its pages link to', () => {
   })
   const [packed] = JSON.parse(json) as readonly { files: readonly { path: string }[] }[]
   const files = packed?.files.map(({ path }) => path) ?? []
-  const missing = LINKED.flatMap(linksOf).filter(({ to }) => !files.includes(to))
+  // These two are about the sources, and link to them.
+  const pages = LINKED.filter((page) => !['ARCHITECTURE.md', 'CONTRIBUTING.md'].includes(page))
+  const missing = pages.flatMap(linksOf).filter(({ to }) => !files.includes(to))
   expect(missing).toEqual([])
+  expect(files.filter(isTestFile)).toEqual([])
   expect(
     files.filter((path) => /^(dist\/site|docs\/\.vitepress\/|docs\/.*-dark\.png$)/.test(path)),
   ).toEqual([])
@@ -124,13 +135,15 @@ test('README has at most 160 lines', () => {
 
 const MAPS = PAGES.filter((page) => page.startsWith('docs/decisions/'))
 
-test.each(['ARCHITECTURE.md', 'CONTRIBUTING.md', ...MAPS])(
+test.each(['ARCHITECTURE.md', 'CONTRIBUTING.md', ...MAPS, ...READMES])(
   '%s references only existing files',
   (page) => {
     const named = [...readPage(page).matchAll(/`([a-z][\w./-]*(?:\.ts|\/))`/g)].map(
       ([, path = '']) => path,
     )
-    const missing = named.filter((path) => !path.includes('NAME') && !existsSync(join(ROOT, path)))
+    const exists = (path: string): boolean =>
+      ['', dirname(page)].some((folder) => existsSync(join(ROOT, folder, path)))
+    const missing = named.filter((path) => !path.includes('NAME') && !exists(path))
     expect(missing).toEqual([])
   },
 )

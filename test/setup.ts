@@ -27,5 +27,5 @@ if (TEST_BUNDLE !== undefined) startFromBundle(pathToFileURL(`${TEST_BUNDLE}/`))
 process.env['RAFTWAY_CONFIG_DIR'] = join(import.meta.dirname, 'no-contexts')
 delete process.env['RAFTWAY_CONTEXT']
 
-// vitest.config.ts sets this for the tests' own processes. Nodes and gateways must allocate as they do in production.
+// runner/config.ts sets this for the tests' own processes. Nodes and gateways must allocate as they do in production.
 delete process.env['GLIBC_TUNABLES']

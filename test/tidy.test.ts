@@ -1,12 +1,14 @@
 // Goal: the code keeps the structure described in ARCHITECTURE.md. Method: read the sources as text. Each rule is a
 // table and a loop, so that it detects every violation of its type.
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
-import { dirname, join, normalize } from 'node:path'
+import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
+import { basename, dirname, join, normalize } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { isTestFile } from '#deploy/bundle/sources.ts'
 import { registered } from '#shared/registry.ts'
 import type { HttpExchange } from '#gateway/http/exchange.ts'
 import { RequestContext } from '#gateway/request/context.ts'
+import { listTestFiles } from './runner/groups.ts'
 
 const ROOT = join(import.meta.dirname, '..')
 
@@ -105,7 +107,6 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'shared/http1/',
     'plugins/',
     'cli/',
-    'console/',
     'gateway/',
     'control-plane/',
     'control-plane/access/',
@@ -153,9 +154,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'gateway/',
   ],
   // Passes the plugins and extensions to the core, and starts it.
-  'bin/': ['shared/', 'cli/', 'console/', 'plugins/', 'extensions/'],
-  // Pages for browsers. They know nodes only by their API.
-  'console/': ['shared/', 'shared/definitions/'],
+  'bin/': ['shared/', 'cli/', 'plugins/', 'extensions/'],
   // Builds packages from the program. Their man pages come from the table of commands.
   'deploy/': ['bin/', 'shared/', 'shared/command/', 'cli/'],
   // Generates the reference pages from everything that is user-facing.
@@ -252,10 +251,13 @@ const listed = execFileSync('git', ['ls-files', '-co', '--exclude-standard', '*.
   cwd: ROOT,
   encoding: 'utf8',
 })
-const sources: readonly Source[] = listed
+const allCode: readonly Source[] = listed
   .split('\n')
-  .filter((path) => path !== '' && !/^(test|examples)\//.test(path) && !path.endsWith('.config.ts'))
+  .filter((path) => path !== '' && !path.startsWith('examples/') && !path.endsWith('.config.ts'))
   .map((path) => ({ path, text: readFileSync(join(ROOT, path), 'utf8') }))
+const sources = allCode.filter(({ path }) => !isTestFile(path))
+/** Tests, benchmarks, and their helpers. */
+const testCode = allCode.filter(({ path }) => isTestFile(path))
 
 function folderOf(path: string): string | null {
   const fitting = Object.keys(MAY_IMPORT).filter((folder) => path.startsWith(folder))
@@ -297,7 +299,7 @@ const topOf = (path: string): string => path.split('/')[0] ?? ''
 const LEVELS = [
   ['shared'],
   ['control-plane', 'gateway'],
-  ['cli', 'console'],
+  ['cli'],
   ['sdk'],
   ['plugins'],
   ['extensions'],
@@ -359,6 +361,50 @@ test('imports follow the dependency rule', () => {
   expect(broken).toEqual([])
 })
 
+/** Whether a file is a part of the console's code for browsers. */
+const isPage = (path: string): boolean => /^extensions\/(console\/web|[^/]+\/console)\//.test(path)
+
+test('the pages of the console know nodes only by their API', () => {
+  const allowed =
+    /^(extensions\/console\/(web\/|session-protocol)|shared\/(?!(client|command|documents|http1|net|routing)\/))/
+  expect(
+    importsWhere((from, to) => from.startsWith('extensions/console/web/') && !allowed.test(to)),
+  ).toEqual([])
+})
+
+test('git contains no generated types', () => {
+  expect(listed).not.toMatch(/^sdk\/.*\/generated\//m)
+})
+
+test('the program imports no test code', () => {
+  const found = sources.flatMap((source) => referencesOf(source).map(([target]) => target))
+  expect(found.filter(isTestFile)).toEqual([])
+})
+
+test('a feature has one folder, with a README unless it is a small plugin', () => {
+  const foldersIn = (pattern: string): string[] =>
+    globSync(pattern, { cwd: ROOT }).filter((path) => statSync(join(ROOT, path)).isDirectory())
+  const extensions = foldersIn('extensions/*')
+  const plugins = globSync('plugins/**/plugin.ts', { cwd: ROOT }).map(dirname)
+  const names = new Set(extensions.map((path) => basename(path)))
+  expect(plugins.filter((path) => names.has(basename(path)))).toEqual([])
+  expect(foldersIn('test/{plugins,extensions,console}')).toEqual([])
+  const large = [...extensions, ...foldersIn('plugins/*/*').map(dirname)]
+  expect(large.filter((path) => !existsSync(join(ROOT, path, 'README.md')))).toEqual([])
+})
+
+test('shared/ has no file that only extensions use', () => {
+  const byPath = new Map(sources.map((source) => [source.path, source]))
+  const used = new Set(byPath.keys().filter((path) => !/^(shared|extensions)\//.test(path)))
+  for (const path of used) {
+    for (const [target] of referencesOf(byPath.get(path) ?? { path, text: '' }))
+      if (topOf(target) === 'shared') used.add(target)
+  }
+  expect([...byPath.keys()].filter((path) => topOf(path) === 'shared' && !used.has(path))).toEqual(
+    [],
+  )
+})
+
 test('an extension imports only the extensions that it needs, and the list has all of them', () => {
   const { extensions } = registered()
   const folderOf = (path: string) => /^extensions\/([^/]+)\//.exec(path)?.[1]
@@ -368,6 +414,8 @@ test('an extension imports only the extensions that it needs, and the list has a
       .flatMap((source) =>
         referencesOf(source)
           .filter(([target]) => ![undefined, name, ...needs].includes(folderOf(target)))
+          // Only the console loads the pages of an extension, so the rest of the extension does not need it.
+          .filter(([target]) => !(isPage(source.path) && isPage(target)))
           .map(([target]) => `${source.path} → ${target}`),
       ),
   )
@@ -379,7 +427,10 @@ test('an extension imports only the extensions that it needs, and the list has a
   expect(
     manifests
       .flatMap(valuesOf)
-      .filter(({ target }) => !/^(shared\/extension|sdk\/(define|extension))\.ts$/.test(target)),
+      .filter(
+        ({ target }) =>
+          !/^(shared\/extension|sdk\/(define|extension)|.*\/plugin\/plugin)\.ts$/.test(target),
+      ),
   ).toEqual([])
 })
 
@@ -437,18 +488,25 @@ test('a layer of the gateway imports only the layers below it', () => {
 })
 
 /** These are the models for operators' plugins, so each works as a copy of its folder alone. The others may share that of their family. */
-const SELF_CONTAINED = ['cors', 'auth/key-auth', 'cache', 'graphql'].map(
-  (name) => `plugins/${name}/`,
-)
+const SELF_CONTAINED = [
+  'plugins/cors/',
+  'plugins/auth/key-auth/',
+  'plugins/graphql/',
+  'extensions/cache/plugin/',
+]
 
 function importsBeyondPlugin(files: readonly Source[]): readonly string[] {
   return files.flatMap((file) => {
     const own =
       SELF_CONTAINED.find((folder) => file.path.startsWith(folder)) ??
-      /^plugins\/[^/]+\//.exec(file.path)?.[0]
+      /^(plugins\/[^/]+|extensions\/[^/]+\/plugin)\//.exec(file.path)?.[0]
     if (own === undefined) return []
+    // The plugin of an extension may also import the plugins that the extension needs.
+    const mayImportPlugins = topOf(own) === 'extensions' && !SELF_CONTAINED.includes(own)
     const isAllowed = ([target, specifier]: readonly [string, string]): boolean =>
-      /^raftway\/[a-z-]+$/.test(specifier) || (specifier.startsWith('.') && target.startsWith(own))
+      (mayImportPlugins && topOf(target) === 'plugins') ||
+      /^raftway\/[a-z-]+$/.test(specifier) ||
+      (specifier.startsWith('.') && target.startsWith(own))
     return referencesOf(file)
       .filter((reference) => !isAllowed(reference))
       .map(([, specifier]) => `${file.path} → ${specifier}`)
@@ -456,9 +514,9 @@ function importsBeyondPlugin(files: readonly Source[]): readonly string[] {
 }
 
 test('the file that defines a plugin loads no entry but raftway/define, because every process loads it', () => {
-  const heavy = [...loadedFrom(['plugins/list.ts'])].filter(([path]) =>
-    /^sdk\/(?!define\.ts)[^/]+$/.test(path),
-  )
+  const heavy = [
+    ...loadedFrom(['plugins/list.ts', ...globSync('extensions/*/plugin/plugin.ts', { cwd: ROOT })]),
+  ].filter(([path]) => /^sdk\/(?!define\.ts)[^/]+$/.test(path))
   expect(heavy.map(([, chain]) => chain)).toEqual([])
 })
 
@@ -466,7 +524,8 @@ test('a plugin imports only its own folder, the public entries and libraries', (
   expect(importsBeyondPlugin(sources)).toEqual([])
   const prying = sources.filter(
     ({ path, text }) =>
-      path.startsWith('plugins/') && /\.internal\b|\binternal[:,]/.test(withoutComments(text)),
+      /^(plugins|extensions\/[^/]+\/plugin)\//.test(path) &&
+      /\.internal\b|\binternal[:,]/.test(withoutComments(text)),
   )
   expect(prying.map(({ path }) => path)).toEqual([])
 })
@@ -478,7 +537,9 @@ test('no plugin reads or builds header lines', () => {
   // Their protocols have such lines in the body.
   const inBodies = /grpc-web\/web-response|mcp\/openapi\/request|upstream-auth\/aws-chunked/
   const found = sources
-    .filter(({ path }) => /^(?:examples\/)?plugins\/|^extensions\/portal\/gateway\//.test(path))
+    .filter(({ path }) =>
+      /^(?:examples\/)?plugins\/|^extensions\/(portal\/gateway|[^/]+\/plugin)\//.test(path),
+    )
     .filter(
       ({ path, text }) =>
         name.test(withoutComments(text)) ||
@@ -499,7 +560,7 @@ test('admin calls are declared only in their contracts, of which the console imp
   const paths = sources.filter(({ path }) => /^(cli|extensions\/[^/]+\/commands)\//.test(path))
   expect(paths.filter(({ text }) => /['`](\w+ )?\/v1\/\w/.test(withoutComments(text)))).toEqual([])
   const loaded = sources
-    .filter(({ path }) => /^(extensions\/[^/]+\/)?console\//.test(path))
+    .filter(({ path }) => isPage(path))
     .flatMap(valuesOf)
     .filter(({ target }) => /^shared\/api\/|\/contracts\.ts$/.test(target))
   expect(loaded).toEqual([])
@@ -562,7 +623,6 @@ test('no folder has too many files', () => {
 
 test('no file exceeds the length limit', () => {
   const long = sources
-    .filter(({ text }) => !text.startsWith('// `npm run docs` writes this file'))
     .map(({ path, text }) => ({ path, lines: codeLines(text).length }))
     .filter(({ lines }) => lines > FILE_LINES_MAX)
   expect(long).toEqual([])
@@ -583,45 +643,42 @@ test('no unfinished code, no disabled types or rules, and no machine paths', () 
   expect(broken).toEqual([])
 })
 
+/** Returns the paths of the test code that matches, apart from the exempt paths. */
+function testCodeWith(pattern: RegExp, exempt = /^$/): readonly string[] {
+  return testCode
+    .filter(({ path, text }) => !exempt.test(path) && pattern.test(text))
+    .map(({ path }) => path)
+}
+
 test('no helper registers a hook on import, which would reach only the first file of its process', () => {
-  const broken = listed
-    .split('\n')
-    .filter((path) => path.startsWith('test/') && !path.endsWith('.test.ts'))
-    // Vitest runs this file again for each test file.
-    .filter((path) => path !== 'test/setup.ts')
-    .filter((path) => /^(before|after)(All|Each)\(/m.test(readFileSync(join(ROOT, path), 'utf8')))
-  expect(broken).toEqual([])
+  // Vitest runs setup.ts again for each test file.
+  expect(testCodeWith(/^(before|after)(All|Each)\(/m, /\.test\.ts$|^test\/setup\.ts$/)).toEqual([])
 })
 
 test('tests use the kit instead of their own temporary folders and polling loops', () => {
   // Servers outlive a test file, and the simulation has its own clock. The tests of `cache` also run outside the checkout.
-  const exempt = /^test\/(kit\/|servers\/|simulation\/|tidy|plugins\/cache\/(?!in-checkout))/
-  const broken = listed
-    .split('\n')
-    .filter((path) => path.startsWith('test/') && !exempt.test(path))
-    .filter((path) => /mkdtemp|function until\b/.test(readFileSync(join(ROOT, path), 'utf8')))
-  expect(broken).toEqual([])
+  const exempt =
+    /^test\/(kit\/|servers\/|simulation\/|tidy)|^extensions\/cache\/(bench|test\/plugin)\/(?!in-checkout)/
+  expect(testCodeWith(/mkdtemp|function until\b/, exempt)).toEqual([])
 })
 
 test('no test is skipped or singled out by hand', () => {
-  const broken = listed
-    .split('\n')
-    .filter((path) => path.endsWith('.test.ts') && !path.startsWith('test/skips/'))
-    .filter((path) =>
-      /\b(test|describe)\.(skip|skipIf|runIf|todo|only)\b/.test(
-        readFileSync(join(ROOT, path), 'utf8'),
-      ),
-    )
-  expect(broken).toEqual([])
+  const exempt = /^test\/skips\/|(?<!\.test)\.ts$/
+  expect(testCodeWith(/\b(test|describe)\.(skip|skipIf|runIf|todo|only)\b/, exempt)).toEqual([])
 })
 
 test('no test sets an upper bound on elapsed time, which a busy machine would exceed', () => {
-  const bound = /expect\(.*\b(performance|Date)\.now\(\) - .*\)\.toBeLessThan/
-  const broken = listed
-    .split('\n')
-    .filter((path) => path.startsWith('test/'))
-    .filter((path) => bound.test(readFileSync(join(ROOT, path), 'utf8')))
-  expect(broken).toEqual([])
+  expect(testCodeWith(/expect\(.*\b(performance|Date)\.now\(\) - .*\)\.toBeLessThan/)).toEqual([])
+})
+
+test('a test that changes or measures its whole process has the tag `isolated`', () => {
+  const usesProcess =
+    /useFakeTimers(?!\(\{ toFake: \['Date'\])|stubEnv|stubGlobal|setDefaultCACertificates|umask|memoryUsage|getHeap|setFlagsFromString|\/proc\/self|getActiveResourcesInfo|longestTurnMs\(|takeWriteBuffer/
+  const sharing = listTestFiles().filter(
+    ({ group, isIsolated }) => !isIsolated && (group === 'quick' || group === 'slow'),
+  )
+  const paths = testCodeWith(usesProcess, /^test\/tidy/)
+  expect(sharing.filter(({ path }) => paths.includes(path))).toEqual([])
 })
 
 test.each([
@@ -629,7 +686,7 @@ test.each([
   [
     'httpRequest',
     /'undici'|(await|return|=) fetch\(/,
-    /^(shared\/net\/http-client|extensions\/discovery\/kubernetes\/client|control-plane\/api\/cluster\/|console\/|.*\.tsx$|.*\/console\/|extensions\/portal\/gateway\/script\.ts)/,
+    /^(shared\/net\/http-client|extensions\/discovery\/kubernetes\/client|control-plane\/api\/cluster\/|extensions\/(console\/web|[^/]+\/console)\/|extensions\/portal\/gateway\/script\.ts)/,
   ],
   ['backoffMs', /(MS\w*|Ms) \* 2 \*\*|Math\.min\(.*(Ms \* 2\b|\b2 \* \w+Ms)/, /^shared\/backoff/],
   ['BoundedMap', /\.size >=? [\w.#]+\) [\w.#]+\.clear\(\)|const \[oldest\] = .*\.keys\(\)/, /^$/],
@@ -744,7 +801,8 @@ describe('the rules themselves', () => {
     "const a = () => import('../tokens/a.ts')",
     "type A = import('#gateway/a.ts').A",
   ])('detect an import that a copy of a plugin cannot resolve: %s', (text) => {
-    expect(importsBeyondPlugin([{ path: 'plugins/auth/key-auth/b.ts', text }])).toHaveLength(1)
+    for (const path of ['plugins/auth/key-auth/b.ts', 'extensions/cache/plugin/b.ts'])
+      expect(importsBeyondPlugin([{ path, text }])).toHaveLength(1)
   })
 
   test('detect a multi-line import', () => {

@@ -1,4 +1,4 @@
-# Every step is one of deploy/packages/release.ts. CONTRIBUTING.md explains how to release.
+# Every step is one of deploy/packages/release.ts. deploy/packages/README.md explains how to release.
 name: Release
 
 on:
@@ -22,6 +22,7 @@ jobs:
           package-manager-cache: false
       - run: npm run release -- check audit
       - run: npm test
+      - run: npm test -- --group slow
 
   # Each architecture builds its own packages, so that they contain its code cache.
   packages:

@@ -20,7 +20,7 @@ import { DevChild } from './child.ts'
 import { findFreePorts, type DevPlan } from './plan.ts'
 import { readCertificate } from '#shared/callers/certificate.ts'
 import { Startup } from './startup.ts'
-import { controlUrls, LOCAL_CERTIFICATE_FILE, type DevState } from './summary.ts'
+import { controlUrls, type DevState } from './summary.ts'
 import { commandPrefix, packageRoot, pathFrom, shellWords } from './words.ts'
 
 const LOCAL_HOSTS = ['localhost', '127.0.0.1', '::1']
@@ -96,9 +96,7 @@ export class DevSession {
       log: () => {},
     })
     try {
-      const isFresh = await this.#startup.until('the sample is applied', () =>
-        this.#applySample(client, samples),
-      )
+      await this.#startup.until('the sample is applied', () => this.#applySample(client, samples))
       const demo = isDemo ? await import('./demo.ts') : null
       const call: ControlClient['call'] = (contract, input) =>
         this.#startup.until('the demo is applied', () => client.call(contract, input))
@@ -119,7 +117,6 @@ export class DevSession {
         leader,
         samples,
         dataDir: this.#dataDir,
-        isFresh: isFresh && !isDemo,
         parts,
       }
     } finally {
@@ -223,10 +220,10 @@ export class DevSession {
     })
   }
 
-  /** Applies the sample to an empty config. Returns whether the config was empty. */
-  async #applySample(client: ControlClient, samples: string): Promise<boolean> {
+  /** Applies the sample if the config is empty. */
+  async #applySample(client: ControlClient, samples: string): Promise<true> {
     const config = await client.call(CONFIG.getConfig)
-    if (config.revision > 0) return false
+    if (config.revision > 0) return true
     const file = resolve(this.#terminal.cwd, samples, 'petstore.yaml')
     const loaded = await loadDefinitions([file], this.#terminal)
     const operations = loaded.map(({ definition }) => ({ op: 'put', ...definition }))
@@ -236,7 +233,7 @@ export class DevSession {
       return true
     } catch (error) {
       // Someone else wrote first, so there is a config to serve.
-      if (error instanceof ApiProblem && error.code === 'REVISION_CONFLICT') return false
+      if (error instanceof ApiProblem && error.code === 'REVISION_CONFLICT') return true
       throw error
     }
   }
@@ -269,7 +266,7 @@ async function makeSealKey(file: string): Promise<void> {
 
 /** Creates the certificate of the gateways, unless an earlier run did and it is still valid. Users may have chosen to trust that one. */
 async function makeLocalCertificate(dataDir: string): Promise<void> {
-  const file = join(dataDir, LOCAL_CERTIFICATE_FILE)
+  const file = join(dataDir, 'localhost.pem')
   const known = readCertificate(await readFile(file, 'utf8').catch(() => ''))
   if (known !== null && known.validToDate.getTime() > Date.now() + LOCAL_LIFETIME_MS / 12) return
   const { createSelfSigned } = await import('#shared/net/self-signed.ts')

@@ -17,14 +17,9 @@ export type DevState = {
   /** Folder with examples, relative to the current one. */
   readonly samples: string
   readonly dataDir: string
-  /** Whether the sample is the only revision. */
-  readonly isFresh: boolean
   /** What extensions have added to the demo. */
   readonly parts: readonly DemoPart[]
 }
-
-/** The self-signed certificate of the gateways, in the data directory. */
-export const LOCAL_CERTIFICATE_FILE = 'localhost.pem'
 
 /** A command line to paste, and what it shows. */
 export type Suggestion = { readonly what: string; readonly line: string }
@@ -39,7 +34,7 @@ export function consoleUrl({ nodes }: DevPlan): string {
   return `http://127.0.0.1:${nodes[0]?.api}/console/`
 }
 
-/** Returns command lines to paste into another shell in the same folder. Each works on its own. */
+/** Returns the first steps of the README, and those of the demo, as lines to paste into another shell in the same folder. */
 export function suggestCommands(
   state: DevState,
   terminal: Pick<Terminal, 'cwd' | 'env'>,
@@ -48,73 +43,30 @@ export function suggestCommands(
   // Without --control, commands would go to the cluster of a context or a variable.
   const isRedirected =
     existsSync(contextsPath(terminal.env) ?? '') || !!terminal.env['RAFTWAY_CONTROL']
-  const isDefault = plan.nodes[0]?.api === 7400 && !isRedirected
-  const everywhere = ['--control', controlUrls(plan)]
-  const prefix = commandPrefix(terminal)
+  const [first, second] = plan.nodes
+  const isDefault = first?.api === 7400 && !isRedirected
   const raftway = (...words: readonly string[]): string =>
-    `${prefix} ${shellWords([...words, ...(isDefault ? [] : everywhere)])}`
-  const gateway = plan.gateways[0]
-  const curl = (path: string, ...headers: readonly string[]): string =>
-    shellWords([
-      'curl',
-      '-i',
-      `http://127.0.0.1:${gateway?.http}${path}`,
-      ...headers.flatMap((header) => ['-H', header]),
-    ])
-  const leader = state.children.find(({ name }) => name === state.leader)
-  const apply = raftway('apply', '-f', join(samples, 'canary.yaml'), '--wait')
+    `${commandPrefix(terminal)} ${shellWords(words)}`
+  const control = isDefault ? [] : ['--control', controlUrls(plan)]
+  const node = `http://127.0.0.1:${(second ?? first)?.api}`
+  const calls = plan.gateways.slice(0, 1).map(({ http }) => ({
+    what: 'Call it through the gateway',
+    line: `curl -s -H 'Host: hello.example.com' http://127.0.0.1:${http}/world`,
+  }))
   return [
-    { what: 'Show the leader and the state of each node', line: raftway('cluster', 'status') },
-    { what: 'List the definitions', line: raftway('get', 'apis') },
-    ...when(gateway !== undefined, [
-      { what: 'Show the revision of each gateway', line: raftway('gateways') },
-      {
-        what: 'Send a request through the gateway',
-        line: curl('/pets/7', 'Host: api.example.com'),
-      },
-      {
-        what: 'The same with https, and the local certificate',
-        line: secureCurl(state),
-      },
-    ]),
+    { what: 'See the leader and the members', line: raftway('cluster', 'status', ...control) },
     {
-      what: 'Explain how it is routed',
-      line: raftway('explain', 'GET', 'http://api.example.com/pets/7'),
+      what: 'Push an API to any node, and wait until the gateways serve it',
+      line: raftway('apply', '-f', join(samples, 'hello.yaml'), '--control', node, '--wait'),
     },
-    { what: 'Push a canary, and wait until gateways serve it', line: apply },
-    ...when(gateway !== undefined, [
-      {
-        what: 'Call the canary',
-        line: curl('/cart/', 'Host: cart.example.com', 'x-canary: yes'),
-      },
-    ]),
+    ...calls,
     ...state.parts
       .flatMap(({ suggestions = [] }) => suggestions)
       .map(({ what, words }) => ({
         what,
-        line: words[0] === 'raftway' ? raftway(...words.slice(1)) : shellWords(words),
+        line: words[0] === 'raftway' ? raftway(...words.slice(1), ...control) : shellWords(words),
       })),
-    { what: 'Who changed what', line: raftway('history') },
-    ...when(state.isFresh, [
-      {
-        what: 'Undo all changes: return to revision 1, with only the sample API',
-        line: raftway('rollback', '1', '--wait', '-m', 'back to the sample'),
-      },
-    ]),
-    ...when(leader !== undefined && plan.nodes.length >= 3, [
-      { what: `Kill the leader, ${leader?.name}`, line: `kill -9 ${leader?.pid}` },
-      {
-        what: 'See the new leader',
-        line: `${prefix} ${shellWords(['cluster', 'status', ...everywhere])}`,
-      },
-    ]),
   ]
-}
-
-function secureCurl({ plan, dataDir }: DevState): string {
-  const url = `https://127.0.0.1:${plan.gateways[0]?.https}/pets/7`
-  const trust = ['--cacert', join(dataDir, LOCAL_CERTIFICATE_FILE)]
-  return shellWords(['curl', '-i', ...trust, url, '-H', 'Host: api.example.com'])
 }
 
 /** Prints the summary for humans: what runs where, and what to try. */
@@ -157,9 +109,6 @@ export function renderSummary(state: DevState, terminal: Terminal): string {
     bold('Try, in another shell in this folder:'),
     '',
     ...tries,
+    'Continue with "The first five minutes" in the README.\n',
   ].join('\n')
-}
-
-function when<T>(condition: boolean, list: readonly T[]): readonly T[] {
-  return condition ? list : []
 }

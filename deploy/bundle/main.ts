@@ -1,15 +1,18 @@
 // npm run build -- [DIR]: writes the bundle, by default into dist/raftway. docs/decisions/project.md explains its format.
 import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
 import { globSync } from 'node:fs'
 import { cp, mkdir, rm, writeFile } from 'node:fs/promises'
+import { availableParallelism } from 'node:os'
 import { dirname, join, parse, resolve } from 'node:path'
+import { Worker } from 'node:worker_threads'
 import { rolldown, type OutputChunk, type Plugin } from 'rolldown'
-import { rollup } from 'rollup'
 import '#bin/modules.ts'
 import { registered } from '#shared/registry.ts'
 import { listWithDependencies, readLicence } from '../packages/licences.ts'
 import { INSTALLED, ROOT } from '../packages/program.ts'
 import { writeCodeCache } from './code-cache.ts'
+import { isTestFile } from './sources.ts'
 import { mergeWorkerChunks } from './worker-chunks.ts'
 
 /** The files with which a process or a thread starts. Each gets a file of the same name beside the loader. */
@@ -32,7 +35,7 @@ const chunks = await bundle()
 refuseCycles(chunks)
 await rm(out, { recursive: true, force: true })
 for (const folder of ['bin', 'chunks', 'sdk']) await mkdir(join(out, folder), { recursive: true })
-for (const chunk of chunks) await write(`chunks/${chunk.fileName}`, await asScript(chunk))
+await writeChunks(chunks)
 for (const chunk of chunks) if (chunk.isEntry) await writeEntry(chunk)
 await cp(join(import.meta.dirname, 'loader.cjs'), join(out, 'loader.cjs'))
 for (const file of LIBRARY_FILES)
@@ -53,7 +56,9 @@ async function bundle(): Promise<readonly OutputChunk[]> {
   await using build = await rolldown({
     cwd: ROOT,
     input: [
-      ...globSync(MAINS, { cwd: ROOT }).toSorted(),
+      ...globSync(MAINS, { cwd: ROOT })
+        .filter((file) => !isTestFile(file))
+        .toSorted(),
       ...ENTRIES.map((name) => ENTRY_PREFIX + name),
     ],
     // A built-in plugin loads only the names that it imports from an entry.
@@ -112,18 +117,18 @@ function refuseCycles(all: readonly OutputChunk[]): void {
   }
 }
 
-/** Converts a chunk for the loader. Rolldown has no format for scripts that keeps top-level `await`. */
-async function asScript({ code, fileName }: OutputChunk): Promise<string> {
-  await using build = await rollup({
-    input: fileName,
-    treeshake: false,
-    onwarn: (warning, warn) => void (warning.code === 'UNUSED_EXTERNAL_IMPORT' || warn(warning)),
-    makeAbsoluteExternalsRelative: false,
-    external: (_id, importer) => importer !== undefined,
-    plugins: [{ name: 'chunk', resolveId: (id) => id, load: () => code }],
+/** Converts the chunks for the loader, and writes them. That is the longest step, so threads share it. */
+async function writeChunks(all: readonly OutputChunk[]): Promise<void> {
+  const files = all
+    .map(({ code, fileName }) => ({ code, path: join(out, 'chunks', fileName) }))
+    .toSorted((a, b) => b.code.length - a.code.length)
+  const count = Math.min(availableParallelism(), 4)
+  const threads = Array.from({ length: count }, (_, thread) => {
+    const workerData = files.filter((_, at) => at % count === thread)
+    return new Worker(new URL('./write-scripts.ts', import.meta.url), { workerData })
   })
-  const { output } = await build.generate({ format: 'system', indent: false })
-  return `(System) => ${output[0].code}`
+  // An error in a thread rejects this.
+  await Promise.all(threads.map((thread) => once(thread, 'exit')))
 }
 
 function writeEntry({ name, fileName, exports }: OutputChunk): Promise<void> {

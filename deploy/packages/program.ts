@@ -34,7 +34,7 @@ const PROGRAM_DIR = 'usr/lib/raftway'
 export const DOC_DIR = 'usr/share/doc/raftway'
 
 /** Documentation that nodes serve. DOC_DIR only links to it, because systems may omit that folder (Debian Policy 12.3). */
-const SERVED = ['CHANGELOG.md', 'SECURITY.md', 'deploy', 'docs', 'examples', 'test']
+const SERVED = ['CHANGELOG.md', 'SECURITY.md', 'deploy', 'docs', 'examples']
 
 /** Files that only development needs. Libraries bring types, source maps, and C++ to compile. */
 const DEVELOPMENT = /\.([mc]?ts|map|markdown|cc|cpp|c|h|gypi?|tsbuildinfo)$/

@@ -1,4 +1,4 @@
-// npm run release -- [--dry-run] [STEP …]: writes a release into dist/release, and publishes it. CONTRIBUTING.md lists the steps.
+// npm run release -- [--dry-run] [STEP …]: writes a release into dist/release, and publishes it. README.md beside this file lists the steps.
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'

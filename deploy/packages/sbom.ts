@@ -40,7 +40,7 @@ export async function billOfMaterials(): Promise<Bill> {
 }
 
 function consoleLibraries(): readonly string[] {
-  const sources = globSync('{console,extensions/*/console}/**/*.{ts,tsx}', { cwd: ROOT })
+  const sources = globSync('extensions/{console/web,*/console}/**/*.{ts,tsx}', { cwd: ROOT })
   return sources
     .filter((file) => !file.includes('.config.'))
     .flatMap((file) => [

@@ -1,4 +1,4 @@
-// The documentation site: `npm run docs:site` builds it from docs/ into dist/site.
+// The documentation site: `npx vitepress build docs` builds it from docs/ into dist/site.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { defineConfig } from 'vitepress'
@@ -11,7 +11,7 @@ const ROOT = join(import.meta.dirname, '../..')
 const MANIFEST = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
   readonly version: string
 }
-const LOGO = `data:image/svg+xml;base64,${readFileSync(join(ROOT, 'console/icon.svg'), 'base64')}`
+const LOGO = `data:image/svg+xml;base64,${readFileSync(join(ROOT, 'extensions/console/web/icon.svg'), 'base64')}`
 
 /** Files that pages link to, but that are not pages. The site contains them as plain text. */
 const attachments = new Set<string>()
@@ -30,7 +30,7 @@ export default defineConfig({
   outDir: join(ROOT, 'dist/site'),
   cacheDir: join(ROOT, 'dist/site-cache'),
   // On the site, the sidebar replaces the table of contents.
-  srcExclude: ['README.md'],
+  srcExclude: ['README.md', 'generator'],
   rewrites: (page) => page.replace(/README\.md$/, 'index.md'),
   ignoreDeadLinks: 'localhostLinks',
   useWebFonts: false,
@@ -68,6 +68,6 @@ export default defineConfig({
     }
     const broken = brokenLinks(outDir, site.base)
     if (broken.length > 0) throw new Error(`The site has broken links:\n${broken.join('\n')}`)
-    console.log(`\nThe site is in ${outDir}. To view it, run "npm run docs:preview".`)
+    console.log(`\nThe site is in ${outDir}. To view it, run "npx vitepress preview docs".`)
   },
 })

@@ -22,9 +22,10 @@ export function sidebars(): Record<string, Group[]> {
     folderGroup('Plugin API', 'reference/api'),
   ]
   const listed = [...guides, decisions, ...reference].flatMap(({ items }) => items)
-  const missing = globSync('**/*.md', { cwd: DOCS, exclude: ['README.md', 'index.md'] }).filter(
-    (page) => !listed.some(({ link }) => link === linkOf(page)),
-  )
+  const missing = globSync('**/*.md', {
+    cwd: DOCS,
+    exclude: ['README.md', 'index.md', 'generator'],
+  }).filter((page) => !listed.some(({ link }) => link === linkOf(page)))
   if (missing.length > 0) {
     throw new Error(`Add these pages to a list in docs/README.md: ${missing.join(', ')}`)
   }

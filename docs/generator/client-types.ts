@@ -3,7 +3,7 @@ import { repetitionOf } from '#shared/api/contract.ts'
 import { ADMIN_CALLS, type AdminCall, type ApiSchema } from './admin-calls.ts'
 import { braces, comment, formatMember, pascalCase, Types } from './schema-types.ts'
 
-const HEAD = '// `npm run docs` writes this file, from the contracts of the admin API.\n'
+const HEAD = '// Generated from the contracts of the admin API.\n'
 const PARTS = { path: 'params', query: 'query', header: 'headers' } as const
 
 /** Returns the files of sdk/client/generated, by name. */

@@ -6,7 +6,7 @@ import { braces, comment, formatMember, pascalCase, Types } from './schema-types
 
 type Fields = Readonly<Record<string, Schema>>
 
-const HEADER = '// `npm run docs` writes this file from the schemas.\n'
+const HEADER = '// Generated from the schemas.\n'
 const TEXT_IMPORT = "import type { TextOrFile } from '../text.ts'\n"
 
 /** Returns the text of each file in sdk/config/generated/, by name. */

@@ -2,8 +2,8 @@ import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { TRAFFIC_MESSAGES, type ErrorMessages } from '#shared/traffic-messages.ts'
 
-const PLUGINS = join(import.meta.dirname, '..', '..', 'plugins')
-const FILES = globSync(join(PLUGINS, '**', 'error-messages.ts')).toSorted()
+const ROOT = join(import.meta.dirname, '../..')
+const FILES = globSync(join(ROOT, '{plugins,extensions/*/plugin}/**/error-messages.ts')).toSorted()
 const OF_PLUGINS: readonly { readonly ownError: { readonly messages: ErrorMessages } }[] =
   await Promise.all(FILES.map((file) => import(file)))
 

@@ -1,20 +1,13 @@
-// `npm run docs`: regenerates docs/reference/, deploy/grafana/, sdk/*/generated/ and sdk/api.txt.
+// `npm run docs`: regenerates docs/reference/, deploy/grafana/ and sdk/api.txt.
 import '#bin/modules.ts'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { configTypes } from './config-types.ts'
-import { clientFiles } from './client-types.ts'
 import { dashboards } from './dashboards/dashboards.ts'
 import { referencePages } from './pages.ts'
 import { formatSnapshot, readEntries } from './public-api.ts'
 
 const FOLDER = join(import.meta.dirname, '../reference')
 const GRAFANA = join(import.meta.dirname, '../../deploy/grafana')
-
-for (const [entry, files] of Object.entries({ config: configTypes(), client: clientFiles() })) {
-  for (const [name, text] of files)
-    await writeFile(join(import.meta.dirname, '../../sdk', entry, 'generated', name), text)
-}
 
 await rm(FOLDER, { recursive: true, force: true })
 for (const [path, text] of await referencePages()) {

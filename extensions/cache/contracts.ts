@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { purgeSelectionSchema } from '#plugins/cache/purge.ts'
+import { purgeSelectionSchema } from './plugin/purge.ts'
 import { revisionSchema, WRITE, WRITE_OUTCOME } from '#shared/api/common.ts'
 import { defineContracts } from '#shared/api/contract.ts'
 

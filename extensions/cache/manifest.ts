@@ -1,5 +1,12 @@
-import type { PurgeSpec } from '#plugins/cache/purge.ts'
 import { defineExtension } from '#shared/extension.ts'
+import plugin from './plugin/plugin.ts'
+import type { PurgeSpec } from './plugin/purge.ts'
+
+declare module '#shared/registry.ts' {
+  interface Plugins {
+    cache: typeof plugin
+  }
+}
 
 declare module '#shared/definitions/kind-spec.ts' {
   interface Specs {
@@ -7,10 +14,10 @@ declare module '#shared/definitions/kind-spec.ts' {
   }
 }
 
-/** Purges responses from the plugin `cache` on all gateways. */
+/** The HTTP cache: a plugin for routes, and purges that reach all gateways. */
 export const cache = defineExtension({
   name: 'cache',
-  needsPlugins: ['cache'],
+  plugins: [plugin],
   commands: { cache: async () => (await import('./command.ts')).CACHE_COMMANDS },
   kinds: {
     Purge: {
@@ -23,7 +30,7 @@ export const cache = defineExtension({
         name: 'recent',
         spec: { forgotten: 0, purges: [{ at: 1_767_225_600_000, api: 'shop', tag: 'product-7' }] },
       },
-      schema: async () => (await import('#plugins/cache/purge.ts')).purgeSpecSchema,
+      schema: async () => (await import('./plugin/purge.ts')).purgeSpecSchema,
     },
   },
   node: () => import('./node.ts'),

@@ -1,6 +1,6 @@
 import type { Request } from 'express'
 import { definitionKey } from '#shared/changes.ts'
-import type { PurgeSelection } from '#plugins/cache/purge.ts'
+import type { PurgeSelection } from './plugin/purge.ts'
 import { isInScope, labelsText } from '#shared/definitions/token-scope.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { rawCall } from '#control-plane/api/calls.ts'

@@ -1,4 +1,4 @@
-import { PURGES_KEPT_MAX, type PurgeSelection, type PurgeSpec } from '#plugins/cache/purge.ts'
+import { PURGES_KEPT_MAX, type PurgeSelection, type PurgeSpec } from './plugin/purge.ts'
 
 /** Size of the list as JSON. */
 export const PURGES_KEPT_CHARS_MAX = 16 * 1_024

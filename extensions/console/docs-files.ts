@@ -18,7 +18,6 @@ const LINKED_FILES = new Set([
   'deploy/pipeline/github-actions.yaml',
   'docs/gateway-api-conformance.yaml',
   'examples/scripts/raftway.d.ts',
-  'test/bench/README.md',
 ])
 
 /** Rendered pages by path, at most one per file. Without them, clients without a token could keep the node busy rendering. */

@@ -1,6 +1,6 @@
 import type { Request, Response } from 'express'
 import { RaftwayError } from '#shared/errors.ts'
-import { SESSION_KEY_HEADER } from '#console/shell/session-protocol.ts'
+import { SESSION_KEY_HEADER } from './session-protocol.ts'
 import { COOKIE_PREFIX } from './manifest.ts'
 import type { SignedSession } from './signed-session.ts'
 import type { Identity } from '#control-plane/ports.ts'

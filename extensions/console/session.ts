@@ -1,5 +1,5 @@
 import type { Request } from 'express'
-import type { Session } from '#console/shell/session-protocol.ts'
+import type { Session } from './session-protocol.ts'
 import type { Caller } from '#control-plane/access/caller.ts'
 import { describeCaller, identifyCaller } from '#control-plane/api/caller-info.ts'
 import { signOutWrite } from './signed-session.ts'

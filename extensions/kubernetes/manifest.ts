@@ -4,6 +4,6 @@ import { defineExtension } from '#shared/extension.ts'
 export const kubernetes = defineExtension({
   name: 'kubernetes',
   needsPlugins: ['buffer'],
-  needs: ['discovery'],
+  needs: ['discovery', 'importers'],
   commands: { controller: async () => (await import('./command.ts')).COMMANDS },
 })

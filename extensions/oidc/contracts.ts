@@ -1,4 +1,4 @@
-import { renewalCallSchema, renewalStateSchema } from '#plugins/auth/oidc/renewal-protocol.ts'
+import { renewalCallSchema, renewalStateSchema } from './plugin/renewal-protocol.ts'
 import { defineContracts } from '#shared/api/contract.ts'
 import { FROM_GATEWAY } from '#shared/api/gateways.ts'
 

@@ -1,9 +1,5 @@
 import type { MarkerStore } from '#control-plane/fleet/count-exchange.ts'
-import {
-  ENDED_SESSIONS_MAX,
-  endedSessionIn,
-  EndedSessions,
-} from '#plugins/auth/oidc/ended-sessions.ts'
+import { ENDED_SESSIONS_MAX, endedSessionIn, EndedSessions } from './plugin/ended-sessions.ts'
 import { FairShares } from '#shared/fair-shares.ts'
 import type { SharedCount, CountSum } from '#shared/protocols/count-sum.ts'
 

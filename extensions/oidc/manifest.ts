@@ -1,8 +1,16 @@
 import { defineExtension } from '#shared/extension.ts'
+import plugin from './plugin/plugin.ts'
 
-/** The part of the plugin `oidc` on the nodes: one gateway renews each session, and a logout reaches all of them. */
+declare module '#shared/registry.ts' {
+  interface Plugins {
+    oidc: typeof plugin
+  }
+}
+
+/** Logins with OpenID Connect. Through the nodes, only one gateway renews each session, and a logout reaches all gateways. */
 export const oidc = defineExtension({
   name: 'oidc',
-  needsPlugins: ['oidc'],
+  needsPlugins: ['authentication'],
+  plugins: [plugin],
   node: () => import('./node.ts'),
 })

@@ -66,7 +66,8 @@ declare module '#shared/events.ts' {
 /** The developer portal. Gateways serve its pages, and the leader keeps its accounts and sends its mail. */
 export const portal = defineExtension({
   name: 'portal',
-  needsPlugins: ['oidc'],
+  needs: ['oidc'],
+  needsPlugins: ['authentication'],
   node: () => import('./node/node.ts'),
   commands: { portal: async () => (await import('./commands.ts')).COMMANDS },
   events: EVENTS,

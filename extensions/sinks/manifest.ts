@@ -11,6 +11,7 @@ declare module '#shared/definitions/kind-spec.ts' {
 /** Log export: each gateway sends its access records to databases, log systems and buckets. */
 export const sinks = defineExtension({
   name: 'sinks',
+  needs: ['analytics'],
   supervisor: () => import('./gateway/sinks.ts'),
   kinds: {
     Sink: {

@@ -58,10 +58,14 @@ export function hasPlugin(plugin: Plugin): boolean {
   )
 }
 
-/** Returns the plugins of this build, without the operator's. Within a stage, those of extensions come first. */
+/** Returns the plugins of this build, without the operator's, in the order of `Modules.plugins`. */
 export function listBuiltInPlugins(): readonly Plugin[] {
   const { extensions, plugins } = registered()
-  return [...extensions.flatMap((each) => each.plugins ?? []), ...plugins]
+  const ofExtensions = extensions.flatMap((each) => each.plugins ?? [])
+  const listed = plugins.flatMap((each) =>
+    typeof each === 'string' ? ofExtensions.filter(({ name }) => name === each) : each,
+  )
+  return [...ofExtensions.filter((plugin) => !listed.includes(plugin)), ...listed]
 }
 
 /** Returns the catalog. It does not change afterwards. Throws PLUGIN_UNUSABLE if no plugin runs the authenticators, or if two claim a role. */

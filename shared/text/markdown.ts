@@ -8,7 +8,7 @@ export function anchor(heading: string): string {
 
 /**
  * Returns the HTML title of a code block in the documentation: its file or machine, if the info string has one. Other words after
- * the language are for tests: see "Write documentation" in CONTRIBUTING.md.
+ * the language are for tests: see "Write documentation" in docs/generator/README.md.
  */
 export function renderCodeTitle(info: string): string {
   const [, mark = ''] = info.split(' ')

@@ -8,7 +8,7 @@ const NOT_BENCHES = new Set(['run.ts', 'figures.ts'])
 
 /** Files by name. `bench.ts` of an extension or a plugin has its name, and `NAME-bench.ts` is a further one. */
 const FILES = new Map(
-  globSync(['*.ts', '../{extensions,plugins}/*/bench/*bench.ts'], { cwd: import.meta.dirname })
+  globSync(['*.ts', '../../{extensions,plugins}/*/bench/*bench.ts'], { cwd: import.meta.dirname })
     .filter((file) => !NOT_BENCHES.has(file) && !file.includes('-child'))
     .map((file) => [
       /([\w-]+)(?:\/bench\/bench|-bench)\.ts$/.exec(file)?.[1] ?? file.slice(0, -'.ts'.length),

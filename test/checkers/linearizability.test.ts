@@ -1,5 +1,6 @@
 // Goal: the checker's verdicts are correct. Method: hand-written valid and invalid histories, then small random histories against a
 // brute-force implementation, then long histories of a real register, intact and corrupted.
+// @module-tag slow
 import { array, assert, constantFrom, integer, option, property, record } from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Random } from '#shared/random.ts'

@@ -1,5 +1,6 @@
 // Goal: the checker finds each kind of watch violation, and has no false positives. Method: one stream per violation, then random
 // streams, intact and corrupted, against a second implementation that lists the valid next events.
+// @module-tag slow
 import { describe, expect, test } from 'vitest'
 import { ConfigHash } from '#shared/config-hash.ts'
 import type { DefinitionChange } from '#shared/changes.ts'

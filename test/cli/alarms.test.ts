@@ -1,5 +1,6 @@
 // Goal: status commands show a lasting fault with its reason, until it is resolved. Method: real nodes and a gateway, with faults
 // caused from outside.
+// @module-tag slow
 import { mkdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'

@@ -1,5 +1,6 @@
 // Goal: a Certificate that would break handshakes is refused when it is written, and a doubtful one gets a warning.
 // Method: commands and API calls against a real node.
+// @module-tag slow
 import { X509Certificate } from 'node:crypto'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { withRevision } from '#shared/definitions/parse.ts'

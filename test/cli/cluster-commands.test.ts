@@ -1,3 +1,4 @@
+// @module-tag slow
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { raftway, type Ran } from './terminal.ts'
 import { Cluster } from '../nodes/cluster.ts'

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { describe, expect, test } from 'vitest'
 import { describeGroups, loadCommands, type CommandTree } from '#cli/parse/command-tree.ts'
 import { completeWords } from '#cli/parse/complete.ts'

@@ -1,5 +1,6 @@
 // Goal: operators create consumers, keys and plans by command, singly and in bulk. Method: run the commands in this
 // process against a real node.
+// @module-tag slow
 import { readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as fc from 'fast-check'

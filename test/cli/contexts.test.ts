@@ -1,4 +1,5 @@
 // Goal: a command goes to the cluster that the user expects, and a saved token goes nowhere else.
+// @module-tag slow
 import { once } from 'node:events'
 import { readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'

@@ -1,5 +1,6 @@
 // Goal: commands create passwords and signing secrets, print them once, and never take them as arguments. Method: run
 // the commands in this process against a real node.
+// @module-tag slow
 import { spawn } from 'node:child_process'
 import { argon2Sync, randomBytes } from 'node:crypto'
 import { once } from 'node:events'

@@ -1,4 +1,5 @@
 // Goal: `raftway doctor` finds each kind of problem, and none in a sound installation. Method: real nodes and gateways.
+// @module-tag slow
 import { expect, test } from 'vitest'
 import { ControlClient } from '#cli/client.ts'
 import { findProblems } from '#cli/doctor/checks.ts'

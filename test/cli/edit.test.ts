@@ -1,4 +1,5 @@
 // Goal: `raftway edit` writes what the user saved, or keeps it. Method: the editor is a shell script.
+// @module-tag slow
 import { randomBytes } from 'node:crypto'
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'

@@ -1,4 +1,5 @@
 // Goal: `apply -f` and a gateway's `--definitions` read a folder in the same way, and only the first runs TypeScript.
+// @module-tag slow
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Readable } from 'node:stream'

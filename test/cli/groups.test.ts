@@ -1,4 +1,5 @@
 // Goal: the command line shows gateway groups, and warns about definitions that no gateway serves. Method: a real node and a real gateway.
+// @module-tag slow
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'

@@ -1,4 +1,5 @@
 // Goal: `apply` warns when an omitted line lets anyone use a credential of the gateway. Method: the command against a real node.
+// @module-tag slow
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { emptyConfig } from '../kit/put.ts'
 import { SEAL_KEYS } from '../nodes/watched-node.ts'

@@ -1,4 +1,5 @@
 // Goal: a definition that another program manages survives every write that does not name it, and limited tokens cannot touch it.
+// @module-tag slow
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startCluster, type Cluster } from '../nodes/cluster.ts'
 import { addToken, callAs } from '../nodes/tokens.ts'

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { describe, expect, test } from 'vitest'
 import { KIND_NAMES } from '#shared/definitions/kinds.ts'
 import { raftway } from './terminal.ts'

@@ -1,4 +1,5 @@
 // Goal: the first command that a newcomer tries works immediately, or reports what is wrong.
+// @module-tag slow
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'

@@ -1,5 +1,6 @@
 // Goal: an operator finds out why requests fail, also after the config has changed. Method: a real node, and a real gateway with two
 // workers and a target that is down.
+// @module-tag slow
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway } from '#gateway/main.ts'
 import { call } from '../conformance/api-client.ts'

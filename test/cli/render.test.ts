@@ -1,3 +1,4 @@
+// @module-tag slow
 import stringWidth from 'string-width'
 import { describe, expect, test } from 'vitest'
 import { renderMembers, renderStatus } from '#cli/cluster/render-status.ts'

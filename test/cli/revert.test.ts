@@ -1,4 +1,5 @@
 // Goal: `raftway revert` undoes one revision, and explains why if it cannot.
+// @module-tag slow
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { CommandBench } from './command-bench.ts'
 

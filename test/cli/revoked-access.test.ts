@@ -1,5 +1,6 @@
 // Goal: applying an old or unchanged file never restores access that an operator has withdrawn. Method: commands against
 // a real node.
+// @module-tag slow
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { call } from '../conformance/api-client.ts'

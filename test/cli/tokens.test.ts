@@ -1,4 +1,5 @@
 // Goal: a new gateway token reports which gateways it admits, and a revocation names those it disconnects.
+// @module-tag slow
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { call, TestWatch } from '../conformance/api-client.ts'
 import { CommandBench } from './command-bench.ts'

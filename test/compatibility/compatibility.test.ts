@@ -1,5 +1,5 @@
 // Goal: builds of one feature level understand each other, and every build reads the files of earlier ones. Method: compares
-// this build with what `npm run freeze` has written.
+// this build with what `npx node test/compatibility/freeze.ts` has written.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -27,7 +27,7 @@ test('kinds, plugins and messages are those of the feature level', () => {
     (level) => JSON.parse(readFileSync(fixturePath(level, 'formats.json'), 'utf8')) as Formats,
   )
   const advice =
-    'If this level is released, add the next one to shared/features.ts. Then run: npm run freeze'
+    'If this level is released, add the next one to shared/features.ts. Then run: npx node test/compatibility/freeze.ts'
   const violations = findViolations(frozen, currentFormats(), declaredLevels())
   expect(violations.map((each) => `${each}. ${advice}`)).toEqual([])
 })

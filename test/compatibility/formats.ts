@@ -20,6 +20,7 @@ const MESSAGE_FILES = [
   'extensions/*/node/*-state.ts',
   'shared/protocols/*.ts',
   'plugins/auth/*/*-protocol.ts',
+  'extensions/*/plugin/*-protocol.ts',
 ]
 /** Messages that are declared only as types. The types that they refer to are frozen with them. */
 const MESSAGE_TYPES = [

@@ -1,4 +1,4 @@
-// `npm run freeze`: writes the formats and the fixtures of this build's feature level.
+// `npx node test/compatibility/freeze.ts`: writes the formats and the fixtures of this build's feature level.
 import '#bin/modules.ts'
 import assert from 'node:assert/strict'
 import { mkdir, writeFile } from 'node:fs/promises'

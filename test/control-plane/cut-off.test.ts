@@ -1,5 +1,6 @@
 // Goal: a gateway leaves a node that is partitioned from the others. Method: complete nodes in this process with relays
 // between them, and the follower that gateways use.
+// @module-tag slow
 import { expect, onTestFinished, test } from 'vitest'
 import { ConfigFollower } from '#gateway/config/follower.ts'
 import { ConfigReplica } from '#gateway/config/config-replica.ts'

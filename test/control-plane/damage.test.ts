@@ -1,5 +1,6 @@
 // Goal: a node with damaged data never votes or acknowledges based on the remaining data, and recovers automatically if other members
 // can help. Method: complete nodes, with bits flipped in their files.
+// @module-tag slow
 import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

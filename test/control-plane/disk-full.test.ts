@@ -1,5 +1,6 @@
 // Goal: a node with a full disk refuses writes, serves reads, and recovers automatically. Method: a small tmpfs as its disk. That
 // needs root; without it the tests are skipped.
+// @module-tag slow
 import { execFileSync } from 'node:child_process'
 import { mkdir, open, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,5 +1,6 @@
 // Goal: an exception outside consensus raises an alarm, and one inside still stops the node. Method: a real node in a process of its own,
 // with listeners that fail in each way.
+// @module-tag slow
 import { execFile } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { temporaryFolder } from '../kit/folders.ts'

@@ -1,5 +1,6 @@
 // Goal: nodes that a package has already started form one cluster once they get a join list, and a node with data never
 // gives it up. Method: real nodes in this process.
+// @module-tag slow
 import { existsSync } from 'node:fs'
 import { cp, readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

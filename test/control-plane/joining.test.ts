@@ -1,5 +1,6 @@
 // Goal: where callers need tokens, no node becomes a member without one, on any path. Method:
 // complete nodes in this process, with real sockets and disks, and a stranger that speaks their protocol.
+// @module-tag slow
 import { createHmac } from 'node:crypto'
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,5 +1,6 @@
 // Goal: `--wait` names a gateway that may still serve, also after all nodes restarted. Method: a complete node in this
 // process, and a gateway that watches and reports, then disappears.
+// @module-tag slow
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

@@ -1,6 +1,7 @@
 // Goal: a backup contains every write that was acknowledged before its start. A cluster from a backup or a survivor has
 // its own identity, so that no member or gateway mistakes it for the old one. Method: complete nodes, and the command
 // line.
+// @module-tag slow
 import { readFile, readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

@@ -1,4 +1,5 @@
 // Goal: a region can have its own replica, which does not vote, and which its gateways prefer.
+// @module-tag slow
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway } from '#gateway/main.ts'
 import { SILENT } from '#shared/logger.ts'

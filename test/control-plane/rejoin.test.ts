@@ -1,5 +1,6 @@
 // Goal: with --rejoin, a removed node returns as a new member, keeps its old data, and never founds a cluster.
 // Method: real nodes in this process.
+// @module-tag slow
 import { mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

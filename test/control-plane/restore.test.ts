@@ -1,5 +1,6 @@
 // Goal: a restore or a recovery undoes nothing on a gateway without an operator's consent. Method: a whole gateway, and a cluster that
 // goes back to an earlier state at the same address.
+// @module-tag slow
 import '../kit/test-plugins.ts'
 import { randomBytes } from 'node:crypto'
 import { cp, rm } from 'node:fs/promises'

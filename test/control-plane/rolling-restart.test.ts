@@ -1,5 +1,6 @@
 // Goal: after a rolling restart of the nodes, the gateways are connected to all nodes, and the members know each other's
 // addresses. Method: complete nodes in this process, and the followers that gateways use.
+// @module-tag slow
 import { execFileSync } from 'node:child_process'
 import { mkdir, open } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,5 +1,6 @@
 // Goal: damage on disk is found, reported and repaired while a node runs. Method: complete nodes that check their
 // stored data continuously, and bits flipped in their files.
+// @module-tag slow
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

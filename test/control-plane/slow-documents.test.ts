@@ -1,4 +1,5 @@
 // Goal: a large transaction does not block a node for more than 50 ms.
+// @module-tag processes
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { SILENT } from '#shared/logger.ts'
 import { largeUpstream, manyOperations } from '../bench/hostile/bodies.ts'

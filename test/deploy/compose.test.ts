@@ -1,6 +1,7 @@
 // Goal: `deploy/compose.yaml` starts a fleet that works. Method: no container engine runs here. So each service gets a network of its
 // own, its environment and its command, with the checkout in place of the image. Valkey and ClickHouse are those of
 // the other tests.
+// @module-tag machines
 import { execFileSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'

@@ -1,4 +1,5 @@
 // Goal: `raftway` accepts every command line of the example pipeline.
+// @module-tag slow
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

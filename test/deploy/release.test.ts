@@ -1,4 +1,5 @@
 // Goal: the release script accepts this checkout, and a mistyped command never publishes.
+// @module-tag slow
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

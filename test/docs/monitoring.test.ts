@@ -1,5 +1,6 @@
 // Goal: dashboards, alerts and their documentation match what nodes and gateways export. Method: sample metrics with one instance of
 // every named item, read from the code that prints them, and promtool to parse the queries.
+// @module-tag slow
 import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

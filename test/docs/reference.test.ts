@@ -26,7 +26,7 @@ test('the types of raftway/client match the contracts', () => {
   )
   expect(
     stale.map(([name]) => name),
-    'run npm run docs, and commit sdk/client',
+    'run npm run setup',
   ).toEqual([])
 })
 

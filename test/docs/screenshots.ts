@@ -1,4 +1,4 @@
-// npm run docs:screenshots -- [MINUTES]: starts the demo cluster, and saves pages of its console to docs/images/, light and
+// npx node test/docs/screenshots.ts [MINUTES]: starts the demo cluster, and saves pages of its console to docs/images/, light and
 // dark. It first collects traffic for 5 minutes, or for MINUTES, so that the charts are not empty.
 import { readFile } from 'node:fs/promises'
 import { hostname, userInfo } from 'node:os'
@@ -26,7 +26,7 @@ const QUIET_MS = 1_000
 
 const minutes = Number(process.argv[2] ?? 5)
 if (!(minutes >= 0)) {
-  console.error('Usage: npm run docs:screenshots -- [MINUTES]')
+  console.error('Usage: npx node test/docs/screenshots.ts [MINUTES]')
   process.exit(2)
 }
 const executablePath = programOf('chromium')

@@ -1,4 +1,5 @@
 // Goal: the documentation site builds, and works in a browser. Method: run the build, and serve its files below a path.
+// @module-tag browser
 import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
 import type { Server } from 'node:http'
@@ -7,7 +8,7 @@ import { join } from 'node:path'
 import express from 'express'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { brokenLinks } from '#docs/.vitepress/broken-links.ts'
-import { errorsOf, expectFits, useBrowser } from '../console/support/browser.ts'
+import { errorsOf, expectFits, useBrowser } from '#extensions/console/test/web/support/browser.ts'
 import { paste, ROOT } from '../processes/command.ts'
 import { needs } from '../skips/needs.ts'
 import { temporaryFolder } from '../kit/folders.ts'
@@ -21,7 +22,7 @@ let printed = ''
 
 beforeAll(async () => {
   folder = temporaryFolder()
-  const built = await paste(`npm run docs:site -- --base ${BASE} --outDir ${folder}`, ROOT)
+  const built = await paste(`npx vitepress build docs --base ${BASE} --outDir ${folder}`, ROOT)
   if (built.code !== 0) throw new Error(built.text)
   printed = built.out
   server = express().use(BASE, express.static(folder)).listen(0, '127.0.0.1')

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: requests that belong together share a target, and mirrors get their copies. Method: one worker with targets
  * that send their names, and mirrors that are slow, broken or silent.

@@ -1,5 +1,6 @@
 // Goal: half a response never looks complete. Method: targets that stream events and die in the middle, with every
 // framing, and clients of every version that report how the response ended.
+// @module-tag slow
 import type { ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'

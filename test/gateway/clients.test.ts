@@ -1,5 +1,6 @@
 // Goal: real clients and servers work through a gateway. Method: curl, undici, ws and nginx as clients, nginx as a
 // target, and a worker with real sockets. If a program is missing, its tests are skipped by name.
+// @module-tag slow
 import { execFile, spawn, type ChildProcess } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'

@@ -1,3 +1,4 @@
+// @module-tag slow
 import '../kit/test-plugins.ts'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'

@@ -1,5 +1,6 @@
 // Goal: a response before the end of an upload reaches the client, and does not count as a failure. Method: targets that respond to
 // the first bytes and then close, keep reading or stop, and clients that keep sending.
+// @module-tag slow
 import type { ClientHttp2Stream, ServerHttp2Stream } from 'node:http2'
 import type { AddressInfo, Socket } from 'node:net'
 import { createServer } from 'node:tls'

@@ -1,5 +1,6 @@
 // Goal: a client that waits for 100 Continue never depends on a target that does not send it. Method: targets that stay
 // silent until they have the body, and clients that send it only when told.
+// @module-tag slow
 import { afterEach, expect, test } from 'vitest'
 import { api, targets } from './support/definitions.ts'
 import { responseOf, connectHttp2 } from './support/http2-client.ts'

@@ -1,3 +1,4 @@
+// @module-tag slow
 import '../kit/test-plugins.ts'
 import { Agent, request } from 'undici'
 import { afterEach, beforeEach, expect, test } from 'vitest'

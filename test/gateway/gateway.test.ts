@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: a whole gateway works, with its worker threads. Method: `startGateway`, as the command line calls it, with real
  * targets and a real node.

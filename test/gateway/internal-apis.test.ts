@@ -1,3 +1,4 @@
+// @module-tag slow
 import '../kit/test-plugins.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { api, targets } from './support/definitions.ts'

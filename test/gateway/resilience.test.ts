@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: retries, timeouts and breakers work exactly as configured. Method: one worker and real targets
  * that fail on command, with every received request counted.

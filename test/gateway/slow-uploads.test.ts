@@ -1,5 +1,6 @@
 // Goal: only the limits for clients apply to a slow upload. The target's timeout pauses meanwhile, and no failure is counted for the
 // target. Method: targets with short timeouts, and clients that take longer.
+// @module-tag slow
 import { afterEach, expect, test } from 'vitest'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { until } from '../kit/until.ts'

@@ -1,3 +1,5 @@
+// @module-tag isolated
+// @module-tag slow
 /**
  * Goal: nothing is buffered. Method: 200 MB in each direction while one side stops reading. The fast side must be
  * stopped long before the end, and memory must stay low.

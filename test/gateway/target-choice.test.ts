@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Goal: backups, zones and latency work for real requests. Method: one worker, and real targets. */
 import { expect, onTestFinished, test } from 'vitest'
 import type { GatewayOptions } from '#gateway/process/options.ts'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: traffic passes exactly as documented. Method: one worker in this process with a real socket and real targets.
  * Clients write the bytes themselves if the bytes matter.

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: trailers cannot contain what the gateway removes from heads or sets itself. Method: all combinations of
  * HTTP/1.1 and HTTP/2 clients and targets. The target keeps the received trailers.

@@ -1,5 +1,6 @@
 // Goal: odd responses that other proxies accept pass too, corrected. Malformed ones are reported to the operator.
 // Method: targets that write their bytes themselves, and a worker with real sockets.
+// @module-tag slow
 import { connect } from 'node:http2'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { ApiSpec } from '#shared/definitions/api.ts'

@@ -1,5 +1,6 @@
 // Goal: a recipe is installed once, completely or not at all, and every problem is reported. Method: recipes that only
 // write files, in a temporary cache.
+// @module-tag isolated
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test, vi } from 'vitest'

@@ -1,4 +1,4 @@
-// Installs the outside programs that tests need. CONTRIBUTING.md explains it.
+// Installs the outside programs that tests need. test/README.md explains it.
 import { spawnSync } from 'node:child_process'
 import { isRoot } from './debian.ts'
 import { install, obstacleOf } from './installer.ts'

@@ -1,5 +1,6 @@
 // Goal: no truncated response is recorded as a success. Method: a gateway with an access log, and a target that breaks its response at
 // different points.
+// @module-tag slow
 import type { ServerResponse } from 'node:http'
 import { gzipSync } from 'node:zlib'
 import { request } from 'undici'

@@ -1,4 +1,5 @@
 // Invariant 3: a cached response is specific to everything that was sent to the target, and to its route.
+// @module-tag slow
 import { generateKeyPairSync } from 'node:crypto'
 import type { ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
@@ -6,7 +7,7 @@ import type { PluginSet } from '#shared/plugins/schema.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { startTarget } from '../gateway/support/target.ts'
-import { clockBench, readAll, type ClockBench } from '../plugins/cache/support.ts'
+import { clockBench, readAll, type ClockBench } from '#extensions/cache/test/plugin/support.ts'
 import { startPairs, type Received, type TestRequest } from './pairs.ts'
 
 /** Both turn a credential into a header of their own, and remove the original. */

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: a value that `validate` would refuse reaches no target under another name. Method: a client sends it in every place, with
  * random spellings that some server reads as the checked name.

@@ -1,4 +1,5 @@
 // Invariant 2: the request that was checked is the request that is sent. Whatever changes it later is checked again.
+// @module-tag slow
 import { expect, test } from 'vitest'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import type { RouteSpec } from '#shared/definitions/api.ts'

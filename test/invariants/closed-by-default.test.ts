@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: an omitted line opens nothing. Method: a team writes random definitions that try to reach what belongs to others, directly and
  * through rollouts, in any order with the writes of an admin. A real node and real gateways serve them.

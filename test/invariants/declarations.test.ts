@@ -20,7 +20,9 @@ test.each(ALL)('%s declares every error code that it uses', (name, { codes = [] 
 
 /** The files with `definePlugin`, by the name of their plugin. */
 const FILES = new Map(
-  globSync(['plugins/**/plugin.ts', 'extensions/*/manifest.ts'], { cwd: ROOT }).flatMap((file) => {
+  globSync(['{plugins,extensions}/**/plugin.ts', 'extensions/*/manifest.ts'], {
+    cwd: ROOT,
+  }).flatMap((file) => {
     const name = /definePlugin\(\{\s+name: '(.*)'/.exec(readFileSync(join(ROOT, file), 'utf8'))?.[1]
     return name === undefined ? [] : [[name, file] as const]
   }),
@@ -60,7 +62,7 @@ function codesIn(path: string, seen = new Set<string>()): ReadonlySet<string> {
       for (const code of bearerCodesIn(text)) codes.add(code)
       continue
     }
-    if (!/^(plugins\/[\w-]+|extensions\/oauth-server)\//.test(target)) continue
+    if (!/^(plugins\/[\w-]+|extensions\/(oauth-server|[\w-]+\/plugin))\//.test(target)) continue
     for (const code of codesIn(target, seen)) codes.add(code)
   }
   return codes

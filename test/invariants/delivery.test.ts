@@ -1,6 +1,7 @@
 // Goal: only its owner decides where a Secret, a Consumer or a Plan is delivered, and the owner can always rotate or revoke it. Method:
 // three teams and an admin write, delete and roll out in random order on a real node. All use the same few names, and each marks its
 // own credentials. A gateway of each team watches, and whatever reaches a Sink or a target has passed through such a gateway.
+// @module-tag slow
 import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Definition } from '#shared/definitions/kinds.ts'

@@ -1,4 +1,5 @@
 // Goal: with `enforce: false`, client and target see what they would see without the plugin, and the record has the code.
+// @module-tag slow
 import { catalog } from '#shared/plugins/catalog.ts'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, onTestFinished, test } from 'vitest'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: `files` serves only what the other plugins have allowed, and only from its root. Method: with every other plugin, requests for a
  * small and a large file, with and without credentials. The other tests of this folder cover the requests that fall through.

@@ -1,4 +1,5 @@
 // The invariants for requests that `grpc-json` translates. The sample requests of the other tests do not reach its route.
+// @module-tag slow
 import { buffer } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import { framed, grpcTarget, respond } from '../gateway/support/grpc-web.ts'

@@ -1,4 +1,5 @@
 // The invariants for calls that `grpc-web` translates. The sample requests of the other tests pass it unchanged.
+// @module-tag slow
 import { buffer } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import { framed, grpcTarget, respond, TEXT } from '../gateway/support/grpc-web.ts'

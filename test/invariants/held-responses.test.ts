@@ -1,4 +1,5 @@
 // Goal: while a plugin holds a response back, a failure reaches the client as an error response, also behind the cache.
+// @module-tag slow
 import { describe, expect, test } from 'vitest'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { bodyBench, PROTOCOLS } from '../gateway/support/body-bench.ts'

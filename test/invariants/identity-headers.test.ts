@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: a target gets no identity that the gateway has not verified. Method: random APIs configure identity headers and credentials at
  * random levels, and a client forges them in random spellings, on every route, with and without a valid credential.

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: identity comes only from what was verified, for the purpose it was issued for. Method: for every pair of plugins, a client
  * claims to be bob in every way that needs no valid credential of bob.

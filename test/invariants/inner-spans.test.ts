@@ -1,6 +1,6 @@
 // Goal: requests that a plugin sends for a client belong to the client's trace. Method: a second worker receives the spans.
 import { expect, test } from 'vitest'
-import { toolBench } from '../plugins/mcp/openapi/support.ts'
+import { toolBench } from '#plugins/mcp/test/openapi/support.ts'
 
 test('the span of the inner request is a child of the span of the tool call', async () => {
   const collector = await toolBench()

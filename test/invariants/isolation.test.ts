@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: one request never takes down another. Method: for every pair of plugins, each phase of both plugins throws for one request,
  * while another request waits at the target. Callbacks that throw need a process: see test/processes/plugin-phases.test.ts.
@@ -66,7 +67,7 @@ class Faults {
   readonly byPlugin = new Map<string, readonly string[]>()
 
   #broken(name: string, plugin: CompiledPlugin): CompiledPlugin {
-    // test/plugins/api.test.ts covers `attemptFailed`, which needs a failing target. `tunnel` has its own test below.
+    // test/processes/plugin-services.test.ts covers `attemptFailed`, which needs a failing target. `tunnel` has its own test below.
     const { allowsOrigin: _, attemptFailed: __, tunnel: ___, effects, ...tested } = plugin
     const { authenticator, around, ...phases } = tested
     const own = Object.keys(tested)

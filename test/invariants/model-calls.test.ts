@@ -1,11 +1,12 @@
+// @module-tag slow
 /**
  * Goal: a provider gets nothing from a client that the plugin `model` has not checked. Method: random calls name a second model in
  * every known place, and have random headers and method overrides.
  */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { MESSAGES, modelBench } from '../plugins/model/bench.ts'
-import { respondWell } from '../plugins/model/stand-in.ts'
+import { MESSAGES, modelBench } from '#plugins/model/test/support.ts'
+import { respondWell } from '#plugins/model/test/stand-in.ts'
 
 /** Members of a body. `@` is the name of a model. */
 const PLACES = [

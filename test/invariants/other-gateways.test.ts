@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: the tables in the guides about the limits of Tyk and API Umbrella are true. Method: the test reads the tables, and each
  * row has a test here, named by its first cell. A worker with a real socket, and a test clock.

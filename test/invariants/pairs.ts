@@ -15,7 +15,7 @@ import { targets } from '../gateway/support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../gateway/support/one-worker.ts'
 import { startTarget, type TestTarget } from '../gateway/support/target.ts'
 import type { Pair as KeyPair } from '../gateway/support/test-authority.ts'
-import { writeSite } from '../plugins/files/site.ts'
+import { writeSite } from '#plugins/files/test/site.ts'
 import {
   CALLERS,
   HEADERS,

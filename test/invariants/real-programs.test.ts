@@ -1,4 +1,5 @@
 // What S3 clients, git, tus, WebDAV and MCP clients need from plugins that operators put into Defaults.
+// @module-tag slow
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
 import type { PluginSet } from '#shared/plugins/schema.ts'
@@ -7,7 +8,7 @@ import { api, targets } from '../gateway/support/definitions.ts'
 import { openRaw, readUntil } from '../gateway/support/raw-client.ts'
 import { startTarget } from '../gateway/support/target.ts'
 import { bodyBench, PROTOCOLS } from '../gateway/support/body-bench.ts'
-import { clockBench } from '../plugins/cache/support.ts'
+import { clockBench } from '#extensions/cache/test/plugin/support.ts'
 import { benchOf, consumer, pluginBench, withKey } from '../gateway/support/plugin-bench.ts'
 
 const TEXT = 'All work and no play makes Jack a dull boy.\n'.repeat(100)

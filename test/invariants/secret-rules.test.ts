@@ -1,5 +1,6 @@
 // Goal: the rules of test/control-plane/api/secret-rules.test.ts cover the Secrets of each plugin and extension.
 // The rule does not know that an unexpected refusal is printed whole.
+// @module-tag slow
 /* oxlint-disable vitest/valid-expect */
 /* oxlint-disable vitest/expect-expect -- A helper asserts. */
 import { afterAll, beforeAll, expect, test } from 'vitest'

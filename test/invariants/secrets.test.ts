@@ -1,4 +1,5 @@
 // Invariant 1: a Secret leaves at one point, when bytes are written to a destination that was checked at that moment.
+// @module-tag slow
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'

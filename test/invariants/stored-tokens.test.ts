@@ -1,9 +1,10 @@
 // Goal: limits on the tokens of model calls hold across gateways with Redis. Method: two workers, and a real redis-server.
+// @module-tag slow
 import { expect, onTestFinished, test } from 'vitest'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
-import { limitsOf, RedisServer } from '../extensions/redis/redis-server.ts'
+import { limitsOf, RedisServer } from '#extensions/redis/test/redis-server.ts'
 import { longWindowMs } from '../gateway/support/long-window.ts'
-import { modelBench, statuses, type ModelBench } from '../plugins/model/bench.ts'
+import { modelBench, statuses, type ModelBench } from '#plugins/model/test/support.ts'
 import { needs } from '../skips/needs.ts'
 
 const MINUTE = { name: 'minute', count: 'tokens' } as const

@@ -1,5 +1,6 @@
 // Goal: a team or a gateway group gets no records, events or Secrets of others through a Sink or a Webhook.
 // The rule does not know that an unexpected refusal is printed whole.
+// @module-tag slow
 /* oxlint-disable vitest/valid-expect */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Reply } from '../conformance/api-client.ts'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: a tool call of `mcp-from-openapi` gets what its caller would get with a direct request, and nothing more. Method: with every other
  * plugin and the cache, both callers and a stranger call a tool, with arguments and headers that claim another identity or path.

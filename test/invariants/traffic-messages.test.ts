@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { apiErrorsSchema } from '#shared/definitions/api-errors.ts'
 import { ACCESS_ERRORS, TRAFFIC_ERRORS } from '#shared/traffic-errors.ts'
+import { isTestFile } from '#deploy/bundle/sources.ts'
 import { ALL_MESSAGES } from '../../docs/generator/error-messages.ts'
 
 const NAMES = ALL_MESSAGES.map(([name]) => name)
@@ -20,6 +21,7 @@ test('every message is used by gateways, and none is duplicated', () => {
       'gateway/*.ts',
       'shared/http1/*.ts',
       'plugins/*.ts',
+      'extensions/*/plugin/*.ts',
       'sdk/*.ts',
     ],
     {
@@ -29,7 +31,7 @@ test('every message is used by gateways, and none is duplicated', () => {
   )
   const said = files
     .split('\n')
-    .filter((path) => path !== '')
+    .filter((path) => path !== '' && !isTestFile(path))
     .flatMap((path) => [
       ...readFileSync(join(ROOT, path), 'utf8').matchAll(
         /\b(?:errorReply|errorMessage|ownError)\(\s*'([^']+)'/g,

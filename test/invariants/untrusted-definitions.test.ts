@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: no definition makes its check throw, or the code that relies on the check, and every source reaches the same verdict. Method:
  * each field in the schemas of all kinds and plugins gets hostile values, within a definition that is otherwise plausible.

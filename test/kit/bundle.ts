@@ -1,35 +1,15 @@
 // Tests start processes and threads from a bundle, at a third of the processor time that the sources need.
 import { execFile } from 'node:child_process'
-import { createHash } from 'node:crypto'
-import {
-  existsSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  utimesSync,
-} from 'node:fs'
+import { hash } from 'node:crypto'
+import { existsSync, readdirSync, renameSync, rmSync, statSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { TestProject } from 'vitest/node'
+import { hashSources, PROGRAM_SOURCES } from '#deploy/bundle/sources.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
-/** Everything that the bundle is built from. The lockfile covers the libraries. */
-const SOURCES = [
-  'bin',
-  'cli',
-  'control-plane',
-  'deploy/bundle',
-  'deploy/packages',
-  'extensions',
-  'gateway',
-  'plugins',
-  'sdk',
-  'shared',
-  'package.json',
-  'package-lock.json',
-]
+/** Everything that the bundle is built from. */
+const SOURCES = [...PROGRAM_SOURCES, 'deploy/bundle', 'deploy/packages', 'package.json']
 const PREFIX = '.test-bundle-'
 /** For fewer files, the build takes longer than it saves. */
 const FILES_MIN = 10
@@ -46,28 +26,15 @@ export async function setup({ vitest }: TestProject): Promise<void> {
   // In watch mode, the sources change after the setup.
   if (isOff || vitest.config.watch) return
   // The bundle finds the console and the installed libraries from its place in `dist`.
-  const folder = join(ROOT, 'dist', PREFIX + hashSources(ROOT))
+  const inputs = process.execPath + process.version + hashSources(ROOT, SOURCES)
+  const folder = join(ROOT, 'dist', PREFIX + hash('sha256', inputs).slice(0, 16))
   if (!existsSync(folder)) {
-    const isUnitOnly = vitest.projects.every(({ name }) => name === 'unit')
-    if (isUnitOnly || vitest.state.getPaths().length < FILES_MIN) return
+    if (vitest.state.getPaths().length < FILES_MIN) return
     console.log('Building the bundle that the tests start')
     await build(folder)
   }
   utimesSync(folder, new Date(), new Date())
   process.env['TEST_BUNDLE'] = folder
-}
-
-/** Returns a hash of everything in the checkout at `root` that affects its bundle. */
-export function hashSources(root: string): string {
-  const hash = createHash('sha256').update(process.execPath + process.version)
-  const add = (path: string): void => {
-    const file = join(root, path)
-    const stats = statSync(file, { throwIfNoEntry: false })
-    if (stats?.isFile()) hash.update(`${path}\0`).update(readFileSync(file))
-    if (stats?.isDirectory()) for (const name of readdirSync(file).sort()) add(`${path}/${name}`)
-  }
-  SOURCES.forEach(add)
-  return hash.digest('hex').slice(0, 16)
 }
 
 async function build(folder: string): Promise<void> {

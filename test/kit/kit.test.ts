@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { hashSources } from './bundle.ts'
+import { hashSources } from '#deploy/bundle/sources.ts'
 import { removeTemporaryFolders, temporaryFolder } from './folders.ts'
 import { eventually, until } from './until.ts'
 
@@ -30,15 +30,16 @@ test('temporary folders are deleted with their files', () => {
 
 test('a new, changed or renamed source needs a new bundle, and a changed test does not', () => {
   const root = temporaryFolder()
-  for (const name of ['gateway', 'test']) mkdirSync(join(root, name))
+  for (const name of ['gateway', 'gateway/test']) mkdirSync(join(root, name))
   const changesHash = (change: () => void): boolean => {
-    const before = hashSources(root)
+    const before = hashSources(root, ['gateway'])
     change()
-    return hashSources(root) !== before
+    return hashSources(root, ['gateway']) !== before
   }
   const source = join(root, 'gateway/a.ts')
   expect(changesHash(() => writeFileSync(source, 'one'))).toBe(true)
   expect(changesHash(() => writeFileSync(source, 'two'))).toBe(true)
   expect(changesHash(() => renameSync(source, join(root, 'gateway/b.ts')))).toBe(true)
-  expect(changesHash(() => writeFileSync(join(root, 'test/a.ts'), 'one'))).toBe(false)
+  for (const file of ['gateway/test/a.ts', 'gateway/a.test.ts'])
+    expect(changesHash(() => writeFileSync(join(root, file), 'one'))).toBe(false)
 })

@@ -4,7 +4,7 @@ const BREAKER = 'test/gateway/upstream/breaker.test.ts'
 const SELECTOR = 'test/gateway/upstream/selector.test.ts'
 const BALANCE = 'test/gateway/upstream/balance.test.ts'
 const STRICT = 'test/shared/http1/strict.test.ts'
-const VALIDATE = 'test/plugins/validate/validate.test.ts'
+const VALIDATE = 'plugins/validate/test/validate.test.ts'
 
 /** Faults in the data plane: message framing and request routing. */
 export const GATEWAY_MUTANTS: readonly Mutant[] = [
@@ -14,7 +14,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     file: 'plugins/script/sandbox/sandbox.ts',
     text: `loadImage(this.buffer, image, usedBytes)`,
     replacement: `if (usedBytes === 0) loadImage(this.buffer, image, usedBytes)`,
-    suites: ['test/plugins/script/script-attacks.test.ts'],
+    suites: ['plugins/script/test/script-attacks.test.ts'],
   },
   {
     name: 'framing-takes-length-beside-chunks',

@@ -141,7 +141,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     file: 'extensions/console/signed-session.ts',
     text: `!timingSafeEqual(given, wanted)`,
     replacement: `!timingSafeEqual(given.subarray(0, text.length), wanted.subarray(0, text.length))`,
-    suites: ['test/extensions/console/session.test.ts'],
+    suites: ['extensions/console/test/session.test.ts'],
   },
   {
     name: 'a-gateway-acts-as-another',

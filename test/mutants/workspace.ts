@@ -1,5 +1,5 @@
 import { execFile, spawn } from 'node:child_process'
-import { cp, mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
+import { cp, glob, mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { temporaryFolder } from '../kit/folders.ts'
@@ -52,6 +52,8 @@ export class Workspace {
         if (error.code !== 'ENOENT') throw error
       })
     }
+    for await (const folder of glob('sdk/*/generated', { cwd: root }))
+      await cp(join(root, folder), join(path, folder), { recursive: true })
     await symlink(join(root, 'node_modules'), join(path, 'node_modules'))
     return new Workspace(path)
   }

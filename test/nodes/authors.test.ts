@@ -1,5 +1,6 @@
 // Goal: only an admin decides how keys are adopted, and a rollout lasts only as long as the rights of its author. Method: one node with
 // tokens, and every way of writing.
+// @module-tag slow
 import '../kit/test-plugins.ts'
 import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'

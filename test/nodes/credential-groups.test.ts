@@ -1,5 +1,6 @@
 // Goal: `groups` of Secrets, Consumers and Plans work as documented, and each refusal or warning names its remedy. Method: real nodes
 // and gateways. test/invariants/delivery.test.ts tries random attacks.
+// @module-tag slow
 import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { until } from '../kit/until.ts'

@@ -1,5 +1,6 @@
 // Goal: a gateway gets its group's config and nothing else. Method: real nodes with tokens, real gateways, and a marker in every
 // definition that a group must not see.
+// @module-tag slow
 import '../kit/test-plugins.ts'
 import { readdir, readFile, rm } from 'node:fs/promises'
 import { get, type IncomingMessage } from 'node:http'

@@ -1,4 +1,5 @@
 // Goal: only the chosen gateways serve a staged change, and everything else goes on. Method: real nodes and gateways in this process.
+// @module-tag slow
 import '../kit/test-plugins.ts'
 import { randomBytes } from 'node:crypto'
 import { connect } from 'node:tls'

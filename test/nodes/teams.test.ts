@@ -1,4 +1,5 @@
 // What a team or a viewer can do to others, including through writes of an admin or a gateway.
+// @module-tag slow
 import '../kit/test-plugins.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { TestAuthority } from '../gateway/support/test-authority.ts'

@@ -1,5 +1,6 @@
 // Goal: a test request passes through a real gateway, and gives its caller no new powers. Method: two nodes with tokens, a gateway
 // that watches the second, and calls to the first.
+// @module-tag slow
 import '../kit/test-plugins.ts'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'

@@ -1,5 +1,6 @@
 // Goal: logrotate can rename the access log without losing or repeating a record. Method: rename the file of a real
 // gateway under constant load, then send SIGHUP.
+// @module-tag slow
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'

@@ -1,6 +1,7 @@
 // Goal: a cluster with tokens admits no caller without one, on any node, after restarts and after a snapshot. No process ever writes a
 // secret or token. Method: real processes and the documented commands. At the end, search every byte that they wrote. Failing cases
 // show the error message, which the lint rule does not recognize.
+// @module-tag processes
 /* oxlint-disable vitest/valid-expect */
 import { spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'

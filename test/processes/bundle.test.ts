@@ -1,5 +1,6 @@
 // Goal: the bundle does everything that needs more than its own chunks: threads, processes, native code, WebAssembly and
 // operators' plugins. Method: build it, and run a node and gateways from it.
+// @module-tag processes
 import { execFile } from 'node:child_process'
 import { mkdir, readdir, rename, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

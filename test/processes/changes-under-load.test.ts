@@ -1,5 +1,6 @@
 // Goal: config changes never disturb a request. Method: make 10,000 changes as fast as a node accepts them, under
 // constant load. `npm run bench -- swaps` measures the throughput.
+// @module-tag processes
 import { readFileSync } from 'node:fs'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { eventually } from '../kit/until.ts'

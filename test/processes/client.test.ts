@@ -1,4 +1,5 @@
 // Goal: a program with raftway/client is not affected by the crash of a node. Method: real processes, and SIGKILL.
+// @module-tag processes
 import { createClient } from 'raftway/client'
 import { expect, onTestFinished, test } from 'vitest'
 import { Command, ROOT } from './command.ts'

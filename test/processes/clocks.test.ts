@@ -1,4 +1,5 @@
 // Goal: a clock that jumps ahead and returns leaves nothing behind. Method: real processes under libfaketime.
+// @module-tag processes
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'

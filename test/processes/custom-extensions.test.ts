@@ -1,5 +1,6 @@
 // Goal: an operator's extension works in nodes, gateways and commands, and a cluster is safe while only some of them have it.
 // Method: the extension of the guide, in real processes.
+// @module-tag slow
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'

@@ -1,5 +1,6 @@
 // Goal: `npm start` runs a whole cluster, every command that it prints works, and no process is left behind. Method:
 // run the real command, paste its output into shells, and check the process ids that it names.
+// @module-tag processes
 import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
@@ -8,6 +9,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { RELOAD_SOCKET } from '#shared/net/allowed-sockets.ts'
 import { until } from '../kit/until.ts'
 import { temporaryFolder } from '../kit/folders.ts'
+import { readPage } from '../pages.ts'
 import { Command, isGone, LAUNCHER, paste, pasteWell, ROOT } from './command.ts'
 
 const started: Command[] = []
@@ -43,7 +45,7 @@ function controlOf(text: string): string {
   return /^n1 .* (http:\/\/127\.0\.0\.1:\d+), peers/m.exec(text)?.[1] ?? ''
 }
 
-const READY = /cluster status --control \S+\n$/
+const READY = /in the README\.\n$/
 
 describe('a cluster of three with a gateway', () => {
   let folder = ''
@@ -88,32 +90,37 @@ describe('a cluster of three with a gateway', () => {
     expect(await pasteWell(raftway('gateways -o json'), ROOT)).toContain('"quarantined": []')
   })
 
-  test('prints commands that all work, and reports a killed leader', async () => {
+  test('suggests three steps of the README, which work', async () => {
     const lines = linesOf(summary)
-    expect(lines.length).toBeGreaterThanOrEqual(10)
-    const ran = new Map<string, string>()
-    for (const line of lines) {
-      ran.set(line, await pasteWell(line, ROOT))
-    }
-    const outOf = (part: string): string =>
-      [...ran]
-        .filter(([line]) => new RegExp(part).test(line))
-        .map(([, out]) => out)
-        .at(-1) ?? ''
-    expect(outOf('http://.*Host: api')).toMatch(/^HTTP\/1\.1 200 [^]*"path": "\/v2\/7"/)
-    expect(outOf('https://')).toMatch(/^HTTP\/2 200 [^]*"path": "\/v2\/7"/)
-    expect(outOf("-H 'Host: cart")).toMatch(/^HTTP\/1\.1 200 [^]*"host": "localhost:\d+"/)
-    expect(outOf('apply')).toContain('Api/cart created')
-    expect(outOf('explain')).toContain('Api/petstore route 0')
+    const outputs: string[] = []
+    for (const line of lines) outputs.push(await pasteWell(line, ROOT))
+    expect(outputs).toEqual([
+      expect.stringContaining('voters: 3 of 3 up'),
+      expect.stringContaining('Api/hello created'),
+      expect.stringContaining('"path": "/world"'),
+    ])
+    // The README has the default ports, and the examples of the checkout.
+    const general = (text: string): string =>
+      text.replaceAll(/ --control \S+,\S+|(?<=127\.0\.0\.1):\d+|\S+\/(?=examples\/)/g, '')
+    for (const line of lines) expect(general(readPage('README.md'))).toContain(general(line))
+  })
 
+  test('serves the sample API with the local certificate', async () => {
+    const [url] = /https:\/\/127\.0\.0\.1:\d+/.exec(summary) ?? []
+    const curl = `curl -i --cacert ${folder}/localhost.pem ${url}/pets/7 -H 'Host: api.example.com'`
+    expect(await pasteWell(curl, ROOT)).toMatch(/^HTTP\/2 200 [^]*"path": "\/v2\/7"/)
+  })
+
+  test('reports a killed leader, with a command that restarts it', async () => {
     const killed = rowsOf(summary).find(({ what }) => what === 'node, leader')
+    process.kill(killed!.pid, 'SIGKILL')
     const [, restart = ''] = await first.says(
       /was killed by SIGKILL\. To start it again:\n {2}(.+)\n/,
     )
     expect(restart).toContain(`server start --name ${killed?.name}`)
     const again = new Command('bash', ['-c', `exec ${restart}`], ROOT)
     try {
-      const status = lines.at(-1) ?? ''
+      const status = linesOf(summary)[0] ?? ''
       await until(
         () => `the restarted node to catch up:\n${again.text}`,
         async () =>
@@ -141,8 +148,8 @@ describe('a cluster of three with a gateway', () => {
       ...text.matchAll(/http:\/\/127\.0\.0\.1:\d+(?=, peers)/g),
     ]
     expect(urls(second.out).map(String)).toEqual(urls(summary).map(String))
-    const line = linesOf(second.out).find((one) => one.includes('get apis')) ?? ''
-    expect((await paste(line, ROOT)).out).toContain('petstore')
+    const line = `npx raftway get apis --control ${controlOf(second.out)}`
+    expect((await paste(line, ROOT)).out).toMatch(/hello[^]*petstore/)
     const pids = rowsOf(second.out).map(({ pid }) => pid)
     second.process.kill('SIGTERM')
     expect((await second.ended).code).toBe(0)
@@ -281,7 +288,7 @@ describe('in a separate folder', () => {
     const args = ['start', '--', '--nodes', '1', '--gateways', '0', '--ports', 'auto']
     const npm = new Command('npm', [...args, '--data-dir', folder], ROOT)
     started.push(npm)
-    await npm.says(/Raftway is running[^]*raftway history/)
+    await npm.says(/Raftway is running[^]*in the README/)
     const pids = rowsOf(npm.out).map(({ pid }) => pid)
     expect(pids).toHaveLength(1)
     npm.signalGroup('SIGINT')

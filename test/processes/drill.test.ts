@@ -1,6 +1,7 @@
 // Goal: a newcomer can operate a cluster with only the pages in docs/operate/. Method: run their commands unchanged, in order, each on
 // the machine that its block names. Every machine has its own address and disk. This test does what the text around the commands says:
 // it copies files between machines, and waits for servers.
+// @module-tag machines
 import { copyFile, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'

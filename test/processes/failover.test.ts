@@ -1,5 +1,6 @@
 // Goal: after a leader's process is killed, the next election starts immediately, without an election timeout. Method: real nodes with
 // a timeout longer than the test.
+// @module-tag slow
 import { afterEach, expect, test } from 'vitest'
 import { call, Fleet } from './processes.ts'
 

@@ -1,4 +1,6 @@
 // Goal: files of nodes and gateways are private, whatever the umask of the shell.
+// @module-tag isolated
+// @module-tag slow
 import { randomBytes } from 'node:crypto'
 import { chmod, mkdir, readdir, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

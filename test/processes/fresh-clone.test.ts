@@ -1,9 +1,13 @@
 // Goal: `npm start` works as the first command in a fresh clone, and later does only the work that is needed.
 // Method: copy the checkout without its dependencies, and run npm there with the machine's own Node.
-import { appendFile, readFile, stat, writeFile } from 'node:fs/promises'
+// @module-tag packages
+import { existsSync } from 'node:fs'
+import { appendFile, copyFile, readFile, stat, writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { request } from 'undici'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { VIEWER_FILE } from '#extensions/portal/manifest.ts'
+import manifest from '../../package.json' with { type: 'json' }
 import { temporaryFolder } from '../kit/folders.ts'
 import { Command, pasteWell, ROOT } from './command.ts'
 
@@ -48,10 +52,17 @@ async function get(name: string): Promise<{ readonly status: number; readonly te
   return { status: statusCode, text: await body.text() }
 }
 
-test('the first start installs the dependencies, shows its steps, and prints no warning', async () => {
-  expect(start.said).toMatch(/because they are missing[^]*\[1\/2\][^]*\[2\/2\]/)
+const isInstalled = (path: string): boolean => existsSync(join(clone, 'node_modules', path))
+
+test('the first start installs only what running needs, and prints no warning', async () => {
+  expect(start.said).toContain('Installing what Raftway needs to run')
   expect(start.text).not.toMatch(/npm warn/i)
   expect((await get('')).status).toBe(200)
+  const tools = ['vitest', 'typescript', 'oxlint', 'openai', 'playwright-core', 'vitepress', 'vue']
+  expect(tools.filter(isInstalled)).toEqual([])
+  const libraries = Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies })
+  expect(libraries.filter((name) => !isInstalled(name))).toEqual([])
+  expect(isInstalled(VIEWER_FILE)).toBe(true)
 })
 
 test('later commands neither install nor build again', async () => {
@@ -62,9 +73,33 @@ test('later commands neither install nor build again', async () => {
   expect((await stat(page)).mtimeMs).toBe(before.mtimeMs)
 })
 
+test('an edited source file takes effect at once', async () => {
+  await appendFile(join(clone, 'shared/version.ts'), "console.error('Edited')\n")
+  expect(await type('npx', 'raftway', '--version')).toBe('Edited\n')
+  await copyFile(join(ROOT, 'shared/version.ts'), join(clone, 'shared/version.ts'))
+})
+
+test('npm test adds its tools beside the running cluster, and replaces none of its packages', async () => {
+  const inodes = () =>
+    Promise.all(
+      ['node/bin/node', 'zod'].map(
+        async (path) => (await stat(join(clone, 'node_modules', path))).ino,
+      ),
+    )
+  const before = await inodes()
+  // The second command waits for the first one.
+  const said = await Promise.all([type('npm', 'test', '--', 'acl'), type('npm', 'run', 'setup')])
+  expect(said.join('').match(/Installing the tools/g)).toHaveLength(1)
+  expect(said.join('')).not.toMatch(/npm warn/i)
+  expect(await inodes()).toEqual(before)
+  for (const file of ['package.json', 'package-lock.json'])
+    expect(await readFile(join(clone, file), 'utf8')).toBe(await readFile(join(ROOT, file), 'utf8'))
+  expect(await type('npm', 'run', 'prestart')).toBe('')
+})
+
 test('a changed console is rebuilt while the node keeps serving it', async () => {
   const before = await get('')
-  await appendFile(join(clone, 'console/main.tsx'), "\ndocument.title = 'Changed'\n")
+  await appendFile(join(clone, 'extensions/console/web/main.tsx'), "\ndocument.title = 'Changed'\n")
   const ended = new AbortController()
   const built = type('npm', 'run', 'prestart').finally(() => ended.abort())
   const statuses = new Set<number>()
@@ -83,8 +118,9 @@ test('a dependency that differs from the lockfile is installed again', async () 
   const file = join(clone, 'node_modules/yaml/package.json')
   const text = await readFile(file, 'utf8')
   await writeFile(file, JSON.stringify({ ...JSON.parse(text), version: '0.0.1' }))
-  const said = await type('npm', 'run', 'pretest')
+  const said = await type('npm', 'run', 'prestart')
   expect(said).toContain('because yaml is not at version')
   expect(said).not.toMatch(/npm warn/i)
   expect(await readFile(file, 'utf8')).toBe(text)
+  expect(isInstalled('vitest')).toBe(true)
 })

@@ -1,5 +1,6 @@
 // Goal: an idle gateway that follows a node loads none of the large libraries. Method: a real gateway, in which every thread
 // logs the modules that it loads.
+// @module-tag slow
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'

@@ -1,4 +1,5 @@
 // Goal: gateways serve without the control plane. Method: kill all nodes, and continue to send requests.
+// @module-tag processes
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'

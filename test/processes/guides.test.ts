@@ -1,4 +1,5 @@
 // Goal: every command in the guides works as written, and prints what the guide shows. Method: one local cluster from `npm start`.
+// @module-tag processes
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { blocksOf, PAGES } from '../pages.ts'
 import { PageRunner } from './page-runner.ts'

@@ -1,5 +1,6 @@
 // Goal: two hundred misbehaving connections neither unseat the leader nor fail the writes of other clients. Method: three nodes with
 // TLS and tokens, one process with all the misbehaving clients, and a writer.
+// @module-tag processes
 import { spawn } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { constants, setPriority } from 'node:os'

@@ -2,6 +2,7 @@
 // rolling update, and leave the cluster only when the StatefulSet shrinks.
 // Method: real processes with the command lines of the manifests, each node on an address of its own. The test plays the
 // parts of Kubernetes: DNS, the API, the kubelet that stops pods, and the Service that follows readiness.
+// @module-tag machines
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'

@@ -1,6 +1,7 @@
 // Goal: a gateway streams bodies, so its memory does not grow with their size. Method: a real gateway, and a target and
 // client that send and count bytes without storing them. The test watches the gateway's memory.
 // RAFTWAY_LARGE_BODY_BYTES sets the size: 10737418240 for 10 GiB.
+// @module-tag processes
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { createServer, type IncomingMessage, type Server } from 'node:http'
 import { request } from 'node:http'

@@ -1,5 +1,6 @@
 // Goal: the command runs on the pinned Node whatever the machine has, and ends with its launcher. Method: start it with
 // a Node that is too old for the project.
+// @module-tag processes
 import { chmod, readdir, readFile, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'

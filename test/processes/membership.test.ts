@@ -1,4 +1,5 @@
 // Goal: members join, move and leave when users start and stop processes. Method: real processes on loopback.
+// @module-tag processes
 import { rm } from 'node:fs/promises'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { freePort } from '../free-port.ts'

@@ -1,5 +1,6 @@
 // Goal: if nodes or gateways lack a custom plugin, every error names them and the remedy. Method: real processes, which get the plugin of
 // `raftway init plugin` one after another.
+// @module-tag processes
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'

@@ -1,4 +1,5 @@
 // Goal: a gateway with one worker is one light process. Method: real gateways, with a plugin that misbehaves on request.
+// @module-tag slow
 import { once } from 'node:events'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { connect } from 'node:net'

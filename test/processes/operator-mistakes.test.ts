@@ -1,5 +1,6 @@
 // Goal: mistakes in an operator's plugin or extension stop no process, open no route, and let no team reach beyond its token.
 // Method: real processes with small plugins and extensions.
+// @module-tag slow
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'

@@ -1,6 +1,7 @@
 // Goal: operators can use their own plugins on nodes and gateways, and a process without a needed plugin reports it.
 // Method: the token exchange plugin of examples/plugins, with a login server, and a target that returns what it
 // received.
+// @module-tag slow
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'

@@ -1,8 +1,10 @@
 // Goal: `npm pack` creates a working program. Method: pack it, install it into an empty folder, and run it there.
+// @module-tag packages
 import { cp, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { request } from 'undici'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
+import { isTestFile } from '#deploy/bundle/sources.ts'
 import manifest from '../../package.json' with { type: 'json' }
 import { temporaryFolder } from '../kit/folders.ts'
 import { startCluster } from '../nodes/cluster.ts'
@@ -46,6 +48,7 @@ test('the package has the bundle and the examples, but no source', async () => {
     (file) => /(?<!\.d)\.ts$/.test(file) && !/node_modules|^examples/.test(file),
   )
   expect(sources).toEqual([])
+  expect(files.filter((file) => !file.includes('node_modules') && isTestFile(file))).toEqual([])
 })
 
 test('the console of the package has no code of the bundle for Node', async () => {
@@ -78,15 +81,23 @@ test('every entry has its code and its types in the package, and the checkout ke
   }
 })
 
-test.each(['cors', 'auth/key-auth', 'cache', 'graphql', 'script'])(
-  'every file of a copy of plugins/%s loads with the package',
+/** The plugins that are models for those of operators. */
+const MODELS = [
+  'plugins/cors',
+  'plugins/auth/key-auth',
+  'plugins/graphql',
+  'extensions/cache/plugin',
+]
+
+test.each([...MODELS, 'plugins/script'])(
+  'every file of a copy of %s loads with the package',
   async (path) => {
     const copy = join(folder, 'copies', path)
-    await cp(join(ROOT, 'plugins', path), copy, { recursive: true })
+    await cp(join(ROOT, path), copy, { recursive: true })
     await writeFile(join(copy, 'package.json'), '{"type":"module"}')
     const files = await readdir(copy, { recursive: true })
     const imports = files
-      .filter((file) => /(?<!-thread|\.d)\.ts$/.test(file))
+      .filter((file) => /(?<!-thread|\.d)\.ts$/.test(file) && !isTestFile(file))
       .map((file) => `import './${file}'\n`)
     expect(imports).toContain("import './setup.ts'\n")
     await writeFile(join(copy, 'all.js'), imports.join(''))
@@ -97,14 +108,16 @@ test.each(['cors', 'auth/key-auth', 'cache', 'graphql', 'script'])(
 test('copies of cors, key-auth, cache and graphql pass their tests with the package', async () => {
   const project = join(folder, 'project')
   const filter = (path: string): boolean => !/\/(bench|in-checkout)$/.test(path)
-  for (const plugin of ['cors', 'auth/key-auth', 'cache', 'graphql']) {
-    for (const path of [`plugins/${plugin}`, `test/plugins/${plugin}`])
-      await cp(join(ROOT, path), join(project, path), { recursive: true, filter })
-  }
+  for (const path of [...MODELS, 'extensions/cache/test/plugin'])
+    await cp(join(ROOT, path), join(project, path), { recursive: true, filter })
   // Only `raftway` comes from the package.
   await symlink(join(ROOT, 'node_modules'), join(project, 'node_modules'))
-  const own = { type: 'module', imports: { '#plugins/*': './plugins/*' } }
+  const own = { type: 'module', imports: { '#extensions/*': './extensions/*' } }
   await writeFile(join(project, 'package.json'), JSON.stringify(own))
+  await writeFile(
+    join(project, 'vitest.config.js'),
+    'export default { test: { strictTags: false } }',
+  )
   const options =
     '--maxWorkers 2 --testTimeout 120000 --expect.poll.timeout 60000 --no-cache --no-color'
   const out = await pasteWell(

@@ -39,7 +39,7 @@ export class PageRunner {
 
   async ready(): Promise<void> {
     // The command ends by itself if it is stuck.
-    await this.#cluster.says(/cluster status --control \S+\n$/, Infinity)
+    await this.#cluster.says(/in the README\.\n$/, Infinity)
     await mkdir(join(this.#folder, 'node_modules/.bin'), { recursive: true })
     await symlink(LAUNCHER, join(this.#folder, 'node_modules/.bin/raftway'))
     await symlink(ROOT, join(this.#folder, 'node_modules/raftway'))

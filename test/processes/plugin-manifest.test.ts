@@ -1,5 +1,6 @@
 // Goal: the fields and metrics of an operator's plugin reach logs, analytics and /metrics without further code.
 // Method: real nodes and gateways with a plugin folder.
+// @module-tag processes
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'

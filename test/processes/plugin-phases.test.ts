@@ -1,5 +1,6 @@
 // Goal: a plugin can inspect and change requests and responses in every phase, including bodies. Method: a custom
 // plugin in a gateway process, between a client and a target that records what it receives.
+// @module-tag slow
 import { once } from 'node:events'
 import {
   createServer,

@@ -1,5 +1,6 @@
 // Goal: an operator's plugin can own a service and per-request state, and can fail over, as built-in plugins do. Method: the plugin
 // `standby` in a gateway process with two workers.
+// @module-tag processes
 import { once } from 'node:events'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { connect, createServer } from 'node:http2'

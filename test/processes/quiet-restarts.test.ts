@@ -1,5 +1,6 @@
 // Goal: warnings are only for problems that an operator must solve. Planned restarts and leadership transfers log none. Method:
 // restart a cluster with gateways and writes node by node, as in an upgrade. Then search the logs of all processes.
+// @module-tag processes
 import { afterEach, expect, test } from 'vitest'
 import { eventually } from '../kit/until.ts'
 import { call, Fleet } from './processes.ts'

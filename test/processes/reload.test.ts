@@ -1,5 +1,6 @@
 // Goal: `raftway gateway reload` replaces the process, and neither clients nor nodes notice. Method: real processes, with clients
 // that open a new connection for every request on every kind of port.
+// @module-tag processes
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'

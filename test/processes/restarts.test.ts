@@ -1,5 +1,6 @@
 // Goal: a gateway that started once starts again with the same options, and serves. Method: each gateway is a process of
 // its own, because what a process has loaded before can hide a failure.
+// @module-tag processes
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'

@@ -1,5 +1,6 @@
 // Goal: rollouts reach the right end with real processes that are killed. Method: three nodes, three gateways with two workers, and
 // a target that fails 2 % of all requests.
+// @module-tag processes
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { startTarget } from '../gateway/support/target.ts'
 import { eventually } from '../kit/until.ts'

@@ -1,5 +1,6 @@
 // Goal: a new gateway process can take over from an old one unnoticed. Method: two processes on one port, clients that
 // never pause, and one request that runs all the time.
+// @module-tag chaos
 import { mkdir, writeFile } from 'node:fs/promises'
 import { createServer, type Server } from 'node:http'
 import { connect, createServer as createTcpServer, type Socket } from 'node:net'

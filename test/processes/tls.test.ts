@@ -1,5 +1,6 @@
 // Goal: three boxes form a cluster with TLS. A fourth node and a gateway join with tokens, with documented commands
 // only.
+// @module-tag processes
 import { readFile, rename, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'

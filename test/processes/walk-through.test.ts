@@ -1,4 +1,5 @@
 // Goal: a newcomer can paste the README and then the quick start, and overwrites nothing that `npm start` has created.
+// @module-tag processes
 import { expect, onTestFinished, test } from 'vitest'
 import { PageRunner } from './page-runner.ts'
 

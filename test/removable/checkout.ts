@@ -11,6 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { isTestFile } from '#deploy/bundle/sources.ts'
 import { call, type Fleet } from '../processes/processes.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { CORE_TESTS } from './core-tests.ts'
@@ -28,14 +29,17 @@ export class Checkout {
     for (const file of listed.toString().split('\0').slice(0, -1)) {
       if (existsSync(join(ROOT, file))) cpSync(join(ROOT, file), join(this.dir, file))
     }
+    for (const folder of globSync('sdk/*/generated', { cwd: ROOT }))
+      cpSync(join(ROOT, folder), join(this.dir, folder), { recursive: true })
     symlinkSync(join(ROOT, 'node_modules'), join(this.dir, 'node_modules'))
   }
 
-  /** Deletes a part such as `plugins/cache` or `extensions/analytics`, its line in the list, and the extensions and tests that need it. */
+  /** Deletes a part such as `plugins/model` or `extensions/analytics`, its line in the list, and the extensions and tests that need it. */
   remove(part: string): void {
     const [folder = '', ...below] = part.split('/')
     if (!existsSync(join(this.dir, part))) return
-    this.#delete(part, `test/${part}`)
+    this.#delete(part)
+    if (part === 'extensions/console') this.#deletePages()
     const needsIt = new RegExp(
       String.raw`${folder === 'plugins' ? 'needsPlugins' : 'needs'}: \[[^\]]*'${basename(part)}'`,
     )
@@ -56,7 +60,8 @@ export class Checkout {
 
   /** Deletes all plugins and extensions, and the tests that need one. */
   removeAll(): void {
-    this.#delete('plugins', 'extensions', 'test/plugins', 'test/extensions')
+    this.#delete('plugins', 'extensions')
+    this.#deletePages()
     for (const [folder, text] of [
       ['plugins', 'export const PLUGINS = []'],
       ['extensions', 'export {}'],
@@ -65,6 +70,11 @@ export class Checkout {
       writeFileSync(join(this.dir, folder, 'list.ts'), `${text}\n`)
     }
     this.#deleteCombinedTests()
+  }
+
+  /** Deletes what only the console loads: its entry point, and the pages that other extensions add. */
+  #deletePages(): void {
+    this.#delete('bin/console.ts', ...globSync('extensions/*/{,test/}console', { cwd: this.dir }))
   }
 
   /** Deletes the tests that combine several parts and lack one. A test of the core that imports a part stays, and fails the type check. */
@@ -79,8 +89,8 @@ export class Checkout {
           ),
       )
     for (;;) {
-      const broken = globSync('test/**/*.{ts,tsx}', { cwd: this.dir }).filter(
-        (file) => !isOfCore(file) && lacksImport(file),
+      const broken = globSync('{test,plugins,extensions}/**/*.{ts,tsx}', { cwd: this.dir }).filter(
+        (file) => isTestFile(file) && !isOfCore(file) && lacksImport(file),
       )
       if (broken.length === 0) return
       this.#delete(...broken)
@@ -97,7 +107,8 @@ export class Checkout {
 
   /** Type-checks the product, the console and the tests. Prints the errors, and throws if there are any. */
   checkTypes(): void {
-    for (const project of ['.', 'test/console'])
+    const projects = ['.', 'extensions/console/test/web']
+    for (const project of projects.filter((folder) => existsSync(join(this.dir, folder))))
       execFileSync(join(ROOT, 'node_modules/.bin/tsc'), ['--checkers', '2', '-p', project], {
         cwd: this.dir,
         stdio: 'inherit',

@@ -1,4 +1,4 @@
-// npm run test:removable -- [NAME …]: proves that optional parts can be deleted. Each is removed from a copy of the
+// npx node test/removable/main.ts [NAME …]: proves that optional parts can be deleted. Each is removed from a copy of the
 // checkout, with its tests and its line in the list. The rest must type-check, start and proxy a request.
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
@@ -12,7 +12,6 @@ import { CORE_TESTS } from './core-tests.ts'
 /** `core` deletes all plugins and extensions at once. */
 const PARTS = [
   'core',
-  'plugins/cache',
   'plugins/model',
   'plugins/script',
   ...globSync('extensions/*/manifest.ts', { cwd: join(import.meta.dirname, '../..') })
@@ -58,11 +57,12 @@ async function checkWithout(part: string): Promise<void> {
   }
   if (part !== 'core') return
   checkLoneAuthenticator(checkout)
-  const vitest = join(checkout.dir, 'node_modules/.bin/vitest')
-  execFileSync(vitest, ['run', '--project', '!slow:*', ...CORE_TESTS], {
-    cwd: checkout.dir,
-    stdio: 'inherit',
-  })
+  for (const group of ['quick', 'slow']) {
+    execFileSync(process.execPath, ['test/runner/main.ts', ...CORE_TESTS, '--group', group], {
+      cwd: checkout.dir,
+      stdio: 'inherit',
+    })
+  }
 }
 
 /** Without the plugin that runs authenticators, their routes would be open. So such a process must not start. */

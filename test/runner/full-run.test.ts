@@ -1,4 +1,5 @@
 // Goal: the full run resumes, and counts only passes of the current code. Method: one-line groups in a small repository.
+// @module-tag slow
 import { execFileSync } from 'node:child_process'
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -8,7 +9,7 @@ import { needs } from '../skips/needs.ts'
 import { formatResults, pendingGroups, runGroups, type Group } from './full-run.ts'
 
 const GOOD = group('good', 'console.log("3 passed | 1 skipped")')
-const BAD = group('slow:bad', 'console.error("0 passed"); process.exit(1)')
+const BAD = group('bad', 'console.error("0 passed"); process.exit(1)')
 const NEVER = new AbortController().signal
 
 let root = ''
@@ -46,10 +47,10 @@ describe('the full run', needs('git'), () => {
   test('continues after a failed group, and leaves only that one to repeat', async () => {
     await runGroups(root, [BAD, GOOD], NEVER)
     expect(formatResults(root, [BAD, GOOD]).split('\n').slice(2)).toEqual([
-      expect.stringMatching(/^\| slow:bad \| failed \| 0 passed /),
+      expect.stringMatching(/^\| bad \| failed \| 0 passed /),
       expect.stringMatching(/^\| good +\| passed \| 3 passed, 1 skipped \| \d+ s +\| \w{7,} \|$/),
     ])
-    expect(await readLog('slow-bad')).toBe('0 passed\n')
+    expect(await readLog('bad')).toBe('0 passed\n')
     expect(pendingGroups(root, [BAD, GOOD])).toEqual([BAD])
   })
 

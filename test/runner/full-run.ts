@@ -112,7 +112,7 @@ async function saveResult(root: string, group: Group, result: Result): Promise<v
 }
 
 function fileOf(root: string, { name }: Group, extension: string): string {
-  return join(root, FOLDER, `${name.replace(':', '-')}.${extension}`)
+  return join(root, FOLDER, `${name}.${extension}`)
 }
 
 /** Hashes every file that git does not ignore, committed or not. Documentation counts, because tests run its commands. */

@@ -1,50 +1,52 @@
-// npm run test:full. CONTRIBUTING.md explains it.
-import { spawnSync } from 'node:child_process'
-import { join } from 'node:path'
-import { filesByNeed, SLOW_GROUPS } from '../groups.ts'
-import { formatResults, pendingGroups, runGroups, type Group } from './full-run.ts'
+// npm test -- [NAME …] [--group GROUP]. test/README.md explains it.
+import { parseArgs } from 'node:util'
+import { parseCLI, startVitest } from 'vitest/node'
+import { describeError } from '#shared/errors.ts'
+import { createConfig } from './config.ts'
+import { listTestFiles } from './groups.ts'
+import { describeOmitted, selectFiles, USAGE } from './selection.ts'
 
-const ROOT = join(import.meta.dirname, '../..')
+/** All but the first two go to Vitest. They are listed, because its API ignores a mistyped option. */
+const OPTIONS = {
+  group: { type: 'string' },
+  help: { type: 'boolean', short: 'h' },
+  testNamePattern: { type: 'string', short: 't' },
+  reporter: { type: 'string', multiple: true },
+  outputFile: { type: 'string' },
+  bail: { type: 'string' },
+  silent: { type: 'string' },
+  update: { type: 'boolean', short: 'u' },
+  'no-color': { type: 'boolean' },
+} as const
 
-const PROJECTS = [
-  ...Object.keys(filesByNeed()),
-  ...Object.keys(SLOW_GROUPS).map((name) => `slow:${name}`),
-]
+const { values, positionals: names } = readArguments()
+const { group, help, ...others } = values
+if (help === true) {
+  console.log(USAGE)
+  process.exit(0)
+}
+const all = listTestFiles()
+const selection = selectFiles(all, names, group)
+if (!selection.ok) refuse(selection.problem)
 
-const GROUPS: readonly Group[] = [
-  ...PROJECTS.map((name) => ({
-    name,
-    args: ['node_modules/vitest/vitest.mjs', 'run', '--no-color', '--project', name],
-    env: { TEST_SKIPS: 'full' },
-    totals: /(?<=^ +Tests +)\d.*/gm,
-  })),
-  { name: 'removable', args: ['test/removable/main.ts'], totals: /^\d+ of \d+ parts .*/gm },
-  {
-    name: 'mutants',
-    args: ['test/mutants/run.ts', '--jobs', '2'],
-    totals: /^\d+ of \d+ mutants .*/gm,
-  },
-]
+const flags = Object.entries(others).flatMap(([name, value]) =>
+  [value].flat().map((each) => (each === true ? `--${name}` : `--${name}=${each}`)),
+)
+if (group === 'smoke') flags.push('--tagsFilter=smoke')
+const { options } = parseCLI(['vitest', 'run', ...flags])
+const vitest = await startVitest([], { ...options, config: false }, createConfig(selection.files))
+if (names.length === 0 && group === undefined) console.log(describeOmitted(all))
+await vitest.exit()
 
-const USAGE = `npm run test:full              install the programs, and run the groups that have not passed on this code
-npm run test:full -- GROUP …   run these groups: ${GROUPS.map(({ name }) => name).join(', ')}
-npm run test:full -- --status  only print the results`
-
-process.exitCode = await main(process.argv.slice(2))
-
-async function main(words: readonly string[]): Promise<number> {
-  const named = words.flatMap((word) => GROUPS.filter(({ name }) => name === word))
-  if (named.length < words.length && words.join() !== '--status') {
-    console.error(USAGE)
-    return 2
+function readArguments() {
+  try {
+    return parseArgs({ options: OPTIONS, allowPositionals: true })
+  } catch (error) {
+    return refuse(describeError(error).split('. ')[0] ?? '')
   }
-  // If an installation fails, only the groups that need the program fail.
-  if (words.length === 0)
-    spawnSync(process.execPath, ['test/install/main.ts', 'full'], { cwd: ROOT, stdio: 'inherit' })
-  const stop = new AbortController()
-  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => stop.abort())
-  await runGroups(ROOT, words.length === 0 ? pendingGroups(ROOT, GROUPS) : named, stop.signal)
-  console.log(`\n${formatResults(ROOT, GROUPS)}`)
-  const pending = pendingGroups(ROOT, named.length === 0 ? GROUPS : named)
-  return pending.length > 0 || stop.signal.aborted ? 1 : 0
+}
+
+function refuse(problem: string): never {
+  console.error(`${problem}\n\n${USAGE}`)
+  process.exit(2)
 }

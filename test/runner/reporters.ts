@@ -1,5 +1,5 @@
 import type { Reporter, TestCase, TestModule, TestSpecification } from 'vitest/node'
-import { DurationReporter } from '../duration-reporter.ts'
+import { DurationReporter } from './duration-reporter.ts'
 import { SkipReporter } from '../skips/reporter.ts'
 
 const ROWS_MAX = 8

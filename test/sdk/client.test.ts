@@ -1,4 +1,5 @@
 // Goal: raftway/client survives failures without losing or repeating anything. Method: real nodes, behind relays that cut connections.
+// @module-tag slow
 import { text } from 'node:stream/consumers'
 import {
   ApiProblem,

@@ -1,4 +1,5 @@
 // Goal: the types of `raftway/config` accept what the schemas accept. Method: `tsc` checks this file, and the schemas check its values.
+// @module-tag slow
 import { readFileSync } from 'node:fs'
 import { defineConfig, type ApiRoute, type Definition } from 'raftway/config'
 import { expect, test } from 'vitest'
@@ -11,7 +12,7 @@ const api = (route: ApiRoute): Definition<'Api'> => ({
   spec: { routes: [route], upstream: 'http://127.0.0.1:1' },
 })
 
-test('the types match the schemas; `npm run docs` updates them', () => {
+test('the built types match the schemas; `npm run setup` updates them', () => {
   for (const [name, text] of configTypes())
     expect(
       readFileSync(new URL(`../../sdk/config/generated/${name}`, import.meta.url), 'utf8'),

@@ -1,4 +1,5 @@
 // Goal: `raftway/testing` runs plugins that are not built in. Method: scripts in processes of their own, since a process fixes its plugins once.
+// @module-tag slow
 import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

@@ -12,9 +12,9 @@ import { SERVERS } from './list.ts'
 import { Processes } from './processes.ts'
 import { Unavailable, UsageError, type Server } from './server.ts'
 
-const USAGE = `npm run server -- NAME [--port N] [--dir DIR] [--target URL] [--members N] [--with-stdin]
-npm run server -- NAME --install
-npm run server -- --list`
+const USAGE = `npx node test/servers/main.ts NAME [--port N] [--dir DIR] [--target URL] [--members N] [--with-stdin]
+npx node test/servers/main.ts NAME --install
+npx node test/servers/main.ts --list`
 
 type Options = ReturnType<typeof parse>['values']
 

@@ -1,5 +1,7 @@
 // Goal: what is kept for long does not keep a larger string or buffer in memory. Method: keep many small parts of large values, and
 // measure what a collection leaves.
+// @module-tag isolated
+// @module-tag slow
 import { expect, test } from 'vitest'
 import { encodeChange } from '#control-plane/api/watch/recent-changes.ts'
 import { makeEntry } from '#control-plane/raft/entry.ts'

@@ -27,7 +27,7 @@ test('values are inserted literally, including braces and dollar signs', () => {
   )
 })
 
-// The compiler enforces this: `npm run check:types` fails otherwise.
+// The compiler enforces this: `npm run lint` fails otherwise.
 test('only listed messages can be created, and only with their own values', () => {
   expectTypeOf<string>().not.toExtend<MessageName>()
   expectTypeOf<{ code: 'BAD_REQUEST'; message: string }>().not.toExtend<ErrorMessage>()

@@ -1,3 +1,4 @@
+// @module-tag simulation
 import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { PROFILES } from './profiles.ts'

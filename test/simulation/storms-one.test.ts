@@ -1,5 +1,6 @@
 // Complete clusters under random faults. weather.ts causes the faults. oracle.ts and simulation.ts check the properties.
 // reproducible.test.ts runs the first seed of each profile, and storms-two.test.ts the second half of the seeds.
+// @module-tag simulation
 import '../kit/test-plugins.ts'
 import { describe } from 'vitest'
 import { PROFILES } from './profiles.ts'

@@ -13,7 +13,7 @@ declare module 'vitest' {
   }
 }
 
-/** The folder with etcd's Raft traces. CONTRIBUTING.md says where to get them. */
+/** The folder with etcd's Raft traces. test/README.md says where to get them. */
 export const RAFT_TRACES_DIR =
   process.env['RAFT_TRACES_DIR'] ?? resolve(import.meta.dirname, '../../../shared/raft-traces')
 
@@ -41,7 +41,7 @@ const CONDITIONS: Readonly<Record<string, Condition>> = {
   },
   'raft-traces': {
     holds: () => existsSync(RAFT_TRACES_DIR),
-    reason: "requires etcd's Raft traces: see CONTRIBUTING.md",
+    reason: "requires etcd's Raft traces: see test/README.md",
   },
 }
 

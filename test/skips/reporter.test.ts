@@ -1,5 +1,6 @@
 // Goal: every skipped test is listed with its reason, and TEST_SKIPS fails a run with a skip that is not allowed. Method: run
 // vitest on a small test file, with an empty cache of programs.
+// @module-tag slow
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'

@@ -1,9 +1,9 @@
 import { useState } from 'preact/hooks'
-import { Confirm } from '#console/components/dialog.tsx'
-import { toast } from '#console/components/toast.tsx'
-import { call, useApi } from '#console/shell/api.ts'
-import type { PanelProps } from '#console/shell/extensions.tsx'
-import { useMay } from '#console/shell/session.tsx'
+import { Confirm } from '#extensions/console/web/components/dialog.tsx'
+import { toast } from '#extensions/console/web/components/toast.tsx'
+import { call, useApi } from '#extensions/console/web/shell/api.ts'
+import type { PanelProps } from '#extensions/console/web/shell/extensions.tsx'
+import { useMay } from '#extensions/console/web/shell/session.tsx'
 import type { CertificateStatus } from '#shared/api/certificates.ts'
 
 /** Orders a new certificate for a Certificate with `acme`. */

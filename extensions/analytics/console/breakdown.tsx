@@ -5,11 +5,11 @@ import {
   formatShare,
   formatShort,
   formatTime,
-} from '#console/components/format.ts'
-import { Bar } from '#console/components/bar.tsx'
-import { Waiting } from '#console/components/notice.tsx'
-import { Table, type Column } from '#console/components/table.tsx'
-import { useApi } from '#console/shell/api.ts'
+} from '#extensions/console/web/components/format.ts'
+import { Bar } from '#extensions/console/web/components/bar.tsx'
+import { Waiting } from '#extensions/console/web/components/notice.tsx'
+import { Table, type Column } from '#extensions/console/web/components/table.tsx'
+import { useApi } from '#extensions/console/web/shell/api.ts'
 import { setFilters } from './filters.tsx'
 import { callQuery, fieldLabel, type View } from './view.ts'
 import type { RecordFields, Totals, TotalsRow } from '../contracts.ts'

@@ -1,8 +1,13 @@
-import { Chart } from '#console/components/chart.tsx'
-import type { ChartProps } from '#console/components/chart-canvas.ts'
-import { formatBytes, formatMs, formatShare, formatShort } from '#console/components/format.ts'
-import { Notice, Waiting } from '#console/components/notice.tsx'
-import { useApi } from '#console/shell/api.ts'
+import { Chart } from '#extensions/console/web/components/chart.tsx'
+import type { ChartProps } from '#extensions/console/web/components/chart-canvas.ts'
+import {
+  formatBytes,
+  formatMs,
+  formatShare,
+  formatShort,
+} from '#extensions/console/web/components/format.ts'
+import { Notice, Waiting } from '#extensions/console/web/components/notice.tsx'
+import { useApi } from '#extensions/console/web/shell/api.ts'
 import type { Totals } from '../contracts.ts'
 import './analytics.css'
 import { GROUP_COLOURS, listGroups, listRates } from './series.ts'

@@ -1,6 +1,6 @@
 import { ChartColumn, ScrollText } from 'lucide-preact'
-import type { ConsoleExtension } from '#console/shell/extensions.tsx'
-import { href } from '#console/shell/router.ts'
+import type { ConsoleExtension } from '#extensions/console/web/shell/extensions.tsx'
+import { href } from '#extensions/console/web/shell/router.ts'
 import { useProblems } from './use-problems.ts'
 import { useKeyUses, useTraffic } from './use-traffic.ts'
 

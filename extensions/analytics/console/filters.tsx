@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { setQuery } from '#console/shell/router.ts'
+import { setQuery } from '#extensions/console/web/shell/router.ts'
 import { filterText, RANGES, type View } from './view.ts'
 
 /** Changes the filters in the URL. */

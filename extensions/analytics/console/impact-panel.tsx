@@ -1,7 +1,7 @@
-import { useLoaded } from '#console/components/hooks.ts'
-import { Notice } from '#console/components/notice.tsx'
-import { ApiError, call } from '#console/shell/api.ts'
-import type { PanelProps } from '#console/shell/extensions.tsx'
+import { useLoaded } from '#extensions/console/web/components/hooks.ts'
+import { Notice } from '#extensions/console/web/components/notice.tsx'
+import { ApiError, call } from '#extensions/console/web/shell/api.ts'
+import type { PanelProps } from '#extensions/console/web/shell/extensions.tsx'
 import type { Impact } from '../contracts.ts'
 import { describeEffect, describeImpact, describeOpened } from '../impact/wording.ts'
 

@@ -1,4 +1,4 @@
-import { href, type RouteQuery } from '#console/shell/router.ts'
+import { href, type RouteQuery } from '#extensions/console/web/shell/router.ts'
 
 /** Returns the link to a page with filters set, each in the format of the API: `api:petstore`. */
 export function filteredHref(

@@ -1,4 +1,4 @@
-import type { ListedChange } from '#console/history/changes-text.ts'
+import type { ListedChange } from '#extensions/console/web/history/changes-text.ts'
 
 /** What a chart shows the traffic of. */
 export type Subject = {

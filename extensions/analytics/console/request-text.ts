@@ -1,4 +1,9 @@
-import { formatBytes, formatExact, formatMs, formatSentence } from '#console/components/format.ts'
+import {
+  formatBytes,
+  formatExact,
+  formatMs,
+  formatSentence,
+} from '#extensions/console/web/components/format.ts'
 import { GRPC_STATUSES } from '#shared/records/grpc-status.ts'
 import { CLIENT_GONE } from '#shared/records/outcome.ts'
 import type { RecordFields } from '../contracts.ts'

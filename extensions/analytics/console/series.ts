@@ -1,4 +1,4 @@
-import type { Series } from '#console/components/chart-canvas.ts'
+import type { Series } from '#extensions/console/web/components/chart-canvas.ts'
 import type { TotalsRow } from '../contracts.ts'
 import type { Step } from './view.ts'
 

@@ -1,7 +1,11 @@
-import { formatCount, formatSentence, formatShare } from '#console/components/format.ts'
-import { ownerOf } from '#console/overview/causes.ts'
-import { call, useApi } from '#console/shell/api.ts'
-import type { Problem } from '#console/shell/extensions.tsx'
+import {
+  formatCount,
+  formatSentence,
+  formatShare,
+} from '#extensions/console/web/components/format.ts'
+import { ownerOf } from '#extensions/console/web/overview/causes.ts'
+import { call, useApi } from '#extensions/console/web/shell/api.ts'
+import type { Problem } from '#extensions/console/web/shell/extensions.tsx'
 import { KINDS } from '#shared/definitions/kinds.ts'
 import type { Totals, TotalsRow } from '../contracts.ts'
 import { SAMPLE_GATEWAY } from '../sample/label.ts'

@@ -1,7 +1,7 @@
 import { useMemo } from 'preact/hooks'
-import { formatTime } from '#console/components/format.ts'
-import { useApi, type ApiError } from '#console/shell/api.ts'
-import type { TrafficByName } from '#console/shell/extensions.tsx'
+import { formatTime } from '#extensions/console/web/components/format.ts'
+import { useApi, type ApiError } from '#extensions/console/web/shell/api.ts'
+import type { TrafficByName } from '#extensions/console/web/shell/extensions.tsx'
 import type { LastUses, Totals, TotalsRow } from '../contracts.ts'
 import { describeSample } from '../sample/label.ts'
 

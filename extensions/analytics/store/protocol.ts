@@ -101,7 +101,7 @@ export type SharedStoreClient = {
 
 /**
  * What a node can ask of a store. DuckDB (`RecordStore`) has the records that one node received. ClickHouse (`ClickhouseStore`) has those
- * of all nodes that use it. Both give the same results: see test/extensions/analytics/store/contract.real.test.ts.
+ * of all nodes that use it. Both give the same results: see extensions/analytics/test/store/contract.real.test.ts.
  */
 export type StoreCalls = {
   /** What the records of a batch refer to, without those that `scope` drops. Rejects with INVALID_REQUEST if it is damaged. */

@@ -8,7 +8,7 @@ import {
   type DuckDBConnection,
   type DuckDBValue,
 } from '@duckdb/node-api'
-import { confinementSql } from '#shared/records/confinement-sql.ts'
+import { confinementSql } from './confinement-sql.ts'
 import { Networks } from '#shared/addresses/networks.ts'
 import { describeError, isRaftwayError } from '#shared/errors.ts'
 import type { RecordField } from '#shared/records/access-record.ts'

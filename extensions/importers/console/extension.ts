@@ -1,4 +1,4 @@
-import type { ConsoleExtension } from '#console/shell/extensions.tsx'
+import type { ConsoleExtension } from '#extensions/console/web/shell/extensions.tsx'
 
 /** What importers add to the console. */
 export const extension: ConsoleExtension = {

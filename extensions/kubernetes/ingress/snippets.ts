@@ -1,6 +1,6 @@
 // Source: the nginx reference, and the README of headers-more-nginx-module.
 import { describeError } from '#shared/errors.ts'
-import { parseDirectives, type Directive } from '#shared/text/nginx-directives.ts'
+import { parseDirectives, type Directive } from '#extensions/importers/nginx/read/syntax.ts'
 import { Fault } from '../translate/output.ts'
 import { compileCachedRegex } from '../translate/precedence.ts'
 import {

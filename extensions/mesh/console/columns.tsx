@@ -1,6 +1,6 @@
 import { Ban, TriangleAlert } from 'lucide-preact'
-import { formatMs, formatShort } from '#console/components/format.ts'
-import type { Column } from '#console/components/table.tsx'
+import { formatMs, formatShort } from '#extensions/console/web/components/format.ts'
+import type { Column } from '#extensions/console/web/components/table.tsx'
 import type { Service, Traffic } from '../contracts.ts'
 
 type Row = { readonly traffic: Traffic | null }

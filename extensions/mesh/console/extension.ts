@@ -1,5 +1,5 @@
 import { Workflow } from 'lucide-preact'
-import type { ConsoleExtension } from '#console/shell/extensions.tsx'
+import type { ConsoleExtension } from '#extensions/console/web/shell/extensions.tsx'
 
 /** What the mesh adds to the console. */
 export const extension: ConsoleExtension = {

@@ -1,7 +1,7 @@
 import { UserCheck } from 'lucide-preact'
-import { formatCounted, formatSome } from '#console/components/format.ts'
-import type { ConsoleExtension, Problem } from '#console/shell/extensions.tsx'
-import { href } from '#console/shell/router.ts'
+import { formatCounted, formatSome } from '#extensions/console/web/components/format.ts'
+import type { ConsoleExtension, Problem } from '#extensions/console/web/shell/extensions.tsx'
+import { href } from '#extensions/console/web/shell/router.ts'
 import { useQueue } from './queue.ts'
 
 /** What portals add to the console. */

@@ -1,4 +1,4 @@
-import { useApi, type LoadState } from '#console/shell/api.ts'
+import { useApi, type LoadState } from '#extensions/console/web/shell/api.ts'
 import type { ResponseOf } from '#shared/api/contract.ts'
 import type { PORTAL } from '../contracts.ts'
 

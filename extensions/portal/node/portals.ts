@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import type { StateReader } from '#control-plane/ports.ts'
-import type { OidcOptions } from '#plugins/auth/oidc/options.ts'
+import type { OidcOptions } from '#extensions/oidc/plugin/options.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
 import { optionsOf } from '#shared/plugins/sections.ts'

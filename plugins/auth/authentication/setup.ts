@@ -140,8 +140,9 @@ function authentication(
 }
 
 function trustsEmail(plugins: PluginSite['plugins']): boolean {
-  const all = [plugins.jwt, plugins.oidc, plugins['oauth2-introspection']]
-  return all.some((options) => options?.trustEmail === true)
+  // `oidc` belongs to an extension, so its type is unknown here.
+  const all = plugins as Readonly<Record<string, { readonly trustEmail?: unknown } | undefined>>
+  return ['jwt', 'oidc', 'oauth2-introspection'].some((name) => all[name]?.trustEmail === true)
 }
 
 /** Returns one identity per Consumer, because results are cached in it. */

@@ -1,5 +1,9 @@
 import { CALLS } from '../../control-plane/api/rights-table.ts'
-import { SLOW_KINDS, slowValidation, yamlWithAliases } from '../../slow-documents.ts'
+import {
+  SLOW_KINDS,
+  slowValidation,
+  yamlWithAliases,
+} from '#plugins/validate/test/slow-documents.ts'
 import {
   largeApis,
   largeConsumer,

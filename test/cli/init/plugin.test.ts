@@ -1,5 +1,6 @@
 // Goal: `raftway init plugin` creates a plugin whose test passes, and never damages a folder. test/processes/package.test.ts repeats the
 // first part with the package.
+// @module-tag slow
 import { execFile } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: the simple parser and the full parser agree on every command line. Method: random command lines with
  * environment variables, most of them valid. Whatever the simple parser accepts, the full parser must read in the same

@@ -1,5 +1,6 @@
 // Goal: `npm start` waits for slow processes, but not for stuck ones. Method: real processes, whose plugin works, hangs or fails
 // while it loads.
+// @module-tag slow
 import { existsSync } from 'node:fs'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

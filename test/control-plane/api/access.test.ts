@@ -1,6 +1,7 @@
 // Goal: no caller can make a request without the right to it, on any path into the API. Method: the list of calls comes
 // from the API itself, so a call that is missing in this table fails the test. The rules do not know that failing rows
 // print their input, nor that expectRefusal asserts.
+// @module-tag slow
 /* oxlint-disable vitest/valid-expect, vitest/expect-expect */
 import '../../kit/test-plugins.ts'
 import { Agent, request } from 'undici'

@@ -1,4 +1,5 @@
 // Goal: no caller avoids the audit log, neither by closing the connection early nor by pretending to be a node.
+// @module-tag slow
 import { connect } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import { encodeCaller, type Caller } from '#control-plane/access/caller.ts'

@@ -1,5 +1,6 @@
 // Goal: the API serves the requests of a connection in order, and bounds what a connection may hold. Method: real connections
 // with requests as bytes.
+// @module-tag slow
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'

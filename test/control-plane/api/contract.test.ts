@@ -1,3 +1,4 @@
+// @module-tag slow
 import { apiContract } from '../../conformance/api.ts'
 import { startCluster } from '../../nodes/cluster.ts'
 

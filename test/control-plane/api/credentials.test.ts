@@ -1,5 +1,6 @@
 // Goal: credentials are created on the leader, shown once, stored as hashes or sealed, and gone after deletion. The
 // rule does not know that the message shows the response.
+// @module-tag slow
 /* oxlint-disable vitest/valid-expect */
 // Method: two real APIs of a cluster without consensus. Every request goes to the follower.
 import { argon2Sync, randomBytes } from 'node:crypto'

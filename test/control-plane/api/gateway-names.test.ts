@@ -1,4 +1,5 @@
 // Goal: a gateway can only use a name that its token allows, in every call with a gateway name.
+// @module-tag slow
 import { generateKeyPairSync, randomUUID } from 'node:crypto'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { signEnrolment } from '#shared/protocols/enrolment.ts'

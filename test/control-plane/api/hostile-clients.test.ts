@@ -1,5 +1,7 @@
 // Goal: no client can stop a node by the way it sends requests. Method: real connections to the API, while another
 // client writes.
+// @module-tag isolated
+// @module-tag slow
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'

@@ -1,4 +1,5 @@
 // Goal: an Idempotency-Key belongs to its caller, whichever node receives the request.
+// @module-tag slow
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Reply } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'

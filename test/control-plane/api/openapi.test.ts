@@ -1,3 +1,4 @@
+// @module-tag slow
 import { afterAll, beforeAll, expect, inject, test } from 'vitest'
 import { call, type Reply } from '../../conformance/api-client.ts'
 import { checkReply } from '../../conformance/described.ts'

@@ -1,3 +1,5 @@
+// @module-tag isolated
+// @module-tag slow
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { GatewayRegistry } from '#control-plane/fleet/gateway-registry.ts'
 import { PropagationTracker, type Propagation } from '#control-plane/fleet/propagation.ts'

@@ -11,7 +11,9 @@ export const EVERYBODY = ROLES
 /** Each extension lists the rights of its calls in its test folder, and the kinds that no caller may write. */
 const EXTENSIONS: readonly { readonly rights: Rights; readonly readOnlyKinds?: string[] }[] =
   await Promise.all(
-    globSync(join(import.meta.dirname, '../../extensions/*/rights.ts')).map((file) => import(file)),
+    globSync(join(import.meta.dirname, '../../../extensions/*/test/rights.ts')).map(
+      (file) => import(file),
+    ),
   )
 const OF_EXTENSIONS: Rights = Object.fromEntries(
   EXTENSIONS.flatMap((each) => Object.entries(each.rights)),

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: no caller can send a Secret elsewhere by writing a definition, on any path into the API. Method: one token for APIs,
  * and one for all kinds. Each kind of write goes to a follower.

@@ -1,5 +1,6 @@
 // Goal: a secret can be written but never read. Its redacted form can be written back. The rule does not know that
 // failing rows print their input.
+// @module-tag slow
 /* oxlint-disable vitest/valid-expect */
 import '../../kit/test-plugins.ts'
 import { randomBytes } from 'node:crypto'

@@ -1,5 +1,6 @@
 // Goal: self-service revisions, such as sign-ups, neither displace nor block the changes of operators. Method: real nodes that keep five
 // revisions, and writes with that role.
+// @module-tag slow
 import { expect, test, type TestContext } from 'vitest'
 import type { Server } from '#control-plane/main.ts'
 import { SELF_SERVICE_ROLE } from '#shared/changes.ts'

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { connect, type Socket } from 'node:net'
 import { once } from 'node:events'
 import { afterEach, beforeEach, expect, test } from 'vitest'

@@ -1,5 +1,6 @@
 // Goal: hashes of keys and passwords are hidden from every caller who may not write Consumers, in every call. The shown
 // replacement can be written back. Gateways receive the real hashes.
+// @module-tag slow
 import '../../kit/test-plugins.ts'
 import { createHash, randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'

@@ -1,5 +1,6 @@
 // Goal: a node always has a valid certificate for its current name and addresses, and only its owner can read its
 // secrets.
+// @module-tag slow
 import { randomBytes, X509Certificate } from 'node:crypto'
 import { readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,6 +1,7 @@
 // Goal: one join list gives one cluster, for any order, delay, loss and crash. Method: real responders and searches in
 // a simulated world. Each scenario comes from a seed, which is printed on failure. At the end of each scenario the test
 // checks safety over all decisions, and liveness within a minute without faults.
+// @module-tag slow
 import { describe, expect, test } from 'vitest'
 import { RaftwayError } from '#shared/errors.ts'
 import { SILENT } from '#shared/logger.ts'

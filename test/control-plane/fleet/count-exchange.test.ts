@@ -1,4 +1,5 @@
 // Goal: every gateway receives the counts of all others, once. Method: two real nodes.
+// @module-tag slow
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { call } from '../../conformance/api-client.ts'
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'

@@ -1,5 +1,6 @@
 // Goal: gateways spread over the nodes without interruptions. Method: real APIs of nodes, and the followers that
 // gateways use.
+// @module-tag slow
 import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { ConfigFollower } from '#gateway/config/follower.ts'
 import { ConfigReplica } from '#gateway/config/config-replica.ts'

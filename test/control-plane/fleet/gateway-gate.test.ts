@@ -1,4 +1,5 @@
 // Goal: a node accepts all that an honest gateway reports, however late, and only that. Method: a real node, and tokens for two groups.
+// @module-tag slow
 import '../../kit/test-plugins.ts'
 import { randomUUID } from 'node:crypto'
 import { afterEach, expect, test } from 'vitest'

@@ -1,5 +1,7 @@
 // Goal: nodes send each other only what has changed, and still agree after a loss. Method: registries of two nodes, with fake timers.
 // No test lasts until the regular list, which would hide a fault.
+// @module-tag isolated
+// @module-tag slow
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { GatewayRegistry } from '#control-plane/fleet/gateway-registry.ts'
 import { SILENT } from '#shared/logger.ts'

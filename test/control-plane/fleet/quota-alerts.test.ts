@@ -1,5 +1,6 @@
 // Goal: each threshold is reported once a period. Method: a real API of a node without consensus, and a real HTTP
 // server.
+// @module-tag slow
 import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { put } from '../../kit/put.ts'

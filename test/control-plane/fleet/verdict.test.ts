@@ -1,3 +1,4 @@
+// @module-tag slow
 import { expect, test } from 'vitest'
 import { evaluateStep, type Verdict } from '#control-plane/fleet/rollouts/verdict.ts'
 import type { RolloutSpec } from '#shared/definitions/rollout.ts'

@@ -1,5 +1,6 @@
 // Goal: a node without disk space writes nothing, acknowledges nothing, and recovers automatically. Method: nodes in one process. The
 // test decides the free space that they see; the real disks have enough.
+// @module-tag slow
 import { expect, onTestFinished, test } from 'vitest'
 import { until } from '../../kit/until.ts'
 import { foundCluster, leaderOf, putApi, type TestNode } from './cluster.ts'

@@ -1,5 +1,6 @@
 // Goal: removals never cost the cluster its majority, and dead members are removed automatically only if that is
 // enabled. Method: real nodes on real ports.
+// @module-tag slow
 import { rm } from 'node:fs/promises'
 import { afterEach, expect, test } from 'vitest'
 import { until } from '../../kit/until.ts'

@@ -1,5 +1,6 @@
 // Goal: members that return at another address, or were removed while offline, are recognised without an operator.
 // Method: real nodes on real ports. Each restart uses new ports.
+// @module-tag slow
 import { rm } from 'node:fs/promises'
 import { afterEach, expect, test } from 'vitest'
 import { assertNotRemoved } from '#control-plane/node/membership/removal.ts'

@@ -1,4 +1,5 @@
 // Goal: nodes keep the guarantees of Raft on real disks and links. Method: several nodes in one process.
+// @module-tag slow
 import { afterEach, expect, test } from 'vitest'
 import { assertNothingLost } from '#control-plane/node/recovery/lost-entries.ts'
 import type { AppliedChange, WriteRequest } from '#control-plane/ports.ts'

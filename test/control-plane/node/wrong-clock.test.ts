@@ -1,4 +1,5 @@
 // Goal: a node whose clock was ahead deletes nothing, and becomes reachable again. Method: real nodes, and a fake Date.
+// @module-tag slow
 import { readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { get } from 'node:https'
 import { join } from 'node:path'

@@ -1,5 +1,5 @@
 // The acceptance test of the Raft core: it must reproduce etcd's own transcripts line by line. The folder contains
-// `interaction/` (scripted clusters), `confchange/` and `quorum/` (tables). CONTRIBUTING.md says where to get it.
+// `interaction/` (scripted clusters), `confchange/` and `quorum/` (tables). test/README.md says where to get it.
 // RAFT_TRACES_STRICT=0 excludes log lines from the comparison.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'

@@ -1,5 +1,6 @@
 // A process writes as fast as it can and prints each acknowledged write. It is killed in the middle, restarted and
 // killed again, several times. Every printed write must exist.
+// @module-tag slow
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'

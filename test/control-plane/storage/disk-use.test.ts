@@ -1,4 +1,5 @@
 // Goal: compacted data frees its disk space immediately. Method: the size of the files.
+// @module-tag slow
 import { randomBytes } from 'node:crypto'
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,5 +1,6 @@
 // Goal: data is synced before an acknowledgement depends on it, in one batch. Method: a real disk that records every
 // write.
+// @module-tag isolated
 import { constants } from 'node:fs'
 import { mkdir, readdir, readFile, readlink } from 'node:fs/promises'
 import { join } from 'node:path'

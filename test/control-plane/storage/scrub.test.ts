@@ -1,5 +1,6 @@
 // Goal: damage is found while the database is open, without false alarms, and reads are slow enough. Method: bits are
 // flipped in files and records of an open store, with a manual clock.
+// @module-tag slow
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

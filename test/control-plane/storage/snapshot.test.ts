@@ -1,3 +1,4 @@
+// @module-tag slow
 import { expect, test } from 'vitest'
 import type { AppliedRecord, IncomingSnapshot, OutgoingSnapshot } from '#control-plane/ports.ts'
 import { ReplicatedState } from '#control-plane/state-machine/state.ts'

@@ -1,4 +1,5 @@
 // Goal: the API over TLS behaves like other https servers, and a client with a bad certificate gets the reason.
+// @module-tag slow
 import { execFile } from 'node:child_process'
 import { copyFile, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,5 +1,6 @@
 // Goal: the API closes a connection immediately after a TLS error. It lingers only for a client that can still read a refusal. Method:
 // two clients are refused one after the other, and never close their side.
+// @module-tag slow
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { Duplex } from 'node:stream'

@@ -1,6 +1,7 @@
 // Goal: every call of the API, tried by every kind of caller in SECURITY.md. Each caller has exactly the rights in its
 // row. Method: nodes with TLS and tokens. The status alone shows a refusal. The result of a call with an empty body
 // does not matter.
+// @module-tag slow
 import { generateKeyPairSync } from 'node:crypto'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import type { Role } from '#shared/definitions/consumers/access.ts'

@@ -1,4 +1,5 @@
 // Goal: a cluster uses mutual TLS from the first connection. A node with a token can join once, and no other node can.
+// @module-tag slow
 import { readFile, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'

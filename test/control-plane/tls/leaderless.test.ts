@@ -1,4 +1,5 @@
 // Goal: without a leader, a node lets gateways start for a limited time, and grants nothing that outlasts it.
+// @module-tag slow
 import '../../kit/test-plugins.ts'
 import { generateKeyPairSync, X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'

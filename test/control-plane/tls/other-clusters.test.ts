@@ -1,4 +1,5 @@
 // Goal: clusters with the same founding token share an authority, but not their gateways.
+// @module-tag slow
 import { generateKeyPairSync } from 'node:crypto'
 import { expect, onTestFinished, test } from 'vitest'
 import { makeFoundingToken } from '#control-plane/founding-token.ts'

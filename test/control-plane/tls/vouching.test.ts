@@ -1,5 +1,6 @@
 // Goal: only a current member may forward callers, or talk to members as one of them. Method: complete nodes with TLS
 // and tokens, and an attacker with a stolen certificate or a copy of a disk.
+// @module-tag slow
 import { generateKeyPairSync } from 'node:crypto'
 import { cp, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { connect } from 'node:tls'

@@ -1,3 +1,5 @@
+// @module-tag isolated
+// @module-tag slow
 import { afterEach, expect, test, vi } from 'vitest'
 import { PeerLink } from '#control-plane/transport/peer-link.ts'
 import { RaftwayError } from '#shared/errors.ts'

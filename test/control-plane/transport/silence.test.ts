@@ -1,4 +1,5 @@
 // Goal: a silent peer is detected. In its own file, because each test takes seconds.
+// @module-tag slow
 import { connect } from 'node:net'
 import { afterAll, expect, test } from 'vitest'
 import { PEER_HELLO_MS_MAX } from '#control-plane/limits.ts'

@@ -1,4 +1,5 @@
 // Goal: a snapshot arrives complete or not at all, at the speed of the slower side, and is never in memory as a whole.
+// @module-tag slow
 import { createHash } from 'node:crypto'
 import { afterEach, expect, test } from 'vitest'
 import { RaftwayError } from '#shared/errors.ts'

@@ -1,5 +1,6 @@
 // Goal: only nodes of this cluster can use a peer port, and both sides log the reason of a refusal. Method: real
 // transports on loopback, each with the certificate of its case.
+// @module-tag slow
 import { connect as connectPlain } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { afterEach, describe, expect, test } from 'vitest'

@@ -1,6 +1,7 @@
 // Goal: scaling and lost disks destroy neither data nor traffic on Kubernetes. Method: the chart and the image on a real
 // cluster with one machine. The tests share one installation, and run from the least to the most destructive.
 // To save a minute: TEST_PACKAGES=DIR has a finished image.
+// @module-tag packages
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -160,7 +161,7 @@ describe(
       dir = temporaryFolder()
       cluster = kubernetesOf(info, dir)
       await importImage(cluster)
-      // The controller's pods would disturb the counts. test/extensions/kubernetes/ runs them.
+      // The controller's pods would disturb the counts. extensions/kubernetes/test/ runs them.
       await installChart(cluster, { settings: ['controller.replicas=0'] })
       adminToken = await secretOf('admin')
       await expectChangeServed('first')

@@ -1,5 +1,6 @@
 // Goal: Kubernetes accepts the manifests, and `raftway` accepts the command lines in them. Method: the schemas of
 // Kubernetes (from the package kubernetes-validate), and our own parser.
+// @module-tag slow
 import { execFileSync, spawnSync } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'

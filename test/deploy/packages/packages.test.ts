@@ -1,6 +1,7 @@
 // Goal: the packages install, run, upgrade and uninstall as the page "Install" describes. Method: build them, and use them on fresh
 // Debian machines that are made of namespaces and run the real systemd. To save minutes: TEST_DISK=FILE is a tar file from an earlier
 // `installDebian`, and TEST_PACKAGES=DIR has prebuilt packages.
+// @module-tag packages
 import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, mkdirSync, readFileSync, statSync } from 'node:fs'
 import { copyFile, readFile, writeFile } from 'node:fs/promises'

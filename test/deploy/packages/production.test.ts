@@ -1,5 +1,6 @@
 // Goal: no request fails while an operator follows the page "Going to production". Method: type its commands in order, on Debian machines
 // that are made of namespaces and run the real systemd and sshd. TEST_DISK and TEST_PACKAGES save minutes, as in packages.test.ts.
+// @module-tag packages
 import { execFileSync } from 'node:child_process'
 import { existsSync, globSync } from 'node:fs'
 import { copyFile, link, mkdir, writeFile } from 'node:fs/promises'

@@ -1,5 +1,6 @@
 // Goal: apt and dnf accept the repositories of a release, offer upgrades from them, and refuse changed ones. Method: tiny
 // packages, and the real programs with folders of their own.
+// @module-tag packages
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'

@@ -1,3 +1,5 @@
+// @module-tag isolated
+// @module-tag slow
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { CatchUp } from '#gateway/config/catch-up.ts'
 import { SILENT } from '#shared/logger.ts'

@@ -1,5 +1,6 @@
 // Goal: a gateway never replaces its config with that of an unrelated cluster, unless an operator confirms it. Method: a whole
 // gateway, and real clusters that take turns at its addresses.
+// @module-tag slow
 import '../../kit/test-plugins.ts'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'

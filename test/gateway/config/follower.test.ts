@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: the replica always ends up equal to the control plane, whatever goes wrong with a watch. Method: real nodes
  * behind proxies that cause the faults, and a follower without workers.

@@ -1,5 +1,6 @@
 // Goal: a stopped gateway cannot bring back a revoked key unnoticed, or for longer than its operator allows. Method: a whole gateway
 // that restarts without a way to its node.
+// @module-tag slow
 import '../../kit/test-plugins.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'

@@ -1,5 +1,6 @@
 // Goal: with a token alone a gateway connects over TLS and gets a certificate, which it keeps renewing. It loses its
 // watch when the certificate is revoked. Method: real nodes with TLS and tokens, and followers without workers.
+// @module-tag slow
 import { readFile, rename, stat, symlink, writeFile } from 'node:fs/promises'
 import { get } from 'node:https'
 import { join } from 'node:path'

@@ -1,5 +1,6 @@
 // Goal: a gateway needs one connection to its node, and works as well behind a proxy that blocks upgrades. Method: the follower and
 // the reporters of a gateway, the real API of a node, and small proxies between them.
+// @module-tag slow
 import { once } from 'node:events'
 import { createServer, request, type Server } from 'node:http'
 import { connect, createServer as createRelay, type AddressInfo, type Socket } from 'node:net'

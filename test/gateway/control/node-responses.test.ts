@@ -1,5 +1,6 @@
 // Goal: workers get a node's counts and quotas complete or not at all. Method: a port where another server responds
 // first, then a node.
+// @module-tag slow
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ControlAccess } from '#gateway/control/control-access.ts'

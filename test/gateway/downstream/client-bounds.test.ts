@@ -1,5 +1,6 @@
 // Goal: the options limit the time, connections and bytes of each client. Method: options as from the command line, and
 // raw HTTP/1.1 and HTTP/2 clients that exceed them.
+// @module-tag slow
 import { connect as connectHttp2Session } from 'node:http2'
 import { connect } from 'node:net'
 import { afterEach, expect, test } from 'vitest'

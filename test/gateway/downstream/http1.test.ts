@@ -1,5 +1,6 @@
 // Goal: everything that HTTP/1.1 allows between a client and the gateway works, byte by byte, and its cost is limited.
 // Method: raw sockets on both sides, because the bytes matter.
+// @module-tag slow
 import type { Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'

@@ -1,5 +1,7 @@
 // Goal: one HTTP/2 client causes only limited cost, and does not affect others. Method: hand-written frames to a real
 // gateway with a real target. After each attack another client is served.
+// @module-tag isolated
+// @module-tag slow
 import type { ServerResponse } from 'node:http'
 import { constants } from 'node:http2'
 import { afterEach, expect, test } from 'vitest'

@@ -1,5 +1,6 @@
 // Goal: a silent HTTP/2 client is cut off in bounded time, with its open requests. One that only waits is not. Method:
 // hand-written or missing frames, and a gateway with short timeouts.
+// @module-tag slow
 import { connect as connectHttp2 } from 'node:http2'
 import { afterEach, expect, test } from 'vitest'
 import { api, targets } from '../support/definitions.ts'

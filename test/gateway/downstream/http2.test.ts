@@ -1,5 +1,6 @@
 // Goal: an HTTP/2 client gets the same from a gateway as from the target itself, and nothing ambiguous passes. Method:
 // node:http2 and curl as clients, with prior knowledge on the plain port, and real HTTP/1.1 targets.
+// @module-tag slow
 import { execFile } from 'node:child_process'
 import { constants, type ClientHttp2Session } from 'node:http2'
 import type { IncomingMessage, ServerResponse } from 'node:http'

@@ -1,5 +1,6 @@
 // Goal: Listeners, and the features that depend on a port, work in a whole gateway without `--https`. Method: one gateway with two
 // workers and a real node. Each test has its own ports and names.
+// @module-tag slow
 import '../../kit/test-plugins.ts'
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'

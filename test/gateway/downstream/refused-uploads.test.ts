@@ -1,5 +1,6 @@
 // Goal: after a refused upload, the next request on the connection is served unless the response said `close`. Method:
 // uploads of all sizes, refused by the gateway or the target, each followed by another request.
+// @module-tag slow
 import { afterEach, expect, test } from 'vitest'
 import { api, targets } from '../support/definitions.ts'
 import { startOneWorker } from '../support/one-worker.ts'

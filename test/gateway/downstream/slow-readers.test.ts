@@ -1,5 +1,6 @@
 // Goal: a client that reads slowly gets its whole response, and one that has it is closed in time. Method: responses that exceed the
 // system's buffers, and clients that start to read after a delay.
+// @module-tag slow
 import { connect, type Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import type { ClientBounds } from '#gateway/downstream/client-bounds.ts'

@@ -1,4 +1,5 @@
 // Goal: a sidecar is ready only while its application can serve requests. Method: a whole gateway, and an application that starts later.
+// @module-tag slow
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { createServer, type RequestListener } from 'node:http'

@@ -1,3 +1,5 @@
+// @module-tag isolated
+// @module-tag slow
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { DEADLINE_STEP_MS, Deadlines } from '#gateway/base/deadlines.ts'
 import { until } from '../../kit/until.ts'

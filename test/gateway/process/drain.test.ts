@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: a stop loses no request. A response that ends in time is complete. Others are refused or aborted, so that no
  * client mistakes a part for the whole. Method: a worker that stops while raw sockets, TLS and HTTP/2 clients wait for

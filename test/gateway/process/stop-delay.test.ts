@@ -1,5 +1,6 @@
 // Goal: load balancers notice a stop before the gateway refuses connections. Method: a whole gateway, and a new
 // connection for each request.
+// @module-tag slow
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

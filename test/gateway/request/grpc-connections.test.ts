@@ -1,5 +1,6 @@
 // Goal: what one gRPC call does, such as expire or be cancelled, ends no other call of its connection. Method: node:http2 as client and
 // target, which grpc-js is built on. grpc-interop.real.test.ts has grpc-go.
+// @module-tag slow
 import { once } from 'node:events'
 import { constants, type ClientHttp2Session, type ServerHttp2Stream } from 'node:http2'
 import { expect, onTestFinished, test } from 'vitest'

@@ -1,5 +1,6 @@
 // Goal: `send` has the same request and the same response for each destination. Method: a plugin in a real worker sends one request
 // to each, and responds with the result.
+// @module-tag slow
 import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { reply } from '#gateway/http/reply.ts'

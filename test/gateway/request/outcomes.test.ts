@@ -1,5 +1,6 @@
 // Goal: a request has one outcome, by its own protocol, and records, metrics, health checks and the breaker agree on it. Method: real
 // targets that send each kind of response, beside a target that works.
+// @module-tag slow
 /* oxlint-disable vitest/expect-expect -- A helper asserts. */
 import '../../kit/test-plugins.ts'
 import type { ServerHttp2Stream } from 'node:http2'

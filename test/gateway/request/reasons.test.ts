@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: every refusal and every failure has a reason in its access record, which the client does not get and which contains no
  * credential. Method: a worker with real targets, issuers and clients that are misconfigured in one way each.

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: revoking a credential also ends its open streams and tunnels. Method: open a stream and a tunnel, revoke the credential
  * in each possible way, and check that another caller is not affected.

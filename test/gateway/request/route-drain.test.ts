@@ -1,5 +1,6 @@
 // Goal: long-running requests survive every config change except the removal of their route, which gives them a drain time to finish.
 // Method: event streams, uploads and HTTP/2 calls through real sockets, while definitions are added and removed.
+// @module-tag slow
 import type { ServerResponse } from 'node:http'
 import { afterEach, expect, test } from 'vitest'
 import { SLOT } from '#gateway/base/metrics/slots.ts'

@@ -1,5 +1,6 @@
 // Goal: targets get the address and method that a route specifies, and every unedited byte as the client sent it. Method: one worker
 // and a raw target that records the heads. Each row has its own API, distinguished by its host.
+// @module-tag slow
 import '../../kit/test-plugins.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ApiSpec } from '#shared/definitions/api.ts'

@@ -1,5 +1,6 @@
 // Goal: connections to targets are reused, replayed and closed as RFC 9110 and 9112 allow, and only lead to the right
 // target. Method: raw targets that count their connections.
+// @module-tag slow
 import type { Socket } from 'node:net'
 import { createServer as createTcpServer } from 'node:net'
 import { createServer } from 'node:https'

@@ -1,5 +1,6 @@
 // Goal: a target that breaks the rules of HTTP/2 fails only the calls concerned, and never gives a client half a
 // response as a whole one. Method: targets that write frames by hand.
+// @module-tag slow
 import { once } from 'node:events'
 import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'

@@ -1,5 +1,6 @@
 // Goal: HTTP/2 targets work with clients of any version, and requests that they have not processed are never lost. Method: node:http2
 // servers as targets, which send GOAWAY at chosen moments, and clients of both versions.
+// @module-tag slow
 import {
   constants,
   sensitiveHeaders,

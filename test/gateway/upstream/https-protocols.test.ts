@@ -1,5 +1,6 @@
 // Goal: for https targets with `auto`, the handshake selects the protocol, and certificates are always verified.
 // Method: node:http2 servers behind TLS that offer one protocol or both, and nginx.
+// @module-tag slow
 import { writeFile } from 'node:fs/promises'
 import { constants } from 'node:http2'
 import { join } from 'node:path'

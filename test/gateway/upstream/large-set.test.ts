@@ -1,5 +1,6 @@
 // Goal: large sets are balanced like small ones. Method: the same sets through both implementations, comparing shares
 // and loads.
+// @module-tag slow
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Balance } from '#shared/definitions/upstreams/upstream.ts'

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { afterEach, expect, test } from 'vitest'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { api, targets } from '../support/definitions.ts'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Goal: backups, zones and latency decide which target gets a request. Method: a selector with a virtual clock. */
 import { describe, expect, test } from 'vitest'
 import { Selector } from '#gateway/upstream/selector.ts'

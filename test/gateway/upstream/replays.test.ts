@@ -1,5 +1,6 @@
 // Goal: a replayed request arrives complete, however its body is sent. Method: a target that closes the connection at
 // the second request, behind a relay that delays the next connection until more of the body has come.
+// @module-tag slow
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import { api, targets } from '../support/definitions.ts'

@@ -3,6 +3,7 @@
 // they receive. A seed selects one fault after another. Then the checkers of test/checkers judge the result. SEED repeats a schedule,
 // but not its timing. RAFTWAY_CHAOS_HISTORY names a directory for the histories, one file per test. `node
 // test/checkers/check-history.ts FILE` and other tools can read them.
+// @module-tag chaos
 import { mkdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-// npm run chaos -- [--nodes 3|5] [--minutes N] [--seed S] [--history FILE] [--nemesis a,b] [--logs DIR]: runs the
+// npx node test/processes/chaos/main.ts [--nodes 3|5] [--minutes N] [--seed S] [--history FILE] [--nemesis a,b] [--logs DIR]: runs the
 // faults of chaos.test.ts for longer. With --machines it causes wrong clocks and full disks on nodes and gateways
 // instead, which needs root. Exit codes: 0 no problems, 1 problems found, 2 usage.
 import '#bin/modules.ts'
@@ -27,7 +27,7 @@ const unknown = wanted.filter((name) => !Object.hasOwn(all, name))
 const numbers = [seed, Number(values.nodes), Number(values.minutes)]
 
 if (unknown.length > 0 || numbers.some((number) => !(number >= 0))) {
-  console.error(`usage: npm run chaos -- [--nodes 3|5] [--minutes N] [--seed S] [--history FILE]
+  console.error(`usage: npx node test/processes/chaos/main.ts [--nodes 3|5] [--minutes N] [--seed S] [--history FILE]
        [--logs DIR] [--machines] [--nemesis a,b], of: ${Object.keys(all).join(', ')}`)
   process.exitCode = 2
 } else {

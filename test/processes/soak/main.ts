@@ -1,4 +1,4 @@
-// npm run soak -- [--minutes N] [--requests N] [--changes N]: runs three nodes, a gateway with one worker and one with two under
+// npx node test/processes/soak/main.ts [--minutes N] [--requests N] [--changes N]: runs three nodes, a gateway with one worker and one with two under
 // mixed traffic and changes, both per second, and prints their resident memory over time. Exit codes: 0 no problems, 1 a process
 // grew or a call failed, 2 usage.
 import { randomBytes } from 'node:crypto'
@@ -38,7 +38,7 @@ if ([minutes, requests, changes].every((number) => number > 0)) {
   process.exitCode = (await soak()) ? 0 : 1
 } else {
   console.error(
-    'usage: npm run soak -- [--minutes N] [--requests PER_SECOND] [--changes PER_SECOND]',
+    'usage: npx node test/processes/soak/main.ts [--minutes N] [--requests PER_SECOND] [--changes PER_SECOND]',
   )
   process.exitCode = 2
 }

@@ -1,5 +1,6 @@
 // A caller may send a definition full of errors. Checking it must cost the size of the text, not errors times known
 // names.
+// @module-tag slow
 import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { parseDefinition } from '#shared/definitions/parse.ts'

@@ -1,3 +1,4 @@
+// @module-tag slow
 import '../../kit/test-plugins.ts'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'

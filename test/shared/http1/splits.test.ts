@@ -1,5 +1,6 @@
 // Goal: the pieces in which bytes arrive never change the meaning of a message. Method: read legal and damaged streams
 // whole, byte by byte and with random splits. All results must be equal.
+// @module-tag slow
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { HEAD_BYTES_MAX, TARGET_LINE_BYTES_MAX } from '#shared/limits.ts'

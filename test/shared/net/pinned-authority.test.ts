@@ -1,3 +1,4 @@
+// @module-tag slow
 import { createServer as createMuteServer, type AddressInfo } from 'node:net'
 import { expect, test } from 'vitest'
 import { fetchAuthority } from '#shared/net/pinned-authority.ts'

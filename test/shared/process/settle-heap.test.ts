@@ -1,3 +1,5 @@
+// @module-tag isolated
+// @module-tag slow
 import { Worker } from 'node:worker_threads'
 import { expect, test } from 'vitest'
 import { SETTLE_GROWTH_BYTES } from '#shared/process/settle-heap.ts'

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { performance } from 'node:perf_hooks'
 import { expect, test } from 'vitest'
 import { parseBody } from '#control-plane/api/bodies/body-syntax.ts'

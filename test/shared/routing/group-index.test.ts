@@ -1,5 +1,6 @@
 // Goal: each group receives exactly what it uses. Method: random changes, compared with a second implementation; then the cases that
 // it does not cover.
+// @module-tag slow
 import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import type { DefinitionChange } from '#shared/changes.ts'

@@ -1,5 +1,6 @@
 // Goal: a token for some hosts and paths can never capture requests for other hosts or paths, in any spelling. Method: a table written
 // by hand, then random routes and random requests, compared with the gateway's own matching.
+// @module-tag slow
 import '../../kit/test-plugins.ts'
 import * as fc from 'fast-check'
 import { beforeAll, describe, expect, test } from 'vitest'

@@ -1,5 +1,6 @@
 // Goal: a long text that is parsed in pieces gives the same value as JSON.parse, wherever it is split. Method: random
 // values, intact and with one damaged character, are compared with JSON.parse and with the scanner that locates errors.
+// @module-tag slow
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { runToEnd } from '#shared/steps.ts'

@@ -1,4 +1,4 @@
-import { parseDirectives, type Directive } from '#shared/text/nginx-directives.ts'
+import { parseDirectives, type Directive } from './syntax.ts'
 import { ImportFault } from '../../source.ts'
 
 export type { Directive }

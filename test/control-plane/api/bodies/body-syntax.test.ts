@@ -1,4 +1,5 @@
 // The rule does not know that the message shows the response.
+// @module-tag slow
 /* oxlint-disable vitest/valid-expect */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'

@@ -1,4 +1,5 @@
 // Goal: forwarded requests, with everything in their bodies, go only to members, not to every holder of a certificate.
+// @module-tag slow
 import { createServer as createPlainServer, type Server } from 'node:http'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'

@@ -1,4 +1,5 @@
 // Goal: a change can be undone without touching what others changed since. It never restores access.
+// @module-tag slow
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { call, type Reply } from '#test/conformance/api-client.ts'
 import { startCluster, type Cluster } from '#test/nodes/cluster.ts'

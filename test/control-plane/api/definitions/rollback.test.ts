@@ -1,5 +1,6 @@
 // Goal: a rollback does not restore removed access, unless the request asks for it. Then the response names the
 // restored credentials.
+// @module-tag slow
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { readSealKeys } from '#shared/definitions/secrets/seal.ts'
 import { call, type Reply } from '#test/conformance/api-client.ts'

@@ -1,4 +1,5 @@
 // Goal: a token for one team cannot reach anything of other teams through internal APIs, names or reverts.
+// @module-tag slow
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Reply } from '#test/conformance/api-client.ts'
 import { startCluster, type Cluster } from '#test/nodes/cluster.ts'

@@ -1,5 +1,6 @@
 // Goal: a gateway reports on the connection of its watch, under its own name only. Method: real APIs of nodes without
 // consensus, and a raw connection.
+// @module-tag slow
 import '#test/kit/test-plugins.ts'
 import { once } from 'node:events'
 import { connect } from 'node:net'

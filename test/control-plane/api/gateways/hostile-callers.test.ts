@@ -1,5 +1,6 @@
 // Goal: no valid message stops a node, or changes what is outside its sender's scope. Method: extreme values for every field of every
 // call and link message, generated from the contracts, and sent with the token of each role.
+// @module-tag slow
 import '#test/kit/test-plugins.ts'
 import { connect } from 'node:net'
 import * as fc from 'fast-check'

@@ -1,5 +1,6 @@
 // Goal: a follower passes many usage reports to the leader in few calls. Method: two real nodes.
 // The relay of the follower runs on a manual clock.
+// @module-tag slow
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Forwarder } from '#control-plane/api/cluster/forward.ts'
 import { LeaderClient } from '#control-plane/api/cluster/leader-client.ts'

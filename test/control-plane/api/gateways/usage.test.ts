@@ -1,4 +1,5 @@
 // Goal: usage over HTTP: reports of gateways, and reads and changes by operators. Method: real APIs of nodes without consensus.
+// @module-tag slow
 import '#test/kit/test-plugins.ts'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { periodEnd } from '#shared/callers/quota-period.ts'

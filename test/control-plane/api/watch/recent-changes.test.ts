@@ -1,3 +1,4 @@
+// @module-tag slow
 import { expect, test } from 'vitest'
 import { encodeChange, RecentChanges } from '#control-plane/api/watch/recent-changes.ts'
 import { readChange, StoredDefinition, UnreadInput } from '#control-plane/base/stored-definition.ts'

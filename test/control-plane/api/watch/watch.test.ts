@@ -1,4 +1,5 @@
 // The test of the replica checks each line by its type. Messages show failed responses.
+// @module-tag slow
 /* oxlint-disable vitest/no-conditional-expect, vitest/valid-expect */
 import { connect, type Socket } from 'node:net'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { expect, test } from 'vitest'
 import { forceNewCluster } from '#control-plane/offline.ts'
 import type { Command } from '#control-plane/ports.ts'

@@ -1,5 +1,6 @@
 // Goal: nodes with different configs at the same revision detect that by themselves, and the minority copies the state of the
 // majority. Method: a stored definition and its hash are changed together, so that every checksum on that disk still matches.
+// @module-tag slow
 import { join } from 'node:path'
 import { Level } from 'level'
 import { expect, onTestFinished, test } from 'vitest'

@@ -1,4 +1,5 @@
 // Goal: history returns each revision exactly as it was written, for all kinds of changes, and takes little space.
+// @module-tag slow
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { HistoryChange, HistoryRecord } from '#control-plane/ports.ts'

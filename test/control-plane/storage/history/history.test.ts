@@ -1,3 +1,4 @@
+// @module-tag slow
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import * as fc from 'fast-check'

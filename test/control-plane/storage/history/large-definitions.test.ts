@@ -1,5 +1,6 @@
 // Goal: large definitions neither inflate the history and backups, nor prevent a rollback. Method: real nodes, and texts that do not
 // compress.
+// @module-tag processes
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { call } from '#test/conformance/api-client.ts'

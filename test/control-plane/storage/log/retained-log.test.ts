@@ -1,5 +1,6 @@
 // Goal: the Raft core reads the same entries from files as from memory. Method: random steps on both, with everything
 // compared. Segments are buffers here.
+// @module-tag slow
 import { expect, test } from 'vitest'
 import { MemoryLog } from '../../raft/memory-log.ts'
 import type { Entry, SnapshotMeta } from '#control-plane/raft/messages.ts'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: worker threads find the Consumers of their step while the supervisor writes later steps into the same memory.
  * Method: real threads, each at its own pace, and a store that changes all the time and reuses its memory.

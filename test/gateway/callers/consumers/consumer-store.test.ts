@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: each worker finds exactly the Consumers of its step, and old ones are freed. Method: random changes to a
  * consumer store and to plain maps, one per step. Workers follow at their own pace, and each is compared with the map

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: workers share exact counters, refused requests count nothing, and a dead worker's holds are released. Method:
  * several tables over one memory in this thread, and real threads that use one limit at full speed.

@@ -1,4 +1,5 @@
 // Goal: the gateway passes h2spec, the conformance suite of HTTP/2 and HPACK. Method: h2spec against a worker with a real target.
+// @module-tag slow
 import { execFile } from 'node:child_process'
 import { expect, onTestFinished, test } from 'vitest'
 import { pathOf } from '#test/programs.ts'

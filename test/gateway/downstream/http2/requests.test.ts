@@ -1,5 +1,6 @@
 // Goal: a malformed HTTP/2 request gets 400 with its reason on its own stream (RFC 9113 8), abuse is counted, and
 // `--http2` switches the protocol off. Method: hand-written frames to a real gateway with a real target.
+// @module-tag slow
 import { connect } from 'node:tls'
 import { afterEach, expect, test } from 'vitest'
 import type { Http2Mode } from '#gateway/downstream/http2-dependencies.ts'

@@ -1,5 +1,6 @@
 // Goal: Streams work in a whole gateway: all workers share their ports, and nodes and operators get reports. Method:
 // `startGateway`, as the command line calls it, with a real node.
+// @module-tag slow
 import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { join } from 'node:path'

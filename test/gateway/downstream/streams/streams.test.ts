@@ -1,5 +1,7 @@
 // Goal: connections of Streams reach the right target, complete, and independent of each other. Method: a worker's
 // Streams in this thread, with real sockets, real TLS, and nginx and haproxy as targets.
+// @module-tag isolated
+// @module-tag slow
 import { execFile, spawn } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { connect, createServer, type Socket } from 'node:net'

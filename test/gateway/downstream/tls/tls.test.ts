@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: TLS works for clients of the gateway. Method: a worker with real sockets and Certificates, and Node's own TLS
  * client.

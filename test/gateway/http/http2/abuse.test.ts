@@ -1,5 +1,6 @@
 // Goal: each way to waste our time ends the connection after bounded work, and is reported by name (RFC 9113 10.5). Ordinary peers
 // stay far from the bounds. Method: floods of frames to an engine whose clock is frozen.
+// @module-tag slow
 import { expect, test } from 'vitest'
 import type { Abuse } from '#gateway/http/http2/abuse-budget.ts'
 import { FLAG, FRAME } from '#gateway/http/http2/frames.ts'

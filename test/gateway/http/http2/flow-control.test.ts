@@ -1,5 +1,6 @@
 // Goal: both directions obey their windows (RFC 9113 5.2 and 6.9), windows follow the pace of a stream, and unread bytes
 // have one bound. Method: an engine without sockets, a sender that counts round trips, and a clock that the test sets.
+// @module-tag slow
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { ByteQueue } from '#gateway/http/http2/byte-queue.ts'

@@ -1,5 +1,7 @@
 // Goal: every batch arrives at least once and in order, whatever fails. Method: a destination that the test controls,
 // and real disks, one of them broken.
+// @module-tag isolated
+// @module-tag slow
 import { mkdir, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, test, vi } from 'vitest'

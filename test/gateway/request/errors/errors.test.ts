@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: error responses are exact to the byte, in the format that the client asks for, with the templates of the API. Method: a worker
  * with a real socket whose API refuses callers without a key.

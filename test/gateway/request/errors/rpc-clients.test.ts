@@ -1,5 +1,6 @@
 // Goal: clients of gRPC-Web and Connect can read the errors of a gateway that has no plugin for them. Method: hand-written requests.
-// The real clients are in test/plugins/grpc-web/browser.real.test.ts.
+// The real clients are in plugins/grpc-web/test/browser.real.test.ts.
+// @module-tag slow
 import '#test/kit/test-plugins.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import type { ApiSpec } from '#shared/definitions/api.ts'

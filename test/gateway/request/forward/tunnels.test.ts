@@ -1,5 +1,6 @@
 // Goal: other protocols pass unchanged, on the route that they began with. Method: raw sockets on both sides of a gateway; the
 // protocol in between is an echo, because the gateway must not care.
+// @module-tag slow
 import { createHash, randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: records are written as bytes, and exactly match their formats. Method: random requests with long texts, escapes
  * and non-ASCII characters, compared with a second implementation that uses strings.

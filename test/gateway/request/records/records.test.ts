@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Goal: access records describe requests correctly, in every format. Method: a worker with real sockets and real
  * targets. Records are read where the worker sends them.

@@ -1,5 +1,6 @@
 // Goal: an API whose plugin blocks the worker delays other APIs and callers by a few steps, not by its whole backlog. Method: a plugin
 // that blocks in each kind of phase. Tests count its steps, so they do not depend on the speed of the machine.
+// @module-tag slow
 import '#test/kit/test-plugins.ts'
 import { constants } from 'node:http2'
 import { connect } from 'node:net'

@@ -1,5 +1,6 @@
 // Goal: a connection to a target is reused only while that is safe, and a request is repeated only as its upstream allows. Method:
 // targets that close, fail and respond as application servers do. application-servers.real.test.ts has the originals.
+// @module-tag slow
 import { writeFile } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'

@@ -1,5 +1,6 @@
 // Goal: targets on Unix sockets work like others, but only below the folders of --allow-sockets. Method: a whole gateway, and
 // servers on sockets in a temporary folder.
+// @module-tag slow
 import { once } from 'node:events'
 import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'

@@ -1,4 +1,6 @@
 // Method: the test controls clock and timers, so it need not wait ten seconds.
+// @module-tag isolated
+// @module-tag slow
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { Deadlines } from '#gateway/base/deadlines.ts'
 import type { UpstreamFailure } from '#gateway/upstream/connections/upstream-connection.ts'

@@ -1,5 +1,6 @@
 // Goal: node:http's parser understands every accepted message in the same way, and each stricter rule has a stated
-// reason. Method: generated and damaged streams with a new seed each time. `npm run fuzz` runs the same for longer.
+// reason. Method: generated and damaged streams with a new seed each time. `npx node test/shared/http1/fuzz/main.ts` runs the same for longer.
+// @module-tag slow
 import { expect, test } from 'vitest'
 import { Random } from '#shared/random.ts'
 import { newTally, step } from './compare.ts'

@@ -1,4 +1,4 @@
-// npm run fuzz -- [--messages N | --minutes N] [--seed N]: reads generated and damaged messages with our parser and
+// npx node test/shared/http1/fuzz/main.ts [--messages N | --minutes N] [--seed N]: reads generated and damaged messages with our parser and
 // that of node:http.
 // Prints where ours was stricter and why. Exits 1 if the two disagree.
 import { parseArgs } from 'node:util'

@@ -1,3 +1,4 @@
+// @module-tag slow
 import '#test/kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'

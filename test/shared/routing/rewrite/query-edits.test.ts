@@ -1,5 +1,6 @@
 // Goal: edits of the query work as specified, and touch nothing else. Method: random queries and edits, against a second
 // implementation that works on decoded lists of names and values.
+// @module-tag slow
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { RouteSpec } from '#shared/definitions/api.ts'

@@ -1,4 +1,4 @@
-// npm run fuzz:http2 -- [--messages N] [--seed N]: compares our HTTP/2 engine with node:http2, as client and as server.
+// npx node test/gateway/http/http2/fuzz/main.ts [--messages N] [--seed N]: compares our HTTP/2 engine with node:http2, as client and as server.
 // Prints where either was stricter and why. Exits 1 if the two disagree.
 import { parseArgs } from 'node:util'
 import { newTally } from './messages.ts'

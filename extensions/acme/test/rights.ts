@@ -1,0 +1,8 @@
+import { WRITERS, type Rights } from '#test/control-plane/api/rights.ts'
+
+/** Who may make the calls of the extension. */
+export const rights = {
+  'POST /v1/certificates/{name}/renew': WRITERS,
+} satisfies Rights
+
+export const readOnlyKinds = ['AcmeAccount', 'AcmeOrder']

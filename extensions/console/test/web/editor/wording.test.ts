@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest'
+import { pluginText } from '#extensions/console/web/editor/compact/wording.ts'
+import { PLUGIN_GROUPS } from '#shared/plugins/definition.ts'
+import { DECLARATIONS } from '#shared/plugins/declared.ts'
+import { SCHEMAS } from './schemas.ts'
+
+test.each([
+  [{ limits: [{ limit: 600, windowMs: 60_000 }] }, '600 per minute'],
+  [{ limits: [{ limit: 5, windowMs: 90_000 }, { limit: 2 }] }, '5 per 90 seconds, 2 at a time'],
+  [
+    { quotas: [{ limit: 1_000, count: 'input-tokens', period: 'month' }] },
+    '1,000 input tokens per month',
+  ],
+  [{ quotas: [{ limit: 0.5, count: 'cost', period: 'day' }] }, '0.5 EUR per day'],
+  [{ defaultSeconds: 7_200 }, '2 hours'],
+  [{ networks: ['10.0.0.0/8', '::1'] }, '10.0.0.0/8 and 1 more'],
+  [false, 'disabled'],
+])('%j reads as "%s"', (options, text) => {
+  expect(pluginText(options, 'EUR')).toBe(text)
+})
+
+test('every built-in plugin is in a group of the catalog', () => {
+  for (const name of DECLARATIONS.keys())
+    expect(PLUGIN_GROUPS).toContain(SCHEMAS[`plugin.${name}`]?.['x-group'])
+})

@@ -1,0 +1,6 @@
+import { WRITERS, type Rights } from '#test/control-plane/api/rights.ts'
+
+/** Who may make the calls of the extension. */
+export const rights = {
+  'POST /v1/imports/openapi': WRITERS,
+} satisfies Rights

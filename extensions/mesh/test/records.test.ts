@@ -1,0 +1,176 @@
+// Goal: totals, the impact preview and `explain --request` understand the records of the mesh port and the outbound port. Method: real
+// calls through an edge gateway and two sidecars, recorded by a real node.
+// @module-tag processes
+import assert from 'node:assert/strict'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { orderHops, type PastRequest } from '#cli/past-requests.ts'
+import { raftway } from '#test/cli/terminal.ts'
+import { until } from '#test/kit/until.ts'
+import { addToken } from '#test/nodes/tokens.ts'
+import { accessRecord } from '#test/shared/records/access-record.ts'
+import { ANALYTICS } from '#extensions/analytics/test/store/store-options.ts'
+import { callThrough } from './applications.ts'
+import { TestMesh } from './test-mesh.ts'
+
+let mesh: TestMesh
+let spec: object
+const payments = (more: object) => ({
+  kind: 'Api',
+  name: 'payments',
+  labels: { team: 'payments' },
+  spec: { ...spec, ...more },
+})
+const run = (line: string, { token = mesh.cluster.adminToken, stdin = '' } = {}) =>
+  raftway(line.split(' '), {
+    stdin,
+    env: { RAFTWAY_CONTROL: mesh.cluster.url(0), RAFTWAY_TOKEN: token },
+  })
+const json = async (line: string) => JSON.parse((await run(`${line} -o json`)).out)
+const preview = async (operation: object) =>
+  (await mesh.admin('POST /v1/impact', { operations: [{ op: 'put', ...operation }] })).body
+const BOTH = [
+  { name: 'orders', requests: 3 },
+  { name: 'edge', requests: 1 },
+]
+
+beforeAll(async () => {
+  mesh = await TestMesh.start({ analytics: ANALYTICS })
+  const { port } = await mesh.addService('payments', { callers: [] })
+  const upstream = `http://127.0.0.1:${port}`
+  spec = { groups: ['payments'], callers: ['orders', 'edge'], routes: [{ path: '/' }], upstream }
+  const publicApi = (name: string, more: object) => ({
+    kind: 'Api',
+    name,
+    spec: { routes: [{ path: '/' }], upstream, ...more },
+  })
+  const definitions = [
+    payments({}),
+    publicApi('site', { groups: ['payments', 'orders'] }),
+    publicApi('edge', { groups: ['edge'], upstream: { discover: { group: 'payments' } } }),
+  ]
+  const operations = definitions.map((each) => ({ op: 'put', ...each }))
+  assert.equal((await mesh.admin('POST /v1/transactions', { operations })).status, 200)
+  await mesh.addSidecar('payments', { name: 'pay' })
+  await mesh.whenReady('payments', 1)
+  const [orders, edge, stranger] = await Promise.all([
+    mesh.addSidecar('orders', { name: 'orders' }),
+    mesh.addSidecar('edge', { name: 'edge' }),
+    mesh.addSidecar('stranger', { name: 'stranger' }),
+  ])
+  const withId = (id: string) => ({ headers: { 'x-request-id': id } })
+  const calls = [
+    await orders.call('http://payments/pay', withId('from-orders')),
+    await orders.call('http://payments/pay'),
+    await orders.call('http://payments.mesh/refunds'),
+    await callThrough(edge.httpPort, 'http://shop.example/pay', withId('from-edge')),
+    await stranger.call('http://payments/pay', withId('refused')),
+  ]
+  const statuses = calls.map(({ status }) => status)
+  assert.deepEqual(statuses, [200, 200, 200, 200, 403])
+  await until('all records', async () => (await json('requests')).items.length === 9)
+})
+afterAll(() => mesh.close())
+
+test('totals count a call once, and can be grouped and filtered by both services', async () => {
+  const count = async (by: string, more = '') =>
+    Object.fromEntries(
+      (await json(`stats --by ${by}${more}`)).rows.map((row: Record<string, unknown>) => [
+        row[by],
+        row['requests'],
+      ]),
+    )
+  expect(await count('api')).toEqual({ payments: 4, edge: 1, null: 1 })
+  expect(await count('code', ' --filter api:')).toEqual({ CALLER_NOT_ALLOWED: 1 })
+  expect(await count('callerService', ' --filter api:payments')).toEqual({ orders: 3, edge: 1 })
+  expect(await count('path', ' --filter callerService:orders')).toEqual({
+    '/pay': 2,
+    '/refunds': 1,
+  })
+  expect(await count('group', ' --filter calledService:payments')).toEqual({
+    orders: 3,
+    stranger: 1,
+  })
+})
+
+test('diff --impact names the services that would lose their place in callers', async () => {
+  const { out } = await run('diff -f - --impact', {
+    stdin: JSON.stringify(payments({ callers: [] })),
+  })
+  expect(out).toMatch(
+    /Impact on 5 recorded requests:\n {2}4 requests from 2 services would be cut off with 403 CALLER_NOT_ALLOWED .* orders \(3\), edge \(1\)\n$/,
+  )
+  const routes = [{ path: '/' }, { path: '/refunds', callers: ['edge'] }]
+  expect((await preview(payments({ routes }))).effects).toMatchObject([
+    { effect: 'refused', routes: ['GET /refunds'], services: [{ name: 'orders', requests: 1 }] },
+  ])
+})
+
+test.for([
+  ['is deleted', () => ({ op: 'delete', kind: 'Api', name: 'payments' })],
+  ['moves to another group', () => payments({ groups: ['billing'] })],
+] as const)('all callers are cut off if the API %s', async ([, operation]) => {
+  const { effects, opened } = await preview(operation())
+  expect(effects).toMatchObject([{ effect: 'unrouted', api: 'payments', services: BOTH }])
+  expect(opened).toBeUndefined()
+})
+
+test('removing callers cuts off the services, and opens the API to the public', async () => {
+  const open = payments({ callers: undefined, hosts: ['payments'] })
+  expect(await preview(open)).toMatchObject({
+    opened: [{ api: 'payments', accessList: 'callers' }],
+    effects: [{ effect: 'unrouted', services: BOTH }],
+  })
+  expect((await run('diff -f - --impact', { stdin: JSON.stringify(open) })).out).toContain(
+    'Without callers, the API payments would be open on the public ports',
+  )
+})
+
+test('calls between services never count for a public API, or against a wider list', async () => {
+  expect((await preview({ op: 'delete', kind: 'Api', name: 'site' })).effects).toEqual([])
+  expect((await preview(payments({ callers: ['*'] }))).effects).toEqual([])
+  expect((await json('unused')).routes).toMatchObject([{ api: 'site' }])
+})
+
+test('a new limit is replayed for each calling service', async () => {
+  const limits = [{ name: 'day', limit: 2, windowMs: 86_400_000 }]
+  expect(
+    (await preview(payments({ plugins: { 'rate-limit': { limits } } }))).effects,
+  ).toMatchObject([{ effect: 'limited', services: [{ name: 'orders', requests: 1 }] }])
+})
+
+test('explain --request shows each hop, in order', async () => {
+  const { exit, out } = await run('explain --request from-orders')
+  expect(exit).toBe(0)
+  expect(out).toMatch(
+    /^hop 1 of 2: \S+ on orders, .*outgoing call from orders to payments.*hop 2 of 2: \S+ on pay, .*call from orders to the service payments: allowed.*Api\/payments route 0/s,
+  )
+  expect(out).not.toMatch(/Api\/site|no route/)
+  expect((await json('explain --request from-edge')).hops).toMatchObject([
+    { request: { gateway: 'edge' }, matched: { api: 'edge' } },
+    { request: { gateway: 'pay' }, matched: { api: 'payments' }, call: { from: 'edge' } },
+  ])
+  const refused = await run('explain --request refused')
+  expect(refused.out).toContain('403 CALLER_NOT_ALLOWED\n  outgoing call from stranger to payments')
+  expect(refused.out).not.toContain('no route')
+})
+
+test("a team's token sees only the hops through its APIs", async () => {
+  const scope = { labels: { team: 'payments' } }
+  const token = await addToken(mesh.cluster, 'team', { role: 'viewer', scope })
+  const { out } = await run('explain --request from-edge -o json', { token })
+  expect(JSON.parse(out).hops).toMatchObject([{ request: { gateway: 'pay' } }])
+})
+
+test.for([-5_000, 0, 5_000])('hops stay in order if a clock is off by %i ms', (skewMs) => {
+  const hop = (group: string, atMs: number, durationMs: number, more = {}): PastRequest => ({
+    ...accessRecord({ group, gateway: group, durationMs, ...more }),
+    time: new Date(1e12 + atMs).toISOString(),
+  })
+  const hops = [
+    hop('edge', 0, 30),
+    hop('orders', skewMs + 1, 28, { callerService: 'edge' }),
+    hop('orders', skewMs + 5, 9, { calledService: 'payments' }),
+    hop('payments', 6, 10, { callerService: 'orders' }),
+  ]
+  expect(orderHops(hops.toReversed())).toEqual(hops)
+})

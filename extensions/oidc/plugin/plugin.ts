@@ -1,0 +1,46 @@
+import { definePlugin } from 'raftway/define'
+import type { OidcOptions } from './options.ts'
+import { plansOfScopes } from '#plugins/auth/tokens/scope-plans.ts'
+
+export default definePlugin({
+  name: 'oidc',
+  group: 'Authentication',
+  summary: 'Sends users to an OpenID provider to log in, and keeps their session in a cookie.',
+  codes: [
+    'ACCESS_DENIED',
+    'IDENTITY_UNAVAILABLE',
+    'LOGIN_FAILED',
+    'LOGIN_REQUIRED',
+    'PLUGIN_UNUSABLE',
+    'SCOPE_INSUFFICIENT',
+  ],
+  role: 'authenticator',
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+    testCredentials: () => import('./test-credentials.ts'),
+    service: () => import('./service.ts'),
+  },
+  definition: {
+    impact: { credentials: 'claims' },
+    targets: ({ issuer }) => [{ path: 'issuer', url: issuer }],
+    assignsPlans: plansOfScopes,
+    returnPaths: {
+      options: ['callbackPath', 'logoutPath'],
+      // Such routes can open each other's sessions, even if they use them differently.
+      areCompatible: (a: OidcOptions, b: OidcOptions) =>
+        a.issuer === b.issuer &&
+        a.clientId === b.clientId &&
+        a.cookie === b.cookie &&
+        a.sessionSecret.secret === b.sessionSecret.secret,
+    },
+    secrets: ({ clientSecret, issuer, sessionSecret }: Partial<OidcOptions>) => [
+      {
+        path: 'clientSecret',
+        secret: clientSecret?.secret,
+        sentTo: { path: 'issuer', url: issuer },
+      },
+      { path: 'sessionSecret', secret: sessionSecret?.secret, signsLogins: true },
+    ],
+  },
+})

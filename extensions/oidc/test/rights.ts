@@ -1,0 +1,6 @@
+import { type Rights } from '#test/control-plane/api/rights.ts'
+
+/** Who may make the calls of the extension. */
+export const rights = {
+  'POST /v1/gateways/{name}/renewals': ['admin', 'gateway'],
+} satisfies Rights

@@ -1,0 +1,46 @@
+// Goal: operators and clients can read what is left of limits in Redis. Method: a worker with a real socket, and a real redis-server.
+// @module-tag slow
+import { expect, test } from 'vitest'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
+import { readingsOf } from '#test/gateway/support/readings.ts'
+import { shop, told } from '#plugins/limits/test/usage-support.ts'
+import { benchOf, consumer, withKey } from '#test/gateway/support/plugin-bench.ts'
+import { needs } from '#test/skips/needs.ts'
+import { limitsOf, RedisServer } from './redis-server.ts'
+
+const HOUR = { limit: 100, windowMs: 3_600_000 }
+
+test('counters in Redis are read from Redis while it responds', needs('redis-server'), async () => {
+  const redis = await RedisServer.open()
+  const { limits: limitStore } = await limitsOf(redis.settings)
+  const all = { ...HOUR, name: 'all', algorithm: 'fixed-window', scope: 'cluster' } as const
+  const slow = { name: 'slow', limit: 2, algorithm: 'concurrency', scope: 'cluster' } as const
+  const ada: ConsumerSpec = { ...withKey('k'), limits: [{ ...all, windowMs: 86_400_000 }, slow] }
+  const api = { plugins: { 'key-auth': {} } }
+  const bench = await benchOf(api, { limitStore, epochMs: Date.now }, [consumer('ada', ada)])
+  await bench.get('X-Api-Key: k')
+  expect(await readingsOf(bench, { api, ada, gold: {} })).toEqual(['all * 99', 'slow * '])
+  await redis.close()
+  expect(await readingsOf(bench, { api, ada, gold: {} })).toEqual(['all * ', 'slow * '])
+  limitStore.close()
+})
+
+test('limits that a Redis counts, while it responds', needs('redis-server'), async () => {
+  const redis = await RedisServer.open()
+  const { limits: limitStore } = await limitsOf(redis.settings)
+  const shared = { scope: 'cluster', windowMs: 86_400_000, algorithm: 'fixed-window' } as const
+  const limits = [
+    { name: 'all', limit: 5, ...shared },
+    { name: 'slow', limit: 1, algorithm: 'concurrency', scope: 'cluster' } as const,
+  ]
+  const plugins = { 'key-auth': {}, 'rate-limit': { limits } }
+  const ada = consumer('ada', withKey('k'))
+  const bench = await shop(plugins, [ada], limitStore)
+  await bench.get('X-Api-Key: k')
+  for (const left of [4, 4]) {
+    expect(await told(bench)).toMatchObject({ limits: [{ left }, { left: null }] })
+  }
+  await redis.close()
+  expect(await told(bench)).toMatchObject({ limits: [{ name: 'all', limit: 5, left: null }, {}] })
+  limitStore.close()
+})

@@ -1,7 +1,0 @@
-// Goal: limits of scope cluster keep their contract without a store. Method: requests to a worker that counts in memory.
-import { describe } from 'vitest'
-import { testClusterLimits } from '../contract.ts'
-
-describe('limits in memory', () => {
-  testClusterLimits(() => Promise.resolve(null))
-})

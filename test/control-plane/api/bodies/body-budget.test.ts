@@ -5,6 +5,7 @@ import {
   BodyBudget,
 } from '#control-plane/api/bodies/body-budget.ts'
 import { isRaftwayError } from '#shared/errors.ts'
+import { until } from '#test/kit/until.ts'
 
 const KIB = 1024
 
@@ -49,9 +50,8 @@ test('when the budget is exhausted, the slowest sender is rejected', async () =>
   // A sender that has just started does not count as slow.
   late.add(Buffer.alloc(2 * KIB))
   expect(await codeOf(late)).toBe('OVERLOADED')
-  await new Promise((resolve) => {
-    setTimeout(resolve, 1_000)
-  })
+  // A timer may fire a little before its time, by the clock that the budget reads.
+  await until('both bodies are a second old', () => performance.now() - quick.beganMs >= 1_000)
   quick.add(Buffer.alloc(2 * KIB))
   quick.end()
   expect([await codeOf(slow), await codeOf(quick)]).toEqual(['OVERLOADED', 'whole'])

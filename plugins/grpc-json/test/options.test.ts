@@ -91,7 +91,7 @@ test('{file: PATH} reads the binary file, in YAML and in TypeScript, and base64 
 
 test('the library loads only when a definition uses the plugin', () => {
   const script = `await import('#bin/modules.ts')
-    const { example, schema } = await import('../options.ts')
+    const { example, schema } = await import('#plugins/grpc-json/options.ts')
     const { cache } = (await import('node:module')).createRequire(process.cwd() + '/')
     const isLoaded = () => Object.keys(cache).some((file) => file.includes('@bufbuild'))
     console.log(isLoaded(), schema.safeParse(example).success, isLoaded())`

@@ -47,7 +47,7 @@ describe('the full run', needs('git'), () => {
   test('continues after a failed group, and leaves only that one to repeat', async () => {
     await runGroups(root, [BAD, GOOD], NEVER)
     expect(formatResults(root, [BAD, GOOD]).split('\n').slice(2)).toEqual([
-      expect.stringMatching(/^\| bad \| failed \| 0 passed /),
+      expect.stringMatching(/^\| bad +\| failed \| 0 passed /),
       expect.stringMatching(/^\| good +\| passed \| 3 passed, 1 skipped \| \d+ s +\| \w{7,} \|$/),
     ])
     expect(await readLog('bad')).toBe('0 passed\n')

@@ -36,8 +36,9 @@ export const DOC_DIR = 'usr/share/doc/raftway'
 /** Documentation that nodes serve. DOC_DIR only links to it, because systems may omit that folder (Debian Policy 12.3). */
 const SERVED = ['CHANGELOG.md', 'SECURITY.md', 'deploy', 'docs', 'examples']
 
-/** Files that only development needs. Libraries bring types, source maps, and C++ to compile. */
-const DEVELOPMENT = /\.([mc]?ts|map|markdown|cc|cpp|c|h|gypi?|tsbuildinfo)$/
+/** Files that only development needs. Libraries bring types, source maps, tests, and C++ to compile. */
+const DEVELOPMENT =
+  /\.([mc]?ts|map|markdown|cc|cpp|c|h|gypi?|tsbuildinfo)$|\/(tests?|__tests__)\/|[./](test|spec)\.js$/
 
 /**
  * Writes the program into `tree`, with its own Node and production dependencies, all for the given architecture. The
@@ -121,7 +122,8 @@ async function removeDevelopment(modules: string, architecture: Architecture): P
     const path = join(entry.parentPath, entry.name)
     const isForeign = path.includes('/prebuilds/') && !path.includes(prebuilt)
     const isMusl = path.endsWith('.musl.node')
-    if (entry.isFile() && (isForeign || isMusl || DEVELOPMENT.test(entry.name))) await rm(path)
+    if (entry.isFile() && (isForeign || isMusl || DEVELOPMENT.test(path.slice(modules.length))))
+      await rm(path)
   }
   await run('find', [modules, '-type', 'd', '-empty', '-delete'])
 }

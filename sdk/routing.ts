@@ -13,6 +13,7 @@ export { isAmbiguousPath, toLenientPath, normalPath } from '#shared/routing/matc
 // Upstreams
 export type { CompiledUpstream } from '#shared/routing/types.ts'
 export { findUpstream } from '#gateway/request/phases/plugin.ts'
+export { upstreamFor } from '#gateway/request/context.ts'
 export { definitionKey } from '#shared/changes.ts'
 export type {
   AttemptTarget,

@@ -10,6 +10,12 @@ export function definitionKey(kind: string, name: string): string {
   return `${kind}/${name}`
 }
 
+/** Returns the kind and name in the key of a definition, or in that of an inline upstream, such as `Api/shop /orders`. */
+export function splitKey(key: string): { readonly kind: string; readonly name: string } {
+  const [kind = '', name = ''] = key.split(/[/ ]/, 2)
+  return { kind, name }
+}
+
 /** The key of Defaults, of which there is one. */
 export const DEFAULTS_KEY = definitionKey('Defaults', 'default')
 

@@ -1,5 +1,5 @@
 /**
- * The states of a target, from best to worst. `starting` does not yet have its full share, and `out` has weight 0. `failing` still gets
+ * The states of a target, from best to worst. `starting` waits for its first check or is in its slow start, and `out` has weight 0. `failing` still gets
  * requests, but the latest ones failed. `ejected` and `down` get none, because of failed requests or failed health checks.
  */
 export const TARGET_STANDINGS = ['up', 'starting', 'out', 'failing', 'ejected', 'down'] as const

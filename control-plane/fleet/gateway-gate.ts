@@ -1,3 +1,4 @@
+import { splitKey } from '#shared/changes.ts'
 import { BoundedMap } from '#shared/bounded-map.ts'
 import { parseKind, type Kind } from '#shared/definitions/kinds.ts'
 import { RaftwayError } from '#shared/errors.ts'
@@ -143,9 +144,9 @@ export class GatewayGate {
     return this.#options.groups.scopes.includes(group, kind, name)
   }
 
-  /** Like `isInScope`, for a key such as `Upstream/pets`, or `Api/shop/0` for a part of a definition. */
+  /** Like `isInScope`, for a key such as `Upstream/pets`, or `Api/shop /orders` for a part of a definition. */
   isKeyInScope(sender: Sender, key: string): boolean {
-    const [prefix = '', name = ''] = key.split('/')
+    const { kind: prefix, name } = splitKey(key)
     const kind = parseKind(prefix)
     return kind !== null && this.isInScope(sender, kind, name)
   }

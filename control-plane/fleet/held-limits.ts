@@ -2,6 +2,7 @@ import { catalog } from '#shared/plugins/catalog.ts'
 import { listRateLimits } from '#shared/callers/plugin-limits.ts'
 import { optionsOf, listPluginRules } from '#shared/plugins/sections.ts'
 import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
+import { apiOfRoute, routeName } from '#shared/definitions/route-name.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
@@ -27,7 +28,7 @@ type Caller = {
 export type HeldLimit = {
   readonly limit: RateLimitSpec
   readonly from: Source | { readonly type: 'api'; readonly name: string }
-  /** The name of an API, `petstore/0` for a route, or the limit's own bucket. EVERYWHERE: all APIs share the count. */
+  /** The name of an API or a route, or the limit's own bucket. EVERYWHERE: all APIs share the count. */
   readonly bucket: string
   /** The only API that counts in the bucket. */
   readonly api?: string
@@ -47,7 +48,7 @@ type HeldCounter = {
 type ApiKey = NonNullable<NonNullable<ConsumerSpec['credentials']>['keys']>[number]
 
 /** A route of an API, as access rules and counters identify it. */
-type RouteLocation = { readonly api: string; readonly path: string; readonly id: string }
+type RouteLocation = { readonly api: string; readonly path: string; readonly name: string }
 
 /**
  * Finds every rate limit that applies to a Consumer: its own, those of its Plans, and those of routes it may call that
@@ -81,12 +82,12 @@ export class HeldLimits {
     const ofApi = mergePlugins(defaults, spec.plugins)
     const isReported = this.#distinguishesRoutes || listRateLimits(ofApi).some(countsByRoute)
     let isPlainDone = false
-    for (const [at, route] of spec.routes.entries()) {
+    for (const route of spec.routes) {
       // Most routes inherit everything from their API. We check one of them for all, because there may be a million.
       const isPlain = route.plugins === undefined && !isReported
       if (isPlain && isPlainDone) continue
       isPlainDone ||= isPlain
-      const place = { api, path: route.path, id: `${api}/${at}` }
+      const place = { api, path: route.path, name: routeName(api, route) }
       if (!isNamed(access, place)) continue
       const plugins = mergePlugins(ofApi, route.plugins)
       // Without authentication there is no Consumer.
@@ -94,7 +95,7 @@ export class HeldLimits {
       if (listPluginRules(plugins).some(({ rules }) => rules.exemptsFromLimits)) continue
       const isOwn = optionsOf(route.plugins, catalog().limiter) !== undefined
       const own = isEnforced(optionsOf(plugins, catalog().limiter)) ? listRateLimits(plugins) : []
-      for (const merged of mergeLimits(own, this.#given, isOwn ? place.id : api))
+      for (const merged of mergeLimits(own, this.#given, isOwn ? place.name : api))
         this.#add(merged, place)
     }
   }
@@ -121,7 +122,7 @@ export class HeldLimits {
     const id = JSON.stringify([bucket, limit.name, limit.limit, limit.windowMs, counters])
     if (this.#held.has(id)) return
     const from = given?.from ?? ({ type: 'api', name: place.api } as const)
-    const isOwn = limit.bucket === undefined && bucket.split('/')[0] === place.api
+    const isOwn = limit.bucket === undefined && apiOfRoute(bucket) === place.api
     this.#held.set(id, { limit, from, bucket, counters, ...(isOwn && { api: place.api }) })
   }
 
@@ -159,7 +160,7 @@ export class HeldLimits {
     if (part === 'consumer') return this.#caller.name
     if (part === 'key') return typeof apiKey?.hash === 'string' ? apiKey.hash : undefined
     if (part === 'api') return place?.api
-    if (part === 'route') return place?.id
+    if (part === 'route') return place?.name
     return typeof part === 'object' && 'label' in part
       ? this.#caller.labels?.[part.label]
       : undefined

@@ -118,19 +118,19 @@ tests:
           values: '0+61x30',
         }
       - {
-          series: 'raftway_gateway_route_requests_total{job="gws",instance="gw1",api="pets",route="pets/0",class="2xx"}',
+          series: 'raftway_gateway_route_requests_total{job="gws",instance="gw1",api="pets",route="pets /",class="2xx"}',
           values: '0+60x30',
         }
       - {
-          series: 'raftway_gateway_route_requests_total{job="gws",instance="gw1",api="pets",route="pets/0",class="5xx"}',
+          series: 'raftway_gateway_route_requests_total{job="gws",instance="gw1",api="pets",route="pets /",class="5xx"}',
           values: '0+60x30',
         }
       - {
-          series: 'raftway_gateway_route_requests_total{job="gws",instance="gw1",api="shop",route="shop/0",class="2xx"}',
+          series: 'raftway_gateway_route_requests_total{job="gws",instance="gw1",api="shop",route="shop /",class="2xx"}',
           values: '0+600x30',
         }
       - {
-          series: 'raftway_gateway_route_requests_total{job="gws",instance="gw1",api="shop",route="shop/0",class="5xx"}',
+          series: 'raftway_gateway_route_requests_total{job="gws",instance="gw1",api="shop",route="shop /",class="5xx"}',
           values: '0+1x30',
         }
     alert_rule_test:

@@ -70,7 +70,7 @@ function gatewayText(): string {
     else handle.observe(1, labels)
   }
   worker.requestEnded({
-    route: 'api/0',
+    route: 'api /',
     status: 200,
     grpcStatus: 0,
     durationMs: 1,
@@ -80,7 +80,7 @@ function gatewayText(): string {
   worker.upstreamResponded('Upstream/a', 200, 1)
   worker.upstreamFailed('Upstream/a', 'UPSTREAM_TIMEOUT')
   worker.pluginRan('api validate', 1)
-  worker.pathWasAmbiguous('api/0')
+  worker.pathWasAmbiguous('api /')
   const streams = new StreamMetrics(memory, 0)
   streams.began('a')
   streams.failed('a', 'UPSTREAM_TIMEOUT')

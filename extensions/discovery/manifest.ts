@@ -11,9 +11,13 @@ export const discovery = defineExtension({
       host: ({ name, type, server }) =>
         type === 'srv' || server !== undefined ? null : { name, path: 'name' },
       hasTrustedNames: ({ server }) => server === undefined,
+      timingOptions: ['ttlMsMin'],
     },
-    http: { schema: async () => (await loadSchemas()).httpSchema },
-    file: { schema: async () => (await loadSchemas()).fileSchema },
+    http: {
+      schema: async () => (await loadSchemas()).httpSchema,
+      timingOptions: ['intervalMs', 'timeoutMs'],
+    },
+    file: { schema: async () => (await loadSchemas()).fileSchema, timingOptions: ['intervalMs'] },
     kubernetes: {
       schema: async () => (await loadSchemas()).kubernetesSchema,
       // A pod has the name of its Service.

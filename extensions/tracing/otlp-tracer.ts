@@ -223,7 +223,9 @@ function buildSpans(context: RequestContext, trace: Trace, times: SpanTimes): re
       text('client.address', exchange.clientAddress),
       int('http.response.status_code', status),
       ...(grpcStatus === null ? [] : [int('rpc.grpc.status_code', grpcStatus)]),
-      ...(route === null ? [] : [text('http.route', route.path), text('raftway.route', route.id)]),
+      ...(route === null
+        ? []
+        : [text('http.route', route.path), text('raftway.route', route.name)]),
       ...(context.requestId === null ? [] : [text('raftway.request_id', context.requestId)]),
       ...(code === null ? [] : [text('error.type', code)]),
     ],
@@ -240,7 +242,9 @@ function buildSpans(context: RequestContext, trace: Trace, times: SpanTimes): re
       text('http.request.method', method),
       text('url.full', `${target}${context.outgoing.path.split('?', 1)[0] ?? ''}`),
       int('http.response.status_code', status),
-      ...(route === null ? [] : [text('raftway.upstream', route.upstreamKey)]),
+      ...(route === null
+        ? []
+        : [text('raftway.upstream', context.upstream?.key ?? route.upstreamKey)]),
       ...(attempts > 1 ? [int('http.request.resend_count', attempts - 1)] : []),
     ],
   }

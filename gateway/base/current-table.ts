@@ -5,12 +5,12 @@ import {
   EMPTY_TABLE,
   findApi,
   hasGuards,
-  hasRoute,
-  hasUpstream,
+  findRoute,
   isStricter,
   matchRoute,
   effectivePlugins,
   upstreamOf,
+  upstreamSpecAt,
   type RoutingTable,
 } from '#shared/routing/table.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
@@ -32,14 +32,14 @@ export class CurrentTable {
   /** Whether a target could interpret some path as belonging to a stricter route. */
   hasGuards = false
 
-  /** Whether a route with this id exists now. */
-  hasRoute(id: string): boolean {
-    return hasRoute(this.table, id)
+  /** Whether a route with this name exists now. */
+  hasRoute(name: string): boolean {
+    return findRoute(this.table, name) !== undefined
   }
 
   /** Whether an upstream with this key exists now. */
   hasUpstream(key: string): boolean {
-    return hasUpstream(this.table, key)
+    return upstreamSpecAt(this.table, key) !== undefined
   }
 
   /** Returns the route that would serve a request. Null: none matches. */
@@ -57,7 +57,12 @@ export class CurrentTable {
     return findApi(this.table, name)?.definition.spec
   }
 
-  /** Returns an upstream by its key, as a route has it. */
+  /** Returns the revision that created an API. It distinguishes the API from a deleted one of the same name. 0: unknown. */
+  createdRevisionOf(api: string): number {
+    return findApi(this.table, api)?.definition.createdRevision ?? 0
+  }
+
+  /** Returns the current version of an upstream. For the version that a request keeps, use `upstreamFor`. */
   upstreamOf(key: string): CompiledUpstream | undefined {
     return upstreamOf(this.table, key)
   }

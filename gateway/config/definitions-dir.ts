@@ -33,6 +33,8 @@ const DEFINITIONS_POLL_MS = 2_000
 const DEFINITIONS_QUIET_POLL_MS = 10_000
 /** Delay after the first file change, so that files written together are read together. */
 const DEFINITIONS_SETTLE_MS = 50
+/** How long a gateway waits for the contents of a file of `--definitions` that has become empty. @limit Definitions */
+const EMPTIED_FILE_MS = 10_000
 
 /** All definitions of a directory, complete and compiled once. */
 export type DirectoryConfig = {
@@ -47,6 +49,8 @@ export type DirectoryOptions = {
   readonly group?: string | undefined
   /** Its `allowFiles` also applies to `{file: PATH}`, and to links in the directory. */
   readonly variables?: VariableSources
+  /** Default EMPTIED_FILE_MS. */
+  readonly emptiedMs?: number
 }
 
 const NO_VARIABLES: VariableSources = { files: [], names: [], environment: {} }
@@ -60,12 +64,17 @@ export class DefinitionsDirectory {
   readonly #path: string
   readonly #group: string
   readonly #variables: VariableSources
+  readonly #emptiedMs: number
   readonly #logger: Logger
   readonly #onConfig: (config: DirectoryConfig) => void
   #watcher: FSWatcher | null = null
   #poll: NodeJS.Timeout | null = null
   #settle: NodeJS.Timeout | null = null
   #fingerprint = ''
+  /** The files that had contents at the last load. */
+  #filled: ReadonlySet<string> = new Set()
+  /** Since when one of them has been empty. Null: none is. */
+  #emptiedAtMs: number | null = null
   /** The files that the last load found in `{file: PATH}`. */
   #referenced: readonly string[] = []
   /** The number in `REVISION` and the hash of the last valid config. */
@@ -80,10 +89,15 @@ export class DefinitionsDirectory {
     path: string,
     logger: Logger,
     onConfig: (config: DirectoryConfig) => void,
-    { group = DEFAULT_GROUP, variables = NO_VARIABLES }: DirectoryOptions = {},
+    {
+      group = DEFAULT_GROUP,
+      variables = NO_VARIABLES,
+      emptiedMs = EMPTIED_FILE_MS,
+    }: DirectoryOptions = {},
   ) {
     this.#path = path
     this.#group = group
+    this.#emptiedMs = emptiedMs
     this.#variables = variables
     this.#logger = logger
     this.#onConfig = onConfig
@@ -146,22 +160,41 @@ export class DefinitionsDirectory {
     // Nodes write `REVISION` even for an empty config. Without it, the files were deleted or are not there yet.
     if (found.files.length === 0 && given === null) throw await holdsNothing(this.#path)
     const watched = [...found.files, ...this.#variables.files, ...this.#referenced]
-    const fingerprint = `${given} ${await fingerprintFiles(watched)}`
-    if (this.#isStopped) return
+    const { marks, filled } = await inspectFiles(watched)
+    const fingerprint = `${given} ${marks}`
+    if (this.#isStopped || this.#isBeingWritten(watched, filled)) return
     if (fingerprint !== this.#fingerprint) {
       const { definitions, issues, notes, referenced } = await loadFiles(
         this.#path,
         found.files,
         this.#variables,
       )
+      // A file may have been emptied while the others were read.
+      if (
+        this.#fingerprint !== '' &&
+        this.#isBeingWritten(watched, (await inspectFiles(watched)).filled)
+      )
+        return
       // A change may have replaced the file or folder that is watched.
       if (this.#fingerprint !== '') this.#pollEvery(DEFINITIONS_POLL_MS)
       this.#fingerprint = fingerprint
+      this.#filled = filled.union(referenced.difference(new Set(watched)))
       this.#referenced = [...referenced]
       if (issues.length > 0) throw toRefusal(issues.slice(0, ISSUES_MAX))
       this.#adopt(definitions, given, [...found.notes, ...notes.map(formatIssue)])
     }
     this.#failure = ''
+  }
+
+  /** `generate > FILE` empties the file first, which must not delete its definitions. A file that stays empty does. */
+  #isBeingWritten(files: readonly string[], filled: ReadonlySet<string>): boolean {
+    if (!files.some((file) => this.#filled.has(file) && !filled.has(file))) {
+      this.#emptiedAtMs = null
+      return false
+    }
+    if (this.#emptiedAtMs === null) this.#pollEvery(DEFINITIONS_POLL_MS)
+    this.#emptiedAtMs ??= performance.now()
+    return performance.now() - this.#emptiedAtMs < this.#emptiedMs
   }
 
   #adopt(definitions: readonly Definition[], given: number | null, notes: readonly string[]): void {
@@ -195,15 +228,19 @@ export class DefinitionsDirectory {
   }
 }
 
-/** Changes whenever a file changes. */
-async function fingerprintFiles(files: readonly string[]): Promise<string> {
+/** `marks` changes whenever a file changes. `filled` lacks the files that are empty. */
+async function inspectFiles(
+  files: readonly string[],
+): Promise<{ readonly marks: string; readonly filled: ReadonlySet<string> }> {
   const marks: string[] = []
+  const filled = new Set<string>()
   for (const file of files) {
     // The load reports a missing file.
     const found = await stat(file).catch(() => null)
     marks.push(`${file} ${found?.mtimeMs} ${found?.size} ${found?.ino}`)
+    if (found?.size !== 0) filled.add(file)
   }
-  return marks.join('\n')
+  return { marks: marks.join('\n'), filled }
 }
 
 type LoadResult = {

@@ -1,7 +1,7 @@
 import { definitionKey, type DefinitionChange } from '#shared/changes.ts'
 import { describeError } from '#shared/errors.ts'
 import { QUARANTINED_MAX } from '#shared/limits.ts'
-import { adoptChanges, upstreamOf, type AdoptionResult } from '#shared/routing/table.ts'
+import { adoptChanges, type AdoptionResult } from '#shared/routing/table.ts'
 import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { LiveUpstreams } from '../upstream/live-upstreams.ts'
 import type { CurrentTable } from '../base/current-table.ts'
@@ -64,13 +64,7 @@ export class TableAdopter {
     upstreamsWatched,
   }: AdoptionResult): readonly QuarantinedDefinition[] {
     this.#current.swap(table)
-    // The table compiles an upstream on first use. Right after the start, none is in use.
-    for (const key of upstreamsChanged) {
-      if (this.#upstreams.has(key)) this.#upstreams.adopt(key, upstreamOf(table, key) ?? null)
-    }
-    for (const key of upstreamsWatched) {
-      if (!this.#upstreams.has(key)) this.#upstreams.adopt(key, upstreamOf(table, key) ?? null)
-    }
+    this.#upstreams.adoptChanges(upstreamsChanged, upstreamsWatched)
     return quarantined
   }
 }

@@ -10,6 +10,7 @@ import type { LastGoodFile } from '../config/last-good/last-good-file.ts'
 import type { Deliveries } from '../observe/delivery/deliveries.ts'
 import type { StatusServer } from './status-server.ts'
 import type { SupervisorServices } from './supervisor-services.ts'
+import type { InheritedTargets, TargetStore } from './target-store.ts'
 import type { WorkerPool, WorkerSocket } from './worker-pool.ts'
 import type { Ports } from './worker-protocol.ts'
 
@@ -25,12 +26,14 @@ export type Inheritance = {
   readonly hasConfig: boolean
   /** The end of `--stored-config-max-age`, in milliseconds since 1970. Null if the config does not expire. */
   readonly configExpiresAtMs: number | null
+  readonly targets: InheritedTargets
 }
 
 /** The parts of a supervisor that a reload concerns. */
 type HandoverParts = {
   readonly pool: WorkerPool
   readonly status: StatusServer
+  readonly targets: TargetStore
   readonly usage: UsageReporter
   readonly deliveries: Deliveries
   readonly services: SupervisorServices
@@ -61,14 +64,16 @@ export class Handover {
     await lastGood?.suspend()
     await this.#moveTo(join(dataDir, DRAINING, String(process.pid)))
     const sockets = await pool.listSockets()
+    const targets = await this.#parts.targets.handOver()
     const { ports, hasConfig } = pool
     const configExpiresAtMs = this.#parts.source.configExpiresAtMs ?? null
-    return { ports, status: status.socket, sockets, hasConfig, configExpiresAtMs }
+    return { ports, status: status.socket, sockets, hasConfig, configExpiresAtMs, targets }
   }
 
   /** Returns to the data directory, after the new process has failed and ended. */
   async cancel(): Promise<void> {
     this.#parts.lastGood?.resume()
+    this.#parts.targets.resume()
     await this.#moveTo(this.#parts.dataDir)
     await this.collect()
   }

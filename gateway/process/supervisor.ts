@@ -26,6 +26,7 @@ import { NodeSource } from './node-source.ts'
 import type { GatewaySettings } from './options.ts'
 import { StatusServer } from './status-server.ts'
 import { SupervisorServices } from './supervisor-services.ts'
+import { TargetStore } from './target-store.ts'
 import type { GatewayPorts } from './test-requests.ts'
 import { Uplink } from './uplink.ts'
 import { WorkerPool } from './worker-pool.ts'
@@ -78,6 +79,7 @@ export class Supervisor {
       await affinityKey.open()
       await startExtensions(this.#parts, this.handover)
       await startServices(this.#parts)
+      await this.#parts.targets.open(settings.workers, inherited?.targets)
       await pool.start(inherited)
       // Workers start while the config is read. Each one adopts it before it listens.
       await source.open(inherited)
@@ -122,6 +124,7 @@ export class Supervisor {
     this.#isStopping = !this.handover.isComplete
     // Open connections are served until they close. Config changes apply until then, since one may revoke a key.
     const times = this.handover.isComplete ? drainTimesAfterReload : computeDrainTimes
+    await this.#parts.targets.suspend()
     await pool.stop(times(settings.drainMs), endless)
     this.#localPorts.close()
     pipeline.stop()
@@ -170,6 +173,7 @@ function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSe
     records,
     deliveries,
     events: new GatewayEvents(),
+    targets: new TargetStore(settings.dataDir, logger, (): WorkerPool => pool),
     certificates: new ServedCertificates({ served, guard, sealKeys: settings.sealKeys }),
   }
   const uplink: Uplink = new Uplink({ ...common, pool: () => pool })

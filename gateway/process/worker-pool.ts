@@ -26,6 +26,7 @@ import { moved } from '../base/rpc.ts'
 import { WorkerAlarms } from './worker-alarms.ts'
 import { WorkerLink, type LinkHandler, type WholePart } from './worker-link.ts'
 import type { AppliedConfig, Ports, SupervisorCalls, WorkerDetails } from './worker-protocol.ts'
+import type { TargetStore } from './target-store.ts'
 import type { SupervisorServices } from './supervisor-services.ts'
 import type { Address, GatewaySettings } from './options.ts'
 import { serviceFailure } from '../request/phases/service.ts'
@@ -35,8 +36,8 @@ import type { DrainTimes } from '../downstream/http1.ts'
 import type { EndlessStreams } from './drain.ts'
 import type { ListeningSocket } from '../downstream/listening-sockets.ts'
 
-/** How long the status port waits for a worker's report on its targets. */
-const TARGETS_QUERY_MS_MAX = 1_000
+/** How long the supervisor waits for a worker's report, such as that on its targets. */
+const QUERY_MS_MAX = 1_000
 /** How often the key for TLS session tickets changes. The previous key stays valid for the same time. */
 export const TICKET_KEY_MS = 12 * 3_600_000
 /** How long a worker may take beyond the drain time before it is terminated. */
@@ -74,6 +75,7 @@ export type PoolDependencies = {
   readonly events: Pick<GatewayEvents, 'publish' | 'wanted'>
   readonly denied: DenyList
   readonly ownPorts: readonly number[]
+  readonly targets: Pick<TargetStore, 'claim' | 'onChange'>
   readonly onChannel: SupervisorCalls['openChannel']
   /** Returns the complete config for a replacement of a dead worker. Null without a config. */
   readonly whole: () => {
@@ -177,32 +179,27 @@ export class WorkerPool {
 
   /** Returns the state of all upstreams, from the workers that respond in time. */
   async queryTargets(): Promise<readonly UpstreamReport[]> {
-    const responses = await this.#queryWorkers()
+    const responses = await this.askAll((worker) => worker.reportTargets())
     return mergeReports(responses.filter((response) => response !== null))
   }
 
   /** Returns the state of all upstreams. Null if any worker does not respond in time. */
   async queryAllTargets(): Promise<readonly UpstreamReport[] | null> {
-    const responses = await this.#queryWorkers()
+    const responses = await this.askAll((worker) => worker.reportTargets())
     const all = responses.filter((response) => response !== null)
     return all.length < responses.length ? null : mergeReports(all)
   }
 
-  #queryWorkers(): Promise<readonly (readonly UpstreamReport[] | null)[]> {
+  /** Calls every worker. The result of one that does not respond in time is null. */
+  askAll<T>(ask: (worker: WorkerLink['calls']) => Promise<T>): Promise<readonly (T | null)[]> {
     return Promise.all(
-      [...this.#links.values()].map((link) =>
-        within(link.calls.reportTargets(), TARGETS_QUERY_MS_MAX),
-      ),
+      [...this.#links.values()].map(({ calls }) => within(ask(calls), QUERY_MS_MAX)),
     )
   }
 
   /** Returns the traffic of a rollout's step, and starts the step if it is new. Null if a worker does not respond in time. */
   async measure(step: MeasuredStep): Promise<MeasuredTraffic | null> {
-    const responses = await Promise.all(
-      [...this.#links.values()].map((link) =>
-        within(link.calls.measure(step), TARGETS_QUERY_MS_MAX),
-      ),
-    )
+    const responses = await this.askAll((worker) => worker.measure(step))
     const all = responses.filter((response) => response !== null)
     if (all.length < responses.length) return null
     return {
@@ -369,6 +366,7 @@ export class WorkerPool {
       addEvents: (gathered) => events.publish(gathered.events, gathered.dropped),
       raiseAlarm: (name, reason) => this.#alarms.raise(link().index, name, reason),
       clearAlarm: (name) => this.#alarms.clear(link().index, name),
+      discoveryChanged: () => this.#parts.targets.onChange(),
       warn,
       log: (level, fields, message) => logger[level](fields, message),
       openChannel: this.#parts.onChannel,
@@ -488,6 +486,7 @@ export class WorkerPool {
         denied: this.#parts.denied,
         tls: ticketKeys === null ? null : { ticketKeys },
         ownPorts: this.#parts.ownPorts,
+        savedTargets: this.#parts.targets.claim(index),
       },
       this.#createHandler(() => link),
     )

@@ -18,6 +18,7 @@ import type { TicketMemory } from '../downstream/tls/ticket-keys.ts'
 import type { ListeningSocket } from '../downstream/listening-sockets.ts'
 import type { DrainTimes } from '../downstream/http1.ts'
 import type { EndlessStreams } from './drain.ts'
+import type { SavedEndpoints, SavedHealth, SavedTargets } from '../upstream/saved-targets.ts'
 import type { UpstreamReport } from '../upstream/report.ts'
 import type { RecordBlock } from '../request/records/recorder.ts'
 import type { MeasuredTraffic } from '#shared/protocols/rollout-protocol.ts'
@@ -45,6 +46,8 @@ export type WorkerStart = {
   readonly tls: { readonly ticketKeys: TicketMemory } | null
   /** Ports that Listeners and Streams may not use. */
   readonly ownPorts: readonly number[]
+  /** Applies to the first config. */
+  readonly savedTargets?: SavedTargets
 }
 
 /** Addresses to listen on. `https` is null without TLS. `others`: those of extensions, by name. */
@@ -117,6 +120,9 @@ export type WorkerCalls = {
   /** The rollout has ended. */
   resume(end: RolloutEnd): void
   reportTargets(): readonly UpstreamReport[]
+  /** Null before the first config. */
+  saveEndpoints(): readonly SavedEndpoints[] | null
+  saveHealth(): readonly SavedHealth[]
   readCounters(counters: readonly CounterName[]): Promise<readonly Readings[]>
   /** A message for the service of a plugin. */
   serviceMessage(plugin: string, ...args: readonly unknown[]): void
@@ -139,6 +145,8 @@ export type SupervisorCalls = {
   addUsage(batch: number, counts: readonly UsageColumn[]): void
   /** Request events that a subscriber needs. */
   addEvents(events: GatheredEvents): void
+  /** The result of `saveEndpoints` has changed. */
+  discoveryChanged(): void
   /** The gateway has the alarm while any worker has it. */
   raiseAlarm(name: string, reason: string): void
   clearAlarm(name: string): void

@@ -43,6 +43,7 @@ import { RevocationCheck } from '../request/revocation-check.ts'
 import { RouteDrain } from '../request/route-drain.ts'
 import { openUpstreams } from '../upstream/open-upstreams.ts'
 import { reportUpstreams } from '../upstream/report.ts'
+import { restoreTargets, saveEndpoints, saveHealth } from '../upstream/saved-targets.ts'
 import { drainTraffic, type EndlessStreams } from './drain.ts'
 import { GatewayExtensions, listLocalPorts } from './extensions.ts'
 import { startShedding } from './lateness.ts'
@@ -150,7 +151,8 @@ async function loadModules(start: WorkerStart, supervisor: Supervisor, given: Re
       host,
     )
   const code = { pluginCode, pluginServices }
-  return { ...code, start, supervisor, clocks, extensions, guard, metrics, secrets, tls }
+  const progress = { hasWholeConfig: false }
+  return { ...code, progress, start, supervisor, clocks, extensions, guard, metrics, secrets, tls }
 }
 
 /** Creates the components of a worker, each after those that it uses. */
@@ -168,7 +170,8 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>, given: Rep
 
   const sources = extensions.services.findAll('targetSources')
   const onFailure = (fields: object): void => warn(fields, 'a target failed')
-  const dialing = { deadlines, guard, now, onFailure, random, secrets, sources }
+  const onDiscoveryChange = (): void => supervisor.send('discoveryChanged')
+  const dialing = { ...shared, deadlines, guard, onDiscoveryChange, onFailure, sources }
   const { connections, upstreams } = openUpstreams({ ...dialing, zone: settings.zone })
   const adopter = new TableAdopter(current, upstreams)
 
@@ -240,7 +243,8 @@ function handleCalls(parts: Parts): WorkerCalls {
   const stopPolling = alignedInterval(SERIES_PRUNE_MS, () => {
     const { current, upstreams } = parts
     parts.metrics.prune({
-      hasRoute: (id) => current.hasRoute(id),
+      apiOf: (name) => current.apiOf(name),
+      hasRoute: (name) => current.hasRoute(name),
       hasUpstream: (key) => current.hasUpstream(key) || upstreams.has(key),
     })
     parts.ports.pruneSeries()
@@ -268,6 +272,8 @@ function handleCalls(parts: Parts): WorkerCalls {
     measure: (step) => changed.then(() => parts.traffic.measure(step, now())),
     resume: (end) => void changed.then(() => parts.traffic.resume(end, now())),
     reportTargets: () => reportUpstreams(parts.upstreams.all(), now()),
+    saveEndpoints: () => (parts.progress.hasWholeConfig ? saveEndpoints(parts.upstreams) : null),
+    saveHealth: () => saveHealth(parts.upstreams, now()),
     readCounters: (names) => counts.read(names),
     serviceMessage: (plugin, ...args) => parts.services.onMessage(plugin, ...args),
   }
@@ -297,7 +303,12 @@ function change(
   if (changesRoutes(written, parsed.deletes)) parts.traffic.routesChanged(now())
   routeDrain.sweep()
   ports.adopt()
-  if (!message.isPartial) ports.applied(message.to, quarantined)
+  if (message.isPartial) return quarantined
+  const { savedTargets } = parts.start
+  if (savedTargets && !parts.progress.hasWholeConfig)
+    restoreTargets(parts.upstreams, savedTargets, now())
+  parts.progress.hasWholeConfig = true
+  ports.applied(message.to, quarantined)
   return quarantined
 }
 

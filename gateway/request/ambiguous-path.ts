@@ -31,7 +31,7 @@ export function refuseAmbiguousPath(
     if (other.traits.ambiguousPaths === 'allow' || !canRefuse(other, route, table)) continue
     // No spelling of the path would lead such a request to another API.
     if (other.api !== route.api && hasBorrowedRoute(context)) continue
-    metrics.pathWasAmbiguous(other.id)
+    metrics.pathWasAmbiguous(other.name)
     if (other.traits.ambiguousPaths === 'refuse') return AMBIGUOUS_PATH
   }
   return undefined
@@ -61,8 +61,8 @@ export function refuseMethodOverride(
     const matched = matchRoute(table, request)
     const others = matched === null ? [] : [matched, ...otherRoutes(table, request, route)]
     const stricter = others.filter((other) => isStricter(other, route, table))
-    for (const { id, traits } of matched === null ? [route] : stricter) {
-      if (traits.ambiguousPaths !== 'allow') metrics.pathWasAmbiguous(id)
+    for (const { name: other, traits } of matched === null ? [route] : stricter) {
+      if (traits.ambiguousPaths !== 'allow') metrics.pathWasAmbiguous(other)
       if (traits.ambiguousPaths === 'refuse') return AMBIGUOUS_METHOD
     }
   }

@@ -1,6 +1,7 @@
 import { hasFractions, isPrepaid, toParts, UNITS, type Unit } from '#shared/callers/model-counts.ts'
 import type { CountedUnit } from '#shared/definitions/consumers/counted.ts'
 import type { ErrorCode } from '#shared/errors.ts'
+import { upstreamOf, type RoutingTable } from '#shared/routing/table.ts'
 import type { CompiledRoute, CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import type { Entitlements } from '../callers/consumers/grants.ts'
 import type { RequestSecrets } from '../callers/secrets/request-secrets.ts'
@@ -84,6 +85,7 @@ export class RequestContext {
       isOver: false,
       wasSent: false,
       revision: 0,
+      table: null,
       reason: null,
       codeStatus: 502,
       grpcStatus: null,
@@ -310,6 +312,8 @@ type Internal = HeaderState & {
   wasSent: boolean
   /** The revision of the config that serves the request. */
   revision: number
+  /** The table with the request's versions of upstreams. Null before matching. A long request moves on, so that old tables are freed. */
+  table: RoutingTable | null
   /** The cause of `code`. Null: the access record gets the usual message of the code. */
   reason: string | null
   /** The status of the reply that `code` is from. */
@@ -418,6 +422,11 @@ export function addSessionCookies({ internal }: RequestContext, cookies: readonl
 /** Marks the response as private to this caller in all calling APIs. */
 export function markAsPersonal({ calledBy }: RequestContext): void {
   for (let each = calledBy; each !== null; each = each.calledBy) each.response.isPersonal = true
+}
+
+/** Returns an upstream by its key, in the version that the request has matched. Null: it did not exist then. */
+export function upstreamFor({ internal }: RequestContext, key: string): CompiledUpstream | null {
+  return (internal.table && upstreamOf(internal.table, key)) ?? null
 }
 
 /** Returns the effects of the plugins on the request's route, in the order of the plugins. */
@@ -655,7 +664,7 @@ export type RoutePhases = {
 
 /** Whether an inner request has the route of its envelope, which need not match its own path. */
 export function hasBorrowedRoute({ access: { sentBy }, route }: RequestContext): boolean {
-  return sentBy !== null && sentBy.route?.id === route?.id
+  return sentBy !== null && sentBy.route?.name === route?.name
 }
 
 /** Returns the request for which the gateway has made this one: as a copy, as an inner request, or as a call to an internal API. */

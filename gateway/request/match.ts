@@ -1,10 +1,4 @@
-import {
-  isStricter,
-  matchRoute,
-  otherRoutes,
-  upstreamOf,
-  type RoutingTable,
-} from '#shared/routing/table.ts'
+import { isStricter, matchRoute, otherRoutes, type RoutingTable } from '#shared/routing/table.ts'
 import { NO_IDENTITY_HEADERS } from '#shared/plugins/identity-headers.ts'
 import type { CompiledRoute } from '#shared/routing/types.ts'
 import {
@@ -22,7 +16,7 @@ import { branchKey } from './forward/choose-branch.ts'
 import { KEEP_PATH } from '#shared/routing/compile/rewrite.ts'
 import type { Exchange } from '../http/exchange.ts'
 import { bareAuthority } from './forward/translate-addresses.ts'
-import { markAsPersonal, type RequestContext } from './context.ts'
+import { markAsPersonal, upstreamFor, type RequestContext } from './context.ts'
 import type { RequestServices } from './services.ts'
 import { allowsDots, hasDotSegment } from './dot-segments.ts'
 import { refuseAmbiguousPath, refuseMethodOverride } from './ambiguous-path.ts'
@@ -63,6 +57,7 @@ export function matchStage(context: RequestContext, services: RequestServices): 
     return NOT_FOUND
   }
   context.route = route
+  context.internal.table ??= table
   if (context.calledBy !== null && isChosenByHeader(context, route, table)) markAsPersonal(context)
   const { ownPlugins, traits, upstreamKey } = route
   const { bodyBytesMax, mirrors, split, varyLine } = traits
@@ -83,7 +78,7 @@ export function matchStage(context: RequestContext, services: RequestServices): 
     return bodyTooLarge(bodyBytesMax)
   }
   const key = split === null ? upstreamKey : branchKey(context, route, services)
-  const upstream = upstreamOf(table, key) ?? null
+  const upstream = upstreamFor(context, key)
   context.upstream = upstream
   context.internal.upstreamKey = key
   if (upstream !== null && upstream.plugin !== null) {
@@ -93,7 +88,7 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   if (mirrors !== null) {
     context.internal.mirrors = mirrors
       .filter(({ share }) => random.next() < share * 0x1_0000_0000)
-      .flatMap((mirror) => upstreamOf(table, mirror.upstreamKey) ?? [])
+      .flatMap((mirror) => upstreamFor(context, mirror.upstreamKey) ?? [])
   }
   return undefined
 }

@@ -15,7 +15,7 @@ export function record(context: RequestContext, services: RequestServices): void
   const { grpcStatus } = internal
   internal.port?.done?.(context, status, durationMs)
   services.metrics.requestEnded({
-    route: route === null ? null : route.id,
+    route: route === null ? null : route.name,
     status,
     grpcStatus,
     durationMs,

@@ -69,7 +69,7 @@ export class RequestEvents {
     if ((Atomics.load(this.#wanted, 0) & eventBit(event)) === 0) return
     this.#onDue()
     const client = exchange.clientAddress
-    const key = `${code} ${route?.id ?? ''} ${presented?.key ?? client}`
+    const key = `${code} ${route?.name ?? ''} ${presented?.key ?? client}`
     const known = this.#gathered.get(key)
     if (known === undefined && this.#gathered.size >= EVENTS_GATHERED_MAX) {
       this.#dropped += 1
@@ -79,7 +79,7 @@ export class RequestEvents {
       event,
       code,
       api: route?.api ?? null,
-      route: route?.id ?? null,
+      route: route?.name ?? null,
       consumer: presented?.consumer?.name ?? null,
       credential: presented?.credential ?? null,
       client,

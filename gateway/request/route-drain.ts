@@ -1,5 +1,5 @@
-import { isUnchanged, matchRoute, type RoutingTable } from '#shared/routing/table.ts'
-import type { CompiledRoute } from '#shared/routing/types.ts'
+import { isUnchanged, matchRoute, upstreamOf, type RoutingTable } from '#shared/routing/table.ts'
+import type { CompiledRoute, CompiledUpstream } from '#shared/routing/types.ts'
 import type { CurrentTable } from '../base/current-table.ts'
 import type { Deadline, Deadlines } from '../base/deadlines.ts'
 import type { CutOff } from '../http/exchange.ts'
@@ -24,6 +24,8 @@ type Hold = {
   callers: readonly Caller[] | null
   /** The matching route in the last checked table. */
   route: CompiledRoute | null
+  /** The key of its upstream there. */
+  upstreamKey: string | null
   /** Infinity while its route exists. */
   endsAtMs: number
   /** Not checked yet. Its route may have been removed since the request began. */
@@ -33,7 +35,7 @@ type Hold = {
 /**
  * Drains long requests when their route is removed or their credential is revoked. A revoked credential ends them immediately. A
  * removed route ends them after `drainMs`, unless the route comes back. A route counts as removed when the same request would no
- * longer reach the same upstream. Checks run every ROUTE_CHECK_MS.
+ * longer reach the same upstream or target. Checks run every ROUTE_CHECK_MS.
  */
 export class RouteDrain {
   readonly #current: CurrentTable
@@ -72,6 +74,7 @@ export class RouteDrain {
       context,
       callers: null,
       route: context.route,
+      upstreamKey: context.internal.upstreamKey,
       endsAtMs: Number.POSITIVE_INFINITY,
       isNew: true,
     })
@@ -121,23 +124,44 @@ export class RouteDrain {
   /** Follows the route of a request into the current table. Returns whether its port no longer admits the request. */
   #checkHold(hold: Hold, nowMs: number): boolean {
     hold.isNew = false
+    hold.context.internal.table &&= this.#table
     // Only the port of an extension forwards a request without a route.
     if (hold.route === null || isUnchanged(this.#table, hold.route)) return false
     const { sentBy } = hold.context.access
     const context = sentBy !== null && hasBorrowedRoute(hold.context) ? sentBy : hold.context
     const route = matchRoute(this.#table, context.exchange)
-    if (route !== null && leadsTo(route, context.internal.upstreamKey)) {
+    const before = context === hold.context ? hold.upstreamKey : context.internal.upstreamKey
+    const key = route === null ? undefined : this.#findUpstream(route, before, context)
+    if (key !== undefined) {
       hold.route = route
+      hold.upstreamKey = key
       hold.endsAtMs = Number.POSITIVE_INFINITY
     } else if (hold.endsAtMs === Number.POSITIVE_INFINITY) {
       hold.endsAtMs = nowMs + this.#drainMs
     }
     return route !== null && context.internal.port?.isRevoked?.(context, route) === true
   }
+
+  /** Returns the key under which a route has the upstream of a request. A rename or an edit of the route may have changed it. */
+  #findUpstream(
+    route: CompiledRoute,
+    before: string | null,
+    context: RequestContext,
+  ): string | undefined {
+    const keys = (route.traits.split?.branches ?? [route]).map(({ upstreamKey }) => upstreamKey)
+    return (
+      keys.find((key) => key === before) ??
+      keys.find((key) => hasTargetOf(upstreamOf(this.#table, key), context))
+    )
+  }
 }
 
-function leadsTo({ upstreamKey, traits: { split } }: CompiledRoute, key: string | null): boolean {
-  return (
-    upstreamKey === key || split?.branches.some((branch) => branch.upstreamKey === key) === true
-  )
+function hasTargetOf(
+  other: CompiledUpstream | undefined,
+  { attempt, upstream }: RequestContext,
+): boolean {
+  if (other === undefined || upstream === null) return false
+  if (other.discovery !== null) return other.discovery.source === upstream.discovery?.source
+  const target = attempt.target ?? upstream.targets[0]?.origin
+  return other.targets.some(({ origin }) => origin === target)
 }

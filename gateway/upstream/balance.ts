@@ -108,6 +108,8 @@ function byKey<T extends Candidate>(targets: readonly T[], key: string): T | nul
   for (const target of targets) {
     if (target.weight === 0) continue
     const lot = (mix(client ^ target.seed) + 1) / 0x1_0000_0001
+    // -ln(u) ≥ 1 - u, so most targets lose without the cost of a logarithm.
+    if (target.weight <= bestScore * (1 - lot)) continue
     const score = -target.weight / Math.log(lot)
     if (score > bestScore) {
       best = target
@@ -176,7 +178,7 @@ export function hashText(text: string): number {
 }
 
 /** The finalizer of MurmurHash3. */
-export function mix(value: number): number {
+function mix(value: number): number {
   let mixed = value ^ (value >>> 16)
   mixed = Math.imul(mixed, 0x85ebca6b)
   mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35)

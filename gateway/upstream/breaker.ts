@@ -74,6 +74,12 @@ export class Breaker {
     return this.#state === 'open' ? Math.max(1, this.#openUntilMs - nowMs) : 1_000
   }
 
+  /** Opens the breaker, as it was in the previous process. */
+  restoreOpen(untilMs: number): void {
+    this.#open(0)
+    this.#openUntilMs = untilMs
+  }
+
   stateAt(nowMs: number): BreakerState {
     return this.#state === 'open' && nowMs >= this.#openUntilMs ? 'half-open' : this.#state
   }

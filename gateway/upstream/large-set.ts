@@ -1,16 +1,7 @@
 import { unreachable } from '#shared/assert.ts'
 import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
 import type { Random } from '#shared/random.ts'
-import {
-  draw,
-  expectedWait,
-  hashText,
-  load,
-  mix,
-  type Candidate,
-  type Cost,
-  type Selection,
-} from './balance.ts'
+import { draw, expectedWait, load, type Candidate, type Cost, type Selection } from './balance.ts'
 import type { LoadOrder, TargetState } from './target-state.ts'
 
 // The algorithms of balance.ts for sets too large to scan on each request. Targets get the same shares, spread as smoothly, but in a
@@ -23,13 +14,13 @@ export type Picker<T> = {
 
 /**
  * Returns the picker for a set that is not empty. `least-connections` takes over `state.order` of the targets to follow
- * their load.
+ * their load. Null: the set is scanned.
  */
 export function largeSet<T extends Candidate>(
   balance: Balance,
   targets: readonly T[],
   random: Random,
-): Picker<T> {
+): Picker<T> | null {
   switch (balance) {
     case 'round-robin':
       return isEven(targets) ? new Turns(targets, random) : new Deadlines(targets, random)
@@ -37,7 +28,8 @@ export function largeSet<T extends Candidate>(
       return new LeastLoaded(targets)
     case 'ip-hash':
     case 'hash':
-      return new HashTable(targets)
+      // Every size needs the same algorithm, or nearly all keys would move when a set crosses the threshold.
+      return null
     case 'random-two-choices':
       return new TwoChoices(targets, load)
     case 'latency':
@@ -218,51 +210,4 @@ class TwoChoices<T extends Candidate> implements Picker<T> {
     }
     return low
   }
-}
-
-/** Sizes of hash tables. Primes, so that every step size visits every slot. At least 64 slots per target. */
-const TABLE_SIZES = [4_099, 16_411, 65_537] as const
-
-/**
- * Consistent hashing with a lookup table: one read per choice. When a target is removed, the others share its slots. About 1 % of
- * their own slots change hands too. Source: Maglev, Eisenbud and others 2016.
- */
-class HashTable<T extends Candidate> implements Picker<T> {
-  readonly #targets: readonly T[]
-  readonly #places: Uint16Array
-
-  constructor(targets: readonly T[]) {
-    this.#targets = targets
-    const size = TABLE_SIZES.find((prime) => prime >= 64 * targets.length) ?? 65_537
-    this.#places = fill(targets, size)
-  }
-
-  pick({ key }: Selection<T>): T {
-    const place = hashText(key) % this.#places.length
-    return at(this.#targets, this.#places[place] ?? 0)
-  }
-}
-
-/** Targets take free slots in rounds, each in its own order. A target with less weight takes part in fewer rounds. */
-function fill(targets: readonly Candidate[], size: number): Uint16Array {
-  const FREE = 0xffff
-  const places = new Uint16Array(size).fill(FREE)
-  const heaviest = targets.reduce((most, { weight }) => Math.max(most, weight), 0)
-  const next = targets.map(({ seed }) => seed % size)
-  const steps = targets.map(({ seed }) => (mix(seed ^ 0x9e3779b9) % (size - 1)) + 1)
-  const owed = targets.map(() => 0)
-  let free = size
-  while (free > 0) {
-    for (let i = 0; i < targets.length && free > 0; i++) {
-      owed[i] = at(owed, i) + at(targets, i).weight / heaviest
-      if (at(owed, i) < 1) continue
-      owed[i] = at(owed, i) - 1
-      let place = at(next, i)
-      while (places[place] !== FREE) place = (place + at(steps, i)) % size
-      places[place] = i
-      next[i] = (place + at(steps, i)) % size
-      free -= 1
-    }
-  }
-  return places
 }

@@ -3,12 +3,25 @@ import type { Random } from '#shared/random.ts'
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
 import { discoveredTarget } from '#shared/routing/compile/compile-discovery.ts'
-import type { Discover, Discovery } from './discovery/discovery.ts'
+import { upstreamOf, upstreamSpecAt } from '#shared/routing/table.ts'
+import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
+import type { CurrentTable } from '../base/current-table.ts'
+import { Discovery } from './discovery/discovery.ts'
+import type { Endpoint } from './discovery/known-endpoints.ts'
+import type { TargetSources } from './discovery/target-source.ts'
+import { ActiveChecks, probeKey, type Probe } from './health/health-checks.ts'
+import { findPredecessors } from './predecessors.ts'
 import { hashText } from './balance.ts'
 import { Breaker } from './breaker.ts'
 import { RetryBudget } from './retry-budget.ts'
 import { Selector, type HealthCandidate } from './selector.ts'
-import { LONG_AGO, newTargetState } from './target-state.ts'
+import {
+  forgetChecks,
+  forgetFailures,
+  LONG_AGO,
+  newTargetState,
+  type TargetState,
+} from './target-state.ts'
 import type { DialedTarget, TargetTransport } from './connections/transport.ts'
 import {
   TIMED_OUT,
@@ -25,15 +38,12 @@ export type LiveTarget = HealthCandidate & {
   fullWeight: number
 }
 
-/**
- * Runtime state of one upstream. It is built again when its definition or its targets change, and keeps the target
- * states.
- */
+/** Runtime state of one version of an upstream. A change of its definition or of its discovered targets builds the next one. */
 export type LiveUpstream = {
   readonly compiled: CompiledUpstream
   readonly targets: readonly LiveTarget[]
   readonly selector: Selector<LiveTarget>
-  /** Both survive while their options stay the same. Null when not configured. */
+  /** Both survive while their options stay the same, and the breaker only while a target does. Null when not configured. */
   readonly breaker: Breaker | null
   readonly budget: RetryBudget | null
   /** Targets by the token in the cookie or id of a session. Empty without session affinity. */
@@ -42,22 +52,18 @@ export type LiveUpstream = {
   readonly mirroring: MirrorCounts
   /** Finds the targets. Survives while its options stay the same. Null when the definition lists the targets. */
   readonly discovery: Discovery | null
+  /** What the discovery had found when this version was built. */
+  readonly endpoints: readonly Endpoint[] | null
   /** Requests that hold this upstream, at least 0. */
   users: number
   /** A newer version replaced this one. It closes when the last request releases it. */
   isRetired: boolean
-  /** Stops the active health checks. Null without them. */
-  stopChecks: (() => void) | null
+  /** They survive while they ask the same of the targets. Null without active checks. */
+  checks: ActiveChecks | null
 }
 
 /** Mirrored requests in flight, and those that were cancelled or never sent. */
 type MirrorCounts = { underWay: number; dropped: number }
-
-/** Starts the active checks of an upstream. Returns a function that stops them. */
-export type WatchTargets = (
-  live: LiveUpstream,
-  onFailure: (target: LiveTarget, reason: string) => void,
-) => () => void
 
 /** Opens an internal API by its name. */
 type OpenApi = (api: string) => UpstreamConnection
@@ -67,8 +73,11 @@ export type LiveDependencies = {
   readonly random: Random
   /** Milliseconds of a monotonic clock. */
   readonly now: () => number
-  readonly watchTargets: WatchTargets
-  readonly discover: Discover
+  readonly current: Pick<CurrentTable, 'table'>
+  readonly probe: Probe
+  readonly sources: readonly TargetSources[]
+  /** Called when discovery has found other targets for an upstream, or has ended. */
+  readonly onDiscoveryChange?: () => void
   /** The zone of the gateway. Null or omitted: it has none. */
   readonly zone?: string | null
   readonly onFailure?: (failure: TargetFailure) => void
@@ -93,6 +102,10 @@ export class LiveUpstreams {
   readonly #connections: UpstreamConnections
   readonly #dependencies: LiveDependencies
   readonly #live = new Map<string, LiveUpstream>()
+  /** The last state of versions that requests may still have, by their specs. */
+  readonly #retired = new WeakMap<UpstreamSpec, LiveUpstream>()
+  /** The newest version that has used each discovery. */
+  readonly #owners = new WeakMap<Discovery, LiveUpstream>()
   #openApi: OpenApi | null = null
 
   constructor(connections: UpstreamConnections, dependencies: LiveDependencies) {
@@ -105,9 +118,11 @@ export class LiveUpstreams {
     this.#openApi = open
   }
 
-  /** Returns the live upstream for one request. The request must `release` it. */
+  /** Returns the live upstream for one request, in the version that the request has. The request must `release` it. */
   acquire(compiled: CompiledUpstream): LiveUpstream {
-    const live = this.#live.get(compiled.key) ?? this.#bringToLife(compiled, null)
+    const newest = this.find(compiled.key)
+    // A plugin may have copied `compiled` to change a default, so the spec identifies the version.
+    const live = newest?.compiled.spec === compiled.spec ? newest : this.#revive(compiled, newest)
     live.users += 1
     return live
   }
@@ -124,31 +139,62 @@ export class LiveUpstreams {
     if (live.isRetired && live.users === 0) this.#close(live)
   }
 
+  /** Returns the current version of an upstream, and builds it if it has had no request yet. Null: there is none. */
+  find(key: string): LiveUpstream | null {
+    const live = this.#live.get(key)
+    if (live !== undefined) return live
+    const compiled = upstreamOf(this.#dependencies.current.table, key)
+    return compiled === undefined ? null : this.#start(compiled, null)
+  }
+
   /**
-   * Applies a change of the upstream `key`; null deletes it. Runs in the same tick as the swap of the routing table.
+   * Follows a swap of the routing table, in the same tick. `changed`: the keys that were added, changed or removed. `watched`: those
+   * among them that must start before their first request.
    */
+  adoptChanges(changed: readonly string[], watched: readonly string[]): void {
+    const { table } = this.#dependencies.current
+    const keys = [...new Set(changed)]
+    const removed = keys.flatMap((key) => {
+      const live = this.#live.get(key)
+      return live === undefined ? [] : { key, spec: live.compiled.spec, live }
+    })
+    const written = (removed.length === 0 ? [] : keys).flatMap((key) => {
+      const spec = upstreamSpecAt(table, key)
+      return spec === undefined ? [] : { key, spec }
+    })
+    for (const { key } of removed) this.#live.delete(key)
+    const successors = new Map<LiveUpstream, LiveUpstream>()
+    for (const [key, { live }] of findPredecessors(removed, written)) {
+      const compiled = upstreamOf(table, key)
+      if (compiled !== undefined) successors.set(live, this.#start(compiled, live))
+    }
+    for (const { live } of removed) this.#retire(live, successors.get(live) ?? null)
+    for (const key of watched) this.find(key)
+  }
+
+  /** Adds or replaces an upstream that is not in the routing table, before its first request. Null removes it. */
   adopt(key: string, compiled: CompiledUpstream | null): void {
-    const old = this.#live.get(key)
-    const next = compiled === null ? null : this.#bringToLife(compiled, old ?? null)
-    if (next === null) this.#live.delete(key)
-    if (old !== undefined) this.#retire(old, next)
+    const old = this.#live.get(key) ?? null
+    this.#live.delete(key)
+    const next = compiled === null ? null : this.#start(compiled, old)
+    if (old !== null) this.#retire(old, next)
   }
 
-  /** Exchanges an upstream that a request holds for its newest version. Returns the same one if nothing replaced it. */
+  /** Exchanges an upstream that a request holds for one with the targets that discovery knows now. */
   renew(held: LiveUpstream): LiveUpstream {
-    const newest = this.#live.get(held.compiled.key)
-    if (newest === undefined) return held
-    newest.users += 1
+    // If its discovery has had no result, the request has no target to keep.
+    const newest = held.discovery?.endpoints === null ? this.#live.get(held.compiled.key) : null
+    const renewed = this.acquire((newest ?? held).compiled)
     this.release(held)
-    return newest
+    return renewed
   }
 
-  /** Whether discovery has changed the targets of an upstream that a request holds, while its definition stayed the same. */
-  isRetargeted(held: LiveUpstream): boolean {
-    return held.isRetired && this.#live.get(held.compiled.key)?.compiled === held.compiled
+  /** Whether discovery has changed the targets of an upstream that a request holds. */
+  isRetargeted({ discovery, endpoints }: LiveUpstream): boolean {
+    return discovery !== null && discovery.endpoints !== endpoints
   }
 
-  /** Whether the upstream was built. If not, a change does not concern it. */
+  /** Whether the upstream was built. */
   has(key: string): boolean {
     return this.#live.has(key)
   }
@@ -184,31 +230,70 @@ export class LiveUpstreams {
   /** Stops health checks and discovery. No more requests will come. */
   close(): void {
     for (const live of this.#live.values()) {
-      stopWatching(live)
+      live.checks?.stop()
       live.discovery?.stop()
     }
   }
 
-  #bringToLife(compiled: CompiledUpstream, old: LiveUpstream | null): LiveUpstream {
-    const discovery = this.#discoveryFor(compiled, old)
+  /** Makes a version the current one. It takes over from `old` whatever state its own settings would have produced too. */
+  #start(compiled: CompiledUpstream, old: LiveUpstream | null): LiveUpstream {
+    const live = this.#build(compiled, old, this.#discoveryFor(compiled, old))
+    const { active, passive } = compiled.health
+    const isSameProbe = probeKey(old?.compiled.health.active ?? null) === probeKey(active)
+    const lostPassive = passive === null && Boolean(old?.compiled.health.passive)
+    const keepsFailures = old !== null && !lostPassive && connectsAlike(old.compiled, compiled)
+    const kept = new Set(old?.targets.map(({ state }) => state))
+    for (const { state } of live.targets) {
+      if (!isSameProbe || !kept.has(state)) forgetChecks(state, { isUnproven: active !== null })
+      if (!keepsFailures) forgetFailures(state)
+    }
+    this.#live.set(compiled.key, live)
+    if (live.discovery !== null) this.#owners.set(live.discovery, live)
+    if (active === null) return live
+    live.checks = (isSameProbe ? old?.checks : null) ?? this.#createChecks()
+    live.checks.follow(live, active)
+    return live
+  }
+
+  /** Returns an outdated version, for a request that has waited since it matched. No later request gets it. */
+  #revive(compiled: CompiledUpstream, newest: LiveUpstream | null): LiveUpstream {
+    const last = this.#retired.get(compiled.spec)
+    if (last !== undefined && last.users > 0 && !this.isRetargeted(last)) return last
+    const live = this.#build(compiled, last ?? newest, last?.discovery ?? null)
+    this.#markRetired(live)
+    return live
+  }
+
+  /** Changes nothing in `old`. */
+  #build(
+    compiled: CompiledUpstream,
+    old: LiveUpstream | null,
+    discovery: Discovery | null,
+  ): LiveUpstream {
+    const { now, random } = this.#dependencies
+    const states = new Map(old?.targets.map(({ target, state }) => [target.origin, state]))
+    // Only a target that joins an upstream in use gets a slow start.
+    const upSinceMs = old === null ? LONG_AGO : now()
     const byOrigin = new Map<string, LiveTarget>()
     for (const target of resolveTargets(compiled, discovery)) {
       const same = byOrigin.get(target.origin)
+      const state = states.get(target.origin) ?? newTargetState(upSinceMs)
       // The same address twice is one target with the sum of both weights. As a backup of itself, it adds nothing.
-      if (same === undefined) byOrigin.set(target.origin, this.#liveTarget(compiled, target, old))
+      if (same === undefined) byOrigin.set(target.origin, this.#liveTarget(compiled, target, state))
       else if (same.isBackup === (target.isBackup ?? false)) same.fullWeight += target.weight
     }
     const targets = [...byOrigin.values()]
-    const { random, watchTargets } = this.#dependencies
+    const keepsTarget = targets.some(
+      ({ isBackup, target }) => !isBackup && states.has(target.origin),
+    )
     const { balance, health, spec } = compiled
     const zone = spec.preferZone === false ? null : (this.#dependencies.zone ?? null)
-    const selector = new Selector({ balance, health, zone }, targets, random)
-    const live: LiveUpstream = {
+    return {
       compiled,
       targets,
-      selector,
-      breaker: breakerFor(compiled, old),
-      budget: budgetFor(compiled, old, this.#dependencies.now()),
+      selector: new Selector({ balance, health, zone }, targets, random),
+      breaker: breakerFor(compiled, keepsTarget ? old : null),
+      budget: budgetFor(compiled, old, now()),
       byToken: new Map(
         compiled.sticky === null && compiled.plugin === null
           ? []
@@ -216,26 +301,14 @@ export class LiveUpstreams {
       ),
       mirroring: old?.mirroring ?? { underWay: 0, dropped: 0 },
       discovery,
+      endpoints: discovery?.endpoints ?? null,
       users: 0,
       isRetired: false,
-      stopChecks: null,
+      checks: null,
     }
-    this.#live.set(compiled.key, live)
-    if (compiled.health.active === null) return live
-    live.stopChecks = watchTargets(live, (target, reason) =>
-      this.noteFailure(live, target, { detail: `the health check failed: ${reason}` }),
-    )
-    return live
   }
 
-  #liveTarget(
-    compiled: CompiledUpstream,
-    target: DialedTarget,
-    old: LiveUpstream | null,
-  ): LiveTarget {
-    const before = old?.targets.find((live) => live.target.origin === target.origin)
-    // Only a target that joins an upstream in use gets a slow start.
-    const upSinceMs = old === null ? LONG_AGO : this.#dependencies.now()
+  #liveTarget(compiled: CompiledUpstream, target: DialedTarget, state: TargetState): LiveTarget {
     return {
       target,
       connection: this.#open(target, compiled),
@@ -245,8 +318,16 @@ export class LiveUpstreams {
       isBackup: target.isBackup ?? false,
       zone: target.zone ?? null,
       seed: hashText(target.origin),
-      state: before?.state ?? newTargetState(upSinceMs),
+      state,
     }
+  }
+
+  #createChecks(): ActiveChecks {
+    return new ActiveChecks({
+      ...this.#dependencies,
+      onFailure: (live, target, reason) =>
+        this.noteFailure(live, target, { detail: `the health check failed: ${reason}` }),
+    })
   }
 
   #open(target: CompiledTarget, compiled: CompiledUpstream): UpstreamConnection {
@@ -261,23 +342,34 @@ export class LiveUpstreams {
     if (options === null) return null
     const before = old?.discovery ?? null
     if (before !== null && sameJson(before.options, options)) return before
-    const begun = this.#dependencies.discover(options, () => this.#retarget(compiled.key, begun))
+    const { now, sources } = this.#dependencies
+    const onChange = (): void => this.#retarget(begun)
+    const begun = new Discovery(options, { sources, now, onChange, before })
     return begun
   }
 
   /** Discovery found other targets. Targets that stay keep their state. Calls to removed targets may finish. */
-  #retarget(key: string, discovery: Discovery): void {
-    const old = this.#live.get(key)
-    if (old === undefined || old.discovery !== discovery) return
-    this.#retire(old, this.#bringToLife(old.compiled, old))
+  #retarget(discovery: Discovery): void {
+    const old = this.#owners.get(discovery)
+    if (old === undefined || old.isRetired) return
+    this.#retire(old, this.#start(old.compiled, old))
+    this.#dependencies.onDiscoveryChange?.()
   }
 
   #retire(live: LiveUpstream, next: LiveUpstream | null): void {
-    live.isRetired = true
-    if (live.discovery !== null && live.discovery !== next?.discovery) live.discovery.stop()
-    live.selector.retire()
-    stopWatching(live)
+    this.#markRetired(live)
+    if (live.checks !== next?.checks) live.checks?.stop()
+    if (live.discovery !== null && live.discovery !== next?.discovery) {
+      live.discovery.stop()
+      this.#dependencies.onDiscoveryChange?.()
+    }
     if (live.users === 0) this.#close(live)
+  }
+
+  #markRetired(live: LiveUpstream): void {
+    live.isRetired = true
+    live.selector.retire()
+    this.#retired.set(live.compiled.spec, live)
   }
 
   #close(live: LiveUpstream): void {
@@ -311,9 +403,15 @@ export function targetToken({ seed }: LiveTarget): string {
   return seed.toString(36)
 }
 
-function breakerFor({ breaker }: CompiledUpstream, old: LiveUpstream | null): Breaker | null {
+/** If not, failures of the old version may have been caused by a setting that is now corrected. */
+function connectsAlike(a: CompiledUpstream, b: CompiledUpstream): boolean {
+  return a.protocol === b.protocol && a.proxyProtocol === b.proxyProtocol && sameJson(a.tls, b.tls)
+}
+
+function breakerFor(compiled: CompiledUpstream, old: LiveUpstream | null): Breaker | null {
+  const { breaker } = compiled
   if (breaker === null) return null
-  const before = old?.breaker ?? null
+  const before = old !== null && connectsAlike(old.compiled, compiled) ? old.breaker : null
   return before !== null && sameJson(before.options, breaker) ? before : new Breaker(breaker)
 }
 
@@ -326,9 +424,4 @@ function budgetFor(
   const before = old?.budget ?? null
   const isSame = before !== null && sameJson(before.options, retry.budget)
   return isSame ? before : new RetryBudget(retry.budget, nowMs)
-}
-
-function stopWatching(live: LiveUpstream): void {
-  live.stopChecks?.()
-  live.stopChecks = null
 }

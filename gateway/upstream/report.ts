@@ -170,7 +170,10 @@ function targetStanding(
   const { failures, failuresInRow, inFlight, requests } = target.state
   const hasOnlyFailed = failuresInRow > 0 && failures >= requests - inFlight
   if (failuresInRow >= FAILING_AFTER || hasOnlyFailed) return 'failing'
-  return selector.mayChoose(target, nowMs) && target.weight < target.fullWeight ? 'starting' : 'up'
+  const mayChoose = selector.mayChoose(target, nowMs)
+  const isWaiting = target.state.isUnproven && target.weight === 0
+  if (isWaiting && target.state.checkFailure !== null) return 'down'
+  return mayChoose && target.weight < target.fullWeight ? 'starting' : 'up'
 }
 
 /** Merges the reports of all workers. Counts are added; for each target the worst state wins. */

@@ -67,7 +67,7 @@ export class Selector<T extends HealthCandidate> {
 
   /**
    * Returns the target for a request, or null if no target is available. The first attempt of a request costs O(1) or
-   * O(log n) in large sets.
+   * O(log n) in large sets, and O(n) with a hash.
    */
   choose(key: string, tried: readonly T[], nowMs: number): T | null {
     if (nowMs >= this.#dueAtMs) this.#settle(nowMs)
@@ -83,6 +83,9 @@ export class Selector<T extends HealthCandidate> {
   /** Whether this target accepts requests. Used by sticky sessions. */
   mayChoose(target: T, nowMs: number): boolean {
     if (nowMs >= this.#dueAtMs) this.#settle(nowMs)
+    const { checkFailure, isUnproven } = target.state
+    // Another gateway, whose check it has already passed, may have begun the session.
+    if (isUnproven && checkFailure === null && !target.isBackup) return target.fullWeight > 0
     return target.weight > 0 && !(target.isBackup && this.#standby.targets.includes(target))
   }
 
@@ -104,7 +107,8 @@ export class Selector<T extends HealthCandidate> {
     state.failuresInRow += 1
     if (this.#balance === 'latency') penalizeLatency(state, nowMs)
     const { passive } = this.#health
-    if (passive === null || state.failuresInRow < passive.failuresInRow) return
+    // An outdated version must not decide what later requests get.
+    if (passive === null || this.#isRetired || state.failuresInRow < passive.failuresInRow) return
     if (state.ejectedUntilMs > nowMs || !this.#mayEject(target, passive.ejectPercentMax, nowMs))
       return
     // A quiet time as long as the longest ejection resets the count.
@@ -128,7 +132,8 @@ export class Selector<T extends HealthCandidate> {
   retire(): void {
     this.#isRetired = true
     this.changed()
-    for (const { state } of this.#targets) state.order = null
+    for (const { targets } of [this.#preferred, this.#remote, this.#standby])
+      for (const { state } of targets) state.order = null
   }
 
   #chooseByZone(selection: Selection<T>): T | null {
@@ -163,10 +168,11 @@ export class Selector<T extends HealthCandidate> {
     this.#dueAtMs = Number.POSITIVE_INFINITY
     const well: T[] = []
     const all: T[] = []
+    const mustWait = this.#findWaiting(nowMs)
     for (const target of this.#targets) {
       target.weight = 0
       if (!this.#isRetired) target.state.order = null
-      if (target.fullWeight === 0) continue
+      if (target.fullWeight === 0 || mustWait(target)) continue
       all.push(target)
       if (!this.#isWell(target, nowMs)) continue
       target.weight = this.#effectiveWeight(target, nowMs)
@@ -187,6 +193,17 @@ export class Selector<T extends HealthCandidate> {
         well.filter(({ isBackup }) => isBackup),
         primaries,
       )
+  }
+
+  /** Returns whether a target must pass its first check before it gets requests. Backups take over only from one that has failed it. */
+  #findWaiting(nowMs: number): (target: T) => boolean {
+    const proven = this.#targets.filter(
+      (target) => target.fullWeight > 0 && !target.state.isUnproven && this.#isWell(target, nowMs),
+    )
+    const hasPrimary = proven.some(({ isBackup }) => !isBackup)
+    return ({ isBackup, state }) =>
+      state.isUnproven &&
+      (hasPrimary || (proven.length > 0 && (isBackup || state.checkFailure !== null)))
   }
 
   /** Builds the sets. `configured` are the targets that `inService` would have if all were healthy. */

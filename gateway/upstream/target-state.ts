@@ -26,6 +26,8 @@ export type TargetState = {
   ejections: number
   /** Result of the active checks. True until enough checks have failed. */
   isUp: boolean
+  /** It has active checks, but has neither passed one nor failed enough. It gets requests only while no other target is known to be healthy. */
+  isUnproven: boolean
   /** Consecutive checks with the same result: positive when they passed, negative when they failed. */
   checksInRow: number
   /** Null before the first check. */
@@ -66,6 +68,7 @@ export function newTargetState(upSinceMs: number): TargetState {
     ejectedUntilMs: 0,
     ejections: 0,
     isUp: true,
+    isUnproven: false,
     checksInRow: 0,
     checkedAtMs: null,
     checkFailure: null,
@@ -74,6 +77,25 @@ export function newTargetState(upSinceMs: number): TargetState {
     failureLoggedAtMs: LONG_AGO,
     upSinceMs,
   }
+}
+
+/** Discards the results of active checks. `isUnproven`: there are other checks now. */
+export function forgetChecks(
+  state: TargetState,
+  { isUnproven }: Pick<TargetState, 'isUnproven'>,
+): void {
+  Object.assign(state, {
+    isUp: true,
+    isUnproven,
+    checksInRow: 0,
+    checkedAtMs: null,
+    checkFailure: null,
+  })
+}
+
+/** Ends an ejection, and discards the failures that would count towards the next one. */
+export function forgetFailures(state: TargetState): void {
+  Object.assign(state, { failuresInRow: 0, ejectedUntilMs: 0, ejections: 0 })
 }
 
 export function callBegan(state: TargetState): void {

@@ -150,7 +150,10 @@ class Site {
     const { plain } = found
     const other = protectorOf(plain)
     if (other !== null)
-      return withReason(NO_FILE, `the route ${other.id} protects ${plain.path} under another path`)
+      return withReason(
+        NO_FILE,
+        `the route ${other.name} protects ${plain.path} under another path`,
+      )
     const best = variantFor(context, found)
     const variant = best === plain || protectorOf(best) === null ? best : plain
     if (variant.body !== null) return void CHOSEN.set(context, { variant, file: null })

@@ -17,7 +17,7 @@ export function recordCall(
   // Rejected anonymous clients get no series: they could fill the table with arbitrary names.
   if (route === null || (identity === null && !isServed)) return
   const tool = method === 'tools/call' ? name || 'other' : ''
-  const labels = { route: route.id, method: method || 'other', tool }
+  const labels = { route: route.name, method: method || 'other', tool }
   const classes = plugin.metrics.calls.labels.class
   const ofStatus = classes[Math.min(5, Math.trunc(status / 100)) - 1] ?? 'aborted'
   const { calls, duration } = workerMetrics.of(plugin)

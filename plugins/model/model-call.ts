@@ -195,7 +195,7 @@ export class ModelCall implements CalledModel {
     const before = context.upstream
     for (let choice = this.#choices.shift(); choice !== undefined; choice = this.#choices.shift()) {
       const { provider, upstreamKey: key } = choice
-      context.upstream = providerUpstream(key, services)
+      context.upstream = providerUpstream(key, context)
       if (context.upstream === null) continue
       const keyHeaders = keyHeadersFor({ format: this.#format, provider }, context, services)
       if (keyHeaders === null) {
@@ -291,7 +291,7 @@ export class ModelCall implements CalledModel {
   }
 
   #count(metric: 'cost' | 'inputTokens' | 'outputTokens', amount: number): void {
-    const route = this.#context.route?.id ?? 'none'
+    const route = this.#context.route?.name ?? 'none'
     this.#settings.services.workerMetrics.of(plugin)[metric].add(amount, { route })
   }
 

@@ -8,7 +8,7 @@ import {
   type ReadonlyHeaders,
   type RequestContext,
 } from 'raftway/plugin'
-import { definitionKey, type CompiledUpstream } from 'raftway/routing'
+import { definitionKey, type CompiledUpstream, upstreamFor } from 'raftway/routing'
 import { NO_RETRY } from './own-responses.ts'
 import type { Format } from './endpoints.ts'
 import type { ModelOptions } from './options.ts'
@@ -84,15 +84,12 @@ export function compileProviders(options: ModelOptions): Providers {
 }
 
 /**
- * Returns an upstream of the current table, with defaults for models. A provider accepts only its own host name, and may think for
- * minutes. Null: the upstream was deleted.
+ * Returns an upstream as the request has matched it, with defaults for models. A provider accepts only its own host name, and may think for
+ * minutes. Null: the upstream does not exist.
  */
-export function providerUpstream(
-  key: string,
-  { current }: Pick<PluginServices, 'current'>,
-): CompiledUpstream | null {
-  const upstream = current.upstreamOf(key)
-  if (upstream === undefined) return null
+export function providerUpstream(key: string, context: RequestContext): CompiledUpstream | null {
+  const upstream = upstreamFor(context, key)
+  if (upstream === null) return null
   let fitted = FITTED.get(upstream)
   if (fitted === undefined) {
     const { api, hostHeader, timeouts } = upstream.spec

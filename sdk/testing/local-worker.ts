@@ -5,7 +5,7 @@ import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { makeAffinityMemory, type AffinityMemory } from '#gateway/base/affinity-key.ts'
-import type { DefinitionName } from '#gateway/base/definition-text.ts'
+import { configKey, type DefinitionName } from '#gateway/base/definition-text.ts'
 import { slotsOf } from '#gateway/base/metrics/slots.ts'
 import { makeMetrics } from '#gateway/base/metrics/worker-metrics.ts'
 import { ConsumerStore } from '#gateway/callers/consumers/consumer-store.ts'
@@ -30,6 +30,7 @@ import { RaftwayError } from '#shared/errors.ts'
 import { SILENT } from '#shared/logger.ts'
 import { TargetGuard } from '#shared/net/target-guard.ts'
 import { listBuiltInPlugins } from '#shared/plugins/catalog.ts'
+import { getOrCreate } from '#shared/get-or-create.ts'
 import { Random } from '#shared/random.ts'
 import type { AccessRecord } from '#shared/records/access-record.ts'
 import { decodeBlocks, columnsToRecords } from '#shared/records/codec.ts'
@@ -135,6 +136,7 @@ export class LocalSupervisor implements Supervisor {
   readonly #consumers = new ConsumerStore()
   #ticketKeys: TicketKeyMaker | null = null
   #worker: AssembledWorker | null = null
+  readonly #createdRevisions = new Map<string, number>()
   #revision = 0
   #stopped: Promise<void> | null = null
 
@@ -210,8 +212,15 @@ export class LocalSupervisor implements Supervisor {
     deletes: readonly DefinitionName[],
   ): readonly object[] {
     const revision = (this.#revision += 1)
-    const numbers = { revision, createdRevision: revision }
-    const puts = definitions.map((definition) => JSON.stringify(withRevision(definition, numbers)))
+    for (const name of deletes) this.#createdRevisions.delete(configKey(name))
+    const puts = definitions.map((definition) => {
+      const createdRevision = getOrCreate(
+        this.#createdRevisions,
+        configKey(definition),
+        () => revision,
+      )
+      return JSON.stringify(withRevision(definition, { revision, createdRevision }))
+    })
     const to = { step: revision, revision, hash: '' }
     const consumers = publishConsumers(this.#consumers, revision, { puts, deletes })
     const quarantined = this.#worker?.changeNow({ to, puts, deletes, consumers, isPartial: false })

@@ -1,6 +1,9 @@
 import type { Match, RouteSpec } from './api.ts'
 import { canonical } from '../text/canonical-json.ts'
 
+/** A longer name ends in a hash, so that it fits into the labels of metrics. */
+const ROUTE_NAME_CHARS_MAX = 160
+
 type RouteMatchFields = {
   readonly path: string
   readonly match?: Match | undefined
@@ -8,10 +11,15 @@ type RouteMatchFields = {
 }
 
 /**
- * Identifies a route in access records by what it matches, so that other routes do not affect it: `shop /orders`,
- * `shop GET,PUT /orders/{id}` or `shop /orders exact #1x9k2`. `mark` comes from `conditionMark`.
+ * Identifies a route by what it matches, so that other routes do not affect it: `shop /orders`, `shop GET,PUT /orders/{id}` or
+ * `shop /orders exact #1x9k2ab`. Records, metrics, counters and inline upstreams all use this name.
  */
-export function routeName(
+export function routeName(api: string, route: RouteSpec): string {
+  return formatRouteName(api, route, conditionMark(route))
+}
+
+/** Like `routeName`, for a compiled route. `mark` comes from `conditionMark`. */
+export function formatRouteName(
   api: string,
   { path, match, methods }: RouteMatchFields,
   mark: string,
@@ -19,15 +27,26 @@ export function routeName(
   // GET includes HEAD.
   const own = methods?.filter((method) => method !== 'HEAD' || !methods.includes('GET'))
   const isObvious = match === 'prefix' || (match === 'template' && path.includes('{'))
-  return [api, own?.toSorted().join(), path, isObvious ? '' : match, mark].filter(Boolean).join(' ')
+  const parts = [api, own?.toSorted().join(), path, isObvious ? '' : match, mark]
+  const name = parts.filter(Boolean).join(' ')
+  if (name.length <= ROUTE_NAME_CHARS_MAX) return name
+  return `${name.slice(0, ROUTE_NAME_CHARS_MAX - 12).toWellFormed()}... ${shortHash(name)}`
+}
+
+/** Returns the API in the name of a route. Any other name without a space is returned unchanged. */
+export function apiOfRoute(name: string): string {
+  return name.split(' ', 1)[0] ?? name
 }
 
 /** Distinguishes routes by their conditions on headers and the query. It is a hash, because their values may be confidential. */
 export function conditionMark({ headers, query }: Pick<RouteSpec, 'headers' | 'query'>): string {
   if (headers === undefined && query === undefined) return ''
-  // FNV-1a, because the console computes it too, and browsers have no synchronous hash.
+  return shortHash(JSON.stringify(canonical([headers ?? {}, query ?? {}])))
+}
+
+/** Returns `#` and up to seven characters. FNV-1a, because the console computes it too, and browsers have no synchronous hash. */
+export function shortHash(text: string): string {
   let hash = 0x811c9dc5
-  for (const char of JSON.stringify(canonical([headers ?? {}, query ?? {}])))
-    hash = Math.imul(hash ^ char.charCodeAt(0), 0x01000193)
-  return `#${(hash >>> 8).toString(36)}`
+  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193)
+  return `#${(hash >>> 0).toString(36)}`
 }

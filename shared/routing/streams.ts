@@ -3,6 +3,7 @@ import type { ProxyHeaderSent, UpstreamSpec } from '../definitions/upstreams/ups
 import type { Definition } from '../definitions/kinds.ts'
 import { STREAM_CONNECTIONS_MAX } from '../limits.ts'
 import { compileUpstream } from './compile/compile-upstream.ts'
+import { allocateUpstreamKey } from './compile/upstream-keys.ts'
 import { ANY_HOST, parseHost, type HostPattern } from './match/hosts.ts'
 import { sameJson } from './same-json.ts'
 import type { CompiledUpstream, CompileIssue } from './types.ts'
@@ -48,17 +49,18 @@ export function compileStream(
 ): CompiledStream {
   const { name, spec } = definition
   if (before !== undefined && sameJson(before.definition.spec, spec)) return before
-  const inlines: CompiledUpstream[] = []
-  const keyOf = (upstream: string | UpstreamSpec, suffix: string): string => {
-    if (typeof upstream === 'string') return definitionKey('Upstream', upstream)
-    const key = definitionKey('Stream', name) + suffix
+  const inlines = new Map<string, CompiledUpstream>()
+  const role = spec.split === undefined ? 'upstream' : 'split'
+  const keyOf = (upstream: string | UpstreamSpec): string => {
+    const key = allocateUpstreamKey(definitionKey('Stream', name), { role, upstream }, inlines)
+    if (typeof upstream === 'string') return key
     const old = before?.inlines.find((each) => each.key === key && sameJson(each.spec, upstream))
-    inlines.push(old ?? compileUpstream(key, upstream))
+    inlines.set(key, old ?? compileUpstream(key, upstream))
     return key
   }
   const given = spec.split?.branches ?? [{ upstream: spec.upstream }]
-  const branches = given.map(({ upstream, weight = 1 }, at) => ({
-    upstreamKey: upstream === undefined ? null : keyOf(upstream, spec.split ? `/split/${at}` : ''),
+  const branches = given.map(({ upstream, weight = 1 }) => ({
+    upstreamKey: upstream === undefined ? null : keyOf(upstream),
     weight,
   }))
   return {
@@ -66,7 +68,7 @@ export function compileStream(
     port: spec.port,
     hosts: spec.sni === undefined ? ANY_HOSTS : spec.sni.map(parseHost),
     branches,
-    inlines,
+    inlines: [...inlines.values()],
     proxyProtocol: spec.proxyProtocol ?? 'none',
     acceptsProxyProtocol: spec.acceptProxyProtocol ?? false,
     idleMs: spec.idleMs ?? STREAM_IDLE_MS_DEFAULT,

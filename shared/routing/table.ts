@@ -1,7 +1,14 @@
+import { apiOfRoute } from '../definitions/route-name.ts'
 import { clientRuleIssues } from './client-rules.ts'
 import { applyChanges } from './compile/apply.ts'
 import { NO_DEFAULTS } from './compile/compile-defaults.ts'
-import { allUpstreams, findApi, upstreamAt, type RoutingTable } from './compile/draft.ts'
+import {
+  allUpstreams,
+  findApi,
+  upstreamAt,
+  upstreamSpecAt,
+  type RoutingTable,
+} from './compile/draft.ts'
 import { EMPTY_HOSTS } from './match/host-index.ts'
 import { NO_READINGS } from './match/reading-counts.ts'
 import type { CompiledRoute, CompiledUpstream, CompileIssue, Definition } from './types.ts'
@@ -50,11 +57,9 @@ export function upstreamOf(table: RoutingTable, key: string): CompiledUpstream |
   return upstream
 }
 
-/** Whether a route with this id exists. */
-export function hasRoute(table: RoutingTable, id: string): boolean {
-  const slash = id.lastIndexOf('/')
-  const routes = findApi(table, id.slice(0, Math.max(0, slash)))?.routes
-  return routes !== undefined && Number(id.slice(slash + 1)) < routes.length
+/** Returns the route with this name. */
+export function findRoute(table: RoutingTable, name: string): CompiledRoute | undefined {
+  return findApi(table, apiOfRoute(name))?.routes.find((route) => route.name === name)
 }
 
 /** Whether there is an internal API with this name. */
@@ -67,12 +72,7 @@ export function isUnchanged(table: RoutingTable, route: CompiledRoute): boolean 
   return findApi(table, route.api)?.routes[route.at] === route
 }
 
-/** Whether an upstream with this key exists. */
-export function hasUpstream(table: RoutingTable, key: string): boolean {
-  return upstreamAt(table, key) !== undefined
-}
-
-export { allUpstreams as upstreams, findApi }
+export { allUpstreams as upstreams, findApi, upstreamSpecAt }
 export { adoptChanges, adoptInSteps, type AdoptionResult } from './compile/adopt.ts'
 export { applyChanges, applyInSteps } from './compile/apply.ts'
 export { effectivePlugins } from './compile/compile-defaults.ts'

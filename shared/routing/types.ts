@@ -30,7 +30,7 @@ export type RequestView = {
 
 /** A compiled upstream, with defaults filled in and URLs parsed. Immutable. */
 export type CompiledUpstream = {
-  /** `Upstream/cart`, `Api/petstore` or `Api/petstore/2` (of a route). Stable across revisions. */
+  /** `Upstream/cart`, `Api/petstore`, or `Api/petstore /pets` for that of a route. Changes of other routes do not affect it. */
   readonly key: string
   readonly balance: Balance
   /** The key for balance `hash`. Null: the client's address. */
@@ -132,6 +132,8 @@ export type DiscoveryOptions = {
   readonly provider: string
   /** The value of that member. */
   readonly options: unknown
+  /** Equal for all upstreams that find the same endpoints. It may contain a password. */
+  readonly source: string
   readonly isTls: boolean
   /** For targets that are found without a port. */
   readonly portDefault: number
@@ -224,11 +226,9 @@ export type CompiledTarget = {
 export type CompiledRoute = {
   readonly traits: RouteSettings
   readonly api: string
-  /** `petstore/0`: the name of the API and the index of the route. */
-  readonly id: string
-  /** `petstore GET /pets/{id}`, for access records. Unlike `id`, it stays the same when other routes are added. */
+  /** `petstore GET /pets/{id}`: the API, and what the route matches. Changes of other routes do not affect it. */
   readonly name: string
-  /** Index in the API's `routes`. */
+  /** Index in the API's `routes`, for messages. It changes when another route is inserted, so identify a route by `name`. */
   readonly at: number
   readonly path: string
   /** A method list counts as one, and so does each header and query parameter. */

@@ -150,7 +150,7 @@ describe('a mirror', () => {
 
   function dropped(gateway: OneWorker): number {
     const all = reportUpstreams(gateway.upstreams.all(), performance.now())
-    return all.find(({ upstream }) => upstream === 'Api/x/0/mirror')?.mirrorsDropped ?? 0
+    return all.find(({ upstream }) => upstream.includes(' mirror #'))?.mirrorsDropped ?? 0
   }
 
   test('gets the same request with the same body, and its response is dropped', async () => {

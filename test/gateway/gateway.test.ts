@@ -288,7 +288,7 @@ test('a dead worker is replaced, and its successor never serves without a config
   const metrics = await (await fetch(`http://127.0.0.1:${gateway.statusPort}/metrics`)).text()
   expect(metrics).toContain('raftway_gateway_worker_restarts_total 1')
   // Counts survive the worker and the swap.
-  expect(metrics).toContain('route_requests_total{api="a",route="a/0",class="2xx"} 41')
+  expect(metrics).toContain('route_requests_total{api="a",route="a /a",class="2xx"} 41')
 })
 
 test('the status port shows every target, over all workers and across changes', async () => {

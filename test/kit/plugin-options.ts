@@ -40,4 +40,5 @@ export const SCHEMAS = {
       logoutPath: z.string(),
     })
     .partial(),
+  wait: z.strictObject({ url: z.string() }),
 }

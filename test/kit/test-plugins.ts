@@ -12,7 +12,8 @@ import quota from './plugins/test-quota.ts'
 import reply from './plugins/test-reply.ts'
 import signature from './plugins/test-signature.ts'
 import token from './plugins/test-token.ts'
+import wait from './plugins/test-wait.ts'
 
 // In alphabetical order, as `--plugins` loads them.
-addCustomPlugins([code, guard, headers, key, limit, login, quota, reply, signature, token])
+addCustomPlugins([code, guard, headers, key, limit, login, quota, reply, signature, token, wait])
 process.env['RAFTWAY_PLUGINS'] = join(import.meta.dirname, 'plugins')

@@ -1,3 +1,4 @@
+import { splitKey } from '#shared/changes.ts'
 import { GATEWAYS, type Gateway } from '#shared/api/gateways.ts'
 import type { Alarm } from '#shared/alarms.ts'
 import { RaftwayError } from '#shared/errors.ts'
@@ -27,7 +28,7 @@ function listGateways({ api, request }: IncomingCall): { readonly items: readonl
     ...gatewayItem(status, api.hub.groups),
     quarantined: (status.report?.quarantined ?? []).filter(({ kind, name }) => sees(kind, name)),
     failing: (status.report?.failing ?? []).filter(({ upstream }) => {
-      const [kind, name = ''] = upstream.split('/')
+      const { kind, name } = splitKey(upstream)
       return kind === 'Upstream' || kind === 'Api' ? sees(kind, name) : false
     }),
     pluginLoads: (status.report?.pluginLoads ?? []).filter((load) => sees('Api', load.api)),

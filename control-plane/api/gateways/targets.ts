@@ -1,3 +1,4 @@
+import { splitKey } from '#shared/changes.ts'
 import { GATEWAYS, type DiscoveryFailure, type FleetTarget } from '#shared/api/gateways.ts'
 import { parseKind } from '#shared/definitions/kinds.ts'
 import { DEFAULT_GROUP } from '#shared/groups.ts'
@@ -34,7 +35,7 @@ export const TARGETS_CALL = localCall(GATEWAYS.listTargets, async ({ api, reques
     }
   }
   const isVisible = ({ upstream }: { readonly upstream: string }): boolean => {
-    const [prefix = '', name = ''] = upstream.split('/')
+    const { kind: prefix, name } = splitKey(upstream)
     const kind = parseKind(prefix)
     return kind !== null && sees(kind, name)
   }

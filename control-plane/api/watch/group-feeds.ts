@@ -113,7 +113,7 @@ export class GroupFeeds {
   groupsSharing(group: string, bucket: string): readonly string[] {
     const routing = this.#index.groupsOfBucket(bucket)
     const own = hasGroup(routing, group) ? routing : [group]
-    const isOfApi = this.#index.find('Api', bucket.split('/', 1)[0] ?? '') !== undefined
+    const isOfApi = this.#index.find('Api', bucket) !== undefined
     return isOfApi ? own : [...own, ...getOrCreate(this.#peers, group, () => this.#peersOf(group))]
   }
 

@@ -1,3 +1,4 @@
+import { splitKey } from '#shared/changes.ts'
 import { findApi, upstreamAt } from '#shared/routing/compile/draft.ts'
 import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
@@ -44,9 +45,10 @@ function listKeys({ traits: { split }, upstreamKey }: RouteEntry): readonly stri
   return split?.branches.map((branch) => branch.upstreamKey) ?? [upstreamKey]
 }
 
-/** The key of an inline upstream contains the position of its route, which does not matter. */
+/** The key of an inline upstream contains the name of its route, which the effect already shows. */
 function upstreamName(key: string): string {
-  return key.split('/', 2).join('/')
+  const { kind, name } = splitKey(key)
+  return `${kind}/${name}`
 }
 
 function resolveDestination(side: ConfigSide, route: RouteEntry): unknown {

@@ -74,9 +74,8 @@ function listLimitCharges(visit: Visit, sender: Sender): readonly Charge[] {
   const own = listRateLimits(plugins)
   const limits = new Map(entitled.limits.map(({ limit }) => [limit.name, limit]))
   const isOfRoute = optionsOf(route.ownPlugins.route, catalog().limiter) !== undefined
-  const place = `${route.api} ${route.path} ${route.conditions}`
   const given = { limits, replacesLimits: entitled.replacesLimits }
-  return mergeLimits(own, given, isOfRoute ? place : route.api).flatMap((merged) => {
+  return mergeLimits(own, given, isOfRoute ? route.name : route.api).flatMap((merged) => {
     const { limit: spec, bucket, takenBy } = merged
     const isTaken = takenBy !== null && isFor(takenBy, visit, sender)
     if (spec.unlimited || isTaken || !isFor(spec, visit, sender)) return []

@@ -1,9 +1,10 @@
 import { METHOD_OVERRIDES } from 'raftway/http'
 import type { RequestContext } from 'raftway/plugin'
-import type { CompiledRoute } from 'raftway/routing'
+import type { CompiledRoute, CompiledUpstream } from 'raftway/routing'
 import { digest } from './policy/variant.ts'
 
 const ROUTE_KEYS = new WeakMap<CompiledRoute, string>()
+const UPSTREAM_KEYS = new WeakMap<CompiledUpstream, string>()
 
 /**
  * Identifies the route of a request, and those of the APIs that have called it. A route keeps its entries when its position in the
@@ -20,6 +21,18 @@ export function routeKey(context: RequestContext): string {
   }
   if (route.traits.ports !== null) key += `:${context.exchange.localPort}`
   return calledBy === null ? key : key + routeKey(calledBy)
+}
+
+/** Identifies an upstream, and the source of its discovered targets. Empty for the listed targets of the API's own upstream. */
+export function upstreamKey(upstream: CompiledUpstream, api: string): string {
+  let key = UPSTREAM_KEYS.get(upstream)
+  if (key === undefined) {
+    const source = upstream.discovery?.source ?? ''
+    const isUsual = upstream.key === `Api/${api}` && source === ''
+    key = isUsual ? '' : `\n@${digest(`${upstream.key}\n${source}`).slice(0, 16)}`
+    UPSTREAM_KEYS.set(upstream, key)
+  }
+  return key
 }
 
 /**

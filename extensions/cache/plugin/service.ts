@@ -27,16 +27,23 @@ export const service = defineService({
     }
     return { shared, calls: { join }, onWorkerExit: (worker) => releaseCache(shared, worker) }
   },
-  inWorker({ sharedClockMs }, { call, config, shared, worker }) {
+  inWorker({ current, sharedClockMs }, { call, config, shared, worker }) {
     const cache = new WorkerCache(
       shared,
       worker,
       (...args) => void call('join', ...args),
       sharedClockMs,
     )
-    const lookup = new CacheLookup(cache)
+    const lookup = new CacheLookup(cache, current)
     // The kind exists only if the extension `cache` does.
     config.watch(['Purge' as Definition['kind']], ({ puts }) => cache.purges.adopt(puts))
+    config.watch(
+      [],
+      ({ deletes }) => {
+        for (const { name } of deletes) cache.deletedAtMs.set(name, sharedClockMs())
+      },
+      { deletesOf: ['Api'] },
+    )
     return {
       cache,
       lookup,

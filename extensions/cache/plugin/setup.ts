@@ -33,6 +33,7 @@ export const setup: Setup<typeof plugin> = (given, host) => {
     )
     return {
       api,
+      createdRevision: () => host.current.createdRevisionOf(api),
       options,
       key,
       nobody,

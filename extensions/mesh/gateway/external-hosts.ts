@@ -53,6 +53,7 @@ export class ExternalHosts {
       timeouts: { firstByteMs: TIMEOUT_MS_MAX, idleMs: TIMEOUT_MS_MAX },
     })
     this.#upstreams.set(key, upstream)
+    live.adopt(key, upstream)
     return upstream
   }
 

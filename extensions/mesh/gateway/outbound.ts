@@ -140,6 +140,7 @@ class OutboundRules implements PortRules {
       idleMs: ms,
     }
     this.#upstreams.set(service, upstream)
+    this.#services.upstreams.adopt(upstream.key, upstream)
     return upstream
   }
 
@@ -151,7 +152,7 @@ class OutboundRules implements PortRules {
         this.#upstreams.delete(service)
         upstreams.adopt(key, null)
       } else if (idleMs !== toCallerTimeoutMs(view.timeoutMs))
-        upstreams.adopt(key, this.#compile(service, view.timeoutMs))
+        this.#compile(service, view.timeoutMs)
     }
   }
 }

@@ -1,3 +1,4 @@
+import { apiOfRoute } from '#shared/definitions/route-name.ts'
 import { DURATION_BUCKETS_MS } from './slots.ts'
 
 type Labels = Readonly<Record<string, string>>
@@ -76,8 +77,7 @@ function escaped(text: string): string {
   return text.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n')
 }
 
-/** `petstore/0` belongs to the API petstore. `other` and `none` belong to no API. */
+/** `petstore /pets` belongs to the API petstore. `other` and `none` belong to no API. */
 export function routeLabels(route: string): { readonly api: string; readonly route: string } {
-  const slash = route.lastIndexOf('/')
-  return { api: slash === -1 ? route : route.slice(0, slash), route }
+  return { api: apiOfRoute(route), route }
 }

@@ -49,8 +49,9 @@ export const PLUGIN_METRICS: readonly Layout[] = declaredIn('metrics', findFault
   computeLayout(spec),
 )
 
-/** Values of open labels are printable ASCII. Spaces separate them in the name of a series. */
+/** Line breaks separate the values of open labels in the name of a series. Except for routes, the values are printable ASCII. */
 const PLAIN = /^[!-~]*$/
+const ONE_LINE = /^.*$/
 
 /** One metric of a plugin, in one worker. */
 export class MetricHandle {
@@ -81,14 +82,14 @@ export class MetricHandle {
   }
 
   /** Drops the series of routes that were deleted some time ago. */
-  prune(hasRoute: (id: string) => boolean): void {
+  prune(hasRoute: (name: string) => boolean): void {
     const { open, labels } = this.#layout
     const at = open.findIndex((label) => labels?.[label] === 'route')
-    if (at !== -1) this.#series?.prune((series) => hasRoute(series.split(' ')[at] ?? ''))
+    if (at !== -1) this.#series?.prune((series) => hasRoute(series.split('\n')[at] ?? ''))
   }
 
   #slot(usedAs: PluginMetric['type'], value: number, labels: Labels | undefined): number {
-    const { name, type, open, listed, width } = this.#layout
+    const { name, type, labels: kinds, open, listed, width } = this.#layout
     if (usedAs !== type) throw new TypeError(`${name} is a ${type}`)
     if (!Number.isFinite(value) || value < 0) throw new TypeError(`${name} cannot add ${value}`)
     let combination = 0
@@ -101,8 +102,9 @@ export class MetricHandle {
     let series = ''
     for (const label of open) {
       const text = labels?.[label] ?? ''
-      const fits = series.length + text.length <= SERIES_NAME_BYTES_MAX && PLAIN.test(text)
-      series += `${fits ? text : OTHER} `
+      const allowed = kinds?.[label] === 'route' ? ONE_LINE : PLAIN
+      const fits = series.length + text.length <= SERIES_NAME_BYTES_MAX && allowed.test(text)
+      series += `${fits ? text : OTHER}\n`
     }
     return (this.#series?.place(series.slice(0, -1)) ?? 0) + combination * width
   }
@@ -121,7 +123,7 @@ export function pluginLines(memory: MetricsMemory, lines: Lines): void {
     )
     for (const [series, values] of sumSeries(buffer, shape)) {
       if (open.length > 0 && values.every((value) => value === 0)) continue
-      const texts = series.split(' ')
+      const texts = series.split('\n')
       const common: Record<string, string> = {}
       for (const [at, label] of open.entries()) {
         const text = texts[at] ?? OTHER

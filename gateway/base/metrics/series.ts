@@ -1,7 +1,5 @@
-import { assert } from '#shared/assert.ts'
-
-/** Space for a route id or upstream key. A multiple of 8. */
-export const SERIES_NAME_BYTES_MAX = 80
+/** Space for the name of a route or the key of an upstream, in UTF-8. A multiple of 8. */
+export const SERIES_NAME_BYTES_MAX = 240
 export const SERIES_GONE_CHECKS = 5
 
 /** How many series of a kind a worker keeps, and how many numbers each one has. */
@@ -62,7 +60,7 @@ export class SeriesTable {
   place(name: string): number {
     const known = this.#places.get(name)
     if (known !== undefined) return known
-    if (this.isFull || name.length > SERIES_NAME_BYTES_MAX) return 0
+    if (this.isFull || Buffer.byteLength(name) > SERIES_NAME_BYTES_MAX) return 0
     return this.#allocate(this.#count, name)
   }
 
@@ -119,10 +117,9 @@ export class SeriesTable {
   }
 
   #write(at: number, name: string): void {
-    assert(name.length <= SERIES_NAME_BYTES_MAX, 'a name has room')
     const from = at * SERIES_NAME_BYTES_MAX
     this.#names.fill(0, from, from + SERIES_NAME_BYTES_MAX)
-    for (let i = 0; i < name.length; i++) this.#names[from + i] = name.charCodeAt(i)
+    this.#names.set(Buffer.from(name), from)
     // Write the complete name before incrementing the count.
     Atomics.store(this.#head, COUNT, at + 1)
   }
@@ -170,17 +167,17 @@ function settled(
   shape: SeriesShape,
 ): readonly (readonly [string, Float64Array])[] {
   const head = new Int32Array(memory, from, 2)
+  const names = new Uint8Array(memory, from + HEAD_BYTES, shape.seriesMax * SERIES_NAME_BYTES_MAX)
+  const values = new Float64Array(
+    memory,
+    names.byteOffset + names.length,
+    shape.seriesMax * shape.slots,
+  )
   let found: (readonly [string, Float64Array])[] = []
   for (let read = 0; read < READS_MAX; read++) {
     const version = Atomics.load(head, VERSION)
-    const copy = new Uint8Array(measureBytes(shape))
-    copy.set(new Uint8Array(memory, from, measureBytes(shape)))
-    const count = new Int32Array(copy.buffer, 0, 2)[COUNT] ?? 0
-    const namesBytes = shape.seriesMax * SERIES_NAME_BYTES_MAX
-    const names = copy.subarray(HEAD_BYTES, HEAD_BYTES + namesBytes)
-    const values = new Float64Array(copy.buffer, HEAD_BYTES + namesBytes)
-    found = Array.from({ length: count }, (_, at) => {
-      const own = values.subarray(at * shape.slots, (at + 1) * shape.slots)
+    found = Array.from({ length: Atomics.load(head, COUNT) }, (_, at) => {
+      const own = values.slice(at * shape.slots, (at + 1) * shape.slots)
       return [nameIn(names, at), own] as const
     })
     if (version % 2 === 0 && Atomics.load(head, VERSION) === version) break
@@ -192,7 +189,7 @@ function nameIn(names: Uint8Array, at: number): string {
   const from = at * SERIES_NAME_BYTES_MAX
   const end = names.indexOf(0, from)
   const whole = from + SERIES_NAME_BYTES_MAX
-  return String.fromCharCode(...names.subarray(from, end === -1 || end > whole ? whole : end))
+  return Buffer.from(names.subarray(from, end === -1 || end > whole ? whole : end)).toString()
 }
 
 function measureBytes({ seriesMax, slots }: SeriesShape): number {

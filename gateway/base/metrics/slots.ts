@@ -79,7 +79,7 @@ export const UPSTREAM_SLOT = {
   firstByte: 6 + UPSTREAM_ERRORS.length,
 } as const
 
-/** Series by route id. */
+/** Series by the name of the route. */
 export const ROUTE_SERIES: SeriesShape = {
   seriesMax: ROUTE_SERIES_MAX,
   slots: ROUTE_SLOT.duration + HISTOGRAM,

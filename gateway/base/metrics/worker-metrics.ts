@@ -24,12 +24,12 @@ import {
   type MetricsMemory,
 } from './slots.ts'
 
-/** For requests that matched no route. No route id looks like this. */
+/** For requests that matched no route. No name of a route looks like this. */
 const NO_ROUTE = 'none'
 
 /** The data of a finished request that is counted. */
 export type RequestEnd = {
-  /** Id of the route. Null if none matched. */
+  /** Name of the route. Null if none matched. */
   readonly route: string | null
   /** The effective status. */
   readonly status: number
@@ -39,9 +39,10 @@ export type RequestEnd = {
   readonly responseBytes: number
 }
 
-/** The existing routes and upstreams. */
+/** The existing APIs, routes and upstreams. */
 type Names = {
-  hasRoute(id: string): boolean
+  apiOf(name: string): object | undefined
+  hasRoute(name: string): boolean
   hasUpstream(key: string): boolean
 }
 
@@ -176,15 +177,16 @@ export class WorkerMetrics {
   prune(names: Names): void {
     this.#routes?.prune(createRouteFilter(names))
     this.#pluginTimes?.prune(
-      (series) => series.startsWith(`${NO_ROUTE} `) || names.hasRoute(series.replace(/ .*/, '/0')),
+      (series) =>
+        series.startsWith(`${NO_ROUTE} `) || names.apiOf(series.replace(/ .*/, '')) !== undefined,
     )
     for (const handle of this.#handles.values()) handle.prune(createRouteFilter(names))
     this.#upstreams?.prune((key) => names.hasUpstream(key))
   }
 }
 
-function createRouteFilter(names: Names): (id: string) => boolean {
-  return (id) => id === NO_ROUTE || names.hasRoute(id)
+function createRouteFilter(names: Names): (name: string) => boolean {
+  return (name) => name === NO_ROUTE || names.hasRoute(name)
 }
 
 /** Allocates zeroed counters for the given number of workers. */

@@ -10,7 +10,7 @@ import {
 import type { SecretSpec } from '#shared/definitions/secrets/secret.ts'
 import { describeError } from '#shared/errors.ts'
 import { isolateRoute, referencedKeys } from '#shared/routing/groups/references.ts'
-import { findApi, type RoutingTable } from '#shared/routing/table.ts'
+import { findApi, findRoute, type RoutingTable } from '#shared/routing/table.ts'
 import { iterateValues } from '#shared/routing/hash-map.ts'
 import type { CompiledRoute, QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
@@ -81,7 +81,7 @@ export class Secrets {
     if (this.#missing.size === 0) return null
     return getOrCreate(this.#missingByRoute, route, () => {
       const api = findApi(table, route.api)?.definition
-      const spec = api?.spec.routes[route.at]
+      const spec = api?.spec.routes[findRoute(table, route.name)?.at ?? -1]
       return api && spec ? this.#missingFor(table, api, spec) : null
     })
   }

@@ -1,12 +1,10 @@
 import { extractRequestKey } from '#shared/routing/match/request-key.ts'
 import { branchByCondition, branchByWeight } from '#shared/routing/split.ts'
-import { upstreamOf } from '#shared/routing/table.ts'
 import type { Branch, CompiledRoute } from '#shared/routing/types.ts'
 import { hashText } from '../../upstream/balance.ts'
-import type { Exchange } from '../../http/exchange.ts'
 import type { RequestServices } from '../services.ts'
 import { stickyToken } from './sticky.ts'
-import type { RequestContext } from '../context.ts'
+import { upstreamFor, type RequestContext } from '../context.ts'
 
 /** Returns the key of the upstream for a split route: by the session of the upstream's plugin, then by condition, then by sticky session, then by weight. */
 export function branchKey(
@@ -18,19 +16,18 @@ export function branchKey(
   if (split === null) return route.upstreamKey
   const { branches } = split
   const { exchange } = context
-  const { table } = services.current
-  const hasSessions = branches.some(({ upstreamKey }) => upstreamOf(table, upstreamKey)?.plugin)
+  const hasSessions = branches.some(({ upstreamKey }) => upstreamFor(context, upstreamKey)?.plugin)
   const given =
     (hasSessions ? branchOfSession(context, branches, services) : undefined) ??
     branchByCondition(split, exchange) ??
-    branches.find((branch) => branch.weight > 0 && isStuckTo(exchange, branch, services))
+    branches.find((branch) => branch.weight > 0 && isStuckTo(context, branch, services))
   if (given !== undefined) return given.upstreamKey
   let drawn = services.random.next()
   // Even without a session, such a client keeps the protocol version of its first request, so it must stay on one branch.
   if (split.isKeyed || hasSessions) {
     const key = split.on === null ? undefined : extractRequestKey(split.on, exchange)
-    // The route's name is part of the hash. Otherwise the same clients would get every canary.
-    drawn = hashText(`${route.id} ${key ?? exchange.clientAddress}`)
+    // Without the API and the path, the same clients would get every canary. Other edits of the route move nobody.
+    drawn = hashText(`${route.api} ${route.path} ${key ?? exchange.clientAddress}`)
   }
   return branchByWeight(split, drawn / 0x1_0000_0000)?.upstreamKey ?? route.upstreamKey
 }
@@ -39,12 +36,12 @@ export function branchKey(
 function branchOfSession(
   context: RequestContext,
   branches: readonly Branch[],
-  { current, plugins, upstreams }: RequestServices,
+  { plugins, upstreams }: RequestServices,
 ): Branch | undefined {
   return branches.find(({ cookies, headers, upstreamKey, weight }) => {
-    const compiled = upstreamOf(current.table, upstreamKey)
+    const compiled = upstreamFor(context, upstreamKey)
     const isOn = weight > 0 || headers.length + cookies.length > 0
-    if (!isOn || compiled === undefined || compiled.plugin === null) return false
+    if (!isOn || compiled === null || compiled.plugin === null) return false
     const token = plugins.ofUpstream(compiled.plugin).sessionTarget?.(context) ?? null
     return token !== null && upstreams.hasStickyTarget(compiled, token)
   })
@@ -52,12 +49,12 @@ function branchOfSession(
 
 /** Whether the client's sticky session references a target of this branch. */
 function isStuckTo(
-  exchange: Exchange,
+  context: RequestContext,
   { upstreamKey }: Branch,
-  { current, upstreams }: RequestServices,
+  { upstreams }: RequestServices,
 ): boolean {
-  const compiled = upstreamOf(current.table, upstreamKey)
-  if (compiled === undefined || compiled.sticky === null) return false
-  const token = stickyToken(compiled.sticky, exchange)
+  const compiled = upstreamFor(context, upstreamKey)
+  if (compiled === null || compiled.sticky === null) return false
+  const token = stickyToken(compiled.sticky, context.exchange)
   return token !== undefined && upstreams.hasStickyTarget(compiled, token)
 }

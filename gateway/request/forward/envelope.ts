@@ -103,6 +103,7 @@ export class Envelope {
     inner.access.sentBy = outer
     inner.internal.port = outer.internal.port
     inner.route = route === matched ? route : withoutRewrites(route)
+    if (route !== matched) inner.internal.table = outer.internal.table
     inner.internal.cookies = outer.internal.cookies
     this.#hideCredentials(inner)
     outer.whenOver({ requestOver: () => exchange.cancel() })
@@ -177,7 +178,7 @@ export class Envelope {
 /** The rewrites of a route apply only to its own paths. */
 function withoutRewrites(route: CompiledRoute): CompiledRoute {
   const traits = { ...route.traits, ...KEEP_PATH, rewrite: null }
-  // A copy would lose the getters of the route, such as its id.
+  // A copy would lose the getters of the route, such as its name.
   return new Proxy(route, {
     get: (own, name): unknown => (name === 'traits' ? traits : Reflect.get(own, name)),
   })

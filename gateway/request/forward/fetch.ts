@@ -50,6 +50,7 @@ export class Fetch extends HttpExchange {
     context.internal.copyOf = client
     context.internal.port = client.internal.port
     context.route = client.route
+    context.internal.table = client.internal.table
     context.upstream = upstream
     context.internal.mirrors = client.internal.mirrors
     context.outgoing.method = client.outgoing.method

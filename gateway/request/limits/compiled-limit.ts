@@ -13,6 +13,7 @@ import type { CountedUnit } from '#shared/definitions/consumers/counted.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import type { CountedLimit, CounterName } from '#shared/protocols/reading-protocol.ts'
 import { getClaimText } from '#shared/callers/claims.ts'
+import { apiOfRoute } from '#shared/definitions/route-name.ts'
 import { findCharged, type RequestContext } from '../context.ts'
 import { KeyHash, type KeyParts } from '#shared/callers/key-hash.ts'
 import { isFor } from './limit-scope.ts'
@@ -72,7 +73,7 @@ export function compileLimit(spec: RateLimitSpec, place: LimitNamespace): Compil
   return {
     name: spec.name,
     rule,
-    bucket: bucket.split('/', 1)[0] ?? bucket,
+    bucket: apiOfRoute(bucket),
     isOpen: spec.onFailure !== 'closed',
     isShown: spec.shown === true,
     scope,
@@ -228,7 +229,7 @@ function compilePart(part: 'consumer' | 'key' | 'ip' | 'route' | 'api' | 'model'
   if (part === 'key')
     return (context) => (isKnown(context) ? (context.identity?.key ?? null) : null)
   if (part === 'ip') return addressText
-  if (part === 'route') return ({ route }) => route?.id ?? null
+  if (part === 'route') return ({ route }) => route?.name ?? null
   if (part === 'api') return ({ route }) => route?.api ?? null
   if (part === 'model') return ({ access }) => access.model?.name ?? null
   if (typeof part === 'object' && 'label' in part) {

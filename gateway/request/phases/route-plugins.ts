@@ -132,7 +132,7 @@ export class Plugins {
     const known = this.#compiled.get(ownPlugins)
     if (known !== undefined) return known
     const set = effectivePlugins(defaults, route)
-    const bucket = ownPlugins.route?.[catalog().limiter] === undefined ? route.api : route.id
+    const bucket = ownPlugins.route?.[catalog().limiter] === undefined ? route.api : route.name
     const place = { plugins: set ?? {}, api: route.api, bucket }
     const plugins = this.#compile(place, this.#before.get(ownPlugins), ownPlugins)
     const own = {

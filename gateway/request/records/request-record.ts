@@ -24,7 +24,7 @@ export type RecordedRequest = Pick<RequestContext, 'requestId' | 'code' | 'route
     RequestContext['internal'],
     'fields' | 'reason' | 'revision' | 'trace' | 'codeStatus' | 'grpcStatus' | 'responseError'
   > &
-    Partial<Pick<RequestContext['internal'], 'pendingChecks'>>
+    Partial<Pick<RequestContext['internal'], 'pendingChecks' | 'upstreamKey'>>
   readonly exchange: Pick<
     Exchange,
     'clientAddress' | 'method' | 'isTls' | 'host' | 'path' | 'query' | 'protocol' | 'header'
@@ -88,7 +88,7 @@ export function requestRecord(
     revision,
     api: route?.api ?? null,
     route: route?.name ?? null,
-    upstream: route?.upstreamKey ?? null,
+    upstream: route && (context.internal.upstreamKey ?? route.upstreamKey),
     target: context.attempt.target,
     attempts: context.attempt.count,
     requestBytes: context.outgoing.bytes,

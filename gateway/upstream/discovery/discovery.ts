@@ -5,15 +5,15 @@ import type { Reply } from '../../http/reply.ts'
 import { KnownEndpoints, type Endpoint, type LookupResult } from './known-endpoints.ts'
 import type { CreateSource, PolledSource, TargetSources, WatchedSource } from './target-source.ts'
 
-/** Starts discovery for an upstream. `onChange` is called whenever the known endpoints change. */
-export type Discover = (options: DiscoveryOptions, onChange: () => void) => Discovery
+/** After a restart, how long requests wait for the first lookup before they use the stored addresses, which may be old. */
+const FIRST_LOOKUP_MS = 250
 
 /** Follows the endpoints of one upstream, by repeated lookups or by a watch, until `stop`. */
 export class Discovery {
   readonly options: DiscoveryOptions
   readonly #now: () => number
   readonly #onChange: () => void
-  readonly #known = new KnownEndpoints()
+  readonly #known: KnownEndpoints
   readonly #stopped = new AbortController()
   readonly #waiting = new Set<() => void>()
   /** Null: the endpoints are watched, or the source is still loading. */
@@ -21,20 +21,28 @@ export class Discovery {
   #watched: WatchedSource | null = null
   #refusal: Reply | null = null
   #timer: NodeJS.Timeout | null = null
-  #hasResult = false
+  /** The endpoints from before a restart, until they are used or a lookup has found others. */
+  #stored: readonly Endpoint[] | null = null
+  #hasResult: boolean
   #queriedAtMs = 0
   #isRefreshing = false
   #stopWatch: (() => void) | null = null
 
+  /** `onChange` is called whenever the endpoints change. They are taken over from `before` if it has the same source. */
   constructor(
     options: DiscoveryOptions,
     parts: {
       readonly sources: readonly TargetSources[]
       readonly now: () => number
       readonly onChange: () => void
+      readonly before?: Discovery | null
     },
   ) {
     this.options = options
+    const before = parts.before?.options.source === options.source ? parts.before : null
+    this.#known = before ? before.#known : new KnownEndpoints()
+    this.#hasResult = this.#known.endpoints !== null
+    if (before && before.#stored) this.restoreIfNeeded(before.#stored)
     this.#now = parts.now
     this.#onChange = parts.onChange
     // `#start` handles every failure itself.
@@ -44,6 +52,11 @@ export class Discovery {
   /** Null before the first result. */
   get endpoints(): readonly Endpoint[] | null {
     return this.#known.endpoints
+  }
+
+  /** The endpoints to store for the next start. */
+  get lastKnown(): readonly Endpoint[] | null {
+    return this.#known.endpoints ?? this.#stored
   }
 
   /** Whether a call may wait for the first lookup: it is still in progress, and the queue is not full. */
@@ -67,6 +80,23 @@ export class Discovery {
   /** The reply that the source has given for requests without a target. Null: the usual one. */
   get refusal(): Reply | null {
     return this.#refusal
+  }
+
+  /** Uses the endpoints of an earlier process, unless there is already a result. */
+  restore(endpoints: readonly Endpoint[]): void {
+    this.#stored = null
+    if (this.#known.endpoints !== null || this.#stopped.signal.aborted) return
+    this.#known.restore(endpoints)
+    this.#hasResult = true
+    this.#onChange()
+    if (this.#waiting.size > 0) queueMicrotask(() => this.#wake())
+  }
+
+  /** Like `restore`, but only if the first lookup is slow, fails, or finds nothing. */
+  restoreIfNeeded(endpoints: readonly Endpoint[]): void {
+    if (this.#hasResult) return this.restore(endpoints)
+    this.#stored = endpoints
+    setTimeout(() => this.restore(endpoints), FIRST_LOOKUP_MS).unref()
   }
 
   /** See `WatchedSource`. */
@@ -130,6 +160,7 @@ export class Discovery {
 
   /** Returns the time until the next lookup. */
   #adopt(finding: LookupResult): number {
+    if (this.#stored !== null && finding.type !== 'found') this.restore(this.#stored)
     const ttlMsMin = this.#polled?.intervalMsMin ?? 0
     const { isChanged, refreshAfterMs } = this.#known.update(finding, {
       nowMs: this.#now(),

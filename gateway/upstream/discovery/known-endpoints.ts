@@ -44,7 +44,7 @@ export class KnownEndpoints {
   /** Empty results in a row. */
   #empty = 0
 
-  /** Sorted by host and port. Null before the first result. */
+  /** Sorted by host and port. The same array until they change. Null before the first result. */
   get endpoints(): readonly Endpoint[] | null {
     return this.#endpoints
   }
@@ -86,16 +86,20 @@ export class KnownEndpoints {
     return { isChanged: this.#become(finding.endpoints, moment.nowMs), refreshAfterMs }
   }
 
+  /** Begins with the endpoints that an earlier process has found. */
+  restore(endpoints: readonly Endpoint[]): void {
+    this.#endpoints ??= endpoints
+  }
+
   #become(endpoints: readonly Endpoint[], nowMs: number): boolean {
-    const before = this.#endpoints
-    this.#foundAtMs = nowMs
-    this.#endpoints = endpoints.toSorted((a, b) =>
+    const sorted = endpoints.toSorted((a, b) =>
       serializeEndpoints(a) < serializeEndpoints(b) ? -1 : 1,
     )
-    return (
-      before === null ||
-      before.map(serializeEndpoints).join() !== this.#endpoints.map(serializeEndpoints).join()
-    )
+    const isChanged =
+      this.#endpoints?.map(serializeEndpoints).join() !== sorted.map(serializeEndpoints).join()
+    this.#foundAtMs = nowMs
+    if (isChanged) this.#endpoints = sorted
+    return isChanged
   }
 }
 

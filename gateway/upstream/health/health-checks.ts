@@ -1,7 +1,8 @@
 import type { Random } from '#shared/random.ts'
 import type { ActiveCheck, CompiledTarget } from '#shared/routing/types.ts'
 import { recordVerdict } from './health-verdict.ts'
-import type { LiveTarget, LiveUpstream, WatchTargets } from '../live-upstreams.ts'
+import type { LiveTarget, LiveUpstream } from '../live-upstreams.ts'
+import type { TargetState } from '../target-state.ts'
 
 /**
  * Checks a target once. Returns null if it is healthy, or else the reason. Ends with `signal`. Never rejects because of
@@ -16,80 +17,90 @@ export type Probe = (
 /** Share of the interval by which checks vary, so that many upstreams and workers do not check simultaneously. */
 const JITTER = 0.1
 
-/**
- * Active checks. Each target is checked at its interval, counted from its last check, even if the config changes in
- * between.
- */
-export function activeChecks(parts: {
+/** The dependencies of active checks. */
+export type CheckDependencies = {
   readonly probe: Probe
   readonly now: () => number
   readonly random: Random
-}): WatchTargets {
-  return (live, onFailure) => {
-    const { active } = live.compiled.health
-    if (active === null) return () => {}
-    const watches = live.targets.map(
-      (target) => new TargetWatch(live, { target, active, onFailure }, parts),
-    )
-    return () => {
-      for (const watch of watches) watch.stop()
-    }
-  }
+  readonly onFailure: (live: LiveUpstream, target: LiveTarget, reason: string) => void
 }
 
-type OnFailure = Parameters<WatchTargets>[1]
+/** The checks of one target. The other members are those of the newest version of its upstream. */
+type Watch = {
+  readonly stopped: AbortController
+  /** Null while a check is under way. */
+  timer: NodeJS.Timeout | null
+  live: LiveUpstream
+  target: LiveTarget
+  check: ActiveCheck
+}
 
-class TargetWatch {
-  readonly #live: LiveUpstream
-  readonly #target: LiveTarget
-  readonly #check: ActiveCheck
-  readonly #parts: Parameters<typeof activeChecks>[0]
-  readonly #onFailure: OnFailure
-  readonly #stopped = new AbortController()
-  #timer: NodeJS.Timeout | null = null
+/** Identifies what a check asks of a target. Its results stay valid while this is the same, whatever its times and thresholds. */
+export function probeKey(check: ActiveCheck | null): string | null {
+  const timing = { intervalMs: 0, timeoutMs: 0, unhealthyAfter: 0, healthyAfter: 0 }
+  return check && JSON.stringify({ ...check, ...timing })
+}
 
-  constructor(
-    live: LiveUpstream,
-    asked: {
-      readonly target: LiveTarget
-      readonly active: ActiveCheck
-      readonly onFailure: OnFailure
-    },
-    parts: Parameters<typeof activeChecks>[0],
-  ) {
-    this.#live = live
-    this.#target = asked.target
-    this.#check = asked.active
-    this.#parts = parts
-    this.#onFailure = asked.onFailure
-    const { checkedAtMs } = asked.target.state
-    // A config change must not trigger checks immediately: 10,000 changes would flood the target.
-    const waitMs = checkedAtMs === null ? 0 : checkedAtMs + asked.active.intervalMs - parts.now()
-    this.#after(Math.max(0, waitMs))
+/** The active checks of one upstream. They outlive its versions, so a change neither causes a check nor aborts one. */
+export class ActiveChecks {
+  readonly #dependencies: CheckDependencies
+  readonly #watches = new Map<TargetState, Watch>()
+
+  constructor(dependencies: CheckDependencies) {
+    this.#dependencies = dependencies
+  }
+
+  /** Checks the targets of this version from now on. New ones are checked at once. */
+  follow(live: LiveUpstream, check: ActiveCheck): void {
+    this.#stopAllBut(new Set(live.targets.map(({ state }) => state)))
+    for (const target of live.targets) {
+      const known = this.#watches.get(target.state)
+      const isDue =
+        known === undefined || (known.timer !== null && known.check.intervalMs !== check.intervalMs)
+      const watch = Object.assign(known ?? { stopped: new AbortController(), timer: null }, {
+        live,
+        target,
+        check,
+      })
+      this.#watches.set(target.state, watch)
+      if (isDue) this.#schedule(watch, check.intervalMs)
+    }
   }
 
   stop(): void {
-    this.#stopped.abort()
-    if (this.#timer !== null) clearTimeout(this.#timer)
+    this.#stopAllBut(new Set())
   }
 
-  #after(ms: number): void {
+  #stopAllBut(kept: ReadonlySet<TargetState>): void {
+    for (const [state, { stopped, timer }] of this.#watches) {
+      if (kept.has(state)) continue
+      stopped.abort()
+      clearTimeout(timer ?? undefined)
+      this.#watches.delete(state)
+    }
+  }
+
+  /** The interval counts from the last check. */
+  #schedule(watch: Watch, intervalMs: number): void {
+    const { checkedAtMs } = watch.target.state
+    const waitMs = checkedAtMs === null ? 0 : checkedAtMs + intervalMs - this.#dependencies.now()
+    clearTimeout(watch.timer ?? undefined)
     // `#probe` handles every failure itself.
-    this.#timer = setTimeout(() => void this.#probe(), ms)
-    this.#timer.unref()
+    watch.timer = setTimeout(() => void this.#probe(watch), Math.max(0, Math.round(waitMs))).unref()
   }
 
-  async #probe(): Promise<void> {
-    const { target, state } = this.#target
-    const { signal } = this.#stopped
-    const limit = AbortSignal.any([signal, AbortSignal.timeout(this.#check.timeoutMs)])
-    const failure = await this.#parts.probe(target, this.#check, limit)
+  async #probe(watch: Watch): Promise<void> {
+    const { now, onFailure, probe, random } = this.#dependencies
+    const { signal } = watch.stopped
+    watch.timer = null
+    const limit = AbortSignal.any([signal, AbortSignal.timeout(watch.check.timeoutMs)])
+    const failure = await probe(watch.target.target, watch.check, limit)
     if (signal.aborted) return
-    const nowMs = this.#parts.now()
-    if (failure !== null) this.#onFailure(this.#target, failure)
-    if (recordVerdict(state, this.#check, { failure, nowMs })) this.#live.selector.changed()
-    const { intervalMs } = this.#check
-    const spread = (this.#parts.random.next() / 0x1_0000_0000 - 0.5) * JITTER
-    this.#after(Math.round(intervalMs * (1 + spread)))
+    const { check, live, target } = watch
+    const { isUnproven } = target.state
+    if (failure !== null) onFailure(live, target, failure)
+    if (recordVerdict(target.state, check, { failure, nowMs: now() }) || isUnproven)
+      live.selector.changed()
+    this.#schedule(watch, check.intervalMs * (1 + (random.fraction() - 0.5) * JITTER))
   }
 }

@@ -1,9 +1,9 @@
 import type { ActiveCheck } from '#shared/routing/types.ts'
-import type { TargetState } from '../target-state.ts'
+import { LONG_AGO, type TargetState } from '../target-state.ts'
 
 /**
  * Records the result of an active check: null if it passed, or the reason it failed. Returns whether the target went up or down. That
- * needs as many consecutive equal results as the check requires.
+ * needs as many consecutive equal results as the check requires. A new target has to pass only once.
  */
 export function recordVerdict(
   state: TargetState,
@@ -15,6 +15,10 @@ export function recordVerdict(
   state.checkFailure = failure
   if (failure === null) {
     state.checksInRow = Math.max(1, state.checksInRow + 1)
+    // The slow start of a target that has waited begins now.
+    if (state.isUnproven && state.requests === 0 && state.upSinceMs !== LONG_AGO)
+      state.upSinceMs = nowMs
+    state.isUnproven = false
     if (state.isUp || state.checksInRow < check.healthyAfter) return false
     state.isUp = true
     state.upSinceMs = nowMs
@@ -26,5 +30,6 @@ export function recordVerdict(
   state.checksInRow = Math.min(-1, state.checksInRow - 1)
   if (!state.isUp || -state.checksInRow < check.unhealthyAfter) return false
   state.isUp = false
+  state.isUnproven = false
   return true
 }

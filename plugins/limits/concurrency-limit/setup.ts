@@ -80,7 +80,7 @@ function namespaceKey(
   by: 'upstream' | 'route' | 'api',
 ): string {
   if (by === 'upstream') return upstream?.key ?? ''
-  return (by === 'route' ? route?.id : route?.api) ?? ''
+  return (by === 'route' ? route?.name : route?.api) ?? ''
 }
 
 function hashKey(

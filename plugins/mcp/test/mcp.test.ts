@@ -309,12 +309,12 @@ describe('a call', () => {
     const lines = new Lines('')
     pluginLines(workerOf(one).metricsMemory, lines)
     expect(lines.text().match(/^mcp_calls_total.* [1-9]$/gm)).toEqual([
-      'mcp_calls_total{api="x",route="x/0",method="tools/call",tool="search",class="2xx"} 2',
-      'mcp_calls_total{api="x",route="x/0",method="tools/call",tool="other",class="2xx"} 1',
-      'mcp_calls_total{api="x",route="x/0",method="resources/read",tool="",class="5xx"} 1',
+      'mcp_calls_total{api="x",route="x /",method="tools/call",tool="search",class="2xx"} 2',
+      'mcp_calls_total{api="x",route="x /",method="tools/call",tool="other",class="2xx"} 1',
+      'mcp_calls_total{api="x",route="x /",method="resources/read",tool="",class="5xx"} 1',
     ])
     expect(lines.text()).toContain(
-      'mcp_call_duration_seconds_count{api="x",route="x/0",method="tools/call",tool="search"} 2',
+      'mcp_call_duration_seconds_count{api="x",route="x /",method="tools/call",tool="search"} 2',
     )
     expect(one.records()[2]?.operation).toHaveLength('tools/call '.length + 256)
   })

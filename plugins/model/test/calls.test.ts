@@ -45,8 +45,8 @@ describe.each(ALL_CALLS)('%s', (name, ask) => {
     expect(record?.cost).toBe(0.000_162)
     expect(record?.firstTokenMs !== null).toBe(name.endsWith('streamed'))
     expect(bench.worker.metrics()).toMatchObject({
-      'model_output_tokens_total{api="models",route="models/0"}': USED.output,
-      'model_cost_total{api="models",route="models/0"}': 0.000_162,
+      'model_output_tokens_total{api="models",route="models /"}': USED.output,
+      'model_cost_total{api="models",route="models /"}': 0.000_162,
     })
     const { authorization, 'x-api-key': key, host } = bench.first.calls[0]?.headers ?? {}
     expect([authorization, key]).toEqual(

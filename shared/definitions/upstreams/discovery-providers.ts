@@ -20,6 +20,8 @@ type DiscoveryProvider<Options> = SpecMember<Options> & {
    * cannot choose the address of a name. Default false.
    */
   hasTrustedNames?(options: Options): boolean
+  /** The options that only decide when and for how long the source is queried. A change of them keeps the targets. */
+  readonly timingOptions?: readonly string[]
   /** Why `discover.port` does not apply to it. Omitted: it does. */
   readonly portFault?: string
   /**

@@ -316,12 +316,12 @@ function* unreachableRoutes(
 ): Generator<undefined, readonly CompileIssue[]> {
   if (newcomers.length === 0) return []
   const defaults = new Map<string, CompileIssue>()
-  const found = new Map<string, Shadow>()
+  const found = new Map<RouteEntry, Shadow>()
   const note = (shadow: Shadow): void => {
-    const known = found.get(shadow.later.id)
+    const known = found.get(shadow.later)
     // If several routes match all requests, report the one that matches first.
     if (known !== undefined && compareRoutes(known.first, shadow.first) <= 0) return
-    found.set(shadow.later.id, shadow)
+    found.set(shadow.later, shadow)
   }
   const groupsOf = ({ api }: RouteEntry) => findApi(table, api)?.definition.spec.groups
   for (const { route, host } of newcomers) {

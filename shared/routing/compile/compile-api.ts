@@ -18,9 +18,11 @@ import {
 } from '../match/hosts.ts'
 import { sizeOfRegex, sizeOfRegexesIn } from './regex-size.ts'
 import type { RouteEntry } from '../match/route-entry.ts'
-import { keyAt, listUpstreamLocations } from '../../definitions/upstreams/upstream-locations.ts'
+import { routeName } from '../../definitions/route-name.ts'
+import { listUpstreamLocations } from '../../definitions/upstreams/upstream-locations.ts'
 import { sameJson } from '../same-json.ts'
 import { NOT_FOR_APIS, tcpTargetAt } from './tcp-targets.ts'
+import { allocateUpstreamKey } from './upstream-keys.ts'
 
 export type ApiDefinition = Extract<Definition, { kind: 'Api' }>
 export type UpstreamDefinition = Extract<Definition, { kind: 'Upstream' }>
@@ -86,6 +88,9 @@ export function* compileApi(
   checkHosts(spec, report)
   const ownPlugins = ownPluginsOfApi(spec, before)
   const settings = compileSettings(definition, before)
+  const inlines = new Map<string, UpstreamSpec>()
+  if (isInline(spec.upstream)) inlines.set(definitionKey('Api', name), spec.upstream)
+  const pluginsBefore = indexPlugins(before)
   // Avoids `push`: a growing array reserves space for 17 elements.
   const { routes: routeSpecs } = spec
   const compiled: (RouteEntry | null)[] = Array.from(routeSpecs, () => null)
@@ -103,19 +108,22 @@ export function* compileApi(
       compiled.length = at
       break
     }
-    const own = ownPluginsOfRoute(route, ownPlugins, before?.routes[at]?.ownPlugins)
+    const known = route.plugins && pluginsBefore?.get(routeName(name, route))
+    const own = ownPluginsOfRoute(route, ownPlugins, known)
     const reportHere = within(report, at)
-    const upstreamKey = resolveUpstreamKey(route, at, settings)
+    const keys = isPlain ? NO_NAMES : allocateKeys(name, route, inlines)
+    // The route's own upstream, the first branch of its split, or the upstream of the API. A mirror does not answer requests.
+    const upstreamKey = ((route.upstream ?? route.split) && keys[0]) ?? settings.upstreamKey
     if (upstreamKey === null && needsUpstream(own.merged)) {
       reportHere('upstream', 'is required: neither the route nor its API has an upstream')
     }
     // Compile the route anyway, so that its other issues are reported too.
-    const place = { api: settings, at, upstreamKey: upstreamKey ?? '', ownPlugins: own }
+    const place = { api: settings, at, upstreamKey: upstreamKey ?? '', keys, ownPlugins: own }
     compiled[at] = reused(route, place, before) ?? compileRoute(route, place, reportHere)
     if (route.plugins !== undefined) checkPlugins(route.plugins, reportHere)
   }
   const routes = compiled.every(isThere) ? compiled : compiled.filter(isThere)
-  const upstreams = inlineUpstreams(definition, settings, before)
+  const upstreams = reuseUpstreams(inlines, before)
   checkTargets(spec, report)
   checkByPlugins(spec, report)
   return {
@@ -234,13 +242,14 @@ const PLAIN_TRAITS: ApiSettings['traits'] = new Map()
 /** Returns the entry of the previous version if it is the same. */
 function reused(
   route: RouteSpec,
-  { api, at, upstreamKey, ownPlugins }: RouteContext,
+  { api, at, upstreamKey, keys, ownPlugins }: RouteContext,
   before: CompiledApi | undefined,
 ): RouteEntry | null {
   const old = before?.routes[at]
   if (before === undefined || old === undefined) return null
   const isSame =
     old.upstreamKey === upstreamKey &&
+    keys.every((key) => key === upstreamKey || isBranchOrMirror(old, key)) &&
     old.traits.recordSample === (route.records?.sample ?? api.recordSample) &&
     old.traits.isHttpsOnly === api.isHttpsOnly &&
     old.traits.ambiguousPaths === (route.ambiguousPaths ?? api.ambiguousPaths) &&
@@ -253,31 +262,41 @@ function reused(
   return isSame ? old : null
 }
 
-/** The route's own upstream, the first branch of its split, or the upstream of the API. A mirror does not answer requests. */
-function resolveUpstreamKey(route: RouteSpec, at: number, api: ApiSettings): string | null {
-  if (route.upstream === undefined && route.split === undefined) return api.upstreamKey
-  const [own] = listUpstreamLocations(route)
-  return own === undefined ? api.upstreamKey : keyAt({ api: api.name, at }, own)
+function isBranchOrMirror({ traits: { mirrors, split } }: RouteEntry, key: string): boolean {
+  return [...(split?.branches ?? []), ...(mirrors ?? [])].some((each) => each.upstreamKey === key)
 }
 
-function inlineUpstreams(
-  { name, spec }: ApiDefinition,
-  { upstreamKey }: ApiSettings,
+/** The settings of the routes that have their own plugins, by name. Those plugins keep their state wherever a route moves. */
+function indexPlugins(api: CompiledApi | undefined): ReadonlyMap<string, OwnPlugins> | undefined {
+  const routes = api?.routes.filter(({ ownPlugins }) => ownPlugins.route !== undefined)
+  return routes && new Map(routes.map(({ name, ownPlugins }) => [name, ownPlugins]))
+}
+
+/** Returns the keys of a route's upstreams, and adds the inline ones to `inlines`. */
+function allocateKeys(
+  api: string,
+  route: RouteSpec,
+  inlines: Map<string, UpstreamSpec>,
+): readonly string[] {
+  const places = listUpstreamLocations(route)
+  const owner = places.length === 0 ? '' : definitionKey('Api', routeName(api, route))
+  return places.map((place) => {
+    const key = allocateUpstreamKey(owner, place, inlines)
+    if (isInline(place.upstream)) inlines.set(key, place.upstream)
+    return key
+  })
+}
+
+function reuseUpstreams(
+  inlines: ReadonlyMap<string, UpstreamSpec>,
   before: CompiledApi | undefined,
 ): readonly InlineUpstream[] {
-  const inline = (own: string, upstream: UpstreamSpec): InlineUpstream => {
-    const old = before?.upstreams.find((candidate) => candidate.key === own)
-    const isSame = old !== undefined && sameJson(old.spec, upstream)
-    return isSame ? old : { key: own, spec: upstream, compiled: null }
-  }
-  const upstreams = isInline(spec.upstream) ? [inline(upstreamKey ?? '', spec.upstream)] : []
-  for (const [at, route] of spec.routes.entries()) {
-    for (const place of listUpstreamLocations(route)) {
-      if (!isInline(place.upstream)) continue
-      upstreams.push(inline(keyAt({ api: name, at }, place), place.upstream))
-    }
-  }
-  return upstreams
+  const known = before && new Map(before.upstreams.map((each) => [each.key, each]))
+  // `map` returns an array of the exact size.
+  return [...inlines].map(([key, spec]) => {
+    const old = known?.get(key)
+    return old !== undefined && sameJson(old.spec, spec) ? old : { key, spec, compiled: null }
+  })
 }
 
 /** Reports TCP targets in the inline upstreams of an API. Those are for Streams. */

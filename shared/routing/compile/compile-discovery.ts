@@ -8,11 +8,17 @@ export function compileDiscovery(spec: DiscoverSpec | undefined): DiscoveryOptio
   if (spec === undefined) return null
   const found = findMember(DISCOVERY_PROVIDERS, spec)
   const isTls = spec.scheme === 'https' || found?.member.lendsIdentity === true
+  const portDefault = spec.port ?? (isTls ? 443 : 80)
+  const timing = found?.member.timingOptions ?? []
+  const source = JSON.stringify([found?.name, found?.options, portDefault], (name, value) =>
+    timing.includes(name) ? undefined : value,
+  )
   return {
     provider: found?.name ?? '',
     options: found?.options,
+    source,
     isTls,
-    portDefault: spec.port ?? (isTls ? 443 : 80),
+    portDefault,
     hasTrustedNames: found?.member.hasTrustedNames?.(found.options) ?? false,
   }
 }

@@ -12,7 +12,6 @@ import { conditionMark } from '../../definitions/route-name.ts'
 import { compileRegex } from './regex.ts'
 import { encodeRequestTarget, withoutTrailingSlash } from './rewrite.ts'
 import { parseTemplate } from './template.ts'
-import { keyAt, listUpstreamLocations } from '../../definitions/upstreams/upstream-locations.ts'
 
 /** Distinct settings that routes of an API share in memory. */
 const SHARED_TRAITS_MAX = 256
@@ -38,19 +37,21 @@ export type RouteContext = {
   /** Index in the API's routes. */
   readonly at: number
   readonly upstreamKey: string
+  /** The keys of all upstreams of the route, in the order of `listUpstreamLocations`. */
+  readonly keys: readonly string[]
   readonly ownPlugins: OwnPlugins
 }
 
 /** Compiles a route. Returns null if it has reported issues. */
 export function compileRoute(
   spec: RouteSpec,
-  { api, at, upstreamKey, ownPlugins }: RouteContext,
+  { api, at, upstreamKey, keys, ownPlugins }: RouteContext,
   report: Report,
 ): RouteEntry | null {
   const compiledPath = compilePath(spec, report)
   const key = compiledPath === null ? null : keyOfTraits(spec, compiledPath)
   const known = key === null ? undefined : api.traits.get(key)
-  const traits = known ?? compileTraits(spec, { api, at, compiledPath }, report)
+  const traits = known ?? compileTraits(spec, { api, keys, compiledPath }, report)
   if (compiledPath === null || traits === null) return null
   if (key !== null && known === undefined && api.traits.size < SHARED_TRAITS_MAX) {
     api.traits.set(key, traits)
@@ -78,15 +79,14 @@ function compileTraits(
   spec: RouteSpec,
   {
     api,
-    at,
+    keys,
     compiledPath,
-  }: Pick<RouteContext, 'api' | 'at'> & { readonly compiledPath: CompiledPath | null },
+  }: Pick<RouteContext, 'api' | 'keys'> & { readonly compiledPath: CompiledPath | null },
   report: Report,
 ): RouteTraits | null {
   const headers = compilePredicates(spec.headers, 'headers', report)
   const query = compilePredicates(spec.query, 'query', report)
   const rewritten = compiledPath === null ? null : compileRewrite(spec, compiledPath, report)
-  const keys = listUpstreamLocations(spec).map((place) => keyAt({ api: api.name, at }, place))
   const split = spec.split === undefined ? null : compileSplit(spec.split, keys, report)
   if (compiledPath === null || headers === null || query === null || rewritten === null) {
     return null

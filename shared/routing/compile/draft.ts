@@ -1,7 +1,8 @@
 import { findAccessList } from '../../definitions/access-lists.ts'
-import { definitionKey } from '../../changes.ts'
+import { definitionKey, splitKey } from '../../changes.ts'
 import type { ApiSpec } from '../../definitions/api.ts'
 import type { PlanSpec } from '../../definitions/consumers/plan.ts'
+import type { UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
 import { hashText } from '../bytes.ts'
 import { hostsServed, type CompiledApi, type InlineUpstream } from './compile-api.ts'
 import type { CompiledDefaults } from './compile-defaults.ts'
@@ -76,26 +77,30 @@ export function findApi(table: RoutingTable, name: string): CompiledApi | undefi
 
 /** Returns an upstream by key, named or inline. */
 export function upstreamAt(table: RoutingTable, key: string): CompiledUpstream | undefined {
-  if (key.startsWith(INLINE_STREAM)) {
-    const [, name = ''] = key.split('/')
-    return table.streams.get(name)?.inlines.find((upstream) => upstream.key === key)
-  }
-  if (!key.startsWith(INLINE))
-    return find(table.upstreams, hashText(key), (each) => each.key === key)
-  // `Api/petstore` or `Api/petstore/2`. Names have no slash.
-  const end = key.indexOf('/', INLINE.length)
-  const api = findApi(table, key.slice(INLINE.length, end < 0 ? key.length : end))
-  const inline = api?.upstreams.find((upstream) => upstream.key === key)
-  return inline === undefined ? undefined : compiledInline(inline)
+  const found = findUpstream(table, key)
+  return found !== undefined && 'compiled' in found ? compiledInline(found) : found
+}
+
+/** Like `upstreamAt`, but returns only the spec, and compiles nothing. */
+export function upstreamSpecAt(table: RoutingTable, key: string): UpstreamSpec | undefined {
+  return findUpstream(table, key)?.spec
+}
+
+function findUpstream(
+  table: RoutingTable,
+  key: string,
+): CompiledUpstream | InlineUpstream | undefined {
+  const { kind, name } = splitKey(key)
+  const isMeant = (upstream: { readonly key: string }): boolean => upstream.key === key
+  if (kind === 'Api') return findApi(table, name)?.upstreams.find(isMeant)
+  if (kind === 'Stream') return table.streams.get(name)?.inlines.find(isMeant)
+  return find(table.upstreams, hashText(key), isMeant)
 }
 
 function compiledInline(inline: InlineUpstream): CompiledUpstream {
   inline.compiled ??= compileUpstream(inline.key, inline.spec)
   return inline.compiled
 }
-
-const INLINE = definitionKey('Api', '')
-const INLINE_STREAM = definitionKey('Stream', '')
 
 /** Lists every upstream, named and inline, in order of key. */
 export function allUpstreams(table: RoutingTable): CompiledUpstream[] {

@@ -115,9 +115,9 @@ export class GroupIndex {
   readonly find: FindDefinition = (kind, name) =>
     this.#entries.get(definitionKey(kind, name))?.placement.definition?.value
 
-  /** The groups whose routes count in a bucket of rate limits: an API, one of its routes, or a named bucket. May contain duplicates. */
+  /** The groups whose routes count in a bucket of rate limits: an API or a named bucket. May contain duplicates. */
   groupsOfBucket(bucket: string): readonly string[] {
-    const api = this.groupsOf(definitionKey('Api', bucket.split('/', 1)[0] ?? ''))
+    const api = this.groupsOf(definitionKey('Api', bucket))
     return [...api, ...this.groupsOf(bucketKey(bucket))]
   }
 

@@ -2,7 +2,7 @@ import { unreachable } from '../../assert.ts'
 import { packLiterals, type Literals } from '../bytes.ts'
 import type { Pattern, Predicate } from './predicates.ts'
 import type { Regex } from '../compile/regex.ts'
-import { routeName } from '../../definitions/route-name.ts'
+import { formatRouteName } from '../../definitions/route-name.ts'
 import type { CompiledRoute, RouteSettings } from '../types.ts'
 
 /** `RouteSettings` with what matching and ordering need. Simple routes share one object, which keeps large tables small. */
@@ -48,7 +48,6 @@ export class RouteEntry implements CompiledRoute, Literals {
   readonly upstreamKey: string
   readonly ownPlugins: CompiledRoute['ownPlugins']
   readonly traits: RouteTraits
-  #id: string | null = null
   #name: string | null = null
   #shape: string | null = null
   #conditions: string | null = null
@@ -76,16 +75,11 @@ export class RouteEntry implements CompiledRoute, Literals {
     this.traits = traits
   }
 
-  get id(): string {
-    // Created on first use. With a hundred thousand routes, most never need it.
-    this.#id ??= `${this.api}/${this.at}`
-    return this.#id
-  }
-
   get name(): string {
+    // Created on first use. With a hundred thousand routes, most never need it.
     if (this.#name !== null) return this.#name
     const { mark, match, methods } = this.traits
-    return (this.#name = routeName(this.api, { path: this.path, match, methods }, mark))
+    return (this.#name = formatRouteName(this.api, { path: this.path, match, methods }, mark))
   }
 
   /**

@@ -98,7 +98,7 @@ const EXCHANGE = {
 
 const ROUTE = {
   api: 'bench',
-  id: 'bench/7',
+  name: 'bench /route-7',
   upstreamKey: 'Api/bench',
   traits: { bodyBytesMax: null, recordSample: null },
 } as RequestContext['route']

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { DefinitionsDirectory, type DirectoryConfig } from '#gateway/config/definitions-dir.ts'
 import { readableJson } from '#shared/text/canonical-json.ts'
-import type { Logger } from '#shared/logger.ts'
+import { SILENT, type Logger } from '#shared/logger.ts'
 import { until } from '../../kit/until.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 
@@ -23,14 +23,17 @@ afterEach(async () => {
   await reader?.stop()
 })
 
-async function start(path = directory, group = 'default'): Promise<void> {
+async function start(path = directory, group = 'default', emptiedMs = 600_000): Promise<void> {
   const logger: Logger = {
     debug() {},
     info() {},
     warn() {},
     error: (fields, message) => void errors.push({ fields, message }),
   }
-  reader = new DefinitionsDirectory(path, logger, (config) => void configs.push(config), { group })
+  reader = new DefinitionsDirectory(path, logger, (config) => void configs.push(config), {
+    group,
+    emptiedMs,
+  })
   await reader.start()
 }
 
@@ -122,6 +125,31 @@ test.for([
 ] as const)('%s fails startup', async ([, path, reason]) => {
   await write('notes.txt', 'no definition')
   await expect(start(join(directory, path))).rejects.toThrow(reason)
+})
+
+test('a file that is emptied and then written keeps its definitions meanwhile', async () => {
+  await write('a.yaml', JSON.stringify(definition('a', '/a')))
+  await write('b.yaml', JSON.stringify(definition('b', '/b')))
+  await start()
+  await write('a.yaml', '')
+  // A second reader sees the change at least as late as the first.
+  const seen: DirectoryConfig[] = []
+  const other = new DefinitionsDirectory(directory, SILENT, (config) => void seen.push(config))
+  await other.start()
+  await write('b.yaml', JSON.stringify(definition('b', '/other')))
+  await until(() => seen.length === 2)
+  await other.stop()
+  await write('a.yaml', JSON.stringify(definition('a', '/new')))
+  await until(() => configs.at(-1)?.texts[0]?.includes('/new'))
+  expect(configs.map(({ texts }) => texts.length)).toEqual([2, 2])
+})
+
+test('a file that stays empty loses its definitions', async () => {
+  await write('a.yaml', JSON.stringify(definition('a', '/a')))
+  await write('b.yaml', JSON.stringify(definition('b', '/b')))
+  await start(directory, 'default', 1)
+  await write('a.yaml', '')
+  await expect.poll(names).toEqual(['b'])
 })
 
 test('an empty config from a node is a valid config', async () => {

@@ -15,10 +15,9 @@ function adopter(): { readonly current: CurrentTable; readonly adopter: TableAdo
   const upstreams = new LiveUpstreams(new Connections(deadlines, OPEN_GUARD), {
     random: new Random(1),
     now: () => 0,
-    watchTargets: () => () => {},
-    discover: () => {
-      throw new Error('nothing is discovered here')
-    },
+    current,
+    probe: async () => null,
+    sources: [],
   })
   return { current, adopter: new TableAdopter(current, upstreams) }
 }

@@ -101,7 +101,7 @@ export async function expectOutcome(
   const count = worker.allRecords().filter((record) => record.outcome === outcome).length
   const metrics = metricsOf(worker)
   expect(metrics).toContain(`_gateway_requests_total{class="${CLASSES[outcome]}"} ${count}\n`)
-  const series = `route="a/0",grpc_status="${grpcStatus}"} ${count}\n`
+  const series = `route="a /",grpc_status="${grpcStatus}"} ${count}\n`
   expect(metrics).toContain(grpcStatus ? series : '')
 
   const alone = await gatewayTo(rig, [url], { breaker: { requestsMin: 3 } })

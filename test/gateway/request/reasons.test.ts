@@ -226,7 +226,7 @@ test('a route keeps its name in records when others are added, and the revision 
   expect(names).toEqual([
     'shop /',
     'shop GET,PUT / exact',
-    expect.stringMatching(/^shop \/\{id\} #\w{1,5}$/),
+    expect.stringMatching(/^shop \/\{id\} #\w{1,7}$/),
   ])
   expect(records.slice(3).map(({ route }) => route)).toEqual(names)
   expect(records.map(({ revision }) => revision)).toEqual([1, 1, 1, 2, 2, 2])

@@ -46,8 +46,15 @@ export async function startStreams(
   const deadlines = new Deadlines(now)
   const guard = OPEN_GUARD
   const random = new Random(1)
-  const { connections, upstreams } = openUpstreams({ deadlines, guard, now, random, sources: [] })
   const current = new CurrentTable()
+  const { connections, upstreams } = openUpstreams({
+    current,
+    deadlines,
+    guard,
+    now,
+    random,
+    sources: [],
+  })
   const adopter = new TableAdopter(current, upstreams)
   const memory = makeMetrics(1, 'full')
   const records: ConnectionRecord[] = []

@@ -6,12 +6,18 @@ import { describe, expect, test } from 'vitest'
 import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
 import { Random } from '#shared/random.ts'
 import { load, type Selection } from '#gateway/upstream/balance.ts'
-import { largeSet } from '#gateway/upstream/large-set.ts'
+import { TargetSet } from '#gateway/upstream/target-set.ts'
 import { callBegan, callEnded } from '#gateway/upstream/target-state.ts'
 import { candidates, type Named } from './candidates.ts'
 
 function selection(key = 'client', seed = 1): Selection<Named> {
   return { key, tried: [], nowMs: 0, random: new Random(seed) }
+}
+
+function largeSet(balance: Balance, targets: readonly Named[], random: Random) {
+  const set = new TargetSet(balance, targets)
+  set.index(random)
+  return { pick: (asked: Selection<Named>) => set.pick(asked) as Named }
 }
 
 function counted(balance: Balance, targets: readonly Named[], choices: number): number[] {
@@ -89,17 +95,17 @@ describe('hashing', () => {
     expect(Math.min(...counts)).toBeGreaterThan(500)
   })
 
-  test('moves few clients other than those of the deleted target', () => {
-    const targets = candidates(50)
-    const without = targets.filter((_, i) => i !== 17)
-    const before = largeSet('ip-hash', targets, new Random(1))
-    const after = largeSet('ip-hash', without, new Random(1))
-    let moved = 0
-    for (let i = 0; i < 10_000; i++) {
-      const asked = selection(`client-${i}`)
-      const old = before.pick(asked)
-      if (old !== targets[17] && after.pick(asked) !== old) moved += 1
-    }
-    expect(moved / 10_000).toBeLessThan(0.05)
-  })
+  test.for([2, 16, 17, 65, 257, 1_000])(
+    'of %i targets, moves only the keys of a removed one, in any order',
+    (count) => {
+      const targets = candidates(count, (i) => 1 + (i % 3))
+      const [removed, ...others] = targets
+      const before = largeSet('hash', targets, new Random(1))
+      const after = largeSet('hash', others.toReversed(), new Random(2))
+      const keys = Array.from({ length: 2_000 }, (_, i) => selection(`client-${i}`))
+      const moved = keys.filter((key) => before.pick(key) !== after.pick(key))
+      expect(moved).toEqual(keys.filter((key) => before.pick(key) === removed))
+      expect(moved.length).toBeLessThan(5 + keys.length / count)
+    },
+  )
 })

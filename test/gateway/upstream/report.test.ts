@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { Random } from '#shared/random.ts'
 import { compileUpstream } from '#shared/routing/compile/compile-upstream.ts'
+import { CurrentTable } from '#gateway/base/current-table.ts'
 import { LiveUpstreams } from '#gateway/upstream/live-upstreams.ts'
 import { TARGETS_SHOWN_MAX, reportUpstreams } from '#gateway/upstream/report.ts'
 
@@ -19,15 +20,16 @@ test('a worker with very many targets reports them up to the limit, and aggregat
     {
       random: new Random(1),
       now: () => 0,
-      watchTargets: () => () => {},
-      discover: () => {
-        throw new Error('nothing is discovered here')
-      },
+      current: new CurrentTable(),
+      probe: async () => null,
+      sources: [],
     },
   )
   const urls = Array.from({ length: 900 }, (_, i) => ({ url: `http://10.0.${i >> 8}.${i & 255}` }))
   for (const name of ['a', 'b', 'c', 'd']) {
-    const live = upstreams.acquire(compileUpstream(`Upstream/${name}`, { targets: urls }))
+    const compiled = compileUpstream(`Upstream/${name}`, { targets: urls })
+    upstreams.adopt(compiled.key, compiled)
+    const live = upstreams.acquire(compiled)
     for (const { state } of live.targets) {
       state.requests = 2
       state.failures = 1

@@ -12,7 +12,7 @@ import {
   upstreamOf,
   upstreams,
 } from '#shared/routing/table.ts'
-import { printTable } from './print-table.ts'
+import { placeOf, printTable } from './print-table.ts'
 import type { DefinitionChange } from '#shared/routing/types.ts'
 import { anyChange, anyRequest } from './arbitraries.ts'
 import { api, put, remove, request, tableOf, upstream } from './samples.ts'
@@ -60,7 +60,9 @@ test('changes give the same table as compiling the result, and leave old tables 
         expect(printTable(result.table)).toBe(printTable(fresh.table))
         expect(result.table.definitionCount).toBe(outcome.size)
         for (const each of requests) {
-          expect(matchRoute(result.table, each)?.id).toBe(matchRoute(fresh.table, each)?.id)
+          expect(placeOf(matchRoute(result.table, each))).toBe(
+            placeOf(matchRoute(fresh.table, each)),
+          )
         }
         table = result.table
         definitions = outcome
@@ -98,14 +100,14 @@ test('upstreamsChanged lists added, changed and removed upstreams, but no unchan
     put(upstream('cart')),
   ])
   if (!first.ok) throw new Error('compiles')
-  expect(first.upstreamsChanged).toEqual(['Api/a', 'Api/a/1', 'Upstream/cart'])
+  expect(first.upstreamsChanged).toEqual(['Api/a', 'Api/a /x', 'Upstream/cart'])
 
   const second = applyChanges(first.table, [
     put({ ...upstream('cart'), labels: { a: 'b' }, revision: 7 }),
     put(api('a', { routes: [{ path: '/y' }] })),
   ])
   if (!second.ok) throw new Error('compiles')
-  expect(second.upstreamsChanged).toEqual(['Api/a/1'])
+  expect(second.upstreamsChanged).toEqual(['Api/a /x'])
   expect(upstreamOf(second.table, 'Api/a')).toBe(upstreamOf(first.table, 'Api/a'))
 
   const third = adoptChanges(second.table, [remove('Api', 'a'), put(upstream('cart', 9002))])

@@ -142,7 +142,7 @@ test('a bucket of rate limits belongs to the groups whose routes count in it', (
     api('open', { groups: ['d'] }),
   ])
   const groupsOf = (bucket: string) => index.groupsOfBucket(bucket).toSorted()
-  expect(['one', 'two/0', '*', 'shared'].map(groupsOf)).toEqual([['a'], ['b'], [], ['a', 'b']])
+  expect(['one', 'two', '*', 'shared'].map(groupsOf)).toEqual([['a'], ['b'], [], ['a', 'b']])
 })
 
 test.each([

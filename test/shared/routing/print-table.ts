@@ -2,6 +2,7 @@ import { allUpstreams, listQuarantined, type RoutingTable } from '#shared/routin
 import { iterateHosts } from '#shared/routing/match/host-index.ts'
 import { describePattern, type Pattern, type Predicate } from '#shared/routing/match/predicates.ts'
 import { routesIn } from '#shared/routing/match/path-index.ts'
+import type { CompiledRoute } from '#shared/routing/types.ts'
 import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
 import { compareRoutes } from '#shared/routing/match/routes.ts'
 import { describeSplit } from '#shared/routing/split.ts'
@@ -46,7 +47,7 @@ function printRoute(route: RouteEntry): string {
   parts.push(...route.traits.query.map((predicate) => printPredicate('query', predicate)))
   if (route.traits.priority !== 0) parts.push(`priority ${route.traits.priority}`)
   if (route.traits.newAddress !== null) parts.push(`rewrite ${route.traits.newAddress}`)
-  return `${parts.join(' | ')} -> ${goesTo(route)} (${route.id})`
+  return `${parts.join(' | ')} -> ${goesTo(route)} (${placeOf(route)})`
 }
 
 function goesTo({ upstreamKey, traits: { split, mirrors } }: RouteEntry): string {
@@ -83,4 +84,9 @@ function printPattern(pattern: Pattern): string {
     default:
       return unreachable(pattern)
   }
+}
+
+/** Returns the API and the index of a route, such as `shop/0`. */
+export function placeOf(route: CompiledRoute | null): string | undefined {
+  return route === null ? undefined : `${route.api}/${route.at}`
 }

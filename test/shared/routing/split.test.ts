@@ -89,13 +89,15 @@ describe('a split', () => {
     const result = compileTable([definition])
     if (!result.ok) throw new Error(JSON.stringify(result.issues))
     const route = matchRoute(result.table, request()) as CompiledRoute
-    expect(route.upstreamKey).toBe('Api/x/0/split/0')
-    expect(route.traits.split?.branches.map(({ upstreamKey }) => upstreamKey)).toEqual([
-      'Api/x/0/split/0',
-      'Api/x/0/split/1',
+    const { mirrors, split } = route.traits
+    const keys = [...(split?.branches ?? []), ...(mirrors ?? [])].map((each) => each.upstreamKey)
+    expect(keys.map((key) => key.replace(/#\w+/, '#HASH'))).toEqual([
+      'Api/x / split #HASH',
+      'Api/x / split #HASH (2)',
+      'Api/x / mirror #HASH',
     ])
-    expect(route.traits.mirrors).toEqual([{ upstreamKey: 'Api/x/0/mirror', share: 1 }])
-    for (const key of ['Api/x/0/split/0', 'Api/x/0/split/1', 'Api/x/0/mirror']) {
+    expect(route.upstreamKey).toBe(keys[0])
+    for (const key of keys) {
       expect(upstreamOf(result.table, key)?.key).toBe(key)
     }
   })

@@ -59,7 +59,7 @@ test("records about another group's definitions are dropped and counted, and the
   const forged = [
     { api: 'foreign' },
     { api: null, route: 'foreign /' },
-    { upstream: 'Api/foreign/0' },
+    { upstream: 'Api/foreign /orders' },
     { stream: 'invented' },
     { consumer: 'invented' },
   ]

@@ -1,6 +1,7 @@
 import type { MessagePort } from 'node:worker_threads'
 import { headerReader, isStreamType } from 'raftway/http'
 import { pluginErrorReply } from 'raftway/plugin'
+import type { CurrentTable } from 'raftway/routing'
 import type { WorkerCache } from '../store/worker-cache.ts'
 import plugin from '../plugin.ts'
 import { hasDemands, meetsDemands } from '../policy/conditions.ts'
@@ -27,11 +28,13 @@ const TRIES_MAX = 3
 /** One worker's cache lookup: serves from the store, or coalesces identical requests into one request to the target. */
 export class CacheLookup implements FlightOwner {
   readonly #cache: WorkerCache
+  readonly #current: CurrentTable
   readonly #responses: Responses
   /** This worker's fetches in flight, by key. */
   readonly #flights = new Map<string, Flight>()
 
-  constructor(cache: WorkerCache) {
+  constructor(cache: WorkerCache, current: CurrentTable) {
+    this.#current = current
     this.#cache = cache
     this.#responses = new Responses(cache)
   }
@@ -243,10 +246,12 @@ export class CacheLookup implements FlightOwner {
     return lookup.tries <= TRIES_MAX
   }
 
-  /** Whether a purge or invalidation happened since the request was sent. If so, the response is only for earlier requests. */
+  /** Whether a purge, an invalidation or a change of the upstream happened since the request was sent. If so, the response is only for earlier requests. */
   #isOutdated({ requestedAtMs, lookup, purge }: Flight): boolean {
     const { outdated, purges } = this.#cache
+    const { upstream } = lookup.context
     return (
+      (upstream !== null && this.#current.upstreamOf(upstream.key)?.spec !== upstream.spec) ||
       purges.newest > purge ||
       outdated.sinceMs(outdated.timestampIndex(lookup.url)) >= requestedAtMs
     )

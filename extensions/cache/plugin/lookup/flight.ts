@@ -170,6 +170,11 @@ export class Flight implements FetchHandler {
     this.#resume()
   }
 
+  /** The origin of the target that has responded. */
+  get target(): string | null {
+    return this.#fetch?.context.attempt.target ?? null
+  }
+
   onInterim(head: ResponseHead): void {
     this.#first?.onInterim(head)
   }

@@ -7,7 +7,7 @@ import {
   type RequestContext,
 } from 'raftway/plugin'
 import type { Forwarder } from 'raftway/routing'
-import { overridesKey, routeKey } from '../key-parts.ts'
+import { overridesKey, routeKey, upstreamKey } from '../key-parts.ts'
 import type { CacheSettings } from '../settings.ts'
 import type { CacheRequest } from '../policy/types.ts'
 import type plugin from '../plugin.ts'
@@ -15,6 +15,8 @@ import type plugin from '../plugin.ts'
 /** The plugin as compiled for a route. */
 export type CacheRoute = {
   readonly api: string
+  /** Returns the revision that created the API. */
+  readonly createdRevision: () => number
   readonly options: CacheSettings
   /** The templates of the key. */
   readonly key: readonly CompiledValue[]
@@ -64,6 +66,11 @@ export function buildLookupRequest(
     key: cacheKey(route, url, context),
     tries: 0,
   }
+}
+
+/** Whether the definition of the request's upstream lists the target with this origin. */
+export function listsTarget({ context }: LookupRequest, origin: string): boolean {
+  return context.upstream?.targets.some((target) => target.origin === origin) === true
 }
 
 /** Fields that affect whether and how a stored response is used. Most requests for cached responses have none of them. */
@@ -126,16 +133,19 @@ function differences(
 ) {
   const { method } = exchange
   const ofMethod = method === 'GET' || method === 'HEAD' ? '' : `\n${method}`
-  const isUsual = upstream === null || upstream.key === `Api/${api}`
-  const ofUpstream = isUsual ? '' : `\n@${upstream.key}`
+  const ofUpstream = upstream === null ? '' : upstreamKey(upstream, api)
   const path = url.indexOf('/', 'https://'.length)
   const isSamePath = path + targetPath.length === url.length && url.endsWith(targetPath)
   return ofMethod + ofUpstream + (isSamePath ? '' : `\n${targetPath}`)
 }
 
 /** Keys have one character per byte. Names, URLs and values never contain a line break. */
-function cacheKey({ api, key, told }: CacheRoute, url: string, context: RequestContext): string {
-  let text = `${api}
+function cacheKey(
+  { api, createdRevision, key, told }: CacheRoute,
+  url: string,
+  context: RequestContext,
+): string {
+  let text = `${api} ${createdRevision()}
 ${url}${differences(api, url, context)}${routeKey(context)}${overridesKey(context)}`
   if (told !== '') text += `\n#${told}`
   for (const valueOf of key) {

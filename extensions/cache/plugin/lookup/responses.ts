@@ -2,7 +2,7 @@ import { BoundedMap } from 'raftway/util'
 import type { WorkerCache } from '../store/worker-cache.ts'
 import { responseOwner } from '../policy/storage.ts'
 import { selectVariant } from '../policy/variant.ts'
-import type { LookupRequest } from './lookup-request.ts'
+import { listsTarget, type LookupRequest } from './lookup-request.ts'
 import type { KeptBody } from './body-keeper.ts'
 import {
   entryText,
@@ -161,10 +161,12 @@ export class Responses {
     return purges.newest > purge && purges.covers({ api: route.api, url, tags }, purge)
   }
 
-  /** The same check for an entry. Each purge is evaluated once. */
+  /** The same check for an entry, which also ends with its API and its target. Each purge is evaluated once. */
   #isDead(known: CachedEntry, head: StoredHead, lookup: LookupRequest): boolean {
-    const { outdated, purges } = this.#cache
+    const { deletedAtMs, outdated, purges } = this.#cache
     if (outdated.sinceMs(known.place) >= head.requestedAtMs) return true
+    if ((deletedAtMs.get(lookup.route.api) ?? -1) >= head.requestedAtMs) return true
+    if (head.target !== '' && !listsTarget(lookup, head.target)) return true
     const { newest } = purges
     if (newest <= head.purge || newest === known.livesAt) return false
     if (this.isOutdated(lookup, head)) return true

@@ -7,7 +7,7 @@ import { isErrorStatus, mayServeOnError } from '../policy/reuse.ts'
 import { mayStore } from '../policy/storage.ts'
 import type { StorageDecision, TargetResponse } from '../policy/types.ts'
 import { isValidated, updatedHeaders } from '../policy/validation.ts'
-import type { LookupRequest } from './lookup-request.ts'
+import { listsTarget, type LookupRequest } from './lookup-request.ts'
 import type { Reason, StoredHead } from './stored-entry.ts'
 
 /** How a response is handled. */
@@ -41,6 +41,8 @@ type SentRequest = {
   readonly stale: StoredHead | null
   readonly requestedAtMs: number
   readonly purge: number
+  /** The origin of the target that has responded. */
+  readonly target: string | null
 }
 
 /** Fields that are specific to one response, and are generated for each client. */
@@ -147,7 +149,7 @@ function refreshed(
 }
 
 function buildHead(
-  { requestedAtMs, purge }: SentRequest,
+  { lookup, requestedAtMs, purge, target: origin }: SentRequest,
   {
     get,
     ...head
@@ -155,5 +157,6 @@ function buildHead(
 ): StoredHead {
   const tags = (get('cache-tag') ?? '').split(/[\s,]+/).filter((tag) => tag !== '')
   const hasAddresses = containsAddresses(head.headers)
-  return { type: 'response', ...head, hasAddresses, requestedAtMs, purge, tags }
+  const target = origin !== null && listsTarget(lookup, origin) ? origin : ''
+  return { type: 'response', ...head, hasAddresses, requestedAtMs, purge, target, tags }
 }

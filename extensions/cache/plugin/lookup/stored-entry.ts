@@ -15,6 +15,8 @@ export type StoredHead = {
   readonly purge: number
   /** When the request was sent, on the cache's clock. */
   readonly requestedAtMs: number
+  /** The origin of the target that sent it, if the upstream lists that target. Otherwise empty. */
+  readonly target: string
   readonly tags: readonly string[]
 }
 
@@ -42,10 +44,10 @@ export type Reason = NotStored | 'too-large' | 'no-end' | 'no-disk'
 export function entryText(entry: StoredEntry): string {
   if (entry.type === 'variants') return ascii(['v', entry.vary, entry.hasOwner])
   if (entry.type === 'not-stored') return ascii(['n', Math.round(entry.untilMs), entry.reason])
-  const { rules, status, headers, purge, requestedAtMs, tags } = entry
+  const { rules, status, headers, purge, requestedAtMs, target, tags } = entry
   const { bornAtMs, freshMs, staleWhileRevalidateMs, staleIfErrorMs } = rules
   const times = [Math.round(bornAtMs), freshMs, staleWhileRevalidateMs, staleIfErrorMs]
-  const texts = [rules.owner, rules.vary, rules.variant, rules.withheld, ...tags]
+  const texts = [rules.owner, rules.vary, rules.variant, rules.withheld, target, ...tags]
   return `${ascii(['r', status, purge, Math.floor(requestedAtMs), ...times, ...texts])}\n${headers.serialize()}`
 }
 
@@ -57,12 +59,22 @@ export function readEntry(text: string): StoredEntry {
   if (values[0] === 'n') return { type: 'not-stored', untilMs: values[1], reason: values[2] }
   const [, status, purge, requestedAtMs, bornAtMs, freshMs, staleWhileRevalidateMs, ...more] =
     values
-  const [staleIfErrorMs, owner, vary, variant, withheld, ...tags] = more
+  const [staleIfErrorMs, owner, vary, variant, withheld, target, ...tags] = more
   const times = { bornAtMs, freshMs, staleWhileRevalidateMs, staleIfErrorMs }
   const rules = { ...times, owner, vary, variant, withheld }
   const headers = HttpHeaders.deserialize(text.slice(end + 1))
   const hasAddresses = containsAddresses(headers)
-  return { type: 'response', rules, status, purge, requestedAtMs, tags, headers, hasAddresses }
+  return {
+    type: 'response',
+    rules,
+    status,
+    purge,
+    requestedAtMs,
+    target,
+    tags,
+    headers,
+    hasAddresses,
+  }
 }
 
 /** Only `entryText` writes it. */
@@ -82,6 +94,7 @@ type Values =
       vary: string,
       variant: string,
       withheld: string,
+      target: string,
       ...tags: string[],
     ]
 

@@ -1,11 +1,14 @@
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { KeyHash } from 'raftway/counters'
 import { normalPath } from 'raftway/routing'
+import { BoundedMap } from 'raftway/util'
 import type { PurgeSelection, PurgeSpec } from '../purge.ts'
 import type { CacheMemory } from './cache-memory.ts'
 import { CacheFiles } from './cache-files.ts'
 import { CacheStore } from './cache-store.ts'
 import { FetchClaims } from './fetch-claims.ts'
+
+const DELETED_APIS_MAX = 10_000
 
 /** Asks the supervisor to pass a port to another worker. It closes the port if there is no such worker. */
 type SendPort = (worker: number, key: string, port: MessagePort) => void
@@ -22,6 +25,8 @@ export class WorkerCache {
   readonly claims: FetchClaims
   readonly outdated: OutdatedUrls
   readonly purges = new PurgeLog()
+  /** When APIs were deleted, by name. Definitions from files have no revision that would tell a new API from the old one. */
+  readonly deletedAtMs = new BoundedMap<string, number>(DELETED_APIS_MAX)
   readonly #sendPort: SendPort
 
   constructor(memory: CacheMemory, worker: number, sendPort: SendPort, nowMs: () => number) {

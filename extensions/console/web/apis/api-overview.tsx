@@ -9,7 +9,7 @@ import { Ago } from '../components/time.tsx'
 import { useApi } from '../shell/api.ts'
 import { useDefinitions } from '../shell/definitions.ts'
 import { Panels, useTraffic, type Traffic } from '../shell/extensions.tsx'
-import { conditionMark, routeName } from '#shared/definitions/route-name.ts'
+import { routeName } from '#shared/definitions/route-name.ts'
 import { href } from '../shell/router.ts'
 import type { Gateway, GatewayList } from '#shared/api/gateways.ts'
 import { hasGroup } from '#shared/groups.ts'
@@ -132,7 +132,7 @@ function Routes({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
   const { spec, name } = api
   const rows = spec.routes.map((route, at): RouteRow => {
     const upstream = route.split === undefined ? (route.upstream ?? spec.upstream) : undefined
-    const traffic = find(routeName(name, route, conditionMark(route)))
+    const traffic = find(routeName(name, route))
     const target = upstream === undefined ? otherTargetText([route]) : upstreamText(upstream)
     const list = findAccessList(route) ?? findAccessList(spec)
     const access = list === null ? '' : accessListText(list)

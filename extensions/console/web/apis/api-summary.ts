@@ -1,3 +1,4 @@
+import { splitKey } from '#shared/changes.ts'
 import type { PluginInfo } from '#shared/api/config.ts'
 import { findAccessList, mergeAccessLists } from '#shared/definitions/access-lists.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
@@ -101,12 +102,12 @@ export function searchText(
     .toLowerCase()
 }
 
-/** Whether an API uses an upstream as gateways name it: `Upstream/pets`, or `Api/petstore` and `Api/petstore/1` for inline ones. */
+/** Whether an API uses an upstream as gateways name it: `Upstream/pets`, or `Api/petstore` and `Api/petstore /pets` for inline ones. */
 export function usesUpstream(
   api: { readonly name: string; readonly spec: ApiSpec },
   upstream: string,
 ): boolean {
-  const [kind, owner = ''] = upstream.split('/')
+  const { kind, name: owner } = splitKey(upstream)
   return kind === 'Api'
     ? owner === api.name
     : kind === 'Upstream' && sharedUpstreams(api.spec).has(owner)

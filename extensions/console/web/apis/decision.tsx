@@ -1,3 +1,4 @@
+import { splitKey } from '#shared/changes.ts'
 import type { RouteExplanation } from '#shared/api/config.ts'
 import { Notice } from '../components/notice.tsx'
 import { href } from '../shell/router.ts'
@@ -121,12 +122,12 @@ function Steps({ matched }: { readonly matched: MatchedRoute }) {
   )
 }
 
-/** Nodes name upstreams `Upstream/pets`, or `Api/petstore` and `Api/petstore/1` for inline ones. */
+/** Nodes name upstreams `Upstream/pets`, or `Api/petstore` and `Api/petstore /pets` for inline ones. */
 function upstreamWords(upstream: string): string {
-  const [kind, name, route] = upstream.split('/')
+  const { kind, name } = splitKey(upstream)
   if (kind === 'Upstream') return `the Upstream ${name}`
   if (kind !== 'Api') return upstream
-  return route === undefined ? `the upstream of ${name}` : 'the route’s own upstream'
+  return upstream === `Api/${name}` ? `the upstream of ${name}` : 'the route’s own upstream'
 }
 
 function placeText(place: string): string {

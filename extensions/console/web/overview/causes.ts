@@ -1,10 +1,12 @@
+import { splitKey } from '#shared/changes.ts'
 import type { Problem } from '../shell/extensions.tsx'
 
 const SEVERITIES: readonly Problem['severity'][] = ['bad', 'warning', 'accent']
 
-/** The definition that contains an upstream: `Api/petstore` for `Api/petstore/1`. */
+/** The definition that contains an upstream: `Api/petstore` for `Api/petstore /pets`. */
 export function ownerOf(upstream: string): string {
-  return upstream.split('/', 2).join('/')
+  const { kind, name } = splitKey(upstream)
+  return `${kind}/${name}`
 }
 
 /**

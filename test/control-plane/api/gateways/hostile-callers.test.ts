@@ -27,7 +27,7 @@ const HINTS = {
   quota: ['calls', 'orders@shop', 'calls/main', 'calls:org=acme'],
   startMs: [0, TODAY_MS, TODAY_MS + 5 * DAY_MS],
   periodMs: [DAY_MS, 9e15, Number.MAX_SAFE_INTEGER],
-  upstream: ['Api/shop', 'Api/shop/0', 'Upstream/pets'],
+  upstream: ['Api/shop', 'Api/shop /orders', 'Upstream/pets'],
   api: ['shop'],
   name: ['shop', 'ada', 'Api/shop'],
   address: ['10.0.0.1:4143'],

@@ -51,10 +51,10 @@ test("a replaced worker continues its predecessor's series", () => {
 test('a name that is too long counts as other', () => {
   const memory = makeSeries(1, SHAPE)
   const table = new SeriesTable(memory, 0, SHAPE)
-  count(table, 'x'.repeat(81), 1)
-  count(table, 'x'.repeat(80), 2)
+  count(table, 'é'.repeat(121), 1)
+  count(table, 'é'.repeat(120), 2)
   const sums = sumSeries(memory, SHAPE)
-  expect([sums.get(OTHER)?.[0], sums.get('x'.repeat(80))?.[0]]).toEqual([1, 2])
+  expect([sums.get(OTHER)?.[0], sums.get('é'.repeat(120))?.[0]]).toEqual([1, 2])
 })
 
 test('a deleted name stays readable for a few more collections; a name that returns continues its series', () => {

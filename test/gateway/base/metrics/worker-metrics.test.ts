@@ -29,12 +29,12 @@ function textOf(level: MetricsLevel): string {
     worker.upstreamFailed('Upstream/pets', 'UPSTREAM_TIMEOUT')
     worker.count('retries')
     worker.upstreamResponded('Upstream/pets', 200, 0.3)
-    worker.requestEnded({ ...END, route: 'petstore/0' })
+    worker.requestEnded({ ...END, route: 'petstore /0' })
   }
   first.requestBegan()
   first.requestEnded({ ...END, route: null, status: 404 })
   second.requestBegan()
-  second.requestEnded({ ...END, route: 'petstore/1', status: 0, durationMs: 20_000 })
+  second.requestEnded({ ...END, route: 'petstore /1', status: 0, durationMs: 20_000 })
   return prometheusText(memory, GAUGES)
 }
 
@@ -69,11 +69,11 @@ test('totals, routes and upstreams are summed over the workers', () => {
     'raftway_gateway_request_duration_seconds_sum 20.009',
     'raftway_gateway_upstream_first_byte_seconds_bucket{le="0.00025"} 0',
     'raftway_gateway_upstream_first_byte_seconds_bucket{le="0.0005"} 2',
-    'raftway_gateway_route_requests_total{api="petstore",route="petstore/0",class="2xx"} 2',
-    'raftway_gateway_route_requests_total{api="petstore",route="petstore/1",class="aborted"} 1',
+    'raftway_gateway_route_requests_total{api="petstore",route="petstore /0",class="2xx"} 2',
+    'raftway_gateway_route_requests_total{api="petstore",route="petstore /1",class="aborted"} 1',
     'raftway_gateway_route_requests_total{api="none",route="none",class="4xx"} 1',
-    'raftway_gateway_route_response_bytes_total{api="petstore",route="petstore/0"} 14',
-    'raftway_gateway_route_request_duration_seconds_count{api="petstore",route="petstore/0"} 2',
+    'raftway_gateway_route_response_bytes_total{api="petstore",route="petstore /0"} 14',
+    'raftway_gateway_route_request_duration_seconds_count{api="petstore",route="petstore /0"} 2',
     'raftway_gateway_upstream_answers_total{upstream="Upstream/pets",class="2xx"} 2',
     'raftway_gateway_upstream_failures_total{upstream="Upstream/pets",code="UPSTREAM_TIMEOUT"} 2',
     'raftway_gateway_upstream_answer_seconds_count{upstream="Upstream/pets"} 2',
@@ -104,14 +104,18 @@ test('series are limited, and deleted names make room for others', () => {
     )
     return Number(line.exec(prometheusText(memory, GAUGES))?.[1] ?? 0)
   }
-  for (let at = 0; at < ROUTE_SERIES_MAX + 10; at++) count(`old/${at}`)
+  for (let at = 0; at < ROUTE_SERIES_MAX + 10; at++) count(`old /${at}`)
   expect(requestsOf('other')).toBe(11)
-  const names = { hasRoute: (id: string) => id === 'old/7', hasUpstream: () => true }
+  const names = {
+    apiOf: () => ({}),
+    hasRoute: (id: string) => id === 'old /7',
+    hasUpstream: () => true,
+  }
   worker.configChanged(0, names)
-  count('new/0')
-  expect(requestsOf('new/0')).toBe(1)
-  expect(requestsOf('old/7')).toBe(1)
-  expect(requestsOf('old/8')).toBe(0)
+  count('new /0')
+  expect(requestsOf('new /0')).toBe(1)
+  expect(requestsOf('old /7')).toBe(1)
+  expect(requestsOf('old /8')).toBe(0)
   expect(requestsOf('other')).toBe(11)
 })
 
@@ -121,11 +125,12 @@ test('1,700 APIs are created, used and deleted: their series disappear a few col
   const before = prometheusText(memory, GAUGES).length
   const there = new Set<string>()
   const names = {
+    apiOf: () => ({}),
     hasRoute: (id: string) => there.has(id),
     hasUpstream: (key: string) => there.has(key),
   }
   for (let at = 0; at < 1_700; at++) {
-    const [route, upstream] = [`api-${at}/0`, `Api/api-${at}`]
+    const [route, upstream] = [`api-${at} /0`, `Api/api-${at}`]
     there.add(route).add(upstream)
     worker.requestBegan()
     worker.upstreamResponded(upstream, 200, 1)

@@ -27,7 +27,7 @@ test('each kind of refusal becomes one event, with a count and the credentials',
     await bench.get(`X-Api-Key: ${key}`)
   }
   await bench.get()
-  const place = { api: 'shop', route: 'shop/0', client: '127.0.0.1' }
+  const place = { api: 'shop', route: 'shop /', client: '127.0.0.1' }
   const known = { ...place, credential: 'main' }
   expect(bench.worker.events.drain()).toEqual({
     events: [

@@ -51,7 +51,7 @@ test('the limits of clients and routes can be read, whatever they count by', asy
     'api shop 46',
     'api * 49',
     'own * 16',
-    'own shop/1 19',
+    'own shop /own 19',
     'get shop 99',
     'mine shop/1 99',
   ]

@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest'
 import { EMPTY_TABLE, matchRoute, upstreamOf, type RoutingTable } from '#shared/routing/table.ts'
 import { adopt, api, put, remove, request, upstream } from '../samples.ts'
+import { placeOf } from '../print-table.ts'
 
 const good = put(api('a', { routes: [{ path: '/old' }] }))
 const bad = put(api('a', { routes: [{ path: '(', match: 'regex' }] }))
 
 function idAt(table: RoutingTable, path: string): string | undefined {
-  return matchRoute(table, request(path))?.id
+  return placeOf(matchRoute(table, request(path)))
 }
 
 test('if a new version is unusable, the last good one stays in force until a better one arrives', () => {

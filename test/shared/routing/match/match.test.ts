@@ -8,6 +8,7 @@ import { anyRequest, apiDefinition } from '../arbitraries.ts'
 import { dumbMatch } from '../dumb-table.ts'
 import { api, put, request, routes, tableOf, upstream } from '../samples.ts'
 import { normalizedMs, processorMs } from '#test/processor-time.ts'
+import { placeOf } from '../print-table.ts'
 
 // Goal: the index decides exactly like a linear search, for every type of match, host and predicate, and `explain`
 // always agrees with `matchRoute`.
@@ -20,7 +21,7 @@ test('routes match as in a linear second implementation, and explain agrees', ()
       expect(quarantined).toEqual([])
       for (const each of requests) {
         const expected = dumbMatch(definitions, each)
-        expect(matchRoute(table, each)?.id ?? null).toBe(expected)
+        expect(placeOf(matchRoute(table, each)) ?? null).toBe(expected)
         const { matched } = explain(table, each)
         expect(matched === null ? null : `${matched.api}/${matched.route}`).toBe(expected)
       }
@@ -83,8 +84,8 @@ test.each([
 test('paths of any length and alphabet can match', () => {
   const long = `/${'é'.repeat(40_000)}`
   const table = routes({ path: '/é/' }, { path: '/é', match: 'text-prefix' })
-  expect(matchRoute(table, request('/é/x'))?.id).toBe('a/0')
-  expect(matchRoute(table, request(long))?.id).toBe('a/1')
+  expect(placeOf(matchRoute(table, request('/é/x')))).toBe('a/0')
+  expect(placeOf(matchRoute(table, request(long)))).toBe('a/1')
   expect(matchRoute(table, request('/Ã©/x'))).toBeNull()
 })
 
@@ -114,7 +115,7 @@ test('hosts are tried from exact over the longest suffix to any, until a route m
 
 test('hosts in definitions match in any case', () => {
   const table = tableOf(api('a', { hosts: ['API.Example.com'], routes: [{ path: '/' }] }))
-  expect(matchRoute(table, request('/', { host: 'api.example.com' }))?.id).toBe('a/0')
+  expect(placeOf(matchRoute(table, request('/', { host: 'api.example.com' })))).toBe('a/0')
 })
 
 test('the query is decoded, and malformed escapes stay unchanged', () => {
@@ -142,9 +143,9 @@ test('the query is parsed only if a candidate needs it', () => {
       return 'q=2'
     },
   })
-  expect(matchRoute(table, counting('/a'))?.id).toBe('a/0')
+  expect(placeOf(matchRoute(table, counting('/a')))).toBe('a/0')
   expect(reads).toBe(0)
-  expect(matchRoute(table, counting('/b'))?.id).toBe('a/2')
+  expect(placeOf(matchRoute(table, counting('/b')))).toBe('a/2')
   expect(reads).toBe(1)
 })
 
@@ -154,7 +155,8 @@ test('header names match in any case, and a route can require that a header is a
     { path: '/', headers: { 'X-Tenant': { present: false } } },
     { path: '/', headers: { 'X-Tenant': { prefix: 'acme-' } } },
   )
-  const at = (headers: Record<string, string>) => matchRoute(table, request('/', { headers }))?.id
+  const at = (headers: Record<string, string>) =>
+    placeOf(matchRoute(table, request('/', { headers })))
   expect(at({ 'x-debug': '' })).toBe('a/0')
   expect(at({})).toBe('a/1')
   expect(at({ 'x-tenant': 'acme-1' })).toBe('a/2')

@@ -20,7 +20,9 @@ process.umask(process.umask() | 0o077)
 await import('./modules.ts')
 const { runCommandLine } = await import('#cli/run.ts')
 const { ownTerminal } = await import('#cli/terminal.ts')
-process.exitCode = await runCommandLine(argv, ownTerminal())
+// Many timers and threads do not keep the process alive. If a command waited only for one of them, it would end silently in the middle.
+const alive = setInterval(() => {}, 2 ** 30)
+process.exitCode = await runCommandLine(argv, ownTerminal()).finally(() => clearInterval(alive))
 // No thread ends with a single worker, so a timer or a socket of a plugin would keep the process running. So would one
 // of a TypeScript file with definitions.
 if (isOneWorker || argv.some((word) => /\.m?ts$/.test(word)))

@@ -188,6 +188,8 @@ export type ClusterStatus = {
 /** The status of one gateway, as the whole cluster knows it. */
 export type GatewayStatus = {
   readonly name: string
+  /** Tells gateways with one name apart: see `gateway/control/installation.ts`. */
+  readonly installation?: string | undefined
   /** Name of the node that it watches. */
   readonly node: string
   /** Name of its token; null if it needed none. Omitted until its node has sent its status. */
@@ -201,8 +203,8 @@ export type GatewayStatus = {
   readonly report: GatewayReport | null
 }
 
-/** The name and group of each gateway that is connected to a node. */
-export type ConnectedGateways = readonly (readonly [name: string, group: string])[]
+/** The `gatewayId` and group of each gateway that is connected to a node. */
+export type ConnectedGateways = readonly (readonly [id: string, group: string])[]
 
 /** The changes to a node's list of gateways since its last delta. */
 export type GatewayDelta = {
@@ -211,7 +213,7 @@ export type GatewayDelta = {
   /** The sender has missed a delta, and requests the full lists of all nodes. */
   readonly wantsLists: boolean
   readonly changed: readonly GatewayStatus[]
-  /** Connected gateways whose new report differs from the last one only in its progress. */
+  /** Connected gateways whose new report differs from the last one only in its progress, by `gatewayId`. */
   readonly progressed: readonly { readonly progress: Progress; readonly names: readonly string[] }[]
 }
 

@@ -1,6 +1,6 @@
 import type { Clock } from './clock.ts'
 
-/** The system's clock. Its timers do not keep the process alive; sockets and the disk do. */
+/** The system's clock. Its timers do not keep the process alive: `bin/main.ts` does, until the command has ended. */
 export const SYSTEM_CLOCK: Clock = {
   now: () => Date.now(),
   monotonic: () => performance.now(),

@@ -59,6 +59,7 @@ export const GATEWAY_COMMANDS = [
       Options: ['name', 'group', 'label', 'data-dir', 'workers', 'plugins', 'log-level'],
       'Source of definitions': [
         'control',
+        'learn-members',
         'token',
         'token-file',
         'ca',

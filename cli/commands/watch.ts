@@ -30,6 +30,7 @@ export const WATCH_COMMANDS = [
     run: async (args, terminal) => {
       const options = {
         from: args.from,
+        learnMembers: false,
         signal: terminal.captureStop(),
         onInterrupt: ({ message }: Error) => terminal.log(`${message}; reconnecting`),
       }

@@ -340,8 +340,8 @@ function createAuthenticator(
 ): Authenticator {
   const gateways: Pick<AccessOptions, 'enrolBearer' | 'tokenOfGateway' | 'groupOfGateway'> = {
     enrolBearer: (caller, gateway) => enrolBearer(api(), caller, gateway),
-    tokenOfGateway: (name) => api().gateways.status(name)?.token ?? null,
-    groupOfGateway: (name) => api().gateways.status(name)?.group,
+    tokenOfGateway: (name) => api().gateways.named(name)[0]?.token ?? null,
+    groupOfGateway: (name) => api().gateways.named(name)[0]?.group,
   }
   const schemes = () => api().services.findAll('authenticationScheme')
   const access = { ...OPEN_ACCESS, ...gateways, schemes, ...options.access }

@@ -1,5 +1,6 @@
 import { GATEWAYS_MAX } from '#shared/limits.ts'
 import type { GatewayStatus } from '../ports.ts'
+import { gatewayId } from './gateway-id.ts'
 
 /** Several nodes report the same disconnect, each a little later. Only a report that is newer by more than this counts as an update. */
 const UPDATE_MS_MIN = 10_000
@@ -15,12 +16,12 @@ export class AbsentGateways {
 
   /** Records the status of a gateway from the node that it was connected to. */
   note(status: GatewayStatus, heardAt: number): void {
-    const known = this.#known.get(status.name)
+    const known = this.#known.get(gatewayId(status))
     if (known !== undefined && known.heardAt >= heardAt) return
     // The gateway disconnected before it reported its config, so the earlier report stays.
     if (known !== undefined && known.status.report !== null && status.report === null) return
     if (known === undefined && this.#known.size >= GATEWAYS_MAX) return
-    this.#known.set(status.name, { status: { ...status, connected: false }, heardAt })
+    this.#known.set(gatewayId(status), { status: { ...status, connected: false }, heardAt })
   }
 
   /**
@@ -28,30 +29,30 @@ export class AbsentGateways {
    * count as an update.
    */
   noteReported(status: GatewayStatus, heardAt: number): void {
-    const known = this.#known.get(status.name)
+    const known = this.#known.get(gatewayId(status))
     const isForgotten = status.gone === 'forgotten' && known?.status.gone !== 'forgotten'
     if (known === undefined || isForgotten || heardAt - known.heardAt > UPDATE_MS_MIN) {
       this.note(status, heardAt)
     }
   }
 
-  get(name: string, now: number): GatewayStatus | null {
-    const known = this.#known.get(name)
+  get(id: string, now: number): GatewayStatus | null {
+    const known = this.#known.get(id)
     return known === undefined ? null : statusAt(known, now)
   }
 
-  names(): Iterable<string> {
+  ids(): Iterable<string> {
     return this.#known.keys()
   }
 
-  list(now: number): GatewayStatus[] {
-    return [...this.#known.values()].map((known) => statusAt(known, now))
+  delete(id: string): void {
+    this.#known.delete(id)
   }
 
   /** Drops gateways that were last seen more than `keptMs` ago. */
   sweep(now: number, keptMs: number): void {
-    for (const [name, { heardAt }] of this.#known) {
-      if (now - heardAt > keptMs) this.#known.delete(name)
+    for (const [id, { heardAt }] of this.#known) {
+      if (now - heardAt > keptMs) this.#known.delete(id)
     }
   }
 }

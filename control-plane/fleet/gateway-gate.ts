@@ -13,6 +13,7 @@ import type { GatewayRegistry } from './gateway-registry.ts'
 import type { GroupScopes } from './group-scopes.ts'
 import { RateBudget, type Rates, type Sender } from './rate-budget.ts'
 import { isPossibleCount } from './usage-check.ts'
+import { gatewayId } from './gateway-id.ts'
 
 /** A smaller message costs as much as this many bytes. */
 const MESSAGE_BYTES_MIN = 1024
@@ -69,8 +70,8 @@ export class GatewayGate {
     this.#writes = new RateBudget(options.bounds.gatewayWritesPerSecond)
     this.#watches = new FairShares(options.bounds.watchersMax)
     this.close = options.clock.every(REPORT_MS, () => {
-      for (const name of this.#reportSizes.keys())
-        if (options.gateways.status(name) === null) this.#releaseReport(name)
+      for (const id of this.#reportSizes.keys())
+        if (options.gateways.status(id) === null) this.#releaseReport(id)
     })
   }
 
@@ -127,13 +128,14 @@ export class GatewayGate {
   checkReport(sender: Sender, report: GatewayReport): GatewayReport {
     const own = this.#withinScope(sender, report)
     const owner = ownerOf(sender)
-    this.#releaseReport(sender.name)
+    const id = gatewayId({ name: sender.name, installation: report.installation })
+    this.#releaseReport(id)
     for (const itemsMax of [Infinity, 32, 4]) {
       const kept = itemsMax === Infinity ? own : truncated(own, itemsMax)
       const chars = JSON.stringify(kept).length
       if (chars > REPORT_CHARS_MAX || !this.#reportShares.hasRoom(owner, chars)) continue
       this.#reportShares.add(owner, chars)
-      this.#reportSizes.set(sender.name, { owner, chars })
+      this.#reportSizes.set(id, { owner, chars })
       return kept
     }
     return truncated(own, 0)
@@ -197,10 +199,10 @@ export class GatewayGate {
     }
   }
 
-  #releaseReport(name: string): void {
-    const kept = this.#reportSizes.get(name)
+  #releaseReport(id: string): void {
+    const kept = this.#reportSizes.get(id)
     if (kept !== undefined) this.#reportShares.add(kept.owner, -kept.chars)
-    this.#reportSizes.delete(name)
+    this.#reportSizes.delete(id)
   }
 
   #byteBudget(type: string): RateBudget {

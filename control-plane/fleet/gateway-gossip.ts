@@ -17,7 +17,7 @@ export type GossipSource = {
   size(): number
   list(): readonly GatewayStatus[]
   /** One entry of `list`, or null. */
-  entry(name: string): GatewayStatus | null
+  entry(id: string): GatewayStatus | null
   onList(node: string, gateways: readonly GatewayStatus[]): void
   /** Returns false if the delta is based on a state that this node does not have. */
   onDelta(node: string, news: GatewayDelta): boolean
@@ -53,16 +53,16 @@ export class GatewayGossip {
   }
 
   /** Any field of this gateway may have changed. */
-  changed(name: string): void {
-    this.#changed.add(name)
-    this.#progressed.delete(name)
+  changed(id: string): void {
+    this.#changed.add(id)
+    this.#progressed.delete(id)
     this.#sendSoon()
   }
 
   /** This gateway has reported, and only its progress may have changed. */
-  progressed(name: string, before: Progress, progress: Progress): void {
-    if (this.#changed.has(name)) return
-    this.#progressed.set(name, progress)
+  progressed(id: string, before: Progress, progress: Progress): void {
+    if (this.#changed.has(id)) return
+    this.#progressed.set(id, progress)
     // A new revision with the same hash comes from a bookmark.
     if (before.hash !== progress.hash || before.routes !== progress.routes) this.#sendSoon()
   }
@@ -119,7 +119,7 @@ export class GatewayGossip {
     this.#source.plane.gateways.publishDelta({
       sequence: ++this.#sequence,
       wantsLists: this.#wantsLists,
-      changed: [...this.#changed].flatMap((name) => this.#source.entry(name) ?? []),
+      changed: [...this.#changed].flatMap((id) => this.#source.entry(id) ?? []),
       progressed: this.#progress(),
     })
     this.#wantsLists = false
@@ -130,11 +130,11 @@ export class GatewayGossip {
   /** Groups adjacent gateways with the same progress. After a change, nearly all have the same progress. */
   #progress(): GatewayDelta['progressed'] {
     const groups: { readonly progress: Progress; readonly names: string[] }[] = []
-    for (const [name, progress] of this.#progressed) {
+    for (const [id, progress] of this.#progressed) {
       const last = groups.at(-1)
       const { revision, hash, routes } = progress
-      if (last !== undefined && isSameProgress(last.progress, progress)) last.names.push(name)
-      else groups.push({ progress: { revision, hash, routes }, names: [name] })
+      if (last !== undefined && isSameProgress(last.progress, progress)) last.names.push(id)
+      else groups.push({ progress: { revision, hash, routes }, names: [id] })
     }
     return groups
   }

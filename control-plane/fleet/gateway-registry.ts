@@ -14,22 +14,27 @@ import { AbsentGateways } from './absent-gateways.ts'
 import { GatewayGossip } from './gateway-gossip.ts'
 import type { Sender } from './rate-budget.ts'
 import { DEFAULT_GROUP } from '#shared/groups.ts'
+import { gatewayId, parseGatewayId } from './gateway-id.ts'
+import { getOrCreate } from '#shared/get-or-create.ts'
 
 /** If a node publishes nothing for this long, its gateways count as disconnected. */
 const GATEWAYS_NODE_SILENT_MS = 15_000
 /** A gateway that did not move may know no other node, so it is not asked again for this long. */
 const SENT_ON_AGAIN_MS = 60_000
+/** Disconnected gateways with one name that are listed. A token for one name must not fill the list. */
+const ABSENT_NAMESAKES_MAX = 32
 const CROWDED = encodeLine({ type: 'crowded' })
 
 type Labels = Readonly<Record<string, string>>
 
 /** A gateway that is or was connected to this node. Times are from the monotonic clock, in milliseconds. */
 type OwnGateway = {
-  readonly name: string
-  /** Number of open watches with its name. */
+  /** See `gatewayId`. */
+  readonly id: string
+  /** Number of open watches with its id. */
   watches: number
   /**
-   * Whether it has ever opened a watch with its name. Then its watches show whether it is connected, otherwise its
+   * Whether it has ever opened a watch with its id. Then its watches show whether it is connected, otherwise its
    * reports do.
    */
   isWatcher: boolean
@@ -38,6 +43,8 @@ type OwnGateway = {
   group: string
   report: GatewayReport | null
   heardAt: number
+  /** When its last watch was opened. */
+  openedAt: number
   readonly watchers: Set<GatewayWatcher>
   resyncedAt: number
   /** When it was asked to move to another node, unless it has connected again since. */
@@ -54,8 +61,8 @@ type RemoteNode = {
   readonly gateways: Map<string, RemoteGateway>
 }
 
-/** `status` is null if the gateway is no longer known. */
-export type GatewayListener = (name: string, status: GatewayStatus | null) => void
+/** `id` is a `gatewayId`. `status` is null if the gateway is no longer known. */
+export type GatewayListener = (id: string, status: GatewayStatus | null) => void
 
 export type GatewayRegistryOptions = {
   readonly plane: Pick<ControlPlane, 'gateways' | 'self'>
@@ -70,13 +77,16 @@ export type GatewayRegistryOptions = {
 
 /**
  * The gateways of the cluster. Those of this node are known from their watches and reports, the others from notes of the other nodes.
- * After a restart, a node recovers them from the others and from its disk (`kept-gateways.ts`).
+ * After a restart, a node recovers them from the others and from its disk (`kept-gateways.ts`). They are keyed by `gatewayId`, so two
+ * processes with one name are two gateways.
  */
 export class GatewayRegistry {
   readonly #options: GatewayRegistryOptions
   readonly #own = new Map<string, OwnGateway>()
   readonly #nodes = new Map<string, RemoteNode>()
   readonly #absent = new AbsentGateways()
+  /** The ids by name, with some that are no longer known. */
+  #ids = new Map<string, Set<string>>()
   readonly #listeners = new Set<GatewayListener>()
   readonly #forgetAfterMs: number
   readonly #stops: (() => void)[]
@@ -91,7 +101,7 @@ export class GatewayRegistry {
       plane: options.plane,
       size: () => this.#own.size,
       list: () => this.#published(),
-      entry: (name) => this.#buildEntry(name, performance.now()),
+      entry: (id) => this.#buildEntry(id, performance.now()),
       onList: (node, gateways) => this.#onList(node, gateways),
       onDelta: (node, news) => this.#onDelta(node, news),
     })
@@ -105,34 +115,34 @@ export class GatewayRegistry {
 
   /** Records that a gateway has opened a watch with this token. Call the returned function when the watch ends. */
   watchOpened(
-    name: string,
+    id: string,
     labels: Labels,
     token: string | null = null,
     group = DEFAULT_GROUP,
   ): () => void {
-    const gateway = this.#register(name)
+    const gateway = this.#register(id)
     gateway.isWatcher = true
     gateway.labels = labels
     gateway.token = token
     gateway.group = group
-    gateway.heardAt = performance.now()
+    gateway.heardAt = gateway.openedAt = performance.now()
     const before = gateway.report
     // The process may have restarted, so the report of an earlier connection is obsolete.
     if (gateway.watches === 0 || hasStopped(gateway)) gateway.report = null
     gateway.watches++
-    this.#changed(name)
+    this.#changed(id)
     return () => {
       gateway.watches--
       // It has reported nothing newer, so the earlier report is valid again.
       if (gateway.watches === 0) gateway.report ??= before
       gateway.heardAt = performance.now()
-      this.#changed(name)
+      this.#changed(id)
     }
   }
 
   /** Registers the watch of a gateway. Call the returned function when the watch ends. */
-  watchedBy(name: string, watcher: GatewayWatcher): () => void {
-    const gateway = this.#register(name)
+  watchedBy(id: string, watcher: GatewayWatcher): () => void {
+    const gateway = this.#register(id)
     const { watchers } = gateway
     watchers.add(watcher)
     gateway.sentOnAt = Number.NEGATIVE_INFINITY
@@ -142,24 +152,24 @@ export class GatewayRegistry {
   /** Sends the gateways that watch this node a line that is not a change, unless `lineOf` returns null. Returns their groups by name. */
   broadcast(lineOf: (group: string) => Buffer | null): Map<string, string> {
     const reported = new Map<string, string>()
-    for (const { name, group, watchers } of this.#own.values()) {
+    for (const { id, group, watchers } of this.#own.values()) {
       const line = watchers.size > 0 ? lineOf(group) : null
       if (line === null) continue
-      reported.set(name, group)
+      reported.set(parseGatewayId(id).name, group)
       for (const watcher of watchers) watcher.mark(line)
     }
     return reported
   }
 
   /** Sends a line to one gateway, if it watches this node. Only one of its watches gets it, so that it acts once. */
-  sendTo(name: string, line: Buffer): void {
-    const watchers = [...(this.#own.get(name)?.watchers ?? [])]
+  sendTo(id: string, line: Buffer): void {
+    const watchers = [...(this.#own.get(id)?.watchers ?? [])]
     watchers.at(-1)?.mark(line)
   }
 
   /** The open watches of a gateway on this node. During a reload it has two. */
-  watchersOf(name: string): Iterable<GatewayWatcher> {
-    return this.#own.get(name)?.watchers ?? []
+  watchersOf(id: string): Iterable<GatewayWatcher> {
+    return this.#own.get(id)?.watchers ?? []
   }
 
   /** Asks `count` of the connected gateways to move to another node. Skips those that were asked recently. */
@@ -192,7 +202,8 @@ export class GatewayRegistry {
 
   /** Records the report of a gateway. If its config differs from this node's, the gateway gets a new snapshot. */
   report(name: string, report: GatewayReport, sender?: Sender): void {
-    const gateway = this.#register(name)
+    const id = gatewayId({ name, installation: report.installation })
+    const gateway = this.#register(id)
     if (!gateway.isWatcher && sender !== undefined) {
       gateway.group = sender.group
       gateway.token = sender.token
@@ -206,12 +217,19 @@ export class GatewayRegistry {
     }
     const now = performance.now()
     const before = isConnected(gateway, now) ? gateway.report : null
+    if (gateway.watches > 1 && before?.instance !== report.instance)
+      announceInstance(gateway, report)
     gateway.report = report
     gateway.heardAt = now
     if (before !== null && isSameButProgress(before, report))
-      this.#gossip.progressed(name, before, report)
-    else this.#gossip.changed(name)
-    this.#notify(name)
+      this.#gossip.progressed(id, before, report)
+    else this.#gossip.changed(id)
+    this.#notify(id)
+    if (before === null && this.countNamesakes(name) > 1)
+      this.#options.logger.warn(
+        { gateway: name, http: report.http },
+        'several gateways have this name: give each its own --name',
+      )
   }
 
   /** All known gateways of the cluster, by name. */
@@ -219,55 +237,79 @@ export class GatewayRegistry {
     const sorted = this.statuses().toSorted((a, b) => (a.name < b.name ? -1 : 1))
     return sorted.map((status) => ({
       status,
-      labels: { ...this.#own.get(status.name)?.labels, ...status.report?.labels },
+      labels: { ...this.#own.get(gatewayId(status))?.labels, ...status.report?.labels },
     }))
   }
 
   /** All known gateways of the cluster, in any order. */
   statuses(): readonly GatewayStatus[] {
-    const names = new Set([...this.#own.keys(), ...this.#absent.names()])
-    for (const { gateways } of this.#nodes.values())
-      for (const name of gateways.keys()) names.add(name)
-    return [...names].map((name) => this.status(name)).filter((status) => status !== null)
+    const ids = new Set([...this.#own.keys(), ...this.#absent.ids()])
+    for (const { gateways } of this.#nodes.values()) for (const id of gateways.keys()) ids.add(id)
+    return [...ids].map((id) => this.status(id)).filter((status) => status !== null)
   }
 
   /**
    * The status of a gateway, from the node that it is connected to, or that last received a message from it. Null if it was removed or
    * has expired.
    */
-  status(name: string): GatewayStatus | null {
-    const best = this.#selectBestStatus(name, performance.now())
+  status(id: string): GatewayStatus | null {
+    const status = this.#statusIfKept(id)
+    if (status?.gone !== 'stopped') return status
+    // A gateway that was started with another data directory, or on another machine, replaces one that has stopped.
+    const others = [...(this.#ids.get(status.name) ?? [])].filter((each) => each !== id)
+    const isReplaced = others
+      .flatMap((each) => this.#statusIfKept(each) ?? [])
+      .some((other) => other.gone === undefined || other.lastReportMs < status.lastReportMs)
+    return isReplaced ? null : status
+  }
+
+  /** The gateways with a name, connected ones first. Usually there is at most one. */
+  named(name: string): readonly GatewayStatus[] {
+    const all = [...(this.#ids.get(name) ?? [])].flatMap((id) => this.status(id) ?? [])
+    return all.toSorted((a, b) => (isBetter(a, b) ? -1 : 1))
+  }
+
+  /** The number of gateways with a name that are connected or may still serve. */
+  countNamesakes(name: string): number {
+    return this.named(name).filter((status) => status.connected || mayServe(status)).length
+  }
+
+  #statusIfKept(id: string): GatewayStatus | null {
+    const best = this.#selectBestStatus(id, performance.now())
     if (best === null || best.connected) return best
     const keptMs = Math.min(this.#forgetAfterMs, best.report?.forgetAfterMs ?? Infinity)
     return best.gone === 'forgotten' || best.lastReportMs > keptMs ? null : best
   }
 
-  /** Removes a disconnected gateway from the list on every node. */
+  /** Removes the disconnected gateways with a name from the list on every node. */
   forget(name: string): void {
-    const status = this.status(name)
-    if (status === null || status.connected) return
-    this.#own.delete(name)
-    this.#absent.note({ ...status, gone: 'forgotten' }, performance.now())
-    this.#changed(name)
+    for (const id of this.#ids.get(name) ?? []) {
+      const status = this.#statusIfKept(id)
+      if (status === null || status.connected) continue
+      this.#own.delete(id)
+      this.#absent.note({ ...status, gone: 'forgotten' }, performance.now())
+      this.#changed(id)
+    }
   }
 
-  /** Sends a line to a gateway, whichever node it watches. Never rejects. */
+  /** Sends a line to the gateways with a name, whichever nodes they watch. Never rejects. */
   async relay(relayed: RelayedLine): Promise<void> {
     this.#relayHere(relayed)
     await this.#options.plane.gateways.relay(relayed, GATEWAYS_NODE_SILENT_MS)
   }
 
   #relayHere({ gateway, line }: RelayedLine): void {
-    for (const watcher of this.#own.get(gateway)?.watchers ?? []) watcher.mark(encodeLine(line))
+    for (const id of this.#ids.get(gateway) ?? [])
+      for (const watcher of this.watchersOf(id)) watcher.mark(encodeLine(line))
   }
 
-  #selectBestStatus(name: string, now: number): GatewayStatus | null {
-    const own = this.#own.get(name)
+  #selectBestStatus(id: string, now: number): GatewayStatus | null {
+    const own = this.#own.get(id)
     let best = own === undefined ? null : this.#buildStatus(own, now)
-    const absent = this.#absent.get(name, now)
+    const absent = this.#absent.get(id, now)
     if (absent !== null && (best === null || isBetter(absent, best))) best = absent
     for (const node of this.#nodes.values()) {
-      const entry = node.gateways.get(name)
+      const entry = node.gateways.get(id)
       if (entry === undefined) continue
       const isSilent = now - node.heardAt > GATEWAYS_NODE_SILENT_MS
       const status = {
@@ -290,12 +332,20 @@ export class GatewayRegistry {
       const remote = this.#nodes.get(node) ?? { heardAt: now, gateways: new Map() }
       remote.heardAt = now
       this.#nodes.set(node, remote)
-      for (const [name, group] of names) {
-        if (remote.gateways.get(name)?.status.connected === true) continue
+      for (const [id, group] of names) {
+        if (remote.gateways.get(id)?.status.connected === true) continue
         // The node's next note contains what the gateway serves.
-        const status = { name, group, node, connected: true, lastReportMs: 0, report: null }
-        remote.gateways.set(name, { status, heardAt: now })
-        this.#notify(name)
+        this.#index(id)
+        const status = {
+          ...parseGatewayId(id),
+          group,
+          node,
+          connected: true,
+          lastReportMs: 0,
+          report: null,
+        }
+        remote.gateways.set(id, { status, heardAt: now })
+        this.#notify(id)
       }
     }
   }
@@ -323,12 +373,12 @@ export class GatewayRegistry {
     for (const watcher of gateway.watchers) watcher.reset()
   }
 
-  #register(name: string): OwnGateway {
-    const known = this.#own.get(name)
+  #register(id: string): OwnGateway {
+    const known = this.#own.get(id)
     if (known !== undefined) return known
     if (this.#own.size >= GATEWAYS_MAX) this.#forgetLongestSilent()
     const gateway: OwnGateway = {
-      name,
+      id,
       watches: 0,
       isWatcher: false,
       labels: {},
@@ -336,17 +386,42 @@ export class GatewayRegistry {
       group: DEFAULT_GROUP,
       report: null,
       heardAt: performance.now(),
+      openedAt: performance.now(),
       watchers: new Set(),
       resyncedAt: Number.NEGATIVE_INFINITY,
       sentOnAt: Number.NEGATIVE_INFINITY,
     }
-    this.#own.set(name, gateway)
+    this.#own.set(id, gateway)
+    this.#index(id)
     return gateway
+  }
+
+  #index(id: string): void {
+    getOrCreate(this.#ids, parseGatewayId(id).name, () => new Set()).add(id)
+  }
+
+  /** Drops the ids that are no longer known, and the oldest of too many disconnected gateways with one name. */
+  #reindex(now: number): void {
+    const all = [...this.#ids.values()]
+    this.#ids = new Map()
+    for (const ids of all) {
+      const known = [...ids].flatMap((id) => this.#selectBestStatus(id, now) ?? [])
+      const absent = known
+        .filter(({ connected }) => !connected)
+        .toSorted((a, b) => a.lastReportMs - b.lastReportMs)
+      const dropped = new Set(absent.slice(ABSENT_NAMESAKES_MAX).map(gatewayId))
+      for (const id of known.map(gatewayId)) {
+        this.#index(id)
+        if (!dropped.has(id)) continue
+        if (this.#own.get(id)?.watches === 0) this.#own.delete(id)
+        this.#absent.delete(id)
+      }
+    }
   }
 
   #buildStatus(own: OwnGateway, now: number): GatewayStatus {
     const status = {
-      name: own.name,
+      ...parseGatewayId(own.id),
       node: this.#options.plane.self.name,
       token: own.token,
       group: own.group,
@@ -361,30 +436,30 @@ export class GatewayRegistry {
     const now = performance.now()
     return [...this.#own.values()]
       .filter((own) => isConnected(own, now))
-      .map(({ name, group }) => [name, group])
+      .map(({ id, group }) => [id, group])
   }
 
-  #changed(name: string): void {
-    this.#gossip.changed(name)
-    this.#notify(name)
+  #changed(id: string): void {
+    this.#gossip.changed(id)
+    this.#notify(id)
   }
 
-  #notify(name: string): void {
+  #notify(id: string): void {
     if (this.#listeners.size === 0) return
-    const status = this.status(name)
-    for (const listener of this.#listeners) listener(name, status)
+    const status = this.status(id)
+    for (const listener of this.#listeners) listener(id, status)
   }
 
   /** What this node publishes: its own gateways, and the disconnected ones of all nodes. */
   #published(): readonly GatewayStatus[] {
     const now = performance.now()
-    const names = new Set([...this.#own.keys(), ...this.#absent.names()])
-    return [...names].flatMap((name) => this.#buildEntry(name, now) ?? [])
+    const ids = new Set([...this.#own.keys(), ...this.#absent.ids()])
+    return [...ids].flatMap((id) => this.#buildEntry(id, now) ?? [])
   }
 
-  #buildEntry(name: string, now: number): GatewayStatus | null {
-    const own = this.#own.get(name)
-    const absent = this.#absent.get(name, now)
+  #buildEntry(id: string, now: number): GatewayStatus | null {
+    const own = this.#own.get(id)
+    const absent = this.#absent.get(id, now)
     if (own === undefined) return absent
     const status = this.#buildStatus(own, now)
     // Another node may have newer data about a gateway.
@@ -399,17 +474,17 @@ export class GatewayRegistry {
     this.#nodes.set(node, remote)
     for (const status of gateways.slice(0, GATEWAYS_MAX)) {
       const entry = this.#noteEntry(node, status, now)
-      if (entry !== null) remote.gateways.set(status.name, entry)
+      if (entry !== null) remote.gateways.set(gatewayId(status), entry)
     }
-    for (const [name, { status }] of remote.gateways) {
-      const old = before?.get(name)?.status
-      if (wasSilent || old === undefined || isChanged(old, status)) this.#notify(name)
+    for (const [id, { status }] of remote.gateways) {
+      const old = before?.get(id)?.status
+      if (wasSilent || old === undefined || isChanged(old, status)) this.#notify(id)
     }
     // A node that no longer lists a gateway has lost it in a restart.
-    for (const [name, { status, heardAt }] of before ?? []) {
-      if (remote.gateways.has(name)) continue
+    for (const [id, { status, heardAt }] of before ?? []) {
+      if (remote.gateways.has(id)) continue
       this.#absent.note(status, heardAt)
-      this.#notify(name)
+      this.#notify(id)
     }
   }
 
@@ -419,26 +494,27 @@ export class GatewayRegistry {
     const gateways = this.#nodes.get(node)?.gateways
     if (gateways === undefined) return false
     for (const status of changed) {
-      const old = gateways.get(status.name)
+      const old = gateways.get(gatewayId(status))
       const entry = this.#noteEntry(node, status, now)
-      if (entry === null) gateways.delete(status.name)
-      else if (old !== undefined || gateways.size < GATEWAYS_MAX) gateways.set(status.name, entry)
+      if (entry === null) gateways.delete(gatewayId(status))
+      else if (old !== undefined || gateways.size < GATEWAYS_MAX)
+        gateways.set(gatewayId(status), entry)
       if (entry === null && old !== undefined) this.#absent.note(old.status, old.heardAt)
       if (entry === null || old === undefined || isChanged(old.status, status))
-        this.#notify(status.name)
+        this.#notify(gatewayId(status))
     }
     let isUnderstood = true
     for (const { progress, names } of progressed) {
       const { revision, hash, routes } = progress
-      for (const name of names) {
-        const old = gateways.get(name)?.status
+      for (const id of names) {
+        const old = gateways.get(id)?.status
         if (old === undefined || old.report === null || !old.connected) {
           isUnderstood = false
           continue
         }
         const status = { ...old, report: { ...old.report, revision, hash, routes } }
-        gateways.set(name, { status, heardAt: now })
-        if (isChanged(old, status)) this.#notify(name)
+        gateways.set(id, { status, heardAt: now })
+        if (isChanged(old, status)) this.#notify(id)
       }
     }
     return isUnderstood
@@ -448,6 +524,11 @@ export class GatewayRegistry {
   #noteEntry(node: string, status: GatewayStatus, now: number): RemoteGateway | null {
     const heardAt = now - status.lastReportMs
     const isOwn = status.node === node && status.gone !== 'forgotten'
+    const id = gatewayId(status)
+    const here = this.#own.get(id)
+    this.#index(id)
+    if (status.connected && status.report !== null && here !== undefined && heardAt > here.openedAt)
+      announceInstance(here, status.report)
     if (!status.connected && isOwn) this.#absent.note(status, heardAt)
     if (!status.connected && !isOwn) this.remember(status)
     return isOwn ? { status, heardAt } : null
@@ -455,9 +536,10 @@ export class GatewayRegistry {
 
   /** Records a disconnected gateway that another node, or an earlier process of this one, remembers. */
   remember(status: GatewayStatus): void {
-    const wasKnown = this.status(status.name) !== null
+    this.#index(gatewayId(status))
+    const wasKnown = this.status(gatewayId(status)) !== null
     this.#absent.noteReported(status, performance.now() - status.lastReportMs)
-    if (wasKnown !== (this.status(status.name) !== null)) this.#notify(status.name)
+    if (wasKnown !== (this.status(gatewayId(status)) !== null)) this.#notify(gatewayId(status))
   }
 
   /** Called every few seconds. Publishes the list again, and detects silent gateways and nodes. */
@@ -465,8 +547,8 @@ export class GatewayRegistry {
     const now = performance.now()
     for (const own of this.#own.values()) {
       const silentMs = now - own.heardAt
-      if (own.watches === 0 && silentMs > this.#forgetAfterMs) this.#own.delete(own.name)
-      if (silentMs > GATEWAYS_NODE_SILENT_MS) this.#notify(own.name)
+      if (own.watches === 0 && silentMs > this.#forgetAfterMs) this.#own.delete(own.id)
+      if (silentMs > GATEWAYS_NODE_SILENT_MS) this.#notify(own.id)
     }
     this.#absent.sweep(now, this.#forgetAfterMs)
     for (const [name, node] of this.#nodes) {
@@ -478,6 +560,7 @@ export class GatewayRegistry {
         this.#notify(gateway)
       }
     }
+    this.#reindex(now)
     this.#gossip.sendList()
     this.#options.onGroups?.(this.statuses().map(({ group = DEFAULT_GROUP }) => group))
   }
@@ -490,9 +573,20 @@ export class GatewayRegistry {
     let oldest: OwnGateway | null = null
     for (const own of most) if (oldest === null || own.heardAt < oldest.heardAt) oldest = own
     if (oldest === null) return // All gateways are connected, and the number of watches has its own limit.
-    this.#own.delete(oldest.name)
-    this.#changed(oldest.name)
+    this.#own.delete(oldest.id)
+    this.#changed(oldest.id)
   }
+}
+
+/** Whether a disconnected gateway may still serve requests. */
+export function mayServe({ gone, report }: GatewayStatus): boolean {
+  return gone === undefined && report?.status === 'serving'
+}
+
+/** Tells the processes with one id about one of them. Only they know whether it is a reload, or a copy of their machine. */
+function announceInstance({ watchers }: OwnGateway, { instance, status }: GatewayReport): void {
+  if (instance === undefined || status === 'stopped') return
+  for (const watcher of watchers) watcher.mark(encodeLine({ type: 'duplicate', instance }))
 }
 
 function isConnected(own: OwnGateway, now: number): boolean {

@@ -38,7 +38,7 @@ export class KeptGateways {
     const { file, gateways, clock } = this.#options
     const kept = await file.read()
     this.#stops.push(
-      gateways.onChange((name, status) => this.#onStatus(name, status)),
+      gateways.onChange((id, status) => this.#onStatus(id, status)),
       clock.every(RENEW_MS, () => this.#writeSoon()),
     )
     for (const { status, heardAtMs } of kept) {
@@ -52,12 +52,12 @@ export class KeptGateways {
     await this.#write()
   }
 
-  #onStatus(name: string, status: GatewayStatus | null): void {
-    const before = this.#known.get(name)
+  #onStatus(id: string, status: GatewayStatus | null): void {
+    const before = this.#known.get(id)
     // A new connection has no report yet, so the earlier one stays.
     if (status?.report === null) return
-    if (status === null) this.#known.delete(name)
-    else this.#known.set(name, status)
+    if (status === null) this.#known.delete(id)
+    else this.#known.set(id, status)
     if (before === undefined || before.gone !== status?.gone || status === null) this.#writeSoon()
   }
 
@@ -72,8 +72,8 @@ export class KeptGateways {
     const { file, gateways, clock } = this.#options
     const nowMs = clock.now()
     const kept: KeptGateway[] = []
-    for (const [name, status] of this.#known) {
-      const { lastReportMs = null } = gateways.status(name) ?? {}
+    for (const [id, status] of this.#known) {
+      const { lastReportMs = null } = gateways.status(id) ?? {}
       if (lastReportMs === null) continue
       const { report } = status
       // The reasons for a quarantine may be long, and the next report repeats them.

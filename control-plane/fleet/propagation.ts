@@ -2,7 +2,8 @@ import { definitionKey } from '#shared/changes.ts'
 import { hasApplied } from '#shared/protocols/link-protocol.ts'
 import { OTHER_CLUSTER_ALARM, reconnectSpreadMs } from '#shared/protocols/watch-format.ts'
 import type { GatewayStatus } from '../ports.ts'
-import type { GatewayRegistry } from './gateway-registry.ts'
+import { gatewayId } from './gateway-id.ts'
+import { mayServe, type GatewayRegistry } from './gateway-registry.ts'
 import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
 
 const ROLLOUTS_WAITING_MAX = 10_000
@@ -43,6 +44,7 @@ type Verdict =
 
 type PendingWait = {
   readonly request: PropagationRequest
+  /** By `gatewayId`. */
   readonly verdicts: Map<string, Verdict>
   /** Gateways that may still apply the write. */
   readonly pending: Set<string>
@@ -64,7 +66,7 @@ export class PropagationTracker {
 
   constructor(options: PropagationOptions) {
     this.#options = options
-    this.#stop = options.gateways.onChange((name, status) => this.#onGateway(name, status))
+    this.#stop = options.gateways.onChange((id, status) => this.#onGateway(id, status))
   }
 
   get count(): number {
@@ -83,7 +85,7 @@ export class PropagationTracker {
     this.#fleetSize = statuses.length
     for (const status of statuses) {
       if (!isConcerned(status, request) || (!status.connected && !mayServe(status))) continue
-      note({ verdicts, pending }, status.name, this.#evaluateGateway(status, request))
+      note({ verdicts, pending }, gatewayId(status), this.#evaluateGateway(status, request))
     }
     const mayWait = request.timeoutMs > 0 && this.#waiting.size < ROLLOUTS_WAITING_MAX
     if (pending.size === 0 || !mayWait) {
@@ -107,14 +109,14 @@ export class PropagationTracker {
     for (const waiting of this.#waiting) this.#settle(waiting)
   }
 
-  #onGateway(name: string, status: GatewayStatus | null): void {
+  #onGateway(id: string, status: GatewayStatus | null): void {
     for (const waiting of this.#waiting) {
       const { request, verdicts } = waiting
       // A disconnected gateway counts only if it was connected during the wait.
-      if (status?.connected !== true && !verdicts.has(name)) continue
+      if (status?.connected !== true && !verdicts.has(id)) continue
       if (status === null || status.gone !== undefined || !isConcerned(status, request))
-        dismiss(waiting, name)
-      else note(waiting, name, this.#evaluateGateway(status, request))
+        dismiss(waiting, id)
+      else note(waiting, id, this.#evaluateGateway(status, request))
       if (waiting.pending.size === 0) this.#settle(waiting)
     }
   }
@@ -128,12 +130,15 @@ export class PropagationTracker {
     const leftMs =
       RECONNECT_MS_MAX + reconnectSpreadMs(this.#fleetSize) - Math.min(lastReportMs, upMs)
     if (leftMs > 0) {
-      const check = (): void => this.#onGateway(name, this.#options.gateways.status(name))
+      const id = gatewayId(status)
+      const check = (): void => this.#onGateway(id, this.#options.gateways.status(id))
       setTimeout(check, leftMs + 1).unref()
       return behind(name, revision, 'is changing nodes', false)
     }
     const isOfOtherCluster = report?.otherCluster !== undefined
+    const isShared = this.#options.gateways.countNamesakes(name) > 1
     const reason =
+      (isShared ? `one of several with this name, at ${report?.http}: ` : '') +
       `no report for ${Math.round(lastReportMs / 1_000)} s, and may still serve requests. ` +
       (isOfOtherCluster
         ? 'It serves the config of another cluster, and may need a token of this one. '
@@ -202,28 +207,23 @@ function hasReached(status: GatewayStatus, { revision, isCurrent }: PropagationR
   )
 }
 
-/** Whether a disconnected gateway may still serve requests. */
-function mayServe({ gone, report }: GatewayStatus): boolean {
-  return gone === undefined && report?.status === 'serving'
-}
-
 /** The gateway no longer serves requests. If it had applied the write before, it still counts. */
 function dismiss(
   { verdicts, pending }: Pick<PendingWait, 'verdicts' | 'pending'>,
-  name: string,
+  id: string,
 ): void {
-  pending.delete(name)
-  if (verdicts.get(name)?.type === 'behind') verdicts.delete(name)
+  pending.delete(id)
+  if (verdicts.get(id)?.type === 'behind') verdicts.delete(id)
 }
 
 function note(
   waiting: Pick<PendingWait, 'verdicts' | 'pending'>,
-  name: string,
+  id: string,
   verdict: Verdict,
 ): void {
-  waiting.verdicts.set(name, verdict)
-  if (verdict.type === 'behind' && !verdict.isFinal) waiting.pending.add(name)
-  else waiting.pending.delete(name)
+  waiting.verdicts.set(id, verdict)
+  if (verdict.type === 'behind' && !verdict.isFinal) waiting.pending.add(id)
+  else waiting.pending.delete(id)
 }
 
 function behind(name: string, revision: number, reason: string, isFinal: boolean): Verdict {

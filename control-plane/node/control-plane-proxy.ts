@@ -30,6 +30,8 @@ const NOTHING: StateReader = {
   hash: new ConfigHash().toHex(),
   compactedRevision: 0,
   count: 0,
+  members: new Map(),
+  countOf: () => 0,
   access: null,
   fleet: null,
   ancestors: [],

@@ -68,6 +68,14 @@ export class NodeState implements StateReader {
     return this.#applier.state.consumers
   }
 
+  get members(): StateReader['members'] {
+    return this.#applier.state.members
+  }
+
+  countOf(kind: Kind): number {
+    return this.#applier.state.countOf(kind)
+  }
+
   membershipOf(id: NodeId): Membership {
     return this.#applier.state.membershipOf(id)
   }

@@ -8,7 +8,7 @@ import type { RoutingTable } from '#shared/routing/table.ts'
 import type { NodeId } from '../raft/messages.ts'
 import type { ClusterAccess, Origin } from './commands.ts'
 import type { FleetEventState } from './fleet.ts'
-import type { Membership } from './members.ts'
+import type { Membership, NodeAddress } from './members.ts'
 
 /** One revision in the history. */
 export type HistoryRecord<D = Definition> = {
@@ -71,6 +71,8 @@ export type StateReader = {
   readonly fleet: FleetEventState | null
   /** The clusters from which this one was restored or recovered, the latest last. */
   readonly ancestors: readonly Ancestor[]
+  /** The voters and learners, with their addresses. */
+  readonly members: ReadonlyMap<NodeId, NodeAddress>
   /** The membership of any node, including this one. */
   membershipOf(id: NodeId): Membership
   get(kind: Kind, name: string): Definition | undefined
@@ -78,6 +80,8 @@ export type StateReader = {
   find(kind: Kind, name: string): StoredDefinition | undefined
   /** All definitions of a kind, or of all kinds, at this moment. */
   view(kind?: Kind): SnapshotView
+  /** The number of definitions of a kind. Unlike a view, it costs nothing. */
+  countOf(kind: Kind): number
   /** The Consumers by the fields that decide their groups. */
   readonly consumers: ConsumerAudiences
   /** Revisions after < revision ≤ upTo in ascending order, read from disk. Rejects with REVISION_COMPACTED. */

@@ -28,6 +28,10 @@ export class DefinitionMap {
     return this.#count + this.#consumers.count
   }
 
+  countOf(kind: Kind): number {
+    return kind === 'Consumer' ? this.#consumers.count : (this.#byKind.get(kind)?.size ?? 0)
+  }
+
   /** Returns a new object on each call for Consumers. */
   find(kind: Kind, name: string): StoredDefinition | undefined {
     if (kind !== 'Consumer') return this.#byKind.get(kind)?.get(name)

@@ -139,6 +139,10 @@ export class ReplicatedState {
     return this.#definitions.count
   }
 
+  countOf(kind: Kind): number {
+    return this.#definitions.countOf(kind)
+  }
+
   /** The packed Consumers, for writing them to disk. Read only. */
   get consumers(): Consumers {
     return this.#definitions.consumers

@@ -125,10 +125,11 @@ export async function awaitGateways(attempt: Attempt): Promise<string | null> {
     isCurrent: (status) => feeds.isCurrent(status, revision),
   })
   signal.throwIfAborted()
-  const late = behind.find((each) => {
-    const status = api.gateways.status(each.name)
-    return status !== null && (status.connected || status.lastReportMs < GATEWAY_ABSENT_MS_MAX)
-  })
+  const late = behind.find((each) =>
+    api.gateways
+      .named(each.name)
+      .some((status) => status.connected || status.lastReportMs < GATEWAY_ABSENT_MS_MAX),
+  )
   if (late !== undefined && (applied === 0 || !hasWaitedEnough(attempt)))
     return `waiting until the gateway ${late.name} has the challenge: see \`raftway gateways\``
   return missingGateways({ api, issuance })

@@ -18,6 +18,10 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/user name is empty/, 'add USER:PASSWORD@ to the URL'],
   [/permission denied/, 'grant the user access to the keys below /PREFIX/'],
   [/space exceeded/, 'compact and defragment etcd, then run "etcdctl alarm disarm"'],
+  [
+    /^(404 page n|Not Found)/i,
+    'specify the members themselves, because the gRPC proxy of etcd has no JSON API',
+  ],
   [/CommonName/, 'use a client certificate without a common name, and a password'],
 ]
 /** Refusals that another member, or a later attempt, may not repeat. */

@@ -13,6 +13,7 @@ import {
 } from '../base/definition-text.ts'
 import type { WorkerChange } from './served-config.ts'
 import type { CheckText } from './served-consumers.ts'
+import { formatInstance } from '#shared/protocols/link-protocol.ts'
 
 type Rollout = { readonly name: string; readonly spec: RolloutSpec }
 
@@ -22,7 +23,7 @@ type Rollout = { readonly name: string; readonly spec: RolloutSpec }
  */
 export class Canary {
   /** Identifies this process. A rollout chooses processes, not names. */
-  readonly instance = randomBytes(6).toString('base64url')
+  readonly instance = formatInstance(Date.now(), randomBytes(6).toString('base64url'))
   /** Why the staged changes are not used although this process was chosen, or null. */
   refusal: string | null = null
   /** While this is true, the stable side is served. */

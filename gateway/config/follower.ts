@@ -7,6 +7,7 @@ import { VERSION } from '#shared/version.ts'
 import type { ComparisonReport } from '#shared/protocols/comparison-protocol.ts'
 import type { ReadingRequest } from '#shared/protocols/reading-protocol.ts'
 import type { TestRequestLine } from '#shared/protocols/test-request-protocol.ts'
+import { isOfCluster, readMemberUrls } from '#shared/protocols/watch-format.ts'
 import type { ExtensionLine, GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import type { Delta, ConfigReplica } from './config-replica.ts'
 import { CatchUp } from './catch-up.ts'
@@ -15,6 +16,8 @@ import { ConfigComparison } from './config-comparison.ts'
 import { NodeCalls } from '../control/node-calls.ts'
 import { ControlAccess } from '../control/control-access.ts'
 import { StartupWarning } from '../control/startup-warning.ts'
+import type { Installation } from '../control/installation.ts'
+import type { KnownMembers } from '../control/known-members.ts'
 import type { NodeLink } from '../control/node-link.ts'
 import { nodeOrder } from '../control/node-order.ts'
 import { ReadyNodeSearch } from '../control/ready-node-search.ts'
@@ -33,6 +36,10 @@ export type FollowerOptions = {
   readonly controlUrls: readonly string[]
   /** Addresses of the nodes in the gateway's region. It prefers them to all others. Default: none. */
   readonly localControlUrls?: readonly string[]
+  /** Default: only the given addresses are used. */
+  readonly members?: KnownMembers | undefined
+  /** Default: the name alone identifies the gateway. */
+  readonly installation?: Installation
   /** Credentials for nodes. Default: none. */
   readonly access?: ControlAccess
   /** Default: every cluster is followed. */
@@ -105,7 +112,10 @@ const SILENT_WATCH =
  */
 export class ConfigFollower {
   readonly #options: FollowerOptions
-  readonly #urls: readonly string[]
+  /** The addresses in the options, in this gateway's order. */
+  readonly #given: readonly string[]
+  /** Those, and then the learned ones. */
+  #urls: readonly string[]
   readonly #replica: ConfigReplica
   readonly #sink: FollowerSink
   readonly #reporter: Reporter
@@ -129,13 +139,15 @@ export class ConfigFollower {
   #absence: number | null = null
   #isStopped = false
   #isReporting = true
+  #expectsSuccessor = false
+  #lastReport: GatewayReport | null = null
   #status: ConnectionStatus
 
   constructor(options: FollowerOptions, replica: ConfigReplica, sink: FollowerSink) {
     this.#options = options
     const local = options.localControlUrls ?? []
     const remote = options.controlUrls.filter((url) => !local.includes(url))
-    this.#urls = [local, remote].flatMap((urls) => nodeOrder(options.name, urls))
+    this.#given = this.#urls = [local, remote].flatMap((urls) => nodeOrder(options.name, urls))
     this.#replica = replica
     this.#sink = sink
     this.#status = {
@@ -164,11 +176,13 @@ export class ConfigFollower {
       if (isSilence) this.#handleStale(`it does not respond to reports: ${reason}`)
     })
     this.#search = new ReadyNodeSearch({
-      urls: this.#urls,
+      urls: () => this.#urls,
       localCount: local.length,
       agent: (origin) => this.#access.agent(origin, { keepAlive: false }),
       fleetSize: () => this.#reporter.fleetSize,
-      mayFollow: (cluster) => options.guard?.mayFollow(cluster) ?? true,
+      mayFollow: (url, { cluster, headers }) =>
+        this.#isVerified(url, headers) &&
+        (cluster === null || options.guard?.mayFollow(cluster) !== false),
       onFound: (at) => this.#moveTo(at),
     })
   }
@@ -184,7 +198,9 @@ export class ConfigFollower {
 
   /** Reads what the last process has stored. Call it before `start`. */
   async open(): Promise<void> {
-    await Promise.all([this.#options.guard?.open(), this.#age?.open()])
+    const { guard, installation, members } = this.#options
+    await Promise.all([guard?.open(), installation?.open(), members?.open(), this.#age?.open()])
+    this.#useMembers()
   }
 
   start(): void {
@@ -210,7 +226,16 @@ export class ConfigFollower {
   async leave(): Promise<void> {
     await this.#reporter.reportStopped()
     this.stop()
-    await Promise.all([this.#options.guard?.close(), this.#age?.close()])
+    await Promise.all([
+      this.#options.guard?.close(),
+      this.#options.members?.close(),
+      this.#age?.close(),
+    ])
+  }
+
+  /** During a reload, a second process with this name and data directory is not a duplicate. */
+  expectSuccessor(isExpected: boolean): void {
+    this.#expectsSuccessor = isExpected
   }
 
   /** Another process reports under this name from now on. The config is still followed, because a change may revoke a key. */
@@ -233,23 +258,75 @@ export class ConfigFollower {
   /** Reports the applied config to the node: now unless it is `later`, and again every REPORT_MS until the next call. */
   report(report: GatewayReport, when: 'now' | 'later' = 'now'): void {
     this.#catchUp.applied(report.revision)
-    if (this.#isReporting) this.#reporter.report(report, when)
+    this.#lastReport = report
+    const installation = this.#options.installation?.id
+    if (this.#isReporting) this.#reporter.report({ ...report, installation }, when)
   }
 
   #connect(): void {
     const url = this.#urls[this.#at % this.#urls.length] ?? ''
-    if (!this.#access.hasTokenFile && !this.#access.needsPreparing(url)) {
+    if (
+      !this.#access.hasTokenFile &&
+      !this.#access.needsPreparing(url) &&
+      this.#given.includes(url)
+    ) {
       this.#watch(url)
       return
     }
     // Both outcomes are handled, and neither handler throws.
-    void this.#access.prepare(url).then(
+    void this.#prepare(url).then(
       () => this.#watch(url),
       (error: unknown) => {
         const isRefused = isRaftwayError(error, 'PEER_REFUSED')
         this.#ended(url, { reason: describeError(error), isRefused })
       },
     )
+  }
+
+  /** A learned address gets the gateway's credentials only after it has shown that it is still a node of the same cluster. */
+  async #prepare(url: string): Promise<void> {
+    await this.#access.prepare(url)
+    if (this.#given.includes(url)) return
+    const node = await this.#search.probe(url)
+    if (!this.#isVerified(url, node?.headers ?? {}))
+      throw new Error('it was a member, but is not a ready node of this cluster now')
+  }
+
+  #isVerified(url: string, headers: Parameters<typeof isOfCluster>[0]): boolean {
+    const clusterId = this.#options.members?.clusterId ?? null
+    return this.#given.includes(url) || (clusterId !== null && isOfCluster(headers, clusterId))
+  }
+
+  /** Adds the learned addresses. The one in use keeps its turn. */
+  #useMembers(): void {
+    const { members, name } = this.#options
+    const current = this.#urls[this.#at % this.#urls.length] ?? ''
+    this.#urls = [...new Set([...this.#given, ...nodeOrder(name, members?.urls ?? []), current])]
+    this.#at = this.#urls.indexOf(current)
+  }
+
+  #learnMembers(urls: unknown): void {
+    const { clusterId, url } = this.#status
+    if (clusterId === null || !this.#isReporting) return
+    this.#options.members?.learn(clusterId, readMemberUrls(urls, url))
+    this.#useMembers()
+  }
+
+  /** The nodes take a later process for this one, which is still running. It connects again as a gateway of its own. */
+  #onDuplicate(other: string): void {
+    const { installation, logger } = this.#options
+    const report = this.#lastReport
+    const isOlder = report?.instance !== undefined && report.instance < other
+    if (!isOlder || installation === undefined || this.#expectsSuccessor) return
+    logger.warn(
+      {},
+      'another gateway has the same name and data directory, or is a clone of this machine: give each its own --name',
+    )
+    // It handles its own failures.
+    void installation.renew()
+    this.#reporter.follow(null)
+    this.report(report)
+    this.#moveTo(this.#at)
   }
 
   #watch(url: string): void {
@@ -280,6 +357,8 @@ export class ConfigFollower {
     const query = new URLSearchParams({ gateway: this.#options.name })
     const { revision, hash, secrets } = this.#replica
     if (this.#options.group !== undefined) query.set('group', this.#options.group)
+    if (this.#options.installation) query.set('installation', this.#options.installation.id)
+    if (this.#options.members) query.set('members', 'true')
     if (revision !== null && !this.#needsSnapshot) {
       query.set('from', String(revision))
       // A hash that matches nothing makes the node send a snapshot, which may bring the missing secrets.
@@ -380,6 +459,12 @@ export class ConfigFollower {
       case 'extension':
         this.#sink.onExtensionLine?.(result)
         return true
+      case 'members':
+        this.#learnMembers(result.urls)
+        return true
+      case 'duplicate':
+        this.#onDuplicate(result.instance)
+        return true
       case 'crowded':
         if (this.#stale === null) this.#search.searchForCapacity(this.#at % this.#urls.length)
         return true
@@ -461,9 +546,16 @@ export class ConfigFollower {
   #checkCluster(url: string): void {
     const { guard } = this.#options
     if (guard === undefined) return
-    this.#search.probe(url, ({ cluster }) => {
-      if (cluster !== null && !this.#status.isConnected && !this.#isStopped) guard.admit(cluster)
-    })
+    // It never rejects.
+    void this.#search
+      .probe(url)
+      .then(
+        (node) =>
+          node?.cluster &&
+          !this.#status.isConnected &&
+          !this.#isStopped &&
+          guard.admit(node.cluster),
+      )
   }
 
   /** Restarts and replacements of nodes are normal. Warn only after a long absence of all nodes. */

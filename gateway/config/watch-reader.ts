@@ -24,6 +24,7 @@ export type LineResult =
   | ExtensionLine
   /** The node has more than its share of gateways. */
   | { readonly type: 'crowded' }
+  | Extract<WatchLine, { type: 'duplicate' | 'members' }>
   /** An operator has confirmed the node's cluster. */
   | { readonly type: 'confirmed' }
   /** The node closes the stream on purpose. */
@@ -89,6 +90,8 @@ export class WatchReader {
         const request = readReadingRequest(line)
         return request === null ? NOTHING : { type: 'asked', request }
       }
+      case 'duplicate':
+      case 'members':
       case 'extension':
       case 'test-request':
         return line

@@ -1,4 +1,4 @@
-import type { Agent } from 'node:http'
+import type { Agent, IncomingHttpHeaders } from 'node:http'
 import {
   ANCESTORS_HEADER,
   CLUSTER_ID_HEADER,
@@ -29,17 +29,21 @@ const RESPONSE_MS_MAX = 1_000
 
 /** The nodes to ask. `onFound` gets the index of the first ready one in `urls`. */
 export type ReadyNodeSearchDependencies = {
-  readonly urls: readonly string[]
+  urls(): readonly string[]
   /** The first this many of `urls` are in the gateway's region. */
   readonly localCount: number
   agent(origin: string): Agent
   /** Number of gateways in the cluster. */
   fleetSize(): number
-  mayFollow(cluster: NodeCluster): boolean
+  mayFollow(url: string, node: ReadyNode): boolean
   onFound(at: number): void
 }
 
-type ReadyNode = { readonly hasRoom: boolean; readonly cluster: NodeCluster | null }
+type ReadyNode = {
+  readonly headers: IncomingHttpHeaders
+  readonly hasRoom: boolean
+  readonly cluster: NodeCluster | null
+}
 
 /** One search. Responses after its end are ignored. */
 type Search = { readonly goal: 'ready' | 'room' | 'local'; timer: NodeJS.Timeout }
@@ -99,8 +103,9 @@ export class ReadyNodeSearch {
     this.#search = null
   }
 
-  /** Queries one node, which needs no credentials. Calls `onReady` only if the node is ready. */
-  probe(origin: string, onReady: (node: ReadyNode) => void): void {
+  /** Queries one node, which needs no credentials. Resolves with null unless it is ready. */
+  probe(origin: string): Promise<ReadyNode | null> {
+    const { promise, resolve } = Promise.withResolvers<ReadyNode | null>()
     const agent = this.#dependencies.agent(origin)
     const request = controlRequest({
       origin,
@@ -118,32 +123,39 @@ export class ReadyNodeSearch {
       const clusterId = headers[CLUSTER_ID_HEADER]
       const revision = Number(headers['raftway-revision'])
       const ancestors = parseAncestors(headers[ANCESTORS_HEADER])
-      onReady({
+      resolve({
+        headers,
         hasRoom: headers[GATEWAY_ROOM_HEADER] !== undefined,
         cluster: typeof clusterId === 'string' ? { clusterId, revision, ancestors } : null,
       })
     })
     // A node that cannot be reached is not ready.
     request.on('error', () => {})
-    request.on('close', () => agent.destroy())
+    request.on('close', () => {
+      agent.destroy()
+      resolve(null)
+    })
     request.end()
+    return promise
   }
 
   #probeOthers(watched: number, search: Search): void {
-    const { urls, localCount } = this.#dependencies
+    const [urls, { localCount }] = [this.#dependencies.urls(), this.#dependencies]
     // Only a node that is out of sync is a reason to leave the region.
     const candidates = localCount > 0 && search.goal !== 'ready' ? urls.slice(0, localCount) : urls
     const others = candidates.map((_, at) => at).filter((at) => at !== watched)
     // One address may lead to several nodes, behind a load balancer.
-    for (const at of others.length === 0 ? [watched] : others) this.#probeNode(at, search)
+    for (const at of others.length === 0 ? [watched] : others) void this.#probeNode(at, search)
   }
 
-  #probeNode(at: number, search: Search): void {
-    this.probe(this.#dependencies.urls[at] ?? '', ({ hasRoom, cluster }) => {
-      if (this.#search !== search || (search.goal === 'room' && !hasRoom)) return
-      if (cluster !== null && !this.#dependencies.mayFollow(cluster)) return
-      this.end()
-      this.#dependencies.onFound(at)
-    })
+  /** Never rejects. */
+  async #probeNode(at: number, search: Search): Promise<void> {
+    const url = this.#dependencies.urls()[at] ?? ''
+    const node = await this.probe(url)
+    if (node === null || this.#search !== search || (search.goal === 'room' && !node.hasRoom))
+      return
+    if (!this.#dependencies.mayFollow(url, node)) return
+    this.end()
+    this.#dependencies.onFound(at)
   }
 }

@@ -26,6 +26,8 @@ export type ConfigSource = {
   listening?(ports: GatewayPorts): void
   /** Sends the state of the gateway: now unless it is `later`, and regularly until the next call. */
   report?(report: GatewayReport, when?: 'later'): void
+  /** A reload has begun, or has failed. */
+  expectSuccessor?(isExpected: boolean): void
   /** Another process reports under this name from now on. */
   stopReporting?(): void
   /** Also after a failed or missing `open`. */

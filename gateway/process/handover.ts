@@ -38,7 +38,11 @@ type HandoverParts = {
   readonly deliveries: Deliveries
   readonly services: SupervisorServices
   readonly lastGood: LastGoodFile | null
-  readonly source: { readonly configExpiresAtMs?: number | null; stopReporting?(): void }
+  readonly source: {
+    readonly configExpiresAtMs?: number | null
+    expectSuccessor?(isExpected: boolean): void
+    stopReporting?(): void
+  }
 }
 
 /**
@@ -61,6 +65,7 @@ export class Handover {
   /** Saves the config and leaves the data directory to a new process. This one keeps serving. Call `cancel` or `complete` next. */
   async begin(): Promise<Inheritance> {
     const { dataDir, lastGood, pool, status } = this.#parts
+    this.#parts.source.expectSuccessor?.(true)
     await lastGood?.suspend()
     await this.#moveTo(join(dataDir, DRAINING, String(process.pid)))
     const sockets = await pool.listSockets()
@@ -74,6 +79,7 @@ export class Handover {
   async cancel(): Promise<void> {
     this.#parts.lastGood?.resume()
     this.#parts.targets.resume()
+    this.#parts.source.expectSuccessor?.(false)
     await this.#moveTo(this.#parts.dataDir)
     await this.collect()
   }

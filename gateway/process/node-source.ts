@@ -5,6 +5,8 @@ import type { AffinityKey } from '../base/affinity-key.ts'
 import { ClusterGuard } from '../config/cluster-guard.ts'
 import { ConfigFollower, type FollowerSink } from '../config/follower.ts'
 import { ControlAccess } from '../control/control-access.ts'
+import { Installation } from '../control/installation.ts'
+import { KnownMembers } from '../control/known-members.ts'
 import type { Deliveries } from '../observe/delivery/deliveries.ts'
 import type { ConfigSource, SourceParts } from './config-source.ts'
 import type { GatewayExtensions } from './extensions.ts'
@@ -63,7 +65,11 @@ export class NodeSource implements ConfigSource {
     const guard = new ClusterGuard({ name, dataDir, replica, alarms, logger })
     const inheritedExpiryMs = inherited?.configExpiresAtMs
     const storedConfig = { dataDir, ageMaxMs, inheritedExpiryMs, alarms }
-    const options = { ...settings, access, guard, storedConfig, logger }
+    const given = [...settings.localControlUrls, ...settings.controlUrls]
+    const members =
+      settings.learnMembers === 'on' ? new KnownMembers(dataDir, given, logger) : undefined
+    const installation = new Installation(dataDir, logger)
+    const options = { ...settings, access, guard, installation, members, storedConfig, logger }
     this.#follower = new ConfigFollower(options, replica, this.#createHandlers())
     await this.#follower.open()
   }
@@ -86,6 +92,10 @@ export class NodeSource implements ConfigSource {
 
   report(report: GatewayReport, when?: 'later'): void {
     this.#follower?.report(report, when)
+  }
+
+  expectSuccessor(isExpected: boolean): void {
+    this.#follower?.expectSuccessor(isExpected)
   }
 
   stopReporting(): void {

@@ -82,6 +82,13 @@ const OWN_OPTIONS = {
     description:
       'API URLs of the nodes in this region; the gateway prefers them to those in --control',
   },
+  learnMembers: {
+    type: 'choice',
+    choices: ['on', 'off'],
+    default: 'on',
+    description:
+      'also use the addresses that the nodes advertise; turn it off if they are behind a load balancer',
+  },
   http: {
     type: 'text',
     default: '0.0.0.0:8080',

@@ -26,6 +26,7 @@ import {
 } from './contract.ts'
 import { gatewayNameSchema } from './gateways.ts'
 import { DEFAULT_GROUP } from '../groups.ts'
+import { installationSchema } from '../protocols/watch-protocol.ts'
 
 /** Revisions that one call can revert. */
 const REVERTED_MAX = 1_000
@@ -177,6 +178,7 @@ const watchLineSchema = z.discriminatedUnion('type', [
     stale: z.string().optional().describe('Why this node may miss changes.'),
   }),
   z.strictObject({ type: z.literal('compacted'), revision: revisionSchema }),
+  z.strictObject({ type: z.literal('members'), urls: z.array(z.string()) }),
   z.strictObject({ type: z.literal('closed'), code: z.string(), reason: z.string() }),
 ])
 
@@ -428,7 +430,19 @@ export const CONFIG = defineContracts('Config', {
       from: revisionSchema
         .optional()
         .describe('Only changes after this revision. Without it, all definitions come first.'),
+      cluster: z
+        .string()
+        .max(64)
+        .optional()
+        .describe(
+          'The id of the cluster that `from` belongs to. A node of another cluster starts with all definitions.',
+        ),
+      members: z
+        .boolean()
+        .optional()
+        .describe('Also send the URLs of the members, whenever they change.'),
       gateway: gatewayNameSchema.optional().meta({ isInternal: true }),
+      installation: installationSchema.optional().meta({ isInternal: true }),
       group: groupSchema.optional().meta({ isInternal: true }),
       hash: z.string().max(64).optional().meta({ isInternal: true }),
       'label.*': z.record(z.string(), z.string()).optional().meta({ isInternal: true }),

@@ -18,6 +18,12 @@ const gatewaysSchema = z.strictObject({
   items: z.array(
     z.strictObject({
       name: z.string(),
+      installation: z
+        .string()
+        .nullable()
+        .describe(
+          'Tells gateways with one name apart. It depends on the machine and the data directory.',
+        ),
       group: z.string().describe('Its gateway group.'),
       node: z.string().describe('The node that it watches.'),
       token: z.string().nullable().describe('Name of the token that it connected with.'),

@@ -5,6 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { describeError } from '../errors.ts'
 import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '../limits.ts'
 import { tlsMismatch } from '../net/tls-mismatch.ts'
+import { isOfCluster } from '../protocols/watch-format.ts'
 import { CLIENT_CONNECT_MS, Connections, Silence } from './connections.ts'
 import { ApiProblem, parseProblem } from './problem.ts'
 
@@ -31,6 +32,8 @@ export type Call = {
   readonly body?: unknown
   /** How long the call itself may wait, on top of the usual timeout. */
   readonly waitMs?: number | undefined
+  /** Replaces the usual timeout, for a stream that is never silent for long. */
+  readonly silenceMs?: number | undefined
   readonly signal?: AbortSignal | undefined
   /** Called after each attempt that another node, or a later attempt, may make up for. */
   readonly onFailure?: (failure: Failure) => void
@@ -85,13 +88,15 @@ const RETRIED = new Set([
 export class Transport {
   readonly #options: TransportOptions
   readonly #connections: Connections
-  readonly #closing = new AbortController()
+  readonly #closing: AbortController
   /** Index of the URL to try first. */
   #at = 0
 
-  constructor(options: TransportOptions) {
+  /** A transport with a `parent` shares its connections, and is closed with it. */
+  constructor(options: TransportOptions, parent?: Transport) {
     this.#options = options
-    this.#connections = new Connections(options.ca)
+    this.#connections = parent ? parent.#connections : new Connections(options.ca)
+    this.#closing = parent ? parent.#closing : new AbortController()
   }
 
   get urls(): readonly string[] {
@@ -116,6 +121,14 @@ export class Transport {
   /** Like `send`, for a response that is a stream. The caller must read or destroy it, and start again if it breaks. */
   open(call: Call): Promise<IncomingMessage> {
     return this.#tryInTurn({ ...call, headers: { accept: '*/*' } }, async (response) => response)
+  }
+
+  /** Returns a transport for a learned address. Throws unless a ready node of this cluster responds there, which is asked without the token. */
+  async toMember(url: string, clusterId: string): Promise<Transport> {
+    const probe = { url: `${url}/readyz`, method: 'GET', headers: {}, silenceMs: CLIENT_CONNECT_MS }
+    const { headers } = (await this.#connections.request(probe)).resume()
+    if (!isOfCluster(headers, clusterId)) throw new Error('it is not a ready node of this cluster')
+    return new Transport({ ...this.#options, urls: [url], origin: undefined }, this)
   }
 
   /** Switches to the next URL, unless another call has already left `from`. */
@@ -188,7 +201,7 @@ export class Transport {
         ...Object.fromEntries(given.map(([name, value]) => [name.toLowerCase(), String(value)])),
       },
       ...(call.body !== undefined && { body: JSON.stringify(call.body) }),
-      silenceMs: CLIENT_REQUEST_MS + (call.waitMs ?? 0),
+      silenceMs: call.silenceMs ?? CLIENT_REQUEST_MS + (call.waitMs ?? 0),
       signal: AbortSignal.any([this.#closing.signal, ...(call.signal ? [call.signal] : [])]),
     }
   }

@@ -27,6 +27,7 @@ export function isSameButProgress(before: GatewayReport | null, report: GatewayR
     before.status === report.status &&
     before.forgetAfterMs === report.forgetAfterMs &&
     before.http === report.http &&
+    before.installation === report.installation &&
     before.instance === report.instance &&
     isSame(before.rollout, report.rollout) &&
     isSame(before.plugins, report.plugins) &&
@@ -39,6 +40,16 @@ export function isSameButProgress(before: GatewayReport | null, report: GatewayR
     isSame(before.alarms, report.alarms) &&
     isSame(before.quarantined, report.quarantined)
   )
+}
+
+/** Returns the `instance` of a process that started at a time, in milliseconds since 1970. Those of later processes sort last. */
+export function formatInstance(startedAtMs: number, random: string): string {
+  return `${startedAtMs.toString(36).padStart(9, '0')}.${random}`
+}
+
+/** The time in an `instance`. Null if it has none. */
+export function startOfInstance(instance = ''): number | null {
+  return /^[0-9a-z]{9}\./.test(instance) ? Number.parseInt(instance, 36) : null
 }
 
 /** Whether a gateway serves this revision or a later one. The revisions of another cluster do not count. */

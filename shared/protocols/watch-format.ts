@@ -1,5 +1,6 @@
 /** Gateways that reconnect per second after their node is lost. Each waits a random time to achieve this rate. */
 const RECONNECTS_PER_SECOND_MAX = 2_500
+const MEMBER_URLS_MAX = 64
 
 // No schemas here, so that gateways can load this file.
 
@@ -12,7 +13,7 @@ export const GATEWAY_ROOM_HEADER = 'raftway-gateway-room'
 /** Response header of a gateway's watch and of its reports: the number of connected gateways in the cluster. */
 export const FLEET_SIZE_HEADER = 'raftway-fleet-size'
 
-/** Response header of a gateway's watch and of `GET /readyz`: the id of the node's cluster. */
+/** Response header of a watch and of `GET /readyz`: the id of the node's cluster. */
 export const CLUSTER_ID_HEADER = 'raftway-cluster-id'
 
 /** A cluster from which another one was restored or recovered, and the last of its revisions that the new cluster contains. */
@@ -33,6 +34,24 @@ export function parseAncestors(header: string | readonly string[] = ''): readonl
     clusterId,
     revision: Number(revision),
   }))
+}
+
+/** Whether the headers of a response to `GET /readyz` are from a node of this cluster, or of one that was restored from it. */
+export function isOfCluster(
+  headers: Readonly<Record<string, string | readonly string[] | undefined>>,
+  clusterId: string,
+): boolean {
+  const ancestors = parseAncestors(headers[ANCESTORS_HEADER]).map((each) => each.clusterId)
+  return [headers[CLUSTER_ID_HEADER], ...ancestors].includes(clusterId)
+}
+
+/** Returns the origins in a line `members` that came from the node at `from`. Credentials never move from https to http. */
+export function readMemberUrls(urls: unknown, from: string): readonly string[] {
+  const schemes = from.startsWith('https:') ? ['https:'] : ['http:', 'https:']
+  return (Array.isArray(urls) ? urls : []).slice(0, MEMBER_URLS_MAX).flatMap((text) => {
+    const url = URL.parse(String(text))
+    return url !== null && schemes.includes(url.protocol) ? url.origin : []
+  })
 }
 
 /**

@@ -45,11 +45,15 @@ export type WatchLine =
     }
   | { readonly type: 'compacted'; readonly revision: number }
   | { readonly type: 'closed'; readonly code: string; readonly reason: string }
+  /** The URLs of the members' APIs, at the start and after each change. Only with `members=true`, and possible at any position. */
+  | { readonly type: 'members'; readonly urls: readonly string[] }
   /**
    * Only for gateways, as are the next types, and possible at any position. The node has too many gateways. A gateway that knows a
    * node with spare capacity moves there.
    */
   | { readonly type: 'crowded' }
+  /** Two processes have the same name and installation. The one that started earlier than `instance` takes another installation. */
+  | { readonly type: 'duplicate'; readonly instance: string }
   /** An operator has confirmed that the gateway may replace its config with that of this node's cluster. */
   | { readonly type: 'confirmed' }
   | ComparisonRequest
@@ -106,6 +110,9 @@ const pluginLoadSchema = z.strictObject({
 
 /** The time that a plugin has recently taken for an API. */
 export type PluginLoad = z.infer<typeof pluginLoadSchema>
+
+/** See `gateway/control/installation.ts`. */
+export const installationSchema = z.string().regex(/^[\w-]{1,32}$/)
 
 /** The report of a gateway to the node that it watches: `POST /v1/gateways/{name}/report`. */
 export const gatewayReportSchema = z.strictObject({
@@ -171,7 +178,9 @@ export const gatewayReportSchema = z.strictObject({
   /** The busiest plugins of the last few seconds. */
   pluginLoads: z.array(pluginLoadSchema).max(PLUGIN_LOADS_MAX).optional(),
   alarms: alarmsSchema.optional(),
-  /** Identifies the process. Rollouts choose their canaries by it. */
+  /** Tells gateways with one name apart. A restart or a reload keeps it. */
+  installation: installationSchema.optional(),
+  /** Identifies the process, and sorts by its start. Rollouts choose their canaries by it. */
   instance: z.string().max(32).optional(),
   /** The traffic during a step of a rollout. `fault`: why the gateway cannot serve the change. */
   rollout: z

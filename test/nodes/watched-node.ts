@@ -253,6 +253,8 @@ export class WatchedNode {
     })
     far.once('close', () => near.end())
     onLines(far, (line) => {
+      // A gateway that knew the node's own address would go around the proxy.
+      if (line.startsWith('{"type":"members"')) return
       const send = (): void => void near.write(`${this.alterLine(line)}\n`)
       if (this.#held === null) send()
       else this.#held.push(send)

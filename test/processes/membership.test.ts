@@ -2,6 +2,8 @@
 // @module-tag processes
 import { rm } from 'node:fs/promises'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { makeFoundingToken } from '#control-plane/founding-token.ts'
+import { formatToken, parseToken } from '#shared/callers/token-text.ts'
 import { freePort } from '../free-port.ts'
 import { eventually } from '../kit/until.ts'
 import { tryPut } from '../kit/put.ts'
@@ -110,4 +112,25 @@ test('all members change ports at once, and find each other through the new join
     return known.join() === peers.toSorted().join() ? true : null
   })
   expect((await putApi(first, 'after')).body['revision']).toBe(2)
+})
+
+test('a node with a join token that reaches no member keeps trying', async () => {
+  const nobody = `127.0.0.1:${await freePort()}`
+  const token = formatToken({
+    ...parseToken(await makeFoundingToken())!,
+    letter: 'j',
+    name: 'join',
+  })
+  const options = ['--tls', 'on', '--auth', 'on', '--join', nobody, '--join-token', token]
+  const node = fleet.addNode({
+    apiPort: await freePort(),
+    peer: `127.0.0.1:${await freePort()}`,
+    options,
+  })
+  node.start()
+  const attempts = () => node.output.split('no member has issued a certificate yet').length - 1
+  await eventually('a third attempt, or the end', () =>
+    attempts() >= 3 || !node.isRunning ? true : null,
+  )
+  expect(node.isRunning, node.output).toBe(true)
 })

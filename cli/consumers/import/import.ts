@@ -8,7 +8,7 @@ import type { KeyFile, MadeKey } from './key-file.ts'
 import { mergeRow, type MergeResult } from './merge.ts'
 import type { Row, RowKey } from './rows.ts'
 import { ApiProblem } from '#shared/client/problem.ts'
-import { readWatchLines } from '#shared/client/watch.ts'
+import { openWatch } from '#shared/client/watch.ts'
 
 const KEY_BYTES = 32
 const PREFIX_CHARS = 8
@@ -83,7 +83,7 @@ async function standingConsumers(
   names: ReadonlySet<string>,
 ): Promise<ReadonlyMap<string, DefinitionResponse>> {
   const standing = new Map<string, DefinitionResponse>()
-  for await (const line of await readWatchLines(client.transport, {})) {
+  for await (const line of (await openWatch(client.transport, {})).lines) {
     if (line.startsWith('{"type":"snapshot-end"')) return standing
     if (!line.startsWith(CONSUMER)) continue
     const name = line.slice(CONSUMER.length, line.indexOf('"', CONSUMER.length))

@@ -31,6 +31,7 @@ const QUEUED_BYTES_MAX = 256 * 1024
 /** An admitted gateway, and its watch on an upgraded connection. */
 export type LinkedGateway = {
   readonly sender: Sender
+  readonly installation: string | undefined
   readonly socket: Socket
   readonly watcher: Pick<Watcher, 'end' | 'mark'>
 }
@@ -134,10 +135,10 @@ export class GatewayLink {
   }
 
   #call(link: unknown, body: unknown): Outcome | Promise<Outcome> {
-    const { sender, socket } = this.#gateway
+    const { installation, sender, socket } = this.#gateway
     if (link === 'report') {
       const report = reachable(parseInput(gatewayReportSchema, body ?? null), socket.remoteAddress)
-      this.#report = recordReport(this.#api, sender, report)
+      this.#report = recordReport(this.#api, sender, { ...report, installation })
       return { status: 200, body: { gateways: this.#api.balance.fleetSize } }
     }
     if (link !== 'usage') throw new RaftwayError('UNKNOWN_CALL', 'A link has no such call.')

@@ -13,6 +13,7 @@ import { DEFAULT_GROUP } from '#shared/groups.ts'
 import type { GroupFeeds } from '../watch/group-feeds.ts'
 import { TARGETS_CALL } from './targets.ts'
 import { TEST_REQUEST_CALLS } from './test-requests.ts'
+import { startOfInstance } from '#shared/protocols/link-protocol.ts'
 
 /** Calls for the list of gateways. */
 export const GATEWAY_CALLS: readonly Call[] = [
@@ -32,7 +33,10 @@ function listGateways({ api, request }: IncomingCall): { readonly items: readonl
       return kind === 'Upstream' || kind === 'Api' ? sees(kind, name) : false
     }),
     pluginLoads: (status.report?.pluginLoads ?? []).filter((load) => sees('Api', load.api)),
-    alarms: alarmsSeenBy(api, request, listAlarms(status, api.clock.now())),
+    alarms: alarmsSeenBy(api, request, [
+      ...listAlarms(status, api.clock.now()),
+      ...listNameAlarms(api, status),
+    ]),
     labels,
   }))
   return { items }
@@ -49,15 +53,33 @@ function listAlarms(
   return [{ name: 'connection', reason, since: new Date(nowMs - lastReportMs).toISOString() }]
 }
 
+/** The alarm of a gateway that shares its name with another one that may serve requests. */
+function listNameAlarms(
+  { clock, gateways }: ApiContext,
+  { gone, name }: GatewayStatus,
+): readonly Alarm[] {
+  const count = gone === undefined ? gateways.countNamesakes(name) : 0
+  if (count < 2) return []
+  const reason = `${count} gateways have this name, so their records and their credentials cannot be told apart. Give each its own --name`
+  // The start of the newest process.
+  const starts = gateways
+    .named(name)
+    .map(({ report }) => startOfInstance(report?.instance) ?? clock.now())
+  return [{ name: 'name', reason, since: new Date(Math.max(...starts)).toISOString() }]
+}
+
 /** Removes a gateway that is gone permanently, so that `--wait` no longer lists it, and frees its name for other tokens. */
 async function forgetGateway(call: IncomingCall<typeof GATEWAYS.forgetGateway>): Promise<void> {
   const { api, request, response } = call
   const { plane } = api
   const { name } = call.params
-  const releases = transfersOfName(plane.state.view('Token'), name, null)
-  const status = releases.length === 0 ? namedGateway(api, name) : api.gateways.status(name)
-  if (status?.connected === true) {
-    const detail = `${name} is connected to ${status.node}: stop it first.`
+  const namesakes = api.gateways.named(name)
+  const connected = namesakes.find((status) => status.connected)
+  // If another gateway still uses the name, its token keeps it.
+  const releases = connected ? [] : transfersOfName(plane.state.view('Token'), name, null)
+  if (releases.length === 0) namedGateway(api, name)
+  if (connected !== undefined && namesakes.every((status) => status.connected)) {
+    const detail = `${name} is connected to ${connected.node}: stop it first.`
     throw new RaftwayError('GATEWAY_CONNECTED', detail)
   }
   const release = async () => {
@@ -79,8 +101,9 @@ async function forgetGateway(call: IncomingCall<typeof GATEWAYS.forgetGateway>):
 
 /** The status of a gateway. Throws GATEWAY_NOT_FOUND. */
 export function namedGateway(api: ApiContext, name: string): GatewayStatus {
-  const status = api.gateways.status(name)
-  if (status === null) throw new RaftwayError('GATEWAY_NOT_FOUND', `No gateway ${name} is known.`)
+  const [status] = api.gateways.named(name)
+  if (status === undefined)
+    throw new RaftwayError('GATEWAY_NOT_FOUND', `No gateway ${name} is known.`)
   return status
 }
 
@@ -105,6 +128,7 @@ function gatewayItem(status: GatewayStatus, groups: GroupFeeds) {
   const isComparable = report !== null && gone === undefined && otherCluster === null
   return {
     name,
+    installation: status.installation ?? null,
     group,
     node,
     token,

@@ -20,6 +20,7 @@ import type { ApiContext } from '../context.ts'
 import { readView } from '../definitions/explain.ts'
 import { seenByName } from '../definitions/shown.ts'
 import { Issues } from '../input.ts'
+import { gatewayId } from '../../fleet/gateway-id.ts'
 
 /** Test requests that one node waits for at a time. @limit Cluster and admin API */
 const TEST_REQUESTS_PENDING_MAX = 16
@@ -48,7 +49,7 @@ export const TEST_REQUEST_CALLS: readonly Call[] = [
     await authorize(call, buildRequestView(line), group)
     const gateway = chooseGateway(call, asked)
     return gateway.node === call.api.plane.self.name
-      ? sendHere(call.api, gateway.name, line)
+      ? sendHere(call.api, gateway, line)
       : sendThroughNode(call, gateway, asked)
   }),
   localCall(TEST_REQUESTS.reportTestResult, ({ api, params }, { ask: queryId, result }) => {
@@ -162,20 +163,21 @@ function isCanary({ plane }: ApiContext, { report }: GatewayStatus): boolean {
 
 async function sendHere(
   { clock, gateways, testRequests }: ApiContext,
-  gateway: string,
+  chosen: GatewayStatus,
   line: TestRequestLine,
 ): Promise<SentTestRequest> {
   if (testRequests.size >= TEST_REQUESTS_PENDING_MAX) {
     const detail = `${TEST_REQUESTS_PENDING_MAX} test requests are already pending (TEST_REQUESTS_PENDING_MAX).`
     throw new RaftwayError('OVERLOADED', detail)
   }
+  const gateway = chosen.name
   const key = `${gateway} ${line.ask}`
   const { promise, resolve } = Promise.withResolvers<TestResult>()
   testRequests.set(key, resolve)
   const cancel = clock.after(TEST_REQUEST_MS_MAX + HOP_MS_MAX, () =>
     resolve({ type: 'failure', reason: 'it did not report a result in time' }),
   )
-  gateways.sendTo(gateway, encodeLine(line))
+  gateways.sendTo(gatewayId(chosen), encodeLine(line))
   const result = await promise
   cancel()
   testRequests.delete(key)

@@ -44,6 +44,8 @@ export class WatchHub implements WatchSource {
   readonly #watchers = new Set<Watcher>()
   /** The watchers that have caught up, by their group. Null: those of the whole cluster. */
   readonly #live = new Map<GroupFeed | null, Set<Watcher>>()
+  /** The watchers that want the URLs of the members, and the line that they have. */
+  readonly #members = { watchers: new Set<Watcher>(), line: '' }
   readonly #stops: (() => void)[]
   #unreadySinceMs: number | null = null
   /** The reason why this node does not follow the cluster, as sent to watchers; null if it does. */
@@ -75,7 +77,10 @@ export class WatchHub implements WatchSource {
       plane.onReset(() => this.#reset()),
       // Twice as often as guaranteed, so that a late timer does not break the guarantee.
       clock.every(Math.ceil(bounds.bookmarkMs / 2), () => this.#bookmark()),
-      clock.every(STALE_CHECK_MS, () => this.#checkStaleness()),
+      clock.every(STALE_CHECK_MS, () => {
+        this.#checkStaleness()
+        if (this.#members.watchers.size > 0) this.#announceMembers()
+      }),
     ]
   }
 
@@ -127,8 +132,14 @@ export class WatchHub implements WatchSource {
     this.#watchers.add(watcher)
     sink.once('close', () => {
       this.#watchers.delete(watcher)
+      this.#members.watchers.delete(watcher)
       this.#endLive(watcher)
     })
+    if (needs.wantsMembers === true) {
+      this.#announceMembers()
+      this.#members.watchers.add(watcher)
+      watcher.mark(Buffer.from(this.#members.line))
+    }
     // The watcher handles its own errors.
     void watcher.start(from)
     return watcher
@@ -171,6 +182,8 @@ export class WatchHub implements WatchSource {
   /** Notifies all watchers that the node is stopping. */
   close(): void {
     for (const stop of this.#stops) stop()
+    // A node that was removed may be the only one that a watcher knows.
+    this.#announceMembers()
     for (const watcher of this.#watchers) watcher.end('STOPPING', 'this node is stopping')
     this.#live.clear()
     this.texts.forget()
@@ -216,6 +229,15 @@ export class WatchHub implements WatchSource {
     const revision = this.#revisionOf(feed)
     const stale = this.#stale
     return encodeLine({ type: 'bookmark', revision, ...(stale !== null && { stale }) })
+  }
+
+  /** Does nothing unless the members have changed. */
+  #announceMembers(): void {
+    const urls = Array.from(this.state.members.values(), ({ api }) => api).toSorted()
+    const line = encodeLine({ type: 'members', urls })
+    if (line.toString() === this.#members.line) return
+    this.#members.line = line.toString()
+    for (const watcher of this.#members.watchers) watcher.mark(line)
   }
 
   /** Notifies watchers when this node stops or resumes following the cluster. */

@@ -25,6 +25,7 @@ import { boundedLabels } from '../../fleet/gateway-gate.ts'
 import { resolveClientAddress } from '../authenticator.ts'
 import { isLoopbackHost } from '#shared/addresses/loopback-host.ts'
 import type { WatchStart } from './recent-changes.ts'
+import { gatewayId } from '../../fleet/gateway-id.ts'
 
 /** `GET /v1/watch`: newline-delimited JSON, defined in `shared/protocols/watch-protocol.ts`. */
 export const WATCH_CALL = rawCall(CONFIG.watch, (call) => {
@@ -40,6 +41,8 @@ type WatchCall = IncomingCall<typeof CONFIG.watch>
 /** The parameters of a valid watch request. */
 type WantedWatch = {
   readonly gateway: string | undefined
+  readonly installation: string | undefined
+  readonly wantsMembers: boolean
   readonly labels: Readonly<Record<string, string>>
   readonly start: WatchStart
   /** Null unless the caller is a gateway, or acts as one. */
@@ -92,6 +95,7 @@ async function link({ api, request, response, query }: WatchCall, first: Buffer)
   const watcher = open(api, request, socket, { ...wanted, form: 'packed' })
   new GatewayLink(api, {
     sender: resolveSender(api, request, wanted.gateway ?? ''),
+    installation: wanted.installation,
     socket,
     watcher,
   }).listen(first)
@@ -130,14 +134,25 @@ async function watch({ api, request, response, query }: WatchCall): Promise<void
 async function wantedBy(
   api: ApiContext,
   request: Request,
-  { from, hash, gateway, 'label.*': labels = {} }: WatchCall['query'],
+  {
+    from,
+    cluster,
+    members,
+    hash,
+    gateway,
+    installation,
+    'label.*': labels = {},
+  }: WatchCall['query'],
 ): Promise<WantedWatch> {
   const { group = null } = api.authenticator.admitted(request).caller
   if (group !== null) await api.leaderless.admitWatch()
   if (gateway !== undefined) await catchUpForGateway(api)
-  const start = await watchStart(api, from)
-  if (group === null) return { gateway, labels, group, start }
-  return { gateway, labels, group, start: await api.hub.groups.resolveStart(group, start, hash) }
+  const isForeign =
+    from !== undefined && cluster !== undefined && cluster !== api.plane.identity?.clusterId
+  const start = isForeign ? ({ type: 'reset' } as const) : await watchStart(api, from)
+  const wanted = { gateway, installation, labels, group, wantsMembers: members === true }
+  if (group === null) return { ...wanted, start }
+  return { ...wanted, start: await api.hub.groups.resolveStart(group, start, hash) }
 }
 
 /** Throws STOPPING or OVERLOADED. */
@@ -161,6 +176,7 @@ function buildHeaders(
     // A gateway of the same version need not validate the definitions again.
     'Raftway-Version': api.version,
     'Raftway-Watch-Format': WATCH_FORMAT,
+    ...(identity !== null && { [CLUSTER_ID_HEADER]: identity.clusterId }),
     ...(gateway !== undefined &&
       group !== null && {
         ...(isPrivate && {
@@ -169,7 +185,6 @@ function buildHeaders(
         [AFFINITY_KEY_HEADER]: deriveAffinityKey(api),
         [FLEET_SIZE_HEADER]: api.balance.fleetSize,
         [ANCESTORS_HEADER]: formatAncestors(api.plane.state.ancestors),
-        ...(identity !== null && { [CLUSTER_ID_HEADER]: identity.clusterId }),
       }),
   }
 }
@@ -181,21 +196,23 @@ function open(
   sink: WatchSink,
   wanted: WantedWatch & { readonly form: PieceForm },
 ) {
-  const { gateway, group, labels, start, form } = wanted
+  const { gateway, group, installation, labels, start, form, wantsMembers } = wanted
+  const id = gatewayId({ name: gateway ?? '', installation })
   if (gateway !== undefined) {
     const sender = resolveSender(api, request, gateway)
     sink.once(
       'close',
-      api.gateways.watchOpened(gateway, boundedLabels(labels), sender.token, sender.group),
+      api.gateways.watchOpened(id, boundedLabels(labels), sender.token, sender.group),
     )
   }
   const watcher = api.hub.open(sink, start, {
     view: buildView(api, request, gateway),
     feed: group === null ? null : api.hub.groups.feedOf(group),
     form,
+    wantsMembers,
   })
   const forget = api.authenticator.watchOver(request, (code, reason) => watcher.end(code, reason))
-  const unregister = gateway === undefined ? null : api.gateways.watchedBy(gateway, watcher)
+  const unregister = gateway === undefined ? null : api.gateways.watchedBy(id, watcher)
   // One listener for both, because Node warns about a socket with more than ten.
   sink.once('close', () => {
     forget()

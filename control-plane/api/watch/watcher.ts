@@ -52,6 +52,8 @@ export type WatcherNeeds = {
   readonly feed: GroupFeed | null
   /** How a snapshot is written. */
   readonly form: PieceForm
+  /** Whether it gets the lines `members`. */
+  readonly wantsMembers?: boolean
 }
 
 /**

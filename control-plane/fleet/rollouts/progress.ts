@@ -4,6 +4,7 @@ import type { RolloutSpec } from '#shared/definitions/rollout.ts'
 import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
 import type { GatewayStatus } from '../../ports.ts'
 import { evaluateStep } from './verdict.ts'
+import { gatewayId } from '../gateway-id.ts'
 
 export type RolloutDefinition = Extract<Definition, { kind: 'Rollout' }>
 
@@ -24,19 +25,19 @@ export function decideProgress(
     const reason = fleet.length > 0 ? 'starting' : 'no gateway of the affected groups is connected'
     return { type: fleet.length > 0 || isProceeding ? 'advance' : 'wait', reason }
   }
-  const byName = new Map(statuses.map((each) => [each.name, each]))
+  const byName = Map.groupBy(statuses, ({ name }) => name)
   const measuredBy = ({ report }: GatewayStatus) =>
     report?.rollout?.id === id && report.rollout.step === spec.step ? report.rollout : null
   const faults = spec.canaries.flatMap(
-    (canary) => findFault(id, canary, byName.get(canary.name)) ?? [],
+    (canary) => findFault(id, canary, byName.get(canary.name) ?? []) ?? [],
   )
   const fatal = faults.find(({ type }) => type === 'halt')
   if (fatal !== undefined) return fatal
-  const names = new Set(spec.canaries.map(({ name }) => name))
+  const isChosen = canaryTest(spec)
   const groups = Array.from(byGroup(fleet), ([group, gateways]) => ({
     group,
-    canaries: gateways.flatMap((each) => (names.has(each.name) && measuredBy(each)) || []),
-    others: gateways.flatMap((each) => (!names.has(each.name) && measuredBy(each)) || []),
+    canaries: gateways.flatMap((each) => (isChosen(each) && measuredBy(each)) || []),
+    others: gateways.flatMap((each) => (!isChosen(each) && measuredBy(each)) || []),
   }))
   const verdict = evaluateStep(groups, spec)
   if (verdict.type === 'worse') return { type: 'halt', reason: verdict.reason }
@@ -44,7 +45,8 @@ export function decideProgress(
   const baked = groups
     .flatMap(({ canaries }) => canaries)
     .filter(({ now }) => now.ms >= spec.bakeMs)
-  const mayAdvance = baked.length === names.size && (verdict.type === 'same' || isProceeding)
+  const mayAdvance =
+    baked.length === spec.canaries.length && (verdict.type === 'same' || isProceeding)
   if (!mayAdvance) return { type: 'wait', reason: verdict.reason }
   const { type, reason } = verdict
   return { type: 'advance', reason: type === 'same' ? reason : `it proceeded untested (${reason})` }
@@ -58,11 +60,11 @@ export function nextStep(
   const percent = spec.steps[spec.step]
   if (percent === undefined) return null
   const fleet = eligible(spec, statuses)
-  const chosen = new Set(spec.canaries.map(({ name }) => name))
+  const isChosen = canaryTest(spec)
   const canaries = [...byGroup(fleet).values()].flatMap((gateways) =>
     gateways
       // Each rollout starts with other gateways.
-      .map((each) => ({ each, order: chosen.has(each.name) ? '' : hash('md5', id + each.name) }))
+      .map((each) => ({ each, order: isChosen(each) ? '' : hash('md5', id + gatewayId(each)) }))
       .sort((a, b) => (a.order < b.order ? -1 : 1))
       .filter(
         ({ order }, at) =>
@@ -89,6 +91,12 @@ function eligible({ groups }: RolloutSpec, statuses: readonly GatewayStatus[]): 
   )
 }
 
+/** Returns whether a gateway is a canary. Its name alone is not enough, because two processes may share it. */
+function canaryTest({ canaries }: RolloutSpec): (status: GatewayStatus) => boolean {
+  const chosen = new Set(canaries.map(({ name, instance }) => `${name} ${instance}`))
+  return ({ name, report }) => chosen.has(`${name} ${report?.instance}`)
+}
+
 function byGroup(gateways: readonly GatewayStatus[]): ReadonlyMap<string, GatewayStatus[]> {
   return Map.groupBy(gateways, ({ group = DEFAULT_GROUP }) => group)
 }
@@ -96,8 +104,9 @@ function byGroup(gateways: readonly GatewayStatus[]): ReadonlyMap<string, Gatewa
 function findFault(
   id: string,
   { name, instance }: RolloutSpec['canaries'][number],
-  status: GatewayStatus | undefined,
+  namesakes: readonly GatewayStatus[],
 ): Progress | null {
+  const status = namesakes.find(({ report }) => report?.instance === instance) ?? namesakes[0]
   const halt = (what: string): Progress => ({ type: 'halt', reason: `gateway ${name} ${what}` })
   const report = status?.report
   // A node may still know the report of an earlier process, until the gateway connects again.

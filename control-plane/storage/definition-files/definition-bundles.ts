@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib'
+import { yieldToEventLoop } from '#shared/process/turns.ts'
 import type { SnapshotView } from '../../ports.ts'
 
 // Many definitions per file, for kinds with more than DEFINITION_FILES_OF_A_KIND_MAX of them. File systems, backups and git handle a
@@ -41,13 +42,6 @@ export type Bundle = {
   readonly file: string
   /** Their positions in the view. */
   readonly places: Uint32Array
-}
-
-/** Resolves after other waiting work has run. */
-export function yieldToEventLoop(): Promise<void> {
-  return new Promise((resolve) => {
-    setImmediate(resolve)
-  })
 }
 
 /** Distributes the definitions of a kind over shared files. Lets other work run in between. */

@@ -1,221 +1,228 @@
-import { rename, writeFile } from 'node:fs'
-import { mkdir, readdir, readFile, rm } from 'node:fs/promises'
-import { basename, dirname, join } from 'node:path'
+import { constants, readFile, rename, watch, writeFile, type FSWatcher } from 'node:fs'
+import { lstat, mkdir, readdir, rm, rmdir } from 'node:fs/promises'
+import { basename, dirname, join, posix } from 'node:path'
 import { promisify } from 'node:util'
-import { hasCode, syncDirectory } from '#shared/process/files.ts'
-import { readableJson } from '#shared/text/canonical-json.ts'
-import type { StoredDefinition } from '../../base/stored-definition.ts'
-import type { DefinitionChange } from '#shared/changes.ts'
-import { KIND_NAMES, type Definition, type Kind } from '#shared/definitions/kinds.ts'
-import type { SnapshotView } from '../../ports.ts'
-import {
-  bundleName,
-  buildBundles,
-  bundleText,
-  yieldToEventLoop,
-  readBundle,
-  readTexts,
-} from './definition-bundles.ts'
+import { crc32 } from 'node:zlib'
+import { hasCode } from '#shared/process/files.ts'
+import { FOLDERS, README_FILE, REVISION_FILE, type Files } from './file-contents.ts'
 
-/** Returns the wanted text of a file when it is written; null deletes the file. */
-type FileText = () => string | null | Promise<string | null>
-
-/** Pending changes by path below the directory. */
-export type FileChanges = Map<string, FileText>
-
-/** All definitions at one moment, and the kinds whose definitions share files. */
-export type Contents = {
-  readonly views: ReadonlyMap<Kind, SnapshotView>
-  readonly shared: readonly Kind[]
-}
-
-/** Files written in parallel. Each one occupies one of the few threads that the log's syncs need too. */
+/** Files that are read or written in parallel. Each one occupies one of the few threads that the log's syncs need too. */
 const CONCURRENCY = 2
-/** Changes that are sorted between two turns of the event loop. They take a few milliseconds. */
-export const CHANGES_A_TURN = 2_048
-/** Contains the revision that the files show. */
-const REVISION_FILE = 'REVISION'
+/** Files that one call of `inspect` reads, so that it does not delay changes for long. */
+const INSPECTED_MAX = 500
 const TEMPORARY = /^\..*\.tmp$/
-const FOLDERS = KIND_NAMES.map(folderName)
+/** A pipe must not block a thread, and a link is not the file that was written. */
+const READ_FLAGS = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW
+/** Node takes flags as a number too, although its types allow only a string here. */
+const READ_OPTIONS = { encoding: 'utf8', flag: READ_FLAGS as unknown as string } as const
+const NOT_A_FILE = ['EISDIR', 'ELOOP', 'ENXIO', 'EAGAIN', 'EACCES']
 
-/** Path of a definition's file below the directory: `api/petstore.json`. */
-function definitionPath({ kind, name }: Pick<Definition, 'kind' | 'name'>): string {
-  return join(folderName(kind), `${name}.json`)
-}
+// Callbacks, because the overhead of `fs.promises` is more than half a millisecond per file.
+const read = promisify(readFile)
+const write = promisify(writeFile)
+const move = promisify(rename)
 
-/** The text of a definition's file. Identical on all nodes. */
-function fileText(definition: Definition): string {
-  return readableJson(definition)
-}
-
-/** The current contents of a state. Up to `ownFilesMax` definitions of a kind get separate files. */
-export function collectContents(
-  state: { view(kind: Kind): SnapshotView },
-  ownFilesMax: number,
-): Contents {
-  const views = new Map(KIND_NAMES.map((kind) => [kind, state.view(kind)]))
-  const shared = KIND_NAMES.filter((kind) => (views.get(kind)?.count ?? 0) > ownFilesMax)
-  return { views, shared }
-}
+/** Waits between two files. It may throw to end the work. */
+type Rest = () => Promise<void>
 
 /**
- * Compares the directory with these definitions and returns the necessary changes. Creates missing folders. Ignores
- * names that start with a dot, such as `.git`, except temporary files from a crash. Waits for `rest` after each file.
+ * The folder `definitions` on disk. It remembers a checksum of each file that it has written, and the system reports which files were
+ * touched. So finding changes by others costs nothing while there are none. Calls must not overlap.
  */
-export async function compareDirectory(
-  dir: string,
-  { views, shared }: Contents,
-  rest: () => Promise<void> = yieldToEventLoop,
-): Promise<FileChanges> {
-  const strangers = new Set(await listFiles(dir))
-  const changed: [string, FileText][] = []
-  for (const [kind, view] of views) {
-    const files = shared.includes(kind) ? await sharedFiles(kind, view) : ownFiles(kind, view)
-    await inParallel(files, async ([path, text]) => {
-      strangers.delete(path)
-      if ((await readIfThere(join(dir, path))) !== text()) changed.push([path, text])
+export class DefinitionDirectory {
+  readonly #root: string
+  readonly #onTouched: () => void
+  /** By path. */
+  readonly #checksums = new Map<string, number>()
+  /** By folder. The root is `.`. Null: the system refuses to watch it. */
+  readonly #watchers = new Map<string, FSWatcher | null>()
+  /** Paths that were touched, by this process or another, and not inspected yet. */
+  readonly #touched = new Set<string>()
+  /** Paths that someone else has changed, and that were not reported yet. */
+  readonly #foreign = new Set<string>()
+
+  /** `onTouched` is called when there is something to `inspect`. */
+  constructor(root: string, onTouched: () => void) {
+    this.#root = root
+    this.#onTouched = onTouched
+  }
+
+  /** Whether the system reports changes. If not, only `compare` finds them. */
+  get isWatched(): boolean {
+    return [...this.#watchers.values()].every((watcher) => watcher !== null)
+  }
+
+  /** Returns the paths that someone else has changed since the last call. */
+  takeForeign(): readonly string[] {
+    const paths = [...this.#foreign].toSorted()
+    this.#foreign.clear()
+    return paths
+  }
+
+  /** Returns what must be written and deleted so that the folder has exactly these files. Leaves REVISION, and names such as `.git`. */
+  async compare(wanted: Files, rest: Rest): Promise<Files> {
+    this.close()
+    this.#touched.clear()
+    const present = await this.#listAll()
+    const changes: Files = new Map()
+    for (const path of new Set([...present, ...this.#checksums.keys()])) {
+      if (wanted.has(path) || path === REVISION_FILE) continue
+      if (!this.#checksums.has(path)) this.#foreign.add(path)
+      changes.set(path, () => null)
+    }
+    await this.#readAndNote(REVISION_FILE)
+    await inParallel(wanted, async ([path, text]) => {
+      if ((await this.#readAndNote(path)) !== (await text())) changes.set(path, text)
       await rest()
     })
+    return changes
   }
-  const gone = Array.from(strangers, (path): [string, FileText] => [path, () => null])
-  return new Map([...gone, ...changed])
-}
 
-function* ownFiles(kind: Kind, view: SnapshotView): Generator<[string, () => string]> {
-  for (let place = 0; place < view.count; place++)
-    yield [definitionPath({ kind, name: view.nameAt(place) }), () => fileText(view.at(place))]
-}
+  /** Reads some of the touched files. Resolves with whether someone else has changed one. */
+  async inspect(): Promise<boolean> {
+    const paths = this.#touched.values().take(INSPECTED_MAX).toArray()
+    for (const path of paths) this.#touched.delete(path)
+    await inParallel(paths, async (path) => {
+      if (path === '.') this.#foreign.add(path)
+      else if (FOLDERS.includes(path)) await this.#inspectFolder(path)
+      else if (this.#checksums.has(path)) await this.#readAndNote(path)
+      else if ((await this.#find(path)) !== null) this.#foreign.add(path)
+    })
+    if (this.#touched.size > 0) this.#onTouched()
+    return this.#foreign.size > 0
+  }
 
-async function sharedFiles(
-  kind: Kind,
-  view: SnapshotView,
-): Promise<[string, () => string | null][]> {
-  const bundles = await buildBundles(view)
-  return bundles.map((bundle) => [
-    join(folderName(kind), bundle.file),
-    () => bundleText(readTexts(view, bundle)),
-  ])
-}
+  /** Returns the text that was last written to a file, or null. Throws if someone else has changed it. */
+  readonly readOwn = async (path: string): Promise<string | null> => {
+    const text = this.#checksums.has(path) ? await this.#readAndNote(path) : null
+    if (this.#foreign.has(path)) throw new Error(`${path} was changed by another program`)
+    return text
+  }
 
-/** The file changes for changed definitions. Expects only the latest change of each. */
-export async function changedFiles(
-  dir: string,
-  changes: Iterable<DefinitionChange<StoredDefinition>>,
-  shared: readonly Kind[],
-): Promise<FileChanges> {
-  const files: FileChanges = new Map()
-  const bundles = new Map<string, Map<string, string | null>>()
-  let count = 0
-  for (const change of changes) {
-    if (++count % CHANGES_A_TURN === 0) await yieldToEventLoop()
-    const definition = change.op === 'put' ? change.definition : null
-    const { kind, name } = change.op === 'put' ? change.definition : change
-    if (!shared.includes(kind)) {
-      files.set(definitionPath({ kind, name }), () => definition && fileText(definition.value))
-      continue
+  /** Writes, replaces and deletes files. Readers see the old text or the new one. Nothing is synced: a start compares all files. */
+  async write(changes: Files, rest: Rest): Promise<void> {
+    const folders = new Set(changes.keys().map((path) => posix.dirname(path)))
+    const shrunk = new Set<string>()
+    for (const folder of folders) if (!this.#watchers.has(folder)) await this.#open(folder)
+    await inParallel(changes, async ([path, make]) => {
+      const [text, file] = [await make(), join(this.#root, path)]
+      if (text === null) {
+        await rm(file, { recursive: true, force: true })
+        this.#checksums.delete(path)
+        shrunk.add(posix.dirname(path))
+      } else if (path !== REVISION_FILE || crc32(text) !== this.#checksums.get(path)) {
+        const temporary = join(dirname(file), `.${basename(file)}.tmp`)
+        await write(temporary, text)
+        await move(temporary, file)
+        this.#checksums.set(path, crc32(text))
+      }
+      await rest()
+    })
+    for (const folder of shrunk) if (folder !== '.') await this.#removeIfEmpty(folder)
+  }
+
+  /** Stops watching. */
+  close(): void {
+    for (const folder of this.#watchers.keys()) this.#unwatch(folder)
+  }
+
+  /** Lists what is in the folders of kinds. Deletes all else at once, because a file may be in the way of a folder. */
+  async #listAll(): Promise<readonly string[]> {
+    const paths: string[] = []
+    await this.#open('.')
+    for (const entry of await readdir(this.#root, { withFileTypes: true })) {
+      const { name } = entry
+      if (entry.isDirectory() && FOLDERS.includes(name)) {
+        await this.#open(name)
+        paths.push(...(await this.#list(name)))
+        await this.#removeIfEmpty(name)
+      } else if (isOurs(name) && name !== REVISION_FILE && name !== README_FILE) {
+        await rm(join(this.#root, name), { recursive: true, force: true })
+        this.#foreign.add(name)
+      }
     }
-    const path = join(folderName(kind), bundleName(name))
-    const texts = bundles.get(path) ?? new Map<string, string | null>()
-    bundles.set(path, texts.set(name, definition && definition.text))
+    return paths
   }
-  for (const [path, texts] of bundles) files.set(path, () => changeBundle(join(dir, path), texts))
-  return files
-}
 
-async function changeBundle(
-  path: string,
-  changes: ReadonlyMap<string, string | null>,
-): Promise<string | null> {
-  const texts = readBundle(await readIfThere(path))
-  for (const [name, text] of changes) {
-    if (text === null) texts.delete(name)
-    else texts.set(name, text)
+  async #list(folder: string): Promise<readonly string[]> {
+    const names = await readdir(join(this.#root, folder))
+    return names.filter(isOurs).map((name) => `${folder}/${name}`)
   }
-  return bundleText(texts)
-}
 
-/**
- * Writes, replaces and deletes files, each atomically, and makes that durable. After each file, waits for `rest`, which
- * gets the time that the file took.
- */
-export async function writeFiles(
-  dir: string,
-  changes: FileChanges,
-  rest: (tookMs: number) => Promise<void>,
-): Promise<void> {
-  const folders = new Set<string>()
-  for (const path of changes.keys()) folders.add(join(dir, dirname(path)))
-  for (const folder of folders) await mkdir(folder, { recursive: true })
-  await inParallel(changes, async ([path, make]) => {
-    const beganMs = performance.now()
-    const text = await make()
-    if (text === null) await rm(join(dir, path), { recursive: true, force: true })
-    else await replaceFile(join(dir, path), text)
-    await rest(performance.now() - beganMs)
-  })
-  for (const folder of folders) await syncDirectory(folder)
-}
+  /** The folder was created, deleted or replaced, perhaps by this process. */
+  async #inspectFolder(folder: string): Promise<void> {
+    const found = await this.#find(folder)
+    const own = [...this.#checksums.keys()].filter((path) => posix.dirname(path) === folder)
+    if (found === null && own.length === 0) return
+    if (found?.isDirectory() !== true || !this.#watchers.has(folder)) {
+      this.#foreign.add(folder)
+      return
+    }
+    await this.#open(folder)
+    for (const path of [...own, ...(await this.#list(folder))]) this.#touched.add(path)
+  }
 
-/** Records the revision that the files show. Call it after all files are written. */
-export async function writeRevision(dir: string, revision: number): Promise<void> {
-  await mkdir(dir, { recursive: true })
-  const path = join(dir, REVISION_FILE)
-  const text = `${revision}\n`
-  if ((await readIfThere(path)) === text) return
-  await replaceFile(path, text)
-  await syncDirectory(dir)
-}
+  /** Reads a file, and notes if it is not as this process knows it. Null: there is none. Deletes what cannot be read as a file. */
+  async #readAndNote(path: string): Promise<string | null> {
+    const file = join(this.#root, path)
+    const text = await read(file, READ_OPTIONS).catch(async (error: unknown) => {
+      if (NOT_A_FILE.some((code) => hasCode(error, code))) await rm(file, { recursive: true })
+      else if (!hasCode(error, 'ENOENT') && !hasCode(error, 'ENOTDIR')) throw error
+      return null
+    })
+    const [known, checksum] = [this.#checksums.get(path), text === null ? null : crc32(text)]
+    if (known !== undefined && known !== checksum) this.#foreign.add(path)
+    if (checksum === null) this.#checksums.delete(path)
+    else this.#checksums.set(path, checksum)
+    return text
+  }
 
-/** All files that this program manages, in the kinds' folders and next to them. */
-async function listFiles(dir: string): Promise<readonly string[]> {
-  const paths: string[] = []
-  await mkdir(dir, { recursive: true })
-  for (const entry of await readdir(dir, { withFileTypes: true })) {
-    if (isOurs(entry.name) && !(entry.isDirectory() && FOLDERS.includes(entry.name)))
-      paths.push(entry.name)
+  #find(path: string) {
+    return lstat(join(this.#root, path)).catch(() => null)
   }
-  // A file where a folder should be must be deleted first: nothing can be written below it.
-  for (const path of paths.splice(0)) {
-    if (path !== REVISION_FILE) await rm(join(dir, path), { recursive: true, force: true })
+
+  /** Creates a folder if it is missing, and watches it anew. */
+  async #open(folder: string): Promise<void> {
+    const path = join(this.#root, folder)
+    await mkdir(path, { recursive: true })
+    const touch = (name: string | null): void => {
+      if (name?.startsWith('.') === true) return
+      // An event for the folder itself has its own name.
+      this.#touched.add(
+        name === null || name === basename(path) ? folder : posix.join(folder, name),
+      )
+      this.#onTouched()
+    }
+    const before = this.#watchers.get(folder)
+    try {
+      const watcher = watch(path, { persistent: false }, (_, name) => touch(name))
+      this.#watchers.set(
+        folder,
+        watcher.on('error', () => touch(null)),
+      )
+    } catch {
+      this.#watchers.set(folder, null)
+    }
+    before?.close()
   }
-  for (const folder of FOLDERS) {
-    await mkdir(join(dir, folder), { recursive: true })
-    for (const name of await readdir(join(dir, folder)))
-      if (isOurs(name)) paths.push(join(folder, name))
+
+  #unwatch(folder: string): void {
+    this.#watchers.get(folder)?.close()
+    this.#watchers.delete(folder)
   }
-  return paths
+
+  async #removeIfEmpty(folder: string): Promise<void> {
+    // It fails for a folder with files.
+    await rmdir(join(this.#root, folder)).then(
+      () => this.#unwatch(folder),
+      () => {},
+    )
+  }
 }
 
 function isOurs(name: string): boolean {
   return !name.startsWith('.') || TEMPORARY.test(name)
 }
-
-function folderName(kind: string): string {
-  return kind.toLowerCase()
-}
-
-/** The text of a file; null if it does not exist. */
-async function readIfThere(path: string): Promise<string | null> {
-  try {
-    return await readFile(path, 'utf8')
-  } catch (error) {
-    if (hasCode(error, 'ENOENT') || hasCode(error, 'EISDIR')) return null
-    throw error
-  }
-}
-
-/**
- * Writes a temporary file and renames it. Uses callbacks, because the overhead of `fs.promises` is more than half a
- * millisecond per file.
- */
-async function replaceFile(path: string, text: string): Promise<void> {
-  const temporary = join(dirname(path), `.${basename(path)}.tmp`)
-  await write(temporary, text, { flush: true })
-  await move(temporary, path)
-}
-
-const write = promisify(writeFile)
-const move = promisify(rename)
 
 /** Stops at the first failure, after running work has ended. */
 async function inParallel<T>(items: Iterable<T>, work: (item: T) => Promise<void>): Promise<void> {

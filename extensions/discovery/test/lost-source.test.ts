@@ -40,7 +40,7 @@ async function prepare() {
   return { state, shop }
 }
 
-async function responders({ traffic }: Process): Promise<string> {
+async function responders({ traffic }: { readonly traffic: string }): Promise<string> {
   const seen = new Set<string>()
   for (let i = 0; i < 10; i++)
     seen.add(await (await fetch(traffic, { headers: { connection: 'close' } })).text())

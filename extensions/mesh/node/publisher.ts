@@ -7,6 +7,7 @@ import { encodeLine } from '#shared/protocols/watch-protocol.ts'
 import type { NodeMessage, ServiceChanges, ServiceView, Trust } from '../protocol.ts'
 import type { ServiceEntry, ServiceRegistry } from './registry.ts'
 import type { TrustKeeper } from './trust.ts'
+import { gatewayId } from '#control-plane/fleet/gateway-id.ts'
 
 /** New addresses are sent at most this often, so that a sidecar that flaps cannot flood its callers. */
 const CHANGE_GAP_MS = 100
@@ -45,28 +46,28 @@ export class Publisher {
     // `--wait` counts only the called service, so its callers must not hear of a write later than it does.
     stack.defer(api.plane.onApplied(() => this.#changed.size > 0 && this.#flushIn(0)))
     stack.defer(trust.onChange(() => this.#onTrust()))
-    stack.defer(api.gateways.onChange((name, status) => this.#onStatus(name, status)))
+    stack.defer(api.gateways.onChange((id, status) => this.#onStatus(id, status)))
     stack.defer(() => this.#cancelFlush?.())
   }
 
-  #onStatus(name: string, status: GatewayStatus | null): void {
+  #onStatus(id: string, status: GatewayStatus | null): void {
     if (status?.report === null) return
-    const watchers = [...this.#api.gateways.watchersOf(name)]
+    const watchers = [...this.#api.gateways.watchersOf(id)]
     const isWanted = watchers.length > 0 && status?.report.extensions?.mesh !== undefined
     const [before, group] = [
-      this.#groups.get(name),
+      this.#groups.get(id),
       isWanted ? (status.group ?? DEFAULT_GROUP) : undefined,
     ]
     if (before !== undefined && before !== group) {
-      const names = this.#subscribers.get(before)
-      if (names?.delete(name) === true && names.size === 0) this.#subscribers.delete(before)
-      this.#groups.delete(name)
+      const ids = this.#subscribers.get(before)
+      if (ids?.delete(id) === true && ids.size === 0) this.#subscribers.delete(before)
+      this.#groups.delete(id)
       for (const watcher of watchers) this.#synced.delete(watcher)
     }
     const trustLine = group === undefined ? null : this.#encodeTrust()
     if (group === undefined || trustLine === null) return
-    this.#groups.set(name, group)
-    getOrCreate(this.#subscribers, group, () => new Set()).add(name)
+    this.#groups.set(id, group)
+    getOrCreate(this.#subscribers, group, () => new Set()).add(id)
     for (const watcher of watchers.filter((each) => this.#synced.get(each) !== group)) {
       this.#synced.set(watcher, group)
       const views = Array.from(
@@ -90,7 +91,7 @@ export class Publisher {
     if (!isFirst) return
     // The addresses depend on which tokens are valid.
     this.#flush()
-    for (const status of this.#api.gateways.statuses()) this.#onStatus(status.name, status)
+    for (const status of this.#api.gateways.statuses()) this.#onStatus(gatewayId(status), status)
   }
 
   #encodeTrust(): Buffer | null {
@@ -139,8 +140,8 @@ export class Publisher {
   }
 
   #send(group: string, line: Buffer): void {
-    for (const name of this.#subscribers.get(group) ?? [])
-      for (const watcher of this.#api.gateways.watchersOf(name))
+    for (const id of this.#subscribers.get(group) ?? [])
+      for (const watcher of this.#api.gateways.watchersOf(id))
         if (this.#synced.get(watcher) === group) watcher.mark(line)
   }
 }

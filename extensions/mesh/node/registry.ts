@@ -12,6 +12,7 @@ import type { ServiceView } from '../protocol.ts'
 import type { MeshReport } from '../schemas.ts'
 import { findLongestTimeoutMs, listCallers, Policies } from './policies.ts'
 import type { TrustKeeper } from './trust.ts'
+import { gatewayId } from '#control-plane/fleet/gateway-id.ts'
 
 /** A sidecar that no node has heard from for this long becomes a backup for the others. @limit Service mesh */
 const LOST_AFTER_MS = 30_000
@@ -22,6 +23,8 @@ const CHECK_MS = 5_000
 /** A gateway with a mesh port, as it has last reported. */
 type Sidecar = Sender &
   NonNullable<MeshReport['replica']> & {
+    /** See `gatewayId`. */
+    readonly id: string
     readonly hasStopped: boolean
     /** On the monotonic clock. Null: it is connected. */
     readonly awaySinceMs: number | null
@@ -68,9 +71,9 @@ export class ServiceRegistry {
     })
     config.watch(['Upstream'], () => this.#notify(this.names))
     stack.defer(trust.onChange(() => this.#notify(this.#byGroup.keys())))
-    stack.defer(api.gateways.onChange((name, status) => this.#onStatus(name, status)))
+    stack.defer(api.gateways.onChange((id, status) => this.#onStatus(id, status)))
     stack.defer(api.clock.every(CHECK_MS, () => this.#check()))
-    for (const status of api.gateways.statuses()) this.#onStatus(status.name, status)
+    for (const status of api.gateways.statuses()) this.#onStatus(gatewayId(status), status)
     this.#check()
   }
 
@@ -111,7 +114,7 @@ export class ServiceRegistry {
       const apis = this.#policies.apisOf(name).filter(sees)
       const replicas = this.#sidecarsOf(name)
         .filter((sidecar) => !sidecar.hasStopped && this.#trust.isValid(sidecar))
-        .filter((sidecar) => this.#api.gateways.status(sidecar.name) !== null)
+        .filter((sidecar) => this.#api.gateways.status(sidecar.id) !== null)
         .map(({ name: gateway, address, ready, awaySinceMs, zone = null }) => ({
           gateway,
           address,
@@ -124,20 +127,21 @@ export class ServiceRegistry {
   }
 
   #sidecarsOf(group: string): Sidecar[] {
-    const names = [...(this.#byGroup.get(group) ?? [])].toSorted()
-    return names.flatMap((name) => this.#sidecars.get(name) ?? [])
+    const ids = [...(this.#byGroup.get(group) ?? [])].toSorted()
+    return ids.flatMap((id) => this.#sidecars.get(id) ?? [])
   }
 
-  #onStatus(name: string, status: GatewayStatus | null): void {
+  #onStatus(id: string, status: GatewayStatus | null): void {
     // A gateway that reconnects has no report for a moment.
     if (status?.report === null || status?.report.extensions?.mesh?.isStarting) return
     const replica = status?.report.extensions?.mesh?.replica
-    const before = this.#sidecars.get(name)
+    const before = this.#sidecars.get(id)
     if (status === null && before !== undefined && this.#isLastResort(before)) return
     if (status === null || replica === undefined) return this.#replace(before, undefined)
-    const { connected, gone, group = DEFAULT_GROUP, token = null } = status
+    const { connected, gone, name, group = DEFAULT_GROUP, token = null } = status
     this.#replace(before, {
       ...replica,
+      id,
       name,
       group,
       token,
@@ -157,14 +161,13 @@ export class ServiceRegistry {
   #replace(before: Sidecar | undefined, after: Sidecar | undefined): void {
     if (JSON.stringify(before) === JSON.stringify(after)) return
     if (before !== undefined) {
-      const names = this.#byGroup.get(before.group)
-      this.#sidecars.delete(before.name)
-      if (names?.delete(before.name) === true && names.size === 0)
-        this.#byGroup.delete(before.group)
+      const ids = this.#byGroup.get(before.group)
+      this.#sidecars.delete(before.id)
+      if (ids?.delete(before.id) === true && ids.size === 0) this.#byGroup.delete(before.group)
     }
     if (after !== undefined) {
-      this.#sidecars.set(after.name, after)
-      getOrCreate(this.#byGroup, after.group, () => new Set()).add(after.name)
+      this.#sidecars.set(after.id, after)
+      getOrCreate(this.#byGroup, after.group, () => new Set()).add(after.id)
     }
     this.#notify([before, after].flatMap((each) => each?.group ?? []))
   }
@@ -182,7 +185,7 @@ export class ServiceRegistry {
     // A copy, because a sidecar that is replaced moves to the end of the map.
     for (const sidecar of Array.from(this.#sidecars.values())) {
       if (sidecar.awaySinceMs === null) continue
-      if (gateways.status(sidecar.name) === null && !this.#isLastResort(sidecar))
+      if (gateways.status(sidecar.id) === null && !this.#isLastResort(sidecar))
         this.#replace(sidecar, undefined)
       else if (!isBehind && nowMs - sidecar.awaySinceMs >= LOST_AFTER_MS)
         this.#replace(sidecar, { ...sidecar, isLost: true })

@@ -107,6 +107,15 @@ test('shared files follow changes, and are equal on a node with another history'
   await files.close()
 })
 
+test('an edit by hand does not survive in a shared file that is changed next', async () => {
+  await apply(...consumers(MANY))
+  const path = join(dir, 'consumer', bundleName('c7'))
+  await writeFile(path, '[\n{"kind":"Consumer","name":"mallory"}\n]\n')
+  await apply(consumer('c7', 'silver'))
+  expect(JSON.parse(await readFile(path, 'utf8'))).toEqual([state.get('Consumer', 'c7')])
+  await files.close()
+})
+
 test('a gateway without a control plane reads them', async () => {
   const spec = { ...AUTHENTICATING_API.spec, upstream: 'http://127.0.0.1:9' }
   await apply(

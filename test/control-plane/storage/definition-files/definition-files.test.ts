@@ -1,14 +1,26 @@
 // @module-tag slow
-import { mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import {
+  lstat,
+  mkdir,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  stat,
+  symlink,
+  utimes,
+  writeFile,
+} from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import { ReplicatedState } from '#control-plane/state-machine/state.ts'
 import type { AppliedChange, Operation } from '#control-plane/ports.ts'
 import {
   DefinitionFiles,
-  restMs,
   type DefinitionFeed,
 } from '#control-plane/storage/definition-files/definition-files.ts'
+import { Alarms } from '#shared/alarms.ts'
+import { until } from '#test/kit/until.ts'
 import { SILENT, type Logger } from '#shared/logger.ts'
 import { TestDiskSpace } from '../../rooms.ts'
 import { api, del, put, upstream, write } from '../../state-machine/samples.ts'
@@ -57,10 +69,10 @@ function follow(logger: Logger = SILENT): DefinitionFiles {
   return files
 }
 
-/** Every file in the directory with its text. */
+/** Every file in the directory with its text, except the README. */
 async function contents(): Promise<Record<string, string>> {
   const entries = await readdir(dir, { recursive: true, withFileTypes: true })
-  const files = entries.filter((entry) => entry.isFile())
+  const files = entries.filter((entry) => entry.isFile() && entry.name !== 'README.md')
   const texts = await Promise.all(
     files.map(async (entry) => {
       const path = join(entry.parentPath, entry.name)
@@ -214,21 +226,99 @@ test('two nodes with the same state have the same files, whatever their history'
   expect(await contents()).toEqual(mine)
 })
 
-test('a disk error is reported and retried, and nothing is lost', async () => {
-  const warned = Promise.withResolvers<string>()
-  const logger: Logger = { ...SILENT, warn: (fields) => warned.resolve(JSON.stringify(fields)) }
-  const files = follow(logger)
+test('a full disk raises an alarm, and nothing is lost', async () => {
+  const [space, alarms] = [new TestDiskSpace(), new Alarms(SILENT, Date.now)]
+  const files = new DefinitionFiles(dir, SILENT, space, { alarms })
+  files.follow(plane)
   plane.apply(put(api('a')))
   await files.flushed(1)
-  // A file in place of the folder, so nothing can be written in it.
-  await rm(join(dir, 'api'), { recursive: true })
-  await writeFile(join(dir, 'api'), '')
+  space.become('low')
   plane.apply(put(api('b')))
-  expect(await warned.promise).toMatch(/definition-files.*is out of date/)
+  expect((await until(() => alarms.list[0])).reason).toMatch(/out of date, at revision 1: the disk/)
   plane.apply(del('Api', 'b'), put(api('c')))
-  await rm(join(dir, 'api'))
+  space.become('plenty')
   await files.flushed(3)
-  expect(await names()).toEqual(['REVISION', 'api/c.json'])
+  expect(await names()).toEqual(['REVISION', 'api/a.json', 'api/c.json'])
+  await until(() => alarms.list.length === 0)
+  await files.close()
+})
+
+test('files that lag raise an alarm until they are current', async () => {
+  const alarms = new Alarms(SILENT, Date.now)
+  const files = new DefinitionFiles(dir, SILENT, new TestDiskSpace(), { alarms, lagMsMax: 1 })
+  const reasons: (string | undefined)[] = []
+  alarms.onChange(() => reasons.push(alarms.list[0]?.reason))
+  plane.apply(...Array.from({ length: 300 }, (_, i) => put(upstream(`u${i}`))))
+  files.follow(plane)
+  await until(() => reasons.length === 2)
+  expect(reasons).toEqual([expect.stringContaining('takes more than'), undefined])
+  await files.close()
+})
+
+const BY_HAND: Readonly<Record<string, () => Promise<unknown>>> = {
+  'an edit that keeps the size and the time': async () => {
+    const path = join(dir, 'api/a.json')
+    const { atime, mtime } = await stat(path)
+    await writeFile(path, (await readFile(path, 'utf8')).replace('/a/', '/z/'))
+    await utimes(path, atime, mtime)
+  },
+  'a deleted file': () => rm(join(dir, 'api/a.json')),
+  'an added file': () => writeFile(join(dir, 'api/b.json'), '{}'),
+  'an added folder of a kind': () => mkdir(join(dir, 'plan')),
+  'an added note': () => writeFile(join(dir, 'notes.txt'), ''),
+  'an edit of REVISION': () => writeFile(join(dir, 'REVISION'), '99\n'),
+  'a deleted README': () => rm(join(dir, 'README.md')),
+  'a link in place of a file': async () => {
+    await rename(join(dir, 'api/a.json'), `${dir}.json`)
+    await symlink(`${dir}.json`, join(dir, 'api/a.json'))
+  },
+  'a file in place of a folder': async () => {
+    await rm(join(dir, 'api'), { recursive: true })
+    await writeFile(join(dir, 'api'), '')
+  },
+  'a deleted directory': () => rm(dir, { recursive: true }),
+  'a directory that was moved away': () => rename(dir, `${dir}.old`),
+}
+
+test.for(Object.entries(BY_HAND))(
+  '%s is undone and logged, and so is the next change',
+  async ([, change]) => {
+    const logged: object[] = []
+    const files = follow({ ...SILENT, warn: (fields) => void logged.push(fields) })
+    plane.apply(put(api('a')), put(upstream('u')))
+    await files.flushed(1)
+    const right = await contents()
+    await change()
+    await until(() => logged.length > 0)
+    expect(await contents()).toEqual(right)
+    expect(await readdir(dir)).toEqual(['README.md', 'REVISION', 'api', 'upstream'])
+    expect((await lstat(join(dir, 'api/a.json'))).isFile()).toBe(true)
+    await writeFile(join(dir, 'api/a.json'), '')
+    await until(() => logged.length > 1)
+    expect(logged.slice(1)).toMatchObject([{ files: ['api/a.json'] }])
+    expect(await contents()).toEqual(right)
+    await files.close()
+  },
+)
+
+test('the own changes of a node are never taken for those of others, and leave no empty folder', async () => {
+  const logged: object[] = []
+  const files = follow({ ...SILENT, warn: (fields) => void logged.push(fields) })
+  for (const operation of [
+    put(api('a')),
+    put(upstream('u')),
+    del('Api', 'a'),
+    put(api('b')),
+    del('Upstream', 'u'),
+  ]) {
+    plane.apply(operation)
+    await files.flushed(plane.state.revision)
+  }
+  expect(await readdir(dir)).toEqual(['README.md', 'REVISION', 'api'])
+  expect(await readFile(join(dir, 'README.md'), 'utf8')).toContain('raftway apply -f')
+  await writeFile(join(dir, 'last'), '')
+  await until(() => logged.length > 0)
+  expect(logged).toMatchObject([{ files: ['last'] }])
   await files.close()
 })
 
@@ -239,27 +329,4 @@ test('a permanent disk error does not delay the stop', async () => {
   await files.close()
   await files.flushed(1)
   expect((await stat(dir)).isFile()).toBe(true)
-})
-
-test('during changes, pauses between rounds grow with the duration of a round, up to a limit', () => {
-  const rest = (lastedMs: number, nowMs: number, changedMs: number): number =>
-    restMs({ endedMs: 0, lastedMs, restMsMin: 250, restMsMax: 120_000 }, { nowMs, changedMs })
-  // Cheap rounds follow each other after the shortest pause, with or without changes.
-  expect(rest(1, 0, -1_000)).toBe(250)
-  expect(rest(1, 100, 99)).toBe(150)
-  expect(rest(1, 250, 249)).toBe(0)
-  // During changes, a round of 100 ms is followed by a pause of ten seconds.
-  expect(rest(100, 250, 250)).toBe(250)
-  expect(rest(100, 9_900, 9_900)).toBe(100)
-  expect(rest(100, 10_000, 10_000)).toBe(0)
-  // After a moment without changes the next round starts.
-  expect(rest(100, 600, 500)).toBe(150)
-  expect(rest(100, 750, 500)).toBe(0)
-  // Even on the slowest disk files are written eventually.
-  expect(rest(60_000, 119_990, 119_990)).toBe(10)
-  expect(rest(60_000, 120_000, 120_000)).toBe(0)
-  // The pause between single files may be zero.
-  const file = { endedMs: 0, lastedMs: 2, restMsMin: 0, restMsMax: 120 }
-  expect(restMs(file, { nowMs: 0, changedMs: 0 })).toBe(120)
-  expect(restMs(file, { nowMs: 0, changedMs: -250 })).toBe(0)
 })

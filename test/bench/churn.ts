@@ -158,7 +158,7 @@ function report(phases: {
   const ownMb = ({ changed }: Round) => changed.residentMb
   const otherMb = ({ still }: Round) => still.residentMb
   printFigure({
-    bench: 'swaps',
+    bench: 'churn',
     figure: `requests/s around ${changes} changes`,
     before: middle(before, (round) => round.changed.perSecond),
     during: during.perSecond,
@@ -169,7 +169,7 @@ function report(phases: {
     'failed requests': during.failures,
   })
   printFigure({
-    bench: 'swaps',
+    bench: 'churn',
     figure: 'processor time of the gateway a request, µs',
     before: middle(before, (round) => round.changed.cpuUs),
     during: during.cpuUs,
@@ -179,7 +179,7 @@ function report(phases: {
     ratio: middle(before, cpu) / middle(after, cpu),
   })
   printFigure({
-    bench: 'swaps',
+    bench: 'churn',
     figure: 'resident memory of the gateway, MB',
     before: middle(before, ownMb),
     after: middle(after, ownMb),

@@ -3,10 +3,15 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Logger } from '#shared/logger.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import type { SavedEndpoints, SavedHealth, SavedTargets } from '../upstream/saved-targets.ts'
-import type { WorkerPool } from './worker-pool.ts'
+import type { WorkerLink } from './worker-link.ts'
 
 /** The shortest time between two writes of the file. */
 const SAVE_MS_MIN = 1_000
+
+/** Calls every worker. The result of one that does not respond in time is null. */
+type Workers = {
+  askAll<T>(ask: (worker: WorkerLink['calls']) => Promise<T>): Promise<readonly (T | null)[]>
+}
 
 /** What a reload passes on. `health` has one list for each worker. */
 export type InheritedTargets = {
@@ -17,7 +22,7 @@ export type InheritedTargets = {
 /** Keeps what the workers know about targets: discovered addresses in the data directory, and health for a reload. */
 export class TargetStore {
   readonly #file: KeptList<SavedEndpoints>
-  readonly #pool: () => Pick<WorkerPool, 'askAll'>
+  readonly #pool: () => Workers
   #discovered: readonly SavedEndpoints[] = []
   /** For the workers that have not started yet. */
   #health = new Map<number, readonly SavedHealth[]>()
@@ -26,7 +31,7 @@ export class TargetStore {
   #isSuspended = false
   #written = Promise.resolve()
 
-  constructor(dataDir: string, logger: Logger, pool: () => Pick<WorkerPool, 'askAll'>) {
+  constructor(dataDir: string, logger: Logger, pool: () => Workers) {
     this.#file = new KeptList(join(dataDir, 'discovered-targets'), 'discovered targets', logger)
     this.#pool = pool
   }

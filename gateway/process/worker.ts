@@ -155,6 +155,13 @@ async function loadModules(start: WorkerStart, supervisor: Supervisor, given: Re
   return { ...code, progress, start, supervisor, clocks, extensions, guard, metrics, secrets, tls }
 }
 
+function reportTargetsTo(supervisor: Supervisor) {
+  return {
+    onFailure: (fields: object): void => supervisor.warn(fields, 'a target failed'),
+    onDiscoveryChange: (): void => supervisor.send('discoveryChanged'),
+  }
+}
+
 /** Creates the components of a worker, each after those that it uses. */
 function createParts(loaded: Awaited<ReturnType<typeof loadModules>>, given: Replacements) {
   const { start, supervisor, clocks, extensions, guard, metrics, secrets, tls } = loaded
@@ -169,9 +176,7 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>, given: Rep
   const shared = { after, current, metrics, now, random, secrets, shedding, tls, warn }
 
   const sources = extensions.services.findAll('targetSources')
-  const onFailure = (fields: object): void => warn(fields, 'a target failed')
-  const onDiscoveryChange = (): void => supervisor.send('discoveryChanged')
-  const dialing = { ...shared, deadlines, guard, onDiscoveryChange, onFailure, sources }
+  const dialing = { ...shared, ...reportTargetsTo(supervisor), deadlines, guard, sources }
   const { connections, upstreams } = openUpstreams({ ...dialing, zone: settings.zone })
   const adopter = new TableAdopter(current, upstreams)
 
@@ -203,8 +208,8 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>, given: Rep
   const plugins = new Plugins(services.services, loaded.pluginCode)
 
   const revocations = new RevocationCheck({ consumers, plugins, epochMs })
-  const drainMs = settings.routeDrainMs
   const later = given.delayRecords ?? after
+  const drainMs = settings.routeDrainMs
   const routeDrain = new RouteDrain(current, { deadlines, drainMs, callers: revocations })
   const live = {
     ...shared,

@@ -59,7 +59,7 @@ export type LiveUpstream = {
   /** A newer version replaced this one. It closes when the last request releases it. */
   isRetired: boolean
   /** They survive while they ask the same of the targets. Null without active checks. */
-  checks: ActiveChecks | null
+  checks: ActiveChecks<LiveUpstream> | null
 }
 
 /** Mirrored requests in flight, and those that were cancelled or never sent. */
@@ -322,7 +322,7 @@ export class LiveUpstreams {
     }
   }
 
-  #createChecks(): ActiveChecks {
+  #createChecks(): ActiveChecks<LiveUpstream> {
     return new ActiveChecks({
       ...this.#dependencies,
       onFailure: (live, target, reason) =>

@@ -126,6 +126,8 @@ class WatchCheck {
       case 'crowded':
       case 'confirmed':
       case 'compare':
+      case 'duplicate':
+      case 'members':
       case 'extension':
       case 'read-counters':
       case 'test-request':

@@ -63,7 +63,7 @@ test('a definition written to a follower is served by every gateway, and stored 
   const trees = await Promise.all(
     fleet.nodes.map((node) => eventually('the files', () => definitionFiles(node, revision))),
   )
-  expect([...(trees[0]?.keys() ?? [])].length).toBe(4)
+  expect([...(trees[0]?.keys() ?? [])].length).toBe(5)
   expect(trees[1]).toEqual(trees[0])
   expect(trees[2]).toEqual(trees[0])
 })

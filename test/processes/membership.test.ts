@@ -132,5 +132,5 @@ test('a node with a join token that reaches no member keeps trying', async () =>
   await eventually('a third attempt, or the end', () =>
     attempts() >= 3 || !node.isRunning ? true : null,
   )
-  expect(node.isRunning, node.output).toBe(true)
+  expect(node).toMatchObject({ isRunning: true })
 })

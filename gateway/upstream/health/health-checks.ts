@@ -1,7 +1,6 @@
 import type { Random } from '#shared/random.ts'
 import type { ActiveCheck, CompiledTarget } from '#shared/routing/types.ts'
 import { recordVerdict } from './health-verdict.ts'
-import type { LiveTarget, LiveUpstream } from '../live-upstreams.ts'
 import type { TargetState } from '../target-state.ts'
 
 /**
@@ -17,21 +16,27 @@ export type Probe = (
 /** Share of the interval by which checks vary, so that many upstreams and workers do not check simultaneously. */
 const JITTER = 0.1
 
+/** What checks use of a live upstream. */
+type CheckedUpstream = {
+  readonly targets: readonly { readonly target: CompiledTarget; readonly state: TargetState }[]
+  readonly selector: { changed(): void }
+}
+
 /** The dependencies of active checks. */
-export type CheckDependencies = {
+export type CheckDependencies<Live extends CheckedUpstream> = {
   readonly probe: Probe
   readonly now: () => number
   readonly random: Random
-  readonly onFailure: (live: LiveUpstream, target: LiveTarget, reason: string) => void
+  readonly onFailure: (live: Live, target: Live['targets'][number], reason: string) => void
 }
 
 /** The checks of one target. The other members are those of the newest version of its upstream. */
-type Watch = {
+type Watch<Live extends CheckedUpstream> = {
   readonly stopped: AbortController
   /** Null while a check is under way. */
   timer: NodeJS.Timeout | null
-  live: LiveUpstream
-  target: LiveTarget
+  live: Live
+  target: Live['targets'][number]
   check: ActiveCheck
 }
 
@@ -42,16 +47,16 @@ export function probeKey(check: ActiveCheck | null): string | null {
 }
 
 /** The active checks of one upstream. They outlive its versions, so a change neither causes a check nor aborts one. */
-export class ActiveChecks {
-  readonly #dependencies: CheckDependencies
-  readonly #watches = new Map<TargetState, Watch>()
+export class ActiveChecks<Live extends CheckedUpstream> {
+  readonly #dependencies: CheckDependencies<Live>
+  readonly #watches = new Map<TargetState, Watch<Live>>()
 
-  constructor(dependencies: CheckDependencies) {
+  constructor(dependencies: CheckDependencies<Live>) {
     this.#dependencies = dependencies
   }
 
   /** Checks the targets of this version from now on. New ones are checked at once. */
-  follow(live: LiveUpstream, check: ActiveCheck): void {
+  follow(live: Live, check: ActiveCheck): void {
     this.#stopAllBut(new Set(live.targets.map(({ state }) => state)))
     for (const target of live.targets) {
       const known = this.#watches.get(target.state)
@@ -81,7 +86,7 @@ export class ActiveChecks {
   }
 
   /** The interval counts from the last check. */
-  #schedule(watch: Watch, intervalMs: number): void {
+  #schedule(watch: Watch<Live>, intervalMs: number): void {
     const { checkedAtMs } = watch.target.state
     const waitMs = checkedAtMs === null ? 0 : checkedAtMs + intervalMs - this.#dependencies.now()
     clearTimeout(watch.timer ?? undefined)
@@ -89,7 +94,7 @@ export class ActiveChecks {
     watch.timer = setTimeout(() => void this.#probe(watch), Math.max(0, Math.round(waitMs))).unref()
   }
 
-  async #probe(watch: Watch): Promise<void> {
+  async #probe(watch: Watch<Live>): Promise<void> {
     const { now, onFailure, probe, random } = this.#dependencies
     const { signal } = watch.stopped
     watch.timer = null

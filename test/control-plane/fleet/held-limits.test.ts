@@ -57,7 +57,7 @@ test('a limit that replaces the one of a route counts in the bucket of the route
   expect(held({}, { apis })).toEqual([
     'minute=60 shop shop ada',
     'other=60 cart cart ada',
-    'minute=60 pets/1 pets ada',
+    'minute=60 pets /a pets ada',
   ])
   expect(held({ limits: [{ ...MINUTE, limit: 5 }] }, { apis })).toEqual([
     'minute=5 shop consumer ada',

@@ -1,5 +1,5 @@
 // @module-tag simulation
 import '../../kit/test-plugins.ts'
-import { testSeeds } from './scenario.ts'
+import { testSeeds } from './seeds.ts'
 
 testSeeds(1, 200)

@@ -1,6 +1,6 @@
 // @module-tag slow
 import '../../kit/test-plugins.ts'
 import { SEED } from '../../seed.ts'
-import { testSeeds } from './scenario.ts'
+import { testSeeds } from './seeds.ts'
 
 testSeeds(SEED, 6)

@@ -1,18 +1,18 @@
 // Edits the config of a real gateway at random, while requests wait in each stage and tunnels are open.
 import { Agent } from 'node:http'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { expect } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
 import type { UpstreamReport } from '#gateway/upstream/report.ts'
 import { SILENT } from '#shared/logger.ts'
 import { Random } from '#shared/random.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 import { until } from '../../kit/until.ts'
-import { WatchedNode } from '../../nodes/watched-node.ts'
+import type { WatchedNode } from '../../nodes/watched-node.ts'
 import { LIMIT, Model, type Route, type Upstream } from './model.ts'
 import {
   openTunnel,
   send,
-  Servers,
+  type Servers,
   STAGES,
   type Result,
   type Stage,
@@ -22,7 +22,8 @@ import {
 const EDITS = 12
 const USERS = ['ada', 'bob', 'cyd', 'dan']
 
-type Fleet = {
+/** What the scenarios with one number of workers share. */
+export type Fleet = {
   readonly node: WatchedNode
   readonly servers: Servers
   readonly gateway: RunningGateway
@@ -41,29 +42,8 @@ type HeldRequest = Begun & {
   readonly isStreamed: boolean
 }
 
-/** Declares a test for each of `count` seeds. Even ones have one worker, and odd ones two. */
-export function testSeeds(first: number, count: number): void {
-  const all = Array.from({ length: count }, (_, at) => first + at)
-  describe.for([1, 2])('with %i workers', (workers) => {
-    const seeds = all.filter((seed) => 1 + (seed % 2) === workers)
-    let fleet: Fleet
-    beforeAll(async () => {
-      const [node, servers] = [await WatchedNode.start(), new Servers()]
-      await servers.start()
-      fleet = { node, servers, workers, gateway: await start(node, `gateway-${workers}`, workers) }
-    })
-    afterAll(async () => {
-      await fleet.gateway.stop('close')
-      fleet.servers.close()
-      await fleet.node.close()
-    })
-    test.for(seeds)('a change affects only what it changes, seed %i', (seed) =>
-      new Scenario(fleet, seed).run(),
-    )
-  })
-}
-
-function start(node: WatchedNode, name: string, workers: number): Promise<RunningGateway> {
+/** Starts a gateway that follows the node. */
+export function start(node: WatchedNode, name: string, workers: number): Promise<RunningGateway> {
   const addresses = { controlUrls: [node.real.url], http: '127.0.0.1:0', status: '127.0.0.1:0' }
   // A tunnel that is taken for one of a removed route is closed before the gateway confirms the change.
   const drains = { routeDrainMs: 0, drainMs: 0 }
@@ -73,7 +53,7 @@ function start(node: WatchedNode, name: string, workers: number): Promise<Runnin
   )
 }
 
-class Scenario {
+export class Scenario {
   readonly #fleet: Fleet
   readonly #random: Random
   readonly #model: Model
@@ -135,7 +115,9 @@ class Scenario {
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify({ definitions: this.#model.definitions() }),
     })
-    expect(await response.json(), this.#history).toMatchObject({ rollout: { behind: [] } })
+    expect(await response.json(), `the write ${this.#history}`).toMatchObject({
+      rollout: { behind: [] },
+    })
     const checked = this.#model.upstreams.filter(({ isChecked }) => isChecked)
     for (const route of this.#model.routes)
       if (route.upstreams.some((each) => each.isChecked && this.#hasJoiningTarget(each)))
@@ -218,7 +200,7 @@ class Scenario {
       const what = `${route.path} for ${user}${isJoining ? ', while a target joins' : ''} ${this.#history}`
       const headers = { cookie: `user=${user}`, 'x-counted': 'yes' }
       const { served, remaining } = await send(this.#url(route.path), headers)
-      expect(allowed, what).toContain(served)
+      expect(allowed, `the target of ${what}`).toContain(served)
       const [branch = ''] = served.split(' ')
       expect(branch, `the branch of ${what}`).toBe(route.branches.get(user) ?? branch)
       route.branches.set(user, branch)
@@ -235,7 +217,9 @@ class Scenario {
     try {
       await until(async () => (await fetch(`http://127.0.0.1:${fresh.statusPort}/readyz`)).ok)
       await until(() => this.#isChecked(fresh, 1))
-      expect(await this.#survey(gateway), this.#history).toEqual(await this.#survey(fresh))
+      expect(await this.#survey(gateway), `the final config ${this.#history}`).toEqual(
+        await this.#survey(fresh),
+      )
     } finally {
       await fresh.stop()
     }

@@ -15,9 +15,10 @@ const ACTIVE = { path: '/check', intervalMs: 600_000, timeoutMs: 600_000 }
 async function target(name: string, { status = 200, checkStatus = 0 } = {}) {
   const checks: ServerResponse[] = []
   const { url, ...server } = await startTarget((request, response) => {
-    if (!request.url?.startsWith('/check')) return void response.writeHead(status).end(name)
-    checks.push(response)
-    if (checkStatus > 0) response.writeHead(checkStatus).end()
+    const isCheck = request.url?.startsWith('/check') === true
+    if (isCheck) checks.push(response)
+    if (!isCheck) response.writeHead(status).end(name)
+    else if (checkStatus > 0) response.writeHead(checkStatus).end()
   })
   onTestFinished(() => server.close())
   return { url, checks }

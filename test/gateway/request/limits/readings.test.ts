@@ -53,7 +53,7 @@ test('the limits of clients and routes can be read, whatever they count by', asy
     'own * 16',
     'own shop /own 19',
     'get shop 99',
-    'mine shop/1 99',
+    'mine shop /own 99',
   ]
   for (const _ of 'twice') expect(await readingsOf(bench, { api, ada, gold })).toEqual(readings)
 })

@@ -4,7 +4,7 @@ import { hasOneWorker, restartLight } from '#cli/start/one-worker.ts'
 /** npm's lifecycle events that mean npm runs this command directly. */
 const RUN_BY_NPM = new Set(['npx', 'start'])
 
-/** How often to check that npm still runs. */
+/** How often to check that npm still runs, and that an idle command still waits. */
 const POLL_MS = 200
 
 /** How long a stopped gateway with one worker may still write its output. */
@@ -21,8 +21,10 @@ await import('./modules.ts')
 const { runCommandLine } = await import('#cli/run.ts')
 const { ownTerminal } = await import('#cli/terminal.ts')
 // Many timers and threads do not keep the process alive. If a command waited only for one of them, it would end silently in the middle.
-const alive = setInterval(() => {}, 2 ** 30)
-process.exitCode = await runCommandLine(argv, ownTerminal()).finally(() => clearInterval(alive))
+const stayAlive = (): void => void setTimeout(() => {}, POLL_MS)
+process.on('beforeExit', stayAlive)
+process.exitCode = await runCommandLine(argv, ownTerminal())
+process.off('beforeExit', stayAlive)
 // No thread ends with a single worker, so a timer or a socket of a plugin would keep the process running. So would one
 // of a TypeScript file with definitions.
 if (isOneWorker || argv.some((word) => /\.m?ts$/.test(word)))

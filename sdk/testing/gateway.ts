@@ -84,7 +84,7 @@ export function workerOf(gateway: TestGateway): LocalWorker {
 function readPluginMetrics(memory: MetricsMemory): Readonly<Record<string, number>> {
   const lines = new Lines('')
   pluginLines(memory, lines)
-  const values = lines.text().matchAll(/^(\w\S*) (\S+)$/gm)
+  const values = lines.text().matchAll(/^(\w.*) (\S+)$/gm)
   return Object.fromEntries(Array.from(values, ([, name = '', value]) => [name, Number(value)]))
 }
 

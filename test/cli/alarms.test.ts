@@ -1,7 +1,8 @@
 // Goal: status commands show a lasting fault with its reason, until it is resolved. Method: real nodes and a gateway, with faults
 // caused from outside.
 // @module-tag slow
-import { mkdir, readFile, rm } from 'node:fs/promises'
+import { existsSync, renameSync, writeFileSync } from 'node:fs'
+import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
@@ -51,13 +52,16 @@ test('a lost gateway is shown until it is forgotten, and a stopped one is not', 
 
 test('the alarm of one node is shown by another until it is cleared', async () => {
   const nodes = await cluster(2)
-  const obstacle = join(nodes.node(1).dataDir, 'definitions', 'upstream', 'a.json', 'obstacle')
-  await mkdir(obstacle, { recursive: true })
+  const obstacle = join(nodes.node(1).dataDir, 'definitions')
+  await expect.poll(() => existsSync(join(obstacle, 'REVISION'))).toBe(true)
+  // The node repairs whatever is inside the folder, but not a file in its place.
+  renameSync(obstacle, `${obstacle}.old`)
+  writeFileSync(obstacle, '')
   await putUpstream(nodes.url(0), 'a', 1)
   const status = (): Promise<string> => shown(nodes.url(0), 'cluster status')
-  await expect.poll(status).toMatch(/^n2 +definition-files +.*a\.json/m)
+  await expect.poll(status).toMatch(/^n2 +definition-files +.*(EEXIST|ENOTDIR)/m)
   expect((await call(nodes.url(1), 'GET /metrics')).text).toMatch(/^raftway_alarms 1$/m)
-  await rm(join(obstacle, '..'), { recursive: true })
+  await rm(obstacle)
   await expect.poll(status).not.toContain('ALARM')
 })
 

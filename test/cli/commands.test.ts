@@ -535,6 +535,10 @@ describe('explain', () => {
 
 describe('cluster', () => {
   test('status shows the leader, the revision, and that all nodes are healthy', async () => {
+    // On a busy machine, the files of the large writes above may still be late.
+    await expect
+      .poll(async () => (await raftway('cluster status')).out)
+      .not.toContain('definition-files')
     const { exit, out } = await raftway('cluster status')
     expect(exit).toBe(0)
     expect(out).toContain(`n1 leads in term `)

@@ -109,6 +109,7 @@ describe('commands that wait', () => {
 
   /** The other members of a gateway in the list. */
   const UNREPORTED = {
+    installation: null,
     token: null,
     revision: null,
     hash: null,

@@ -197,7 +197,8 @@ describe('a mirror', () => {
     gateway.adopt(mirrored(main, silent.url))
     const answer = await fetch(gateway.url, { method: 'PUT', body: Buffer.alloc(20_000_000) })
     expect(await answer.text()).toBe('main')
-    await until('the copy to be given up', () => dropped(gateway) === 6)
+    // It is another mirror, with a count of its own.
+    await until('the copy to be given up', () => dropped(gateway) === 1)
     expect(await several(gateway, 3)).toEqual(Array(3).fill('main'))
   })
 })

@@ -119,7 +119,8 @@ test("every worker serves the node's config, and the node gets a report", async 
   const report = await node.reported(1)
   expect(gatewayReportSchema.parse(report)).toEqual({
     revision: 1,
-    instance: expect.stringMatching(/^[\w-]{8}$/),
+    installation: expect.stringMatching(/^[0-9a-f]{16}$/),
+    instance: expect.stringMatching(/^\w{9}\.[\w-]{8}$/),
     hash: node.hash,
     version: VERSION,
     workers: 2,

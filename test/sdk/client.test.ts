@@ -195,7 +195,10 @@ test('a watch whose snapshot or change is cut off yields each once', async () =>
     (bytes) => bytes.slice(0, -20),
   )
   const interrupts: Error[] = []
-  await using watch = connect([url]).watch({ onInterrupt: (reason) => interrupts.push(reason) })
+  await using watch = connect([url]).watch({
+    learnMembers: false,
+    onInterrupt: (reason) => interrupts.push(reason),
+  })
   expect(await next(watch)).toMatchObject({ type: 'snapshot', definitions: [first] })
   for (const name of ['b', 'c', 'd']) {
     const definition = await putPlan(writer, name)

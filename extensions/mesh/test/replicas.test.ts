@@ -276,7 +276,7 @@ test('a replica keeps its calls when it loses its link, and when a restarted nod
   const controlUrls = [`http://127.0.0.1:${relay.port}`]
   const [local] = await Promise.all([
     own.addSidecar('local'),
-    own.addSidecar('remote', { controlUrls }),
+    own.addSidecar('remote', { controlUrls, learnMembers: 'off' }),
   ])
   await own.whenReady('remote', 1)
   /** Messages arrive in order, so the caller then knows all that the node knew before. */

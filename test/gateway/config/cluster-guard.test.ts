@@ -54,7 +54,10 @@ async function closedRelay({ apiPort }: TestNode): Promise<Relay> {
 async function restartGateway(...controlUrls: string[]): Promise<void> {
   await gateway?.stop()
   const ports = { http: '127.0.0.1:0', status: '127.0.0.1:0' }
-  gateway = await startGateway({ name: 'gw1', controlUrls, dataDir, workers: 1, ...ports }, SILENT)
+  gateway = await startGateway(
+    { name: 'gw1', controlUrls, dataDir, workers: 1, learnMembers: 'off', ...ports },
+    SILENT,
+  )
 }
 
 async function served(): Promise<string> {

@@ -43,7 +43,7 @@ async function startInstallation() {
       const controlUrls = [`http://127.0.0.1:${relay.port}`]
       const ports = { http: '127.0.0.1:0', status: '127.0.0.1:0' }
       const options = { name: 'gw1', controlUrls, dataDir, workers: 1, storedConfigAgeMaxMs }
-      gateway = await startGateway({ ...options, ...ports }, SILENT)
+      gateway = await startGateway({ ...options, ...ports, learnMembers: 'off' }, SILENT)
     },
     /** The status of a request with the key, that of `/readyz`, and the alarms. */
     observe: async (): Promise<unknown> => {

@@ -38,7 +38,7 @@ You may copy a file from here, edit the copy, and apply it. Names that begin wit
 `
 
 /** Returns the text of a file when it is written. Null: there is no such file. */
-export type FileText = () => string | null | Promise<string | null>
+type FileText = () => string | null | Promise<string | null>
 
 /** Files by their path in the folder, such as `api/petstore.json`. */
 export type Files = Map<string, FileText>

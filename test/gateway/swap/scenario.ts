@@ -1,4 +1,5 @@
 // Edits the config of a real gateway at random, while requests wait in each stage and tunnels are open.
+// oxlint-disable vitest/no-standalone-expect -- the rule does not see that the tests of seeds.ts call these methods
 import { Agent } from 'node:http'
 import { expect } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'

@@ -62,7 +62,7 @@ test('a limit that replaces the one of a route counts in the bucket of the route
   expect(held({ limits: [{ ...MINUTE, limit: 5 }] }, { apis })).toEqual([
     'minute=5 shop consumer ada',
     'minute=5 * consumer ada',
-    'minute=5 pets/1 consumer ada',
+    'minute=5 pets /a consumer ada',
     'other=60 cart cart ada',
   ])
   expect(held({ limits: [{ name: 'minute', unlimited: true }] }, { apis })).toEqual([

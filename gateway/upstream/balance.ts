@@ -48,7 +48,7 @@ function choose<T extends Candidate>(
       return leastConnections(targets)
     case 'ip-hash':
     case 'hash':
-      return byKey(targets, selection.key)
+      return bySlot(targets, slotOf(selection.key))
     case 'random-two-choices':
       return twoChoices(targets, selection, load)
     case 'latency':
@@ -97,12 +97,20 @@ function leastConnections<T extends Candidate>(targets: readonly T[]): T | null 
   return best
 }
 
+/** Keys are hashed to this many slots, so that a large set can remember its choices. With 1,000 targets, each has 131 ± 11. */
+export const HASH_SLOTS = 2 ** 17
+
+/** The slot of a key of `hash` or `ip-hash`, below `HASH_SLOTS`. */
+export function slotOf(key: string): number {
+  return hashText(key) % HASH_SLOTS
+}
+
 /**
- * Weighted rendezvous hashing: each target gets a score for the client, and the highest score wins. A client moves only when its
+ * Weighted rendezvous hashing: each target gets a score for the slot, and the highest score wins. A slot moves only when its
  * target is removed or when a new target scores higher. Source: Thaler and Ravishankar 1998; weights by -w / ln(u).
  */
-function byKey<T extends Candidate>(targets: readonly T[], key: string): T | null {
-  const client = hashText(key)
+export function bySlot<T extends Candidate>(targets: readonly T[], slot: number): T | null {
+  const client = mix(slot)
   let best: T | null = null
   let bestScore = -1
   for (const target of targets) {

@@ -1,7 +1,17 @@
 import { unreachable } from '#shared/assert.ts'
 import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
 import type { Random } from '#shared/random.ts'
-import { draw, expectedWait, load, type Candidate, type Cost, type Selection } from './balance.ts'
+import {
+  bySlot,
+  draw,
+  expectedWait,
+  HASH_SLOTS,
+  load,
+  slotOf,
+  type Candidate,
+  type Cost,
+  type Selection,
+} from './balance.ts'
 import type { LoadOrder, TargetState } from './target-state.ts'
 
 // The algorithms of balance.ts for sets too large to scan on each request. Targets get the same shares, spread as smoothly, but in a
@@ -14,13 +24,13 @@ export type Picker<T> = {
 
 /**
  * Returns the picker for a set that is not empty. `least-connections` takes over `state.order` of the targets to follow
- * their load. Null: the set is scanned.
+ * their load.
  */
 export function largeSet<T extends Candidate>(
   balance: Balance,
   targets: readonly T[],
   random: Random,
-): Picker<T> | null {
+): Picker<T> {
   switch (balance) {
     case 'round-robin':
       return isEven(targets) ? new Turns(targets, random) : new Deadlines(targets, random)
@@ -28,8 +38,7 @@ export function largeSet<T extends Candidate>(
       return new LeastLoaded(targets)
     case 'ip-hash':
     case 'hash':
-      // Every size needs the same algorithm, or nearly all keys would move when a set crosses the threshold.
-      return null
+      return new Slots(targets)
     case 'random-two-choices':
       return new TwoChoices(targets, load)
     case 'latency':
@@ -47,6 +56,24 @@ function isEven(targets: readonly Candidate[]): boolean {
 /** The target at an index that is known to be valid. */
 function at<T>(targets: readonly T[], place: number): T {
   return targets[place] as T // 0 ≤ place < length: every call site guarantees this.
+}
+
+/** Remembers the choices of `bySlot`. Every size needs that algorithm, or nearly all keys would move when a set crosses the threshold. */
+class Slots<T extends Candidate> implements Picker<T> {
+  readonly #targets: readonly T[]
+  /** For each slot, the index of its target plus 1. 0: not chosen yet. */
+  readonly #chosen = new Uint32Array(HASH_SLOTS)
+
+  constructor(targets: readonly T[]) {
+    this.#targets = targets
+  }
+
+  pick({ key }: Selection<T>): T {
+    const targets = this.#targets
+    const slot = slotOf(key)
+    this.#chosen[slot] ||= targets.indexOf(bySlot(targets, slot) ?? at(targets, 0)) + 1
+    return at(targets, (this.#chosen[slot] ?? 1) - 1)
+  }
 }
 
 /** Equal weights: one target after the other. Starts at a random target, or frequent changes would favour the first. */

@@ -17,7 +17,7 @@ export class TargetSet<T extends Candidate> {
     this.targets = targets
   }
 
-  /** Makes first attempts cost O(1) or O(log n) in a large set, except with a hash. It takes over `state.order` of the targets. */
+  /** Makes first attempts cost O(1) or O(log n) in a large set. It takes over `state.order` of the targets. */
   index(random: Random): void {
     if (this.targets.length > TARGETS_SCANNED_MAX)
       this.#large = largeSet(this.#balance, this.targets, random)

@@ -103,11 +103,10 @@ const REQUESTS = PATHS.flatMap((url) => [
   { method: 'POST', url, key: 'key-of-the-staff' },
 ])
 
-/** What API Umbrella sends to a target. Null: it refuses the request. */
-function original(
-  backends: readonly Backend[],
-  { method, url, key }: (typeof REQUESTS)[number],
-): string | null {
+type Request = (typeof REQUESTS)[number]
+
+/** The backend, the rule and the rewrite that API Umbrella applies to a request, with the address for the target. */
+function choose(backends: readonly Backend[], { method, url }: Request) {
   const address = decodeURIComponent(url)
   const [path = ''] = address.split('?')
   const [found] = backends
@@ -125,6 +124,15 @@ function original(
   const own = found.sub_settings.find(
     (each) => fits(each) && new RegExp(each.regex, 'i').test(inner),
   )?.settings
+  return { found, own, inner, change: found.rewrites.find(fits) }
+}
+
+/** What API Umbrella sends to a target. Null: it refuses the request. */
+function original(backends: readonly Backend[], request: Request): string | null {
+  const chosen = choose(backends, request)
+  if (chosen === null) return null
+  const { found, own, inner, change } = chosen
+  const { key } = request
   const all = { ...found.settings, ...own }
   const inherited =
     own?.required_roles_override === true ? [] : (found.settings.required_roles ?? [])
@@ -139,7 +147,6 @@ function original(
     (all.api_key_verification_level === 'required_email' && key === 'key-of-a-guest') ||
     all.require_https === 'required_return_error'
   if (isRefused) return null
-  const change = found.rewrites.find(fits)
   return change === undefined
     ? inner
     : inner.replace(new RegExp(change.frontend_matcher, 'i'), change.backend_replacement)
@@ -184,12 +191,10 @@ test('no target gets a request that API Umbrella refuses', async () => {
       const address = original(backends, request)
       if (address === null) return [{ send, target: 'none' }]
       // Raftway may refuse other spellings of a protected path, and queries that a rule would match.
-      const isNearRule =
-        url === '/a' &&
-        backends.some(
-          ({ url_matches: [match], sub_settings: rules }) =>
-            match.frontend_prefix === '/' && rules.length > 0,
-        )
+      const [chosen, withSlash] = [url, `${url}/`].map((each) =>
+        choose(backends, { ...request, url: each }),
+      )
+      const isNearRule = chosen?.found !== withSlash?.found || chosen?.own !== withSlash?.own
       const isPlain = !isNearRule && !changed.has(`host-${at}`) && !/[%?]|\/p\/?$|\/p\/a$/.test(url)
       return isPlain ? [{ send, target: { url: address, headers: {} } }] : []
     }),

@@ -207,10 +207,12 @@ function findSilentGateways(
   counters: readonly GroupCounter[],
   responses: readonly GatewayReadings[],
 ) {
-  const answered = new Set(responses.map(({ gateway }) => gateway))
+  const answered = Map.groupBy(responses, ({ gateway }) => gateway)
+  // Each response stands for one of the gateways with its name, connected ones first.
   return gateways
     .list()
-    .filter(({ status }) => !answered.has(status.name))
+    .toSorted((a, b) => Number(b.status.connected) - Number(a.status.connected))
+    .filter(({ status }) => answered.get(status.name)?.pop() === undefined)
     .filter(({ status }) =>
       counters.some(({ groups }) => hasGroup(groups, status.group ?? DEFAULT_GROUP)),
     )

@@ -149,13 +149,13 @@ export class GatewayRegistry {
     return () => watchers.delete(watcher)
   }
 
-  /** Sends the gateways that watch this node a line that is not a change, unless `lineOf` returns null. Returns their groups by name. */
-  broadcast(lineOf: (group: string) => Buffer | null): Map<string, string> {
-    const reported = new Map<string, string>()
+  /** Sends the gateways that watch this node a line that is not a change, unless `lineOf` returns null. Returns those that got one. */
+  broadcast(lineOf: (group: string) => Buffer | null): { name: string; group: string }[] {
+    const reported = []
     for (const { id, group, watchers } of this.#own.values()) {
       const line = watchers.size > 0 ? lineOf(group) : null
       if (line === null) continue
-      reported.set(parseGatewayId(id).name, group)
+      reported.push({ name: parseGatewayId(id).name, group })
       for (const watcher of watchers) watcher.mark(line)
     }
     return reported

@@ -136,9 +136,7 @@ export class PropagationTracker {
       return behind(name, revision, 'is changing nodes', false)
     }
     const isOfOtherCluster = report?.otherCluster !== undefined
-    const isShared = this.#options.gateways.countNamesakes(name) > 1
     const reason =
-      (isShared ? `one of several with this name, at ${report?.http}: ` : '') +
       `no report for ${Math.round(lastReportMs / 1_000)} s, and may still serve requests. ` +
       (isOfOtherCluster
         ? 'It serves the config of another cluster, and may need a token of this one. '
@@ -166,6 +164,15 @@ export class PropagationTracker {
   }
 
   #evaluateGateway(status: GatewayStatus, request: PropagationRequest): Verdict {
+    const verdict = this.#verdictOf(status, request)
+    if (verdict.type === 'applied' || this.#options.gateways.countNamesakes(status.name) < 2)
+      return verdict
+    const place = status.report === null ? '' : `, at ${status.report.http}`
+    const reason = `one of several with this name${place}: ${verdict.behind.reason}`
+    return { ...verdict, behind: { ...verdict.behind, reason } }
+  }
+
+  #verdictOf(status: GatewayStatus, request: PropagationRequest): Verdict {
     const { name, report } = status
     const isReached = hasReached(status, request)
     if (!status.connected && !isReached) return this.#verdictOfAbsent(status)

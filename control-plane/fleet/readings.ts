@@ -1,5 +1,5 @@
 import { encodeLine } from '#shared/protocols/watch-protocol.ts'
-import { randomUUID } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { RaftwayError } from '#shared/errors.ts'
 import { READINGS_MS_MAX } from '#shared/limits.ts'
 import type { GroupCounter, GatewayReadings } from '#shared/protocols/reading-protocol.ts'
@@ -20,8 +20,8 @@ type ReadingServiceOptions = {
 
 /** A read request to this node's gateways, pending until all have responded. */
 type PendingRead = {
-  /** The group of each gateway that has not responded, by its name. */
-  readonly silent: Map<string, string>
+  /** The gateways that have not responded. Several may have one name. */
+  readonly silent: { readonly name: string; readonly group: string }[]
   readonly counters: readonly GroupCounter[]
   /** The counters that each group was asked for. */
   readonly asked: ReadonlyMap<string, readonly GroupCounter[]>
@@ -52,18 +52,20 @@ export class ReadingService {
     return all.flat()
   }
 
-  /** Records the response of a gateway. Ignores late responses. */
-  recordResponse(queryId: string, { gateway, readings }: GatewayReadings): void {
+  /** Records the response of a gateway. `ask` is the id of the query and the index of a group. Ignores late responses. */
+  recordResponse(ask: string, { gateway, readings }: GatewayReadings): void {
+    const [queryId = '', index] = ask.split(' ')
     const pending = this.#pending.get(queryId)
-    const group = pending?.silent.get(gateway)
-    if (pending === undefined || group === undefined) return
-    pending.silent.delete(gateway)
-    const own = pending.asked.get(group) ?? []
+    if (pending === undefined) return
+    const [group, own = []] = [...pending.asked][Number(index)] ?? []
+    const at = pending.silent.findIndex((each) => each.name === gateway && each.group === group)
+    if (at === -1) return
+    pending.silent.splice(at, 1)
     pending.readings.push({
       gateway,
       readings: pending.counters.map((each) => readings[own.indexOf(each)] ?? []),
     })
-    if (pending.silent.size === 0) pending.done()
+    if (pending.silent.length === 0) pending.done()
   }
 
   async #readHere(counters: readonly GroupCounter[]): Promise<readonly GatewayReadings[]> {
@@ -71,7 +73,7 @@ export class ReadingService {
       const detail = `${READINGS_WAITING_MAX} requests to gateways are already pending (READINGS_WAITING_MAX).`
       throw new RaftwayError('OVERLOADED', detail)
     }
-    const queryId = randomUUID()
+    const queryId = randomBytes(12).toString('hex')
     const requested = new Map<string, readonly GroupCounter[]>()
     const lines = new Map<string, Buffer>()
     const silent = this.#options.gateways.broadcast((group) => {
@@ -80,12 +82,19 @@ export class ReadingService {
         requested.set(group, own)
         const names = own.map(({ groups: _groups, ...name }) => name)
         if (own.length > 0)
-          lines.set(group, encodeLine({ type: 'read-counters', ask: queryId, counters: names }))
+          lines.set(
+            group,
+            encodeLine({
+              type: 'read-counters',
+              ask: `${queryId} ${requested.size - 1}`,
+              counters: names,
+            }),
+          )
       }
       return lines.get(group) ?? null
     })
     const readings: GatewayReadings[] = []
-    if (silent.size === 0) return readings
+    if (silent.length === 0) return readings
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#pending.set(queryId, { silent, counters, asked: requested, readings, done: resolve })
     const cancel = this.#options.clock.after(READINGS_MS_MAX, resolve)

@@ -236,6 +236,8 @@ export class ConfigFollower {
   /** During a reload, a second process with this name and data directory is not a duplicate. */
   expectSuccessor(isExpected: boolean): void {
     this.#expectsSuccessor = isExpected
+    // The successor has claimed the id before it failed. This never rejects.
+    if (!isExpected) void this.#options.installation?.claim()
   }
 
   /** Another process reports under this name from now on. The config is still followed, because a change may revoke a key. */
@@ -320,7 +322,7 @@ export class ConfigFollower {
     if (!isOlder || installation === undefined || this.#expectsSuccessor) return
     logger.warn(
       {},
-      'another gateway has the same name and data directory, or is a clone of this machine: give each its own --name',
+      'another gateway with this name runs in the same place, or is a clone of this machine: give each its own --name',
     )
     // It handles its own failures.
     void installation.renew()

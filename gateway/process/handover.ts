@@ -27,6 +27,8 @@ export type Inheritance = {
   /** The end of `--stored-config-max-age`, in milliseconds since 1970. Null if the config does not expire. */
   readonly configExpiresAtMs: number | null
   readonly targets: InheritedTargets
+  /** See `Installation`. Only a gateway that follows nodes has one. */
+  readonly installationId?: string | undefined
 }
 
 /** The parts of a supervisor that a reload concerns. */
@@ -40,6 +42,7 @@ type HandoverParts = {
   readonly lastGood: LastGoodFile | null
   readonly source: {
     readonly configExpiresAtMs?: number | null
+    readonly installationId?: string | undefined
     expectSuccessor?(isExpected: boolean): void
     stopReporting?(): void
   }
@@ -72,7 +75,9 @@ export class Handover {
     const targets = await this.#parts.targets.handOver()
     const { ports, hasConfig } = pool
     const configExpiresAtMs = this.#parts.source.configExpiresAtMs ?? null
-    return { ports, status: status.socket, sockets, hasConfig, configExpiresAtMs, targets }
+    const { installationId } = this.#parts.source
+    const state = { hasConfig, configExpiresAtMs, targets, installationId }
+    return { ports, status: status.socket, sockets, ...state }
   }
 
   /** Returns to the data directory, after the new process has failed and ended. */

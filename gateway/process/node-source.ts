@@ -33,6 +33,7 @@ export class NodeSource implements ConfigSource {
   readonly #parts: NodeSourceParts
   /** Resolves when no node can be watched. */
   readonly #alone = Promise.withResolvers<void>()
+  #installation: Installation | null = null
   #access: ControlAccess | null = null
   #follower: ConfigFollower | null = null
   #ports: GatewayPorts | null = null
@@ -54,6 +55,10 @@ export class NodeSource implements ConfigSource {
     return this.#access?.validity ?? null
   }
 
+  get installationId(): string | undefined {
+    return this.#installation?.id
+  }
+
   async open(inherited?: Inheritance): Promise<void> {
     const { settings, logger, alarms, pipeline, uplink } = this.#parts
     const { name, dataDir, storedConfigAgeMaxMs: ageMaxMs } = settings
@@ -68,7 +73,8 @@ export class NodeSource implements ConfigSource {
     const given = [...settings.localControlUrls, ...settings.controlUrls]
     const members =
       settings.learnMembers === 'on' ? new KnownMembers(dataDir, given, logger) : undefined
-    const installation = new Installation(dataDir, logger)
+    const installation = new Installation(dataDir, logger, inherited?.installationId)
+    this.#installation = installation
     const options = { ...settings, access, guard, installation, members, storedConfig, logger }
     this.#follower = new ConfigFollower(options, replica, this.#createHandlers())
     await this.#follower.open()

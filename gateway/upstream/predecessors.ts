@@ -4,8 +4,9 @@ import { listDestinations } from '#shared/routing/compile/upstream-keys.ts'
 /** An upstream before or after a change. */
 type Version = { readonly key: string; readonly spec: UpstreamSpec }
 
-/** What makes an upstream the successor of another, best first: it is only renamed, it is only edited, or it keeps a target. */
+/** What an upstream must keep to be the successor of another, best first: its key and a target, its whole spec, its key, or a target. */
 const LIKENESSES: readonly ((version: Version) => readonly string[])[] = [
+  ({ key, spec }) => listDestinations(spec).map((destination) => `${key}\n${destination}`),
   ({ spec }) => [JSON.stringify(spec)],
   ({ key }) => [key],
   ({ spec }) => listDestinations(spec),

@@ -2,7 +2,8 @@ import type { Match, RouteSpec } from './api.ts'
 import { canonical } from '../text/canonical-json.ts'
 
 /** A longer name ends in a hash, so that it fits into the labels of metrics. */
-const ROUTE_NAME_CHARS_MAX = 160
+const ROUTE_NAME_BYTES_MAX = 160
+const ENCODER = new TextEncoder()
 
 type RouteMatchFields = {
   readonly path: string
@@ -26,11 +27,16 @@ export function formatRouteName(
 ): string {
   // GET includes HEAD.
   const own = methods?.filter((method) => method !== 'HEAD' || !methods.includes('GET'))
-  const isObvious = match === 'prefix' || (match === 'template' && path.includes('{'))
+  const isObvious = match === (path.includes('{') ? 'template' : 'prefix')
   const parts = [api, own?.toSorted().join(), path, isObvious ? '' : match, mark]
   const name = parts.filter(Boolean).join(' ')
-  if (name.length <= ROUTE_NAME_CHARS_MAX) return name
-  return `${name.slice(0, ROUTE_NAME_CHARS_MAX - 12).toWellFormed()}... ${shortHash(name)}`
+  if (
+    name.length * 3 <= ROUTE_NAME_BYTES_MAX ||
+    ENCODER.encode(name).length <= ROUTE_NAME_BYTES_MAX
+  )
+    return name
+  const { read } = ENCODER.encodeInto(name, new Uint8Array(ROUTE_NAME_BYTES_MAX - 12))
+  return `${name.slice(0, read)}... ${shortHash(name)}`
 }
 
 /** Returns the API in the name of a route. Any other name without a space is returned unchanged. */
@@ -38,10 +44,13 @@ export function apiOfRoute(name: string): string {
   return name.split(' ', 1)[0] ?? name
 }
 
-/** Distinguishes routes by their conditions on headers and the query. It is a hash, because their values may be confidential. */
-export function conditionMark({ headers, query }: Pick<RouteSpec, 'headers' | 'query'>): string {
-  if (headers === undefined && query === undefined) return ''
-  return shortHash(JSON.stringify(canonical([headers ?? {}, query ?? {}])))
+/** Distinguishes routes by their conditions, and by a GET without HEAD. It is a hash, because the values may be confidential. */
+export function conditionMark({ headers, implicitHead, methods = [], query }: RouteSpec): string {
+  const lacksHead = implicitHead === false && methods.includes('GET') && !methods.includes('HEAD')
+  if (headers === undefined && query === undefined && !lacksHead) return ''
+  const fields = Object.entries(headers ?? {}).map(([name, value]) => [name.toLowerCase(), value])
+  const conditions = JSON.stringify(canonical([Object.fromEntries(fields), query ?? {}]))
+  return shortHash(lacksHead ? `${conditions} GET` : conditions)
 }
 
 /** Returns `#` and up to seven characters. FNV-1a, because the console computes it too, and browsers have no synchronous hash. */

@@ -73,6 +73,29 @@ test('a copy of a data directory is listed, raises an alarm, and a revocation wa
     await expect.poll(() => listed(node)).toEqual([`${original.http} connected`])
 })
 
+test('two processes in one data directory stay apart through a restart, a crash and a reload', async () => {
+  const [node] = await formCluster(1)
+  const relay = await Relay.to(Number(new URL(node.url).port))
+  onTestFinished(() => relay.close())
+  const dataDir = join(fleet.dir, 'data')
+  const first = await edge(dataDir, `http://127.0.0.1:${relay.port}`)
+  const expectBoth = (state: string, { http }: { http: string }) =>
+    expect
+      .poll(() => listed(node))
+      .toEqual([`${first.http} ${state} alarm`, `${http} connected alarm`].toSorted())
+  let second = await edge(dataDir, node.url)
+  await expectBoth('connected', second)
+  relay.close()
+  for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
+    await second.kill(signal)
+    second = await edge(dataDir, node.url)
+    await expectBoth('away', second)
+  }
+  await reload(second)
+  await until('the old process has ended', () => !second.isRunning)
+  await expectBoth('away', second)
+})
+
 test.for(['the same node', 'another node'])(
   'a clone with the same machine and path, which follows %s, is a gateway of its own',
   async (which) => {

@@ -56,15 +56,16 @@ function listAlarms(
 /** The alarm of a gateway that shares its name with another one that may serve requests. */
 function listNameAlarms(
   { clock, gateways }: ApiContext,
-  { gone, name }: GatewayStatus,
+  { gone, name, report }: GatewayStatus,
 ): readonly Alarm[] {
   const count = gone === undefined ? gateways.countNamesakes(name) : 0
   if (count < 2) return []
-  const reason = `${count} gateways have this name, so their records and their credentials cannot be told apart. Give each its own --name`
+  const place = report === null ? '' : `. This one is at ${report.http}`
+  const reason = `${count} gateways have this name, so their records and their credentials cannot be told apart. Give each its own --name${place}`
   // The start of the newest process.
   const starts = gateways
     .named(name)
-    .map(({ report }) => startOfInstance(report?.instance) ?? clock.now())
+    .map((each) => startOfInstance(each.report?.instance) ?? clock.now())
   return [{ name: 'name', reason, since: new Date(Math.max(...starts)).toISOString() }]
 }
 

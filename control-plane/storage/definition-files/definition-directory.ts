@@ -10,7 +10,7 @@ import { FOLDERS, README_FILE, REVISION_FILE, type Files } from './file-contents
 const CONCURRENCY = 2
 /** Files that one call of `inspect` reads, so that it does not delay changes for long. */
 const INSPECTED_MAX = 500
-const TEMPORARY = /^\..*\.tmp$/
+const TEMPORARY = /^\.(.+\.json|REVISION|README\.md)\.tmp$/
 /** A pipe must not block a thread, and a link is not the file that was written. */
 const READ_FLAGS = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW
 /** Node takes flags as a number too, although its types allow only a string here. */

@@ -76,6 +76,9 @@ test('edits and a reload keep the targets and their health, until the source cha
   const first = { path: '/first', upstream: { targets: [{ url: 'http://127.0.0.1:1' }] } }
   await edit(gateway, shop({}, [first]))
   expect(await responders(gateway)).toBe('well')
+  const [unedited] = shop().spec.routes
+  await edit(gateway, shop({ intervalMs: 300 }, [{ ...unedited, path: '/copy' }]))
+  expect(await responders(gateway)).toBe('well')
   await reload(gateway)
   await until('the old process has ended', () => !gateway.isRunning)
   expect(await responders(gateway)).toBe('well')

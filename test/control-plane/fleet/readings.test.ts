@@ -26,10 +26,7 @@ test('silent gateways are awaited until the timeout, with a bounded number of re
     gateways: {
       broadcast(lineOf) {
         lines.push(String(lineOf('default')))
-        return new Map([
-          ['gw1', 'default'],
-          ['gw2', 'default'],
-        ])
+        return ['gw1', 'gw1'].map((name) => ({ name, group: 'default' }))
       },
     },
   })
@@ -38,7 +35,7 @@ test('silent gateways are awaited until the timeout, with a bounded number of re
 
   const asks = lines.map((line) => JSON.parse(line).ask as string)
   service.recordResponse(asks[0] ?? '', { gateway: 'gw1', readings: [] })
-  service.recordResponse(asks[0] ?? '', { gateway: 'gw2', readings: [] })
+  service.recordResponse(asks[0] ?? '', { gateway: 'gw1', readings: [] })
   expect(await reading[0]).toHaveLength(2)
   service.recordResponse(asks[1] ?? '', { gateway: 'gw1', readings: [] })
   for (const over of timers.splice(0)) over()

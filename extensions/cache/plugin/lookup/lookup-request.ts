@@ -68,9 +68,12 @@ export function buildLookupRequest(
   }
 }
 
-/** Whether the definition of the request's upstream lists the target with this origin. */
+/** Whether the definition of the request's upstream lists the target with this origin, with a weight above 0. */
 export function listsTarget({ context }: LookupRequest, origin: string): boolean {
-  return context.upstream?.targets.some((target) => target.origin === origin) === true
+  return (
+    context.upstream?.targets.some((target) => target.origin === origin && target.weight > 0) ===
+    true
+  )
 }
 
 /** Fields that affect whether and how a stored response is used. Most requests for cached responses have none of them. */

@@ -37,6 +37,14 @@ test('a response stays when a target is added, and goes with its own target', as
   expect([await get(), await get()]).toEqual(['green 1', 'green 1'])
 })
 
+test('a response goes when its target gets the weight 0', async () => {
+  const { blue, green, gateway, get } = await start()
+  expect(await get()).toBe('blue 1')
+  const weighted = [{ url: blue.url, weight: 0 }, { url: green.url }]
+  gateway.adopt(api('shop', '/', { targets: weighted }, CACHED))
+  expect(await get()).toBe('green 1')
+})
+
 test('a deleted API leaves nothing behind', async () => {
   const { blue, gateway, get, point } = await start()
   expect(await get()).toBe('blue 1')

@@ -59,7 +59,7 @@ export function describeNextSteps({ abortedRollouts }: RefoundResult, since: str
     (id) => `rollout ${id} was aborted: start it again if you still need it\n`,
   )
   return `${aborted.join('')}All changes since ${since} are undone, including revocations.
-Gateways that have later changes keep serving them. When they have connected, "raftway gateways confirm --all" lists the
+Gateways that have later changes keep serving them. When they have connected, "raftway gateway confirm --all" lists the
 differences, and can repeat the revocations of Consumers and their credentials.
 Gateways do not know the following, so check it yourself:
   - Tokens and Revocations: revoke again what you had revoked or deleted, and replace the Tokens that were created later

@@ -8,6 +8,8 @@ import { withClient, CONTROL_OPTION, type ClientArguments } from './client-optio
 import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import { printable, OUTPUT_OPTION, printResult } from '#shared/command/output.ts'
+import { formatDuration } from '#shared/text/duration.ts'
+import { readDuration } from './start/option-values.ts'
 
 const STOPPED_NAMED_MAX = 20
 
@@ -18,9 +20,9 @@ export const WAIT_OPTIONS = {
     describe:
       'wait until the gateways of the affected groups serve the change; exit 6 if some may not',
   },
-  'timeout-ms': {
-    type: 'number',
-    default: 30_000,
+  timeout: {
+    type: 'string',
+    default: '30s',
     describe: 'how long --wait waits; after that, exit 6 with the gateways that are behind',
   },
 } as const satisfies OptionSpecs
@@ -42,9 +44,9 @@ export async function writeAndWait<C extends WriteContract>(
   input: CallInput<C>,
   args: WaitArguments,
 ): Promise<ResponseOf<C>> {
-  const timeoutMs = args['timeout-ms']
-  if (timeoutMs < 0 || timeoutMs > WAIT_APPLIED_MS_MAX) {
-    throw new UsageError(`--timeout-ms must be 0 to ${WAIT_APPLIED_MS_MAX} (WAIT_APPLIED_MS_MAX)`)
+  const timeoutMs = readDuration('--timeout', args.timeout, 0)
+  if (timeoutMs > WAIT_APPLIED_MS_MAX) {
+    throw new UsageError(`--timeout must be at most ${formatDuration(WAIT_APPLIED_MS_MAX)}`)
   }
   const query = { ...input.query, wait: 'applied', timeoutMs }
   const response =
@@ -104,7 +106,7 @@ export function reportRollout(rollout: Rollout | undefined, terminal: Terminal):
     const more = stopped.length > names.length ? ` and ${stopped.length - names.length} more` : ''
     terminal.log(
       `  stopped without this change: ${names.join(', ')}${more}. A gateway that restarts and reaches no node serves its stored ` +
-        'config, unless that is older than its --stored-config-max-age. If one is permanently gone: raftway gateways forget NAME',
+        'config, unless that is older than its --stored-config-max-age. If one is permanently gone: raftway gateway forget NAME',
     )
   }
   return behind.length === 0 ? EXIT.ok : EXIT.unavailable

@@ -26,7 +26,8 @@ export async function runCommandLine(
   let commands: readonly Command[]
   try {
     await usePlugins(argv)
-    commands = await loadCommands(argv[argv[0] === COMPLETE && argv.length > 2 ? 1 : 0])
+    const isCompleting = argv[0] === COMPLETE && argv.length > 2
+    commands = await (isCompleting ? loadCommands(argv[1]) : loadCommands(argv[0], argv[1]))
   } catch (error) {
     // The user's own plugins may fail to load.
     return report(error, '', terminal)

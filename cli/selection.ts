@@ -72,7 +72,11 @@ export function prunable(args: SelectionArguments, files: readonly Comparable[])
   }
 }
 
-function hasLabels({ labels = {} }: Comparable, wanted: readonly string[] = []): boolean {
+/** Whether something has all the labels of `--label`. */
+export function hasLabels(
+  { labels = {} }: Pick<Comparable, 'labels'>,
+  wanted: readonly string[] = [],
+): boolean {
   return wanted.every((text) => {
     const [key = '', value] = text.split(/=(.*)/s)
     return Object.hasOwn(labels, key) && (value === undefined || labels[key] === value)

@@ -67,7 +67,7 @@ export async function restore(options: {
       revision: revision ?? header.revision + REVISION_BUMP,
       // The same on every founder.
       atMs: Date.parse(header.createdAt),
-      author: 'raftway snapshot restore',
+      author: 'raftway backup restore',
       message: `restored from revision ${header.revision} of cluster ${header.clusterId}`,
     }),
   })

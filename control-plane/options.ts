@@ -172,21 +172,21 @@ const OWN_OPTIONS = {
       'how long a node without a leader accepts enrolled gateways and reusable tokens; 0s switches that off',
   },
   tickMs: {
-    type: 'integer',
+    type: 'duration',
     default: TICK_MS_DEFAULT,
     min: 1,
     max: 1_000,
     description: 'time between two ticks of the consensus clock',
   },
   heartbeatMs: {
-    type: 'integer',
+    type: 'duration',
     default: HEARTBEAT_MS_DEFAULT,
     min: 1,
     max: 10_000,
     description: 'time between two heartbeats of the leader',
   },
   electionMs: {
-    type: 'integer',
+    type: 'duration',
     default: ELECTION_MS_DEFAULT,
     min: 10,
     max: 60_000,
@@ -281,7 +281,7 @@ function clusterRules(options: SettingsOf<typeof OWN_OPTIONS>): readonly OptionR
   const { api, peer, advertiseApi, advertisePeer } = options
   const listed = new Set(join).size
   return [
-    ['heartbeatMs', heartbeatMs >= tickMs, 'must be at least --tick-ms'],
+    ['heartbeatMs', heartbeatMs >= tickMs, 'must be at least --tick'],
     [
       'electionMs',
       electionMs >= 3 * heartbeatMs,

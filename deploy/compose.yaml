@@ -30,7 +30,7 @@ x-node: &node
     RAFTWAY_ANALYTICS: ${SCALE_OUT_ANALYTICS:-on}
     RAFTWAY_API_HOSTS: n1,n2,n3,localhost
   healthcheck: &healthcheck
-    test: [CMD, /usr/bin/raftway, health, --ready]
+    test: [CMD, /usr/bin/raftway, server, health, --ready]
     interval: 5s
     start_period: 30s
 
@@ -43,7 +43,7 @@ x-gateway: &gateway
     RAFTWAY_STATUS_HOSTS: gw1,gw2,127.0.0.1
   healthcheck:
     <<: *healthcheck
-    test: [CMD, /usr/bin/raftway, health, --ready, 'http://127.0.0.1:8081']
+    test: [CMD, /usr/bin/raftway, gateway, health, --ready]
   stop_grace_period: 45s
 
 services:

@@ -17,7 +17,7 @@ export interface Extension {
   readonly kinds?: ExtensionKinds
   /** Add their types to the interface `Plugins`. */
   readonly plugins?: readonly Plugin[]
-  /** Commands, by their first word. */
+  /** Commands, by their first word, or by their first two if they are added to a group such as `cluster`. */
   readonly commands?: Readonly<Record<string, () => Promise<readonly Command[]>>>
   /** The events that it derives from revisions, with the service `revisionEvents`. Add them to the interface `RevisionEvents`. */
   readonly events?: readonly string[]

@@ -701,7 +701,7 @@ const GATEWAY = {
   from: ['bin/modules.ts', 'gateway/process/worker.ts', 'gateway/process/supervisor.ts'],
   filesMin: 100,
 }
-const GET = { from: ['bin/main.ts', 'bin/modules.ts', 'cli/commands/definitions.ts'], filesMin: 30 }
+const GET = { from: ['bin/main.ts', 'bin/modules.ts', 'cli/commands/get.ts'], filesMin: 30 }
 const ENTRIES = {
   from: sources
     .map(({ path }) => path)

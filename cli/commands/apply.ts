@@ -6,7 +6,14 @@ import type { Issue } from '#shared/errors.ts'
 import { CONTROL_OPTION, withClient } from '../client-options.ts'
 import { splitIntoBatches, checkTogether, type WrittenOperation } from '../batches.ts'
 import type { ControlClient } from '../client.ts'
-import { defineCommand, type Terminal } from '#shared/command/command.ts'
+import {
+  defineCommand,
+  type ArgumentsOf,
+  type Command,
+  type OptionSpecs,
+  type Terminal,
+} from '#shared/command/command.ts'
+import { SERVICES } from '../extensions.ts'
 import { loadDefinitions, FILE_OPTION, requireFiles } from '../documents/load-definitions.ts'
 import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
 import { ApiProblem, InvalidInput, UsageError } from '#shared/command/failures.ts'
@@ -44,6 +51,30 @@ type ApplyArguments = WaitArguments &
     readonly output: 'text' | 'json'
   }
 
+/** A place other than the cluster that an extension lets `raftway apply` write to. */
+export type ApplyDestination = {
+  readonly options: OptionSpecs
+  /** The options that only `--help-all` shows. */
+  readonly tuning: readonly string[]
+  readonly examples: Command['examples']
+  /** Returns what runs in place of the usual command. Null: the arguments do not ask for this destination. Throws UsageError. */
+  prepare(
+    args: ApplyArguments & ArgumentsOf<typeof FILE_OPTION>,
+  ): ((terminal: Terminal) => Promise<ExitCode>) | null
+}
+
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In commands: loads a destination for `raftway apply`. */
+    applyDestination: () => Promise<ApplyDestination>
+  }
+}
+
+const DESTINATIONS = await Promise.all(SERVICES.findAll('applyDestination').map((load) => load()))
+const DESTINATION_OPTIONS = Object.fromEntries(
+  DESTINATIONS.flatMap(({ options }) => Object.entries(options)),
+)
+
 /** `raftway apply`: makes the cluster's definitions match files, in one transaction. */
 export const APPLY_COMMANDS = [
   defineCommand({
@@ -56,12 +87,10 @@ export const APPLY_COMMANDS = [
         'raftway apply -f definitions/ --rollout 10,50 --bake 2m',
         'Try it on 10 % of the gateways, then on 50 %',
       ],
-      [
-        'raftway export | raftway apply -f -',
-        'Changes nothing: an export matches the current config',
-      ],
+      ...DESTINATIONS.flatMap(({ examples }) => examples),
     ],
     positionals: {},
+    tuning: DESTINATIONS.flatMap(({ tuning }) => tuning),
     options: {
       ...FILE_OPTION,
       ...PRUNE_OPTIONS,
@@ -82,10 +111,13 @@ export const APPLY_COMMANDS = [
       },
       ...WAIT_OPTIONS,
       ...ROLLOUT_OPTIONS,
+      ...(DESTINATION_OPTIONS as object),
       ...CONTROL_OPTION,
       ...OUTPUT_OPTION,
     },
     run: async (args, terminal) => {
+      const [elsewhere] = DESTINATIONS.flatMap((destination) => destination.prepare(args) ?? [])
+      if (elsewhere !== undefined) return elsewhere(terminal)
       if (args.prune !== true && (args.kinds ?? args.label) !== undefined) {
         throw new UsageError(
           '--kinds and --label select what --prune may delete, not what is applied: add --prune, or omit them',

@@ -20,7 +20,7 @@ import { definitionYaml } from '#shared/text/definition-yaml.ts'
 import { withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
 import { loadDefinitions } from '../documents/load-definitions.ts'
-import { readKind } from '../parse/kind-argument.ts'
+import { readReference } from '../parse/kind-argument.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
 import { reportWrite, WRITE_OPTIONS, writeAndWait } from '../rollout.ts'
 import { withPlaces } from './apply.ts'
@@ -51,19 +51,19 @@ type TransactionResponse = ResponseOf<typeof CONFIG.transact>
 /** `raftway edit`: changes one definition in the user's editor. */
 export const EDIT_COMMANDS = [
   defineCommand({
-    usage: 'edit <kind> <name>',
+    usage: 'edit <kind> [name]',
     summary: 'Change a definition in your editor',
     examples: [
       ['raftway edit api petstore --wait', 'Opens $VISUAL or $EDITOR, and applies what you save'],
       ["raftway edit plan gold -m 'double the limit'", 'With a reason for the history'],
     ],
     positionals: {
-      kind: { describe: 'api, upstream …', required: true },
-      name: { describe: 'the definition', required: true },
+      kind: { describe: 'api, upstream …, or KIND/NAME', required: true },
+      name: { describe: 'the definition' },
     },
     options: OPTIONS,
     run: (args, terminal) => {
-      const [kind, name] = [readKind(args.kind), args.name]
+      const { kind, name } = readReference(args.kind, args.name)
       if (writerOf(kind) !== null)
         throw new UsageError(`a ${kind} cannot be edited: nodes write it`)
       if (isAccessKind(kind) && args.access !== true)

@@ -84,15 +84,15 @@ export const GATEWAY_COMMANDS = [
         'ready-check',
         'forget-after',
         'stop-delay',
-        'drain-ms',
-        'route-drain-ms',
+        'drain',
+        'route-drain',
         'share-port',
       ],
       'Limits on clients': [
-        'client-head-ms',
-        'client-idle-ms',
+        'client-head',
+        'client-idle',
         'client-body-rate',
-        'client-keep-alive-ms',
+        'client-keep-alive',
         'client-requests',
         'client-connections',
         'client-address-connections',
@@ -100,7 +100,7 @@ export const GATEWAY_COMMANDS = [
         'client-head-fields',
         'client-target-bytes',
       ],
-      'Rate limits and overload': ['limit-counters', 'shed-late-ms'],
+      'Rate limits and overload': ['limit-counters', 'shed-late'],
       'What definitions may access': [
         'deny-targets',
         'allow-files',
@@ -119,6 +119,13 @@ export const GATEWAY_COMMANDS = [
       ],
       'Metrics and traces': ['metrics'],
     },
+    tuning:
+      `local-control learn-members stored-config-max-age seal-key https-certificate http2 stream-host status-hosts
+      client-address-from proxy-protocol forget-after route-drain share-port client-head client-idle client-body-rate client-keep-alive
+      client-requests client-connections client-address-connections client-head-bytes client-head-fields client-target-bytes shed-late
+      limit-counters redis-answer deny-targets allow-files allow-sockets aws-hosts kubeconfig country-database records-disk-mib
+      access-log-query access-log-sample access-log-max-size access-log-keep metrics otlp-sample advertise-mesh outbound-hosts
+      cache-memory-mib cache-disk-mib`.split(/\s+/),
     options: {
       ...toFlags(GATEWAY_OPTIONS),
       // Repeated, as in other commands.

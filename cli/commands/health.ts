@@ -2,7 +2,8 @@ import { httpRequest } from '#shared/net/http-client.ts'
 import { describeError } from '#shared/errors.ts'
 import { tlsMismatch } from '#shared/net/tls-mismatch.ts'
 import { readControlUrls } from '../client-options.ts'
-import { defineCommand } from '#shared/command/command.ts'
+import { readDuration } from '../start/option-values.ts'
+import { defineCommand, type Command } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
@@ -11,48 +12,52 @@ import { asObject, tryParseJson } from '#shared/text/json.ts'
 /** Maximum response size that is read. A longer response does not come from Raftway. */
 const BODY_BYTES_MAX = 64 * 1024
 
-/** `raftway health`: lets containers and service managers check a process without a shell or curl. */
-export const HEALTH_COMMANDS = [
-  defineCommand({
-    usage: 'health [url]',
-    summary: 'Check a node or a gateway; exit 6 if it is unhealthy',
+/** `raftway server health`. */
+export const SERVER_HEALTH = defineHealth('server', {
+  subject: 'a node',
+  port: 'its API',
+  url: 'http://127.0.0.1:7400',
+  readiness: 'Does it have a leader, and is it up to date?',
+})
+
+/** `raftway gateway health`. */
+export const GATEWAY_HEALTH = defineHealth('gateway', {
+  subject: 'a gateway',
+  port: 'its status port',
+  url: 'http://127.0.0.1:8081',
+  readiness: 'Does it have a config?',
+})
+
+/** Lets containers and service managers check a process without a shell or curl. */
+function defineHealth(
+  word: string,
+  texts: Record<'subject' | 'port' | 'url' | 'readiness', string>,
+): Command {
+  return defineCommand({
+    usage: `${word} health [url]`,
+    summary: `Check ${texts.subject}; exit 6 if it is unhealthy`,
     examples: [
-      ['raftway health', 'Is the node on this machine up?'],
-      [
-        'raftway health --ready https://127.0.0.1:7400',
-        'Does it have a leader, and is it up to date?',
-      ],
-      [
-        'raftway health --ready http://127.0.0.1:8081',
-        'Does the gateway with this status port have a config?',
-      ],
+      [`raftway ${word} health`, 'Is the one on this machine up?'],
+      [`raftway ${word} health --ready ${texts.url}`, texts.readiness],
     ],
-    positionals: {
-      url: {
-        describe: 'API of a node, or status port of a gateway; default http://127.0.0.1:7400',
-      },
-    },
+    positionals: { url: { describe: `${texts.port}; default ${texts.url}` } },
     options: {
-      ready: {
-        type: 'boolean',
-        describe: 'check readiness, not only liveness',
-      },
-      'timeout-ms': { type: 'number', default: 5_000, describe: 'how long to wait for a response' },
+      ready: { type: 'boolean', describe: 'check readiness, not only liveness' },
+      timeout: { type: 'string', default: '5s', describe: 'how long to wait for a response' },
       ...OUTPUT_OPTION,
     },
     run: async (args, terminal) => {
-      const [url = '', ...others] = readControlUrls(args.url ?? 'http://127.0.0.1:7400', 'the URL')
-      if (others.length > 0) throw new UsageError('raftway health checks one URL at a time')
-      if (args['timeout-ms'] < 1) throw new UsageError('--timeout-ms must be at least 1')
+      const [url = '', ...others] = readControlUrls(args.url ?? texts.url, 'the URL')
+      if (others.length > 0) throw new UsageError('specify one URL at a time')
       const path = args.ready === true ? '/readyz' : '/healthz'
-      const found = await probe(`${url}${path}`, args['timeout-ms'])
+      const found = await probe(`${url}${path}`, readDuration('--timeout', args.timeout))
       if (args.output === 'json') printJson(terminal, { url, ...found })
       else if (found.healthy) terminal.out(`${found.reason}\n`)
       else terminal.log(`${url}: ${found.reason}`)
       return found.healthy ? EXIT.ok : EXIT.unavailable
     },
-  }),
-]
+  })
+}
 
 type Health = { readonly healthy: boolean; readonly reason: string }
 

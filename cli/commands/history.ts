@@ -2,18 +2,14 @@ import { CONFIG, type History, type RegainedCredential } from '#shared/api/confi
 import type { WrittenMany } from '#shared/api/common.ts'
 import { PAGE_ITEMS_MAX } from '#shared/limits.ts'
 import { CONTROL_OPTION, callOnce } from '../client-options.ts'
-import { defineCommand, type Terminal } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
+import { defineCommand, type ArgumentsOf, type Terminal } from '#shared/command/command.ts'
+import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
 import { UsageError } from '#shared/command/failures.ts'
-import { readKind } from '../parse/kind-argument.ts'
+import { readKind, splitReference } from '../parse/kind-argument.ts'
 import { printJson, OUTPUT_OPTION, printable } from '#shared/command/output.ts'
 import { regainedText } from '../render/regained.ts'
 import { renderTable } from '../render/table.ts'
 import { reportRollout, writeOnce, WRITE_OPTIONS } from '../rollout.ts'
-
-const MESSAGE_OPTION = {
-  message: { type: 'string', alias: 'm', describe: 'reason for the change, shown in the history' },
-} as const
 
 /** `raftway history`. */
 export const HISTORY_COMMANDS = [
@@ -49,11 +45,12 @@ export const HISTORY_COMMANDS = [
       ...OUTPUT_OPTION,
     },
     run: async (args, terminal) => {
-      const { name, limit, before, author, search } = args
+      const { limit, before, author, search } = args
+      const [word, name] = splitReference(args.kind, args.name)
       if (limit < 1 || limit > PAGE_ITEMS_MAX) {
         throw new UsageError(`--limit must be 1 to ${PAGE_ITEMS_MAX} (PAGE_ITEMS_MAX)`)
       }
-      const kind = args.kind === undefined ? undefined : readKind(args.kind)
+      const kind = word === undefined ? undefined : readKind(word)
       const selfService = args['self-service'] === true ? 'true' : undefined
       const history = await callOnce(args, terminal, CONFIG.getHistory, {
         query: { kind, name, limit, before, author, search, selfService },
@@ -71,107 +68,114 @@ export const HISTORY_COMMANDS = [
   }),
 ]
 
-/** `raftway rollback`. */
-export const ROLLBACK_COMMANDS = [
-  defineCommand({
-    usage: 'rollback <revision>',
-    summary: 'Restore the config of an earlier revision, as a new revision',
-    examples: [
-      [
-        'raftway rollback 12 --wait -m "prices were wrong"',
-        'Roll back to revision 12, and wait for all gateways',
-      ],
-      ['raftway rollback 12 --access --dry-run', 'Which keys would work again?'],
-    ],
-    positionals: { revision: { describe: 'the revision to restore', required: true } },
-    options: {
-      access: {
-        type: 'boolean',
-        describe:
-          'also restore keys that were revoked since, Consumers that were disabled or deleted, and earlier Secrets; ' +
-          'each is listed. Keys and Consumers created since are deleted',
-      },
-      ...MESSAGE_OPTION,
-      'if-revision': {
-        type: 'number',
-        describe: 'roll back only if the config is still at this revision',
-      },
-      'dry-run': { type: 'boolean', describe: 'check everything and print what would change' },
-      ...WRITE_OPTIONS,
-    },
-    run: async (args, terminal) => {
-      const revision = readRevision(args.revision)
-      const isDry = args['dry-run'] === true
-      const response = await writeOnce(args, terminal, CONFIG.rollBack, {
-        query: { dryRun: isDry },
-        body: {
-          revision,
-          access: args.access,
-          message: args.message,
-          ifConfigRevision: args['if-revision'],
-        },
-      })
-      if (args.output === 'json') {
-        printJson(terminal, response)
-      } else {
-        printRestored(response.results, terminal)
-        for (const each of response.access ?? [])
-          terminal.out(`${regainedText(each)} works again\n`)
-        for (const each of response.shutOut ?? [])
-          terminal.out(`${regainedText(each)} no longer works\n`)
-        reportWithheld(response.withheld ?? [], terminal)
-        const nothing = response.results.length === 0
-        if (nothing) terminal.log(`nothing to do: the config already matches revision ${revision}`)
-        else if (isDry) terminal.log('dry run: nothing was changed')
-        else terminal.log(`as at revision ${revision}, in revision ${response.revision}`)
-      }
-      return reportRollout(response.rollout, terminal)
-    },
-  }),
-]
+const REVERT_OPTIONS = {
+  to: {
+    type: 'string',
+    isFlagOnly: true,
+    describe: 'restore the whole config of this revision, which undoes all later ones',
+  },
+  access: {
+    type: 'boolean',
+    describe:
+      'with --to: also restore keys that were revoked since, Consumers that were disabled or deleted, and earlier Secrets; ' +
+      'each is listed. Keys and Consumers created since are deleted',
+  },
+  'if-revision': {
+    type: 'number',
+    describe: 'with --to: only if the config is still at this revision',
+  },
+  message: { type: 'string', alias: 'm', describe: 'reason for the change, shown in the history' },
+  'dry-run': { type: 'boolean', describe: 'check everything and print what would change' },
+  ...WRITE_OPTIONS,
+} as const
+
+type RevertArguments = ArgumentsOf<typeof REVERT_OPTIONS>
 
 /** `raftway revert`. */
 export const REVERT_COMMANDS = [
   defineCommand({
-    usage: 'revert <revision>',
-    summary: 'Undo the changes of one revision and keep later ones, as a new revision',
+    usage: 'revert [revision]',
+    summary: 'Undo one revision, or go back to an earlier one, as a new revision',
     examples: [
-      ['raftway revert 12 --wait -m "wrong path"', 'Undo revision 12, and wait for all gateways'],
-      ['raftway revert 12 --dry-run', 'What would change?'],
+      ['raftway revert 12 --wait -m "wrong path"', 'Undo revision 12, and keep later ones'],
+      ['raftway revert --to 12 --wait', 'Undo everything after revision 12'],
+      ['raftway revert --to 12 --access --dry-run', 'Which keys would work again?'],
     ],
-    positionals: { revision: { describe: 'the revision to undo', required: true } },
-    options: {
-      ...MESSAGE_OPTION,
-      'dry-run': { type: 'boolean', describe: 'check everything and print what would change' },
-      ...WRITE_OPTIONS,
-    },
-    run: async (args, terminal) => {
-      const revision = readRevision(args.revision)
-      const isDry = args['dry-run'] === true
-      const response = await writeOnce(args, terminal, CONFIG.revert, {
-        query: { dryRun: isDry },
-        body: { revision, message: args.message ?? `revert revision ${revision}` },
-      })
-      if (args.output === 'json') {
-        printJson(terminal, response)
-      } else {
-        printRestored(response.results, terminal)
-        if (response.kept.length > 0)
-          terminal.log(
-            `changes of access are not reverted: ${printable(abbreviateNames(response.kept))}`,
-          )
-        if (response.managed !== undefined)
-          terminal.log(
-            `managed by another program, and not reverted: ${printable(abbreviateNames(response.managed))}`,
-          )
-        if (response.unchanged) terminal.log(`nothing to undo in revision ${revision}`)
-        else if (isDry) terminal.log('dry run: nothing was changed')
-        else terminal.log(`reverted revision ${revision}, in revision ${response.revision}`)
-      }
-      return reportRollout(response.rollout, terminal)
+    positionals: { revision: { describe: 'the revision to undo; `raftway history` lists them' } },
+    options: REVERT_OPTIONS,
+    run: ({ revision, ...args }, terminal) => {
+      if (revision === undefined && args.to !== undefined)
+        return rollBack(readRevision(args.to), args, terminal)
+      if (revision === undefined || args.to !== undefined)
+        throw new UsageError(
+          'specify either the revision to undo, or --to with the revision to go back to',
+        )
+      if (args.access === true || args['if-revision'] !== undefined)
+        throw new UsageError('--access and --if-revision need --to')
+      return revert(readRevision(revision), args, terminal)
     },
   }),
 ]
+
+async function rollBack(
+  revision: number,
+  args: RevertArguments,
+  terminal: Terminal,
+): Promise<ExitCode> {
+  const isDry = args['dry-run'] === true
+  const response = await writeOnce(args, terminal, CONFIG.rollBack, {
+    query: { dryRun: isDry },
+    body: {
+      revision,
+      access: args.access,
+      message: args.message,
+      ifConfigRevision: args['if-revision'],
+    },
+  })
+  if (args.output === 'json') {
+    printJson(terminal, response)
+  } else {
+    printRestored(response.results, terminal)
+    for (const each of response.access ?? []) terminal.out(`${regainedText(each)} works again\n`)
+    for (const each of response.shutOut ?? [])
+      terminal.out(`${regainedText(each)} no longer works\n`)
+    reportWithheld(response.withheld ?? [], terminal)
+    const nothing = response.results.length === 0
+    if (nothing) terminal.log(`nothing to do: the config already matches revision ${revision}`)
+    else if (isDry) terminal.log('dry run: nothing was changed')
+    else terminal.log(`as at revision ${revision}, in revision ${response.revision}`)
+  }
+  return reportRollout(response.rollout, terminal)
+}
+
+async function revert(
+  revision: number,
+  args: RevertArguments,
+  terminal: Terminal,
+): Promise<ExitCode> {
+  const isDry = args['dry-run'] === true
+  const response = await writeOnce(args, terminal, CONFIG.revert, {
+    query: { dryRun: isDry },
+    body: { revision, message: args.message ?? `revert revision ${revision}` },
+  })
+  if (args.output === 'json') {
+    printJson(terminal, response)
+  } else {
+    printRestored(response.results, terminal)
+    if (response.kept.length > 0)
+      terminal.log(
+        `changes of access are not reverted: ${printable(abbreviateNames(response.kept))}`,
+      )
+    if (response.managed !== undefined)
+      terminal.log(
+        `managed by another program, and not reverted: ${printable(abbreviateNames(response.managed))}`,
+      )
+    if (response.unchanged) terminal.log(`nothing to undo in revision ${revision}`)
+    else if (isDry) terminal.log('dry run: nothing was changed')
+    else terminal.log(`reverted revision ${revision}, in revision ${response.revision}`)
+  }
+  return reportRollout(response.rollout, terminal)
+}
 
 function printRestored(results: WrittenMany['results'], terminal: Terminal): void {
   for (const { op, kind, name } of results)
@@ -200,7 +204,8 @@ function abbreviateNames(names: readonly string[]): string {
 
 const CHANGES_SHOWN = 3
 
-function historyTable({ items }: History): string {
+/** One row for each revision. */
+export function historyTable({ items }: History): string {
   return renderTable(
     ['REVISION', 'AT', 'AUTHOR', 'CHANGES', 'MESSAGE'],
     items.map(({ revision, at, author, message, changes }) => {

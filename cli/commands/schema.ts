@@ -1,10 +1,10 @@
 import { catalog } from '#shared/plugins/catalog.ts'
 import { stringify } from 'yaml'
 import { kindSchema } from '#shared/definitions/spec-schemas.ts'
-import { KIND_NAMES, parseKind, KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { parseKind, KINDS, type Kind } from '#shared/definitions/kinds.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
-import { readKind } from '../parse/kind-argument.ts'
+import { readKind, WRITABLE_KINDS } from '../parse/kind-argument.ts'
 import { printJson } from '#shared/command/output.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
 import { collectFields, renderFields, schemaAt, type Schema } from '../render/schema-fields.ts'
@@ -27,7 +27,7 @@ export const SCHEMA_COMMANDS = [
       kind: {
         describe: 'api, upstream …, or a plugin; without it, all kinds',
         completes: async () => [
-          ...KIND_NAMES.map((kind) => kind.toLowerCase()),
+          ...WRITABLE_KINDS.map((kind) => kind.toLowerCase()),
           ...catalog().names,
         ],
       },
@@ -58,7 +58,7 @@ export const SCHEMA_COMMANDS = [
           terminal.out(stringify(schema, { aliasDuplicateObjects: false }))
         else printJson(terminal, schema)
       } else if (place === null) {
-        const rows = KIND_NAMES.map((name) => [name, KINDS[name].plural, KINDS[name].summary])
+        const rows = WRITABLE_KINDS.map((name) => [name, KINDS[name].plural, KINDS[name].summary])
         terminal.out(renderTable(['KIND', 'PLURAL', 'DESCRIPTION'], rows))
       } else {
         const { kind, path } = place

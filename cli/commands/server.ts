@@ -67,8 +67,13 @@ const START = defineCommand({
     ],
     TLS: ['tls', 'api-cert', 'api-key', 'cert-lifetime'],
     Disk: ['heal-corrupt', 'disk-reserve', 'scrub-rate'],
-    'Raft timing': ['tick-ms', 'heartbeat-ms', 'election-ms'],
+    'Raft timing': ['tick', 'heartbeat', 'election'],
   },
+  tuning:
+    `learner rejoin api-hosts deny-targets open-metrics cert-lifetime dns-server remove-dead-after remove-dead-min
+    forget-gateways-after leaderless-grace tick heartbeat election heal-corrupt disk-reserve scrub-rate analytics-size analytics-addresses
+    analytics-omit analytics-countries analytics-password-file analytics-ca analytics-engine analytics-writers backup-every backup-keep
+    mesh-domain mesh-certificate-lifetime secret-refresh derive-admin-token`.split(/\s+/),
   options: {
     ...toFlags(NODE_OPTIONS),
     ...PLUGINS_OPTION,

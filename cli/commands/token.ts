@@ -23,7 +23,8 @@ import { ApiProblem, CommandFailure, UsageError } from '#shared/command/failures
 import { readKind } from '../parse/kind-argument.ts'
 import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
 import { renderTable } from '../render/table.ts'
-import { listAll } from './definitions.ts'
+import { readDuration } from '../start/option-values.ts'
+import { listAll } from '../definitions.ts'
 
 const OPTIONS = { ...CONTROL_OPTION, ...OUTPUT_OPTION } as const
 
@@ -107,7 +108,10 @@ const CREATE = defineCommand({
     const secret = randomBytes(TOKEN_SECRET_BYTES).toString('base64url')
     const name = args.name ?? `${role}-${randomBytes(4).toString('hex')}`
     const scope = buildScope(args['only-label'], args.hosts)
-    const expiresAt = args.ttl === undefined ? undefined : computeExpiry(args.ttl, Date.now())
+    const expiresAt =
+      args.ttl === undefined
+        ? undefined
+        : new Date(Date.now() + readDuration('--ttl', args.ttl)).toISOString()
     const spec: TokenSpec = {
       role,
       hash: hashOfSecret(secret),
@@ -327,21 +331,6 @@ async function find(client: ControlClient, name: string): Promise<DefinitionResp
 
 /** `raftway token …`: manages who may call the API. */
 export const TOKEN_COMMANDS = [CREATE, LIST, REVOKE]
-
-const UNIT_MS: Readonly<Record<string, number>> = {
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-}
-
-/** Converts a lifetime such as `90d` to an expiry in UTC. Throws UsageError. */
-function computeExpiry(ttl: string, nowMs: number): string {
-  const [, count = '', unit = ''] = /^([1-9]\d{0,5})([smhd])$/.exec(ttl) ?? []
-  const ms = Number(count) * (UNIT_MS[unit] ?? 0)
-  if (ms === 0) throw new UsageError('--ttl must be a number with s, m, h or d, such as 90d')
-  return new Date(nowMs + ms).toISOString()
-}
 
 /** Returns the scope of a token. Undefined: all definitions. Throws UsageError. */
 function buildScope(

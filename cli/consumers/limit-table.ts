@@ -1,6 +1,7 @@
 import type { ConsumerUsage } from '#shared/api/consumers.ts'
 import { renderTable } from '../render/table.ts'
-import { amountCell, onlyText, sourceText, timeText, unitText } from './words.ts'
+import { formatDuration } from '#shared/text/duration.ts'
+import { amountCell, onlyText, sourceText, unitText } from './words.ts'
 
 type Limit = ConsumerUsage['limits'][number]
 type Usage = NonNullable<Limit['usage']>[number]
@@ -17,7 +18,7 @@ export function limitTable(limits: readonly Limit[], currency: string): string {
         limit.limit === undefined
           ? 'unlimited'
           : amountCell(limit.limit, unitText(limit.count, currency)),
-        limit.windowMs === undefined ? '' : timeText(limit.windowMs),
+        limit.windowMs === undefined ? '' : formatDuration(limit.windowMs),
         limit.bucket ?? '',
         ...cells,
         onlyText(limit.only),
@@ -54,7 +55,7 @@ function buildLines({ by, limit, usage }: Limit): readonly Line[] {
 /** Formats a time in whole units of the largest that fits, rounded up. */
 function aboutText(seconds: number): string {
   const size = [86_400, 3_600, 60].find((each) => seconds >= each) ?? 1
-  return timeText(Math.ceil(seconds / size) * size * 1_000)
+  return formatDuration(Math.ceil(seconds / size) * size * 1_000)
 }
 
 function placeText({ gateway, worker }: Pick<Usage, 'gateway' | 'worker'>): string {

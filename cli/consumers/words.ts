@@ -35,17 +35,3 @@ export function onlyText(only: Quota['only'] = []): string {
     )
     .join('; ')
 }
-
-const UNITS = [
-  ['d', 86_400_000],
-  ['h', 3_600_000],
-  ['m', 60_000],
-  ['s', 1_000],
-  ['ms', 1],
-] as const
-
-/** Formats a time in the largest unit that divides it. */
-export function timeText(ms: number): string {
-  const [unit, size] = UNITS.find(([, each]) => ms % each === 0) ?? ['ms', 1]
-  return `${ms / size}${unit}`
-}

@@ -192,7 +192,7 @@ export class DevSession {
         'https-certificate': join(this.#dataDir, LOCAL_PAIR_FILE),
         status: `127.0.0.1:${status}`,
         control: controlUrls(this.#plan),
-        'drain-ms': String(DRAIN_MS),
+        drain: String(DRAIN_MS),
       }
       const files = this.#files.flatMap((root) => ['--files', root])
       return { name, status, args: ['gateway', 'start', ...flags(options), ...files] }
@@ -213,7 +213,7 @@ export class DevSession {
         http: '127.0.0.1:0',
         status: `127.0.0.1:${status}`,
         control: controlUrls(this.#plan),
-        'drain-ms': String(DRAIN_MS),
+        drain: String(DRAIN_MS),
         ...own,
       }
       return { name, status, args: ['gateway', 'start', ...flags(options)] }

@@ -33,7 +33,7 @@ const ALARM_REMEDIES: Readonly<Record<string, string>> = {
   disk: 'Free some space in its data directory, or enlarge the volume.',
   join: 'See "If the nodes form separate clusters" in docs/operate/high-availability.md.',
   certificate: 'Synchronize the clocks, and check that its token is still valid.',
-  connection: 'Start the gateway again, or remove it with `raftway gateways forget`.',
+  connection: 'Start the gateway again, or remove it with `raftway gateway forget`.',
 }
 
 /** Returns the problems of an installation, errors first. Pure. */
@@ -234,7 +234,7 @@ function* checkGateways(fleet: Exclude<Installation['fleet'], ApiProblem>): Gene
       yield warning(
         'GATEWAY_UNCONFIRMED',
         message,
-        'Start it and run `raftway gateways confirm`, or forget it.',
+        'Start it and run `raftway gateway confirm`, or forget it.',
       )
     }
     yield* reportAlarms(`Gateway ${name}`, alarms)

@@ -1,9 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Command, Completes, Terminal } from '#shared/command/command.ts'
-import { KIND_NAMES, parseKind, KINDS } from '#shared/definitions/kinds.ts'
+import { parseKind, KINDS } from '#shared/definitions/kinds.ts'
 import { withClient, type ClientArguments } from '../client-options.ts'
 import { allContexts, readContexts } from '../contexts/context-file.ts'
 import { withoutOverruled } from '../contexts/precedence.ts'
+import { listSubcommands } from './command-tree.ts'
+import { WRITABLE_KINDS } from './kind-argument.ts'
 
 /** The shell is blocked while a node is asked for names. */
 const NAMES_MS_MAX = 2_000
@@ -50,9 +52,7 @@ export async function completeWords(
 }
 
 function nextWords(before: readonly string[], commands: readonly Command[]): readonly string[] {
-  const next = commands
-    .map(({ path }) => path.split(' '))
-    .flatMap((path) => (isPrefix(before, path) ? path.slice(before.length, before.length + 1) : []))
+  const next = listSubcommands({ commands }, before.join(' '))
   return before.length === 0 ? [...next, '--help', '--version'] : next
 }
 
@@ -66,7 +66,9 @@ async function afterCommand(
   const { open, positionals } = line
   if (open === null && current.startsWith('-'))
     return [...Object.keys(command.options), 'help'].map((name) => `--${name}`)
-  const name = open ?? Object.keys(command.positionals)[positionals.length] ?? ''
+  const names = Object.keys(command.positionals)
+  const list = names.find((each) => command.positionals[each]?.isList)
+  const name = open ?? names[positionals.length] ?? list ?? ''
   const choices = open === null ? undefined : command.options[open]?.choices
   if (choices !== undefined) return choices
   const spec = open === null ? command.positionals[name] : command.options[open]
@@ -83,21 +85,26 @@ function usualCompletion(
   name: string,
   positionals: readonly string[],
 ): Completes | undefined {
-  if (name === 'kind') return async ({ current }) => kindWords(current)
+  if (name === 'kind') return completeKind
   if (name === 'kinds')
-    return async ({ current }) => KIND_NAMES.map((kind) => current.replace(/[^,]*$/, kind))
+    return async ({ current }) => WRITABLE_KINDS.map((kind) => current.replace(/[^,]*$/, kind))
   // `server start --api` is an address.
   if (!('context' in command.options)) return undefined
-  if (name !== 'name') return BY_NAME[name]
+  if (name !== 'name' && name !== 'names') return BY_NAME[name]
   // `get api NAME`, or `consumer get NAME`.
-  const [first, verb] = command.path.split(' ')
+  const [first] = command.path.split(' ')
   if ('kind' in command.positionals) return positionals[0]
-  return verb === 'create' ? undefined : first
+  return command.path.endsWith(' create') ? undefined : first
 }
 
-/** Plurals are offered only once the singular is typed, so that the list stays short. */
-function kindWords(current: string): readonly string[] {
-  return KIND_NAMES.map((kind) =>
+/** Completes `KIND` or `KIND/NAME`. Plurals are offered only once the singular is typed, so that the list stays short. */
+export async function completeKind({
+  current,
+  namesOf,
+}: Parameters<Exclude<Completes, string>>[0]): Promise<readonly string[]> {
+  const [word = '', name] = current.split('/')
+  if (name !== undefined) return (await namesOf(word)).map((each) => `${word}/${each}`)
+  return WRITABLE_KINDS.map((kind) =>
     kind.toLowerCase().startsWith(current) ? kind.toLowerCase() : KINDS[kind].plural,
   )
 }
@@ -137,7 +144,7 @@ async function definitionNames(
     token: valueOf('token'),
     'token-file': valueOf('token-file'),
   }
-  const { listAll } = await import('../commands/definitions.ts')
+  const { listAll } = await import('../definitions.ts')
   const { items } = await withClient(args, { env, log: () => {} }, (client) =>
     Promise.race([
       listAll(client, kind, { consistency: 'stale' }),

@@ -1,6 +1,6 @@
 import type { Command, OptionSpec } from '#shared/command/command.ts'
 import { wrapped } from '../render/table.ts'
-import { findCommand, SECTIONS, type CommandTree } from './command-tree.ts'
+import { helpPath, SECTIONS, type CommandTree } from './command-tree.ts'
 
 const COLUMNS = 100
 /** A longer term gets a line of its own. */
@@ -13,14 +13,14 @@ const CONNECTION = new Set(['context', 'control', 'ca', 'token', 'token-file'])
 
 /** Returns the help for the command or group at the start of `argv`, or for the whole program. */
 export function renderHelp(argv: readonly string[], tree: CommandTree): string {
-  const [word = ''] = argv
-  const command = findCommand(argv, tree)
-  const inside = tree.commands.filter(({ path }) => path.startsWith(`${command?.path ?? word} `))
+  const word = helpPath(argv, tree)
+  const command = tree.commands.find(({ path }) => path === word)
+  const inside = tree.commands.filter(({ path }) => path.startsWith(`${word} `))
   const subcommands = list(
     'Commands',
     inside.map(({ usage, summary }) => [`raftway ${usage}`, summary]),
   )
-  if (command !== undefined) return commandHelp(command, subcommands)
+  if (command !== undefined) return commandHelp(command, subcommands, argv.includes('--help-all'))
   if (inside.length === 0) return programHelp(tree)
   return page(
     tree.groups[word] ?? '',
@@ -101,9 +101,11 @@ function programHelp({ commands, groups }: CommandTree): string {
   )
 }
 
-function commandHelp(command: Command, subcommands: string): string {
+function commandHelp(command: Command, subcommands: string, showsAll: boolean): string {
+  const hidden = showsAll ? [] : (command.tuning ?? [])
   const sections = [...optionSections(command)].map(
-    ([heading, options]) => [heading, options.map(optionRow)] as const,
+    ([heading, options]) =>
+      [heading, options.filter(([name]) => !hidden.includes(name)).map(optionRow)] as const,
   )
   const width = termWidth(sections.flatMap(([, rows]) => rows))
   return page(
@@ -116,6 +118,9 @@ function commandHelp(command: Command, subcommands: string): string {
     ),
     ...sections.map(([heading, rows]) => list(heading, rows, width)),
     examples(command.examples),
+    hidden.length === 0
+      ? ''
+      : `Options for tuning and rare setups: raftway ${command.path} --help-all`,
   )
 }
 

@@ -1,6 +1,12 @@
-import { KIND_NAMES, parseKind, KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { KIND_NAMES, parseKind, KINDS, writerOf, type Kind } from '#shared/definitions/kinds.ts'
 import { suggest } from '#shared/text/suggest.ts'
 import { UsageError } from '#shared/command/failures.ts'
+
+/** The kinds that users write. Help, suggestions and completion leave the others out. */
+export const WRITABLE_KINDS = KIND_NAMES.filter((kind) => writerOf(kind) === null)
+
+/** A definition that a command line refers to. */
+export type Reference = { readonly kind: Kind; readonly name: string }
 
 /**
  * Parses a kind argument: `Api`, `api` or `apis`. Throws UsageError with a suggestion, which may also be one of the other words
@@ -9,12 +15,28 @@ import { UsageError } from '#shared/command/failures.ts'
 export function readKind(text: string, others: readonly string[] = []): Kind {
   const kind = parseKind(text)
   if (kind !== null) return kind
-  const [before = '', name = ''] = text.split('/')
-  if (name !== '' && parseKind(before) !== null)
-    throw new UsageError(`kind and name are two words: ${before} ${name}`)
-  const known = KIND_NAMES.flatMap((name) => [name.toLowerCase(), KINDS[name].plural])
+  const known = WRITABLE_KINDS.flatMap((name) => [name.toLowerCase(), KINDS[name].plural])
   const meant = suggest(text, [...known, ...others])
   const hint =
-    meant === null ? `expected one of ${KIND_NAMES.join(', ')}` : `did you mean "${meant}"?`
+    meant === null ? `expected one of ${WRITABLE_KINDS.join(', ')}` : `did you mean "${meant}"?`
   throw new UsageError(`unknown kind "${text}", ${hint}`)
+}
+
+/** Returns the kind and the name in `KIND NAME` or `KIND/NAME`. Throws UsageError if there are two names. */
+export function splitReference<Word extends string | undefined>(
+  first: Word,
+  second: string | undefined,
+): readonly [kind: Word | string, name: string | undefined] {
+  const [, kind, name] = /^([^/]+)\/(.+)$/s.exec(first ?? '') ?? []
+  if (kind === undefined) return [first, second]
+  if (second !== undefined) throw new UsageError(`unexpected argument "${second}" after ${first}`)
+  return [kind, name]
+}
+
+/** Parses `KIND NAME` or `KIND/NAME`. Throws UsageError. */
+export function readReference(first: string, second?: string): Reference {
+  const [word, name] = splitReference(first, second)
+  const kind = readKind(word)
+  if (name === undefined) throw new UsageError(`specify a name, as in ${word}/NAME`)
+  return { kind, name }
 }

@@ -2,7 +2,8 @@ import yargs, { type Argv, type Options } from 'yargs'
 import { suggest } from '#shared/text/suggest.ts'
 import type { Command, OptionSpec, Terminal } from '#shared/command/command.ts'
 import { UsageError } from '#shared/command/failures.ts'
-import { findCommand, type CommandTree } from './command-tree.ts'
+import { formatDuration } from '#shared/text/duration.ts'
+import { findCommand, helpPath, listSubcommands, type CommandTree } from './command-tree.ts'
 import { renderHelp } from './help.ts'
 import { parseBoolean } from './plain-line.ts'
 
@@ -17,6 +18,21 @@ export type ParsedLine =
 
 /** Commands suggested for one unknown word. */
 const SUGGESTIONS_MAX = 3
+const HELP_FLAGS = ['--help', '-h', '--help-all']
+
+/** Commands of other tools, and what does their job here. */
+const GUESSES: Readonly<Record<string, string>> = {
+  create: 'apply -f FILE',
+  export: 'get all',
+  gateways: 'get gateways',
+  logs: 'traffic requests',
+  publish: 'apply --prune --to URL',
+  rollback: 'revert --to REVISION',
+  services: 'get services',
+  snapshot: 'backup',
+  targets: 'get targets',
+  watch: 'get all --watch',
+}
 
 type Line = { readonly argv: readonly string[]; readonly env: Terminal['env'] }
 type Choose = (command: Command, given: Readonly<Record<string, unknown>>) => void
@@ -29,14 +45,18 @@ export async function parseArguments(line: Line, tree: CommandTree): Promise<Par
   const requested = withoutHelpWord(line.argv)
   const argv = joinValues(withBooleans(requested, findCommand(requested, tree)), tree.commands)
   const options = argv.slice(0, argv.includes('--') ? argv.indexOf('--') : undefined)
-  if (options.includes('--help') || options.includes('-h') || options.at(-1) === 'help')
+  if (options.some((word) => HELP_FLAGS.includes(word)) || options.at(-1) === 'help')
     return { type: 'print', text: renderHelp(argv, tree) }
   // Only records the command, so that nothing runs inside the parser.
   const chosen: { asked: ParsedLine | null } = { asked: null }
   const parser = rootParser(tree, argv)
-  addCommands(parser, { tree, group: null, env: line.env }, (command, given) => {
-    chosen.asked = { type: 'run', command, args: checkedArguments(command, given) }
-  })
+  addCommands(
+    parser,
+    { tree, group: '', env: line.env, wanted: findCommand(argv, tree) },
+    (command, given) => {
+      chosen.asked = { type: 'run', command, args: checkedArguments(command, given) }
+    },
+  )
   const printed: string[] = []
   await parser.parseAsync(argv, {}, (_error, _given, output) => {
     if (output !== '') printed.push(output)
@@ -66,46 +86,34 @@ function rootParser(tree: CommandTree, argv: readonly string[]): Argv {
     .help(false)
     .version(tree.version)
     .alias('version', 'v')
-    .demandCommand(1, `specify a command: ${listSubcommands(tree, null).join(', ')}`)
+    .demandCommand(1, `specify a command: ${listSubcommands(tree, '').join(', ')}`)
 }
 
 type Level = {
   readonly tree: CommandTree
-  readonly group: string | null
+  /** The words so far. */
+  readonly group: string
+  /** The command of the line. */
+  readonly wanted: Command | undefined
   readonly env: Terminal['env']
 }
 
 /** Adds the commands of a group, or the top-level commands and groups, in the order of the tree. */
 function addCommands(parser: Argv, level: Level, choose: Choose): void {
-  const added = new Set<string>()
-  for (const command of level.tree.commands) {
-    const words = command.path.split(' ')
-    const group = words.length > 1 ? (words[0] ?? '') : null
-    if (group === level.group) {
+  const { tree } = level
+  for (const word of listSubcommands(tree, level.group)) {
+    const group = `${level.group} ${word}`.trim()
+    const command = tree.commands.find(({ path }) => path === group)
+    if (command !== undefined) {
       addCommand(parser, command, level, choose)
-    } else if (level.group === null && group !== null && !added.has(group)) {
-      added.add(group)
-      // If the group's word is itself a command, that command adds the subcommands.
-      if (level.tree.commands.some(({ path }) => path === group)) continue
-      addGroup(parser, { ...level, group }, choose)
+      continue
     }
+    parser.command(word, '', (inner) => {
+      addCommands(inner, { ...level, group }, choose)
+      const words = listSubcommands(tree, group).join(', ')
+      return inner.demandCommand(1, `specify a subcommand of "${group}": ${words}`)
+    })
   }
-}
-
-/** Returns the words that may follow `raftway` or a group, without repeats. */
-function listSubcommands({ commands }: CommandTree, group: string | null): readonly string[] {
-  const inside = commands
-    .map(({ path }) => path.split(' '))
-    .filter((words) => group === null || (words.length > 1 && words[0] === group))
-  return [...new Set(inside.map((words) => words[group === null ? 0 : 1] ?? ''))]
-}
-
-function addGroup(parser: Argv, level: Level & { readonly group: string }, choose: Choose): void {
-  parser.command(level.group, level.tree.groups[level.group] ?? '', (inner) => {
-    addCommands(inner, level, choose)
-    const words = listSubcommands(level.tree, level.group).join(', ')
-    return inner.demandCommand(1, `specify a subcommand of "${level.group}": ${words}`)
-  })
 }
 
 function addCommand(parser: Argv, command: Command, level: Level, choose: Choose): void {
@@ -118,11 +126,13 @@ function addCommand(parser: Argv, command: Command, level: Level, choose: Choose
     usage,
     command.summary,
     (inner) => {
+      addCommands(inner, { ...level, group: command.path }, choose)
+      // A subcommand would inherit the options.
+      if (command !== level.wanted) return inner
       for (const [name, spec] of Object.entries(command.positionals)) {
         inner.positional(name, { type: 'string', describe: spec.describe })
       }
       for (const [name, spec] of Object.entries(command.options)) inner.option(name, forYargs(spec))
-      if (level.group === null) addCommands(inner, { ...level, group: command.path }, choose)
       return inner.config(fromEnvironment(command, level.env))
     },
     (given) => {
@@ -268,26 +278,30 @@ function explainUnknown(
   line: { readonly argv: readonly string[]; readonly tree: CommandTree },
 ): string {
   const command = findCommand(line.argv, line.tree)
-  const asOption = line.argv.find((given) => /^--?/.exec(given) && optionName(given) === word)
-  if (asOption !== undefined) {
+  const at = line.argv.findIndex((given) => /^--?/.exec(given) && optionName(given) === word)
+  if (at !== -1) {
+    const [flag = '', value = line.argv[at + 1] ?? ''] = line.argv[at]?.split('=') ?? []
     const known = command === undefined ? ['help', 'version'] : Object.keys(command.options)
-    return withGuess(`unknown option ${asOption.split('=')[0]}`, suggest(word, known), '--')
+    const stem = word.replace(/-ms$/, '')
+    const duration = /^\d+$/.test(value) ? formatDuration(Number(value)) : '5s'
+    const meant = known.includes(stem) ? `${stem} ${duration}` : suggest(word, known)
+    return withGuess(`unknown option ${flag}`, meant, '--')
   }
   if (command !== undefined) return unexpectedText(word, command)
-  const group = Object.keys(line.tree.groups).find((name) => line.argv.includes(name))
-  const siblings = line.tree.commands
-    .map(({ path }) => path.split(' '))
-    .flatMap((path) =>
-      group === undefined ? path.slice(0, 1) : path[0] === group ? path.slice(1) : [],
-    )
+  const group = helpPath(line.argv, line.tree)
   const refusal = `unknown command "${word}"`
+  if (group === '' && Object.hasOwn(GUESSES, word))
+    return withGuess(refusal, GUESSES[word] ?? '', '')
   // The same word in another group is closer than a similar one.
-  const elsewhere = line.tree.commands.filter(({ path }) => path.endsWith(` ${word}`))
-  if (elsewhere.length === 0) {
-    return withGuess(refusal, suggest(word, siblings), group === undefined ? '' : `${group} `)
-  }
-  const paths = elsewhere.slice(0, SUGGESTIONS_MAX).map(({ path }) => `"${path}"`)
-  return `${refusal}, did you mean ${paths.join(' or ')}?`
+  const elsewhere = line.tree.commands.filter(({ path }) => `${path} `.includes(` ${word} `))
+  if (elsewhere.length === 0)
+    return withGuess(
+      refusal,
+      suggest(word, listSubcommands(line.tree, group)),
+      group && `${group} `,
+    )
+  const paths = new Set(elsewhere.map(({ path }) => `"${path.split(` ${word}`)[0]} ${word}"`))
+  return `${refusal}, did you mean ${[...paths].slice(0, SUGGESTIONS_MAX).join(' or ')}?`
 }
 
 function optionName(given: string): string {

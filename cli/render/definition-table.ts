@@ -2,7 +2,8 @@ import type { CertificateStatus } from '#shared/api/certificates.ts'
 import { DEFAULT_CURRENCY } from '#shared/callers/model-counts.ts'
 import { counted } from '#shared/command/output.ts'
 import { hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
-import { timeText, unitText } from '../consumers/words.ts'
+import { formatDuration } from '#shared/text/duration.ts'
+import { unitText } from '../consumers/words.ts'
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import { ACCESS_LISTS, findAccessList, mergeAccessLists } from '#shared/definitions/access-lists.ts'
 import { KIND_RULES, type Kind } from '#shared/definitions/kinds.ts'
@@ -107,7 +108,9 @@ const LABELS: readonly Column[] = [
   {
     head: 'LABELS',
     cell: ({ labels = {} }) =>
-      few(Object.entries(labels).map(([label, value]) => `${label}=${value}`)),
+      Object.entries(labels)
+        .map(([label, value]) => `${label}=${value}`)
+        .join(', '),
   },
 ]
 
@@ -131,12 +134,21 @@ const GROUPS: Column = {
     (memberAt(spec, 'internal') === true ? '' : DEFAULT_GROUP),
 }
 
-/** Prints the table of `raftway get`, one row per definition, and the errors of managed ones. `statuses` are by name. */
+type TableOptions = {
+  /** By name. */
+  readonly statuses?: ReadonlyMap<string, Status> | undefined
+  readonly currency?: string | undefined
+  /** Adds the labels, and cuts no cell at the edge of the terminal. */
+  readonly isWide?: boolean
+  /** Writes names as `Api/shop`. */
+  readonly showsKind?: boolean
+}
+
+/** Prints the table of `raftway get`, one row per definition, and the errors of managed ones. */
 export function definitionTable(
   kind: Kind,
   definitions: readonly DefinitionResponse[],
-  statuses: ReadonlyMap<string, Status> = new Map(),
-  currency = DEFAULT_CURRENCY,
+  { statuses = new Map(), currency = DEFAULT_CURRENCY, isWide, showsKind }: TableOptions = {},
 ): string {
   const statusOf = ({ name }: DefinitionResponse): Status => statuses.get(name) ?? {}
   const managed = definitions.some((each) => statusOf(each).source !== undefined)
@@ -147,14 +159,16 @@ export function definitionTable(
   const lists = [...(kind === 'Api' ? ACCESS_LISTS.keys() : [])]
     .filter((name) => definitions.some(({ spec }) => memberAt(spec, name) !== undefined))
     .map(accessListColumn)
-  const columns = [...(hasGroups ? [GROUPS] : []), ...managed, ...selectColumns(kind), ...lists]
+  const usual = [...(hasGroups ? [GROUPS] : []), ...managed, ...selectColumns(kind), ...lists]
+  const columns = [...new Set([...usual, ...(isWide ? LABELS : [])])]
   const table = renderTable(
     ['NAME', ...columns.map(({ head }) => head), 'REVISION'],
     definitions.map((definition) => [
-      definition.name,
+      showsKind ? `${kind}/${definition.name}` : definition.name,
       ...columns.map(({ cell }) => cell(definition, statusOf(definition), currency)),
       definition.revision,
     ]),
+    isWide ? Infinity : undefined,
   )
   const errors = definitions.flatMap((each) => {
     const { error } = statusOf(each)
@@ -200,7 +214,7 @@ function limitText(limit: unknown, currency: string): string {
     numberAt(limit, 'limit') +
     (count === '' || count === 'requests' ? '' : ` ${unitText(count, currency)}`)
   const ms = memberAt(limit, 'windowMs') ?? memberAt(limit, 'everyMs')
-  const period = typeof ms === 'number' ? timeText(ms) : textAt(limit, 'period')
+  const period = typeof ms === 'number' ? formatDuration(ms) : textAt(limit, 'period')
   if (period === 'forever') return `${amount} in total`
   return period === '' ? `${amount} concurrent` : `${amount}/${period}`
 }

@@ -1,7 +1,7 @@
 import { isRaftwayError } from '#shared/errors.ts'
 import {
   parseByteSize,
-  parseDuration,
+  formatBound,
   parseHostPort,
   flattenRows,
   type HostPort,
@@ -9,6 +9,7 @@ import {
   type OptionsOf,
   type OptionTable,
 } from '#shared/process/options.ts'
+import { formatDuration, parseDuration } from '#shared/text/duration.ts'
 import type { OptionSpec, OptionSpecs } from '#shared/command/command.ts'
 import { UsageError } from '#shared/command/failures.ts'
 
@@ -54,10 +55,15 @@ export function refuseOptions(table: OptionTable): (error: unknown) => never {
   }
 }
 
-/** Parses a duration above 0 to milliseconds. Throws UsageError that names the option. */
-export function readDuration(option: string, text: string): number {
-  const ms = parseDuration(text) ?? 0
-  return ms > 0 ? ms : malformed(option, 'a duration such as 90s, 15m, 1h or 30d', text)
+/** Parses a duration to milliseconds. Throws UsageError that names the option. */
+export function readDuration(option: string, text: string, msMin = 1): number {
+  const ms = parseDuration(text)
+  if (ms !== null && ms >= msMin) return ms
+  const examples =
+    /^\d{1,9}$/.test(text) && Number(text) >= msMin
+      ? [...new Set([1, 1_000].map((unitMs) => formatDuration(Number(text) * unitMs)))].join(' or ')
+      : '250ms, 90s, 1h30m or 7d'
+  return malformed(option, `a duration such as ${examples}`, text)
 }
 
 /** Parses `HOST:PORT` or `[IPv6]:PORT`. Throws UsageError that names the option. */
@@ -80,7 +86,7 @@ function toOptionSpec(row: OptionRow): OptionSpec {
     section: row.section,
     ...(choices && { choices }),
   }
-  const usual = row.type === 'list' ? undefined : row.default
+  const usual = row.type === 'list' ? undefined : formatBound(row, row.default)
   if (usual === undefined || typeof usual === 'function')
     return { ...spec, describe: row.description }
   // If the parser filled in the default, the flag would always count as given.
@@ -98,7 +104,7 @@ function parseValue(row: OptionRow, flag: string, given: unknown): unknown {
   if (row.type === 'list') return given.split(',').flatMap((item) => item.trim() || [])
   if (row.type === 'switch') return given === (row.choices?.[0] ?? 'on')
   if (row.type === 'address') return readHostPort(flag, given)
-  if (row.type === 'duration') return /^0[a-z]*$/.test(given) ? 0 : readDuration(flag, given)
+  if (row.type === 'duration') return readDuration(flag, given, 0)
   if (row.type === 'size')
     return parseByteSize(given) ?? malformed(flag, 'a size such as 64MiB', given)
   return given

@@ -62,7 +62,7 @@ export function nameTaken(gateway: string, owner: string, view: AccessView): Raf
   if (!mayHold(owner, gateway, view)) return null
   const detail =
     `the name ${gateway} belongs to the token ${owner}: choose another --name, or free it with ` +
-    `"raftway gateways forget ${gateway}" or "raftway token revoke ${owner}"`
+    `"raftway gateway forget ${gateway}" or "raftway token revoke ${owner}"`
   return new RaftwayError('FORBIDDEN', detail)
 }
 

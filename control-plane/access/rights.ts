@@ -68,7 +68,7 @@ export function mayRead(holder: RightsHolder, kind: Kind): boolean {
 function outOfScope(right: 'watch' | 'rollback', scope: TokenScope): string {
   const only = `this token is for definitions with ${labelsText(scope)} only`
   if (right === 'watch') return `${only}, and so cannot watch all of them`
-  return `${only}, and so cannot roll back the whole config; \`raftway export --revision N | raftway apply --prune -f -\` restores its own definitions`
+  return `${only}, and so cannot roll back the whole config; \`raftway get all --revision N | raftway apply --prune -f -\` restores its own definitions`
 }
 
 function describePermission({ right, kind }: Exclude<RequiredRight, 'open'>): string {

@@ -141,7 +141,7 @@ export class PropagationTracker {
       (isOfOtherCluster
         ? 'It serves the config of another cluster, and may need a token of this one. '
         : '') +
-      `If it is permanently gone: raftway gateways forget ${name}`
+      `If it is permanently gone: raftway gateway forget ${name}`
     return behind(name, revision, reason, true)
   }
 
@@ -181,7 +181,7 @@ export class PropagationTracker {
     if (otherCluster !== undefined) {
       // Without the alarm, the gateway is already loading the config of this cluster.
       const isWaiting = alarms.some((alarm) => alarm.name === OTHER_CLUSTER_ALARM)
-      const remedy = isWaiting ? `. To switch it to this one: raftway gateways confirm ${name}` : ''
+      const remedy = isWaiting ? `. To switch it to this one: raftway gateway confirm ${name}` : ''
       const reason = `serves the config of another cluster (${otherCluster})${remedy}`
       return behind(name, revision, reason, isWaiting)
     }

@@ -47,7 +47,7 @@ spec:
             - --status=0.0.0.0:8081
             - --forget-after=3m
             - --stop-delay=10s
-            - --drain-ms=30000
+            - --drain=30s
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }

@@ -16,7 +16,7 @@ data:
   RAFTWAY_OUTBOUND: 127.0.0.1:4140
   # These sidecars serve no other clients, so they leave port 8080 to the application.
   RAFTWAY_HTTP: 127.0.0.1:0
-  RAFTWAY_DRAIN_MS: '5000'
+  RAFTWAY_DRAIN: '5s'
 ---
 # For the applications. Some clients read only one of the two spellings.
 apiVersion: v1

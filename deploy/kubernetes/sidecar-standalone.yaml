@@ -38,7 +38,7 @@ spec:
             - --data-dir=/var/lib/raftway/data
             - --ready-check=tcp://127.0.0.1:3000
             - --stop-delay=10s
-            - --drain-ms=10000
+            - --drain=10s
           ports: [{ name: http, containerPort: 8080 }]
           readinessProbe: { httpGet: { path: /readyz, port: 8081 }, periodSeconds: 2, timeoutSeconds: 5 }
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }

@@ -15,7 +15,7 @@ data:
   RAFTWAY_WORKERS: '1'
   # After SIGTERM, keep serving until the Service has dropped the pod. Then finish the requests in flight.
   RAFTWAY_STOP_DELAY: 10s
-  RAFTWAY_DRAIN_MS: '10000'
+  RAFTWAY_DRAIN: '10s'
   # A pod that is lost with its machine never returns.
   RAFTWAY_FORGET_AFTER: 3m
 ---

@@ -45,9 +45,9 @@ export const REMEDIES: Readonly<Record<ErrorCode, string>> = {
     'Start the nodes with `--analytics on`. `detail` reports whether a node lacks the required package.',
   STOPPING: 'Retry on another node.',
   MEMBER_NOT_FOUND: '`raftway cluster members` lists the members.',
-  GATEWAY_NOT_FOUND: '`raftway gateways` lists the known gateways.',
+  GATEWAY_NOT_FOUND: '`raftway get gateways` lists the known gateways.',
   GATEWAY_NOT_CONNECTED:
-    'Confirmations and test requests reach a gateway through its watch. Try again when `raftway gateways` shows it as connected.',
+    'Confirmations and test requests reach a gateway through its watch. Try again when `raftway get gateways` shows it as connected.',
   ROLLOUT_RUNNING:
     'Wait until the rollout has ended, or end it with `raftway rollout promote` or `abort`. The field `rollout` has its id.',
   ROLLOUT_ENDED:
@@ -101,11 +101,11 @@ export const REMEDIES: Readonly<Record<ErrorCode, string>> = {
     'Send the body chunked or with a length, without a further transfer coding.',
   REQUEST_TIMEOUT: 'Send the request without long pauses.',
   ROUTE_REMOVED:
-    'The request did not finish within `--route-drain-ms` after its route was removed from the config.',
+    'The request did not finish within `--route-drain` after its route was removed from the config.',
   ACCESS_REVOKED:
     'Its Consumer, key, password or token was revoked, disabled, deleted or has expired. Connect with another credential.',
   GATEWAY_STOPPING:
-    'The request did not finish within `--drain-ms` after shutdown began. The target may have processed it: retry only if that is safe.',
+    'The request did not finish within `--drain` after shutdown began. The target may have processed it: retry only if that is safe.',
   UPSTREAM_UNREACHABLE: 'Check that the target is running and that its URL is correct.',
   UPSTREAM_DENIED:
     '`GET /targets` on the status port shows the reason. If the target is intended, change `--deny-targets` of the gateway. A `clientCertificate` must not be that of a gateway or node.',
@@ -152,7 +152,7 @@ export const REMEDIES: Readonly<Record<ErrorCode, string>> = {
   ACCESS_DENIED:
     'The consumer, its plans, its roles or its network location do not permit this request.',
   OVER_QUOTA:
-    'Wait for the next period (`Retry-After`), or request a higher quota: `raftway usage CONSUMER` shows what is left.',
+    'Wait for the next period (`Retry-After`), or request a higher quota: `raftway consumer usage CONSUMER` shows what is left.',
   LENGTH_REQUIRED: 'Send a `Content-Length`: the route does not accept a body without one.',
   OVER_RATE_LIMIT:
     'Wait for the time in `Retry-After`. `RateLimit` reports what remains of each limit; rejected requests are not counted.',

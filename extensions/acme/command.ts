@@ -4,20 +4,20 @@ import { EXIT } from '#shared/command/exit-codes.ts'
 import { OUTPUT_OPTION, printJson } from '#shared/command/output.ts'
 import { ACME } from './contracts.ts'
 
-/** `raftway certificate renew`. */
+/** `raftway cluster rotate certificate`. */
 export const COMMANDS = [
   defineCommand({
-    usage: 'certificate renew <name>',
-    group: 'Renew automatic certificates',
-    section: 'Definitions',
+    usage: 'cluster rotate certificate <name>',
     summary: 'Order a new certificate and key now, or retry a failed order',
     examples: [
       [
-        'raftway certificate renew shop',
+        'raftway cluster rotate certificate shop',
         'After you have corrected a DNS record, or if the key has leaked',
       ],
     ],
-    positionals: { name: { describe: 'a Certificate with `acme`', required: true } },
+    positionals: {
+      name: { describe: 'a Certificate with `acme`', required: true, completes: 'Certificate' },
+    },
     options: { ...CONTROL_OPTION, ...OUTPUT_OPTION },
     run: async (args, terminal) => {
       const done = await callOnce(args, terminal, ACME.renewCertificate, {

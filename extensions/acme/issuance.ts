@@ -252,7 +252,7 @@ export function openKey(
   if (opened?.ok === true) return opened.value
   if (renew === true) return ''
   throw new Error(
-    `the key of the ${place.kind} was sealed with a key that the leader lacks: add it to --seal-key, or replace it with \`raftway certificate renew\``,
+    `the key of the ${place.kind} was sealed with a key that the leader lacks: add it to --seal-key, or replace it with \`raftway cluster rotate certificate\``,
   )
 }
 

@@ -39,7 +39,7 @@ export const recordSchema = z.strictObject({
   issued: z.array(issuedSchema).describe('Certificates that are still valid, newest first.'),
   order: orderSchema.optional().describe('The pending order.'),
   account: z.string().optional().describe('The AcmeAccount of the last order.'),
-  renew: z.literal(true).optional().describe('`raftway certificate renew` was called.'),
+  renew: z.literal(true).optional().describe('`raftway cluster rotate certificate` was called.'),
   failure: z
     .strictObject({
       request: z.string(),

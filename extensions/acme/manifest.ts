@@ -27,7 +27,7 @@ export const acme = defineExtension({
       statusSecrets: [['challenges', '*', 'key']],
     },
   },
-  commands: { certificate: async () => (await import('./command.ts')).COMMANDS },
+  commands: { 'cluster rotate': async () => (await import('./command.ts')).COMMANDS },
   kinds: {
     AcmeAccount: {
       plural: 'acmeaccounts',

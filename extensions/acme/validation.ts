@@ -131,7 +131,7 @@ export async function awaitGateways(attempt: Attempt): Promise<string | null> {
       .some((status) => status.connected || status.lastReportMs < GATEWAY_ABSENT_MS_MAX),
   )
   if (late !== undefined && (applied === 0 || !hasWaitedEnough(attempt)))
-    return `waiting until the gateway ${late.name} has the challenge: see \`raftway gateways\``
+    return `waiting until the gateway ${late.name} has the challenge: see \`raftway get gateways\``
   return missingGateways({ api, issuance })
 }
 

@@ -4,10 +4,10 @@ import { defineExtension } from '#shared/extension.ts'
 export const analytics = defineExtension({
   name: 'analytics',
   commands: {
-    stats: async () => (await import('./commands/stats.ts')).STATS_COMMANDS,
-    top: async () => (await import('./commands/top.ts')).TOP_COMMANDS,
-    requests: async () => (await import('./commands/requests.ts')).REQUESTS_COMMANDS,
-    unused: async () => (await import('./commands/impact.ts')).UNUSED_COMMANDS,
+    'traffic stats': async () => (await import('./commands/stats.ts')).STATS_COMMANDS,
+    'traffic top': async () => (await import('./commands/top.ts')).TOP_COMMANDS,
+    'traffic requests': async () => (await import('./commands/requests.ts')).REQUESTS_COMMANDS,
+    'traffic unused': async () => (await import('./commands/impact.ts')).UNUSED_COMMANDS,
   },
   nodeOptions: async () => (await import('./options.ts')).ANALYTICS_OPTIONS,
   cli: () => import('./commands/services.ts'),

@@ -35,7 +35,7 @@ export const ANALYTICS_OPTIONS = {
     default: 'off',
     parse: (text: string) =>
       text === 'on' || text === 'off' ? text : parseAddress(text, `on, off or ${URL_FORM}`),
-    description: `where access records are kept, for \`raftway stats\` and the console: on (this node's disk), off, or ${URL_FORM} (clickhouses:// for TLS); with a password, prefer RAFTWAY_ANALYTICS, which does not show in process lists`,
+    description: `where access records are kept, for \`raftway traffic stats\` and the console: on (this node's disk), off, or ${URL_FORM} (clickhouses:// for TLS); with a password, prefer RAFTWAY_ANALYTICS, which does not show in process lists`,
   },
   keepMs: {
     flag: 'analytics-keep',

@@ -9,7 +9,7 @@ export const CACHE_COMMANDS = [
   defineCommand({
     usage: 'cache purge',
     group: 'Manage the HTTP caches of gateways',
-    section: 'Traffic',
+    section: 'Changes',
     summary: 'Purge cached responses on all gateways',
     examples: [
       [

@@ -76,7 +76,7 @@ const SOURCES: Readonly<Record<string, SourceEntry>> = {
 export const IMPORT_COMMANDS = [
   defineCommand({
     usage: 'import <source> <path>',
-    section: 'Definitions',
+    section: 'Files',
     summary: 'Convert the configuration of another gateway into definitions',
     examples: [
       ['raftway import kong kong.yml --out shop.yaml', 'Exit 8 if something does not carry over'],

@@ -1,66 +1,49 @@
-import { callOnce, CONTROL_OPTION } from '#cli/client-options.ts'
+import type { Listing } from '#cli/listings/listing.ts'
 import { renderTable } from '#cli/render/table.ts'
 import { reportRollout, writeOnce, WRITE_OPTIONS } from '#cli/rollout.ts'
-import { colours, type Colours } from '#shared/command/colour.ts'
+import { type Colours } from '#shared/command/colour.ts'
 import { defineCommand } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { UsageError } from '#shared/command/failures.ts'
-import { OUTPUT_OPTION, printJson } from '#shared/command/output.ts'
-import { parseDuration } from '#shared/process/options.ts'
+import { printJson } from '#shared/command/output.ts'
+import { readDuration } from '#cli/start/option-values.ts'
 import { MESH, type Service, type Traffic } from './contracts.ts'
 
 const TRAFFIC_HEAD = ['CALLS/S', 'SUCCESS', 'DENIED/S', 'P50', 'P95', 'P99']
 
-/** `raftway services`. */
-export const SERVICES_COMMANDS = [
-  defineCommand({
-    usage: 'services [name]',
-    section: 'Traffic',
-    summary:
-      'List the services of the mesh, with their replicas, callers and the calls of the last minute',
-    examples: [
-      ['raftway services', 'One row per service'],
-      ['raftway services payments', 'Its replicas, and its calls by caller'],
-    ],
-    positionals: { name: { type: 'string', describe: 'show the details of this service' } },
-    options: { ...CONTROL_OPTION, ...OUTPUT_OPTION },
-    run: async (args, terminal) => {
-      const isWanted = (name: string): boolean => (args.name ?? name) === name
-      const [listed, traffic] = await Promise.all([
-        callOnce(args, terminal, MESH.listServices, {}),
-        callOnce(args, terminal, MESH.getServiceTraffic, {}),
-      ])
-      const items = listed.items.filter(({ name }) => isWanted(name))
-      const services = traffic.services.filter(({ name }) => isWanted(name))
-      const calls = traffic.calls.filter(({ from, to }) => isWanted(from) || isWanted(to))
-      if (args.name !== undefined && items.length + calls.length === 0)
-        throw new UsageError(
-          `there is no service named ${args.name}: \`raftway services\` lists them`,
-        )
-      const colour = colours(terminal)
-      if (args.output === 'json') printJson(terminal, { items, traffic: { services, calls } })
-      else if (args.name !== undefined) terminal.out(renderDetails(items[0], calls, colour))
-      else if (items.length > 0) terminal.out(renderServices(items, services, colour))
-      else
-        terminal.log(
-          'there is no service yet: apply an API with `callers`, and start its gateways with --mesh',
-        )
-      return EXIT.ok
-    },
-  }),
-]
+/** `raftway get services`: the services with the calls of the last minute. With a name, its replicas and its calls by caller. */
+export const readServices: Listing['read'] = async (client, query, colour) => {
+  const isWanted = (name: string): boolean => (query.name ?? name) === name
+  const [listed, traffic] = await Promise.all([
+    client.call(MESH.listServices, {}),
+    client.call(MESH.getServiceTraffic, {}),
+  ])
+  const items = listed.items.filter(({ name }) => isWanted(name))
+  const services = traffic.services.filter(({ name }) => isWanted(name))
+  const calls = traffic.calls.filter(({ from, to }) => isWanted(from) || isWanted(to))
+  const found = {
+    json: { items, traffic: { services, calls } },
+    names: items.map(({ name }) => name),
+    notes: [],
+  }
+  if (query.name !== undefined && items.length + calls.length > 0)
+    return { ...found, text: renderDetails(items[0], calls, colour) }
+  if (items.length > 0) return { ...found, text: renderServices(items, services, colour) }
+  const note =
+    'there is no service yet: apply an API with `callers`, and start its gateways with --mesh'
+  return { ...found, text: '', notes: [note] }
+}
 
-/** `raftway mesh rotate-root`. */
+/** `raftway cluster rotate mesh-root`. */
 export const MESH_COMMANDS = [
   defineCommand({
-    usage: 'mesh rotate-root',
-    group: 'Manage the certificates of the service mesh',
-    section: 'Cluster',
+    usage: 'cluster rotate mesh-root',
     summary: 'Replace the root certificate of the mesh, without a failed call',
     examples: [
-      ['raftway mesh rotate-root', 'The old root is trusted until its certificates have expired'],
       [
-        'raftway mesh rotate-root --retire-after 1m',
+        'raftway cluster rotate mesh-root',
+        'The old root is trusted until its certificates have expired',
+      ],
+      [
+        'raftway cluster rotate mesh-root --retire-after 1m',
         'If a certificate or the root may have been stolen',
       ],
     ],
@@ -75,9 +58,8 @@ export const MESH_COMMANDS = [
     },
     run: async (args, terminal) => {
       const given = args['retire-after']
-      const retireAfterMs = given === undefined ? undefined : parseDuration(given)
-      if (retireAfterMs === null)
-        throw new UsageError(`--retire-after must be a duration, such as 90s or 5m: ${given}`)
+      const retireAfterMs =
+        given === undefined ? undefined : readDuration('--retire-after', given, 0)
       const done = await writeOnce(args, terminal, MESH.rotateMeshRoot, { body: { retireAfterMs } })
       if (args.output === 'json') printJson(terminal, done)
       else

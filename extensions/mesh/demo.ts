@@ -46,10 +46,10 @@ export async function startDemo({ targetUrl, ownUrl }: DemoContext): Promise<Dem
     })),
     hint: 'Three services call each other through their sidecars: see the Services page of the console.',
     suggestions: [
-      { what: 'List the services, with their calls', words: ['raftway', 'services'] },
+      { what: 'List the services, with their calls', words: ['raftway', 'get', 'services'] },
       {
         what: 'See whose calls to a service fail or are denied',
-        words: ['raftway', 'services', 'inventory'],
+        words: ['raftway', 'get', 'services', 'inventory'],
       },
       { what: 'Call checkout as the service storefront', words: curl('checkout', '/orders') },
       {

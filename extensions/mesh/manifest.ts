@@ -23,12 +23,11 @@ export const ERRORS = {
   },
   UNKNOWN_SERVICE: {
     status: 404,
-    message: 'there is no such service: `raftway services` lists them',
+    message: 'there is no such service: `raftway get services` lists them',
   },
 } as const
 
 const loadSchemas = () => import('./schemas.ts')
-const loadCommands = () => import('./commands.ts')
 
 declare module '#shared/records/access-record.ts' {
   interface ExtensionFields {
@@ -70,7 +69,7 @@ export const mesh = defineExtension({
     MeshAuthority: {
       plural: 'meshauthorities',
       summary:
-        'The root certificates of the service mesh, after the first rotation; written by `raftway mesh rotate-root`.',
+        'The root certificates of the service mesh, after the first rotation; written by `raftway cluster rotate mesh-root`.',
       writtenBy: 'POST /v1/mesh/rotate-root',
       onlyName: 'default',
       schema: async () => (await loadSchemas()).authoritySchema,
@@ -91,10 +90,7 @@ export const mesh = defineExtension({
     },
   },
   errors: ERRORS,
-  commands: {
-    mesh: async () => (await loadCommands()).MESH_COMMANDS,
-    services: async () => (await loadCommands()).SERVICES_COMMANDS,
-  },
+  commands: { 'cluster rotate': async () => (await import('./commands.ts')).MESH_COMMANDS },
   nodeOptions: async () => (await import('./options.ts')).MESH_NODE_OPTIONS,
   gatewayOptions: async () => (await import('./options.ts')).MESH_GATEWAY_OPTIONS,
   gatewayPorts: ({ mesh: { inbound, outbound } }) => ({

@@ -2,16 +2,14 @@ import { reportWrite, WRITE_OPTIONS, writeOnce } from '#cli/rollout.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { OAUTH_SERVER } from './contracts.ts'
 
-/** `raftway issuer rotate`. */
+/** `raftway cluster rotate issuer`. */
 export const COMMANDS = [
   defineCommand({
-    usage: 'issuer rotate <api>',
-    group: 'Change the keys that sign access tokens',
-    section: 'Definitions',
+    usage: 'cluster rotate issuer <api>',
     summary: 'Change the signing key of an API with oauth-server now',
     examples: [
-      ['raftway issuer rotate auth', 'Tokens of the old key stay valid'],
-      ['raftway issuer rotate auth --revoke', 'After a leak: all tokens end at once'],
+      ['raftway cluster rotate issuer auth', 'Tokens of the old key stay valid'],
+      ['raftway cluster rotate issuer auth --revoke', 'After a leak: all tokens end at once'],
     ],
     positionals: { api: { describe: 'an API with `oauth-server`', required: true } },
     options: {

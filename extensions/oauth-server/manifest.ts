@@ -85,7 +85,7 @@ export const oauthServer = defineExtension({
       schema: async () => (await import('./kinds.ts')).issuerSchema,
     },
   },
-  commands: { issuer: async () => (await import('./command.ts')).COMMANDS },
+  commands: { 'cluster rotate': async () => (await import('./command.ts')).COMMANDS },
   node: () => import('./node.ts'),
   worker: () => ({ start: provideIssuers }),
   testDefinitions: async (definitions) =>

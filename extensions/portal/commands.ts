@@ -10,11 +10,9 @@ import { PORTAL } from './contracts.ts'
 import { inert } from './inert.ts'
 
 const REQUESTS = defineCommand({
-  usage: 'portal requests',
+  usage: 'consumer approvals',
   summary: 'List the developers who wait for the approval of a plan, oldest first',
-  group: 'Approve and reject requests from developer portals',
-  section: 'Consumers',
-  examples: [['raftway portal requests', 'Who waits for which plan, and why']],
+  examples: [['raftway consumer approvals', 'Who waits for which plan, and why']],
   positionals: {},
   options: { ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: async (args, terminal) => {
@@ -37,17 +35,16 @@ const DECISIONS = [
   ['reject', 'rejected', PORTAL.rejectPortalRequest, 'Decline the request of a developer'],
 ] as const
 
-/** `raftway portal …`: the approval queue. */
+/** The approval queue, in `raftway consumer`. */
 export const COMMANDS = [
   REQUESTS,
   ...DECISIONS.map(([verb, done, contract, summary]) =>
     defineCommand({
-      usage: `portal ${verb} <developer>`,
+      usage: `consumer ${verb} <developer>`,
       summary: `${summary}, and notify them by mail`,
-      section: 'Consumers',
       examples: [
         [
-          `raftway portal ${verb} ann@example.com --plan business`,
+          `raftway consumer ${verb} ann@example.com --plan business`,
           'Only if the request is still for this plan',
         ],
       ],
@@ -79,7 +76,7 @@ async function findConsumer(client: ControlClient, developer: string): Promise<s
     ({ email }) => email.toLowerCase() === developer.toLowerCase(),
   )
   if (first === undefined) {
-    const text = `no request of ${inert(developer)} is listed; see: raftway portal requests`
+    const text = `no request of ${inert(developer)} is listed; see: raftway consumer approvals`
     throw new CommandFailure(EXIT.notFound, text)
   }
   if (others.length === 0) return first.consumer

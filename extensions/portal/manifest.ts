@@ -69,7 +69,7 @@ export const portal = defineExtension({
   needs: ['oidc'],
   needsPlugins: ['authentication'],
   node: () => import('./node/node.ts'),
-  commands: { portal: async () => (await import('./commands.ts')).COMMANDS },
+  commands: { consumer: async () => (await import('./commands.ts')).COMMANDS },
   events: EVENTS,
   cli: () => ({
     start: ({ services }) =>

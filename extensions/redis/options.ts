@@ -17,9 +17,9 @@ export const REDIS_OPTIONS = {
       'redis://[USER:PASSWORD@]HOST[:PORT][,HOST…][/DB] (rediss:// for TLS) of a Redis or Valkey server, a cluster or Sentinels, for exact limits of scope cluster; prefer RAFTWAY_REDIS, which does not show in process lists',
   },
   answerMs: {
-    flag: 'redis-answer-ms',
+    flag: 'redis-answer',
     section,
-    type: 'integer',
+    type: 'duration',
     default: 100,
     min: 1,
     max: 10_000,

@@ -1,66 +1,86 @@
-import { FILE_OPTION, loadDefinitions, requireFiles } from '#cli/documents/load-definitions.ts'
+import { loadDefinitions, requireFiles } from '#cli/documents/load-definitions.ts'
 import { readSealKeyOption, SEAL_KEY_OPTION } from '#cli/start/secret-files.ts'
-import { defineCommand, type Terminal } from '#shared/command/command.ts'
+import type { ApplyDestination } from '#cli/commands/apply.ts'
+import type { ArgumentsOf, Terminal } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { CommandFailure, UsageError } from '#shared/command/failures.ts'
-import { countWords, OUTPUT_OPTION, printJson } from '#shared/command/output.ts'
+import { countWords, printJson } from '#shared/command/output.ts'
 import { Invalid } from '#shared/process/options.ts'
-import { prepareSet } from './definition-set.ts'
 import type { Head } from './generation.ts'
-import { openStore } from './open-store.ts'
-import { publish, type PublishResult } from './publish.ts'
+import type { PublishResult } from './publish.ts'
 import { StoreRefusal } from './store.ts'
 
-/** `raftway publish`. */
-export const COMMANDS = [
-  defineCommand({
-    usage: 'publish',
-    section: 'Definitions',
-    summary: 'Replace all definitions in etcd or Redis, for gateways without nodes',
-    examples: [
-      [
-        'raftway publish -f definitions/ --to etcd://10.0.0.1:2379,10.0.0.2:2379/raftway',
-        'For gateways that have this URL as --definitions',
-      ],
-      [
-        'raftway publish -f definitions/ --to redis://10.0.0.1:6379/raftway --seal-key seal.key --dry-run',
-        'Preview the changes, including those of secrets',
-      ],
+const OPTIONS = {
+  to: {
+    type: 'string',
+    describe:
+      'with --prune: replace all definitions in a store, for gateways without nodes: etcd://HOST:PORT/PREFIX or redis://HOST:PORT/PREFIX (etcds:// or rediss:// for TLS); with a password, prefer RAFTWAY_TO, which does not show in process lists',
+  },
+  ...SEAL_KEY_OPTION,
+  'replace-seal-key': {
+    type: 'boolean',
+    describe: 'with --to: write although --seal-key lacks the key that signed the set in the store',
+  },
+  'allow-empty': {
+    type: 'boolean',
+    describe: 'with --to: write although the files contain no definition, which removes all routes',
+  },
+  force: {
+    type: 'boolean',
+    describe:
+      'with --to: write although the store has this set, so that gateways accept it after a restore',
+  },
+} as const
+
+/** `raftway apply --to URL`. */
+export const STORE_DESTINATION: ApplyDestination = {
+  options: OPTIONS,
+  tuning: ['seal-key', 'replace-seal-key', 'allow-empty', 'force'],
+  examples: [
+    [
+      'raftway apply -f definitions/ --prune --to etcd://10.0.0.1:2379,10.0.0.2:2379/raftway',
+      'For gateways that have this URL as --definitions',
     ],
-    positionals: {},
-    options: {
-      ...FILE_OPTION,
-      to: {
-        type: 'string',
-        describe:
-          'etcd://HOST:PORT/PREFIX or redis://HOST:PORT/PREFIX (etcds:// or rediss:// for TLS); with a password, prefer RAFTWAY_TO, which does not show in process lists',
-      },
-      ...SEAL_KEY_OPTION,
-      'replace-seal-key': {
-        type: 'boolean',
-        describe: 'publish although --seal-key lacks the key that signed the set in the store',
-      },
-      'allow-empty': {
-        type: 'boolean',
-        describe: 'publish although the files contain no definition, which removes all routes',
-      },
-      force: {
-        type: 'boolean',
-        describe:
-          'publish although the store has this set, so that gateways accept it after a restore',
-      },
-      'dry-run': { type: 'boolean', describe: 'check everything and print what would change' },
-      'if-revision': {
-        type: 'number',
-        describe: 'write only if the store is still at this revision, else exit 4',
-      },
-      ...OUTPUT_OPTION,
-    },
-    run: async (args, terminal) => {
-      if (args.to === undefined)
-        throw new UsageError('specify a store, such as --to etcd://127.0.0.1:2379/raftway')
+  ],
+  prepare(given) {
+    const args = given as typeof given & ArgumentsOf<typeof OPTIONS> // The parser has checked them.
+    const { to } = args
+    if (to === undefined) {
+      const stray = (['replace-seal-key', 'allow-empty', 'force'] as const).find(
+        (name) => args[name],
+      )
+      if (stray !== undefined) throw new UsageError(`--${stray} needs --to`)
+      return null
+    }
+    if (args.prune !== true)
+      throw new UsageError(
+        '--to replaces all definitions in the store: add --prune to confirm that',
+      )
+    const forNodes = (
+      [
+        'kinds',
+        'label',
+        'access',
+        'message',
+        'wait',
+        'rollout',
+        'bake',
+        'expect',
+        'if-unknown',
+        'detach',
+      ] as const
+    ).find((name) => args[name] !== undefined)
+    if (forNodes !== undefined)
+      throw new UsageError(`--${forNodes} needs a cluster, and does not apply to a store`)
+    return async (terminal) => {
+      // Loaded only here, so that other uses of `apply` start faster.
+      const [{ prepareSet }, { openStore }, { publish }] = await Promise.all([
+        import('./definition-set.ts'),
+        import('./open-store.ts'),
+        import('./publish.ts'),
+      ])
       const keys = await readSealKeyOption(args['seal-key'], terminal.env)
-      const store = await openStore(args.to)
+      const store = await openStore(to)
       if (store instanceof Invalid) throw new UsageError(`--to: ${store.reason}`)
       try {
         const loaded = await loadDefinitions(requireFiles(args.file), terminal, args)
@@ -94,9 +114,9 @@ export const COMMANDS = [
       } finally {
         await store.close()
       }
-    },
-  }),
-]
+    }
+  },
+}
 
 function checkRevision(current: Head | null, wanted: number | undefined): void {
   const revision = current?.revision ?? 0

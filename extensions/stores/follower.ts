@@ -130,7 +130,7 @@ export class StoreFollower implements DefinitionSource {
   /** Returns what is wrong with the contents of the store, or null. Rejects if the store fails. */
   async #catchUp(): Promise<string | null> {
     const bytes = await this.#store.get(HEAD)
-    if (bytes === null) return 'has no definitions: run "raftway publish"'
+    if (bytes === null) return 'has no definitions: run "raftway apply --to"'
     const head = decodeHead(bytes)
     if (head === null) return 'is damaged, or was written by a newer version: publish again'
     if (!this.#checkSignature(head)) return null
@@ -166,7 +166,7 @@ export class StoreFollower implements DefinitionSource {
     alarms.raise(
       SEAL_KEY_ALARM,
       `The set in ${this.#store.url} is not signed with a key of --seal-key. The gateway keeps its current config. ` +
-        'Run "raftway publish" with the same --seal-key.',
+        'Run "raftway apply --to" with the same --seal-key.',
     )
     return false
   }
@@ -219,7 +219,7 @@ export class StoreFollower implements DefinitionSource {
     alarms.raise(
       SEAL_KEY_ALARM,
       `The secrets in the store are sealed with key ${sealKeyId}, which this gateway does not have. Requests that need them ` +
-        'are refused. Restart it with the --seal-key of "raftway publish".',
+        'are refused. Restart it with the --seal-key of "raftway apply --to".',
     )
   }
 }

@@ -1,10 +1,16 @@
 import { defineExtension } from '#shared/extension.ts'
 
-/** Gateways without nodes: `raftway publish` writes definitions to etcd or Redis, and gateways follow them there. */
+/** Gateways without nodes: `raftway apply --to` writes definitions to etcd or Redis, and gateways follow them there. */
 export const stores = defineExtension({
   name: 'stores',
   needs: ['redis'],
-  commands: { publish: async () => (await import('./command.ts')).COMMANDS },
+  cli: () => ({
+    start: ({ services }) =>
+      services.provide(
+        'applyDestination',
+        async () => (await import('./command.ts')).STORE_DESTINATION,
+      ),
+  }),
   supervisor: () => ({
     start: ({ services }) =>
       services.provide('definitionSource', {

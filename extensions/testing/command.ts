@@ -22,7 +22,7 @@ import type { RunOptions } from './test-gateway.ts'
 export const TEST_COMMANDS = [
   defineCommand({
     usage: 'test [tests..]',
-    section: 'Definitions',
+    section: 'Files',
     summary:
       'Send test requests through a gateway with these definitions, without a cluster or a network; exit 1 if a case fails',
     examples: [

@@ -5,7 +5,7 @@ import { QUARANTINE_REASON_CHARS_MAX } from '#shared/limits.ts'
 import { canonicalJson } from '#shared/text/canonical-json.ts'
 import { committedText } from '#shared/definitions/secrets/opened-secret.ts'
 
-const NOT_AS_STORED = 'is not in the form that nodes and "raftway publish" write'
+const NOT_AS_STORED = 'is not in the form that nodes and "raftway apply --to" write'
 
 /**
  * Returns why this version cannot use a definition, or null. Never throws. Loads the schemas and zod. So it is only imported for

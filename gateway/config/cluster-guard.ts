@@ -85,7 +85,7 @@ export class ClusterGuard {
       return (
         `The nodes were restored or recovered from revision ${restored.revision}, and may lack changes that this gateway has. It keeps ` +
         `serving revision ${replica.revision}, and applies no changes, not even revocations. To see the differences and to switch, ` +
-        `run "raftway gateways confirm ${name}".`
+        `run "raftway gateway confirm ${name}".`
       )
     }
     const situation =
@@ -93,7 +93,7 @@ export class ClusterGuard {
         ? `The gateway keeps serving revision ${replica.revision} from a store, and applies no changes of the nodes. Once the cluster`
         : `The nodes belong to another cluster (${clusterId}). The gateway keeps serving revision ${replica.revision} of cluster ` +
           `${replica.clusterId}, and applies no changes. Restore a backup. Or, once the new cluster`
-    return `${situation} has your definitions and the gateway's Token, run "raftway gateways confirm ${name}".`
+    return `${situation} has your definitions and the gateway's Token, run "raftway gateway confirm ${name}".`
   }
 
   /** An operator has confirmed this cluster. From now on, a return to the previous one needs a confirmation too. */

@@ -23,16 +23,16 @@ const CLIENT_CONNECTIONS_PER_ADDRESS_MAX = 8_192
 export const CLIENT_OPTIONS = {
   // From the first byte of the head. For the first request, from the start of the connection.
   headMs: {
-    flag: 'client-head-ms',
-    type: 'integer',
+    flag: 'client-head',
+    type: 'duration',
     default: CLIENT_HEAD_MS_MAX,
     min: 1,
     max: TIMEOUT_MS_MAX,
     description: 'time to receive the head of a request; then 408',
   },
   idleMs: {
-    flag: 'client-idle-ms',
-    type: 'integer',
+    flag: 'client-idle',
+    type: 'duration',
     default: CLIENT_IDLE_MS_MAX,
     min: 1,
     max: TIMEOUT_MS_MAX,
@@ -47,8 +47,8 @@ export const CLIENT_OPTIONS = {
     description: 'minimum bytes per second of a body; slower clients count as idle; 0: any speed',
   },
   keepAliveMs: {
-    flag: 'client-keep-alive-ms',
-    type: 'integer',
+    flag: 'client-keep-alive',
+    type: 'duration',
     default: 75_000,
     min: 1,
     max: TIMEOUT_MS_MAX,

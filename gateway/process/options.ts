@@ -127,7 +127,7 @@ const OWN_OPTIONS = {
   labels: {
     flag: 'label',
     type: 'pairs',
-    description: 'KEY=VALUE, shown in `raftway gateways`; may be repeated',
+    description: 'KEY=VALUE, shown in `raftway get gateways`; may be repeated',
   },
   definitionSource: {
     flag: 'definitions',
@@ -182,13 +182,13 @@ const OWN_OPTIONS = {
       'on shutdown: how long it still accepts requests, while /readyz responds with 503, such as 10s',
   },
   drainMs: {
-    type: 'integer',
+    type: 'duration',
     default: 30_000,
     max: TIMEOUT_MS_MAX,
     description: 'on shutdown: how long it waits for requests in flight',
   },
   routeDrainMs: {
-    type: 'integer',
+    type: 'duration',
     default: 30_000,
     max: TIMEOUT_MS_MAX,
     description: 'how long requests and tunnels may continue after their route is removed',
@@ -206,7 +206,7 @@ const OWN_OPTIONS = {
       'metrics to record: full adds series for each route and upstream; off records only a few totals',
   },
   shedLateMs: {
-    type: 'integer',
+    type: 'duration',
     default: 0,
     max: TIMEOUT_MS_MAX,
     description:
@@ -401,7 +401,7 @@ function buildRules(settings: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRu
     ...(['variableFiles', 'variableNames'] as const).map((name): OptionRule => [
       name,
       readsFiles || settings[name].length === 0,
-      'needs --definitions with a file or folder: otherwise pass it to "raftway apply" or "raftway publish"',
+      'needs --definitions with a file or folder: otherwise pass it to "raftway apply"',
     ]),
     [
       'controlUrls',

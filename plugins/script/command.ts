@@ -20,22 +20,21 @@ import { secretsInScript } from './names.ts'
 const FETCH_MS_MAX = 300_000
 const FETCH_BYTES_MAX = 64 * 1024 * 1024
 
-/** `raftway script test`: runs a script for the plugin `script` without a gateway. */
+/** `raftway test script`: runs a script for the plugin `script` without a gateway. */
 export const SCRIPT_COMMANDS = [
   defineCommand({
-    usage: 'script test <file>',
-    group: 'Test scripts for the plugin `script`',
+    usage: 'test script <file>',
     summary:
       'Run a script for the plugin `script` on one request, and show what it changes; exit 8 if it fails',
     examples: [
       [
-        "raftway script test a.js --request 'GET /a?b=1'",
+        "raftway test script a.js --request 'GET /a?b=1'",
         'Show the request that the target would receive',
       ],
-      [`raftway script test a.js --body '{"id":7}'`, 'With a body'],
-      ['raftway script test a.js --response 404', 'With a response from the target'],
-      ['raftway script test a.js --secret key=abc', 'With a Secret'],
-      ['raftway script test a.js --upstream a=http://b', 'With an Upstream to fetch from'],
+      [`raftway test script a.js --body '{"id":7}'`, 'With a body'],
+      ['raftway test script a.js --response 404', 'With a response from the target'],
+      ['raftway test script a.js --secret key=abc', 'With a Secret'],
+      ['raftway test script a.js --upstream a=http://b', 'With an Upstream to fetch from'],
     ],
     positionals: { file: { describe: 'the script', required: true } },
     options: {

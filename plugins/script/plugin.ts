@@ -5,7 +5,7 @@ export default definePlugin({
   name: 'script',
   group: 'Transformation',
   summary: 'Runs your JavaScript on requests and responses.',
-  commands: async () => (await import('./command.ts')).SCRIPT_COMMANDS,
+  commands: { 'test script': async () => (await import('./command.ts')).SCRIPT_COMMANDS },
   stage: 'processing',
   load: {
     options: () => import('./options.ts'),

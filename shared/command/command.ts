@@ -130,6 +130,8 @@ export type CommandSpec<O extends OptionSpecs, P extends PositionalSpecs> = {
   readonly section?: string
   /** For a command with many options: their names, by heading in the help. */
   readonly sections?: Readonly<Record<string, readonly string[]>>
+  /** The options that only `--help-all` shows. */
+  readonly tuning?: readonly string[]
   /** Command lines, each with what it does. At least one. */
   readonly examples: readonly [Example, ...Example[]]
   readonly positionals: P

@@ -65,7 +65,7 @@ function refuseOtherFile(file: string): void {
   }
   if (isModuleFile(file)) {
     throw new UnreadableInput(
-      `${file} is TypeScript, which a gateway never runs: use YAML or JSON, or send its definitions with "raftway apply" or "raftway publish"`,
+      `${file} is TypeScript, which a gateway never runs: use YAML or JSON, or send its definitions with "raftway apply"`,
     )
   }
 }

@@ -60,8 +60,8 @@ export type PluginFacts = {
   readonly since?: Feature
   /** The gateway's own error codes that it refuses requests with, in alphabetical order, for the reference page. */
   readonly codes?: readonly ErrorCode[]
-  /** The subcommands of `raftway NAME`. */
-  readonly commands?: () => Promise<readonly Command[]>
+  /** Commands, by their first word or their first two, as in an extension. */
+  readonly commands?: Readonly<Record<string, () => Promise<readonly Command[]>>>
   /** Default: `access`. */
   readonly stage?: (typeof PLUGIN_STAGES)[number]
   /** Whether the plugin may refuse requests: never, or only with some options. Omitted: with any options. */

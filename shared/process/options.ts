@@ -1,6 +1,7 @@
 import { hostname } from 'node:os'
 import { type Issue, maskUserinfo } from '../errors.ts'
 import { URL_CHARS_MAX } from '../limits.ts'
+import { formatDuration, parseDuration } from '../text/duration.ts'
 
 // The options of a process are declared in one table. Its flags, help, RAFTWAY_* variables, validation, types and reference page
 // derive from that table. This does not use zod, which would add a sixth to the memory of an idle gateway.
@@ -10,7 +11,7 @@ export type OptionTable = { readonly [name: string]: OptionRow | OptionTable }
 
 /** One option. Without a default, its value is null, false, or an empty list. */
 export type OptionRow = OptionType & {
-  /** The command line's name for it. Default: the name of the row in kebab-case. Null: only programs can set it. */
+  /** The command line's name for it. Default: the name of the row in kebab-case, without `Ms`. Null: only programs can set it. */
   readonly flag?: string | null
   readonly description: string
   /** The flag without which this one has no effect. The command line then rejects it. */
@@ -29,7 +30,7 @@ type OptionType =
   /** A `share` is 0 to 1. The minimum is 0 unless it is given. */
   | ({ readonly type: 'integer' | 'share' } & Bounds<number>)
   /** Written as `90s` or `64MiB` in tables and on the command line. Programs use milliseconds or bytes. */
-  | ({ readonly type: 'duration' | 'size' } & Bounds<string>)
+  | ({ readonly type: 'duration' | 'size' } & Bounds<string | number>)
   /** A boolean that the command line sets with one of two words. The first one means true. Default: `on` and `off`. */
   | {
       readonly type: 'switch'
@@ -117,7 +118,9 @@ export function flattenRows(
   return Object.entries(table).flatMap(([name, row]) => {
     const path = [...parents, name]
     if (!isRow(row)) return flattenRows(row, path)
-    const { flag = name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`) } = row
+    const {
+      flag = name.replace(/Ms$/, '').replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`),
+    } = row
     return [{ path, flag, row }]
   })
 }
@@ -202,8 +205,10 @@ function readRow(row: OptionRow, value: unknown, path: string, issues: Issue[]):
   if (row.type === 'integer' || row.type === 'duration' || row.type === 'size') {
     const { min = 0, max = Infinity } = row
     if (!Number.isSafeInteger(value)) return checked(new Invalid('must be a whole number'))
-    if (Number(value) < parseNumber(min)) return checked(new Invalid(`must be at least ${min}`))
-    if (Number(value) > parseNumber(max)) return checked(new Invalid(`must be at most ${max}`))
+    if (Number(value) < parseNumber(min))
+      return checked(new Invalid(`must be at least ${formatBound(row, min)}`))
+    if (Number(value) > parseNumber(max))
+      return checked(new Invalid(`must be at most ${formatBound(row, max)}`))
   }
   return value
 }
@@ -213,27 +218,18 @@ function readText(text: unknown, parse: Parse | undefined): unknown {
   return parse === undefined ? text : parse(text)
 }
 
+/** Writes a default or a bound of a row as users do. */
+export function formatBound<T>({ type }: OptionRow, written: T): T | string {
+  return type === 'duration' && typeof written === 'number' ? formatDuration(written) : written
+}
+
 /** The value of a default or a bound in a table. */
 function parseNumber(written: number | string): number {
   if (typeof written === 'number') return written
   return parseDuration(written) ?? parseByteSize(written) ?? Number.NaN
 }
 
-const UNIT_MS: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-}
 const UNIT_BYTES: Readonly<Record<string, number>> = { KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30 }
-
-/** Parses `90s`, `15m`, `1h`, `30d` or `500ms` to milliseconds. Returns null for anything else. */
-export function parseDuration(text: string): number | null {
-  const [, count = '', unit = ''] = /^(\d{1,9})(ms|s|m|h|d)$/.exec(text.trim()) ?? []
-  const ms = Number(count) * (UNIT_MS[unit] ?? Number.NaN)
-  return Number.isSafeInteger(ms) ? ms : null
-}
 
 /** Parses `64MiB`, `1GiB` or plain bytes. Returns null for anything else. */
 export function parseByteSize(text: string): number | null {

@@ -50,7 +50,7 @@ async function fill(dir: string, consumers: number): Promise<void> {
   await mkdir(dir, { recursive: true })
   const file = join(dir, 'backup')
   await writeBackup(file, consumers)
-  const words = ['snapshot', 'restore', file, '--data-dir', join(dir, 'n1'), '--name', 'n1']
+  const words = ['backup', 'restore', file, '--data-dir', join(dir, 'n1'), '--name', 'n1']
   const began = performance.now()
   await promisify(execFile)(process.execPath, [RAFTWAY, ...words])
   const restoreMs = performance.now() - began

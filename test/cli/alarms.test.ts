@@ -41,12 +41,12 @@ test('a lost gateway is shown until it is forgotten, and a stopped one is not', 
   onTestFinished(() => fleet.close())
   const lost = await fleet.gateway(['--control', url])
   await (await gateway(url, temporaryFolder(), new LineLogger())).stop()
-  await expect.poll(() => shown(url, 'gateways')).toMatch(/^gw1 +n1 +yes +0 /m)
+  await expect.poll(() => shown(url, 'get gateways')).toMatch(/^gw1 +n1 +yes +0 /m)
   await lost.kill('SIGKILL')
   await expect.poll(() => shown(url, 'cluster status')).toContain('gateways: 0 connected, 1 lost')
-  for (const command of ['cluster status', 'gateways'])
-    expect(await shown(url, command)).toMatch(/gw1 +connection +.*raftway gateways forget gw1/)
-  await shown(url, 'gateways forget gw1')
+  for (const command of ['cluster status', 'get gateways'])
+    expect(await shown(url, command)).toMatch(/gw1 +connection +.*raftway gateway forget gw1/)
+  await shown(url, 'gateway forget gw1')
   expect(await shown(url, 'cluster status')).not.toMatch(/lost|ALARM/)
 })
 
@@ -77,14 +77,14 @@ test(
     const { statusPort } = await gateway(url, disk.path, log)
     await disk.fill(0)
     for (let n = 1; n <= 5; n++) await putApi(url, `u${n}`, 'http://127.0.0.1:9')
-    for (const command of ['cluster status', 'gateways']) {
+    for (const command of ['cluster status', 'get gateways']) {
       await expect.poll(() => shown(url, command)).toMatch(/gw1 +disk +.*bytes free/)
       await expect.poll(() => shown(url, command)).toMatch(/gw1 +last-good-file +.*ENOSPC/)
     }
     const metrics = await fetch(`http://127.0.0.1:${statusPort}/metrics`)
     expect(await metrics.text()).toMatch(/^raftway_gateway_alarms [2-9]$/m)
     await disk.empty()
-    await expect.poll(() => shown(url, 'gateways')).not.toContain('ALARM')
+    await expect.poll(() => shown(url, 'get gateways')).not.toContain('ALARM')
     expect(await readFile(join(disk.path, 'last-good.json'), 'utf8')).toContain('"u5"')
     expect(log.lines.filter((line) => line.includes('ENOSPC'))).toHaveLength(1)
   },

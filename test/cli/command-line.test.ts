@@ -4,7 +4,7 @@ import { describeGroups, loadCommands, type CommandTree } from '#cli/parse/comma
 import { completeWords } from '#cli/parse/complete.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import { parseArguments } from '#cli/parse/parser.ts'
-import { KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { WRITABLE_KINDS } from '#cli/parse/kind-argument.ts'
 import { raftway } from './terminal.ts'
 
 const commands = await loadCommands(undefined)
@@ -23,7 +23,7 @@ describe('help', () => {
   test.for(commands.map(({ path }) => path))(
     'for "%s" has an example and every option',
     async (path) => {
-      const { exit, out, said } = await raftway([...path.split(' '), '--help'])
+      const { exit, out, said } = await raftway([...path.split(' '), '--help-all'])
       expect(exit).toBe(0)
       expect(said).toBe('')
       const command = commands.find((one) => one.path === path)
@@ -49,9 +49,6 @@ describe('help', () => {
     const { exit, out } = await raftway(['--help'])
     expect(exit).toBe(0)
     const words = [...out.matchAll(/^ {2}(\w+) {2}/gm)].map((found) => found[1])
-    const contract =
-      'dev server gateway apply get delete export validate schema diff history rollback revert explain consumer key password hmac plan usage cluster snapshot token secret gateways watch version completion'
-    expect(words).toEqual(expect.arrayContaining(contract.split(' ')))
     expect(new Set(words)).toEqual(new Set(commands.map(({ path }) => path.split(' ')[0])))
     const cluster = commands
       .filter(({ path }) => path.startsWith('cluster '))
@@ -62,6 +59,10 @@ describe('help', () => {
       'cluster members',
       'cluster promote <name>',
       'cluster remove <name>',
+      'cluster rotate certificate <name>',
+      'cluster rotate issuer <api>',
+      'cluster rotate mesh-root',
+      'cluster rotate seal-key',
       'cluster status',
       'cluster transfer-leader [name]',
     ])
@@ -91,18 +92,18 @@ describe('wrong command lines', () => {
     ['cluster satus', 'unknown command "satus", did you mean "cluster status"?'],
     ['apply --dry-rnu', 'unknown option --dry-rnu, did you mean "--dry-run"?'],
     ['apply --fle=x', 'unknown option --fle, did you mean "--file"?'],
-    ['export --zzzzzz', 'unknown option --zzzzzz'],
+    ['get all --zzzzzz', 'unknown option --zzzzzz'],
     ['get apis a b', 'unexpected argument "b"'],
     ['get', 'an argument is missing: raftway get <kind> [name]'],
     ['get apsi', 'unknown kind "apsi", did you mean "api"?'],
-    ['get unicorns', `unknown kind "unicorns", expected one of ${KIND_NAMES.join(', ')}`],
+    ['get unicorns', `unknown kind "unicorns", expected one of ${WRITABLE_KINDS.join(', ')}\n`],
     ['cluster', 'specify a subcommand of "cluster": status, members, leader, add, remove, promote'],
     ['apply -m one -m two -f x', '--message is given more than once'],
     ['history --limit many', '--limit must be a whole number'],
     ['gateway start --access-log-sample 1.5', '--access-log-sample must be 0 to 1'],
     ['gateway start --access-log-sample few', '--access-log-sample must be 0 to 1'],
-    ['get apis -o xml', '--output must be one of table, yaml, json, not "xml"'],
-    ['get apis/petstore', 'kind and name are two words: apis petstore'],
+    ['get apis -o xml', '--output must be one of table, wide, name, yaml, json, not "xml"'],
+    ['get apis/petstore cart', 'unexpected argument "cart" after apis/petstore'],
     [
       'apply petstore.yaml',
       'unexpected argument "petstore.yaml": specify a file with -f petstore.yaml',
@@ -120,7 +121,7 @@ describe('wrong command lines', () => {
     ['status', 'unknown command "status", did you mean "rollout status" or "cluster status"?'],
     ['start', 'unknown command "start", did you mean "server start" or "gateway start"?'],
     ['schema api rutes.path', 'spec.rutes is not a field; did you mean "routes"?'],
-    ['snapshot inspect /no/such', '/no/such: no such file or directory'],
+    ['backup inspect /no/such', '/no/such: no such file or directory'],
     ['gateway start --http 8080', '--http: must be HOST:PORT, such as 127.0.0.1:8080: 8080'],
     [
       'gateway start --control a,b --definitions x',
@@ -154,7 +155,7 @@ describe('wrong command lines', () => {
     ['gateway start --label x', '--label must be KEY=VALUE, not "x"'],
     ['explain /pets GET', '"/pets" is not a method; the order is METHOD URL'],
     ['explain GET pets', '"pets" is neither an http URL nor a path'],
-    ['rollback latest', '"latest" is not a revision: expected a whole number'],
+    ['revert --to latest', '"latest" is not a revision: expected a whole number'],
     ['diff', 'specify either files with -f or revisions, not both'],
     ['dev --nodes 99', '--nodes must be 1 to 7'],
     ['get apis --control ftp://x', '--control must be http://HOST:PORT, not "ftp://x"'],
@@ -206,7 +207,7 @@ describe('options', () => {
   test('can come from the environment, and the command line wins', async () => {
     const env = {
       RAFTWAY_CONTROL: 'http://a:1',
-      RAFTWAY_TIMEOUT_MS: '123',
+      RAFTWAY_IF_REVISION: '123',
       RAFTWAY_WAIT: 'true',
       RAFTWAY_FILE: 'one.yaml,two.yaml',
       RAFTWAY_MESSAGE: '',
@@ -215,7 +216,8 @@ describe('options', () => {
     expect(await parse('apply --control http://b:2', env)).toEqual({
       command: 'apply',
       control: 'http://b:2',
-      'timeout-ms': 123,
+      'if-revision': 123,
+      timeout: '30s',
       wait: true,
       file: ['one.yaml', 'two.yaml'],
       output: 'text',
@@ -223,7 +225,7 @@ describe('options', () => {
   })
 
   test('from the environment are validated like others', async () => {
-    await expect(parse('apply', { RAFTWAY_TIMEOUT_MS: 'soon' })).rejects.toThrow(UsageError)
+    await expect(parse('apply', { RAFTWAY_IF_REVISION: 'soon' })).rejects.toThrow(UsageError)
     await expect(parse('apply', { RAFTWAY_OUTPUT: 'xml' })).rejects.toThrow(UsageError)
   })
 
@@ -244,9 +246,9 @@ describe('options', () => {
       api: '127.0.0.1:7400',
       peer: '127.0.0.1:7401',
       'cert-lifetime': '30d',
-      'tick-ms': 20,
-      'heartbeat-ms': 60,
-      'election-ms': 300,
+      tick: '20ms',
+      heartbeat: '60ms',
+      election: '300ms',
       'heal-corrupt': 'on',
       'disk-reserve': '64MiB',
       'scrub-rate': '2MiB',
@@ -279,8 +281,8 @@ describe('options', () => {
       http: '0.0.0.0:8080',
       status: '127.0.0.1:8081',
       label: ['zone=a', 'rack=7'],
-      'drain-ms': 30_000,
-      'client-head-ms': 30_000,
+      drain: '30s',
+      'client-head': '30s',
       'client-body-rate': 128,
       'client-connections': 32_768,
       'client-target-bytes': 8_192,
@@ -307,9 +309,18 @@ describe('completion', () => {
     ['clu', ['cluster']],
     ['cluster s', ['cluster status'.split(' ')[1]]],
     ['apply --dr', ['--dry-run']],
-    ['get ', KIND_NAMES.map((kind) => kind.toLowerCase())],
+    [
+      'get ',
+      [
+        ...WRITABLE_KINDS.map((kind) => kind.toLowerCase()),
+        'all',
+        'gateways',
+        'targets',
+        'services',
+      ],
+    ],
     ['get api --control 127.0.0.1:1 ', []],
-    ['gateways f', ['forget']],
+    ['gateway f', ['forget']],
     ['get apis', ['apis']],
     ['apply -o ', ['text', 'json']],
     ['apply -f ', []],

@@ -31,7 +31,7 @@ async function json(line: string, around: Around = {}): Promise<Record<string, u
 }
 
 async function revision(): Promise<number> {
-  return Number((await json('export'))['revision'])
+  return Number((await json('get all'))['revision'])
 }
 
 const UPSTREAM = 'kind: Upstream\nname: pets\nspec:\n  targets:\n    - url: http://127.0.0.1:1\n'
@@ -163,13 +163,13 @@ describe('waiting for gateways', () => {
     const gateway = await connectGateway('gw1')
     try {
       await gateway.report(await revision())
-      const behind = await raftway('apply -f - --wait --timeout-ms 50', { stdin: BOTH })
+      const behind = await raftway('apply -f - --wait --timeout 50ms', { stdin: BOTH })
       expect(behind.exit).toBe(6)
       expect(behind.out).toBe('Upstream/pets created\nApi/petstore created\n')
       expect(behind.said).toContain('0 of 1 gateways serve revision')
       expect(behind.said).toMatch(/behind: gw1 at revision \d+: /)
 
-      const deleted = raftway('delete api petstore --wait --timeout-ms 20000')
+      const deleted = raftway('delete api petstore --wait --timeout 20s')
       const before = await revision()
       await expect.poll(revision).toBeGreaterThanOrEqual(before)
       await expect.poll(async () => (await raftway('get api petstore')).exit).toBe(5)
@@ -185,24 +185,24 @@ describe('waiting for gateways', () => {
   test('includes a lost gateway until it is forgotten', async () => {
     const gateway = await connectGateway('gw3')
     await gateway.report((await revision()) - 1, { status: 'serving' })
-    const connected = await raftway('gateways forget gw3')
+    const connected = await raftway('gateway forget gw3')
     expect(connected).toMatchObject({ exit: 4 })
     expect(connected.said).toContain('gw3 is connected to n1: stop it')
     gateway.leave()
     const lost = await raftway('apply -f - --wait', { stdin: BOTH })
     expect(lost.exit).toBe(6)
-    expect(lost.said).toContain('If it is permanently gone: raftway gateways forget gw3')
-    expect(await raftway('gateways forget gw3')).toMatchObject({ exit: 0, out: 'gw3 forgotten\n' })
+    expect(lost.said).toContain('If it is permanently gone: raftway gateway forget gw3')
+    expect(await raftway('gateway forget gw3')).toMatchObject({ exit: 0, out: 'gw3 forgotten\n' })
     expect((await raftway('delete api petstore --wait')).exit).toBe(0)
-    expect((await raftway('gateways')).out).not.toContain('gw3')
-    expect((await raftway('gateways forget gw3')).exit).toBe(5)
+    expect((await raftway('get gateways')).out).not.toContain('gw3')
+    expect((await raftway('gateway forget gw3')).exit).toBe(5)
   })
 
   test('gateways lists them with their revisions', async () => {
     const gateway = await connectGateway('gw2')
     try {
       await gateway.report(await revision())
-      const { out } = await raftway('gateways')
+      const { out } = await raftway('get gateways')
       expect(out).toMatch(/^NAME +NODE +CONNECTED +REVISION/)
       expect(out).toMatch(/^gw2 +n1 +yes +\d+ +0 /m)
     } finally {
@@ -268,18 +268,18 @@ describe('get, delete and export', () => {
   test('export prints the current config in both formats, and earlier revisions', async () => {
     await raftway('apply -f -', { stdin: BOTH })
     const at = await revision()
-    const yaml = await raftway('export')
+    const yaml = await raftway('get all')
     expect(
       [...parseAllDocuments(yaml.out)].map((each) => (each.toJS() as { name: string }).name),
     ).toEqual(['pets', 'petstore'])
-    const asJson = await raftway('export -o json')
+    const asJson = await raftway('get all -o json')
     for (const stdin of [yaml.out, asJson.out]) {
       expect((await raftway('apply -f - --prune', { stdin })).said).toContain('nothing to do')
     }
     await raftway('delete api petstore')
-    const earlier = await raftway(`export --revision ${at}`)
+    const earlier = await raftway(`get all --revision ${at}`)
     expect(earlier.out).toBe(yaml.out)
-    expect((await raftway('export --revision 999999')).exit).toBe(5)
+    expect((await raftway('get all --revision 999999')).exit).toBe(5)
   })
 })
 
@@ -348,10 +348,10 @@ const ERROR_CODES_OF_KEYS =
 test('apply writes Tokens and Revocations only with --access', async () => {
   await raftway('apply -f -', { stdin: BOTH })
   await raftway('token create --role admin --name boss')
-  const usual = await raftway('export')
+  const usual = await raftway('get all')
   expect(usual.out).not.toContain('boss')
   expect(usual.said).toContain('1 of kind Token or Revocation left out, --all prints them')
-  const all = (await raftway('export --all')).out
+  const all = (await raftway('get all --all')).out
   expect(all).toContain('kind: Token')
   expect((await raftway('apply -f - --prune', { stdin: usual.out })).said).toContain(
     'nothing to do',
@@ -392,7 +392,7 @@ test('keys created in the cluster survive files that do not mention them', async
 test('apply lists credentials that an old file restores or removes, in the dry run and afterwards', async () => {
   await raftway('consumer create alice')
   await raftway('key create alice --name phone')
-  const old = (await raftway('export')).out
+  const old = (await raftway('get all')).out
   await raftway('key revoke alice phone')
   await raftway('key create alice --name late')
   for (const line of ['apply -f - --access --dry-run', 'apply -f - --access']) {
@@ -444,12 +444,12 @@ describe('diff, history and rollback', () => {
     await raftway('apply -f -', { stdin: BOTH })
     const at = await revision()
     await raftway('delete api petstore')
-    const { exit, out, said } = await raftway(`rollback ${at} -m oops`)
+    const { exit, out, said } = await raftway(`revert --to ${at} -m oops`)
     expect({ exit, out }).toEqual({ exit: 0, out: 'Api/petstore restored\n' })
     expect(said).toBe(`${node.announcement}\nas at revision ${at}, in revision ${at + 2}`)
     expect((await raftway(`diff ${at} ${at + 2}`)).exit).toBe(0)
-    expect((await raftway(`rollback ${at}`)).said).toContain('nothing to do')
-    expect((await raftway('rollback 999999')).exit).toBe(5)
+    expect((await raftway(`revert --to ${at}`)).said).toContain('nothing to do')
+    expect((await raftway('revert --to 999999')).exit).toBe(5)
   })
 
   test('rollback restores a revoked key only with --access, and lists each key that works again', async () => {
@@ -458,19 +458,19 @@ describe('diff, history and rollback', () => {
     const at = await revision()
     await raftway('key revoke alice phone')
     await raftway('consumer disable alice')
-    const plain = await raftway(`rollback ${at}`)
+    const plain = await raftway(`revert --to ${at}`)
     expect(plain.out).toBe('')
     expect(plain.said).toContain(
       'not restored: Consumer/alice, key phone of Consumer/alice; use --access to restore them',
     )
     const names = 'Consumer/alice works again\nkey phone of Consumer/alice works again\n'
-    const dry = await raftway(`rollback ${at} --access --dry-run`)
+    const dry = await raftway(`revert --to ${at} --access --dry-run`)
     expect(dry.out).toBe(`Consumer/alice restored\n${names}`)
     expect((await raftway('key list alice')).out).not.toContain('phone')
-    expect((await raftway(`rollback ${at} --access`)).out).toBe(dry.out)
+    expect((await raftway(`revert --to ${at} --access`)).out).toBe(dry.out)
     expect((await raftway('key list alice')).out).toContain('phone')
     await raftway('consumer create bob')
-    expect((await raftway(`rollback ${at} --access`)).out).toBe(
+    expect((await raftway(`revert --to ${at} --access`)).out).toBe(
       'Consumer/bob deleted\nConsumer/bob no longer works\n',
     )
   })
@@ -596,10 +596,14 @@ describe('watch', () => {
 
   test('prints changes in human-readable form, and distinguishes created from deleted', async () => {
     const from = await revision()
-    const { exit, out } = await watched(`watch --from ${from}`, /- Upstream\/pets/, async () => {
-      await raftway('apply -f -', { stdin: UPSTREAM })
-      await raftway('delete upstream pets')
-    })
+    const { exit, out } = await watched(
+      `get all -w --revision ${from}`,
+      /- Upstream\/pets/,
+      async () => {
+        await raftway('apply -f -', { stdin: UPSTREAM })
+        await raftway('delete upstream pets')
+      },
+    )
     expect(exit).toBe(0)
     expect(out).toMatch(
       new RegExp(`^\\S+Z ${from + 1} \\+ Upstream/pets\\n\\S+Z ${from + 2} - Upstream/pets\\n$`),
@@ -608,7 +612,7 @@ describe('watch', () => {
 
   test('prints every line of the stream in machine-readable form', async () => {
     await raftway('apply -f -', { stdin: UPSTREAM })
-    const { out } = await watched('watch -o json', /snapshot-end/, async () => {})
+    const { out } = await watched('get all -w -o json', /snapshot-end/, async () => {})
     const lines = out
       .trim()
       .split('\n')

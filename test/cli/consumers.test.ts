@@ -148,9 +148,9 @@ describe('key', () => {
 describe('plan and usage', () => {
   test('create accepts limits, APIs and roles', async () => {
     const line =
-      'plan create gold --limit minute=600/1m --limit day=5/1d --quota calls=1000/month --quota burst=50/90s --api petstore=get,head --api cart --role r --priority 5'
+      'consumer plan create gold --limit minute=600/1m --limit day=5/1d --quota calls=1000/month --quota burst=50/90s --api petstore=get,head --api cart --role r --priority 5'
     expect((await raftway(line)).out).toBe('Plan/gold created\n')
-    expect((await json('plan get gold')).spec).toEqual({
+    expect((await json('get plan gold')).spec).toEqual({
       limits: [
         { name: 'minute', limit: 600, windowMs: 60_000 },
         { name: 'day', limit: 5, windowMs: 86_400_000 },
@@ -163,20 +163,22 @@ describe('plan and usage', () => {
       roles: ['r'],
       priority: 5,
     })
-    expect((await raftway('plan list')).out).toMatch(
-      /^gold +petstore, cart +600\/1m, 5\/1d +1000\/month, 50\/90s +5/m,
+    expect((await raftway('get plans')).out).toMatch(
+      /^gold +petstore, cart +600\/1m, 5\/1d +1000\/month, 50\/1m30s +5/m,
     )
-    expect((await raftway('plan create gold')).exit).toBe(4)
-    expect((await raftway('plan create x --limit 5')).exit).toBe(2)
-    expect((await raftway('plan create x --quota calls=5/decade')).exit).toBe(2)
-    expect((await raftway('plan delete gold')).out).toBe('Plan/gold deleted\n')
+    expect((await raftway('consumer plan create gold')).exit).toBe(4)
+    expect((await raftway('consumer plan create x --limit 5')).exit).toBe(2)
+    expect((await raftway('consumer plan create x --quota calls=5/decade')).exit).toBe(2)
+    expect((await raftway('delete plan gold')).out).toBe('Plan/gold deleted\n')
   })
 
   test('usage shows the source of each entitlement', async () => {
-    await raftway('plan create gold --limit minute=600/1m --api petstore=GET --role g --priority 5')
-    await raftway('plan create silver --limit minute=60/1m --limit day=1000/1d --api cart')
+    await raftway(
+      'consumer plan create gold --limit minute=600/1m --api petstore=GET --role g --priority 5',
+    )
+    await raftway('consumer plan create silver --limit minute=60/1m --limit day=1000/1d --api cart')
     await raftway('consumer create alice --plan silver --plan gold --plan lost --role own')
-    const { out } = await raftway('usage alice')
+    const { out } = await raftway('consumer usage alice')
     expect(out).toMatch(/^gold +5 +found$/m)
     expect(out).toMatch(/^lost +0 +missing$/m)
     expect(out).toMatch(/^minute +600 +1m +plan gold$/m)
@@ -196,12 +198,12 @@ describe('plan and usage', () => {
     await raftway('apply -f -', {
       stdin: JSON.stringify({ kind: 'Consumer', name: 'bob', labels: { org: 'acme' }, spec }),
     })
-    expect((await json('usage bob')).access).toBe(null)
-    const told = (await raftway('usage bob')).out
+    expect((await json('consumer usage bob')).access).toBe(null)
+    const told = (await raftway('consumer usage bob')).out
     expect(told).toMatch(/^tight +1 +1s +POST petstore \/pets\/; cart +consumer$/m)
     expect(told).toMatch(/^monthly +1000 +0 +1000 +20\S+ +cart +consumer$/m)
     expect(told).toMatch(/^team \(org=acme\) +5 +0 +5 +20\S+ +consumer$/m)
-    expect((await raftway('usage nobody')).exit).toBe(5)
+    expect((await raftway('consumer usage nobody')).exit).toBe(5)
   })
 })
 
@@ -230,10 +232,10 @@ describe('consumer import', () => {
       },
     })
     expect(await specOf('bob')).toEqual({ enabled: false })
-    const before = (await json('export')).revision
+    const before = (await json('get all')).revision
     const again = await importing(text, '--keys plain')
     expect(again.out).toBe('2 rows: 0 created, 0 changed, 2 unchanged\n')
-    expect((await json('export')).revision).toBe(before)
+    expect((await json('get all')).revision).toBe(before)
   })
 
   test('adds to existing consumers, and removes nothing', async () => {

@@ -145,7 +145,7 @@ test('a damaged file is an error, not a reason to use another cluster', async ()
 })
 
 test('nodes and gateways have no context', async () => {
-  const commands = [...(await loadCommands('server')), ...(await loadCommands('gateway'))]
+  const commands = [...(await loadCommands('server')), ...(await loadCommands('gateway', 'start'))]
   expect(commands.filter(({ options }) => 'context' in options)).toEqual([])
 })
 
@@ -156,9 +156,9 @@ test.for([
   ['consumer delete in-', 'in-staging'],
   ['consumer create in-', ''],
   ['token revoke a', 'ada'],
-  ['stats --filter consumer:in', 'consumer:in-staging'],
-  ['stats --filter consu', 'consumer:'],
-  ['top --by api,consu', 'api,consumer'],
+  ['traffic stats --filter consumer:in', 'consumer:in-staging'],
+  ['traffic stats --filter consu', 'consumer:'],
+  ['traffic top --by api,consu', 'api,consumer'],
   ['context use ', 'default staging'],
   ['apply --context s', 'staging'],
   ['schema plan prio', 'priority'],
@@ -171,5 +171,5 @@ test.for([
 
 test('the address of a node in RAFTWAY_API is not taken for the name of an API', async () => {
   const env = { RAFTWAY_API: '0.0.0.0:7400' }
-  expect(await run('plan create gold', { env })).toMatchObject({ exit: 0 })
+  expect(await run('consumer plan create gold', { env })).toMatchObject({ exit: 0 })
 })

@@ -51,19 +51,21 @@ async function has(username: string, password: string): Promise<boolean> {
 
 describe('password', () => {
   test('is typed twice, and never printed', async () => {
-    const { exit, out, said } = await raftway('password set alice', {
+    const { exit, out, said } = await raftway('consumer password set alice', {
       typed: ['correct horse', 'correct horse'],
     })
     expect([exit, out]).toEqual([0, ''])
     expect(said).toBe(`${node.announcement}\npassword of alice set`)
     expect(await has('alice', 'correct horse')).toBe(true)
-    const other = await raftway('password set alice', { typed: ['correct horse', 'corect horse'] })
+    const other = await raftway('consumer password set alice', {
+      typed: ['correct horse', 'corect horse'],
+    })
     expect([other.exit, other.said]).toEqual([2, expect.stringContaining('differ')])
     expect(await has('alice', 'correct horse')).toBe(true)
   })
 
   test('is not echoed on a terminal, however fast it is typed', needs('script'), async () => {
-    const line = `"${process.execPath}" bin/main.ts password set alice --control ${node.url}`
+    const line = `"${process.execPath}" bin/main.ts consumer password set alice --control ${node.url}`
     const child = spawn(pathOf('script'), ['-qec', line, '/dev/null'])
     let shown = ''
     let asked = 0
@@ -81,7 +83,7 @@ describe('password', () => {
   })
 
   test('can be the only line of standard input', async () => {
-    const line = 'password set alice --username Alice'
+    const line = 'consumer password set alice --username Alice'
     expect((await raftway(line, { stdin: 'pass: wörd \r\n' })).exit).toBe(0)
     expect(await has('Alice', 'pass: wörd ')).toBe(true)
     for (const stdin of ['', '\n', 'two words\nand a line\n']) {
@@ -93,21 +95,23 @@ describe('password', () => {
   })
 
   test('is never an argument', async () => {
-    expect((await raftway('password set alice secret-word')).exit).toBe(2)
-    expect((await raftway('password set alice --password secret-word')).exit).toBe(2)
+    expect((await raftway('consumer password set alice secret-word')).exit).toBe(2)
+    expect((await raftway('consumer password set alice --password secret-word')).exit).toBe(2)
     expect((await credentials()).basic).toBeUndefined()
   })
 
   test('can be generated, is printed once, and can be revoked', async () => {
-    const { out, said } = await raftway('password set alice --generate --wait')
+    const { out, said } = await raftway('consumer password set alice --generate --wait')
     expect(out).toMatch(/^[\w-]{24}\n$/)
     expect(said).toContain('password of alice: store it now')
     expect(await has('alice', out.trim())).toBe(true)
-    const made = JSON.parse((await raftway('password set alice --generate -o json')).out)
+    const made = JSON.parse((await raftway('consumer password set alice --generate -o json')).out)
     expect(await has('alice', made.password)).toBe(true)
-    expect((await raftway('password revoke alice alice')).out).toBe('password of alice revoked\n')
+    expect((await raftway('consumer password revoke alice alice')).out).toBe(
+      'password of alice revoked\n',
+    )
     expect((await credentials()).basic ?? []).toEqual([])
-    expect((await raftway('password revoke alice alice')).exit).toBe(5)
+    expect((await raftway('consumer password revoke alice alice')).exit).toBe(5)
   })
 })
 
@@ -117,18 +121,18 @@ describe('hmac', () => {
   }
 
   test('create prints only the secret on stdout, and its keyId on stderr; revoke removes it', async () => {
-    const { out, said } = await raftway('hmac create alice --key-id ci-1')
+    const { out, said } = await raftway('consumer hmac create alice --key-id ci-1')
     expect(out).toMatch(/^[\w-]{43}\n$/)
     expect(said).toContain('secret for keyId ci-1: store it now')
-    const made = JSON.parse((await raftway('hmac create alice -o json')).out)
+    const made = JSON.parse((await raftway('consumer hmac create alice -o json')).out)
     expect(made.hmac.keyId).toMatch(/^rwh_/)
     expect(made.secret).toMatch(/^[\w-]{43}$/)
     expect(await keyIds()).toEqual(['ci-1', made.hmac.keyId])
-    const { exit, out: gone } = await raftway('hmac revoke alice ci-1')
+    const { exit, out: gone } = await raftway('consumer hmac revoke alice ci-1')
     expect([exit, gone]).toEqual([0, 'secret ci-1 of alice revoked\n'])
     expect(await keyIds()).toEqual([made.hmac.keyId])
-    expect((await raftway('hmac revoke alice ci-1')).exit).toBe(5)
-    expect((await raftway('hmac create bob')).exit).toBe(5)
+    expect((await raftway('consumer hmac revoke alice ci-1')).exit).toBe(5)
+    expect((await raftway('consumer hmac create bob')).exit).toBe(5)
   })
 })
 
@@ -143,10 +147,10 @@ describe('an export by a viewer', () => {
 
   test('has no hashes, and applying it keeps the stored ones', async () => {
     await raftway('key create alice')
-    await raftway('password set alice', { stdin: 'correct horse\n' })
+    await raftway('consumer password set alice', { stdin: 'correct horse\n' })
     const before = await credentials()
-    const full = (await raftway('export')).out
-    const shown = (await viewer('export')).out
+    const full = (await raftway('get all')).out
+    const shown = (await viewer('get all')).out
     for (const hash of [before.keys?.[0]?.hash, before.basic?.[0]?.hash]) {
       expect(full).toContain(hash)
       expect(shown).not.toContain(hash)

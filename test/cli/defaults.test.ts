@@ -35,7 +35,7 @@ test('Defaults are applied with APIs, compared, exported and pruned', async () =
   expect((await node.run(`apply -f ${both}`)).exit).toBe(0)
   expect((await node.run('get defaults')).out).toContain('default')
   expect((await node.run(`diff -f ${both}`)).exit).toBe(0)
-  const exported = await file('exported.yaml', (await node.run('export')).out)
+  const exported = await file('exported.yaml', (await node.run('get all')).out)
   expect((await node.run(`diff -f ${exported}`)).exit).toBe(0)
   const explained = await node.run('explain GET /')
   expect(explained.out).toContain('  plugins.key-auth: from Defaults\n')

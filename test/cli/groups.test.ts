@@ -19,7 +19,7 @@ beforeAll(async () => {
     { name: 'shop-1', group: 'shop', controlUrls: [node.url], workers: 1, ...ports, ...files },
     SILENT,
   )
-  await until('the gateway', async () => /shop-1 .* yes/.test((await node.run('gateways')).out))
+  await until('the gateway', async () => /shop-1 .* yes/.test((await node.run('get gateways')).out))
 })
 
 afterAll(async () => {
@@ -54,9 +54,13 @@ test('tokens of gateways and editors have groups', async () => {
 })
 
 test('gateways are listed with their group, and can be filtered by it', async () => {
-  expect((await node.run('gateways --group shop')).out).toMatch(/ GROUP .*\nshop-1 .* shop\n/)
-  expect((await node.run('gateways --group cart')).said).toContain('the group cart has no gateway')
-  expect(JSON.parse((await node.run('gateways --group cart -o json')).out)).toEqual({ items: [] })
+  expect((await node.run('get gateways --group shop')).out).toMatch(/ GROUP .*\nshop-1 .* shop\n/)
+  expect((await node.run('get gateways --group cart')).said).toContain(
+    'the group cart has no gateway',
+  )
+  expect(JSON.parse((await node.run('get gateways --group cart -o json')).out)).toEqual({
+    items: [],
+  })
 })
 
 test.each(['--dry-run', '-o json'])(
@@ -114,7 +118,7 @@ test('apply and key create warn about a key that cannot work, and --groups fixes
   expect((await node.run('key create ada --apis orders')).said).toContain(
     'warning: Consumer/ada cannot be used with the API "orders"',
   )
-  await node.run('plan create gold --groups shop,cart')
+  await node.run('consumer plan create gold --groups shop,cart')
   for (const options of ['bob --groups shop', 'cy --plan gold']) {
     const { out, said } = await node.run(`consumer create ${options} --with-key --wait`)
     const headers = { 'x-api-key': out.trim() }

@@ -33,8 +33,8 @@ function responding(status: number, body: string): Promise<string> {
 }
 
 test('a node that works is up and ready', async () => {
-  expect(await raftway(['health', node.url])).toEqual({ exit: 0, out: 'up\n', said: '' })
-  const ready = await raftway(['health', node.url, '--ready', '-o', 'json'])
+  expect(await raftway(['server', 'health', node.url])).toEqual({ exit: 0, out: 'up\n', said: '' })
+  const ready = await raftway(['server', 'health', node.url, '--ready', '-o', 'json'])
   expect(ready.exit).toBe(0)
   expect(JSON.parse(ready.out)).toEqual({ url: node.url, healthy: true, reason: 'ready' })
 })
@@ -46,24 +46,24 @@ test.each([
   ['<html>', 'HTTP status 503'],
 ])('one that responds with 503 and %s is not ready: exit 6', async (body, reason) => {
   const place = await responding(503, body)
-  const { exit, out, said } = await raftway(['health', '--ready', place])
+  const { exit, out, said } = await raftway(['server', 'health', '--ready', place])
   expect({ exit, out, said }).toEqual({ exit: 6, out: '', said: `http://${place}: ${reason}` })
 })
 
 test('a closed port, a timeout and the wrong scheme get different errors: exit 6', async () => {
-  const closed = await raftway(['health', '127.0.0.1:1'])
+  const closed = await raftway(['server', 'health', '127.0.0.1:1'])
   expect(closed).toMatchObject({ exit: 6, said: expect.stringContaining('ECONNREFUSED') })
   const silent = await listening(createTcpServer())
-  const waited = await raftway(['health', silent, '--timeout-ms', '50'])
+  const waited = await raftway(['server', 'health', silent, '--timeout', '50ms'])
   expect(waited).toMatchObject({ exit: 6, said: expect.stringContaining('within 50 ms') })
-  const plain = await raftway(['health', node.url.replace('http:', 'https:')])
+  const plain = await raftway(['server', 'health', node.url.replace('http:', 'https:')])
   expect(plain).toMatchObject({ exit: 6, said: expect.stringContaining('with http://') })
 })
 
-test.each([[['a:1,b:2']], [['127.0.0.1:1', '--timeout-ms', '0']], [['ftp://x']]])(
-  'raftway health %j is a usage error',
+test.each([[['a:1,b:2']], [['127.0.0.1:1', '--timeout', '0s']], [['ftp://x']]])(
+  'raftway server health %j is a usage error',
   async (args) => {
-    const { exit, said } = await raftway(['health', ...args])
+    const { exit, said } = await raftway(['server', 'health', ...args])
     expect(exit).toBe(2)
     expect(said).not.toContain('--control')
   },

@@ -36,13 +36,13 @@ async function apply(...definitions: readonly object[]): Promise<number> {
 }
 
 async function paths(options = ' --all'): Promise<readonly string[]> {
-  return (await run(`export${options}`)).out.match(/(?<=path: \/)\S+/g)?.toSorted() ?? []
+  return (await run(`get all${options}`)).out.match(/(?<=path: \/)\S+/g)?.toSorted() ?? []
 }
 
-test('pruning and replacing the config keep it, and export omits it', async () => {
+test('pruning and replacing the config keep it, and `get all` omits it', async () => {
   await apply(api('managed', 1, MANAGED), api('old', 1))
   expect(await paths('')).toEqual(['old-1'])
-  expect((await run('export')).said).toContain('1 with the label raftway.dev/managed-by left out')
+  expect((await run('get all')).said).toContain('1 with the label raftway.dev/managed-by left out')
   await run('apply -f - --prune', JSON.stringify(api('new', 1)))
   expect(await paths()).toEqual(['managed-1', 'new-1'])
   await call('PUT /v1/config', { definitions: [] })
@@ -62,7 +62,7 @@ test.each(['', ' --access'])('rollback%s does not create, change or delete it', 
     api('released', 2),
   )
   await run('delete api deleted')
-  await run(`rollback ${first}${option}`)
+  await run(`revert --to ${first}${option}`)
   expect(await paths()).toEqual(['added-2', 'changed-2', 'own-1', 'released-2', 'taken-2'])
 })
 

@@ -166,7 +166,7 @@ describe('commands that wait', () => {
         if (text.includes(waiting))
           write?.end(JSON.stringify({ revision: 7, results: [], unchanged: false, rollout }))
       }
-      const line = `rollback 3 --wait --control ${url} -o ${output}`
+      const line = `revert --to 3 --wait --control ${url} -o ${output}`
       const { said, out, exit } = await raftway(line.split(' '), {
         onSaid,
         ...(output === 'json' ? {} : { columns: 80 }),

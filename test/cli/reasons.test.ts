@@ -16,7 +16,7 @@ function apiOf(path: string, url = 'http://127.0.0.1:9') {
   return { spec: { routes: [{ path }], upstream: { targets: [{ url }] } } }
 }
 
-test('a target that fails is shown by the status port, the log and `raftway targets`', async (context) => {
+test('a target that fails is shown by the status port, the log and `raftway get targets`', async (context) => {
   const cluster = clusterForTest(context)
   await cluster.found(1)
   const url = cluster.url(0)
@@ -48,7 +48,7 @@ test('a target that fails is shown by the status port, the log and `raftway targ
     ],
   })
   const shown = async (...more: string[]) =>
-    (await raftway(['targets', '--control', url, ...more])).out
+    (await raftway(['get', 'targets', '--control', url, ...more])).out
   await until('the report', async () => (await shown()).includes('failing'))
   expect((await shown()).split('\n').slice(1, 3)).toEqual([
     expect.stringMatching(
@@ -92,11 +92,13 @@ test('targets shows backups and zones', async (context) => {
   ).toMatchObject({ upstreams: [{ targets }] })
   const items = async () => (await call(url, 'GET /v1/targets')).body.items
   await expect.poll(items).toMatchObject(targets)
-  expect((await raftway(['targets', '--control', url])).out.split('\n').slice(0, 3)).toEqual([
-    expect.stringMatching(/^UPSTREAM +TARGET +BACKUP +ZONE +STATE /),
-    expect.stringMatching(/^Api\/shop +http:\S+:1 +- +eu-1 /),
-    expect.stringMatching(/^Api\/shop +http:\S+:2 +yes +- /),
-  ])
+  expect((await raftway(['get', 'targets', '--control', url])).out.split('\n').slice(0, 3)).toEqual(
+    [
+      expect.stringMatching(/^UPSTREAM +TARGET +BACKUP +ZONE +STATE /),
+      expect.stringMatching(/^Api\/shop +http:\S+:1 +- +eu-1 /),
+      expect.stringMatching(/^Api\/shop +http:\S+:2 +yes +- /),
+    ],
+  )
 })
 
 test('explain decides under an earlier revision', async (context) => {

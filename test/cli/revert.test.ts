@@ -18,7 +18,7 @@ async function apply(name: string, path: string): Promise<void> {
   expect((await bench.run('apply -f -', { stdin })).exit).toBe(0)
 }
 
-const config = async (): Promise<string> => (await bench.run('export')).out
+const config = async (): Promise<string> => (await bench.run('get all')).out
 
 test('undoes one revision and keeps later ones, after a dry run that changes nothing', async () => {
   const dry = await bench.run('revert 2 --dry-run')

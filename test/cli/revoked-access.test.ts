@@ -45,11 +45,11 @@ test('a disabled Consumer stays disabled unless a write contains `enabled`', asy
 
 test('an export of an enabled Consumer does not undo the next disable', async () => {
   await raftway('apply -f -', eve({ enabled: true }))
-  expect((await raftway('export')).out).not.toContain('enabled')
+  expect((await raftway('get all')).out).not.toContain('enabled')
   await raftway('consumer disable eve')
   await raftway('consumer enable eve')
   expect((await storedSpec())['enabled']).not.toBe(false)
-  const { out: exported } = await raftway('export')
+  const { out: exported } = await raftway('get all')
   await raftway('consumer disable eve')
   await raftway('apply -f -', exported)
   expect(await storedSpec()).toMatchObject({ enabled: false })
@@ -76,9 +76,9 @@ test.each([
 
 test('restoring a revoked password requires --access', async () => {
   await raftway('consumer create eve')
-  await raftway('password set eve', 'correct horse\n')
-  const { out: exported } = await raftway('export')
-  await raftway('password set eve', 'battery staple\n')
+  await raftway('consumer password set eve', 'correct horse\n')
+  const { out: exported } = await raftway('get all')
+  await raftway('consumer password set eve', 'battery staple\n')
   const { exit, said } = await raftway('apply -f -', exported)
   expect([exit, said]).toEqual([8, expect.stringContaining('credentials.basic.0')])
 })
@@ -89,8 +89,8 @@ test('restoring an HMAC secret whose keyId is in use again requires --access', a
   const file = signing('first-0123456789abcdef')
   await raftway('apply -f -', file)
   expect((await raftway('apply -f -', file)).exit).toBe(0)
-  await raftway('hmac revoke eve ci')
-  await raftway('hmac create eve --key-id ci')
+  await raftway('consumer hmac revoke eve ci')
+  await raftway('consumer hmac create eve --key-id ci')
   const { exit, said } = await raftway('apply -f -', file)
   expect([exit, said]).toEqual([8, expect.stringContaining('credentials.hmac.0')])
   expect((await raftway('apply -f -', signing('other-0123456789abcdef'))).exit).toBe(0)

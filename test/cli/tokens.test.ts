@@ -104,7 +104,7 @@ test('a scoped token works as if the definitions of other teams did not exist', 
   expect((await team('apply -f - --prune', `${shop}---\n${cart}`)).said).toContain('2 created')
   const pruned = await team('apply -f - --prune', shop)
   expect(pruned.out).toBe('Api/shop unchanged\nApi/cart deleted\n')
-  expect((await team('export')).said).toMatch(/^1 definition at revision/)
+  expect((await team('get all')).said).toMatch(/^1 definition at revision/)
   expect((await team('get apis')).out).not.toContain('payroll')
   expect((await team('get api payroll')).exit).toBe(5)
 
@@ -113,8 +113,8 @@ test('a scoped token works as if the definitions of other teams did not exist', 
     ['apply -f -', apiOf('a', 'payroll', 'a.example')],
     ['apply -f -', apiOf('a', 'other', 'b.example')],
     ['delete api payroll', ''],
-    ['rollback 1', ''],
-    ['watch', ''],
+    ['revert --to 1', ''],
+    ['get all -w', ''],
   ] as const) {
     const refused = await team(line, stdin)
     expect([line, refused.exit]).toEqual([line, 7])

@@ -58,7 +58,7 @@ describe.for(LEVELS)('the files of feature level %i', (level) => {
       const node = await cluster.prepare('n1')
       if (source === 'backup') {
         const file = fixturePath(level, 'cluster.backup')
-        const argv = ['snapshot', 'restore', file, '--name', 'n1', '--data-dir', node.dataDir]
+        const argv = ['backup', 'restore', file, '--name', 'n1', '--data-dir', node.dataDir]
         const { exit, said } = await raftway(argv)
         if (exit !== 0) throw new Error(said)
       } else unpackFolder(fixturePath(level, 'node.json.gz'), node.dataDir)

@@ -40,9 +40,9 @@ test.concurrent('a backup under load contains every write acknowledged before it
     await until(() => acknowledged > (at + 1) * 20)
     const before = acknowledged
     const file = join(cluster.dir, `saved-${at}`)
-    const saved = await json(['snapshot', 'save', file, '--control', url])
+    const saved = await json(['backup', 'save', file, '--control', url])
     expect(saved.revision).toBeGreaterThanOrEqual(before)
-    const seen = await json(['snapshot', 'inspect', file])
+    const seen = await json(['backup', 'inspect', file])
     const { body } = await call(url, `GET /v1/config?revision=${saved.revision}`)
     expect(seen).toMatchObject({
       revision: saved.revision,
@@ -70,7 +70,7 @@ test.concurrent('a restored cluster starts at a higher revision with its own id,
   await putUpstream(old.apiUrl, 'kept', 1)
   await putApi(old.apiUrl, 'user', 'kept')
   const file = join(cluster.dir, 'saved')
-  const saved = await json(['snapshot', 'save', file, '--control', old.apiUrl])
+  const saved = await json(['backup', 'save', file, '--control', old.apiUrl])
   const savedConfig = await configOf(old.apiUrl)
   for (let n = 0; n < 5; n++) await putApi(old.apiUrl, `lost-${n}`, 'kept')
   const replica = new ConfigReplica()
@@ -85,7 +85,7 @@ test.concurrent('a restored cluster starts at a higher revision with its own id,
     await old.stop()
     // The new cluster uses the addresses of the old one.
     const dataDir = join(cluster.dir, 'restored')
-    const argv = ['snapshot', 'restore', file, '--data-dir', dataDir, '--name', 'n1']
+    const argv = ['backup', 'restore', file, '--data-dir', dataDir, '--name', 'n1']
     const restored = await json([...argv, '--advertise-peer', node.peer])
     expect(restored).toMatchObject({ revision: saved.revision + REVISION_BUMP })
     expect(restored.clusterId).not.toBe(saved.clusterId)
@@ -120,13 +120,13 @@ test.concurrent('three founders restore the same backup, elect a leader, and acc
   if (old === undefined) throw new Error('no node')
   await putUpstream(old.apiUrl, 'kept', 1)
   const file = join(cluster.dir, 'saved')
-  await json(['snapshot', 'save', file, '--control', old.apiUrl])
+  await json(['backup', 'save', file, '--control', old.apiUrl])
   await old.stop()
   const nodes = await Promise.all(['a', 'b', 'c'].map((name) => cluster.prepare(name)))
   const members = nodes.map(({ name, peer }) => `${name}=${peer}`).join(',')
   let clusterId: string | null = null
   for (const { name, dataDir } of nodes) {
-    const argv = ['snapshot', 'restore', file, '--data-dir', dataDir, '--name', name]
+    const argv = ['backup', 'restore', file, '--data-dir', dataDir, '--name', name]
     const id: readonly string[] = clusterId === null ? [] : ['--cluster-id', clusterId]
     const made = await json([...argv, '--members', members, ...id])
     clusterId ??= made.clusterId as string
@@ -152,7 +152,7 @@ test.concurrent('damage anywhere in a backup is found, with its location, and no
   if (server === undefined) throw new Error('no node')
   for (let n = 0; n < 30; n++) await putUpstream(server.apiUrl, `u${n}`, n + 1)
   const file = join(cluster.dir, 'saved')
-  await json(['snapshot', 'save', file, '--control', server.apiUrl])
+  await json(['backup', 'save', file, '--control', server.apiUrl])
   const bytes = await readFile(file)
   const seed = 20_261_125
   const random = new Random(seed)
@@ -163,13 +163,13 @@ test.concurrent('damage anywhere in a backup is found, with its location, and no
     copy[at] = (copy[at] ?? 0) ^ (1 << random.below(8))
     const isCut = round % 3 === 0
     await writeFile(damaged, isCut ? bytes.subarray(0, at) : copy)
-    const { exit, said, out } = await raftway(['snapshot', 'inspect', damaged])
+    const { exit, said, out } = await raftway(['backup', 'inspect', damaged])
     expect({ seed, round, at, exit, out }).toEqual({ seed, round, at, exit: 8, out: '' })
     expect(said).toMatch(/BACKUP_DAMAGED: .*(byte \d+|format)/)
   }
   const longer = join(cluster.dir, 'longer')
   await writeFile(longer, Buffer.concat([bytes, Buffer.from('x')]))
-  expect((await raftway(['snapshot', 'inspect', longer])).exit).toBe(8)
+  expect((await raftway(['backup', 'inspect', longer])).exit).toBe(8)
   const argv = [
     'snapshot',
     'restore',
@@ -192,8 +192,8 @@ test.concurrent('a restore refuses a directory with data, a running node, and a 
   if (server === undefined || node === undefined) throw new Error('no node')
   await putUpstream(server.apiUrl, 'u', 1)
   const file = join(cluster.dir, 'saved')
-  await json(['snapshot', 'save', file, '--control', server.apiUrl])
-  const restore = ['snapshot', 'restore', file, '--name', 'n1', '--data-dir']
+  await json(['backup', 'save', file, '--control', server.apiUrl])
+  const restore = ['backup', 'restore', file, '--name', 'n1', '--data-dir']
   expect(await raftway([...restore, node.dataDir])).toMatchObject({ exit: 4 })
   const back = await raftway([...restore, join(cluster.dir, 'new'), '--revision-floor', '1'])
   expect(back).toMatchObject({ exit: 8 })

@@ -19,7 +19,7 @@ import { put } from '../kit/put.ts'
 import { Cluster } from '../nodes/cluster.ts'
 import { ready } from '../nodes/node.ts'
 
-const WAYS = ['snapshot restore', 'server recover'] as const
+const WAYS = ['backup restore', 'server recover'] as const
 
 function replyWith(body: string) {
   return {
@@ -64,7 +64,7 @@ async function startInstallation(way: (typeof WAYS)[number]) {
     },
     listed: async () => (await call(url, 'GET /v1/gateways')).body.items[0],
     async save(): Promise<void> {
-      if (way === 'snapshot restore') return void (await run(`snapshot save ${saved}`))
+      if (way === 'backup restore') return void (await run(`backup save ${saved}`))
       await node.stop()
       await cp(dataDir, saved, { recursive: true })
       await ready(await node.start())
@@ -129,7 +129,7 @@ describe.each(WAYS)('%s', (way) => {
     const waited = await run('key create dave --wait')
     expect(waited).toMatchObject({ exit: 6, said: expect.stringContaining('confirm gw1') })
 
-    const listed = await run('gateways confirm --all --dry-run -o json')
+    const listed = await run('gateway confirm --all --dry-run -o json')
     expect(JSON.parse(listed.out)).toMatchObject({
       differences: [
         { effect: 'reverted', kind: 'Api', name: 'a', gateways: ['gw1'] },
@@ -143,11 +143,11 @@ describe.each(WAYS)('%s', (way) => {
         { consumer: 'bob', action: 'disable' },
       ],
     })
-    const declined = await run('gateways confirm --all', 'no\n')
+    const declined = await run('gateway confirm --all', 'no\n')
     expect(declined).toMatchObject({ exit: 1, said: expect.stringContaining('key leaked') })
     expect(await Promise.all(keys.map(served))).toEqual(['new', 401, 401, 'new', 401, 401])
 
-    const confirmed = await run('gateways confirm --all --repeat-revocations', 'confirm\n')
+    const confirmed = await run('gateway confirm --all --repeat-revocations', 'confirm\n')
     expect(confirmed.exit).toBe(0)
     expect(await Promise.all(keys.map(served))).toEqual(['old', 401, 403, 401, 'old', 'old'])
     expect(await site.listed()).toMatchObject({ otherCluster: null, alarms: [] })
@@ -155,7 +155,7 @@ describe.each(WAYS)('%s', (way) => {
 })
 
 test('a stopped gateway that knows later revocations blocks --all until it is forgotten', async () => {
-  const site = await startInstallation('snapshot restore')
+  const site = await startInstallation('backup restore')
   const { url, run } = site
   const key = await site.createKey('alice', 'phone')
   await site.save()
@@ -168,17 +168,17 @@ test('a stopped gateway that knows later revocations blocks --all until it is fo
   await call(url, 'POST /v1/gateways/gw2/report', { json: { ...json, status: 'stopped' } })
   watch.close()
 
-  const line = 'gateways confirm --all --repeat-revocations --yes'
+  const line = 'gateway confirm --all --repeat-revocations --yes'
   expect(await run(line)).toMatchObject({ exit: 6, said: expect.stringContaining('forget gw2') })
   expect(await site.served(key)).toBe('new')
   expect((await run('doctor')).out).toContain('Gateway gw2 has stopped')
-  await expect.poll(() => run('gateways forget gw2')).toMatchObject({ exit: 0 })
+  await expect.poll(() => run('gateway forget gw2')).toMatchObject({ exit: 0 })
   expect(await run(line)).toMatchObject({ exit: 0 })
   expect(await site.served(key)).toBe('old')
 })
 
 test('a gateway follows at once if only other groups have changed, but not after a second restore', async () => {
-  const site = await startInstallation('snapshot restore')
+  const site = await startInstallation('backup restore')
   const key = await site.createKey('alice', 'phone')
   await site.save()
   const other = {
@@ -198,12 +198,12 @@ test('a gateway follows at once if only other groups have changed, but not after
   await site.goBack()
   for (const body of ['1', '2', '3']) await put(site.url, 'apis/a', replyWith(body))
   await expect.poll(site.listed).toMatchObject(WAITING)
-  expect((await site.run('gateways confirm gw1 --repeat-revocations --yes')).exit).toBe(0)
+  expect((await site.run('gateway confirm gw1 --repeat-revocations --yes')).exit).toBe(0)
   expect(await site.served(key)).toBe(401)
 })
 
 test('the report of a gateway concerns only its group, and can only remove access', async () => {
-  const site = await startInstallation('snapshot restore')
+  const site = await startInstallation('backup restore')
   const { url } = site
   await site.createKey('alice', 'phone')
   await put(url, 'consumers/foreign', { groups: ['other'] })
@@ -257,7 +257,7 @@ test('the report of a gateway concerns only its group, and can only remove acces
 })
 
 test('every type of revocation is repeated, on more than one page', async () => {
-  const site = await startInstallation('snapshot restore')
+  const site = await startInstallation('backup restore')
   const { url, run } = site
   const names = Array.from({ length: COMPARED_PER_PAGE_MAX }, (_, at) => `c${at}`)
   const writeAll = (operation: object) =>
@@ -288,7 +288,7 @@ test('every type of revocation is repeated, on more than one page', async () => 
 
   await site.goBack()
   await expect.poll(site.listed).toMatchObject(WAITING)
-  expect((await run('gateways confirm --all --repeat-revocations --yes')).exit).toBe(0)
+  expect((await run('gateway confirm --all --repeat-revocations --yes')).exit).toBe(0)
   const { state } = site.cluster.node(0).plane
   expect(names.map((name) => state.get('Consumer', name)?.spec)).toEqual(
     names.map(() => ({ enabled: false })),

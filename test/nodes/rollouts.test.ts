@@ -88,7 +88,7 @@ test('writes that would change or break a staged change get 409, and others go o
   await put(api('fine', { hosts: ['fine.test'] }, 'fine'))
   const { body: config } = await admin('GET /v1/config')
   expect((await admin('PUT /v1/config', config)).body).toMatchObject({ unchanged: true })
-  expect((await run('export')).out).not.toMatch(/Rollout|StagedChange/)
+  expect((await run('get all')).out).not.toMatch(/Rollout|StagedChange/)
   expect((await run('rollout status')).out).toMatch(/ running +1\/1 +1\/1 +Api\/shop +too few/)
   expect(await run('rollout abort --wait')).toMatchObject({ exit: 0 })
   await put(api('other'))

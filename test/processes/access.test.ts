@@ -165,7 +165,7 @@ test('no process writes a secret or token anywhere, and a gateway can open the s
   // Applying it again changes nothing, although no command has seen the stored value.
   expect(raftway(admin, 'apply', '-f', file).out).toContain('Secret/db unchanged')
   expect(raftway(admin, 'diff', '-f', file).code).toBe(0)
-  const exported = raftway(admin, 'export')
+  const exported = raftway(admin, 'get', 'all')
   const exportFile = join(fleet.dir, 'export.yaml')
   await writeFile(exportFile, exported.out)
   expect(raftway(admin, 'apply', '-f', exportFile).said).toContain('nothing to do')

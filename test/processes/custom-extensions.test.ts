@@ -63,7 +63,7 @@ test('an extension adds a kind, a service for its plugin, an admin call and a co
   await expect
     .poll(async () => (await hashOf(without.url)) === (await hashOf(gateway.url)))
     .toBe(true)
-  expect((await raftway('export', '--control', node.url)).out).toContain('kind: Maintenance')
+  expect((await raftway('get', 'all', '--control', node.url)).out).toContain('kind: Maintenance')
 
   // The watch of a restarted node begins with what it has stored.
   await node.kill('SIGTERM')

@@ -85,9 +85,9 @@ describe('a cluster of three with a gateway', () => {
   test('accepts secrets, and its gateway can decrypt them', async () => {
     const raftway = (line: string): string =>
       `node ${LAUNCHER} ${line} --control ${controlOf(summary)}`
-    const lines = [raftway('consumer create signer'), raftway('hmac create signer --wait')]
+    const lines = [raftway('consumer create signer'), raftway('consumer hmac create signer --wait')]
     expect(await pasteWell(lines.join(' && '), ROOT)).toMatch(/^[A-Za-z0-9_-]{43}$/m)
-    expect(await pasteWell(raftway('gateways -o json'), ROOT)).toContain('"quarantined": []')
+    expect(await pasteWell(raftway('get gateways -o json'), ROOT)).toContain('"quarantined": []')
   })
 
   test('suggests three steps of the README, which work', async () => {

@@ -146,7 +146,7 @@ describe('operating a cluster as the documentation describes', needs('root', 'ip
     await until(
       () => `a connected gateway: ${node('gw').text.slice(-3_000)}`,
       async () =>
-        (await onAdmin('raftway gateways -o json')).includes('"connected": true') ? true : null,
+        (await onAdmin('raftway get gateways -o json')).includes('"connected": true') ? true : null,
     )
     await onAdmin(`echo '${api}' | raftway apply -f - --wait`)
     expect(await boxes.box('gw').run('curl -sf http://10.0.0.5:8080/hello')).toBe('from the target')
@@ -173,10 +173,10 @@ describe('operating a cluster as the documentation describes', needs('root', 'ip
   })
 
   test('a backup is restored into another cluster, and its tokens still work', async () => {
-    const inspected = await type('admin', 'snapshot save')
+    const inspected = await type('admin', 'backup save')
     expect(inspected).toMatch(/Api/)
     const before = await status()
-    await type('spare', 'snapshot restore')
+    await type('spare', 'backup restore')
     const control = '--control https://10.0.0.6:7400'
     const after = await votersUp(['r1'], control)
     expect(after.clusterId).not.toBe(before.clusterId)
@@ -211,7 +211,7 @@ describe('operating a cluster as the documentation describes', needs('root', 'ip
     await until(
       () => `the gateway again: ${node('gw').text.slice(-3_000)}`,
       async () =>
-        (await onAdmin('raftway gateways -o json')).includes('"connected": true') ? true : null,
+        (await onAdmin('raftway get gateways -o json')).includes('"connected": true') ? true : null,
     )
     expect(await boxes.box('gw').run('curl -sf http://10.0.0.5:8080/hello')).toBe('from the target')
   })

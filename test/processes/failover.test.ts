@@ -15,7 +15,7 @@ afterEach(async () => {
 
 test('founders elect a leader immediately, and so do the survivors of a killed leader', async () => {
   fleet = new Fleet()
-  await fleet.form(3, ['--election-ms', String(ELECTION_MS)])
+  await fleet.form(3, ['--election', `${ELECTION_MS}ms`])
   for (const left of [2, 1]) {
     const leader = await fleet.leader()
     await leader.kill('SIGKILL')

@@ -105,7 +105,7 @@ test('a gateway makes its data directory private, but log shippers may read its 
 
 test('a backup and its restored data are private too', async () => {
   const backup = join(fleet.dir, 'raftway.backup')
-  await raftway('snapshot', 'save', backup)
+  await raftway('backup', 'save', backup)
   expect((await stat(backup)).mode & 0o777).toBe(FILE)
   const dataDir = join(fleet.dir, 'restored')
   await mkdir(dataDir, { mode: 0o755 })

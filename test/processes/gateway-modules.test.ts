@@ -19,7 +19,7 @@ registerHooks({
 /** The packages configure a gateway through variables. These cover every type of option. */
 const VARIABLES = {
   RAFTWAY_STREAM_HOST: '127.0.0.1',
-  RAFTWAY_DRAIN_MS: '1000',
+  RAFTWAY_DRAIN: '1s',
   RAFTWAY_ACCESS_LOG_SAMPLE: '0.5',
   RAFTWAY_SHARE_PORT: 'true',
   RAFTWAY_LABEL: 'zone=a,rack=7',

@@ -47,7 +47,7 @@ async function form(): Promise<{
     const dataDir = join(fleet.dir, name)
     const args = ['server', 'start', '--name', name, '--data-dir', dataDir, '--api', api]
     args.push('--peer', peer, '--join', peers.join(), '--expect', '3', '--join-token', founding)
-    args.push('--election-ms', String(ELECTION_MS))
+    args.push('--election', `${ELECTION_MS}ms`)
     const node = new Process(name, `https://${api}`, dataDir, args)
     nodes.push(node)
     node.start()

@@ -68,7 +68,7 @@ test('a copy of a data directory is listed, raises an alarm, and a revocation wa
   expect(revoked.out + revoked.said).toContain(`one of several with this name, at ${copy.http}`)
 
   await copy.kill('SIGKILL')
-  await admin('gateways forget edge')
+  await admin('gateway forget edge')
   for (const node of [first, second])
     await expect.poll(() => listed(node)).toEqual([`${original.http} connected`])
 })

@@ -21,7 +21,7 @@ const FURTHER_PORTS = [
 /** Matches blocks that run until Ctrl-C. */
 const FOREGROUND = /(gateway|server) start|s_server|^node \S+-server\.mjs/m
 /** Matches blocks that show state which follows a change after a moment. They are repeated until their output matches. */
-const SETTLING = /cluster status|raftway services|\.raftway\/n\d\/definitions/
+const SETTLING = /cluster status|raftway get services|\.raftway\/n\d\/definitions/
 
 /** A local cluster, and the folder in which a reader types. */
 export class PageRunner {

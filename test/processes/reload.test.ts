@@ -92,7 +92,7 @@ test.for([1, 2])(
         { kind: 'Listener', name: 'extra', spec: { port: listener, protocol: 'http' } },
         { kind: 'Stream', name: 'raw', spec: { port: stream, upstream: tcp } },
       ],
-      `--drain-ms 3600000 --workers ${workers} --https 127.0.0.1:${https} --https-certificate ${fleet.dir}/pair.pem --stream-host 127.0.0.1 --listener-ports ${listener} --stream-ports ${stream}`.split(
+      `--drain 3600s --workers ${workers} --https 127.0.0.1:${https} --https-certificate ${fleet.dir}/pair.pem --stream-host 127.0.0.1 --listener-ports ${listener} --stream-ports ${stream}`.split(
         ' ',
       ),
     )
@@ -175,7 +175,7 @@ test('nodes see one connected gateway, and a revocation reaches the streams of t
 })
 
 test('a WebSocket that outlasts the drain is closed with 1001, and nothing counts as a failure', async () => {
-  const options = ['--drain-ms', '4000', '--access-log', 'stdout']
+  const options = ['--drain', '4s', '--access-log', 'stdout']
   const gateway = await standalone([shop()], options)
   const socket = new WebSocket(gateway.traffic.replace('http', 'ws'))
   await once(socket, 'open')
@@ -221,7 +221,7 @@ test('with --share-port, a process takes no connection until it has a config', a
 })
 
 test('on SIGINT, which a restart sends, endless streams do not keep the port closed, and other requests finish', async () => {
-  const gateway = await standalone([shop()], ['--drain-ms', '3600000'])
+  const gateway = await standalone([shop()], ['--drain', '3600s'])
   const events = await request(`${gateway.traffic}/events`)
   const completion = await request(`${gateway.traffic}/events`, { method: 'POST', body: '{}' })
   const socket = new WebSocket(gateway.traffic.replace('http', 'ws'))
@@ -236,7 +236,7 @@ test('on SIGINT, which a restart sends, endless streams do not keep the port clo
 })
 
 test('an idle connection gets a response from the old process, and is told to close', async () => {
-  const gateway = await standalone([shop()], ['--drain-ms', '3600000'])
+  const gateway = await standalone([shop()], ['--drain', '3600s'])
   const { port } = new URL(gateway.traffic)
   const socket = connect(Number(port), '127.0.0.1').setEncoding('utf8')
   const exchange = async (): Promise<string> => {

@@ -14,10 +14,14 @@ import { EXIT } from '#shared/command/exit-codes.ts'
 import { printJson, printYaml } from '#shared/command/output.ts'
 import { definitionTable } from '../../render/definition-table.ts'
 import { reportRollout, writeAndWait, WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
-import { deleteByName, listAll, SHOW_OPTIONS } from '../definitions.ts'
+import { deleteByName, listAll, SHOW_OPTIONS } from '../../definitions.ts'
 import { IMPORT } from './consumer-import.ts'
 import { findKeyUses } from '../../consumers/key-uses.ts'
+import { HMAC_COMMANDS } from './hmac.ts'
 import { keyTable } from './key.ts'
+import { PASSWORD_COMMANDS } from './password.ts'
+import { CREATE_PLAN } from './plan.ts'
+import { USAGE_COMMANDS } from './usage.ts'
 
 const NAME = { name: { describe: 'the consumer', required: true } } as const
 const CREATE = defineCommand({
@@ -152,6 +156,10 @@ export const CONSUMER_COMMANDS: readonly Command[] = [
   ENABLE,
   DELETE,
   IMPORT,
+  ...USAGE_COMMANDS,
+  CREATE_PLAN,
+  ...PASSWORD_COMMANDS,
+  ...HMAC_COMMANDS,
 ]
 
 function switching(word: 'enable' | 'disable', summary: string): Command {

@@ -7,11 +7,14 @@ import { reportRollout, writeOnce, WRITE_OPTIONS, reportWrite } from '../../roll
 const CONSUMER = { consumer: { describe: 'the consumer that signs', required: true } } as const
 
 const CREATE = defineCommand({
-  usage: 'hmac create <consumer>',
+  usage: 'consumer hmac create <consumer>',
   summary: 'Create a secret for signing requests, and print it once',
   examples: [
-    ['raftway hmac create alice --wait > alice.secret', 'Prints only the secret on stdout'],
-    ['raftway hmac create ci --key-id ci-1', 'Signatures use keyId="ci-1"'],
+    [
+      'raftway consumer hmac create alice --wait > alice.secret',
+      'Prints only the secret on stdout',
+    ],
+    ['raftway consumer hmac create ci --key-id ci-1', 'Signatures use keyId="ci-1"'],
   ],
   positionals: CONSUMER,
   options: {
@@ -31,9 +34,11 @@ const CREATE = defineCommand({
 })
 
 const REVOKE = defineCommand({
-  usage: 'hmac revoke <consumer> <key-id>',
+  usage: 'consumer hmac revoke <consumer> <key-id>',
   summary: 'Revoke a secret for signing requests',
-  examples: [['raftway hmac revoke ci ci-1 --wait', 'Wait until every gateway rejects it']],
+  examples: [
+    ['raftway consumer hmac revoke ci ci-1 --wait', 'Wait until every gateway rejects it'],
+  ],
   positionals: { ...CONSUMER, 'key-id': { describe: 'id of the secret', required: true } },
   options: WRITE_OPTIONS,
   run: async (args, terminal) => {
@@ -48,5 +53,5 @@ const REVOKE = defineCommand({
   },
 })
 
-/** `raftway hmac …`: manages secrets for signing requests. */
+/** `raftway consumer hmac …`: manages secrets for signing requests. */
 export const HMAC_COMMANDS = [CREATE, REVOKE]

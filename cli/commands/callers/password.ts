@@ -8,12 +8,18 @@ import { reportRollout, writeOnce, WRITE_OPTIONS, reportWrite } from '../../roll
 const CONSUMER = { consumer: { describe: 'whose password', required: true } } as const
 
 const SET = defineCommand({
-  usage: 'password set <consumer>',
+  usage: 'consumer password set <consumer>',
   summary: 'Set a password for basic-auth: typed, from standard input, or generated',
   examples: [
-    ['raftway password set alice --wait', 'Prompts for it; the cluster stores an argon2id hash'],
-    ['raftway password set alice < password.txt', 'The first and only line of a file'],
-    ['raftway password set ci --generate > ci.password', 'Generates one, and prints it once'],
+    [
+      'raftway consumer password set alice --wait',
+      'Prompts for it; the cluster stores an argon2id hash',
+    ],
+    ['raftway consumer password set alice < password.txt', 'The first and only line of a file'],
+    [
+      'raftway consumer password set ci --generate > ci.password',
+      'Generates one, and prints it once',
+    ],
   ],
   positionals: CONSUMER,
   options: {
@@ -34,9 +40,11 @@ const SET = defineCommand({
 })
 
 const REVOKE = defineCommand({
-  usage: 'password revoke <consumer> <username>',
+  usage: 'consumer password revoke <consumer> <username>',
   summary: 'Revoke a user name and its password',
-  examples: [['raftway password revoke alice alice --wait', 'Wait until every gateway rejects it']],
+  examples: [
+    ['raftway consumer password revoke alice alice --wait', 'Wait until every gateway rejects it'],
+  ],
   positionals: { ...CONSUMER, username: { describe: 'of basic-auth', required: true } },
   options: WRITE_OPTIONS,
   run: async (args, terminal) => {
@@ -47,7 +55,7 @@ const REVOKE = defineCommand({
 })
 
 /**
- * `raftway password …`: manages passwords. They are never arguments, because other users of the machine can read those.
+ * `raftway consumer password …`: manages passwords. They are never arguments, because other users of the machine can read those.
  */
 export const PASSWORD_COMMANDS = [SET, REVOKE]
 

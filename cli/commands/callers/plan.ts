@@ -4,25 +4,28 @@ import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
 import { QUOTA_PERIODS, type QuotaSpec } from '#shared/definitions/consumers/quota.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
-import { CONTROL_OPTION, withClient } from '../../client-options.ts'
+import { withClient } from '../../client-options.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { createDefinition } from '../../consumers/edit.ts'
 import { GROUPS_OPTION, readGroups } from '../../consumers/options.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import { WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
 import { readDuration } from '../../start/option-values.ts'
-import { deleteByName, SHOW_OPTIONS, showDefinitions } from '../definitions.ts'
 
 const NAME = { name: { describe: 'the plan', required: true } } as const
 
-const CREATE = defineCommand({
-  usage: 'plan create <name>',
+/** `raftway consumer plan create`. */
+export const CREATE_PLAN = defineCommand({
+  usage: 'consumer plan create <name>',
   summary: 'Create a plan: what its consumers may do, and how often',
   examples: [
-    ['raftway plan create gold --limit minute=600/1m', 'How often'],
-    ['raftway plan create silver --quota calls=100000/month', 'How much'],
-    ['raftway plan create models --quota budget=200cost/month', 'How much money, for model APIs'],
-    ['raftway plan create readers --api petstore=GET,HEAD', 'Restrict APIs and methods'],
+    ['raftway consumer plan create gold --limit minute=600/1m', 'How often'],
+    ['raftway consumer plan create silver --quota calls=100000/month', 'How much'],
+    [
+      'raftway consumer plan create models --quota budget=200cost/month',
+      'How much money, for model APIs',
+    ],
+    ['raftway consumer plan create readers --api petstore=GET,HEAD', 'Restrict APIs and methods'],
   ],
   positionals: NAME,
   options: {
@@ -67,36 +70,6 @@ const CREATE = defineCommand({
     return reportWrite(args, terminal, plan, `Plan/${name} created`)
   },
 })
-
-const GET = defineCommand({
-  usage: 'plan get <name>',
-  summary: 'Show a plan',
-  examples: [['raftway plan get gold -o yaml', 'In a form that can be edited and applied']],
-  positionals: NAME,
-  options: { ...CONTROL_OPTION, ...SHOW_OPTIONS },
-  run: (args, terminal) => showDefinitions('Plan', args, terminal),
-})
-
-const LIST = defineCommand({
-  usage: 'plan list',
-  summary: 'List plans',
-  examples: [['raftway plan list', 'The permissions and limits of each plan']],
-  positionals: {},
-  options: { ...CONTROL_OPTION, ...SHOW_OPTIONS },
-  run: (args, terminal) => showDefinitions('Plan', { ...args, name: undefined }, terminal),
-})
-
-const DELETE = defineCommand({
-  usage: 'plan delete <name>',
-  summary: 'Delete a plan that no consumer has',
-  examples: [['raftway plan delete gold --wait', 'Wait until every gateway has removed it']],
-  positionals: NAME,
-  options: WRITE_OPTIONS,
-  run: (args, terminal) => deleteByName('Plan', args, terminal),
-})
-
-/** `raftway plan …`: manages what consumers may do. */
-export const PLAN_COMMANDS = [CREATE, GET, LIST, DELETE]
 
 function readLimit(text: string): RateLimitSpec {
   const { time, ...limit } = readCount(

@@ -15,14 +15,14 @@ import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
 import { mergeEntitlements, type Source } from '#shared/callers/entitlements.ts'
 
-/** `raftway usage`. */
+/** `raftway consumer usage`. */
 export const USAGE_COMMANDS = [
   defineCommand({
-    usage: 'usage <consumer>',
+    usage: 'consumer usage <consumer>',
     summary: 'Show the permissions and limits of a consumer, and the plans they come from',
     examples: [
       [
-        'raftway usage alice',
+        'raftway consumer usage alice',
         'Effective plans, limits, roles and access, with remaining limits and quotas',
       ],
     ],
@@ -136,7 +136,7 @@ function accessText({ roles, access }: EntitlementSummary): string {
 /** Adds the source: `consumer`, or `plan gold`. */
 type WithSource<T> = T & { readonly from: string }
 
-/** Everything a Consumer may do, merged with its Plans, as `raftway usage` prints it. */
+/** Everything a Consumer may do, merged with its Plans, as `raftway consumer usage` prints it. */
 export type EntitlementSummary = {
   /** In order of precedence. A plan with `isMissing` does not exist and grants nothing. */
   readonly plans: readonly {

@@ -49,7 +49,7 @@ function listAlarms(
 ): readonly Alarm[] {
   if (connected) return report?.alarms ?? []
   if (gone !== undefined) return []
-  const reason = `disconnected without stopping, and may still serve an old config. If it is gone: raftway gateways forget ${name}`
+  const reason = `disconnected without stopping, and may still serve an old config. If it is gone: raftway gateway forget ${name}`
   return [{ name: 'connection', reason, since: new Date(nowMs - lastReportMs).toISOString() }]
 }
 

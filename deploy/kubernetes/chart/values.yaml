@@ -14,7 +14,7 @@ nodes:
   storage: 10Gi
   # Default: that of the cluster.
   storageClass: ''
-  # Keeps access records, for the console and `raftway stats`.
+  # Keeps access records, for the console and `raftway traffic stats`.
   analytics: true
   # The part of `storage` that they may use.
   analyticsSize: 5GiB

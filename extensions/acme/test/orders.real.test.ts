@@ -163,16 +163,16 @@ test('apply, prune, rollback, revert and reseal keep the newest certificate, and
   const { revision: created } = await putCertificate(['shop.example.com'])
   const first = await served('shop.example.com')
   const issued = cluster.node(0).state.revision
-  expect((await run('certificate renew shop')).exit).toBe(0)
+  expect((await run('cluster rotate certificate shop')).exit).toBe(0)
   const second = await served('shop.example.com', first)
-  const exported = await run('export')
+  const exported = await run('get all')
   expect(exported.out).not.toMatch(/key:|status|Acme/)
   const { revision } = cluster.node(0).state
   expect((await run('diff -f -', exported.out)).exit).toBe(0)
   for (const line of [
     'apply --prune -f -',
-    `rollback ${created}`,
-    `rollback ${issued}`,
+    `revert --to ${created}`,
+    `revert --to ${issued}`,
     `revert ${issued}`,
   ])
     expect(await run(line, exported.out)).toMatchObject({ exit: 0 })
@@ -181,7 +181,7 @@ test('apply, prune, rollback, revert and reseal keep the newest certificate, and
   expect(cluster.node(0).state.revision).toBe(revision)
 
   await call(url, 'PUT /v1/config', { json: { definitions: [] } })
-  await run(`rollback ${issued}`)
+  await run(`revert --to ${issued}`)
   expect(await served('shop.example.com')).toBe(second)
 
   const keys = readSealKeys('ab'.repeat(32))
@@ -189,11 +189,11 @@ test('apply, prune, rollback, revert and reseal keep the newest certificate, and
   for (const sealKeys of [[...newKeys, ...SEAL_KEYS], newKeys]) {
     await cluster.node(0).stop()
     await cluster.node(0).start({ sealKeys })
-    expect(await run('secret rotate')).toMatchObject({ exit: 0 })
+    expect(await run('cluster rotate seal-key')).toMatchObject({ exit: 0 })
   }
   expect(await served('shop.example.com')).toBe(second)
   expect(relay.calls('new-order')).toHaveLength(2)
-  await run('certificate renew shop')
+  await run('cluster rotate certificate shop')
   await served('shop.example.com', second)
 })
 
@@ -203,7 +203,7 @@ test('a rollback to other hosts needs no order, and another group does not inher
   const first = await served('a.example.com')
   await putCertificate(['b.example.com'])
   await served('b.example.com', first)
-  await run(`rollback ${revision}`)
+  await run(`revert --to ${revision}`)
   expect(await served('a.example.com')).toBe(first)
   expect(relay.issuedCount).toBe(2)
   await call(url, 'DELETE /v1/certificates/shop')
@@ -294,7 +294,7 @@ test('a wrong host pauses the orders, and shows in the table, the metrics and We
   expect(relay.calls('new-order')).toHaveLength(1)
 
   await dns('clear-a')
-  await run('certificate renew shop')
+  await run('cluster rotate certificate shop')
   await served('wrong.example.com')
   await until('the renewal', () => events.at(-1)?.event === 'certificate-renewed')
   expect(events[0]).toMatchObject({
@@ -321,7 +321,7 @@ test('hosts that have moved away keep their certificate, and the others are rene
   await dns('add-a')
   // Another account has no valid authorizations.
   await putCertificate(['stays.example.com', ...moved], { email: 'ops@example.com' })
-  await run('certificate renew shop')
+  await run('cluster rotate certificate shop')
   await until(
     'the renewal',
     async () => (await leafOf('stays.example.com'))?.subjectAltName === 'DNS:stays.example.com',
@@ -335,7 +335,7 @@ test('hosts that have moved away keep their certificate, and the others are rene
   expect(cluster.node(0).raftLogText()).not.toContain('PRIVATE KEY')
 
   await dns('clear-a')
-  await run('certificate renew shop')
+  await run('cluster rotate certificate shop')
   await served('moved.example.com')
   expect(cluster.node(0).state.get('Certificate', 'shop')?.spec).not.toHaveProperty(
     'status.previous',
@@ -363,7 +363,7 @@ test('Retry-After holds, even against a manual renewal', async (context) => {
     message: expect.stringContaining('429: too many (rateLimited)'),
     retryAt: retryAt.toISOString(),
   })
-  await run('certificate renew shop')
+  await run('cluster rotate certificate shop')
   await putCertificate(['busy.example.com'], {}, { minVersion: '1.3' })
   expect((await status()).error.retryAt).toBe(retryAt.toISOString())
 })
@@ -411,7 +411,7 @@ test('a renewal continues during a rollout, and its promotion keeps the new cert
     (await call(url, 'GET /v1/rollouts')).body.items.find(({ step }: { step: number }) => step > 0),
   )
   expect((await call(url, 'GET /v1/stagedchanges')).text).not.toContain('"certificate"')
-  await run('certificate renew shop')
+  await run('cluster rotate certificate shop')
   const second = await served('rollout.example.com', first)
   expect(await run(`rollout promote ${rollout.id}`)).toMatchObject({ exit: 0 })
   expect(await served('rollout.example.com')).toBe(second)
@@ -425,11 +425,11 @@ test('a lost seal key is reported, and a manual renewal replaces the keys', asyn
   const keys = readSealKeys('cd'.repeat(32))
   await cluster.node(0).stop()
   await cluster.node(0).start({ sealKeys: keys.ok ? keys.keys : [] })
-  expect((await failure()).message).toContain('raftway certificate renew')
-  await run('certificate renew shop')
+  expect((await failure()).message).toContain('raftway cluster rotate certificate')
+  await run('cluster rotate certificate shop')
   await served('lost.example.com', first)
   await until('the old account to go', () => cluster.node(0).state.view('AcmeAccount').count === 1)
-  expect(await run('secret rotate')).toMatchObject({ exit: 0 })
+  expect(await run('cluster rotate seal-key')).toMatchObject({ exit: 0 })
 })
 
 test('orders that wait for DNS do not hold back others', async (context) => {

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { isNetwork } from '#shared/addresses/networks.ts'
+import { parseDuration } from '#shared/text/duration.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { suggest } from '#shared/text/suggest.ts'
 import { GROUP_FIELDS, STORED_FIELDS, type Filter, type Selection } from '../store/traffic-query.ts'
@@ -7,12 +8,6 @@ import { GROUP_FIELDS, STORED_FIELDS, type Filter, type Selection } from '../sto
 const FILTER_FIELDS = STORED_FIELDS.map(({ name }) => name).filter((name) => name !== 'time')
 const FILTER_CHARS_MAX = 2_048
 const HOUR_MS = 3_600_000
-const UNIT_MS: Readonly<Record<string, number>> = {
-  s: 1_000,
-  m: 60_000,
-  h: HOUR_MS,
-  d: 24 * HOUR_MS,
-}
 
 /** Aliases for field names. */
 const OTHER_WORDS: Readonly<Record<string, string>> = {
@@ -73,8 +68,8 @@ const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?)(Z|[+ 
 
 /** Returns null if the text is not a time. A time without an offset is in UTC. */
 function parseTime(text: string, nowMs: number): number | null {
-  const [, count, unit = ''] = /^-(\d{1,9})([smhd])$/.exec(text) ?? []
-  if (count !== undefined) return Math.max(0, nowMs - Number(count) * (UNIT_MS[unit] ?? 0))
+  const agoMs = text.startsWith('-') ? parseDuration(text.slice(1)) : null
+  if (agoMs !== null) return Math.max(0, nowMs - agoMs)
   const [found, day = '', time = '00:00', offset = 'Z'] = TIME.exec(text) ?? []
   // In a query, an unescaped plus sign is a space.
   const ms =

@@ -101,7 +101,7 @@ class Traffic {
     this.hasAddresses = analytics?.shortensAddresses === false
     this.#self = options.plane.self.name
     this.prefersSink = analytics?.clickhouse?.writers === 'gateways'
-    // The files of DuckDB stay for `raftway requests copy`.
+    // The files of DuckDB stay for `raftway traffic requests copy`.
     const below = analytics?.clickhouse === null ? '' : 'clickhouse'
     this.#store =
       analytics === null

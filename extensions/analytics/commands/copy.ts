@@ -15,14 +15,14 @@ const OPTIONS = {
   ...ACCESS_OPTIONS,
 } as const satisfies OptionTable
 
-/** `raftway requests copy`: copies the records in a node's data directory to ClickHouse. */
+/** `raftway traffic requests copy`: copies the records in a node's data directory to ClickHouse. */
 export const COPY = defineCommand({
-  usage: 'requests copy',
+  usage: 'traffic requests copy',
   summary:
     "Copy the records in a node's data directory to ClickHouse; safe to interrupt and repeat",
   examples: [
     [
-      'raftway requests copy --data-dir /var/lib/raftway --analytics clickhouse://clickhouse',
+      'raftway traffic requests copy --data-dir /var/lib/raftway --analytics clickhouse://clickhouse',
       'On each node, after it has restarted with the same --analytics',
     ],
   ],

@@ -88,13 +88,12 @@ export const KEY_USES: KeyUses = async (client, name) => {
   }
 }
 
-/** `raftway unused`. */
+/** `raftway traffic unused`. */
 export const UNUSED_COMMANDS = [
   defineCommand({
-    usage: 'unused',
-    section: 'Traffic',
+    usage: 'traffic unused',
     summary: 'List the routes and keys that no recorded request has used',
-    examples: [['raftway unused --since 7d', 'What has nobody used for a week?']],
+    examples: [['raftway traffic unused --since 7d', 'What has nobody used for a week?']],
     positionals: {},
     options: {
       since: { ...SELECTION_OPTIONS.since, default: '30d' },

@@ -20,11 +20,17 @@ import { ANALYTICS } from '../contracts.ts'
 const EXPORT_MS_MAX = 15 * 60_000
 
 const SAVE = defineCommand({
-  usage: 'requests save <file>',
+  usage: 'traffic requests save <file>',
   summary: 'Save requests as CSV, JSON lines or Parquet, depending on the file extension',
   examples: [
-    ['raftway requests save requests.csv --since 1d', 'All requests of the last day, oldest first'],
-    ['raftway requests save petstore.parquet --filter api:petstore', 'For DuckDB or pandas'],
+    [
+      'raftway traffic requests save requests.csv --since 1d',
+      'All requests of the last day, oldest first',
+    ],
+    [
+      'raftway traffic requests save petstore.parquet --filter api:petstore',
+      'For DuckDB or pandas',
+    ],
   ],
   positionals: { file: { describe: 'ends with .csv, .jsonl or .parquet', required: true } },
   options: { ...SELECTION_OPTIONS, ...CONTROL_OPTION },
@@ -60,9 +66,9 @@ const SAVE = defineCommand({
 })
 
 const FORGET = defineCommand({
-  usage: 'requests forget <consumer>',
+  usage: 'traffic requests forget <consumer>',
   summary: 'Delete the access records of a consumer on all nodes',
-  examples: [['raftway requests forget ada', 'Permanently deletes everything up to now']],
+  examples: [['raftway traffic requests forget ada', 'Permanently deletes everything up to now']],
   positionals: { consumer: { describe: 'name of the Consumer', required: true } },
   options: { ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: async (args, terminal) => {
@@ -78,17 +84,19 @@ const FORGET = defineCommand({
 })
 
 const LIST = defineCommand({
-  usage: 'requests',
-  section: 'Traffic',
+  usage: 'traffic requests',
   summary: 'List individual requests, newest first',
   examples: [
-    ['raftway requests --filter outcome:failed', 'Failures in the last hour'],
-    ["raftway requests --filter 'wouldRefuse:*'", 'What `enforce: false` has let pass'],
+    ['raftway traffic requests --filter outcome:failed', 'Failures in the last hour'],
+    ["raftway traffic requests --filter 'wouldRefuse:*'", 'What `enforce: false` has let pass'],
     [
-      'raftway requests --follow --filter api:petstore',
+      'raftway traffic requests --follow --filter api:petstore',
       'New requests as they arrive, until Ctrl-C',
     ],
-    ['raftway requests --filter consumer:ada --limit 100 -o json', 'All fields, for a program'],
+    [
+      'raftway traffic requests --filter consumer:ada --limit 100 -o json',
+      'All fields, for a program',
+    ],
   ],
   positionals: {},
   options: {
@@ -151,5 +159,5 @@ function formatRow(item: ListedRecord, terminal: Terminal): readonly (string | n
   return cells.map((cell) => cell ?? '-')
 }
 
-/** `raftway requests …`: shows, saves, deletes and copies access records. */
+/** `raftway traffic requests …`: shows, saves, deletes and copies access records. */
 export const REQUESTS_COMMANDS = [SAVE, FORGET, COPY, LIST]

@@ -44,7 +44,7 @@ export function selectionQuery({ since, until, filter }: ArgumentsOf<typeof SELE
 
 /** The API takes a time before now with a minus sign. */
 export function momentText(text: string): string {
-  return /^\d+[a-z]+$/.test(text.trim()) ? `-${text.trim()}` : text
+  return /^(\d+[a-z]+)+$/.test(text.trim()) ? `-${text.trim()}` : text
 }
 
 /** The note to show if some nodes did not respond. */

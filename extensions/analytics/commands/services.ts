@@ -7,6 +7,11 @@ export function start({ services }: CliHost): void {
   services.provide('findRecords', async (...args) =>
     (await import('./find-request.ts')).findRecords(...args),
   )
+  services.provide('describeSection', {
+    name: 'traffic',
+    title: 'Traffic of the last hour',
+    read: async (subject) => (await import('./stats.ts')).describeTraffic(subject),
+  })
   services.provide('devNodeFlags', { analytics: 'on' })
   services.provide('devNodeSetup', async (dev) =>
     (await import('../sample/history.ts')).planSampleHistory(dev),

@@ -1,4 +1,5 @@
 import { CONTROL_OPTION, withClient } from '#cli/client-options.ts'
+import type { Section } from '#cli/commands/describe.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
@@ -8,18 +9,19 @@ import { completeGroups, missingNote, SELECTION_OPTIONS, selectionQuery } from '
 import { describeSample } from '../sample/label.ts'
 import { ANALYTICS } from '../contracts.ts'
 
-/** `raftway stats`: counts requests, errors, bytes and durations. */
+/** `raftway traffic stats`: counts requests, errors, bytes and durations. */
 export const STATS_COMMANDS = [
   defineCommand({
-    usage: 'stats',
-    section: 'Traffic',
+    usage: 'traffic stats',
+    group: 'Show counts, durations and single requests',
+    section: 'Troubleshooting',
     summary: 'Count requests, errors and durations, from the records of all nodes',
     examples: [
-      ['raftway stats', 'The last hour, by API'],
-      ['raftway stats --by consumer --since 7d --filter api:petstore', 'Who calls an API'],
-      ['raftway stats --by path,status --filter outcome:failed', 'What fails'],
-      ['raftway stats --by team,model --since 30d', 'Tokens and cost of calls to models'],
-      ['raftway stats --by "" --every 1m --since 15m', 'One row per minute'],
+      ['raftway traffic stats', 'The last hour, by API'],
+      ['raftway traffic stats --by consumer --since 7d --filter api:petstore', 'Who calls an API'],
+      ['raftway traffic stats --by path,status --filter outcome:failed', 'What fails'],
+      ['raftway traffic stats --by team,model --since 30d', 'Tokens and cost of calls to models'],
+      ['raftway traffic stats --by "" --every 1m --since 15m', 'One row per minute'],
     ],
     positionals: {},
     options: {
@@ -66,3 +68,19 @@ export const STATS_COMMANDS = [
     },
   }),
 ]
+
+/** The section of `raftway describe`: the requests of an API or a Consumer, by their outcome. */
+export const describeTraffic: Section['read'] = async ({ client, terminal, kind, definition }) => {
+  if (kind !== 'Api' && kind !== 'Consumer') return null
+  const by = [...(kind === 'Api' ? [] : ['api']), 'status', 'code']
+  const filter = [`${kind.toLowerCase()}:${definition.name}`]
+  const totals = await client.call(ANALYTICS.getAnalytics, {
+    query: { from: '-1h', by: by.join(), filter, limit: 10 },
+  })
+  const table =
+    totals.rows.length === 0
+      ? 'no requests\n'
+      : renderTotals(totals, by, { hasColour: terminal.hasColour, seconds: null })
+  const note = missingNote(totals.missing)
+  return { json: totals, text: note === null ? table : `${table}${note}\n` }
+}

@@ -23,16 +23,18 @@ const ORDERS = { requests: 'requests', errors: 'errors', latency: 'p95Ms' } as c
 const ORDER_NAMES = ['requests', 'errors', 'latency'] as const
 const KEYS = 'r requests, e errors, l latency, q quit'
 
-/** `raftway top`: what gateways serve right now. */
+/** `raftway traffic top`: what gateways serve right now. */
 export const TOP_COMMANDS = [
   defineCommand({
-    usage: 'top',
-    section: 'Traffic',
+    usage: 'traffic top',
     summary: 'Watch the busiest APIs, consumers or paths live',
     examples: [
-      ['raftway top', 'The busiest APIs of the last minute'],
-      ['raftway top --sort errors', 'Failing APIs first; the keys r, e and l change the order'],
-      ['raftway top --by consumer,api --filter status:429', 'Who is being rate limited'],
+      ['raftway traffic top', 'The busiest APIs of the last minute'],
+      [
+        'raftway traffic top --sort errors',
+        'Failing APIs first; the keys r, e and l change the order',
+      ],
+      ['raftway traffic top --by consumer,api --filter status:429', 'Who is being rate limited'],
     ],
     positionals: {},
     options: {
@@ -40,7 +42,7 @@ export const TOP_COMMANDS = [
         type: 'string',
         default: 'api',
         completes: completeGroups,
-        describe: 'fields of access records, separated by commas; see `raftway stats`',
+        describe: 'fields of access records, separated by commas; see `raftway traffic stats`',
       },
       sort: {
         type: 'string',

@@ -43,35 +43,39 @@ function run(line: string, around = {}) {
 }
 
 test('stats counts by any field', async () => {
-  const { exit, out } = await run('stats --by api,status')
+  const { exit, out } = await run('traffic stats --by api,status')
   expect(exit).toBe(0)
   expect(out).toMatch(/^API +STATUS +REQUESTS +ERRORS +P50 MS +P95 MS +P99 MS +SENT\n/)
   expect(out).toMatch(/^petstore +502 +1 +1 \(100%\) +\d{3,4}/m)
   expect(out).toMatch(/^- +404 +1 +0/m)
-  const wrong = await run('stats --by key')
+  const wrong = await run('traffic stats --by key')
   expect(wrong).toMatchObject({ exit: 8 })
   expect(wrong.said).toContain('did you mean credential?')
 })
 
 test('stats, top and requests group and filter by gateway group', async () => {
-  expect((await run('stats --by group')).out).toMatch(/^GROUP .*\ndefault +2 .*\nedge +1 /)
-  expect((await run('top --by group,status --filter group:edge')).out).toMatch(/^edge +404 /m)
-  const { out } = await run('requests --filter group:edge -o json')
+  expect((await run('traffic stats --by group')).out).toMatch(/^GROUP .*\ndefault +2 .*\nedge +1 /)
+  expect((await run('traffic top --by group,status --filter group:edge')).out).toMatch(
+    /^edge +404 /m,
+  )
+  const { out } = await run('traffic requests --filter group:edge -o json')
   expect(JSON.parse(out).items).toMatchObject([{ group: 'edge', status: 404 }])
 })
 
 test('individual requests are listed, newest first', async () => {
-  const { out } = await run('requests --filter status:>=500 -o json')
+  const { out } = await run('traffic requests --filter status:>=500 -o json')
   expect(JSON.parse(out).items).toMatchObject([{ status: 502, path: '/pets/7' }])
-  expect((await run('requests')).out.split('\n')[1]).toContain('404')
+  expect((await run('traffic requests')).out.split('\n')[1]).toContain('404')
 })
 
 test('requests are saved in the format that the file name implies', async () => {
   const file = join(dir, 'out.jsonl')
-  expect(await run(`requests save ${file} --filter api:petstore`)).toMatchObject({ exit: 0 })
+  expect(await run(`traffic requests save ${file} --filter api:petstore`)).toMatchObject({
+    exit: 0,
+  })
   const lines = (await readFile(file, 'utf8')).trim().split('\n')
   expect(lines.map((line) => JSON.parse(line).status)).toEqual([200, 502])
-  expect(await run(`requests save ${join(dir, 'out.txt')}`)).toMatchObject({ exit: 2 })
+  expect(await run(`traffic requests save ${join(dir, 'out.txt')}`)).toMatchObject({ exit: 2 })
   expect((await readdir(dir)).filter((name) => name.startsWith('out'))).toEqual(['out.jsonl'])
 })
 
@@ -79,14 +83,21 @@ test('a saved file that lacks the requests of a node comes with a note', async (
   const two = await startCluster(2, { analytics: ANALYTICS })
   await two.node(1).stop()
   const file = join(dir, 'some.csv')
-  const { exit, said } = await raftway(['requests', 'save', file, '--control', two.url(0)])
+  const { exit, said } = await raftway([
+    'traffic',
+    'requests',
+    'save',
+    file,
+    '--control',
+    two.url(0),
+  ])
   expect([exit, said]).toEqual([0, expect.stringContaining('without the requests of n2')])
   await two.close()
 })
 
 test('top fits a terminal of 80 columns, and q ends it', async () => {
   const pages: string[] = []
-  const { exit } = await run('top --by api,path', {
+  const { exit } = await run('traffic top --by api,path', {
     screen: (onKey: (key: string) => void) => ({
       size: { columns: 80, rows: 24 },
       show(text: string) {
@@ -100,13 +111,13 @@ test('top fits a terminal of 80 columns, and q ends it', async () => {
   expect(pages).toHaveLength(2)
   expect(pages[0]).toContain('petstore')
   for (const line of pages[0]?.split('\n') ?? []) expect(stringWidth(line)).toBeLessThanOrEqual(80)
-  expect((await run('top')).out).toContain('requests/s')
+  expect((await run('traffic top')).out).toContain('requests/s')
 })
 
 test('a key changes the order of top', async () => {
   const keys = ['e', 'l', 'q']
   const pages: string[] = []
-  await run('top --by status', {
+  await run('traffic top --by status', {
     screen: (onKey: (key: string) => void) => ({
       // One row: it must be chosen from all groups.
       size: { columns: 80, rows: 6 },
@@ -118,6 +129,7 @@ test('a key changes the order of top', async () => {
     }),
   })
   expect(pages.map((page) => /Sorted by (\w+)/.exec(page)?.[1])).toEqual([
+    'traffic',
     'requests',
     'errors',
     'latency',
@@ -133,7 +145,7 @@ test('stats has a column for each total of a plugin that the rows contain', asyn
     text: Buffer.from(encodeRecords([accessRecord({ time, ...used })])),
     headers: { 'raftway-batch': 'b' },
   })
-  const { out } = await run('stats --by model --since 3h')
+  const { out } = await run('traffic stats --by model --since 3h')
   expect(out).toMatch(/SENT +TOKENS IN +TOKENS OUT +FIRST MS +COST USD\n/)
   expect(out).toMatch(/^small .* 7 +3 +\d{3} +0\.250000$/m)
   expect(out).toMatch(/^- .* - +- +- +-$/m)
@@ -150,9 +162,9 @@ test('costs and budgets have the currency of Defaults', async () => {
     ),
     headers: { 'raftway-batch': 'euros' },
   })
-  expect((await run('stats --by model --since 3h')).out).toContain('COST EUR')
+  expect((await run('traffic stats --by model --since 3h')).out).toContain('COST EUR')
   expect((await run('get plans')).out).toContain('200 EUR/month')
-  expect((await run('usage spender')).out).toMatch(/^budget +200 EUR /m)
+  expect((await run('consumer usage spender')).out).toMatch(/^budget +200 EUR /m)
 })
 
 test('requests shows what `enforce: false` has let pass, and stats groups by it', async () => {
@@ -163,10 +175,10 @@ test('requests shows what `enforce: false` has let pass, and stats groups by it'
     headers: { 'raftway-batch': 'tried' },
   })
   const selection = '--since 6h --until 4h --filter wouldRefuse:*'
-  expect((await run(`requests ${selection}`)).out).toMatch(
+  expect((await run(`traffic requests ${selection}`)).out).toMatch(
     /^TIME.*\n.* 200 .*would refuse: OVER_QUOTA +\S+ +-\n$/,
   )
-  expect((await run(`stats --by wouldRefuse ${selection}`)).out).toMatch(
+  expect((await run(`traffic stats --by wouldRefuse ${selection}`)).out).toMatch(
     /^WOULD REFUSE .*\nOVER_QUOTA +1 /,
   )
 })

@@ -239,7 +239,7 @@ test("a team's token sees its own traffic, and nothing of other teams' definitio
 })
 
 test('lists unused routes and keys, and when each key was last used', async () => {
-  const unused = await run(['unused'])
+  const unused = await run(['traffic', 'unused'])
   expect(unused.said).toContain('1 route and 1 key unused in 4,126 recorded requests')
   expect(unused.out).toMatch(
     /^API +ROUTE +METHODS\nshop +\/legacy +any\n\nCONSUMER.*\nbilling +spare .*\n$/,

@@ -35,9 +35,11 @@ test.concurrent('a recorded request is explained under the config that served it
   await until('a record', async () => {
     const headers = { 'x-request-id': 'r-1' }
     await (await fetch(`http://127.0.0.1:${gateway.httpPort}/orders/7`, { headers })).text()
-    return /r-1 +the connection was refused/.test((await run('requests')).out)
+    return /r-1 +the connection was refused/.test((await run('traffic requests')).out)
   })
-  expect((await run('stats --by code,reason')).out).toMatch(/UNREACHABLE +the connection was/)
+  expect((await run('traffic stats --by code,reason')).out).toMatch(
+    /UNREACHABLE +the connection was/,
+  )
   const typo = await putRoute('/order')
 
   const { exit, out } = await run('explain --request r-1')
@@ -75,7 +77,10 @@ test.concurrent('--follow prints each matching request once, including late and 
   const stop = new AbortController()
   context.onTestFinished(() => stop.abort())
   const ran = raftway(
-    [...'requests --follow --limit 1 --filter status:200 -o json --control'.split(' '), url],
+    [
+      ...'traffic requests --follow --limit 1 --filter status:200 -o json --control'.split(' '),
+      url,
+    ],
     {
       stop: stop.signal,
       onOut: (line) => void ids.push(JSON.parse(line).requestId),

@@ -66,7 +66,11 @@ test('the demo adds a labeled day of history once, even if it is interrupted', a
     { target: 'sample target' },
   ])
   expect(await get('v1/analytics?from=-1s')).not.toHaveProperty('sampleUntil')
-  const stats = new Command(process.execPath, [LAUNCHER, 'stats', '--control', url], ROOT)
+  const stats = new Command(
+    process.execPath,
+    [LAUNCHER, 'traffic', 'stats', '--control', url],
+    ROOT,
+  )
   await stats.says(/generated sample history/)
 
   const { quotas } = await get('v1/consumers/acme-web/usage')

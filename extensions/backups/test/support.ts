@@ -32,7 +32,7 @@ export async function definitionsOf(server: Server) {
 export async function restored(cluster: Cluster, file: string) {
   const node = await cluster.prepare('restored')
   const args = ['--data-dir', node.dataDir, '--name', node.name]
-  const { exit, said } = await raftway(['snapshot', 'restore', file, ...args])
+  const { exit, said } = await raftway(['backup', 'restore', file, ...args])
   expect(said).toContain('are undone, including revocations')
   expect(exit).toBe(0)
   const server = await node.start()

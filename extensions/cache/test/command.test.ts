@@ -54,7 +54,7 @@ test.each([
 
 test('replacing the config, exports and rollbacks leave purges alone', async () => {
   await node.run('cache purge --tag kept')
-  const exported = await node.run('export --all')
+  const exported = await node.run('get all --all')
   expect(exported.out).toContain('kind: Api')
   expect(exported.out).not.toContain('kind: Purge')
   const whole = await fetch(`${node.url}/v1/config`)
@@ -63,7 +63,7 @@ test('replacing the config, exports and rollbacks leave purges alone', async () 
   const headers = { 'content-type': 'application/json' }
   const replaced = await fetch(`${node.url}/v1/config`, { method: 'PUT', headers, body: config })
   expect(replaced.status).toBe(200)
-  await node.run('rollback 1')
+  await node.run('revert --to 1')
   expect(await purges()).toContainEqual({ tag: 'kept' })
 })
 

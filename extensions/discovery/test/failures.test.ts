@@ -33,10 +33,12 @@ test('targets lists the upstreams whose discovery fails or finds nothing, until 
   onTestFinished(() => gateway.stop())
   const failures = async () => (await call(url, 'GET /v1/targets')).body.discoveryFailures
   await expect.poll(failures).toHaveLength(2)
-  expect((await raftway(['targets', '--control', url])).out.split('\n').slice(1, 3)).toEqual([
-    expect.stringMatching(/^Upstream\/broken +\(discovery\) +failing +1 +since \S+Z +.*500/),
-    expect.stringMatching(/^Upstream\/empty +\(discovery\) .* no targets were found$/),
-  ])
+  expect((await raftway(['get', 'targets', '--control', url])).out.split('\n').slice(1, 3)).toEqual(
+    [
+      expect.stringMatching(/^Upstream\/broken +\(discovery\) +failing +1 +since \S+Z +.*500/),
+      expect.stringMatching(/^Upstream\/empty +\(discovery\) .* no targets were found$/),
+    ],
+  )
   list = [registry.authority]
   await expect.poll(failures).toEqual([])
 })

@@ -263,7 +263,7 @@ function convertCredentials(
     const reason = fault ?? 'its hash format is not supported'
     remarks.lost(
       credential.place,
-      `the password: ${reason}; \`raftway password set\` sets a new one`,
+      `the password: ${reason}; \`raftway consumer password set\` sets a new one`,
     )
     return []
   })

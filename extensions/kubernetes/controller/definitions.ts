@@ -1,5 +1,5 @@
 import type { ControlClient } from '#cli/client.ts'
-import { listAll } from '#cli/commands/definitions.ts'
+import { listAll } from '#cli/definitions.ts'
 import { CONFIG } from '#shared/api/config.ts'
 import { ApiProblem } from '#shared/command/failures.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'

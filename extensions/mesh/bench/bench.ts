@@ -230,7 +230,7 @@ async function startSidecar(
       '1',
     ]
     command.push('--log-level', 'error', '--data-dir', 'data', '--status', `127.0.0.1:${port}`)
-    return [...command, '--control', node, '--drain-ms', '200', ...ports, ...files]
+    return [...command, '--control', node, '--drain', '200ms', ...ports, ...files]
   })
   return stack.adopt(sidecar, (server) => server.close())
 }

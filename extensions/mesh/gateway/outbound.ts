@@ -99,7 +99,7 @@ class OutboundRules implements PortRules {
     const view = mesh.find(service)
     if (view === undefined) {
       const { host } = context.exchange
-      const message = `there is no service ${service}: \`raftway services\` lists them`
+      const message = `there is no service ${service}: \`raftway get services\` lists them`
       return looksLikeService(host) ? meshError('UNKNOWN_SERVICE', message) : hostNotAllowed(host)
     }
     context.internal.fields = { calledService: service }

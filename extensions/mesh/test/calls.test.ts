@@ -525,7 +525,7 @@ test.each([
   expect((await mesh.admin('PUT /v1/apis/wrong', { spec })).body.issues).toMatchObject([{ path }])
 })
 
-test('`raftway services` shows the replicas, the callers and the calls', async () => {
+test('`raftway get services` shows the replicas, the callers and the calls', async () => {
   await Promise.all([orders.call('http://payments/'), stranger.call('http://payments/')])
   const address = `127.0.0.1:${payments.otherPorts['mesh']}`
   expect((await mesh.services())[0]).toEqual({
@@ -535,12 +535,14 @@ test('`raftway services` shows the replicas, the callers and the calls', async (
   })
   const env = { RAFTWAY_CONTROL: mesh.cluster.url(0), RAFTWAY_TOKEN: mesh.cluster.adminToken }
   const details = await until(async () => {
-    const { out } = await raftway(['services', 'payments'], { env })
+    const { out } = await raftway(['get', 'services', 'payments'], { env })
     return /^orders /m.test(out) && /^stranger /m.test(out) && out
   })
   expect(details).toMatch(/^orders +payments +[\d.]+ +100% +[\d.]+ +[\d.]+ms/m)
   expect(details).toMatch(/^stranger +payments +([\d.]+) +- +\1 +-/m)
-  expect((await raftway(['services'], { env })).out).toMatch(/^payments +1\/1 .* edge, orders$/m)
+  expect((await raftway(['get', 'services'], { env })).out).toMatch(
+    /^payments +1\/1 .* edge, orders$/m,
+  )
   const scoped = await addToken(mesh.cluster, 'scoped', {
     role: 'viewer',
     scope: { labels: { team: 'a' } },

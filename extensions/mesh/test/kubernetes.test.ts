@@ -84,7 +84,7 @@ test(
     await installChart(cluster, { settings: ['controller.replicas=0', 'gateways.enabled=false'] })
     await writeManifest(cluster)
     await typeBlock(cluster, 'mesh-apis.yaml')
-    await eventually(cluster, () => typeBlock(cluster, 'raftway services'))
+    await eventually(cluster, () => typeBlock(cluster, 'raftway get services'))
 
     const oldPods = await listPods(cluster)
     expect(oldPods).toHaveLength(6)
@@ -108,6 +108,6 @@ test(
         `call: ${response}`,
       ])
     expect(await shell(`${KUBECTL} get events`)).not.toContain('FailedPreStopHook')
-    await eventually(cluster, () => typeBlock(cluster, 'raftway services'))
+    await eventually(cluster, () => typeBlock(cluster, 'raftway get services'))
   },
 )

@@ -81,7 +81,7 @@ async function startMesh() {
   const addSidecar = async (group: string, more: readonly string[] = []): Promise<Sidecar> => {
     const [inbound, outbound] = [await freePort(), await freePort()]
     const ports = ['--mesh', `127.0.0.1:${inbound}`, '--outbound', `127.0.0.1:${outbound}`]
-    const process = await fleet.gateway(['--group', group, ...ports, '--drain-ms', '4000', ...more])
+    const process = await fleet.gateway(['--group', group, ...ports, '--drain', '4s', ...more])
     await process.ready()
     return { process, group, outbound }
   }
@@ -159,7 +159,9 @@ test(
     expect((await chat.toArray()).join()).toBe('still open')
 
     const env = { RAFTWAY_CONTROL: control }
-    expect((await raftway(['mesh', 'rotate-root', '--retire-after', '10s'], { env })).exit).toBe(0)
+    expect(
+      (await raftway(['cluster', 'rotate', 'mesh-root', '--retire-after', '10s'], { env })).exit,
+    ).toBe(0)
     await until(async () =>
       (await Promise.all(sidecars.map(readState))).every(
         ({ trust }) => !trust.roots.includes(firstRoot ?? ''),

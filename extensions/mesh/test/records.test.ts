@@ -67,14 +67,14 @@ beforeAll(async () => {
   ]
   const statuses = calls.map(({ status }) => status)
   assert.deepEqual(statuses, [200, 200, 200, 200, 403])
-  await until('all records', async () => (await json('requests')).items.length === 9)
+  await until('all records', async () => (await json('traffic requests')).items.length === 9)
 })
 afterAll(() => mesh.close())
 
 test('totals count a call once, and can be grouped and filtered by both services', async () => {
   const count = async (by: string, more = '') =>
     Object.fromEntries(
-      (await json(`stats --by ${by}${more}`)).rows.map((row: Record<string, unknown>) => [
+      (await json(`traffic stats --by ${by}${more}`)).rows.map((row: Record<string, unknown>) => [
         row[by],
         row['requests'],
       ]),
@@ -128,7 +128,7 @@ test('removing callers cuts off the services, and opens the API to the public', 
 test('calls between services never count for a public API, or against a wider list', async () => {
   expect((await preview({ op: 'delete', kind: 'Api', name: 'site' })).effects).toEqual([])
   expect((await preview(payments({ callers: ['*'] }))).effects).toEqual([])
-  expect((await json('unused')).routes).toMatchObject([{ api: 'site' }])
+  expect((await json('traffic unused')).routes).toMatchObject([{ api: 'site' }])
 })
 
 test('a new limit is replayed for each calling service', async () => {

@@ -28,7 +28,7 @@ test('a rotation signs with a key that was published before, and keeps old token
   const [old, cached] = [await fetchToken(), await (await fetch(`${issuer}/jwks`)).text()]
   const env = { RAFTWAY_CONTROL: cluster.url(0), RAFTWAY_TOKEN: cluster.adminToken }
   const rotate = (...flags: string[]) =>
-    raftway(['issuer', 'rotate', 'auth', '--wait', ...flags], { env })
+    raftway(['cluster', 'rotate', 'issuer', 'auth', '--wait', ...flags], { env })
   expect(await rotate()).toMatchObject({ exit: 0 })
   const fresh = await fetchToken()
   expect(decode(fresh, 0)['kid']).not.toBe(decode(old, 0)['kid'])
@@ -178,6 +178,13 @@ test('a gateway without nodes refuses an issuer', async () => {
   await expect(new DefinitionsDirectory(file, SILENT, () => {}).start()).rejects.toThrow(
     'only a cluster can create',
   )
-  const { said } = await raftway(['publish', '-f', file, '--to', 'redis://127.0.0.1:9/raftway'])
+  const { said } = await raftway([
+    'apply',
+    '--prune',
+    '-f',
+    file,
+    '--to',
+    'redis://127.0.0.1:9/raftway',
+  ])
   expect(said).toContain('only a cluster can create')
 })

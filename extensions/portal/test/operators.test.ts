@@ -21,7 +21,7 @@ afterAll(() => bench.close())
 
 test('the command line lists, approves and rejects requests', async () => {
   const [portal, other] = [await TestPortal.open(bench.url), await TestPortal.open(bench.url)]
-  expect((await bench.run('portal requests')).said).toContain('no request is waiting')
+  expect((await bench.run('consumer approvals')).said).toContain('no request is waiting')
   const ann = await portal.signUp('ann@example.com', 'business')
   const [{ name, labels, spec }] = await portal.consumers()
   // The leader removes these characters too, but a Consumer may come from elsewhere.
@@ -32,20 +32,20 @@ test('the command line lists, approves and rejects requests', async () => {
   expect(edit.status).toBe(200)
   const bob = await portal.signUp('bob@example.com', 'business')
   await other.signUp('bob@example.com', 'business')
-  expect((await bench.run('portal requests')).out).toMatch(
+  expect((await bench.run('consumer approvals')).out).toMatch(
     new RegExp(`${name} +${portal.name} +ann@example.com +business +\\S+ +a\\?b\\?2Jc\n`),
   )
 
-  expect(await bench.run('portal approve ann@example.com --plan plus')).toMatchObject({ exit: 4 })
-  expect(await bench.run('portal approve Ann@example.com --plan business --wait')).toMatchObject({
+  expect(await bench.run('consumer approve ann@example.com --plan plus')).toMatchObject({ exit: 4 })
+  expect(await bench.run('consumer approve Ann@example.com --plan business --wait')).toMatchObject({
     exit: 0,
     out: `request of Consumer/${name} approved\n`,
   })
-  expect(await bench.run('portal approve ann@example.com')).toMatchObject({ exit: 5 })
-  const { exit, said } = await bench.run('portal reject bob@example.com')
+  expect(await bench.run('consumer approve ann@example.com')).toMatchObject({ exit: 5 })
+  const { exit, said } = await bench.run('consumer reject bob@example.com')
   expect(exit).toBe(2)
   for (const [each] of said.matchAll(/dev-\w+/g))
-    expect(await bench.run(`portal reject ${each}`)).toMatchObject({ exit: 0 })
+    expect(await bench.run(`consumer reject ${each}`)).toMatchObject({ exit: 0 })
   expect(await ann.show()).toMatchObject({ account: { plans: ['business'], pending: null } })
   expect(await bob.show()).toMatchObject({ account: { plans: [], pending: null } })
 })
@@ -87,9 +87,9 @@ test('a Webhook gets sign-ups, requests and decisions even after a failure, and 
   const ann = await portal.signUp('ann@example.com')
   await ann.choose('business', { note: 'For our shop' })
   await ann.change({ type: 'create-key', key: '' })
-  await bench.run('portal approve ann@example.com')
+  await bench.run('consumer approve ann@example.com')
   await portal.signUp('bob@example.com', 'business')
-  await bench.run('portal reject bob@example.com')
+  await bench.run('consumer reject bob@example.com')
   const [annIs, bobIs] = ['ann', 'bob'].map((who) => ({
     portal: portal.name,
     email: `${who}@example.com`,
@@ -111,15 +111,15 @@ test('a Webhook gets sign-ups, requests and decisions even after a failure, and 
 })
 
 test('a request for a Plan that was deleted cannot be approved, but can be rejected', async () => {
-  await bench.run('plan create retired --api shop')
+  await bench.run('consumer plan create retired --api shop')
   const portal = await TestPortal.open(bench.url, {
     plans: [{ name: 'retired', access: 'approval' }],
   })
   const cy = await portal.signUp('cy@example.com', 'retired')
   expect((await call(bench.url, 'DELETE /v1/plans/retired')).status).toBe(200)
-  expect((await bench.run('portal approve cy@example.com')).said).toContain('does not exist')
+  expect((await bench.run('consumer approve cy@example.com')).said).toContain('does not exist')
   expect(await cy.show()).toMatchObject({ account: { plans: [], pending: 'retired' } })
-  expect(await bench.run('portal reject cy@example.com')).toMatchObject({ exit: 0 })
+  expect(await bench.run('consumer reject cy@example.com')).toMatchObject({ exit: 0 })
 })
 
 test.for([
@@ -140,7 +140,7 @@ test('a developer stays in the groups of the portal until they have a Plan, and 
   await portal.signUp('eve@example.com', 'business')
   const dee = await portal.signUp('dee@example.com', 'business')
   expect(await groupsOfAll()).toEqual([groups, groups])
-  await bench.run('portal approve eve@example.com')
+  await bench.run('consumer approve eve@example.com')
   await dee.choose('free')
   expect(await groupsOfAll()).toEqual([undefined, undefined])
 })
@@ -162,8 +162,8 @@ test('developers keep their accounts when the API of their portal is renamed, tw
   await second.signUp('cat@example.com')
 
   const third = await rename(second)
-  expect((await own.run('portal requests')).out).toContain(third.name)
-  expect(await own.run('portal approve bob@example.com')).toMatchObject({ exit: 0 })
+  expect((await own.run('consumer approvals')).out).toContain(third.name)
+  expect(await own.run('consumer approve bob@example.com')).toMatchObject({ exit: 0 })
   expect((await third.logIn('bob@example.com')).account.plans).toEqual(['business'])
   expect((await third.logIn('cat@example.com')).account.plans).toEqual(['free'])
   const again = await third.logIn('ann@example.com')

@@ -1,5 +1,5 @@
 // Measures how soon limits are exact again after a replica is promoted, and the longest wait of a decision, with the default of
-// --redis-answer-ms. A real Valkey primary is killed, frozen or replaced as planned, in a cluster and behind three Sentinels, while 16
+// --redis-answer. A real Valkey primary is killed, frozen or replaced as planned, in a cluster and behind three Sentinels, while 16
 // clients ask for decisions. In the cluster, as many ask another shard. BENCH_ROUNDS (3) repeats each case, and the worst is printed.
 // BENCH_ONLY selects cases, such as `cluster` or `sentinel frozen`.
 import { setTimeout as delay } from 'node:timers/promises'

@@ -68,7 +68,7 @@ test('a rotation reaches gateways without an apply, and the last value outlasts 
   await rm(join(cluster.dir, 'mounted/token'))
   expect(await failure('token')).toContain('cannot read the file token')
   const { revision } = cluster.node(0).state
-  for (const line of ['apply -f -', 'diff -f -', `rollback ${first}`])
+  for (const line of ['apply -f -', 'diff -f -', `revert --to ${first}`])
     expect(await run(line)).toMatchObject({ exit: 0 })
   await admin('POST /v1/rollback', { revision: first, access: true })
   expect(cluster.node(0).state.revision).toBe(revision)

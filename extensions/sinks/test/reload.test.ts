@@ -27,7 +27,7 @@ test('usage and records that neither process can deliver during a reload arrive 
   }
   const plugins = { 'key-auth': {}, quota: { cost: 1 } }
   await admin('apply -f -', yaml([shop({ plugins }), sink]))
-  await admin('plan create gold --quota calls=100/month')
+  await admin('consumer plan create gold --quota calls=100/month')
   await admin('consumer create alice --plan gold')
   const headers = { 'x-api-key': (await admin('key create alice --name laptop')).trim() }
   const gateway = await started(await fleet.gateway())
@@ -48,6 +48,6 @@ test('usage and records that neither process can deliver during a reload arrive 
   const paths = () => target.collector.text.match(/\/(before|events|after)/g)?.toSorted()
   await expect.poll(paths).toEqual(['/after', '/before', '/events'])
   await node?.ready()
-  await expect.poll(() => admin('usage alice -o json')).toMatch(/"used": ?3\b/)
+  await expect.poll(() => admin('consumer usage alice -o json')).toMatch(/"used": ?3\b/)
   expect(await readdir(join(gateway.dataDir, 'draining'))).toEqual([])
 })

@@ -1,4 +1,4 @@
-// npm run bench -- publish: the time from the start of `raftway publish` until a gateway serves the change, relative to
+// npm run bench -- publish: the time from the start of `raftway apply --to` until a gateway serves the change, relative to
 // `raftway apply --wait` on one node. Also the slowest request meanwhile. It needs the test servers etcd and redis.
 // BENCH_APIS (20000), BENCH_ROUNDS (3).
 import { writeFile } from 'node:fs/promises'
@@ -29,7 +29,7 @@ export async function run(): Promise<void> {
       const [, port] = await server.says(/"port":(\d+)/, 600_000)
       const url = `${name}://127.0.0.1:${port}/bench`
       const gateway = await fleet.gateway(['--definitions', url], [])
-      sides.push({ name, args: ['publish', '--to', url], traffic: gateway.traffic })
+      sides.push({ name, args: ['apply', '--prune', '--to', url], traffic: gateway.traffic })
     }
     const areUp = () => fleet.gateways.every(({ output }) => output.includes('gateway is up'))
     await eventually('the gateways listen', () => areUp() || null)

@@ -48,10 +48,10 @@ describe('Redis', needs('redis-server'), () => {
         stdin: JSON.stringify(replying('b', body)),
       })
     const after = await follow(undefined, { name: 'gw', dataDir, controlUrls: [cluster.url(0)] })
-    await after.raises('cluster', /from a store.*raftway gateways confirm gw/)
+    await after.raises('cluster', /from a store.*raftway gateway confirm gw/)
     expect((await after.get('/a')).text).toBe('a')
     await expect
-      .poll(() => raftway(['gateways', 'confirm', 'gw', ...control]))
+      .poll(() => raftway(['gateway', 'confirm', 'gw', ...control]))
       .toMatchObject({ exit: 0 })
     await after.serves('/b', 'b')
     expect((await after.get('/a')).status).toBe(404)

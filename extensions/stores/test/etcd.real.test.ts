@@ -148,7 +148,7 @@ test('a gateway follows a compaction, a restart and a restore', async (context) 
   await gateway.serves('/a', 'three')
 
   await etcd.kill()
-  etcd.run('etcdutl', 'snapshot restore backup --data-dir restored')
+  etcd.run('etcdutl', 'backup restore backup --data-dir restored')
   await etcd.start('restored')
   await gateway.serves('/a', 'one')
   expect(gateway.log.join('\n')).toContain('the store was restored')

@@ -64,10 +64,10 @@ export async function storeAt(url: string): Promise<Store> {
   return store
 }
 
-/** Runs `raftway publish`. The URL is in the environment, as for one with a password. */
+/** Runs `raftway apply --to`. The URL is in the environment, as for one with a password. */
 export function tryPublish(url: string, set: readonly object[], ...more: string[]): Promise<Ran> {
   const stdin = JSON.stringify(set, null, 1)
-  return raftway(['publish', '-f', '-', ...more], { stdin, env: { RAFTWAY_TO: url } })
+  return raftway(['apply', '--prune', '-f', '-', ...more], { stdin, env: { RAFTWAY_TO: url } })
 }
 
 /** Like `tryPublish`, which must succeed. */

@@ -22,7 +22,9 @@ afterEach(async () => {
 })
 
 async function usage(url: string): Promise<string> {
-  const { exit, out, said } = await raftway(['usage', 'ada'], { env: { RAFTWAY_CONTROL: url } })
+  const { exit, out, said } = await raftway(['consumer', 'usage', 'ada'], {
+    env: { RAFTWAY_CONTROL: url },
+  })
   if (exit !== 0) throw new Error(said)
   return out
 }

@@ -13,7 +13,7 @@ const cwd = temporaryFolder()
 
 async function tried(source: string, args: readonly string[] = []): Promise<Ran> {
   await writeFile(join(cwd, 'edit.js'), source)
-  return raftway(['script', 'test', 'edit.js', ...args], { cwd })
+  return raftway(['test', 'script', 'edit.js', ...args], { cwd })
 }
 
 test('shows what a script changes in a request, without the value of a Secret', async () => {

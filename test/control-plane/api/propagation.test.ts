@@ -222,7 +222,7 @@ test('a gateway that just connected to another node counts before that node publ
   expect(await rollout).toEqual({ revision: 5, gateways: 1, applied: 1, behind: [] })
 })
 
-const LOST = /^no report for \d+ s, and may still serve requests\. .*raftway gateways forget/
+const LOST = /^no report for \d+ s, and may still serve requests\. .*raftway gateway forget/
 
 /** A gateway that reports `serving`, so it will also report when it stops. Returns a function that ends its watch. */
 function serve(at: number, name: string, revision: number): () => void {

@@ -287,7 +287,7 @@ describe('a token for some labels writes', () => {
   test('no rollback, and the refusal names the alternative', async () => {
     const reply = await as('a', 'POST /v1/rollback', { revision: 1 })
     expect(reply.body, reply.text).toMatchObject({ status: 403, code: 'FORBIDDEN' })
-    expect(reply.body.detail).toContain('raftway export --revision')
+    expect(reply.body.detail).toContain('raftway get all --revision')
   })
 
   test('no references to Secrets of others', async () => {

@@ -262,7 +262,7 @@ describe(
       await shell('kubectl delete pvc data-raftway-3 data-raftway-4 --ignore-not-found')
       await typeBlock('--force-new-cluster')
       await hasVoters(3)
-      expect(await raftway('export')).toContain('after a lost volume')
+      expect(await raftway('get all')).toContain('after a lost volume')
       await expectChangeServed('after the recovery')
     })
 
@@ -279,13 +279,13 @@ describe(
       await upgrade(3)
       expect(await secretOf('admin')).toBe(adminToken)
       await eventually(async () =>
-        expect(await raftway('gateways')).toMatch(/ yes .* of another cluster/),
+        expect(await raftway('get gateways')).toMatch(/ yes .* of another cluster/),
       )
       await expect(
         raftway('apply -f - --wait', API.replace('BODY', 'new cluster')),
       ).rejects.toThrow('serves the config of another cluster')
       expect(await served()).toBe('old cluster')
-      await raftway('gateways confirm --all')
+      await raftway('gateway confirm --all')
       expect(await served()).toBe('new cluster')
     })
   },

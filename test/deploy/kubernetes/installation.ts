@@ -57,7 +57,7 @@ export async function installChart(
   const resources = { requests: { cpu: '10m', memory: '64Mi' } }
   const values = {
     image: IMAGE,
-    nodes: { resources, options: ['--election-ms=1500'] },
+    nodes: { resources, options: ['--election=1500ms'] },
     gateways: { resources, replicas: 1 },
     controller: { resources, gateways: { resources, replicas: 1, service: 'ClusterIP' } },
     ...(bundle !== undefined && {

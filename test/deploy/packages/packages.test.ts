@@ -175,8 +175,8 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
 
     // All parts work in the sandbox of the service, the store for access records too.
     await machine.type('echo RAFTWAY_ANALYTICS_KEEP=7d >> /etc/raftway/server.env')
-    await machine.type('systemctl restart raftway-server; raftway health --ready')
-    await machine.type(`${WITH_TOKEN} raftway stats; raftway consumer create alice`)
+    await machine.type('systemctl restart raftway-server; raftway server health --ready')
+    await machine.type(`${WITH_TOKEN} raftway traffic stats; raftway consumer create alice`)
 
     const next = makeUpgrade(packageFile('*.deb'), join(folder, 'next'))
     await copyFile(next, join(machine.root, 'root/raftway_2.deb'))
@@ -210,7 +210,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
       await machine.type(`
       mkdir end; cp /usr/lib/raftway/bin/node .; systemd-run --quiet /root/node /root/service.cjs
       echo '{"kind":"Api","name":"a","spec":{"routes":[{"path":"/"}],"upstream":{"targets":[{"url":"http://127.0.0.1:3000"}],"timeouts":{"idleMs":600000}}}}' > /srv/api.yaml
-      printf '%s\\n' RAFTWAY_DEFINITIONS=/srv/api.yaml RAFTWAY_HTTP=0.0.0.0:80 RAFTWAY_DRAIN_MS=600000 >> /etc/raftway/gateway.env
+      printf '%s\\n' RAFTWAY_DEFINITIONS=/srv/api.yaml RAFTWAY_HTTP=0.0.0.0:80 RAFTWAY_DRAIN=600s >> /etc/raftway/gateway.env
       systemctl start raftway-gateway
       curl -sf --retry 30 http://127.0.0.1/`)
       const mainPid = async () =>
@@ -319,7 +319,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
       const input = `
         raftway server start --name n1 --advertise-api https://n1:7400 --advertise-peer n1:7401 >"$root.log" 2>&1 &
         for i in $(seq 100); do
-          raftway health --ready https://127.0.0.1:7400 2>"$root.health" && exit
+          raftway server health --ready https://127.0.0.1:7400 2>"$root.health" && exit
           sleep 0.2
         done
         cat "$root.log" "$root.health"`

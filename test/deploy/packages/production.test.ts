@@ -138,13 +138,13 @@ describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
   })
 
   test('backup and upgrade', async () => {
-    await type('snapshot save')
+    await type('backup save')
     const pids = () =>
       Promise.all(
         GATEWAYS.map((name) => machine(name).type('systemctl show -P MainPID raftway-gateway')),
       )
     const before = await pids()
-    await type('raftway health --ready')
+    await type('raftway server health --ready')
     await type('apt-get install')
     for (const [at, pid] of (await pids()).entries()) expect(pid).not.toBe(before[at])
     // The old processes end once they have closed their WebSockets.
@@ -175,7 +175,7 @@ describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
     await type('systemctl stop')
     await copyFile(join(folder, 'founding.token'), join(home('n1'), 'founding.token'))
     await type('cluster.id')
-    await type('snapshot restore')
+    await type('backup restore')
     await untilShown('raftway cluster status', /voters: 3 of 3 up[^]*gateways: 2 connected/)
     await type('--repeat-revocations', 'confirm')
     await untilShown('raftway doctor', /no problems found/)

@@ -90,11 +90,11 @@ test('a cluster with a lower revision is followed only after a confirmation, eve
   await old.node(0).stop()
   await toEmpty.open()
   await expect.poll(() => listed(empty)).toMatchObject({ ...WAITING, revision: 2, otherCluster })
-  expect((await run(empty, 'gateways')).out).toContain('2 of another cluster')
+  expect((await run(empty, 'get gateways')).out).toContain('2 of another cluster')
   for (const body of ['one', 'two', 'new']) {
     expect((await putReply(empty, body, '?wait=applied')).rollout).toMatchObject({
       applied: 0,
-      behind: [{ name: 'gw1', reason: expect.stringContaining('raftway gateways confirm gw1') }],
+      behind: [{ name: 'gw1', reason: expect.stringContaining('raftway gateway confirm gw1') }],
     })
   }
   expect(await served()).toBe('old')
@@ -104,7 +104,7 @@ test('a cluster with a lower revision is followed only after a confirmation, eve
   expect(await served()).toBe('old')
   expect(await readSaved()).toBe(saved)
 
-  expect(await run(empty, 'gateways confirm --all')).toMatchObject({
+  expect(await run(empty, 'gateway confirm --all')).toMatchObject({
     exit: 0,
     out: 'gw1 follows this cluster\n',
   })
@@ -158,7 +158,7 @@ test('a gateway raises the alarm also when the other cluster rejects its credent
 
 test('only a known gateway can be confirmed, by name or with --all', async () => {
   const cluster = await clusterWith(1)
-  expect((await run(cluster, 'gateways confirm')).exit).toBe(2)
-  expect((await run(cluster, 'gateways confirm gw9')).exit).toBe(5)
-  expect(await run(cluster, 'gateways confirm --all')).toMatchObject({ exit: 0, out: '' })
+  expect((await run(cluster, 'gateway confirm')).exit).toBe(2)
+  expect((await run(cluster, 'gateway confirm gw9')).exit).toBe(5)
+  expect(await run(cluster, 'gateway confirm --all')).toMatchObject({ exit: 0, out: '' })
 })

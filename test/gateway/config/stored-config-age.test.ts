@@ -64,7 +64,7 @@ test('--wait names a stopped gateway that lacks the write, until it is forgotten
   const revoked = await site.run('key revoke alice phone --wait')
   expect(revoked.exit).toBe(0)
   expect(revoked.said).toMatch(/stopped without this change: gw1.*--stored-config-max-age/s)
-  await site.run('gateways forget gw1')
+  await site.run('gateway forget gw1')
   expect((await site.run('key create alice --wait')).said).not.toContain('stopped')
 })
 

@@ -206,7 +206,7 @@ async function expectQuota(site: Site): Promise<void> {
     Promise.all(site.gateways.map(async ({ traffic }) => (await get(`${traffic}/metered`)).status))
   const used = async (consumer = 'ada'): Promise<number> => {
     const { quotas } = await site.run<{ quotas: { usage: { used: number }[] }[] }>(
-      `usage ${consumer}`,
+      `consumer usage ${consumer}`,
     )
     return quotas[0]?.usage[0]?.used ?? 0
   }
@@ -256,7 +256,7 @@ async function sendCounted(site: Site, api: string): Promise<void> {
 
 async function expectRecords(site: Site, api: string): Promise<void> {
   type Stats = { rows: { api: string; requests: number }[]; missing: string[] }
-  const stats = await site.run<Stats>('stats --by api --since 24h')
+  const stats = await site.run<Stats>('traffic stats --by api --since 24h')
   const requests = stats.rows.find((row) => row.api === api)?.requests
   demand(stats.missing.length === 0 && requests === COUNTED * site.gateways.length, stats)
 }

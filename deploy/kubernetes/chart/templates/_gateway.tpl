@@ -71,7 +71,7 @@ spec:
             - --status=0.0.0.0:{{ .statusPort }}
             - --forget-after=3m
             - --stop-delay={{ $values.stopDelaySeconds }}s
-            - --drain-ms={{ mul $values.drainSeconds 1000 }}
+            - --drain={{ $values.drainSeconds }}s
             {{- range $root, $_ := $values.files }}
             - --files={{ $root }}=/srv/files/{{ $root }}
             {{- end }}

@@ -74,7 +74,10 @@ async function expectRecords(at: number, ids: readonly string[]): Promise<void> 
   expect(await requestsAt(at)).toBe(ids.length)
   expect(idsOf((await get('requests')).items)).toEqual(ids)
   const file = join(cluster.dir, 'saved.jsonl')
-  expect(await run(at, 'requests', 'save', file)).toMatchObject({ exit: 0, said: `${file} saved` })
+  expect(await run(at, 'traffic', 'requests', 'save', file)).toMatchObject({
+    exit: 0,
+    said: `${file} saved`,
+  })
   const lines = (await readFile(file, 'utf8')).split('\n').filter((line) => line !== '')
   expect(idsOf(lines.map((line) => JSON.parse(line)))).toEqual(ids)
   const operations = [{ op: 'put', kind: 'Api', name: 'petstore', ...api('/pet') }]
@@ -112,12 +115,20 @@ test('every node counts each record once while the cluster moves to ClickHouse',
   await last.stop()
   expect(await requestsAt(0)).toMatchObject({ missing: ['n3'], rows: [{ requests: 3 }] })
   await ready(await last.start(using(database)))
-  const copy = ['requests', 'copy', '--data-dir', last.dataDir, '--analytics', urlOf(database)]
+  const copy = [
+    'traffic',
+    'requests',
+    'copy',
+    '--data-dir',
+    last.dataDir,
+    '--analytics',
+    urlOf(database),
+  ]
   expect(await raftway(copy)).toMatchObject({ exit: 0, out: '2 records copied; none are left\n' })
   for (const at of [0, 2]) await expectRecords(at, ids)
   await cluster.node(1).stop()
   await expect.poll(() => requestsAt(2)).toBe(5)
-  expect(await run(2, 'requests', 'forget', 'ada')).toMatchObject({ exit: 0 })
+  expect(await run(2, 'traffic', 'requests', 'forget', 'ada')).toMatchObject({ exit: 0 })
   expect(await requestsAt(0)).toBe(0)
 })
 
@@ -177,7 +188,7 @@ test('while ClickHouse is down, gateways keep their records and queries say why;
     await expect
       .poll(() => gateway.status())
       .toMatchObject([{ error: expect.stringContaining(reason) }])
-    const stats = await run(0, 'stats')
+    const stats = await run(0, 'traffic', 'stats')
     expect(stats).toMatchObject({ exit: 6, said: expect.stringContaining(reason) })
     expect((await call(cluster.url(0), 'GET /metrics')).text).toContain(
       'raftway_analytics_store_up 0',

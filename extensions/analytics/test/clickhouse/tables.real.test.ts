@@ -286,7 +286,9 @@ test('a copy that was interrupted continues, and a repeated one adds nothing', a
     'ALTER TABLE raftway_records MODIFY SETTING non_replicated_deduplication_window = 0',
   )
   const copy = (to: ClickhouseSettings) =>
-    raftway(['requests', 'copy', '--data-dir', dataDir], { env: { RAFTWAY_ANALYTICS: urlOf(to) } })
+    raftway(['traffic', 'requests', 'copy', '--data-dir', dataDir], {
+      env: { RAFTWAY_ANALYTICS: urlOf(to) },
+    })
   expect(await copy(database)).toMatchObject({ exit: 0, out: '2 records copied; none are left\n' })
   expect(await copy(database)).toMatchObject({ exit: 0, out: '0 records copied; none are left\n' })
   expect(await countOf(database)).toBe(5)

@@ -82,7 +82,7 @@ function Backups() {
           <h2>Take a backup now</h2>
           <p>
             One file with all data of the cluster: definitions, sealed Secrets and token hashes.
-            Store it as securely as your keys. <code>raftway snapshot restore</code> restores it.
+            Store it as securely as your keys. <code>raftway backup restore</code> restores it.
           </p>
           <Download />
         </section>

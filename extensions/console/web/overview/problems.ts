@@ -89,7 +89,7 @@ function collectFaults({
       fault(
         'serves another cluster',
         'serve another cluster',
-        'Run “raftway gateways confirm” to switch to the config of this cluster.',
+        'Run “raftway gateway confirm” to switch to the config of this cluster.',
       ),
     ]
   const late = fault(

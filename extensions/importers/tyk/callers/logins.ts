@@ -37,7 +37,7 @@ export function refused(field: Field, what: string, { remarks }: Context): strin
 
 /** Explains what happens to the users of `basicLogin`. */
 export const WITHOUT_USERS =
-  'passwords cannot be read here: give the users new ones with "raftway password set"'
+  'passwords cannot be read here: give the users new ones with "raftway consumer password set"'
 
 /** Returns the login by user name and password. */
 export function basicLogin(keep: boolean): Login {

@@ -17,12 +17,12 @@ const FILE = { describe: 'the backup', required: true } as const
 const SOURCE = { describe: 'the backup: a file, or s3://BUCKET/KEY', required: true } as const
 
 const SAVE = defineCommand({
-  usage: 'snapshot save <file>',
+  usage: 'backup save <file>',
   summary: 'Save all data of the cluster in one verified file',
   examples: [
-    ['raftway snapshot save raftway.backup', 'From the first node that responds'],
+    ['raftway backup save raftway.backup', 'From the first node that responds'],
     [
-      'raftway snapshot save raftway.backup --stale --control http://10.0.0.2:7400',
+      'raftway backup save raftway.backup --stale --control http://10.0.0.2:7400',
       'The local data of this node, even without a leader',
     ],
   ],
@@ -61,11 +61,11 @@ const SAVE = defineCommand({
 })
 
 const INSPECT = defineCommand({
-  usage: 'snapshot inspect <file>',
+  usage: 'backup inspect <file>',
   summary: 'Verify a backup and print what it contains',
   examples: [
     [
-      'raftway snapshot inspect raftway.backup',
+      'raftway backup inspect raftway.backup',
       'Exits with 8 and reports the location if it is damaged',
     ],
   ],
@@ -79,15 +79,15 @@ const INSPECT = defineCommand({
 })
 
 const RESTORE = defineCommand({
-  usage: 'snapshot restore <file>',
+  usage: 'backup restore <file>',
   summary: 'Create the data directory of a new cluster from a backup; no node may be running on it',
   examples: [
     [
-      'raftway snapshot restore raftway.backup',
+      'raftway backup restore raftway.backup',
       'A cluster of one: start the node, then let others --join it',
     ],
     [
-      'raftway snapshot restore raftway.backup --data-dir ./n1 --name n1 --members n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401',
+      'raftway backup restore raftway.backup --data-dir ./n1 --name n1 --members n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401',
       'One of three founders; it prints the --cluster-id that the other two are restored with',
     ],
   ],
@@ -167,8 +167,8 @@ const RESTORE = defineCommand({
   },
 })
 
-/** `raftway snapshot …`: saves, inspects and restores backups. */
-export const SNAPSHOT_COMMANDS = [SAVE, INSPECT, RESTORE]
+/** `raftway backup …`: saves, inspects and restores backups. */
+export const BACKUP_COMMANDS = [SAVE, INSPECT, RESTORE]
 
 /**
  * Parses `--members`: `n1=10.0.0.1:7401,n2=…`. The API URL may follow each, as in

@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { CONFIRMATION } from '#shared/api/confirmation.ts'
 import { GATEWAYS, type Gateway } from '#shared/api/gateways.ts'
+import { readDuration } from '../start/option-values.ts'
 import { defineCommand, type ArgumentsOf, type Terminal } from '#shared/command/command.ts'
 import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
 import { CommandFailure, UsageError } from '#shared/command/failures.ts'
@@ -25,9 +26,9 @@ const OPTIONS = {
     describe: 'first remove the access that a restore has brought back, as listed',
   },
   yes: { type: 'boolean', describe: 'after a restore, do not ask before switching' },
-  'timeout-ms': {
-    type: 'number',
-    default: 30_000,
+  timeout: {
+    type: 'string',
+    default: '30s',
     describe: 'how long to wait for the gateways to switch; after that, exit 6',
   },
   ...CONTROL_OPTION,
@@ -36,17 +37,17 @@ const OPTIONS = {
 
 type Arguments = ArgumentsOf<typeof OPTIONS> & { readonly name: string | undefined }
 
-/** `raftway gateways confirm`: lets gateways switch to a cluster that they have refused. */
-export const GATEWAYS_CONFIRM = defineCommand({
-  usage: 'gateways confirm [name]',
+/** `raftway gateway confirm`: lets gateways switch to a cluster that they have refused. */
+export const CONFIRM = defineCommand({
+  usage: 'gateway confirm [name]',
   summary: 'List what a restored or new cluster changes on waiting gateways, and switch them to it',
   examples: [
-    ['raftway gateways confirm --all --dry-run', 'What would be lost or revived'],
+    ['raftway gateway confirm --all --dry-run', 'What would be lost or revived'],
     [
-      'raftway gateways confirm --all --repeat-revocations',
+      'raftway gateway confirm --all --repeat-revocations',
       'After a restore: revoked keys stay revoked',
     ],
-    ['raftway gateways confirm gw1', 'One gateway first, after you have applied your definitions'],
+    ['raftway gateway confirm gw1', 'One gateway first, after you have applied your definitions'],
   ],
   positionals: { name: { describe: 'the gateway' } },
   options: OPTIONS,
@@ -71,7 +72,7 @@ async function run(client: ControlClient, args: Arguments, terminal: Terminal): 
   const missing = findMissingAhead(gateways, comparison)
   for (const { name } of missing)
     terminal.log(
-      `${name} is not connected, and may know later revocations than the others. Start it, or run: raftway gateways forget ${name}`,
+      `${name} is not connected, and may know later revocations than the others. Start it, or run: raftway gateway forget ${name}`,
     )
   if (missing.length > 0 && args.all === true && !isDryRun)
     throw new CommandFailure(
@@ -87,7 +88,7 @@ async function run(client: ControlClient, args: Arguments, terminal: Terminal): 
     await repeatRevocations(client, revocations)
     terminal.log(`revocations repeated: ${revocations.length}`)
   }
-  const late = await confirm(client, chosen, args['timeout-ms'])
+  const late = await confirm(client, chosen, readDuration('--timeout', args.timeout, 0))
   const confirmed = chosen.filter((name) => !late.includes(name))
   const pending = [...late, ...unreachable]
   if (isJson) printJson(terminal, { confirmed, pending, differences, revocations })

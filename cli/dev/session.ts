@@ -192,7 +192,7 @@ export class DevSession {
         'https-certificate': join(this.#dataDir, LOCAL_PAIR_FILE),
         status: `127.0.0.1:${status}`,
         control: controlUrls(this.#plan),
-        drain: String(DRAIN_MS),
+        drain: `${DRAIN_MS}ms`,
       }
       const files = this.#files.flatMap((root) => ['--files', root])
       return { name, status, args: ['gateway', 'start', ...flags(options), ...files] }
@@ -213,7 +213,7 @@ export class DevSession {
         http: '127.0.0.1:0',
         status: `127.0.0.1:${status}`,
         control: controlUrls(this.#plan),
-        drain: String(DRAIN_MS),
+        drain: `${DRAIN_MS}ms`,
         ...own,
       }
       return { name, status, args: ['gateway', 'start', ...flags(options)] }

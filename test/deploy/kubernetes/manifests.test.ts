@@ -88,7 +88,7 @@ test.each(['raftway-gateway', 'from-template'])(
           ?.split('=')[1] ?? '',
         10,
       )
-    const ownMs = 1_000 * option('--stop-delay') + option('--drain')
+    const ownMs = 1_000 * (option('--stop-delay') + option('--drain'))
     const pod = gateway?.spec?.template?.spec
     expect(1_000 * (pod?.terminationGracePeriodSeconds ?? 0)).toBeGreaterThan(ownMs)
   },

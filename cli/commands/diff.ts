@@ -2,7 +2,7 @@ import { CONFIG } from '#shared/api/config.ts'
 import { CONTROL_OPTION, withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
 import { defineCommand, type Terminal } from '#shared/command/command.ts'
-import { loadDefinitions, FILE_OPTION } from '../documents/load-definitions.ts'
+import { loadDefinitions, FILE_OPTION, type FileArguments } from '../documents/load-definitions.ts'
 import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import { countWords, printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
@@ -61,14 +61,14 @@ export const DIFF_COMMANDS = [
       ...OUTPUT_OPTION,
     },
     run: async (args, terminal) => {
-      const { file = [], env, from, to, prune } = args
+      const { file = [], from, to, prune } = args
       if ((file.length === 0) === (from === undefined)) {
         throw new UsageError('specify either files with -f or revisions, not both')
       }
       const reports = REPORTS.flatMap((each) => each.prepare(args) ?? [])
       return withClient(args, terminal, async (client) => {
         const all = await (from === undefined
-          ? againstFiles(client, { ...args, file, env, prune: prune === true }, terminal)
+          ? againstFiles(client, { ...args, file, prune: prune === true }, terminal)
           : betweenRevisions(
               client,
               readRevision(from),
@@ -123,10 +123,9 @@ async function againstFiles(
   client: ControlClient,
   input: {
     readonly file: readonly string[]
-    readonly env: string | undefined
-    readonly 'allow-files': string | undefined
     readonly prune: boolean
-  } & SelectionArguments,
+  } & FileArguments &
+    SelectionArguments,
   terminal: Terminal,
 ): Promise<Differences> {
   const loaded = await loadDefinitions(input.file, terminal, input)

@@ -18,7 +18,12 @@ import type { ExplainedRequest } from '#shared/routing/types.ts'
 import { CONTROL_OPTION, type ClientArguments, callOnce, withClient } from '../client-options.ts'
 import { findHops, HOPS_MAX, readService, type PastRequest } from '../past-requests.ts'
 import { defineCommand, type Terminal } from '#shared/command/command.ts'
-import { compileLoaded, loadDefinitions, FILE_OPTION } from '../documents/load-definitions.ts'
+import {
+  compileLoaded,
+  loadDefinitions,
+  FILE_OPTION,
+  type FileArguments,
+} from '../documents/load-definitions.ts'
 import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
 import { UsageError, parseHeaderArgument } from '#shared/command/failures.ts'
 import { printJson, OUTPUT_OPTION, printable } from '#shared/command/output.ts'
@@ -202,17 +207,17 @@ function renderRecord(record: PastRequest): string {
   return lines.map((line) => `${printable(line)}\n`).join('')
 }
 
-type ExplainArguments = ClientArguments & {
-  readonly header: readonly string[] | undefined
-  readonly revision: number | undefined
-  readonly rollout?: string | undefined
-  readonly group: string | undefined
-  readonly caller: string | undefined
-  readonly hops?: Arrival['hops']
-  readonly file: readonly string[] | undefined
-  readonly env: string | undefined
-  readonly output: 'text' | 'json'
-}
+type ExplainArguments = ClientArguments &
+  FileArguments & {
+    readonly header: readonly string[] | undefined
+    readonly revision: number | undefined
+    readonly rollout?: string | undefined
+    readonly group: string | undefined
+    readonly caller: string | undefined
+    readonly hops?: Arrival['hops']
+    readonly file: readonly string[] | undefined
+    readonly output: 'text' | 'json'
+  }
 
 function resolveGroup({ group = DEFAULT_GROUP }: ExplainArguments): string {
   return checkGroup('--group', group)

@@ -65,7 +65,7 @@ export const GATEWAY_COMMANDS = [
         'ca',
         'definitions',
         'variables',
-        'env',
+        'allow-env',
         'seal-key',
       ],
       Listeners: [

@@ -4,6 +4,7 @@ import {
   findRepeats,
   placeIssues,
   type PlacedDefinition,
+  type PlacedIssue,
 } from '#shared/documents/placed-definitions.ts'
 import { readDefinitions, readFound, type InputValues } from '#shared/documents/read-definitions.ts'
 import {
@@ -13,7 +14,7 @@ import {
   readStream,
   type InputText,
 } from '#shared/documents/read-files.ts'
-import { findUnsetVariables, readVariables, type Variables } from '#shared/documents/variables.ts'
+import { readVariables, type Variables } from '#shared/documents/variables.ts'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
 import type { Issue } from '#shared/errors.ts'
 import type { OptionSpecs, Terminal } from '#shared/command/command.ts'
@@ -29,7 +30,7 @@ import { statSync } from 'node:fs'
 /** The arguments that allow definitions to read variables and files. */
 export type FileArguments = {
   readonly variables?: readonly string[] | undefined
-  readonly env?: string | undefined
+  readonly 'allow-env'?: string | undefined
   readonly 'allow-files'?: string | undefined
 }
 
@@ -59,18 +60,20 @@ export async function loadDefinitions(
   }
   const inputs = readInputs(paths, terminal, options)
   const { loaded, issues, notes } = await readDefinitions(inputs, options).catch(asUsageError)
-  for (const { place, path, message } of notes)
-    terminal.log?.(`note: ${place}: ${path}: ${message}`)
+  printNotes(notes, terminal)
   if (issues.length > 0) throw new InvalidInput(issues)
   const repeats = findRepeats(loaded)
   if (repeats.length > 0) throw new CommandFailure(EXIT.invalid, repeats.join('\n'))
-  printWarnings(loaded, terminal)
+  const warnings = loaded.flatMap(({ definition, place }) =>
+    findWarnings(definition).map((issue) => ({ ...issue, place: place(issue.path) })),
+  )
+  printNotes(warnings, terminal)
   return loaded
 }
 
-/** Reads the variables of `--variables` and `--env`. Throws UsageError. */
+/** Reads the variables of `--variables` and `--allow-env`. Throws UsageError. */
 export function loadVariables(
-  { variables: files = [], env = '', 'allow-files': allowFiles }: FileArguments,
+  { variables: files = [], 'allow-env': env = '', 'allow-files': allowFiles }: FileArguments,
   environment: Terminal['env'],
 ): Promise<Variables> {
   const names = env.split(',').flatMap((name) => name.trim() || [])
@@ -108,17 +111,11 @@ async function runNamedModule(
   return (await import('./run-module.ts')).runModule(path, variables)
 }
 
-function printWarnings(
-  loaded: readonly PlacedDefinition[],
-  terminal: Partial<Pick<Terminal, 'log'>>,
-): void {
-  let reported = 0
-  for (const { definition, place } of loaded) {
-    for (const { path, message } of findWarnings(definition)) {
-      if (reported++ < DOUBTS_MAX) terminal.log?.(`note: ${place(path)}: ${path}: ${message}`)
-    }
-  }
-  if (reported > DOUBTS_MAX) terminal.log?.(`note: … and ${reported - DOUBTS_MAX} more like these`)
+function printNotes(notes: readonly PlacedIssue[], terminal: InputTerminal): void {
+  for (const { place, path, message } of notes.slice(0, DOUBTS_MAX))
+    terminal.log?.(`note: ${place}: ${path}: ${message}`)
+  if (notes.length > DOUBTS_MAX)
+    terminal.log?.(`note: … and ${notes.length - DOUBTS_MAX} more like these`)
 }
 
 /**
@@ -153,7 +150,7 @@ export const FILE_OPTION = {
     describe:
       'a file with lines of NAME=value that replace ${NAME} in the files; may be repeated, and the last one wins',
   },
-  env: {
+  'allow-env': {
     type: 'string',
     describe:
       'environment variables that replace ${NAME} in the files, and override --variables: NAME,NAME',
@@ -169,11 +166,11 @@ export function requireFiles(files: readonly string[] | undefined): readonly str
 }
 
 /**
- * Finds text that is valid but probably a mistake: `${HOST}` that nothing replaces, paths in the syntax of other
- * gateways, tolerated flaws of OpenAPI documents, and certificates that clients would reject.
+ * Finds text that is valid but probably a mistake: paths in the syntax of other gateways, tolerated flaws of OpenAPI documents,
+ * and certificates that clients would reject.
  */
 function findWarnings(definition: DefinitionInput): readonly Issue[] {
-  const doubts: Issue[] = [...findUnsetVariables(definition)]
+  const doubts: Issue[] = []
   if (documentsIn(definition.spec).some(({ isSchema }) => !isSchema))
     Array.from(documentIssues(definition.spec, 'spec', doubts))
   if (definition.kind === 'Certificate')

@@ -79,7 +79,7 @@ function guard(variables: Variables): Readonly<Record<string, string>> {
       if (typeof name === 'symbol' || name in known || ['then', 'toJSON'].includes(name))
         return Reflect.get(known, name)
       throw new Error(
-        `the variable ${name} is not set: set it in a file of --variables, or use --env ${name}`,
+        `the variable ${name} is not set: set it in a file of --variables, or use --allow-env ${name}`,
       )
     },
   })

@@ -13,7 +13,7 @@ const OR_FILE = {
   additionalProperties: false,
 }
 
-const VARIABLE = String.raw`\$\{\w+\}`
+const VARIABLE = String.raw`\$\{\w+(:-[^{}]*)?\}`
 
 const SUBSCHEMAS = new Set([
   'items',

@@ -42,6 +42,7 @@ import {
   type ImportSource,
 } from './source.ts'
 import { validate } from './validate.ts'
+import { escapePlaceholders } from '#shared/text/placeholders.ts'
 import { importedYaml } from './yaml.ts'
 
 const DOCUMENTS_MAX = 50
@@ -120,7 +121,7 @@ export const IMPORT_COMMANDS = [
         default: DEFAULT_GROUP,
         describe: 'with --check: the gateway group that replaces the old gateway',
       },
-      env: {
+      'allow-env': {
         type: 'string',
         describe: 'environment variables that the configuration may read: NAME,NAME',
       },
@@ -163,7 +164,12 @@ export const IMPORT_COMMANDS = [
               { definitions, parsed, hasErrors: options.keepErrors, group: args['check-group'] },
               terminal,
             )
-      const whole = { definitions, losses, notes, ...(check !== null && { check }) }
+      const whole = {
+        definitions: escapePlaceholders(definitions),
+        losses,
+        notes,
+        ...(check !== null && { check }),
+      }
       const text =
         args.output === 'json' ? `${JSON.stringify(whole, null, 2)}\n` : importedYaml(definitions)
       const { out } = args
@@ -187,7 +193,7 @@ async function runImporter(
   const original = await readOriginal(args.path, source.files, args['allow-files'], (reason) =>
     denied.add(reason),
   )
-  const { env, withheld } = await listedVariables(args.env, variables)
+  const { env, withheld } = await listedVariables(args['allow-env'], variables)
   const importer = await source.load()
   const input = { ...original, env, options }
   const imported = await importWithDocuments(importer, input).catch((error: unknown) => {
@@ -196,7 +202,7 @@ async function runImporter(
   })
   const output = repairRefused(imported)
   const unlisted = [...withheld].map(
-    (name) => `$${name} is set, but is read only with --env ${name}`,
+    (name) => `$${name} is set, but is read only with --allow-env ${name}`,
   )
   const notes = [
     ...denied,
@@ -359,7 +365,7 @@ async function fetchBounded(url: string): Promise<string> {
   return text
 }
 
-/** An environment with only the variables of `--env`. `withheld` collects the names of others that were asked for. */
+/** An environment with only the variables of `--allow-env`. `withheld` collects the names of others that were asked for. */
 async function listedVariables(
   names: string | undefined,
   all: Readonly<Record<string, string | undefined>>,
@@ -367,7 +373,7 @@ async function listedVariables(
   readonly env: Readonly<Record<string, string | undefined>>
   readonly withheld: ReadonlySet<string>
 }> {
-  const listed = await loadVariables({ env: names }, all)
+  const listed = await loadVariables({ 'allow-env': names }, all)
   const withheld = new Set<string>()
   const get = (_: object, name: string): string | undefined => {
     if (!listed.has(name) && Object.hasOwn(all, name)) withheld.add(name)

@@ -20,7 +20,7 @@ export type ImportInput = {
    * what was asked for, and runs the importer again.
    */
   document(url: string): unknown
-  /** Only the variables of `--env`. */
+  /** Only the variables of `--allow-env`. */
   readonly env: Readonly<Record<string, string | undefined>>
   readonly options: {
     /** What applies to all APIs goes into `Defaults`, not into each API. */

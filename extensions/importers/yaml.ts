@@ -1,5 +1,6 @@
 import { Document, isMap, isNode, isScalar } from 'yaml'
 import { userPart } from '#shared/text/comparable.ts'
+import { escapePlaceholders } from '#shared/text/placeholders.ts'
 import type { ImportedComment, ImportedDefinition } from './source.ts'
 
 const LINE_WIDTH = 100
@@ -10,7 +11,9 @@ export function importedYaml(definitions: readonly ImportedDefinition[]): string
 }
 
 function oneYaml(definition: ImportedDefinition): string {
-  const document = new Document(userPart(definition), { aliasDuplicateObjects: false })
+  const document = new Document(escapePlaceholders(userPart(definition)), {
+    aliasDuplicateObjects: false,
+  })
   const above: string[] = []
   for (const { path, text } of definition.comments ?? []) {
     const comment = text.replaceAll(/^/gm, ' ')

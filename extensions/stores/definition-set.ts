@@ -63,7 +63,7 @@ function checkWithoutNodes(definition: DefinitionInput, report: Report): boolean
   else if (manager !== null)
     report(
       CERTIFICATE_ISSUERS.has(manager) ? `spec.${manager}` : 'spec.from',
-      'needs nodes: provide the contents instead, as {file: PATH} or with --env',
+      'needs nodes: provide the contents instead, as {file: PATH} or with --allow-env',
     )
   else if (createsConsumers(definition) || findConsumerGrants(definition).length > 0)
     report(

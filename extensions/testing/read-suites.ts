@@ -12,6 +12,7 @@ import {
   type InputText,
 } from '#shared/documents/read-files.ts'
 import { splitText, type Candidate } from '#shared/documents/split-text.ts'
+import { findLeftovers } from '#shared/documents/leftovers.ts'
 import { Substitution, type Variables } from '#shared/documents/variables.ts'
 import type { Issue } from '#shared/errors.ts'
 import { hasGroup } from '#shared/groups.ts'
@@ -50,7 +51,7 @@ export async function readSuites(
   for (const input of await Promise.all(files.map((file) => readable(readText(file))))) {
     for (const candidate of splitSuites(input, issues)) {
       const { place } = candidate
-      const checked = parseSuite(candidate, variables)
+      const checked = parseSuite(candidate, variables, input.text)
       const found = checked.ok ? [] : [...checked.issues]
       if (checked.ok) {
         const all = withOwnDefinitions(definitions, checked.value, found)
@@ -65,7 +66,7 @@ export async function readSuites(
 }
 
 /** A variable that is not set would make a case test something else, so it is an error wherever it is not part of a body. */
-function parseSuite(candidate: Candidate, variables: Variables): CheckResult<Suite> {
+function parseSuite(candidate: Candidate, variables: Variables, text: string): CheckResult<Suite> {
   const excess = findCycle(candidate.value)
   if (excess !== null) return { ok: false, issues: [excess] }
   const substitution = new Substitution(candidate, variables)
@@ -74,7 +75,9 @@ function parseSuite(candidate: Candidate, variables: Variables): CheckResult<Sui
     ? substitution.value
     : substitution.retype(substitution.value, first.issues)
   const checked = first.ok ? first : check(suiteSchema, value)
-  const unset = findUnsetVariables(value, '')
+  const unset = findLeftovers(value, { variables, substitution, text })
+    .filter(({ type, path }) => type !== 'doubtful' && !/(^|\.)(body|documents)(\.|$)/.test(path))
+    .map(({ path, message }) => ({ path, message }))
   if (unset.length > 0) return { ok: false, issues: unset }
   return checked.ok
     ? checked
@@ -88,21 +91,6 @@ function findCycle(value: unknown): Issue | null {
   } catch {
     return { path: '', message: 'has an alias that refers to its own parent: remove it' }
   }
-}
-
-function findUnsetVariables(value: unknown, path: string): readonly Issue[] {
-  if (typeof value === 'object' && value !== null) {
-    const members = Object.entries(value).filter(
-      ([name]) => name !== 'body' && name !== 'documents',
-    )
-    return members.flatMap(([name, each]) =>
-      findUnsetVariables(each, path === '' ? name : `${path}.${name}`),
-    )
-  }
-  const name = typeof value === 'string' ? /\$\{([A-Z][A-Z0-9_]*)\}/.exec(value)?.[1] : undefined
-  return name === undefined
-    ? []
-    : [{ path, message: `\${${name}} is not set: use --variables FILE, or --env ${name}` }]
 }
 
 function splitSuites(input: InputText, issues: PlacedIssue[]): readonly Candidate[] {

@@ -5,11 +5,7 @@ import { findRepeats, placeIssues, type PlacedIssue } from '#shared/documents/pl
 import { AllowedFiles } from '#shared/documents/allowed-files.ts'
 import { readDefinitions, readFound } from '#shared/documents/read-definitions.ts'
 import { findDefinitionFiles, holdsNothing } from '#shared/documents/read-files.ts'
-import {
-  findUnsetVariables,
-  readVariables,
-  type VariableSources,
-} from '#shared/documents/variables.ts'
+import { readVariables, type VariableSources } from '#shared/documents/variables.ts'
 import type { CheckResult } from '#shared/definitions/issues.ts'
 import { ConfigHash } from '#shared/config-hash.ts'
 import { CERTIFICATE_ISSUERS } from '#shared/definitions/certificate-issuers.ts'
@@ -268,10 +264,7 @@ async function loadFiles(
     const compiled = compileTable(definitions)
     if (!compiled.ok) issues.push(...placeIssues(compiled.issues, loaded))
   }
-  const unset = loaded.flatMap(({ definition, place }) =>
-    findUnsetVariables(definition).map((note) => ({ ...note, place: place(note.path) })),
-  )
-  return { definitions, issues, notes: [...read.notes, ...unset], referenced }
+  return { definitions, issues, notes: read.notes, referenced }
 }
 
 function parseStored(value: unknown): CheckResult<Definition> {

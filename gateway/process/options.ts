@@ -143,7 +143,7 @@ const OWN_OPTIONS = {
       'a file with lines of NAME=value that replace ${NAME} in the files of --definitions; may be repeated, and the last one wins',
   },
   variableNames: {
-    flag: 'env',
+    flag: 'allow-env',
     type: 'list',
     description:
       'environment variables that replace ${NAME} in the files of --definitions, and override --variables: NAME,NAME',

@@ -9,22 +9,11 @@ import type { Issue } from '../errors.ts'
 import { catalog } from '../plugins/catalog.ts'
 import { getOwnMember } from '../text/json.ts'
 import type { AllowedFiles } from './allowed-files.ts'
+import { checkLeftovers, withVariableRemedy } from './leftovers.ts'
 import type { PlacedDefinition, PlacedIssue } from './placed-definitions.ts'
-import {
-  isWrittenByNode,
-  readBase64,
-  readText,
-  UnreadableInput,
-  type InputText,
-} from './read-files.ts'
+import { readBase64, readText, UnreadableInput, type InputText } from './read-files.ts'
 import { splitText, type Candidate, type SplitText } from './split-text.ts'
-import {
-  findRequiredVariables,
-  forgottenVariables,
-  Substitution,
-  withVariableRemedy,
-  type Variables,
-} from './variables.ts'
+import { Substitution, type Variables } from './variables.ts'
 
 /** The values that a module has exported. They are final: `${NAME}` in them is not replaced. */
 export type InputValues = SplitText & { readonly file: string }
@@ -85,35 +74,33 @@ export async function* readFound(
   }
 }
 
-const NO_VARIABLES: Variables = new Map()
-
 async function readInput<Parsed extends DefinitionInput>(
   input: InputText | InputValues,
   reading: Reading<Parsed>,
 ): Promise<Omit<ReadResult<Parsed>, 'referenced'>> {
   const isText = 'text' in input
   const split = isText ? splitText(input) : input
-  const mayHaveVariables = isText && reading.variables.size > 0
+  const { variables } = reading
+  const mayHaveVariables = isText && input.text.includes('${')
   const loaded = []
   const issues = [...split.issues]
   const notes: PlacedIssue[] = []
-  // Nodes write what they have accepted, and a module has no variables to replace.
-  const isFinal = !isText || !input.text.includes('${') || isWrittenByNode(input.text)
-  const findMissing = (definition: Parsed): readonly Issue[] => {
-    const secrets = forgottenVariables(definition)
-    return secrets.length > 0 || isFinal
-      ? secrets
-      : findRequiredVariables(definition, reading.variables)
-  }
   for (const candidate of split.candidates) {
+    // The files and the JSON of nodes contain what they have accepted, without escapes. With variables, they are meant as templates.
+    const isStored = getOwnMember(candidate.value, 'createdRevision') !== undefined
+    const text = isText && (!isStored || variables.size > 0) ? input.text : null
     // `parse` reports a value that is out of bounds, such as a cycle of YAML anchors.
-    const isReplaced = mayHaveVariables && boundsIssue(candidate.value, '') === null
-    const substitution = new Substitution(candidate, isReplaced ? reading.variables : NO_VARIABLES)
+    const isReplaced =
+      mayHaveVariables && text !== null && boundsIssue(candidate.value, '') === null
+    const substitution = new Substitution(candidate, isReplaced ? variables : null)
     const { parsed, value, ...read } = await parseWithFiles(substitution, reading)
+    const origin = { variables, substitution, text }
     const explain = (issue: Issue): Issue =>
-      substitution.explain(issue) ?? (isText ? withVariableRemedy(issue, value) : issue)
-    const faults = parsed.ok ? findMissing(parsed.value) : parsed.issues.map(explain)
-    notes.push(...read.notes.map((note) => placed(note, candidate)))
+      substitution.explain(issue) ?? (isText ? withVariableRemedy(issue, value, origin) : issue)
+    const { issues: faults, notes: doubts } = parsed.ok
+      ? checkLeftovers(parsed.value.kind, value, origin)
+      : { issues: parsed.issues.map(explain), notes: [] }
+    notes.push(...[...read.notes, ...doubts].map((note) => placed(note, candidate)))
     issues.push(...faults.map((issue) => placed(issue, candidate)))
     if (parsed.ok) loaded.push({ definition: parsed.value, place: candidate.place })
   }

@@ -53,7 +53,7 @@ export async function findDefinitionFiles(
 }
 
 /** Whether a text is from the folder `definitions` of a node. */
-export function isWrittenByNode(text: string): boolean {
+function isWrittenByNode(text: string): boolean {
   return /^ {2}"createdRevision": \d/m.test(text)
 }
 

@@ -77,17 +77,19 @@ function splitJson({ file, text }: InputText): SplitText {
 }
 
 /**
- * YAML allows no braces in unquoted text within `{ }` or `[ ]`. So the parser gets `${NAME}` with two noncharacters in their place,
- * which keeps all positions.
+ * YAML allows no braces in unquoted text within `{ }` or `[ ]`, and a default may contain more of its syntax. So the parser gets
+ * `${NAME:-default}` with noncharacters in their place, which keeps all positions.
  */
-const VARIABLE = /\$\{([A-Za-z_]\w*)\}/g
-const MASKED_VARIABLE = /\$\uFDD0(\w+)\uFDD1/g
+const VARIABLE = /\$\{[A-Za-z_]\w*(?::?[-?=+][^{}\n"']*)?\}/g
+const MASKED_VARIABLE = /\$\uFDD0[^\uFDD1]*\uFDD1/g
+const SYNTAX = '{}[],:#'
+const MASKS = '\uFDD0\uFDD1\uFDD2\uFDD3\uFDD4\uFDD5\uFDD6'
 
 /** The syntax tree of a longer text takes too much memory to keep, so it is built again if a position is needed. */
 const KEPT_TREE_CHARS_MAX = 256 * 1024
 
 function splitYaml({ file, text: written }: InputText): SplitText {
-  const text = written.replaceAll(VARIABLE, '$$\uFDD0$1\uFDD1')
+  const text = written.replaceAll(VARIABLE, (each) => translate(each, SYNTAX, MASKS))
   const lines = new LineCounter()
   const documents = parseAllDocuments(text, { lineCounter: lines, prettyErrors: false })
   const roots =
@@ -114,12 +116,18 @@ function splitYaml({ file, text: written }: InputText): SplitText {
   return { candidates, issues }
 }
 
+function translate(text: string, from: string, to: string): string {
+  return text.replaceAll(/\W/g, (character) => to[from.indexOf(character)] ?? character)
+}
+
 /** Unmasks the variables of a document. Returns the function that finds the style of its values, through aliases too. */
 function restoreVariables(document: Document): Candidate['styleAt'] {
   visit(document, {
     Scalar(_, node) {
       if (typeof node.value === 'string')
-        node.value = node.value.replaceAll(MASKED_VARIABLE, '$${$1}')
+        node.value = node.value.replaceAll(MASKED_VARIABLE, (each) =>
+          translate(each, MASKS, SYNTAX),
+        )
     },
   })
   const follow = (node: unknown): unknown => (isAlias(node) ? node.resolve(document) : node)

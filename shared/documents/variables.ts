@@ -1,10 +1,9 @@
 import { parseEnv } from 'node:util'
 import { documentsIn } from '../definitions/embedded/documents.ts'
 import { withPart } from '../definitions/embedded/foreign-documents.ts'
-import { secretPathsOf, type DefinitionInput } from '../definitions/kinds.ts'
-import { mapSecrets } from '../definitions/secrets/secret-values.ts'
 import type { Issue } from '../errors.ts'
 import { getOwnMember } from '../text/json.ts'
+import { PLACEHOLDER, VARIABLE } from '../text/placeholders.ts'
 import { AllowedFiles } from './allowed-files.ts'
 import { readText, UnreadableInput, type InputText } from './read-files.ts'
 import type { Candidate } from './split-text.ts'
@@ -16,14 +15,15 @@ export type Variables = ReadonlyMap<string, string>
 export type VariableSources = {
   /** `--variables`: files in the dotenv format. */
   readonly files: readonly string[]
-  /** `--env`: the only names that are read from `environment`. */
+  /** `--allow-env`: the only names that are read from `environment`. */
   readonly names: readonly string[]
   readonly environment: Readonly<Record<string, string | undefined>>
   /** `--allow-files`: where a symbolic link may lead, besides its own folder. */
   readonly allowFiles?: string | undefined
 }
 
-const VARIABLE = /\$\{([A-Za-z_]\w*)\}/g
+/** A variable, or only the start of another placeholder. Either may follow the `$` that escapes it. */
+const TOKEN = new RegExp(String.raw`(\$)?(?:${VARIABLE.source}|${PLACEHOLDER.source})`, 'g')
 const WHOLE_VARIABLE = new RegExp(`^${VARIABLE.source}$`)
 
 /** Reads all variables. A later file overrides an earlier one, and the environment overrides the files. Throws UnreadableInput. */
@@ -39,7 +39,7 @@ export async function readVariables(sources: VariableSources): Promise<Variables
   for (const name of sources.names) {
     const value = sources.environment[name]
     if (value === undefined)
-      throw new UnreadableInput(`--env ${name}: the environment has no ${name}`)
+      throw new UnreadableInput(`--allow-env ${name}: the environment has no ${name}`)
     variables.set(name, value)
   }
   return variables
@@ -75,6 +75,13 @@ type Use = {
   rejection?: string
 }
 
+/** `isComplete`: no placeholder is left in the text. */
+type Expansion = {
+  readonly text: string
+  readonly names: readonly string[]
+  readonly isComplete: boolean
+}
+
 /** Messages that only say that a value has the wrong type. */
 const WRONG_TYPE = /^must be (text|a number|true or false)/
 
@@ -82,7 +89,7 @@ const WRONG_TYPE = /^must be (text|a number|true or false)/
 const INERT = /^\w([\w./:@+-]*[\w/])?$/
 
 /**
- * Replaces `${NAME}` in the values of one parsed definition, so no value can change its structure. Unknown names stay as they are.
+ * Replaces `${NAME}` and `${NAME:-default}` in the values of one parsed definition, so no value can change its structure. Unknown names stay as they are.
  *
  * An unquoted variable that is a whole value has up to two readings, such as the number 5 and the text "5". The parser of definitions
  * decides: `retype` switches to the second where it rejects the first. So this works for every kind and plugin.
@@ -92,19 +99,23 @@ export class Substitution {
   readonly value: unknown
   /** Variables that cannot be inserted safely. */
   readonly issues: Issue[] = []
+  /** The positions of the placeholders that were written as `$${…}`, by resulting text. */
+  readonly escaped = new Map<string, number[]>()
+  /** A variable whose default was used, by dotted path. */
+  readonly defaults = new Map<string, string>()
   readonly #variables: Variables
   readonly #styleAt: Candidate['styleAt']
   readonly #documents: ReadonlySet<string>
   /** By dotted path, as in issues. */
   readonly #uses = new Map<string, Use>()
 
-  /** The value must be within the bounds of `boundsIssue`, unless there are no variables. */
-  constructor({ value, styleAt }: Candidate, variables: Variables) {
-    const documents = variables.size === 0 ? [] : documentsIn(getOwnMember(value, 'spec'))
-    this.#variables = variables
+  /** The value must be within the bounds of `boundsIssue`. If `variables` is null, it may be anything, and stays as it is. */
+  constructor({ value, styleAt }: Candidate, variables: Variables | null) {
+    const documents = variables === null ? [] : documentsIn(getOwnMember(value, 'spec'))
+    this.#variables = variables ?? new Map()
     this.#styleAt = styleAt
     this.#documents = new Set(documents.map(({ path }) => path.join('.')))
-    this.value = variables.size === 0 ? value : this.#replace(value, [])
+    this.value = variables === null ? value : this.#replace(value, [])
   }
 
   /** Returns the definition with the second reading wherever there is an issue. Returns the same object if there is none left to try. */
@@ -142,24 +153,22 @@ export class Substitution {
       return value.map((each, at) => this.#replace(each, [...path, `${at}`]))
     if (value === null || typeof value !== 'object') return value
     return Object.fromEntries(
-      Object.entries(value).map(([name, each]) => [name, this.#replace(each, [...path, name])]),
+      Object.entries(value).map(([name, each]) => [
+        this.#expand(name, null).text,
+        this.#replace(each, [...path, name]),
+      ]),
     )
   }
 
   #replaceText(written: string, path: readonly string[]): unknown {
-    const names = Array.from(written.matchAll(VARIABLE), ([, name = '']) => name)
-    const name = names.find((each) => this.#variables.has(each))
-    if (name === undefined) return written
     const key = path.join('.')
-    const text = written.replaceAll(
-      VARIABLE,
-      (all, each: string) => this.#variables.get(each) ?? all,
-    )
+    const { text, names, isComplete } = this.#expand(written, key)
+    const [name] = names
+    if (name === undefined) return text
     if (!WHOLE_VARIABLE.test(written)) {
       if (this.#documents.has(key)) this.#checkInert(names, key)
       // If one is not set, that is the likely cause of an issue.
-      if (names.every((each) => this.#variables.has(each)))
-        this.#uses.set(key, { path, name, form: 'part' })
+      if (isComplete) this.#uses.set(key, { path, name, form: 'part' })
       return text
     }
     const style = this.#styleAt(path)
@@ -169,6 +178,35 @@ export class Substitution {
     const form = style === 'quoted' ? 'quoted' : 'whole'
     this.#uses.set(key, { path, name, form, other: isTypedFirst ? text : typed })
     return isTypedFirst ? typed : text
+  }
+
+  /** Returns the new text, and the names of the variables in it. `path` is null for a key, in which only escapes are resolved. */
+  #expand(written: string, path: string | null): Expansion {
+    const names: string[] = []
+    const escapes: number[] = []
+    let [text, end, isComplete] = ['', 0, true]
+    for (const match of written.includes('${') ? written.matchAll(TOKEN) : []) {
+      const { 0: all, 1: escape, 2: name = '', 3: fallback, index } = match
+      const value = this.#variables.get(name)
+      // As in a shell, an empty variable gets the default too.
+      const result = value === '' ? (fallback ?? value) : (value ?? fallback)
+      text += written.slice(end, index)
+      end = index + all.length
+      if (escape !== undefined && (result !== undefined || all.search(PLACEHOLDER) === 1)) {
+        escapes.push(text.length)
+        text += all.slice(1)
+      } else if (result === undefined || path === null) {
+        isComplete = false
+        text += all
+      } else {
+        if (result !== value) this.defaults.set(path, name)
+        names.push(name)
+        text += result
+      }
+    }
+    text += written.slice(end)
+    if (escapes.length > 0) this.escaped.set(text, escapes)
+    return { text, names, isComplete }
   }
 
   /** The text of an embedded document is parsed after its variables are replaced. */
@@ -183,79 +221,4 @@ export class Substitution {
 function parseScalar(text: string): number | boolean | undefined {
   if (text === 'true' || text === 'false') return text === 'true'
   return /^-?\d+(\.\d+)?(e[+-]?\d+)?$/i.test(text) ? Number(text) : undefined
-}
-
-/**
- * Replaces an issue about a text with `${NAME}` by the real cause: the variable was not replaced. `value` is what the
- * path of the issue starts from.
- */
-export function withVariableRemedy(issue: Issue, value: unknown): Issue {
-  let here = value
-  for (const step of issue.path.split('.')) {
-    if (here === null || typeof here !== 'object' || !Object.hasOwn(here, step)) break
-    here = (here as Readonly<Record<string, unknown>>)[step]
-  }
-  // Documents, scripts and templates use `${NAME}` for their own purposes, so their issues have other causes.
-  if (typeof here !== 'string' || /[\s"'`]/.test(here)) return issue
-  const name = new RegExp(VARIABLE.source).exec(here)?.[1]
-  return name === undefined ? issue : { path: issue.path, message: standsForItself(name) }
-}
-
-function standsForItself(name: string): string {
-  return `is the literal text \${${name}}: use --env ${name} to substitute the variable, or set it in a file of --variables`
-}
-
-/** Reports secrets that consist only of `${NAME}`. The user probably expects them to be replaced. */
-export function forgottenVariables({ kind, spec }: DefinitionInput): readonly Issue[] {
-  const issues: Issue[] = []
-  mapSecrets(spec, secretPathsOf(kind), (value, path) => {
-    const name = typeof value === 'string' ? /^\$\{(\w+)\}$/.exec(value)?.[1] : undefined
-    if (name !== undefined) {
-      issues.push({ path, message: standsForItself(name) })
-    }
-    return value
-  })
-  return issues
-}
-
-/**
- * Reports the unset variables that are errors: a route for `/${PREFIX}/admin` would protect nothing. Outside of what routes match, a
- * literal `${NAME}` may be intended unless the files use variables, and in longer texts even then.
- */
-export function findRequiredVariables(
-  definition: DefinitionInput,
-  variables: Variables,
-): readonly Issue[] {
-  return findUnsetVariables(definition)
-    .filter(({ path, isWord }) => isWord && (variables.size > 0 || MATCHED_FIELD.test(path)))
-    .map(({ path, message }) => ({ path, message }))
-}
-
-const MATCHED_FIELD = /^spec\.routes\.\d+\.(path|headers|query)\b/
-
-/** Finds `${HOST}` that nothing replaced. Only names in capitals count: web pages and scripts use `${name}` for their own purposes. */
-export function findUnsetVariables({
-  spec,
-}: DefinitionInput): readonly (Issue & { readonly isWord: boolean })[] {
-  const issues: (Issue & { isWord: boolean })[] = []
-  const search = (value: unknown, path: string): void => {
-    if (typeof value === 'string') {
-      const name = /\$\{([A-Z][A-Z0-9_]*)\}/.exec(value)?.[1]
-      if (name !== undefined)
-        issues.push({
-          path,
-          message: `\${${name}} is not substituted: set it in a file of --variables, or use --env ${name}`,
-          isWord: !/[\s"'`]/.test(value),
-        })
-    } else if (value !== null && typeof value === 'object') {
-      for (const [name, each] of Object.entries(value)) search(each, `${path}.${name}`)
-    }
-  }
-  // Variables do not apply to files, and descriptions often contain shell commands.
-  const documents = documentsIn(spec, []).filter(({ isSchema }) => !isSchema)
-  search(
-    documents.reduce<unknown>((rest, { path }) => withPart(rest, path, ''), spec),
-    'spec',
-  )
-  return issues
 }

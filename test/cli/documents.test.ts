@@ -236,17 +236,17 @@ describe('typical beginner mistakes', () => {
       '<stdin>:3:8 | spec.value | must be text: put the number in quotation marks',
     ])
     expect(await issuesOf(['-'], secret('"${PASS}"'))).toEqual([
-      '<stdin>:3:8 | spec.value | is the literal text ${PASS}: use --env PASS to substitute the variable, or set it in a file of --variables',
+      '<stdin>:3:8 | spec.value | is the literal text ${PASS}: use --allow-env PASS to substitute the variable, or set it in a file of --variables',
     ])
   })
 
-  test('only variables named with --env are replaced', async () => {
-    const stdin = (): Readable => Readable.from([secret('"a-${PASS}-${HOME}"')])
-    const env = { PASS: 'x: ${HOME}', HOME: '/root' }
-    const [loaded] = await loadDefinitions(['-'], { stdin: stdin(), env }, { env: 'PASS' })
-    expect(loaded?.definition.spec).toEqual({ value: 'a-x: ${HOME}-${HOME}' })
+  test('only variables named with --allow-env are replaced', async () => {
+    const stdin = (): Readable => Readable.from([secret('"a-${PASS}-${home}"')])
+    const env = { PASS: 'x: ${HOME}', HOME: '/root', home: '/root' }
+    const [loaded] = await loadDefinitions(['-'], { stdin: stdin(), env }, { 'allow-env': 'PASS' })
+    expect(loaded?.definition.spec).toEqual({ value: 'a-x: ${HOME}-${home}' })
     await expect(
-      loadDefinitions(['-'], { stdin: stdin(), env: {} }, { env: 'PASS' }),
+      loadDefinitions(['-'], { stdin: stdin(), env: {} }, { 'allow-env': 'PASS' }),
     ).rejects.toThrow('the environment has no PASS')
   })
 })

@@ -48,7 +48,7 @@ async function follow(root: string): Promise<unknown[][]> {
 
 async function load(root: string): Promise<unknown[]> {
   const terminal = { stdin: Readable.from([]), env: { NAME: '007' } }
-  const args = { variables: [join(root, 'a.env')], env: 'NAME' }
+  const args = { variables: [join(root, 'a.env')], 'allow-env': 'NAME' }
   const loaded = await loadDefinitions([join(root, 'd')], terminal, args)
   return loaded.map(({ definition }) => ({ ...definition, revision: 0, createdRevision: 0 }))
 }
@@ -187,7 +187,7 @@ test.each([
   ['routes: [{ path: "/${PREFIX}/admin" }]', []],
   [
     'routes: [{ path: / }], plugins: { acl: { deny: [{ label: team, values: ["${TEAM}"] }] } }',
-    ['--env', 'OTHER'],
+    ['--allow-env', 'OTHER'],
   ],
 ])('a variable that is not set is an error in %s', async (fields, flags) => {
   const stdin = `{ kind: Api, name: a, spec: { upstream: 'http://a', ${fields} } }`

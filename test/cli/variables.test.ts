@@ -4,13 +4,14 @@ import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { loadDefinitions, loadVariables } from '#cli/documents/load-definitions.ts'
 import { InvalidInput } from '#shared/command/failures.ts'
+import { printYaml } from '#shared/command/output.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 
 /** Returns the first definition with the variable X, or the messages of its issues. */
 async function load(text: string, X: string): Promise<unknown> {
   try {
     const terminal = { stdin: Readable.from([text]), env: { X } }
-    return (await loadDefinitions(['-'], terminal, { env: 'X' }))[0]?.definition
+    return (await loadDefinitions(['-'], terminal, { 'allow-env': 'X' }))[0]?.definition
   } catch (error) {
     if (!(error instanceof InvalidInput)) throw error
     return error.issues.map(({ message }) => message).join('\n')
@@ -106,16 +107,78 @@ test('JSON has only quoted variables, so they are converted where a field accept
   })
 })
 
+const secret = (value: string): string => `kind: Secret\nname: s\nspec:\n  value: ${value}\n`
+const header = (value: string): string =>
+  api(`plugins:\n        headers:\n          request:\n            set:\n              A: ${value}`)
+
+test.for([
+  ['${X:-other}', 'real', 'real'],
+  ['${X:-other}', '', 'other'],
+  ['${Y:-a, [b]: #c}', 'real', 'a, [b]: #c'],
+  ['a${Y:-}-${y:-b}', 'real', 'a-b'],
+  ['$${X} $${Y:-a} $${{ env "Y" }} $$${X}', 'real', '${X} ${Y:-a} ${{ env "Y" }} $${X}'],
+  ['$${Y}', 'real', '${Y}'],
+  ['pa$$WORD$1$${price}', 'real', 'pa$$WORD$1$${price}'],
+  ['${X}', '$ECRET', '$ECRET'],
+] as const)('the secret %s with X=%s is %s', async ([written, X, value]) => {
+  expect(await load(secret(written), X)).toMatchObject({ spec: { value } })
+})
+
+test('a default needs no variables, and has the type of its field', async () => {
+  const stdin = Readable.from([api('records: { sample: ${X:-0.5} }')])
+  const [loaded] = await loadDefinitions(['-'], { stdin })
+  expect(loaded?.definition).toMatchObject({ spec: { routes: [{ records: { sample: 0.5 } }] } })
+})
+
+test.for([
+  ['$X', 'write ${X}'],
+  ['$(X)', 'write ${X}'],
+  ['${X-hunter2}', 'not supported'],
+  ['${X:?hunter2}', 'not supported'],
+  ['${X:=hunter2}', 'not supported'],
+  ['${Y:-${X}}', 'not supported'],
+  ['${env:X}', 'not supported'],
+  ['${{X}}', 'not supported'],
+  ['${{ env "X" }}', 'not supported'],
+  ['${Y}', '--allow-env Y'],
+] as const)('%s is refused in a secret and in a header', async ([written, message]) => {
+  for (const text of [secret(written), header(written)]) {
+    expect(await load(text, 'real')).toContain(message)
+    expect(await load(text, 'real')).not.toContain('hunter2')
+  }
+})
+
+test.each(['$Y', 'Bearer ${Y}', '${y}', '"{{ .Values.key }}"'])(
+  'the secret %s is refused',
+  async (written) => expect(await load(secret(written), 'real')).toMatch(/write|literal text/),
+)
+
+test('a variable in a key is refused', async () => {
+  expect(await load(api('query: { ${X}: a }'), 'b')).toContain('not replaced in keys')
+})
+
+test('an export is read as it was stored, as YAML and as JSON', async () => {
+  const body = '${X} $${X} ${A:-b} ${a:-b} ${B:?} $${price} ${price} $1'
+  const route = { path: '/', query: { '${X}': '${Y}' }, plugins: { reply: { body } } }
+  const stored = { kind: 'Api', name: 'a', spec: { routes: [route] } } as const
+  let yaml = ''
+  await printYaml({ out: (text) => void (yaml += text) }, [stored])
+  expect(await load(yaml, 'real')).toMatchObject(stored)
+  const json = JSON.stringify({ definitions: [{ ...stored, revision: 1, createdRevision: 1 }] })
+  const [loaded] = await loadDefinitions(['-'], { stdin: Readable.from([json]) })
+  expect(loaded?.definition).toMatchObject(stored)
+})
+
 test('a cycle of anchors is refused', async () => {
   expect(await load('kind: Api\nname: ${X}\nspec: &a { a: *a }', 'a')).toContain('nested deeper')
 })
 
-test('a later file overrides an earlier one, and --env overrides both', async () => {
+test('a later file overrides an earlier one, and --allow-env overrides both', async () => {
   const variables = [
     file('# it\'s a comment\nA=1\nB=1 # why\r\nexport C=1\nD="a#\nb"\nE=\n'),
     file('B=2\nC=2'),
   ]
-  const read = await loadVariables({ variables, env: 'C' }, { A: '3', C: '3' })
+  const read = await loadVariables({ variables, 'allow-env': 'C' }, { A: '3', C: '3' })
   expect(Object.fromEntries(read)).toEqual({ A: '1', B: '2', C: '3', D: 'a#\nb', E: '' })
 })
 

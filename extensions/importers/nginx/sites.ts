@@ -345,7 +345,7 @@ function reportUnused(
     ({ name, args }) => name === 'server_name' && args.some((arg) => /^[^~]*\$\{?[A-Z]/.test(arg)),
   )
   if (unset !== undefined)
-    remarks.lost(unset.place, 'has a placeholder. Set the variable, and pass it with --env')
+    remarks.lost(unset.place, 'has a placeholder. Set the variable, and pass it with --allow-env')
   if (used.has(server)) return
   const isReached = ports.some(({ port }) => findDefaultServer(port, servers) === server)
   if (names.length > 0 && names.every(({ type }) => type === 'expression')) return

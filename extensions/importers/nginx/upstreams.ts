@@ -104,7 +104,7 @@ function reportIntercepted(scope: Scope, remarks: Remarks): void {
 export function refuseUnset(address: string, place: string): void {
   const name = /\$\{?([A-Z][A-Z\d_]*)\b/.exec(address)?.[1]
   if (name !== undefined)
-    throw new UnsupportedError(place, `needs $${name}. Set it, and add --env ${name}`)
+    throw new UnsupportedError(place, `needs $${name}. Set it, and add --allow-env ${name}`)
 }
 
 /** Returns the URL of a target on a Unix socket. Throws Unsupported if there is none. */

@@ -47,14 +47,14 @@ test.each([
     'tyk.json',
     JSON.stringify({ name: 'a', api_id: 'a', active: true, use_keyless: true, proxy }),
   ],
-])('an import from %s reads only the variables of --env', async (source, name, text) => {
+])('an import from %s reads only the variables of --allow-env', async (source, name, text) => {
   await writeFile(inRoot(name), text)
   const env = { RAFTWAY_TOKEN: 'hunter2' }
   const line = ['import', source, inRoot(name), '--partial']
   const { out, said } = await raftway(line, { env })
   expect(out + said).not.toContain('hunter2')
-  expect(said).toContain('--env RAFTWAY_TOKEN')
-  expect((await raftway([...line, '--env', 'RAFTWAY_TOKEN'], { env })).out).toContain(
+  expect(said).toContain('--allow-env RAFTWAY_TOKEN')
+  expect((await raftway([...line, '--allow-env', 'RAFTWAY_TOKEN'], { env })).out).toContain(
     'hunter2.test',
   )
 })

@@ -216,7 +216,7 @@ function readApi(field: Field, context: Context): TykApi {
   for (const [name, at] of missing) {
     context.remarks.lost(
       at,
-      `the environment variable ${name} is not set, or not passed with --env. The API responds with 503`,
+      `the environment variable ${name} is not set, or not passed with --allow-env. The API responds with 503`,
     )
   }
   if (missing.length === 0 && api.host !== '' && convertHosts(api).hosts === undefined) {

@@ -61,7 +61,7 @@ function parsed(name: string, text: string): unknown {
     const cure =
       missing === undefined
         ? ''
-        : `. Set the environment variable ${missing}, and add --env ${missing}`
+        : `. Set the environment variable ${missing}, and add --allow-env ${missing}`
     throw new ImportFault(name, `is not valid JSON: ${describeError(error)}${cure}`)
   }
 }

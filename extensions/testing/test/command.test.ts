@@ -83,7 +83,7 @@ test.each([
   [
     'a variable that is not set',
     { requests: [expectStatus(404, { url: 'http://a/${PREFIX}' })] },
-    '${PREFIX} is not set',
+    'is the literal text ${PREFIX}',
   ],
   [
     'an API as a fixture',

@@ -42,9 +42,12 @@ async function importSample(
     .mockImplementation((call, handler) => network.get(String(call.origin)).dispatch(call, handler))
   try {
     const partial = losses.length > 0 ? ['--partial'] : []
-    return await raftway(['import', source, path, ...partial, '--env', Object.keys(env).join()], {
-      env,
-    })
+    return await raftway(
+      ['import', source, path, ...partial, '--allow-env', Object.keys(env).join()],
+      {
+        env,
+      },
+    )
   } finally {
     dispatch.mockRestore()
   }

@@ -1,4 +1,5 @@
 import { describeError, isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { PEER_PORT_TEXT } from '#shared/protocols/wrong-port.ts'
 import type { Frame } from '../base/framing.ts'
 import { PEER_HELLO_MS_MAX } from '../limits.ts'
 import type { NodeId, PeerIdentity, Proof } from '../ports.ts'
@@ -127,6 +128,7 @@ export function receive(options: {
   }
   stream.once('data', (chunk: Uint8Array) => {
     if (isHandshake(chunk)) refuse(SPEAKS_TLS)
+    else if (isHttp(chunk)) connection.finish(HTTP_REFUSAL, malformed('an HTTP request'))
   })
   const welcome = (hello: Hello): void => {
     const { protocol: _max, protocolMin: _min, purpose, ...said } = hello
@@ -160,6 +162,16 @@ export function receive(options: {
 function isHandshake(chunk: Uint8Array): boolean {
   return chunk[0] === 0x16 && chunk[1] === 0x03
 }
+
+/** As a frame, these bytes would be too large too. */
+function isHttp(chunk: Uint8Array): boolean {
+  return /^(GET |HEAD|POST|PUT |PATC|DELE)/.test(String.fromCodePoint(...chunk.subarray(0, 4)))
+}
+
+const HTTP_REFUSAL = Buffer.from(
+  'HTTP/1.1 421 Misdirected Request\r\nContent-Type: text/plain\r\nConnection: close\r\n' +
+    `Content-Length: ${PEER_PORT_TEXT.length}\r\n\r\n${PEER_PORT_TEXT}`,
+)
 
 const SPEAKS_TLS = new RaftwayError(
   'PEER_REFUSED',

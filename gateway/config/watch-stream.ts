@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import type { Readable } from 'node:stream'
 import { describeError } from '#shared/errors.ts'
 import { tlsMismatch } from '#shared/net/tls-mismatch.ts'
+import { explainWrongPort } from '#shared/protocols/wrong-port.ts'
 import { WATCH_LINE_BYTES_MAX } from '#shared/limits.ts'
 import { AFFINITY_KEY_HEADER } from '#shared/protocols/affinity-key.ts'
 import { LineSplitter } from '#shared/protocols/line-splitter.ts'
@@ -154,7 +155,9 @@ export class WatchStream {
   #handleResponse(response: IncomingMessage): void {
     if (this.#isOver) return
     response.on('error', (error) => this.#end(describeError(error)))
-    if (response.statusCode === 200) this.#follow(response, response, null)
+    const wrongPort = explainWrongPort(response, '')
+    if (wrongPort !== null) this.#end(wrongPort)
+    else if (response.statusCode === 200) this.#follow(response, response, null)
     else this.#refused(response)
   }
 
@@ -195,7 +198,9 @@ export class WatchStream {
     })
     response.on('close', () => {
       const { statusCode: status = 0 } = response
-      this.#end(refusalText(status, text), isRefusedFor(status))
+      const wrongPort = explainWrongPort(response, text)
+      if (wrongPort !== null) this.#end(wrongPort)
+      else this.#end(refusalText(status, text), isRefusedFor(status))
     })
   }
 

@@ -5,6 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { describeError } from '../errors.ts'
 import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '../limits.ts'
 import { tlsMismatch } from '../net/tls-mismatch.ts'
+import { explainWrongPort } from '../protocols/wrong-port.ts'
 import { isOfCluster } from '../protocols/watch-format.ts'
 import { CLIENT_CONNECT_MS, Connections, Silence } from './connections.ts'
 import { ApiProblem, parseProblem } from './problem.ts'
@@ -226,8 +227,13 @@ export class Transport {
       throw this.#unreachable(error, url)
     }
     const status = statusOf(response)
-    if (status >= 200 && status <= 299) return response
-    throw parseProblem(status, await this.#read(response, url))
+    const isOk = status >= 200 && status <= 299
+    const text = isOk ? '' : await this.#read(response, url)
+    const wrongPort = explainWrongPort(response, text)
+    if (wrongPort === null && isOk) return response
+    if (wrongPort === null) throw parseProblem(status, text)
+    response.destroy()
+    throw new ApiProblem({ code: `HTTP_${status}`, status, detail: `${url}: ${wrongPort}` })
   }
 
   /**

@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http'
 import { computeFingerprint, readCertificate } from '../callers/certificate.ts'
 import { RaftwayError } from '../errors.ts'
 import { connectWithin } from './connect-within.ts'
+import { explainWrongPort } from '../protocols/wrong-port.ts'
 import { asObject, tryParseJson } from '../text/json.ts'
 
 /** How long a node may take to send its authority's certificate, and how large the response may be. */
@@ -55,6 +56,8 @@ async function collect(response: IncomingMessage): Promise<string> {
     text += piece.toString('utf8')
     if (text.length > AUTHORITY_RESPONSE_BYTES_MAX) throw new Error('the response is too large')
   }
+  const wrongPort = explainWrongPort(response, text)
+  if (wrongPort !== null) throw new Error(wrongPort)
   return text
 }
 

@@ -2,6 +2,7 @@ import { resolve } from 'node:path'
 import { defineCommand } from '#shared/command/command.ts'
 import { checkOwnership, lockDataDirectory } from '../dev/data-directory.ts'
 import { makePlan } from '../dev/plan.ts'
+import { markFiles, watchPlugins } from '../dev/plugin-watcher.ts'
 import { DevSession } from '../dev/session.ts'
 import { pathFrom } from '../dev/words.ts'
 import { consoleUrl, renderSummary, suggestCommands } from '../dev/summary.ts'
@@ -17,6 +18,7 @@ export const DEV_COMMANDS = [
     examples: [
       ['raftway dev', 'Three nodes and a gateway; resumes with the data of the last run'],
       ['raftway dev --demo', 'With sample APIs, consumers and a trickle of traffic'],
+      ['raftway dev --plugins plugins', 'With your own plugins, which reload when you save them'],
       ['raftway dev --nodes 1 --reset', 'One node, with empty data'],
       ['raftway dev --ports auto', 'On free ports, if the default ports are in use'],
     ],
@@ -65,6 +67,8 @@ export const DEV_COMMANDS = [
         reset,
       })
       const session = new DevSession(plan, dataDir, { terminal, stop, files: args.files ?? [] })
+      const plugins = args.plugins ? resolve(terminal.cwd, args.plugins) : null
+      const marks = plugins === null ? '' : await markFiles(plugins)
       try {
         const parts = `${counted(plan.nodes.length, 'node')} and ${counted(plan.gateways.length, 'gateway')}`
         const state = await terminal.progress.during(
@@ -86,6 +90,10 @@ export const DEV_COMMANDS = [
             pids,
             commands,
           })
+        }
+        if (plugins !== null) {
+          const log = (text: string): void => terminal.log(text)
+          await watchPlugins(plugins, { marks, restart: () => session.restart(), log, stop })
         }
         if (!stop.aborted) {
           await new Promise<void>((done) => {

@@ -47,6 +47,9 @@ export class DevSession {
   /** The values of `--files`, for every gateway. */
   readonly #files: readonly string[]
   readonly #children: DevChild[] = []
+  #gateways: readonly GatewayStart[] = []
+  /** Whether the processes are expected to end. */
+  #isEnding = false
   #target: { stop(): Promise<void> } | null = null
   readonly #stopping = new AbortController()
 
@@ -68,8 +71,7 @@ export class DevSession {
    * log. The caller must call `close` in any case.
    */
   async start({ isDemo }: { readonly isDemo: boolean }): Promise<DevState> {
-    const logs = join(this.#dataDir, 'logs')
-    await mkdir(logs, { recursive: true })
+    await mkdir(join(this.#dataDir, 'logs'), { recursive: true })
     await makeSealKey(this.#sealKey)
     await makeLocalCertificate(this.#dataDir)
     const nodeDirs = this.#plan.nodes.map(({ name }) => join(this.#dataDir, name))
@@ -80,15 +82,8 @@ export class DevSession {
       ...this.#gatewayStarts(),
       ...(await this.#demoGatewayStarts(parts.flatMap((part) => part.gateways ?? []))),
     ]
-    for (const { name, args } of [...this.#nodeStarts(), ...gateways]) {
-      const child = await DevChild.start({ name, args, logFile: join(logs, `${name}.log`) })
-      this.#children.push(child)
-      await writeFile(this.#pidFile(child), `${child.pid}\n`)
-      void child.ended.then((ending) => this.#onEnded(child, ending))
-    }
-    for (const { name, api } of this.#plan.nodes) {
-      await this.#step(`${name} is ready`, () => probe(api, '/readyz'))
-    }
+    this.#gateways = gateways
+    await this.#startChildren()
     const samples = await placeSamples(this.#dataDir, this.#plan.target, this.#terminal.cwd)
     const client = new ControlClient({
       urls: controlUrls(this.#plan).split(','),
@@ -129,9 +124,41 @@ export class DevSession {
     return `${this.#startup.goal} (${this.#startup.elapsed})`
   }
 
-  /** Stops all running processes: gracefully at first, then forcibly. None is left when it returns. */
+  /** Replaces all nodes and gateways, and returns once they serve. Throws like `start`, and may then be called again. */
+  async restart(): Promise<void> {
+    await this.#stopChildren()
+    this.#startup.reset()
+    await this.#startChildren()
+    for (const { name, status } of this.#gateways)
+      await this.#step(`${name} is ready`, () => probe(status, '/readyz'))
+  }
+
+  /** Stops everything. No process is left when it returns. */
   async close(): Promise<void> {
     this.#stopping.abort()
+    await this.#stopChildren()
+    await this.#target?.stop()
+  }
+
+  /** Starts all processes, and waits for the nodes. */
+  async #startChildren(): Promise<void> {
+    this.#children.length = 0
+    this.#isEnding = false
+    for (const { name, args } of [...this.#nodeStarts(), ...this.#gateways]) {
+      const logFile = join(this.#dataDir, 'logs', `${name}.log`)
+      const child = await DevChild.start({ name, args, logFile })
+      this.#children.push(child)
+      await writeFile(this.#pidFile(child), `${child.pid}\n`)
+      void child.ended.then((ending) => this.#onEnded(child, ending))
+    }
+    for (const { name, api } of this.#plan.nodes) {
+      await this.#step(`${name} is ready`, () => probe(api, '/readyz'))
+    }
+  }
+
+  /** Stops all running processes: gracefully at first, then forcibly. */
+  async #stopChildren(): Promise<void> {
+    this.#isEnding = true
     const timer = setTimeout(() => {
       for (const child of this.#children) child.signal('SIGKILL')
     }, STOP_MS_MAX)
@@ -145,7 +172,6 @@ export class DevSession {
     for (const child of this.#children.slice(0, this.#plan.nodes.length)) child.signal('SIGTERM')
     await Promise.all(this.#children.map((child) => child.ended))
     clearTimeout(timer)
-    await this.#target?.stop()
   }
 
   /** Extensions show their features through a gateway. */
@@ -250,7 +276,7 @@ export class DevSession {
 
   #onEnded(child: DevChild, ending: string): void {
     rmSync(this.#pidFile(child), { force: true })
-    if (this.#stopping.signal.aborted) return
+    if (this.#isEnding) return
     const line = `${commandPrefix(this.#terminal)} ${shellWords(child.args)}`
     this.#terminal.log(`${child.name} (pid ${child.pid}) ${ending}. To start it again:\n  ${line}`)
   }

@@ -25,13 +25,18 @@ export class Startup {
   readonly #children: readonly DevChild[]
   readonly #stop: AbortSignal
   readonly #limits: typeof LIMITS
-  readonly #startedMs = performance.now()
+  #startedMs = performance.now()
   #goal = 'the processes have started'
 
   constructor(children: readonly DevChild[], stop: AbortSignal, limits = LIMITS) {
     this.#children = children
     this.#stop = stop
     this.#limits = limits
+  }
+
+  /** Begins another start. */
+  reset(): void {
+    this.#startedMs = performance.now()
   }
 
   /** Time since the start, for people. */

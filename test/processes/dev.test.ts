@@ -7,6 +7,7 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { RELOAD_SOCKET } from '#shared/net/allowed-sockets.ts'
+import { raftway } from '../cli/terminal.ts'
 import { until } from '../kit/until.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { readPage } from '../pages.ts'
@@ -240,6 +241,41 @@ describe('in a separate folder', () => {
 
   beforeEach(() => {
     folder = temporaryFolder()
+  })
+
+  test('names its other ports, reloads an edited plugin, and survives a broken edit', async () => {
+    const plugins = temporaryFolder()
+    const save = (body: string): Promise<void> =>
+      writeFile(
+        join(plugins, 'greet.mjs'),
+        `import { reply } from 'raftway/plugin'
+        export default { name: 'greet', setup: () => ({ request: () => reply({ status: 200, body: ${body} }) }) }`,
+      )
+    await save("'one'")
+    const flags = '--nodes 1 --ports auto -o json'.split(' ')
+    const one = dev(...flags, '--data-dir', folder, '--plugins', plugins)
+    await one.says(/^\}\n$/m)
+    const { nodes, gateways } = JSON.parse(one.out)
+    const [{ api, peer }, { http, status }] = [nodes[0], gateways[0]]
+    for (const [name, port] of Object.entries({ peer, traffic: http, status })) {
+      const { said } = await raftway(['get', 'apis', '--control', `127.0.0.1:${port}`])
+      expect(said).toMatch(new RegExp(`is the ${name} port .* Specify the API port`))
+    }
+    const spec = { routes: [{ path: '/' }], upstream: 'http://a', plugins: { greet: {} } }
+    await fetch(`http://127.0.0.1:${api}/v1/apis/greet?wait=applied`, {
+      method: 'PUT',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ spec }),
+    })
+    const greeting = async (): Promise<string> => (await fetch(`http://127.0.0.1:${http}/`)).text()
+    await save("'two")
+    await one.says(/greet\.mjs cannot be loaded.*\nThe plugins were not reloaded/)
+    expect(await greeting()).toBe('one')
+    await save("'three'")
+    await one.says(/plugins reloaded/)
+    expect(await greeting()).toBe('three')
+    one.process.kill('SIGTERM')
+    expect((await one.ended).code).toBe(0)
   })
 
   test('one node prints only JSON for programs, and --reset starts over', async () => {

@@ -21,6 +21,8 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   all: NAMES,
   nodes: NODES,
   gateways: GATEWAYS,
+  // Any machine that is not a node will do.
+  workstation: ['gw2'],
 }
 const addressOf = (name: string): string => `10.0.0.${NAMES.indexOf(name) + 1}`
 
@@ -121,7 +123,11 @@ describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
     await type('apt-get install')
     await type('disable --now raftway-server')
     await type('--founding')
-    await copyFile(join(home('n1'), 'founding.token'), join(folder, 'founding.token'))
+    await type('raftway-secrets')
+    await copyFile(
+      join(home('gw2'), 'raftway-secrets/founding.token'),
+      join(folder, 'founding.token'),
+    )
     await type('RAFTWAY_EXPECT=3')
     const hasToken = (name: string) =>
       existsSync(join(machine(name).root, 'var/lib/raftway/admin.token'))

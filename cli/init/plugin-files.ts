@@ -1,7 +1,15 @@
-import { VERSION } from '#shared/version.ts'
+import { existsSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { packageRoot } from '../dev/words.ts'
 
 /** Spelled out in the templates, it would look like an import of this file to test/tidy.test.ts. */
 const PACKAGE = 'raftway'
+
+const NPMRC = `# The dependency "raftway" is a link to your copy of Raftway, which npm must not copy or rebuild.
+install-links=false
+ignore-scripts=true
+`
 
 const TSCONFIG = {
   compilerOptions: {
@@ -19,15 +27,20 @@ const TSCONFIG = {
 
 /** Returns the files of a new plugin, by their paths in its folder. `name` must be a valid name of a plugin. */
 export function buildPluginFiles(name: string): Readonly<Record<string, string>> {
+  const root = findRunningCopy()
+  // The entries of a package register the built-in plugins themselves.
+  const preload = existsSync(join(root, 'bin/modules.ts'))
+    ? ` --import ./node_modules/${PACKAGE}/bin/modules.ts`
+    : ''
   // A test compares these versions with our own package.json.
   const manifest = {
     name: `raftway-plugin-${name}`,
     private: true,
     type: 'module',
-    scripts: { test: 'node --test', check: 'tsc' },
+    scripts: { test: `node${preload} --test`, check: 'tsc' },
     devDependencies: {
       '@types/node': '26.6.6',
-      raftway: VERSION,
+      raftway: `file:${root}`,
       typescript: '7.0.2',
       zod: '4.6.7',
     },
@@ -39,7 +52,13 @@ export function buildPluginFiles(name: string): Readonly<Record<string, string>>
     'tsconfig.json': `${JSON.stringify(TSCONFIG, null, 2)}\n`,
     'README.md': formatReadme(name),
     '.gitignore': 'node_modules/\n',
+    '.npmrc': NPMRC,
   }
+}
+
+/** The folder to link to, because the package is not in a registry. Debian and RPM packages run a copy that an upgrade deletes. */
+function findRunningCopy(): string {
+  return resolve(fileURLToPath(packageRoot())).replace(/^(\/usr\/lib\/raftway)-versions\/.*/, '$1')
 }
 
 /** Error codes are unique across plugins, so each one begins with the name of its plugin. */
@@ -103,6 +122,8 @@ npm test        # runs plugin.test.ts in the pipeline of a real gateway
 npm run check   # checks the types
 \`\`\`
 
+\`package.json\` links to the copy of Raftway that created this folder. On another machine, correct that path first.
+
 Add it to an API, a route or Defaults:
 
 \`\`\`yaml
@@ -113,6 +134,8 @@ plugins:
 Start every node and gateway with \`--plugins DIR\`, where DIR is the folder that contains this one. Commands that read definitions,
 such as \`raftway apply\`, need the same option.
 
-The guides are in the package \`raftway\`: docs/guides/custom-plugins.md and docs/guides/testing-plugins.md.
+\`raftway dev --plugins DIR\` runs a local cluster that reloads the plugin when you save it.
+
+The guides are custom-plugins.md and testing-plugins.md in node_modules/raftway/docs/guides.
 `
 }

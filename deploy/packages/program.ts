@@ -12,6 +12,7 @@ export const ROOT = join(import.meta.dirname, '../..')
 /** What the package tool needs of package.json. */
 type Manifest = {
   readonly version: string
+  readonly exports: object
   readonly dependencies: Readonly<Record<string, string>>
   readonly devDependencies: { readonly node: string }
   readonly optionalDependencies: Readonly<Record<string, string>>
@@ -86,8 +87,11 @@ async function unpack(tarball: string, into: string): Promise<void> {
 async function installModules(program: string, architecture: Architecture): Promise<void> {
   const versions = { ...MANIFEST.dependencies, ...MANIFEST.optionalDependencies }
   const dependencies = Object.fromEntries(INSTALLED.map((name) => [name, versions[name]]))
+  // Its `exports` point to the bundle, for the plugins that link to this folder.
+  const packed = JSON.parse(await readFile(join(program, 'package.json'), 'utf8')) as Manifest
   const own = {
     ...MANIFEST,
+    exports: packed.exports,
     scripts: {},
     devDependencies: {},
     optionalDependencies: {},

@@ -1,7 +1,7 @@
 // Goal: `raftway init plugin` creates a plugin whose test passes, and never damages a folder. test/processes/package.test.ts repeats the
 // first part with the package.
 // @module-tag slow
-import { execFile } from 'node:child_process'
+import { exec } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -20,17 +20,18 @@ test('the new plugin passes its test, and uses our versions of packages', async 
   const { exit, out } = await raftway(['init', 'plugin', 'my-check', '-o', 'json'], { cwd })
   expect([exit, JSON.parse(out).directory]).toEqual([0, 'plugins/my-check'])
   const folder = join(cwd, 'plugins/my-check')
-  const { devDependencies } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
-  const ours = { ...manifest.dependencies, ...manifest.devDependencies, raftway: manifest.version }
+  const { devDependencies, scripts } = JSON.parse(
+    readFileSync(join(folder, 'package.json'), 'utf8'),
+  )
+  const root = join(import.meta.dirname, '../../..')
+  const ours = { ...manifest.dependencies, ...manifest.devDependencies, raftway: `file:${root}` }
   expect(ours).toMatchObject(devDependencies)
 
-  const root = join(import.meta.dirname, '../../..')
-  mkdirSync(join(cwd, 'node_modules'))
-  symlinkSync(root, join(cwd, 'node_modules/raftway'))
-  symlinkSync(join(root, 'node_modules/zod'), join(cwd, 'node_modules/zod'))
-  // The entries of the package register the built-in plugins themselves.
-  const args = ['--import', join(root, 'bin/modules.ts'), '--test']
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: folder })
+  mkdirSync(join(folder, 'node_modules'))
+  symlinkSync(root, join(folder, 'node_modules/raftway'))
+  symlinkSync(join(root, 'node_modules/zod'), join(folder, 'node_modules/zod'))
+  const line = scripts.test.replace('node', process.execPath)
+  const { stdout } = await promisify(exec)(line, { cwd: folder })
   expect(stdout).toMatch(/pass 2\n.* fail 0\n/)
 })
 

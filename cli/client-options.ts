@@ -1,14 +1,16 @@
 import type { ArgumentsOf, OptionSpecs, Terminal } from '#shared/command/command.ts'
 import type { Contract, ResponseOf } from '#shared/api/contract.ts'
 import { ControlClient, type CallInput } from './client.ts'
-import { parseNodeUrl } from '#shared/client/transport.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import {
+  allContexts,
   DEFAULT_CONTEXT,
   findContext,
   readContexts,
+  readControlUrls,
   type Context,
 } from './contexts/context-file.ts'
+import type { EnvironmentArguments } from './contexts/environment.ts'
 import { readTrust } from './trust.ts'
 import { readToken, TOKEN_OPTIONS } from './token-option.ts'
 
@@ -39,10 +41,10 @@ type Around = Pick<Terminal, 'log' | 'env'> & Partial<Pick<Terminal, 'progress'>
 
 /**
  * Runs `work` with a client for the cluster of the arguments or of the context, and always closes the client. Throws UsageError, or
- * CommandFailure if the context cannot be read.
+ * CommandFailure if the context cannot be read, or if the variables in the arguments are those of another cluster.
  */
 export async function withClient<T>(
-  args: ClientArguments,
+  args: ClientArguments & EnvironmentArguments,
   terminal: Around,
   work: (client: ControlClient) => Promise<T>,
 ): Promise<T> {
@@ -51,10 +53,19 @@ export async function withClient<T>(
     throw new UsageError(
       '--control (RAFTWAY_CONTROL) and --context (RAFTWAY_CONTEXT) both select a cluster: use only one',
     )
+  const hasVariables = (args.environment ?? args.variables) !== undefined
   // The token and the authorities of a context are only for its own nodes, so the file is not even read.
-  if (control !== undefined) return withContext({ name: '', control }, args, terminal, work)
+  if (control !== undefined && !hasVariables)
+    return withContext({ name: '', control }, args, terminal, work)
   const saved = await readContexts(terminal.env)
-  return withContext(findContext(saved, args.context ?? saved.current), args, terminal, work)
+  const named = allContexts(saved).find(({ name }) => name === args.environment)?.name
+  const context =
+    control === undefined
+      ? findContext(saved, args.context ?? named ?? saved.current)
+      : { name: '', control }
+  if (hasVariables)
+    await (await import('./contexts/environment.ts')).checkEnvironments(args, context, saved)
+  return withContext(context, args, terminal, work)
 }
 
 /** Like `withClient`, for a given context. The name is empty if it is not a saved one. Credentials in `args` take precedence. */
@@ -96,18 +107,4 @@ export function callOnce<C extends Contract>(
   input?: CallInput<C>,
 ): Promise<ResponseOf<C>> {
   return withClient(args, terminal, (client) => client.call(contract, input))
-}
-
-/** Parses the URLs of `--control`, or of `given`. `HOST:PORT` alone means http. Throws UsageError. */
-export function readControlUrls(text: string, given = '--control'): readonly string[] {
-  const urls = text
-    .split(',')
-    .map((part) => part.trim())
-    .filter((part) => part !== '')
-  if (urls.length === 0) throw new UsageError(`${given} contains no URL`)
-  return urls.map((part) => {
-    const origin = parseNodeUrl(part)
-    if (origin !== null) return origin
-    throw new UsageError(`${given} must be http://HOST:PORT, not "${part}"`)
-  })
 }

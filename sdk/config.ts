@@ -35,7 +35,7 @@ export type Definition<Kind extends keyof KindSpecs = keyof KindSpecs> = {
 /** One element of `routes` of an API. */
 export type ApiRoute = KindSpecs['Api']['routes'][number]
 
-/** The values of `--variables` and `--allow-env`. Reading one that is not set throws: test an optional one with `'NAME' in variables`. */
+/** The values of `--environment`, `--variables` and `--allow-env`. Reading one that is not set throws: test an optional one with `'NAME' in variables`. */
 export type Variables<Name extends string = string> = Readonly<Record<Name, string>>
 export type { TextOrFile } from './config/text.ts'
 

@@ -51,6 +51,7 @@ export const APPLY_COMMANDS = [
     summary: 'Push definitions from files, in one transaction',
     examples: [
       ['raftway apply -f petstore.yaml --wait', 'Push, and wait until gateways serve it'],
+      ['raftway apply -f definitions/ -e staging', 'With the variables of staging, to its cluster'],
       ['raftway apply -f definitions/ --prune --dry-run', 'Preview the changes for a whole folder'],
       [
         'raftway apply -f definitions/ --rollout 10,50 --bake 2m',

@@ -4,13 +4,14 @@ import { defineCommand, type Terminal } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { ApiProblem, CommandFailure, UsageError } from '#shared/command/failures.ts'
 import { OUTPUT_OPTION, printable, printResult } from '#shared/command/output.ts'
-import { CONTROL_OPTION, readControlUrls, withContext } from '../client-options.ts'
+import { CONTROL_OPTION, withContext } from '../client-options.ts'
 import { isUntrusted } from '#shared/client/transport.ts'
 import {
   allContexts,
   DEFAULT_CONTEXT,
   findContext,
   readContexts,
+  readControlUrls,
   writeContexts,
   type Context,
   type Contexts,

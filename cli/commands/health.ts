@@ -1,7 +1,7 @@
 import { httpRequest } from '#shared/net/http-client.ts'
 import { describeError } from '#shared/errors.ts'
 import { tlsMismatch } from '#shared/net/tls-mismatch.ts'
-import { readControlUrls } from '../client-options.ts'
+import { readControlUrls } from '../contexts/context-file.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { UsageError } from '#shared/command/failures.ts'

@@ -25,9 +25,10 @@ export const INIT_COMMANDS = [
       await writeNewFiles(resolve(terminal.cwd, directory), files)
       const names = Object.keys(files)
       const text = `${names.map((name) => `created ${join(directory, name)}\n`).join('')}
-Next, run the tests${directory === '.' ? '' : ` in ${directory}`}, and apply the definitions to a cluster:
-  raftway test -f definitions/ tests/ --variables environments/staging.env
-  raftway apply -f definitions/ --variables environments/staging.env
+Next, run the tests${directory === '.' ? '' : ` in ${directory}`}, log in to the cluster for staging, and apply the definitions:
+  raftway test -f definitions/ tests/ -e staging
+  raftway login URL --name staging
+  raftway apply -f definitions/ -e staging
 `
       return printResult(args, terminal, { directory, files: names }, text)
     },

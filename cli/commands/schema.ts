@@ -21,7 +21,7 @@ export const SCHEMA_COMMANDS = [
       ['raftway schema plan', 'The fields of a kind'],
       ['raftway schema api spec.routes', 'The fields of one part, one per line'],
       ['raftway schema jwt keys', 'The options of a plugin, or of a part of it'],
-      ['raftway schema -o json > raftway.schema.json', 'For validation in your editor'],
+      ['raftway schema -o json > .schema/raftway.schema.json', 'For validation in your editor'],
     ],
     positionals: {
       kind: {

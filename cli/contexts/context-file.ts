@@ -1,9 +1,10 @@
 import { mkdir, readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { z } from 'zod'
+import { parseNodeUrl } from '#shared/client/transport.ts'
 import type { Terminal } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
-import { CommandFailure } from '#shared/command/failures.ts'
+import { CommandFailure, UsageError } from '#shared/command/failures.ts'
 import { describeFileError } from '#shared/errors.ts'
 import { ifExists, replaceFile } from '#shared/process/files.ts'
 import { tryParseJson } from '#shared/text/json.ts'
@@ -77,6 +78,20 @@ export function findContext(saved: Contexts, name: string): Context {
   )
   const remedy = meant === null ? '. See: raftway context list' : `, did you mean "${meant}"?`
   throw new CommandFailure(EXIT.notFound, `there is no context "${name}"${remedy}`)
+}
+
+/** Parses the URLs of `--control`, or of `given`. `HOST:PORT` alone means http. Throws UsageError. */
+export function readControlUrls(text: string, given = '--control'): readonly string[] {
+  const urls = text
+    .split(',')
+    .map((part) => part.trim())
+    .filter((part) => part !== '')
+  if (urls.length === 0) throw new UsageError(`${given} contains no URL`)
+  return urls.map((part) => {
+    const origin = parseNodeUrl(part)
+    if (origin !== null) return origin
+    throw new UsageError(`${given} must be http://HOST:PORT, not "${part}"`)
+  })
 }
 
 function fileFailure(verb: string, path: string): (error: unknown) => never {

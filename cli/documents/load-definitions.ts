@@ -1,3 +1,4 @@
+import { listVariableFiles, type EnvironmentArguments } from '../contexts/environment.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
 import { AllowedFiles } from '#shared/documents/allowed-files.ts'
 import {
@@ -28,11 +29,7 @@ import { documentsIn } from '#shared/definitions/embedded/documents.ts'
 import { statSync } from 'node:fs'
 
 /** The arguments that allow definitions to read variables and files. */
-export type FileArguments = {
-  readonly variables?: readonly string[] | undefined
-  readonly 'allow-env'?: string | undefined
-  readonly 'allow-files'?: string | undefined
-}
+export type FileArguments = EnvironmentArguments & { readonly 'allow-env'?: string | undefined }
 
 type InputTerminal = Pick<Terminal, 'stdin'> & Partial<Pick<Terminal, 'env' | 'log'>>
 
@@ -71,12 +68,14 @@ export async function loadDefinitions(
   return loaded
 }
 
-/** Reads the variables of `--variables` and `--allow-env`. Throws UsageError. */
-export function loadVariables(
-  { variables: files = [], 'allow-env': env = '', 'allow-files': allowFiles }: FileArguments,
+/** Reads the variables of `--environment`, `--variables` and `--allow-env`. Throws UsageError. */
+export async function loadVariables(
+  args: FileArguments,
   environment: Terminal['env'],
 ): Promise<Variables> {
-  const names = env.split(',').flatMap((name) => name.trim() || [])
+  const { 'allow-env': allowed = '', 'allow-files': allowFiles } = args
+  const names = allowed.split(',').flatMap((name) => name.trim() || [])
+  const files = listVariableFiles(args)
   return readVariables({ files, names, environment, allowFiles }).catch(asUsageError)
 }
 
@@ -144,6 +143,12 @@ export const FILE_OPTION = {
     alias: 'f',
     describe:
       'a YAML or JSON file, a folder of them, a TypeScript file to run, or - for standard input; may be repeated',
+  },
+  environment: {
+    type: 'string',
+    alias: 'e',
+    describe:
+      'use the variables in environments/NAME.env and the context NAME, and refuse any other cluster',
   },
   variables: {
     type: 'list',

@@ -1,6 +1,6 @@
 import { editorSchemaOfAllKinds } from '../render/editor-schema.ts'
 
-const API = `# yaml-language-server: $schema=../raftway.schema.json
+const API = `# yaml-language-server: $schema=../.schema/raftway.schema.json
 kind: Api
 name: shop
 # The pipeline deletes only definitions with this label.
@@ -20,6 +20,11 @@ spec:
         - name: per-minute
           limit: \${LIMIT}
           windowMs: 60000
+`
+
+const SCHEMA_IGNORE = `# The schema for editors is large, and belongs to one version of Raftway. After a clone or an upgrade, run:
+#   raftway schema -o json > .schema/raftway.schema.json
+raftway.schema.json
 `
 
 const TESTS = `# Consumers that exist only in this test. Real ones are created with "raftway consumer create".
@@ -57,6 +62,7 @@ requests:
 
 const PIPELINE = `# The runner needs the command "raftway", and must reach the nodes. Create the environments review, staging and production,
 # each with the variable RAFTWAY_CONTROL and the secret RAFTWAY_TOKEN. The token of review only reads production.
+# Set RAFTWAY_CONTROL in environments/*.env too: a job fails if its cluster is not the one in that file.
 name: raftway
 on:
   pull_request:
@@ -71,8 +77,8 @@ jobs:
     runs-on: self-hosted
     steps:
       - uses: actions/checkout@v4
-      - run: raftway test -f definitions/ tests/ --variables environments/staging.env
-      - run: raftway test -f definitions/ tests/ --variables environments/production.env
+      - run: raftway test -f definitions/ tests/ -e staging
+      - run: raftway test -f definitions/ tests/ -e production
 
   # Fails if requests that production serves today would lose their route or their protection. It needs nodes with analytics.
   review:
@@ -88,18 +94,27 @@ ${formatJob('production', 'staging', 'apply', '--wait -m "$GITHUB_SHA"')}`
 export function buildRepositoryFiles(): Readonly<Record<string, string>> {
   return {
     'definitions/shop.yaml': API,
-    'environments/staging.env':
-      'HOST=shop.staging.example.com\nTARGET=http://127.0.0.1:9000\nLIMIT=10\n',
-    'environments/production.env':
-      'HOST=shop.example.com\nTARGET=http://127.0.0.1:9000\nLIMIT=100\n',
+    'environments/staging.env': formatEnvironment('staging', 'shop.staging.example.com', 10),
+    'environments/production.env': formatEnvironment('production', 'shop.example.com', 100),
     'tests/shop.test.yaml': TESTS,
-    'raftway.schema.json': `${JSON.stringify(editorSchemaOfAllKinds(), null, 2)}\n`,
+    '.schema/.gitignore': SCHEMA_IGNORE,
+    '.schema/raftway.schema.json': `${JSON.stringify(editorSchemaOfAllKinds(), null, 2)}\n`,
     '.github/workflows/raftway.yaml': PIPELINE,
   }
 }
 
+function formatEnvironment(name: string, host: string, limit: number): string {
+  return `# Commands send these values only to the cluster of "raftway login URL --name ${name}".
+# A pipeline has no such login. For it, and to hold everyone to the same cluster, list the nodes here:
+# RAFTWAY_CONTROL=https://10.0.0.1:7400,https://10.0.0.2:7400,https://10.0.0.3:7400
+HOST=${host}
+TARGET=http://127.0.0.1:9000
+LIMIT=${limit}
+`
+}
+
 function formatJob(environment: string, needs: string, command: string, flags: string): string {
-  const variables = `environments/${environment === 'review' ? 'production' : environment}.env`
+  const target = environment === 'review' ? 'production' : environment
   return `    needs: ${needs}
     runs-on: self-hosted
     environment: ${environment}
@@ -108,6 +123,6 @@ function formatJob(environment: string, needs: string, command: string, flags: s
       RAFTWAY_TOKEN: \${{ secrets.RAFTWAY_TOKEN }}
     steps:
       - uses: actions/checkout@v4
-      - run: raftway ${command} -f definitions/ --variables ${variables} --prune -l team=shop ${flags}
+      - run: raftway ${command} -f definitions/ -e ${target} --prune -l team=shop ${flags}
 `
 }

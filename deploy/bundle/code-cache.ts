@@ -51,7 +51,7 @@ export async function writeCodeCache(dir: string): Promise<void> {
   // A build may lack that extension.
   if (existsSync(join(import.meta.dirname, '../../extensions/testing'))) {
     await ended(raftway('init'))
-    await ended(raftway('test -f definitions tests --variables environments/staging.env'))
+    await ended(raftway('test -f definitions tests -e staging'))
   }
   const node = raftway(`server start --name n1 --api ${ANY_PORT} --peer ${ANY_PORT}`)
   const { api: control } = await listening(node)

@@ -3,6 +3,7 @@
 #
 # Each of the environments review, staging and production has the variable RAFTWAY_CONTROL and the secret RAFTWAY_TOKEN.
 # The token of review only reads production. The other two also have the secret LOGIN_SECRET.
+# environments/staging.env and production.env have RAFTWAY_CONTROL too: a job fails if its cluster is not the one in that file.
 name: raftway
 on:
   pull_request:
@@ -28,9 +29,9 @@ jobs:
       LOGIN_SECRET: unused
     steps:
       - uses: actions/checkout@v4
-      - run: raftway validate -f definitions/ -f production/ --allow-env LOGIN_SECRET
+      - run: raftway validate -f definitions/ -f production/ -e production --allow-env LOGIN_SECRET
       # Exit code 3 means that there are differences. --impact needs nodes with --analytics on.
-      - run: raftway diff -f definitions/ -f production/ --allow-env LOGIN_SECRET --prune -l team=a --impact > changes.diff || test $? = 3
+      - run: raftway diff -f definitions/ -f production/ -e production --allow-env LOGIN_SECRET --prune -l team=a --impact > changes.diff || test $? = 3
       - run: |
           # The impact is at the end, so a long diff loses its beginning.
           { echo '```diff'; tail -c 60000 changes.diff; echo '```'; } > comment.md
@@ -48,7 +49,7 @@ jobs:
       LOGIN_SECRET: ${{ secrets.LOGIN_SECRET }}
     steps:
       - uses: actions/checkout@v4
-      - run: raftway apply -f definitions/ -f staging/ --allow-env LOGIN_SECRET --prune -l team=a --wait -m "$GITHUB_SHA"
+      - run: raftway apply -f definitions/ -f staging/ -e staging --allow-env LOGIN_SECRET --prune -l team=a --wait -m "$GITHUB_SHA"
 
   production:
     needs: staging
@@ -60,4 +61,4 @@ jobs:
       LOGIN_SECRET: ${{ secrets.LOGIN_SECRET }}
     steps:
       - uses: actions/checkout@v4
-      - run: raftway apply -f definitions/ -f production/ --allow-env LOGIN_SECRET --prune -l team=a --rollout 10,50 --if-unknown proceed -m "$GITHUB_SHA"
+      - run: raftway apply -f definitions/ -f production/ -e production --allow-env LOGIN_SECRET --prune -l team=a --rollout 10,50 --if-unknown proceed -m "$GITHUB_SHA"

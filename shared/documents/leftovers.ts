@@ -160,5 +160,5 @@ function notSet(name: string): string {
 }
 
 function toSet(name: string): string {
-  return `use --allow-env ${name} to substitute the variable, or set it in a file of --variables`
+  return `use --allow-env ${name} to substitute the variable, or set it in a file of -e or --variables`
 }

@@ -236,7 +236,7 @@ describe('typical beginner mistakes', () => {
       '<stdin>:3:8 | spec.value | must be text: put the number in quotation marks',
     ])
     expect(await issuesOf(['-'], secret('"${PASS}"'))).toEqual([
-      '<stdin>:3:8 | spec.value | is the literal text ${PASS}: use --allow-env PASS to substitute the variable, or set it in a file of --variables',
+      '<stdin>:3:8 | spec.value | is the literal text ${PASS}: use --allow-env PASS to substitute the variable, or set it in a file of -e or --variables',
     ])
   })
 

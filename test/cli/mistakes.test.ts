@@ -50,12 +50,12 @@ describe('definitions', () => {
     [
       'a variable in a url',
       upstream('http://${HOST}:80'),
-      '4:3: spec.upstream.targets.0.url: is the literal text ${HOST}: use --allow-env HOST to substitute the variable, or set it in a file of --variables',
+      '4:3: spec.upstream.targets.0.url: is the literal text ${HOST}: use --allow-env HOST to substitute the variable, or set it in a file of -e or --variables',
     ],
     [
       'a variable in a host',
       api("hosts: ['${HOST}']"),
-      '6:11: spec.hosts.0: is the literal text ${HOST}: use --allow-env HOST to substitute the variable, or set it in a file of --variables',
+      '6:11: spec.hosts.0: is the literal text ${HOST}: use --allow-env HOST to substitute the variable, or set it in a file of -e or --variables',
     ],
     [
       'routes that are paths',
@@ -240,7 +240,7 @@ describe('definitions', () => {
     const ran = await raftway(['validate', '-f', '-'], { stdin: text })
     expect(ran.exit).toBe(0)
     expect(ran.said.replaceAll('note: <stdin>:', '').split('\n')).toEqual([
-      '6:22: spec.errors.pages.NOT_FOUND: is the literal text ${GREETING}: use --allow-env GREETING to substitute the variable, or set it in a file of --variables',
+      '6:22: spec.errors.pages.NOT_FOUND: is the literal text ${GREETING}: use --allow-env GREETING to substitute the variable, or set it in a file of -e or --variables',
       '5:14: spec.routes.0.path: "*" is matched literally: a prefix already matches everything below it',
       '5:30: spec.routes.1.path: ":" is matched literally: write a parameter as {name}',
       '5:50: spec.routes.2.path: is not treated as a regular expression without `match: regex`',

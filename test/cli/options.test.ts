@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { readControlUrls } from '#cli/client-options.ts'
+import { readControlUrls } from '#cli/contexts/context-file.ts'
 import { readHostPort } from '#cli/start/option-values.ts'
 import { nameOfHost, hostPortText, mustBe } from '#shared/process/options.ts'
 import { shellWords } from '#cli/dev/words.ts'

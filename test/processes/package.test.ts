@@ -147,7 +147,7 @@ test('the guide to testing definitions leads from an empty folder to two cluster
     await (await fleet.gateway()).ready()
   }
   const [staging, production] = clusters.map(({ nodes }) => nodes[0]?.url)
-  const setup = `set -e; export PATH=${dirname(process.execPath)}:$PATH STAGING=${staging} PRODUCTION=${production}`
+  const setup = `set -e; export PATH=${dirname(process.execPath)}:${dirname(command)}:$PATH RAFTWAY_CONFIG_DIR=${temporaryFolder()} STAGING=${staging} PRODUCTION=${production}`
   const blocks = blocksOf('docs/guides/testing-definitions.md')
   for (const [at, { mark, text }] of blocks.entries()) {
     if (mark.endsWith('.yaml')) await writeFile(join(project, mark), text)

@@ -42,6 +42,7 @@ import {
   type ImportSource,
 } from './source.ts'
 import { validate } from './validate.ts'
+import { escapePlaceholders } from '#shared/text/placeholders.ts'
 import { importedYaml } from './yaml.ts'
 
 const DOCUMENTS_MAX = 50
@@ -163,7 +164,12 @@ export const IMPORT_COMMANDS = [
               { definitions, parsed, hasErrors: options.keepErrors, group: args['check-group'] },
               terminal,
             )
-      const whole = { definitions, losses, notes, ...(check !== null && { check }) }
+      const whole = {
+        definitions: escapePlaceholders(definitions),
+        losses,
+        notes,
+        ...(check !== null && { check }),
+      }
       const text =
         args.output === 'json' ? `${JSON.stringify(whole, null, 2)}\n` : importedYaml(definitions)
       const { out } = args

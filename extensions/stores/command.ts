@@ -1,4 +1,4 @@
-import { loadDefinitions, requireFiles } from '#cli/documents/load-definitions.ts'
+import { loadDefinitions, loadVariables, requireFiles } from '#cli/documents/load-definitions.ts'
 import { readSealKeyOption, SEAL_KEY_OPTION } from '#cli/start/secret-files.ts'
 import type { ApplyDestination } from '#cli/commands/apply.ts'
 import type { ArgumentsOf, Terminal } from '#shared/command/command.ts'
@@ -83,6 +83,19 @@ export const STORE_DESTINATION: ApplyDestination = {
       const store = await openStore(to)
       if (store instanceof Invalid) throw new UsageError(`--to: ${store.reason}`)
       try {
+        const own = (await loadVariables(args, terminal.env)).get('RAFTWAY_TO')
+        if (own === undefined && args.environment !== undefined)
+          throw new UsageError(
+            `the environment "${args.environment}" has no store: add the line RAFTWAY_TO=${store.url} to its file`,
+          )
+        const expected = own === undefined ? store : await openStore(own)
+        if (expected instanceof Invalid)
+          throw new UsageError(`RAFTWAY_TO in the variables: ${expected.reason}`)
+        if (expected.url !== store.url)
+          throw new CommandFailure(
+            EXIT.conflict,
+            `these variables are for ${expected.url}, not for ${store.url}; nothing was sent`,
+          )
         const loaded = await loadDefinitions(requireFiles(args.file), terminal, args)
         if (loaded.length === 0 && args['allow-empty'] !== true)
           throw new UsageError(

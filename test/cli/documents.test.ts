@@ -236,15 +236,15 @@ describe('typical beginner mistakes', () => {
       '<stdin>:3:8 | spec.value | must be text: put the number in quotation marks',
     ])
     expect(await issuesOf(['-'], secret('"${PASS}"'))).toEqual([
-      '<stdin>:3:8 | spec.value | is the literal text ${PASS}: use --env PASS to substitute the variable, or set it in a file of --variables',
+      '<stdin>:3:8 | spec.value | is the literal text ${PASS}: use --env PASS to substitute the variable, or set it in a file of -e or --variables',
     ])
   })
 
   test('only variables named with --env are replaced', async () => {
-    const stdin = (): Readable => Readable.from([secret('"a-${PASS}-${HOME}"')])
-    const env = { PASS: 'x: ${HOME}', HOME: '/root' }
+    const stdin = (): Readable => Readable.from([secret('"a-${PASS}-${home}"')])
+    const env = { PASS: 'x: ${HOME}', HOME: '/root', home: '/root' }
     const [loaded] = await loadDefinitions(['-'], { stdin: stdin(), env }, { env: 'PASS' })
-    expect(loaded?.definition.spec).toEqual({ value: 'a-x: ${HOME}-${HOME}' })
+    expect(loaded?.definition.spec).toEqual({ value: 'a-x: ${HOME}-${home}' })
     await expect(
       loadDefinitions(['-'], { stdin: stdin(), env: {} }, { env: 'PASS' }),
     ).rejects.toThrow('the environment has no PASS')

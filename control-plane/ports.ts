@@ -44,7 +44,14 @@ export type WriteRequest = {
   readonly origin?: Origin
   readonly message: string | null
   readonly action:
-    | { readonly type: 'operations'; readonly operations: readonly RequestedOperation[] }
+    | {
+        readonly type: 'operations'
+        readonly operations: readonly RequestedOperation[]
+        /** Creates no revision if all definitions stay as they are. Unlike with `ifChanged`, all guards and rules are checked first. */
+        readonly skipsUnchanged?: true
+        /** Identifies repeats, for operations that were derived from the current state. It must not contain secrets. */
+        readonly asked?: string
+      }
     /**
      * Replaces the whole config, or the part in scope. Deletes definitions that are not listed, and leaves equal ones
      * unchanged.

@@ -10,6 +10,7 @@ import { asApiError, logFailure, toProblem, sendProblem } from './problem.ts'
 
 /** Paths that a node serves before it belongs to a cluster. */
 const ALWAYS_SERVED = new Set([
+  '/',
   '/healthz',
   '/readyz',
   '/metrics',

@@ -177,7 +177,7 @@ export function forwarded(
     if (typeof value === 'string') headers[name] = value
   }
   return {
-    method: method === 'PUT' || method === 'DELETE' ? method : 'POST',
+    method: method === 'PUT' || method === 'PATCH' || method === 'DELETE' ? method : 'POST',
     target: url,
     headers,
     body,

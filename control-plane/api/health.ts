@@ -13,8 +13,16 @@ import type { MetricsSource } from './metrics.ts'
 import type { Kind } from '#shared/definitions/kinds.ts'
 import { seenBy, seenByName } from './definitions/shown.ts'
 
-/** Calls for health, readiness and metrics. */
+/** Calls for the index, health, readiness and metrics. */
 export const HEALTH_CALLS: readonly Call[] = [
+  localCall(NODE.getIndex, ({ api }) => ({
+    name: 'Raftway' as const,
+    version: api.version,
+    ...(api.services.findAll('pageServer').length > 0 && { console: '/console/' }),
+    openapi: '/openapi.json',
+    cluster: '/v1/cluster',
+    apis: '/v1/apis',
+  })),
   localCall(NODE.getHealth, ({ api, response }) => {
     // A web page from another node may detect that this one responds, but cannot read the response.
     response.setHeader('Cross-Origin-Resource-Policy', 'cross-origin')

@@ -46,6 +46,8 @@ export type WritePlan<Body = Readonly<Record<string, unknown>>> = {
   readonly hiddenPath?: string
   /** Translates an error of the write into the terms of the call. */
   readonly reword?: (error: unknown) => unknown
+  /** Plans the write again after a revision conflict. */
+  readonly replan?: () => Promise<WritePlan<Body>>
   /** The call has already authorized its caller. If omitted, the caller needs the right to write these definitions. */
   readonly isAllowed?: true
   readonly buildResponse: (
@@ -149,9 +151,11 @@ export async function runWrite<C extends WriteContract>(
   const { groups: feeds } = api.hub
   await feeds.settled()
   const { revision } = answer
+  // A definition that a write left as it was has an earlier revision.
+  const unchanged = (members.revision ?? revision) < revision
   const groups = query.allGroups
     ? [ALL_GROUPS]
-    : groupsTouched(api, { revision, ...members }, definitions)
+    : groupsTouched(api, { revision, unchanged, ...members }, definitions)
   const isCurrent = (status: GatewayStatus): boolean => feeds.isCurrent(status, revision)
   const rollout = await api.rollouts.wait({ revision, definitions, timeoutMs, groups, isCurrent })
   sendResponse(response, { ...answer, body: { ...members, rollout } })
@@ -217,6 +221,8 @@ async function writeHere(
     const reviewers = api.services?.findAll('reviewer')
     written = await api.plane.write({ ...request, managed, derivers, reviewers })
   } catch (error) {
+    if (plan.replan !== undefined && isRaftwayError(error, 'REVISION_CONFLICT'))
+      return writeHere(api, await plan.replan(), { options, caller, isForwarded })
     if (plan.reword !== undefined) throw plan.reword(error)
     throw plan.hiddenPath === undefined ? error : withoutPath(error, plan.hiddenPath)
   }

@@ -231,7 +231,12 @@ export class Proposals {
   ): Promise<WriteResponse> {
     if (command !== null) this.#gate().assertAdmitted(command)
     if (request.dryRun) return Promise.resolve({ ...predicted, unchanged, warnings })
-    if (command === null) return this.#withoutEntry({ ...predicted, unchanged })
+    if (command === null)
+      return this.#withoutEntry({
+        ...predicted,
+        unchanged,
+        ...(warnings.length > 0 && { warnings }),
+      })
     // Leadership may have been lost and regained while a large write was planned. Then other writes came in between.
     this.#assertWritable()
     const payload = encoded ?? encodeCommand(command)

@@ -16,7 +16,7 @@ import type { OperationResult, StoredChange, WriteCommand, WriteRequest } from '
 import { operationText } from './command.ts'
 import { bypassedGuardIssues, openedHostIssues } from './certificate-rules.ts'
 import { findClashes, diffCredentials } from './credentials.ts'
-import { expandAction, type ExpandedAction } from './expand.ts'
+import { expandAction, serializeContent, type ExpandedAction } from './expand.ts'
 import { levelInSteps, withOperations } from './feature-level.ts'
 import { keyReused } from './idempotency.ts'
 import { Overlay } from './overlay.ts'
@@ -100,7 +100,9 @@ export function* fingerprintInSteps(request: WriteRequest): Generator<undefined,
  * always come in the same order.
  */
 function* actionTexts(action: WriteRequest['action']): Generator<string> {
-  if (action.type === 'operations') {
+  if (action.type === 'operations' && action.asked !== undefined) {
+    yield JSON.stringify(action.asked)
+  } else if (action.type === 'operations') {
     yield '{"type":"operations","operations":['
     for (const [at, each] of action.operations.entries())
       yield (at === 0 ? '' : ',') + operationText(each)
@@ -280,6 +282,15 @@ export class WritePlanner {
     const whole = command === requested ? transaction : yield* runTransaction(this.#view(), command)
     if (!whole.ok) throw refusalError(whole)
     const { revision, results, changes } = whole
+    const { action } = request
+    if (action.type === 'operations' && action.skipsUnchanged && changes.every(isUnchanged)) {
+      const kept = results.map((result) => ({
+        ...result,
+        revision: this.#overlay.find(result.kind, result.name)?.revision ?? 0,
+      }))
+      const predicted = { revision: this.revision, results: kept }
+      return { command: null, predicted, unchanged: true, warnings }
+    }
     const { mayHaveRollouts } = this.#overlay
     const missing = [
       ...missingSecretIssues(changes, this.#find),
@@ -499,6 +510,11 @@ export class WritePlanner {
     this.#reservations.clear()
     for (const { command } of steps) this.#push(this.#work(command))
   }
+}
+
+function isUnchanged({ before, after }: StoredChange): boolean {
+  if (before === null || after === null) return false
+  return serializeContent(before.value) === serializeContent(after.value)
 }
 
 /**

@@ -112,7 +112,7 @@ function kindSection(): string {
   })
   return page(
     '## Calls by kind',
-    'These calls work like [listApis](#listapis), [getApi](#getapi), [putApi](#putapi) and [deleteApi](#deleteapi), with the path and the ' +
+    'These calls work like [listApis](#listapis), [getApi](#getapi), [putApi](#putapi), [patchApi](#patchapi) and [deleteApi](#deleteapi), with the path and the ' +
       '`spec` of their kind.',
     table(['kind', 'path', 'client methods', 'roles that read', 'roles that write'], rows),
   )

@@ -25,7 +25,7 @@ export interface Client extends Api.Calls, Disposable {
    * only if you pass the header `Idempotency-Key`.
    */
   request(
-    route: `${'GET' | 'PUT' | 'POST' | 'DELETE'} /${string}`,
+    route: `${'GET' | 'PUT' | 'PATCH' | 'POST' | 'DELETE'} /${string}`,
     input?: RequestInput,
   ): Promise<unknown>
   /** Ends all calls and watches. A program exits without it, once they have ended. */

@@ -205,6 +205,20 @@ export const NODE = defineContracts('Node', {
     summary: 'Get the identity and permissions of the caller',
     response: callerInfoSchema,
   },
+  getIndex: {
+    route: 'GET /',
+    need: 'open',
+    isLenient: true,
+    summary: 'Find the console and the API. Browsers are redirected to the console',
+    response: z.strictObject({
+      name: z.literal('Raftway'),
+      version: z.string(),
+      console: z.string().optional().describe('The path of the web console, if the node has one.'),
+      openapi: z.string().describe('The path of the document that describes all calls.'),
+      cluster: z.string().describe('The path of the status of the cluster.'),
+      apis: z.string().describe('The path of the list of APIs.'),
+    }),
+  },
   getHealth: {
     route: 'GET /healthz',
     need: 'open',

@@ -11,7 +11,7 @@ export type Contract = {
   readonly id: string
   readonly tag: string
   /** Method and path. `{name}` matches one segment. */
-  readonly route: `${'GET' | 'PUT' | 'POST' | 'DELETE'} /${string}`
+  readonly route: `${'GET' | 'PUT' | 'PATCH' | 'POST' | 'DELETE'} /${string}`
   readonly summary: string
   /** The right that the caller needs. It is checked before any input is validated. */
   readonly need: RequiredRight | ((line: RequestLine) => RequiredRight)

@@ -34,12 +34,26 @@ const deletionSchema = definitionSchema.pick({
   warnings: true,
 })
 
+/** The body of a PATCH, for the OpenAPI document. Nodes validate the patched definition instead. */
+export const mergePatchSchema = z.strictObject({
+  labels: z
+    .record(z.string(), z.string().nullable())
+    .nullish()
+    .describe('The labels to set. Null removes one.'),
+  spec: z
+    .record(z.string(), z.unknown())
+    .optional()
+    .describe(
+      'The fields to set (RFC 7396). Objects are merged, lists are replaced, and null removes a field.',
+    ),
+})
+
 const CONSUMER_FILTERS = {
   plan: z.string().max(NAME_CHARS_MAX).optional().describe('Only Consumers with this Plan.'),
   enabled: z.enum(['true', 'false']).optional(),
 }
 
-/** The calls for the definitions of one kind. Nodes serve `put` and `delete` unless the kind has a `writtenBy` call. */
+/** The calls for the definitions of one kind. Nodes serve `put`, `patch` and `delete` unless the kind has a `writtenBy` call. */
 export function definitionContracts(kind: Kind) {
   const collection = `/v1/${KINDS[kind].plural}` as const
   const definition = documentedAs(kind, definitionSchema)
@@ -83,6 +97,14 @@ export function definitionContracts(kind: Kind) {
       otherResponses: { 304: null },
       errors: ['DEFINITION_NOT_FOUND'],
     },
+    ...writeContracts(kind, definition),
+  } as const satisfies Record<string, Contract>
+}
+
+function writeContracts(kind: Kind, definition: typeof definitionSchema) {
+  const collection = `/v1/${KINDS[kind].plural}` as const
+  const one = { tag: 'Definitions' } as const
+  return {
     put: {
       ...one,
       ...WRITE,
@@ -94,6 +116,18 @@ export function definitionContracts(kind: Kind) {
       body: documentedAs(`Put${kind}Body`, z.unknown()),
       response: definition,
       otherResponses: { 201: definition },
+    },
+    patch: {
+      ...one,
+      ...WRITE,
+      id: `patch${kind}`,
+      route: `PATCH ${collection}/{name}`,
+      need: { right: 'write', kind },
+      summary: `Change one definition of kind ${kind} with a JSON merge patch`,
+      headers: { 'If-Match': GUARDS['If-Match'], ...WRITE.headers },
+      body: mergePatchSchema,
+      response: definition,
+      errors: ['DEFINITION_NOT_FOUND', ...WRITE_ERRORS],
     },
     delete: {
       ...one,

@@ -148,7 +148,12 @@ function guardTests(subject: Subject): void {
   test('If-Match allows a write only at the given revision, and reports the current one', async () => {
     const created = await put(subject().leader, 'guarded')
     const tag = String(created.headers['etag'])
-    const first = await put(subject().leader, 'guarded', {}, { 'if-match': tag })
+    const first = await put(
+      subject().leader,
+      'guarded',
+      { labels: { v: '2' } },
+      { 'if-match': tag },
+    )
     expect(first.status).toBe(200)
     const second = await put(subject().leader, 'guarded', {}, { 'if-match': tag })
     expectProblem(second, 412, 'REVISION_CONFLICT')
@@ -341,7 +346,7 @@ function badInputTests(subject: Subject): void {
     expectProblem(await call(subject().leader, 'GET /v1/apis/%ff'), 400, 'INVALID_REQUEST')
     const method = await call(subject().leader, 'POST /v1/apis/x')
     expectProblem(method, 405, 'METHOD_NOT_ALLOWED')
-    expect(method.headers['allow']).toBe('GET, HEAD, PUT, DELETE')
+    expect(method.headers['allow']).toBe('GET, HEAD, PUT, PATCH, DELETE')
     const parameter = await call(subject().leader, 'GET /v1/apis?lmit=3&limit=0&consistency=no')
     expectProblem(parameter, 400, 'INVALID_REQUEST')
     expect(parameter.body.issues).toEqual([
@@ -772,7 +777,9 @@ function gatewayTests(subject: Subject): void {
         const there = body.items.filter((item: { revision: number }) => item.revision === begin)
         return there.length === 2
       })
-      const pending = put(subject().leader, 'rolled?wait=applied&timeoutMs=20000')
+      const pending = put(subject().leader, 'rolled?wait=applied&timeoutMs=20000', {
+        labels: { v: '2' },
+      })
       await near.report(await near.watch.nextOf('change'))
       await far.report(await far.watch.nextOf('change'))
       const done = await pending
@@ -931,7 +938,7 @@ function clusterTests(subject: Subject): void {
     expect(moved.status, moved.text).toBe(200)
     expect(moved.body.leader).not.toBe(before.body.leader)
     for (const base of [subject().leader, subject().follower]) {
-      const written = await put(base, 'after-transfer')
+      const written = await put(base, 'after-transfer', { labels: { port: new URL(base).port } })
       expect(written.status, written.text).toBeLessThan(300)
     }
     const back = await call(subject().leader, 'POST /v1/cluster/leader', {

@@ -30,7 +30,7 @@ const LEADER_CHECK_MS = 50
 
 /** A call that only the leader can execute. */
 export type LeaderCall = {
-  readonly method: 'PUT' | 'POST' | 'DELETE'
+  readonly method: 'PUT' | 'PATCH' | 'POST' | 'DELETE'
   /** Path and query for the leader. */
   readonly target: string
   readonly headers: Readonly<Record<string, string>>

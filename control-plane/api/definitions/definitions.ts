@@ -3,6 +3,7 @@ import type { DefinitionResponse } from '#shared/api/common.ts'
 import { definitionKey } from '#shared/changes.ts'
 import {
   KIND_NAMES,
+  toDefinitionInput,
   writerOf,
   type Definition,
   type DefinitionInput,
@@ -10,16 +11,23 @@ import {
 } from '#shared/definitions/kinds.ts'
 import { parseDefinitionInSteps } from '#shared/definitions/parse.ts'
 import { StoredDefinition } from '../../base/stored-definition.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { sealSecret } from '#shared/definitions/secrets/seal.ts'
+import { callerName } from '../../access/caller.ts'
+import { mayHoldSecrets } from '../../access/seal-definition.ts'
 import { sendResponse } from '../response.ts'
 import { type Call, type IncomingCall, rawCall, sendLong } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { type WritePlan, type Planner, runWrite } from '../write.ts'
+import { patchDefinition } from './merge-patch.ts'
 import { sealAll } from './sealing.ts'
 import { findShown, redactorFor, seenBy } from './shown.ts'
 import { runInSlices, sliced } from '#shared/process/slices.ts'
 import { invalidParameter } from '../input.ts'
 import type { OperationResult } from '../../ports.ts'
+
+/** One of the concurrent writes to a definition succeeds in each round, so this many clients can patch it at once. */
+const PATCH_ATTEMPTS_MAX = 100
 
 /** The calls for the definitions of every kind, such as `/v1/apis` and `/v1/apis/{name}`. */
 export const DEFINITION_CALLS: readonly Call[] = KIND_NAMES.flatMap((kind) => {
@@ -28,6 +36,13 @@ export const DEFINITION_CALLS: readonly Call[] = KIND_NAMES.flatMap((kind) => {
   const contracts = definitionContracts(kind)
   const writes = [
     rawCall(contracts.put, (call) => putDefinition(kind, call)),
+    rawCall(contracts.patch, (call) =>
+      runWrite(
+        call,
+        (_call, body) => planPatch(kind, call, body),
+        definitionKey(kind, call.params.name),
+      ),
+    ),
     rawCall(contracts.delete, (call) => deleteDefinition(kind, call)),
   ]
   return [
@@ -60,32 +75,128 @@ function putDefinition(kind: Kind, call: CallOf<'put'>): Promise<void> {
 
 async function planPut(
   kind: Kind,
-  { api, request, params: { name }, headers }: CallOf<'put'>,
+  call: CallOf<'put'>,
   body: unknown,
 ): Promise<WritePlan<DefinitionResponse>> {
+  const {
+    api,
+    params: { name },
+    headers,
+  } = call
+  const definition = await readDefinition(api, { kind, name }, body)
+  const guard = headers['If-None-Match'] === undefined ? parseGuard(headers['If-Match']) : 0
+  const ifRevision = await resolveRevisionGuard(api, guard, kind, name)
+  const operations = [{ op: 'put', definition, ifRevision }] as const
+  return {
+    action: { type: 'operations', operations, skipsUnchanged: true },
+    hiddenPath: 'operations.0',
+    async buildResponse({ revision, results: [result] }) {
+      if (result === undefined) throw new RaftwayError('INTERNAL', 'The write returned no result.')
+      const written = await writtenAs(api, definition, result)
+      return { ...showWritten(call, written), status: result.created ? 201 : 200, revision }
+    },
+  }
+}
+
+/**
+ * A PATCH is a GET and a PUT with a revision guard, so it has the rights and rules of both. If another write comes in between, it
+ * starts again.
+ */
+async function planPatch(
+  kind: Kind,
+  call: CallOf<'patch'>,
+  patch: unknown,
+  attempt = 1,
+): Promise<WritePlan<DefinitionResponse>> {
+  const {
+    api,
+    params: { name },
+    query,
+  } = call
+  // A new leader may not have applied the latest version yet.
+  await api.plane.readBarrier(api.bounds.catchUpMs)
+  const replan = attempt < PATCH_ATTEMPTS_MAX && (() => planPatch(kind, call, patch, attempt + 1))
+  const findRevision = () => api.plane.state.find(kind, name)?.revision
+  const ifRevision = findRevision() ?? 0
+  const definition = await readPatched(kind, call, patch).catch((error: unknown) => {
+    if (isRaftwayError(error)) return error
+    throw error
+  })
+  if (replan && (findRevision() ?? 0) !== ifRevision) return replan()
+  // A patch that fails now may repeat one that succeeded. A write without operations finds that result.
+  const isRefused = definition instanceof RaftwayError
+  const operations = isRefused ? [] : ([{ op: 'put', definition, ifRevision }] as const)
+  const asked = describePatch(kind, call, patch)
+  return {
+    action: { type: 'operations', operations, skipsUnchanged: true, asked },
+    hiddenPath: 'operations.0',
+    ...(replan && { replan }),
+    async buildResponse({ revision, results: [result] }) {
+      const stored = result && !query.dryRun ? await findWritten(api, result) : null
+      if (stored !== null) return { ...showWritten(call, stored), status: 200, revision }
+      if (isRefused) throw definition
+      if (result === undefined) throw new RaftwayError('INTERNAL', 'The write returned no result.')
+      const written = await writtenAs(api, definition, result)
+      return { ...showWritten(call, written), status: 200, revision }
+    },
+  }
+}
+
+/** Applies a patch to the definition as the caller sees it. */
+async function readPatched(
+  kind: Kind,
+  { api, request, params: { name }, headers }: CallOf<'patch'>,
+  patch: unknown,
+): Promise<DefinitionInput> {
+  const current: Definition = findShown(api, request, { kind, name })
+  const guard = parseGuard(headers['If-Match'])
+  if (typeof guard === 'number' && guard !== current.revision) {
+    const detail = `${kind} ${name} is at revision ${current.revision}, not ${guard}.`
+    throw new RaftwayError('REVISION_CONFLICT', detail, {
+      extra: { currentRevision: current.revision },
+    })
+  }
+  const shown = toDefinitionInput(redactorFor(api, request)(current))
+  return readDefinition(api, { kind, name }, patchDefinition(shown, patch))
+}
+
+/** Identifies the repeats of a PATCH. Its digest is stored, so secrets are sealed: they could be guessed otherwise. */
+function describePatch(
+  kind: Kind,
+  { api, request, params: { name }, headers }: CallOf<'patch'>,
+  patch: unknown,
+): string {
+  // The response shows more than the request contains, so only the same caller may get it again.
+  const caller = callerName(api.authenticator.admitted(request).caller)
+  const text = JSON.stringify([caller, kind, name, headers['If-Match'], patch])
+  const [key] = mayHoldSecrets({ kind }) ? api.sealKeys : []
+  return key === undefined ? text : sealSecret(key, { kind, name, path: '' }, text)
+}
+
+/** Validates the body of a PUT, and seals its secrets. */
+async function readDefinition(
+  api: ApiContext,
+  { kind, name }: { readonly kind: Kind; readonly name: string },
+  body: unknown,
+): Promise<DefinitionInput> {
   const parsed = await runInSlices(parseDefinitionInSteps(namedBody(body, kind, name)))
   if (!parsed.ok) {
     const detail = `${kind} ${name} is not valid; nothing was changed.`
     throw new RaftwayError('INVALID_DEFINITION', detail, { issues: parsed.issues })
   }
   const [definition = parsed.value] = await sealAll(api, [parsed.value], () => '')
-  const guard = headers['If-None-Match'] === undefined ? parseGuard(headers['If-Match']) : 0
-  const ifRevision = await resolveRevisionGuard(api, guard, kind, name)
+  return definition
+}
+
+function showWritten(
+  { api, request }: Pick<IncomingCall, 'api' | 'request'>,
+  written: StoredDefinition,
+) {
+  const shown = redactorFor(api, request)(written.value)
   return {
-    action: { type: 'operations', operations: [{ op: 'put', definition, ifRevision }] },
-    hiddenPath: 'operations.0',
-    async buildResponse({ results: [result] }) {
-      if (result === undefined) throw new RaftwayError('INTERNAL', 'The write returned no result.')
-      const written = await writtenAs(api, definition, result)
-      const shown = redactorFor(api, request)(written.value)
-      return {
-        status: result.created ? 201 : 200,
-        revision: result.revision,
-        // An unchanged definition already has its JSON text.
-        body: shown === written.value ? Buffer.from(written.text) : shown,
-        headers: { ETag: entityTag(written.value) },
-      }
-    },
+    // A definition without redactions already has its JSON text.
+    body: shown === written.value ? Buffer.from(written.text) : shown,
+    headers: { ETag: entityTag(written.value) },
   }
 }
 
@@ -236,10 +347,20 @@ async function createdAt(api: ApiContext, result: OperationResult): Promise<numb
   const { state } = api.plane
   const current = state.get(kind, name)
   if (current !== undefined && current.createdRevision <= revision) return current.createdRevision
-  if (revision <= state.compactedRevision) return revision
+  return (await findWritten(api, result))?.value.createdRevision ?? revision
+}
+
+/** The version of a definition that a write stored. Null if the history no longer has it. */
+async function findWritten(
+  { plane: { state } }: ApiContext,
+  { revision, kind, name }: OperationResult,
+): Promise<StoredDefinition | null> {
+  const current = state.find(kind, name)
+  if (current?.revision === revision) return current
+  if (revision <= state.compactedRevision) return null
   const [record] = await state.history({ after: revision - 1, upTo: revision, limit: 1 })
-  const change = record?.changes.find((each) => each.kind === kind && each.name === name)
-  return change?.after?.createdRevision ?? revision
+  const after = record?.changes.find((each) => each.kind === kind && each.name === name)?.after
+  return after ? StoredDefinition.written(toDefinitionInput(after), after) : null
 }
 
 function matchesTag(header: string | undefined, tag: string): boolean {

@@ -8,6 +8,7 @@ import {
 } from '#shared/api/contract.ts'
 import { definitionSchema } from '#shared/api/common.ts'
 import { deletedSchema, operationSchema, routeExplanationSchema } from '#shared/api/config.ts'
+import { mergePatchSchema } from '#shared/api/definitions.ts'
 import { ROLES, tokenSpecSchema } from '#shared/definitions/consumers/access.ts'
 import { defaultsSpecSchema } from '#shared/definitions/defaults.ts'
 import { KIND_NAMES } from '#shared/definitions/kinds.ts'
@@ -102,6 +103,7 @@ class Components {
       ...asked
     } = tokenSpecSchema.shape
     this.#registry.add(z.strictObject(asked), { id: 'TokenRequest' })
+    this.#registry.add(mergePatchSchema, { id: 'MergePatch' })
     this.#addDefinitions()
   }
 
@@ -190,7 +192,7 @@ function operationObject(components: Components, contract: Contract): object {
     description: whoMay(need),
     ...(need === 'open' ? { security: [] } : {}),
     ...(parameters.length === 0 ? {} : { parameters }),
-    ...(body === undefined ? {} : { requestBody: bodyObject(components, body, name) }),
+    ...(body === undefined ? {} : { requestBody: bodyObject(components, contract, body, name) }),
     responses: {
       ...errorResponses(errors),
       ...Object.fromEntries(
@@ -227,11 +229,21 @@ function parameter(place: 'path' | 'query' | 'header', name: string, given: z.Zo
   }
 }
 
-function bodyObject(components: Components, body: z.ZodType, name: string): object {
+function bodyObject(
+  components: Components,
+  { route }: Contract,
+  body: z.ZodType,
+  name: string,
+): object {
   const isOptional = body instanceof z.ZodObject && body.safeParse({}).success
+  const media = { schema: components.refer(body, `${name}Body`) }
+  const isPatch = route.startsWith('PATCH')
   return {
-    required: !isOptional,
-    content: { 'application/json': { schema: components.refer(body, `${name}Body`) } },
+    required: isPatch || !isOptional,
+    content: {
+      'application/json': media,
+      ...(isPatch && { 'application/merge-patch+json': media }),
+    },
   }
 }
 

@@ -2,8 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { Fleet, Process } from '../../processes/processes.ts'
 import { percentile, printFigure } from '../figures.ts'
 import { RawHttp } from './raw-http.ts'
-import { cyclic } from './etcd.ts'
-import { RAFTWAY_PUTS } from './raftway.ts'
+import { nextRequest, RAFTWAY_PUTS } from './raftway.ts'
 
 const KILLS = Number(process.env['BENCH_KILLS'] ?? 50)
 /** Pause after all three nodes are ready again, so that the restarted one has its log. */
@@ -16,11 +15,11 @@ export async function measureFailover(fleet: Fleet): Promise<void> {
   for (let kill = 0; kill < KILLS; kill++) {
     const leader = await fleet.leader()
     const survivors = fleet.nodes.filter((node) => node !== leader)
-    await Promise.all(survivors.map((node) => writeOnce(node, kill)))
+    await Promise.all(survivors.map((node) => writeOnce(node)))
     // The clock starts with the signal. The system decides when the process ends.
     const killedMs = performance.now()
     const ended = leader.kill('SIGKILL')
-    const acknowledgedMs = await Promise.race(survivors.map((node) => untilWritten(node, kill)))
+    const acknowledgedMs = await Promise.race(survivors.map((node) => untilWritten(node)))
     gapsMs.push(acknowledgedMs - killedMs)
     await ended
     leader.start()
@@ -38,17 +37,17 @@ export async function measureFailover(fleet: Fleet): Promise<void> {
 }
 
 /** Writes to one node until it acknowledges. Returns when it did. */
-async function untilWritten(node: Process, kill: number): Promise<number> {
-  for (let attempt = 0; ; attempt++) {
-    if (await writeOnce(node, kill + attempt)) return performance.now()
+async function untilWritten(node: Process): Promise<number> {
+  for (;;) {
+    if (await writeOnce(node)) return performance.now()
     await pause(RETRY_MS)
   }
 }
 
-async function writeOnce(node: Process, at: number): Promise<boolean> {
+async function writeOnce(node: Process): Promise<boolean> {
   const connection = await RawHttp.open(Number(new URL(node.url).port))
   try {
-    const { status } = await connection.call(cyclic(RAFTWAY_PUTS, at))
+    const { status } = await connection.call(nextRequest(RAFTWAY_PUTS))
     return status < 300
   } finally {
     connection.close()

@@ -52,7 +52,15 @@ export const RAFTWAY_PUTS: readonly Buffer[] = WRITES.map(({ name, body }) =>
 )
 
 export const RAFTWAY_TRANSACTIONS: readonly Buffer[] = grouped(WRITES).map((group) => {
-  const operations = group.map(({ name, body }) => ({ op: 'put', kind: 'Api', name, ...body }))
+  // With other labels, a later PUT changes the definition too.
+  const labels = { team: 'shared' }
+  const operations = group.map(({ name, body }) => ({
+    op: 'put',
+    kind: 'Api',
+    name,
+    ...body,
+    labels,
+  }))
   return requestBytes('POST', '/v1/transactions', { operations })
 })
 
@@ -60,12 +68,22 @@ export const RAFTWAY_GETS: readonly Buffer[] = WRITES.slice(0, KEYS).map(({ name
   requestBytes('GET', `/v1/apis/${name}`, undefined),
 )
 
+/** Number of requests sent from each list. A load that started again would repeat writes, and nodes skip a PUT that changes nothing. */
+const sent = new Map<readonly Buffer[], number>()
+
+/** Returns the request that follows the last one of this list. */
+export function nextRequest(requests: readonly Buffer[]): Buffer {
+  const at = sent.get(requests) ?? 0
+  sent.set(requests, at + 1)
+  return cyclic(requests, at)
+}
+
 /** A client of one node. */
 export async function raftwayClient(port: number, requests: readonly Buffer[]): Promise<Client> {
   const connection = await RawHttp.open(port)
   return {
-    async call(at) {
-      const { status, body } = await connection.call(cyclic(requests, at))
+    async call() {
+      const { status, body } = await connection.call(nextRequest(requests))
       if (status >= 300) throw new Error(`raftway answered ${status}: ${body.toString()}`)
     },
     close: () => connection.close(),

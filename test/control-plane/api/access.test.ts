@@ -403,7 +403,7 @@ describe('headers between nodes', () => {
     const json = { spec: apiSpec('by-editor') }
     await callAs(tokens.editor, running.url(1), 'PUT /v1/apis/by-editor', { json })
     await callAs(tokens.editor, running.url(1), 'PUT /v1/apis/by-editor', {
-      json,
+      json: { ...json, labels: { v: '2' } },
       headers: { 'raftway-author': 'alice' },
     })
     const { body } = await callAs(

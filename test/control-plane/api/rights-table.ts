@@ -35,6 +35,7 @@ export const MAY: Rights = {
       return [
         ...reading,
         [`PUT /v1/${plural}/{name}`, writers],
+        [`PATCH /v1/${plural}/{name}`, writers],
         [`DELETE /v1/${plural}/{name}`, writers],
       ]
     }),
@@ -93,6 +94,7 @@ export const MAY: Rights = {
   'POST /v1/enrolments': ['gateway'],
   'GET /v1/explain': READERS,
   'GET /v1/session': 'open',
+  'GET /': 'open',
   'GET /healthz': 'open',
   'GET /readyz': 'open',
   'GET /metrics': READERS,

@@ -223,6 +223,7 @@ describe('a token for some labels writes', () => {
     expectForbidden(await as('a', 'PUT /v1/apis/payroll', { labels: A, spec }), '', 'team=a')
     expectForbidden(await as('a', 'PUT /v1/apis/payroll-rest', { labels: A, spec }), '', 'team=a')
     expectForbidden(await as('a', 'DELETE /v1/apis/payroll'), '', 'team=a')
+    expect((await as('a', 'PATCH /v1/apis/payroll', { labels: A })).status).toBe(404)
     const same = { op: 'put', ifChanged: true, ...OF_B[6] }
     for (const operations of [
       [{ ...put, name: 'payroll' }],

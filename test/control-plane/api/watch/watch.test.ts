@@ -70,7 +70,8 @@ async function putLarge(count: number): Promise<void> {
   const routes = Array.from({ length: 900 }, (_, i) => ({ path: `/${i}/${'x'.repeat(1_000)}` }))
   const spec = { ...apiSpec('large'), routes }
   for (let i = 0; i < count; i++) {
-    const reply = await call(running.url(0), 'PUT /v1/apis/large', { json: { spec } })
+    const labels = { after: String(running.node(0).state.revision) }
+    const reply = await call(running.url(0), 'PUT /v1/apis/large', { json: { labels, spec } })
     expect(reply.status).toBeLessThan(300)
   }
 }

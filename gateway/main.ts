@@ -31,7 +31,10 @@ export type RunningGateway = OpenPorts & {
  */
 export async function startGateway(
   options: GatewayOptions,
-  logger: Logger = pino({ base: { gateway: options.name } }, pino.destination(2)),
+  logger: Logger = pino(
+    { base: { gateway: options.name }, formatters: { level: (level) => ({ level }) } },
+    pino.destination(2),
+  ),
   inheritance?: Inheritance,
 ): Promise<RunningGateway> {
   const settings = readGatewayOptions(options)

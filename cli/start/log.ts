@@ -1,6 +1,7 @@
 import { pino } from 'pino'
 import { isRaftwayError } from '#shared/errors.ts'
 import type { Logger } from '#shared/logger.ts'
+import { asObject } from '#shared/text/json.ts'
 import type { OptionSpecs } from '#shared/command/command.ts'
 
 /** How long log lines are buffered. */
@@ -9,7 +10,7 @@ const LINES_MS = 20
 const LINES_CHARS_MAX = 8 * 1024
 
 /**
- * Logs JSON lines to stderr. Lines are gathered for LINES_MS and written together. A busy node audits every write, and
+ * Logs to stderr: text on a terminal, and JSON lines elsewhere. Lines are gathered for LINES_MS and written together. A busy node audits every write, and
  * one system call per line would cost as much as the write.
  *
  * Warnings, errors and the last lines of an exiting process are written at once. The price: a killed process loses the
@@ -17,6 +18,7 @@ const LINES_CHARS_MAX = 8 * 1024
  */
 export function processLogger(level: string, base: Readonly<Record<string, string>>): Logger {
   const destination = pino.destination({ fd: 2, sync: true })
+  const isText = process.stderr.isTTY
   let lines = ''
   const flush = (): void => {
     const text = lines
@@ -25,7 +27,7 @@ export function processLogger(level: string, base: Readonly<Record<string, strin
   }
   const gathered = {
     write(line: string): void {
-      lines += line
+      lines += isText ? formatLogLine(line, Object.keys(base)) : line
       if (lines.length > LINES_CHARS_MAX) flush()
     },
   }
@@ -33,6 +35,7 @@ export function processLogger(level: string, base: Readonly<Record<string, strin
     {
       level,
       base: { ...base, pid: process.pid },
+      formatters: { level: (label) => ({ level: label }) },
       timestamp: pino.stdTimeFunctions.isoTime,
       serializers: { err: describeFailure },
     },
@@ -69,6 +72,23 @@ export function processLogger(level: string, base: Readonly<Record<string, strin
   }
 }
 
+/** Turns a JSON line into `12:00:00 INFO  listening port=8080`, in local time. A stack trace follows on its own lines. */
+function formatLogLine(line: string, baseNames: readonly string[]): string {
+  const { level, time, msg = '', pid: _, err, ...fields } = JSON.parse(line)
+  const { stack, ...failure } = asObject(err)
+  const pairs = Object.entries({ ...fields, err: stack === undefined ? err : failure })
+    .filter(([name, value]) => value !== undefined && !baseNames.includes(name))
+    .map(([name, value]) => {
+      const isWord = typeof value === 'string' && /^[^\s"]+$/.test(value)
+      return `${name}=${isWord ? value : JSON.stringify(value)}`
+    })
+  const head = [new Date(time).toTimeString().slice(0, 8), level.toUpperCase().padEnd(5), msg]
+  const trace = typeof stack === 'string' ? stack.split('\n').map((each) => `  ${each}`) : []
+  // Clients choose some values, and must not control the terminal.
+  const lines = [[...head, ...pairs].join(' '), ...trace]
+  return lines.map((each) => `${each.replaceAll(/\p{Cc}/gu, ' ')}\n`).join('')
+}
+
 /** Expected failures are logged without a stack trace, which helps only with our own bugs. */
 function describeFailure(error: unknown): unknown {
   if (isRaftwayError(error)) return { code: error.code, message: error.message }
@@ -81,6 +101,6 @@ export const LOG_OPTION = {
     type: 'string',
     choices: ['debug', 'info', 'warn', 'error', 'silent'],
     default: 'info',
-    describe: 'lines of JSON on stderr, from this level up',
+    describe: 'log to stderr from this level up: text on a terminal, and JSON elsewhere',
   },
 } as const satisfies OptionSpecs

@@ -45,5 +45,5 @@ test('a rolling restart and a leadership transfer log no warnings', async () => 
   await Promise.all(writers)
   const all = [...started.nodes, ...started.gateways]
   const lines = all.flatMap(({ output }) => output.split('\n'))
-  expect(lines.filter((line) => /"level":[456]0|"stack"/.test(line))).toEqual([])
+  expect(lines.filter((line) => /"level":"(warn|error)"|"stack"/.test(line))).toEqual([])
 })

@@ -68,7 +68,7 @@ export class Site {
   /** The last warnings and errors of every process. */
   get tails(): string {
     const tails = this.machines.map(({ process: { name, output } }) => {
-      const lines = output.split('\n').filter((line) => !line.startsWith('{"level":30'))
+      const lines = output.split('\n').filter((line) => !line.startsWith('{"level":"info"'))
       return `── ${name}\n${lines.join('\n').slice(-1_500)}`
     })
     return tails.join('\n')

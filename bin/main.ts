@@ -11,7 +11,7 @@ const POLL_MS = 200
 const EXIT_MS = 100
 
 const argv = process.argv.slice(2)
-const isOneWorker = hasOneWorker(argv, process.env)
+const isOneWorker = await hasOneWorker(argv, process.env)
 if (isOneWorker) restartLight()
 followParent()
 // Everything that a command writes may hold secrets: data, keys, logs. So files are private by default.

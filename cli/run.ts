@@ -12,6 +12,8 @@ import { ApiProblem, CommandFailure, InvalidInput, UsageError } from '#shared/co
 import { withoutOverruled } from './contexts/precedence.ts'
 import { usePlugins, withoutPluginsOption } from './parse/plugins-option.ts'
 import { readPlainLine } from './parse/plain-line.ts'
+import { CONFIG_OPTION, findFlag } from './parse/config-option.ts'
+import { refuseUnknownVariables, withoutServiceVariables } from './parse/variables.ts'
 import { exitCodeOfEnd } from './start/run-until-stopped.ts'
 import { VERSION } from '#shared/version.ts'
 
@@ -40,19 +42,39 @@ export async function runCommandLine(
     return EXIT.ok
   }
   try {
-    const env = withoutOverruled(argv, terminal.env)
+    const env = withoutServiceVariables(withoutOverruled(argv, terminal.env))
     const rest = withoutPluginsOption(argv)
-    const words = findCommand(rest, tree)?.options['plugins'] === undefined ? rest : argv
-    const plain = readPlainLine(words, env, commands)
-    if (plain !== null) return await plain.command.run(plain.args, terminal)
-    const { parseArguments } = await import('./parse/parser.ts')
-    const requested = await parseArguments({ argv: words, env }, tree)
-    if (requested.type === 'run') return await requested.command.run(requested.args, terminal)
-    terminal.out(requested.text)
-    return EXIT.ok
+    const command = findCommand(rest, tree)
+    const line = { argv: command?.options['plugins'] === undefined ? rest : argv, env }
+    const file = findFlag(argv, 'config')
+    if (file === undefined || command?.options['config'] !== CONFIG_OPTION.config)
+      return await parseAndRun(line, tree, terminal)
+    const { withConfigFile } = await import('./parse/config-file.ts')
+    const configured = await withConfigFile(file, command, line)
+    return await parseAndRun({ argv: configured.argv, env }, tree, terminal).catch(
+      (error: unknown) => {
+        throw configured.locate(error)
+      },
+    )
   } catch (error) {
     return report(error, helpPath(argv, tree), terminal)
   }
+}
+
+async function parseAndRun(
+  line: { readonly argv: readonly string[]; readonly env: Terminal['env'] },
+  tree: CommandTree,
+  terminal: Terminal,
+): Promise<ExitCode> {
+  const requested =
+    readPlainLine(line.argv, line.env, tree.commands) ??
+    (await (await import('./parse/parser.ts')).parseArguments(line, tree))
+  if ('text' in requested) {
+    terminal.out(requested.text)
+    return EXIT.ok
+  }
+  await refuseUnknownVariables(line.env, requested.command, requested.args)
+  return requested.command.run(requested.args, terminal)
 }
 
 function report(error: unknown, path: string, terminal: Terminal): ExitCode {

@@ -10,8 +10,8 @@ import { TOOLS } from './install/tools.ts'
  * precedence over the one on the PATH.
  */
 export function programOf(name: string): string | null {
-  // RAFTWAY_TEST_REDIS is the path of a compatible server, such as valkey-server.
-  const redis = process.env['RAFTWAY_TEST_REDIS']
+  // TEST_REDIS is the path of a compatible server, such as valkey-server.
+  const redis = process.env['TEST_REDIS']
   if (name === 'redis-server' && redis !== undefined) return redis
   for (const tool of TOOLS) {
     const path = tool.programs[name]

@@ -7,6 +7,7 @@ import { CommandFailure } from '#shared/command/failures.ts'
 import { OUTPUT_OPTION, printJson } from '#shared/command/output.ts'
 import { describeError } from '#shared/errors.ts'
 import { hasCode } from '#shared/process/files.ts'
+import { CONFIG_OPTION } from '../parse/config-option.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
 import { readGatewayToken } from '../start/gateway-token.ts'
 import { LOG_OPTION, processLogger } from '../start/log.ts'
@@ -53,10 +54,11 @@ export const GATEWAY_COMMANDS = [
         'Read definitions from a folder, without a control plane',
       ],
       ['raftway gateway start --files site=/srv/www', 'Let routes serve the files of a folder'],
+      ['raftway gateway start --config gateway.yaml', 'Read the options from a file'],
     ],
     positionals: {},
     sections: {
-      Options: ['name', 'group', 'label', 'data-dir', 'workers', 'plugins', 'log-level'],
+      Options: ['config', 'name', 'group', 'label', 'data-dir', 'workers', 'plugins', 'log-level'],
       'Source of definitions': [
         'control',
         'learn-members',
@@ -120,6 +122,7 @@ export const GATEWAY_COMMANDS = [
       'Metrics and traces': ['metrics'],
     },
     options: {
+      ...CONFIG_OPTION,
       ...toFlags(GATEWAY_OPTIONS),
       // Repeated, as in other commands.
       variables: { type: 'list', describe: GATEWAY_OPTIONS.variableFiles.description },
@@ -194,7 +197,7 @@ export const GATEWAY_COMMANDS = [
     examples: [
       [
         'raftway gateway reload --data-dir /var/lib/raftway-gateway',
-        'After you have installed a new version',
+        'After you have installed a new version, or changed the file of --config',
       ],
     ],
     positionals: {},

@@ -31,6 +31,7 @@ import {
 } from '../start/secret-files.ts'
 import { restartIfRemovedEarlier } from '../start/rejoin.ts'
 import { runUntilStopped } from '../start/run-until-stopped.ts'
+import { CONFIG_OPTION } from '../parse/config-option.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
 
 const START = defineCommand({
@@ -42,6 +43,7 @@ const START = defineCommand({
       'raftway server start --name n1 --peer 10.0.0.1:7401 --join 10.0.0.1:7401,10.0.0.2:7401,10.0.0.3:7401 --expect 3',
       'The same line on three machines, each with its own name and address, forms a cluster of three',
     ],
+    ['raftway server start --config server.yaml', 'Read the options from a file'],
   ],
   positionals: {},
   sections: {
@@ -70,6 +72,7 @@ const START = defineCommand({
     'Raft timing': ['tick-ms', 'heartbeat-ms', 'election-ms'],
   },
   options: {
+    ...CONFIG_OPTION,
     ...toFlags(NODE_OPTIONS),
     ...PLUGINS_OPTION,
     ...ADMIN_TOKEN_OPTION,

@@ -5,6 +5,7 @@ import { UsageError } from '#shared/command/failures.ts'
 import { findCommand, type CommandTree } from './command-tree.ts'
 import { renderHelp } from './help.ts'
 import { parseBoolean } from './plain-line.ts'
+import { variableOf } from './config-option.ts'
 
 /** The result of parsing a command line. */
 export type ParsedLine =
@@ -151,13 +152,13 @@ function forYargs(spec: OptionSpec): Options {
 function fromEnvironment(command: Command, env: Terminal['env']): Record<string, unknown> {
   const found: Record<string, unknown> = {}
   for (const [name, spec] of Object.entries(command.options)) {
-    const value = env[`RAFTWAY_${name.replaceAll('-', '_').toUpperCase()}`]
+    const value = env[variableOf(name)]
     if (value === undefined || value === '' || spec.isFlagOnly === true) continue
     found[name] =
       spec.type === 'list'
         ? value.split(',')
         : spec.type === 'boolean'
-          ? readBoolean(`RAFTWAY_${name.replaceAll('-', '_').toUpperCase()}`, value)
+          ? readBoolean(variableOf(name), value)
           : value
   }
   return found

@@ -1,4 +1,5 @@
 import type { Command, OptionSpec, Terminal } from '#shared/command/command.ts'
+import { variableOf } from './config-option.ts'
 
 /** A command and its arguments. */
 export type PlainLine = {
@@ -99,7 +100,7 @@ function fillIn(
 ): Readonly<Record<string, unknown>> | null {
   const args: Record<string, unknown> = {}
   for (const [name, spec] of Object.entries(options)) {
-    const fromEnv = env[`RAFTWAY_${name.replaceAll('-', '_').toUpperCase()}`] ?? ''
+    const fromEnv = env[variableOf(name)] ?? ''
     const flag = given.get(name)
     const variable =
       fromEnv === '' || spec.isFlagOnly === true ? undefined : readVariable(fromEnv, spec)

@@ -1,5 +1,9 @@
 import { resolve } from 'node:path'
 import type { OptionSpecs } from '#shared/command/command.ts'
+import { peekOption } from './config-option.ts'
+
+/** The variable as this process received it. `usePlugins` overwrites it. */
+export const GIVEN_PLUGINS = { RAFTWAY_PLUGINS: process.env['RAFTWAY_PLUGINS'] }
 
 /** Every command accepts it. Those that validate or use definitions list it in their help. */
 export const PLUGINS_OPTION = {
@@ -15,10 +19,8 @@ export const PLUGINS_OPTION = {
  * processes inherit the setting.
  */
 export async function usePlugins(argv: readonly string[]): Promise<void> {
-  const at = findOption(argv)
-  const word = argv[at]
-  const folder = word === '--plugins' ? argv[at + 1] : word?.slice('--plugins='.length)
-  if (folder !== undefined && folder !== '') process.env['RAFTWAY_PLUGINS'] = resolve(folder)
+  const folder = await peekOption(argv, process.env, 'plugins')
+  if (folder !== undefined) process.env['RAFTWAY_PLUGINS'] = resolve(folder)
   if (process.env['RAFTWAY_PLUGINS'])
     await (await import('#shared/plugins/custom-plugins.ts')).loadCustomPlugins()
 }

@@ -1,4 +1,5 @@
 import { availableParallelism } from 'node:os'
+import { peekOption } from '../parse/config-option.ts'
 
 /**
  * V8's options for a gateway with one worker, which it reads only when Node starts. A small young generation and one helper
@@ -20,12 +21,13 @@ export function tuneSmallHeap(): void {
 }
 
 /** Whether a command line runs a gateway with one worker. It reads no other option, so that it needs no other code. */
-export function hasOneWorker(argv: readonly string[], env: NodeJS.ProcessEnv): boolean {
+export async function hasOneWorker(
+  argv: readonly string[],
+  env: NodeJS.ProcessEnv,
+): Promise<boolean> {
   if (argv[0] === 'proxy') return true
   if (argv[0] !== 'gateway' || argv[1] !== 'start') return false
-  const at = argv.findIndex((word) => /^--workers(=|$)/.test(word))
-  const given = at === -1 ? env['RAFTWAY_WORKERS'] : (argv[at]?.split('=')[1] ?? argv[at + 1])
-  return Number(given || availableParallelism()) === 1
+  return Number((await peekOption(argv, env, 'workers')) ?? availableParallelism()) === 1
 }
 
 /**

@@ -79,6 +79,7 @@ function toOptionSpec(row: OptionRow): OptionSpec {
     type: FLAG_TYPES[row.type] ?? 'string',
     section: row.section,
     ...(choices && { choices }),
+    ...(row.type === 'list' && { isCommaSeparated: true as const }),
   }
   const usual = row.type === 'list' ? undefined : row.default
   if (usual === undefined || typeof usual === 'function')

@@ -5,6 +5,7 @@ import type { Inheritance } from '#gateway/main.ts'
 import { describeError } from '#shared/errors.ts'
 import { asObject } from '#shared/text/json.ts'
 import { VERSION } from '#shared/version.ts'
+import { GIVEN_PLUGINS } from '../parse/plugins-option.ts'
 
 /** Marks a process that a reload has started. */
 const MARK = 'RAFTWAY_RELOAD'
@@ -30,7 +31,7 @@ export type Predecessor = {
 }
 
 /**
- * Starts the program that is now installed at the path of this one, with the same options, and passes the sockets to it.
+ * Starts the program that is now installed at the path of this one, with the same command line, and passes the sockets to it.
  * Resolves when it serves. If it fails, takes too long or `signal` aborts, rejects with the reason after it has ended.
  */
 export async function startSuccessor(given: Inheritance, signal: AbortSignal): Promise<Successor> {
@@ -44,7 +45,7 @@ export async function startSuccessor(given: Inheritance, signal: AbortSignal): P
   const child = spawn(process.execPath, [...process.execArgv, ...process.argv.slice(1)], {
     stdio: [...STDIO, ...fds],
     // Under npm, a process stops when its parent does.
-    env: { ...process.env, npm_lifecycle_event: undefined, [MARK]: 'on' },
+    env: { ...process.env, ...GIVEN_PLUGINS, npm_lifecycle_event: undefined, [MARK]: 'on' },
   })
   const closed = once(child, 'close')
   const { promise, resolve, reject } = Promise.withResolvers<string>()

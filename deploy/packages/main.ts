@@ -18,10 +18,10 @@ import { PackageError, run, showStep } from './run.ts'
 import { manPages } from './man-pages.ts'
 
 /** Files that users may change, and that upgrades leave alone. From the root of the machine. */
-const OPTION_FILES = ['/etc/raftway/gateway.env', '/etc/raftway/server.env'] as const
+const OPTION_FILES = ['/etc/raftway/gateway.yaml', '/etc/raftway/server.yaml'] as const
 
-/** Only root can read the options, because a token may be among them. */
-const OPTIONS_MODE = 0o600
+/** A token may be among the options. `set-up.sh` gives each file the group of its service. */
+const OPTIONS_MODE = 0o640
 
 /** The Debian packages that the program needs: the C library, CA certificates and time zones. No shell. */
 const LIBRARIES = ['base-files', 'ca-certificates', 'libatomic1', 'libc6', 'libstdc++6', 'tzdata']
@@ -243,7 +243,7 @@ cp -a ${given.tree}/. %{buildroot}/
 %files
 %defattr(-, root, root)
 %dir /etc/raftway
-${OPTION_FILES.map((file) => `%config(noreplace) %attr(600, root, root) ${file}`).join('\n')}
+${OPTION_FILES.map((file) => `%config(noreplace) %verify(not group) %attr(640, root, root) ${file}`).join('\n')}
 /usr/bin/raftway
 /usr/lib/raftway
 /usr/lib/systemd/system/raftway-*.service
@@ -373,7 +373,7 @@ async function writeMachineFiles(
   }
   const [units, options] = [await folder('usr/lib/systemd/system'), await folder('etc/raftway')]
   for (const name of await readdir(join(ROOT, 'deploy/systemd'))) {
-    const to = name.endsWith('.env') ? options : units
+    const to = name.endsWith('.yaml') ? options : units
     await cp(join(ROOT, 'deploy/systemd', name), join(to, name))
   }
   const pages = await folder('usr/share/man/man1')

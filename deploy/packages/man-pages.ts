@@ -39,8 +39,8 @@ function mainPage(list: readonly string[], version: string): string {
     section('EXIT STATUS', escaped(codes.join(', '))),
     section(
       'FILES',
-      term('/etc/raftway/server.env', 'options of raftway-server.service'),
-      term('/etc/raftway/gateway.env', 'options of raftway-gateway.service'),
+      term('/etc/raftway/server.yaml', 'options of raftway-server.service'),
+      term('/etc/raftway/gateway.yaml', 'options of raftway-gateway.service'),
       term('/var/lib/raftway', 'data of the node'),
       term('/usr/share/doc/raftway', 'guides, examples and licences'),
     ),

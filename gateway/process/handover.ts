@@ -8,6 +8,7 @@ import type { UsageReport } from '#shared/protocols/usage-protocol.ts'
 import type { UsageReporter } from '../callers/quotas/usage-reporter.ts'
 import type { LastGoodFile } from '../config/last-good/last-good-file.ts'
 import type { Deliveries } from '../observe/delivery/deliveries.ts'
+import type { GatewaySettings } from './options.ts'
 import type { StatusServer } from './status-server.ts'
 import type { SupervisorServices } from './supervisor-services.ts'
 import type { InheritedTargets, TargetStore } from './target-store.ts'
@@ -29,10 +30,13 @@ export type Inheritance = {
   readonly targets: InheritedTargets
   /** See `Installation`. Only a gateway that follows nodes has one. */
   readonly installationId?: string | undefined
+  /** See `listFixedOptions`. */
+  readonly fixedOptions: Readonly<Record<string, string>>
 }
 
 /** The parts of a supervisor that a reload concerns. */
 type HandoverParts = {
+  readonly settings: GatewaySettings
   readonly pool: WorkerPool
   readonly status: StatusServer
   readonly targets: TargetStore
@@ -77,7 +81,8 @@ export class Handover {
     const configExpiresAtMs = this.#parts.source.configExpiresAtMs ?? null
     const { installationId } = this.#parts.source
     const state = { hasConfig, configExpiresAtMs, targets, installationId }
-    return { ports, status: status.socket, sockets, ...state }
+    const fixedOptions = listFixedOptions(this.#parts.settings)
+    return { ports, status: status.socket, sockets, fixedOptions, ...state }
   }
 
   /** Returns to the data directory, after the new process has failed and ended. */
@@ -121,6 +126,23 @@ export class Handover {
     await Promise.all([usage.moveTo(usageFileIn(directory, logger)), deliveries.moveTo(directory)])
     await services.onReload()
   }
+}
+
+/** Throws if an option differs from that of the previous process, and a reload cannot change it. */
+export function checkFixedOptions(settings: GatewaySettings, { fixedOptions }: Inheritance): void {
+  const changed = Object.entries(listFixedOptions(settings)).flatMap(([name, value]) =>
+    (fixedOptions[name] ?? value) === value ? [] : name,
+  )
+  if (changed.length > 0)
+    throw new Error(`a reload cannot change ${changed.join(', ')}: restart the gateway instead`)
+}
+
+/** The options that determine the identity, the files and the sockets that a new process takes over. */
+function listFixedOptions(settings: GatewaySettings): Inheritance['fixedOptions'] {
+  const { name, group, dataDir, workers, http, https, status, extensionPorts } = settings
+  const addresses = { http, https, status, 'the ports of extensions': extensionPorts }
+  const options = Object.entries({ name, group, 'data-dir': dataDir, workers, ...addresses })
+  return Object.fromEntries(options.map(([option, value]) => [option, JSON.stringify(value)]))
 }
 
 /** The file of unsent usage reports. */

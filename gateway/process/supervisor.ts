@@ -21,7 +21,7 @@ import { LocalPorts } from '../base/local-ports.ts'
 import { GatewayExtensions, listLocalPorts } from './extensions.ts'
 import { GatewayMonitor } from './gateway-monitor.ts'
 import { createStatusSource } from './gateway-status.ts'
-import { Handover, type Inheritance } from './handover.ts'
+import { checkFixedOptions, Handover, type Inheritance } from './handover.ts'
 import { NodeSource } from './node-source.ts'
 import type { GatewaySettings } from './options.ts'
 import { StatusServer } from './status-server.ts'
@@ -66,6 +66,7 @@ export class Supervisor {
   async start(inherited?: Inheritance): Promise<OpenPorts> {
     const { settings, logger, ownPorts, records, affinityKey, pool, pipeline, source } = this.#parts
     try {
+      if (inherited !== undefined) checkFixedOptions(settings, inherited)
       const statusPort = inherited?.status.port ?? (await this.#status.listen(settings.status))
       // Before the workers start, because they receive this list at startup.
       ownPorts.push({

@@ -14,7 +14,9 @@ export type OptionSpec = {
   readonly completes?: Completes
   /** Its heading in the help, unless `sections` of the command lists it. */
   readonly section?: string | undefined
-  /** It has no variable, because an option of nodes has the same name and another meaning. */
+  /** A `string` with values separated by commas. The file of `--config` may have a list instead. */
+  readonly isCommaSeparated?: true
+  /** It has no variable, for example because an option of nodes has the same name and another meaning. */
   readonly isFlagOnly?: true
 }
 

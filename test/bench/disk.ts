@@ -1,5 +1,5 @@
 // Measures the disk space of a node that keeps updating the same 100 definitions, with one node and then three
-// (RAFTWAY_BENCH_NODES), through the HTTP API.
+// (BENCH_NODES), through the HTTP API.
 import { randomBytes } from 'node:crypto'
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -9,18 +9,18 @@ import { printFigure } from './figures.ts'
 import { DEFAULT_RETENTION } from '#control-plane/storage/history/retention.ts'
 import { startCluster } from '../nodes/cluster.ts'
 
-const UPDATES = Number(process.env['RAFTWAY_BENCH_UPDATES'] ?? 100_000)
+const UPDATES = Number(process.env['BENCH_UPDATES'] ?? 100_000)
 const MARKS = [0.1, 0.25, 0.5, 0.75, 1].map((share) => Math.round(UPDATES * share))
 const DEFINITIONS = 100
 const CLIENTS = 256
 const PATIENCE_MS = 120_000
 const RETRY_MS = 200
 /** Random labels per definition, 63 characters each, because they do not compress. */
-const NOISE_LABELS = Number(process.env['RAFTWAY_BENCH_NOISE'] ?? 1)
+const NOISE_LABELS = Number(process.env['BENCH_NOISE'] ?? 1)
 
 /** Prints the size of a data directory as the number of updates grows. */
 export async function run(): Promise<void> {
-  const counts = (process.env['RAFTWAY_BENCH_NODES'] ?? '1,3').split(',').map(Number)
+  const counts = (process.env['BENCH_NODES'] ?? '1,3').split(',').map(Number)
   for (const nodes of counts) await measure(nodes)
 }
 
@@ -91,7 +91,7 @@ async function sendOnceMore<T>(send: () => Promise<T>): Promise<T> {
 
 /** Waits for background work: log compaction runs every second, and history compaction every minute. */
 async function settle(): Promise<void> {
-  const ms = Number(process.env['RAFTWAY_BENCH_SETTLE_MS'] ?? 3_000)
+  const ms = Number(process.env['BENCH_SETTLE_MS'] ?? 3_000)
   await new Promise((resolve) => setTimeout(resolve, ms))
 }
 

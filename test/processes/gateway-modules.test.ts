@@ -4,6 +4,7 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { ENVIRONMENT } from '#deploy/packages/main.ts'
 import { SOURCE_LAUNCHER } from './command.ts'
 import { call, Fleet } from './processes.ts'
 
@@ -16,8 +17,10 @@ registerHooks({
   },
 })`
 
-/** The packages configure a gateway through variables. These cover every type of option. */
+/** Containers configure a gateway through variables. These cover every type of option, and those that the image sets for nodes. */
 const VARIABLES = {
+  ...ENVIRONMENT,
+  RAFTWAY_SERVICE_HOST: '10.0.0.1',
   RAFTWAY_STREAM_HOST: '127.0.0.1',
   RAFTWAY_DRAIN_MS: '1000',
   RAFTWAY_ACCESS_LOG_SAMPLE: '0.5',
@@ -33,7 +36,7 @@ beforeEach(() => {
 })
 afterEach(() => fleet.close())
 
-test('an idle gateway that follows a node loads no yargs, zod or undici, and only the plugins that it uses', async () => {
+test('an idle gateway that follows a node loads no yargs, yaml, zod or undici, and only the plugins that it uses', async () => {
   await fleet.form(1)
   const node = fleet.nodes[0]?.url ?? ''
   const spec = {
@@ -54,7 +57,7 @@ test('an idle gateway that follows a node loads no yargs, zod or undici, and onl
   expect(body['items']).toMatchObject([{ labels: { zone: 'a', rack: '7' } }])
   const modules = (await readFile(join(fleet.dir, 'modules.txt'), 'utf8')).split('\n')
   expect(modules.some((url) => url.endsWith('gateway/process/worker.ts'))).toBe(true)
-  expect(modules.filter((url) => /node_modules\/(yargs|zod|undici)\//.test(url))).toEqual([])
+  expect(modules.filter((url) => /node_modules\/(yargs|yaml|zod|undici)\//.test(url))).toEqual([])
   const plugins = new Set(
     modules.flatMap((url) => /plugins\/(.+)\/setup\.ts$/.exec(url)?.[1] ?? []),
   )

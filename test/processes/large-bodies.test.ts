@@ -1,6 +1,6 @@
 // Goal: a gateway streams bodies, so its memory does not grow with their size. Method: a real gateway, and a target and
 // client that send and count bytes without storing them. The test watches the gateway's memory.
-// RAFTWAY_LARGE_BODY_BYTES sets the size: 10737418240 for 10 GiB.
+// LARGE_BODY_BYTES sets the size: 10737418240 for 10 GiB.
 // @module-tag processes
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { createServer, type IncomingMessage, type Server } from 'node:http'
@@ -13,7 +13,7 @@ import { temporaryFolder } from '../kit/folders.ts'
 import { Process } from './processes.ts'
 
 const MIB = 1024 * 1024
-const TOTAL = Number(process.env['RAFTWAY_LARGE_BODY_BYTES'] ?? 192 * MIB)
+const TOTAL = Number(process.env['LARGE_BODY_BYTES'] ?? 192 * MIB)
 const GROWTH_MAX = 30 * MIB
 const PIECE = Buffer.alloc(256 * 1024, 'x')
 const closing: (() => unknown)[] = []

@@ -48,8 +48,8 @@ test.each([
   ['gateway start --workers 2', { RAFTWAY_WORKERS: '1' }, false],
   ['gateway start --workers=10', {}, false],
   ['server start', { RAFTWAY_WORKERS: '1' }, false],
-])('"%s" with %o has one worker: %s', (line, env, isOne) => {
-  expect(hasOneWorker(line.split(' '), env)).toBe(isOne)
+])('"%s" with %o has one worker: %s', async (line, env, isOne) => {
+  expect(await hasOneWorker(line.split(' '), env)).toBe(isOne)
 })
 
 describe('one worker', () => {

@@ -3,7 +3,7 @@
 // @module-tag processes
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { readFile, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { get } from 'node:http'
 import { get as getSecurely } from 'node:https'
 import { connect } from 'node:net'
@@ -116,7 +116,7 @@ test.for([1, 2])(
     await clients.more()
     expect(await clients.stop()).toEqual([])
     expect(await listeningSockets(ports)).toEqual(sockets)
-    expect(gateway.output).not.toMatch(/"level":[45]0|Warning/)
+    expect(gateway.output).not.toMatch(/"level":"(warn|error)"|Warning/)
   },
 )
 
@@ -153,6 +153,26 @@ test('a reload runs the program that is installed now, and the old process stays
   await until('the old process ends', () => !gateway.isRunning)
   await clients.more()
   expect(await clients.stop()).toEqual([])
+})
+
+test('a reload reads the file of --config again, and fails if it cannot apply it', async () => {
+  const file = join(fleet.dir, 'gateway.yaml')
+  await mkdir(join(fleet.dir, 'empty'))
+  await writeFile(file, `plugins: ${fleet.dir}/empty`)
+  const gateway = await standalone([shop()], ['--config', file])
+
+  await writeFile(file, `https: 127.0.0.1:${await freePort()}`)
+  expect((await tryReload(gateway)).said).toContain('a reload cannot change https: restart')
+  await writeFile(file, `plugins: ${fleet.dir}/missing`)
+  expect((await tryReload(gateway)).exit).toBe(1)
+  await until('the reason', () => gateway.output.includes(`${fleet.dir}/missing`))
+
+  await writeFile(file, 'access-log: stdout')
+  await reload(gateway)
+  await until('the old process ends', () => !gateway.isRunning)
+  expect(await (await request(gateway.traffic)).body.text()).toBe('ok')
+  await until('its record', () => gateway.output.includes('"status":200'))
+  expect(gateway.output).toContain('{"level":"info",')
 })
 
 test('nodes see one connected gateway, and a revocation reaches the streams of the old process', async () => {

@@ -13,8 +13,8 @@ import { Random } from '#shared/random.ts'
 
 const commands = await loadCommands(undefined)
 const tree: CommandTree = { commands, groups: describeGroups(commands), version: '9.9.9' }
-const SEED = Number(process.env['RAFTWAY_LINES_SEED'] ?? 1)
-const LINES = Number(process.env['RAFTWAY_LINES'] ?? 300)
+const SEED = Number(process.env['TEST_LINES_SEED'] ?? 1)
+const LINES = Number(process.env['TEST_LINES'] ?? 300)
 
 const VALUES = ['a', 'x y', '7', '007', '1e3', '0x10', 'true', 'a=b', '.', 'é', '10.0.0.1:80,b']
 const ODD = ['', '-', '-1', '--', '--help', '-h', '"q"', "'q'", '`', '--no-such', '1.5', '--x=1']

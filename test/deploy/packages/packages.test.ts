@@ -163,6 +163,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
     expect((await machine.try(`${asNobody} raftway get apis`)).code).toBe(7)
     expect((await machine.try(`${asNobody} cat /var/lib/raftway/admin.token`)).code).not.toBe(0)
     expect((await machine.try(`${asNobody} cat /etc/raftway/seal.key`)).code).not.toBe(0)
+    expect((await machine.try(`${asNobody} cat /etc/raftway/gateway.yaml`)).code).not.toBe(0)
 
     // A compromised gateway cannot read the node's data or its seal key.
     const gatewayUser = (await machine.type('systemctl show -P User raftway-gateway')).trim()
@@ -174,7 +175,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
     ).toBe('')
 
     // All parts work in the sandbox of the service, the store for access records too.
-    await machine.type('echo RAFTWAY_ANALYTICS_KEEP=7d >> /etc/raftway/server.env')
+    await machine.type('echo analytics-keep: 7d >> /etc/raftway/server.yaml')
     await machine.type('systemctl restart raftway-server; raftway health --ready')
     await machine.type(`${WITH_TOKEN} raftway stats; raftway consumer create alice`)
 
@@ -189,7 +190,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
     await machine.type('apt-get remove -y raftway')
     const running = 'cat /proc/[0-9]*/cmdline | tr -d "\\0"'
     expect(await machine.type(running)).not.toContain('/usr/bin/raftway')
-    expect(await machine.type('cat /etc/raftway/server.env')).toContain('RAFTWAY_ANALYTICS_KEEP=7d')
+    expect(await machine.type('cat /etc/raftway/server.yaml')).toContain('analytics-keep: 7d')
     expect(await machine.type('ls /var/lib/raftway/admin.token')).toContain('admin.token')
   })
 
@@ -210,7 +211,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
       await machine.type(`
       mkdir end; cp /usr/lib/raftway/bin/node .; systemd-run --quiet /root/node /root/service.cjs
       echo '{"kind":"Api","name":"a","spec":{"routes":[{"path":"/"}],"upstream":{"targets":[{"url":"http://127.0.0.1:3000"}],"timeouts":{"idleMs":600000}}}}' > /srv/api.yaml
-      printf '%s\\n' RAFTWAY_DEFINITIONS=/srv/api.yaml RAFTWAY_HTTP=0.0.0.0:80 RAFTWAY_DRAIN_MS=600000 >> /etc/raftway/gateway.env
+      printf '%s\\n' 'definitions: /srv/api.yaml' 'http: 0.0.0.0:80' 'drain-ms: 600000' >> /etc/raftway/gateway.yaml
       systemctl start raftway-gateway
       curl -sf --retry 30 http://127.0.0.1/`)
       const mainPid = async () =>
@@ -253,7 +254,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
   test('data survives a purge, unless the operator opts out', async () => {
     const machine = await boot('purge', bringDeb)
     await machine.type('apt-get install -y ./raftway_1.deb')
-    await machine.type('echo RAFTWAY_ANALYTICS_KEEP=7d >> /etc/raftway/server.env')
+    await machine.type('echo analytics-keep: 7d >> /etc/raftway/server.yaml')
     await machine.type(`${WITH_TOKEN} raftway consumer create alice`)
     await machine.type('apt-get remove -y raftway; apt-get install -y ./raftway_1.deb')
     await expectAlice(machine)
@@ -283,7 +284,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
 
   async function expectAlice(machine: Machine): Promise<void> {
     expect(await machine.type(`${WITH_TOKEN} raftway get consumers`)).toContain('alice')
-    expect(await machine.type('cat /etc/raftway/server.env')).toContain('RAFTWAY_ANALYTICS_KEEP=7d')
+    expect(await machine.type('cat /etc/raftway/server.yaml')).toContain('analytics-keep: 7d')
   }
 
   test('the rpm has the same services, and starts them on request', async () => {

@@ -122,7 +122,7 @@ describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
     await type('disable --now raftway-server')
     await type('--founding')
     await copyFile(join(home('n1'), 'founding.token'), join(folder, 'founding.token'))
-    await type('RAFTWAY_EXPECT=3')
+    await type('expect: 3')
     const hasToken = (name: string) =>
       existsSync(join(machine(name).root, 'var/lib/raftway/admin.token'))
     await until('the first token', () => NODES.some(hasToken))

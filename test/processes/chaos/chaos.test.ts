@@ -1,7 +1,7 @@
 // Goal: whatever happens to nodes, links, clocks and disks, no acknowledged write is lost or reordered. Reads are linearizable,
 // watches have no gaps, and the cluster heals automatically. Method: real nodes behind relays, clients, and watchers that record what
 // they receive. A seed selects one fault after another. Then the checkers of test/checkers judge the result. SEED repeats a schedule,
-// but not its timing. RAFTWAY_CHAOS_HISTORY names a directory for the histories, one file per test. `node
+// but not its timing. CHAOS_HISTORY names a directory for the histories, one file per test. `node
 // test/checkers/check-history.ts FILE` and other tools can read them.
 // @module-tag chaos
 import { mkdirSync } from 'node:fs'
@@ -15,7 +15,7 @@ import { MACHINE_FAULTS, runRecovery } from './recovery.ts'
 import { runChaos, type ChaosOptions, type ChaosReport } from './run.ts'
 import { SmallDisk } from './small-disk.ts'
 
-const HISTORIES = process.env['RAFTWAY_CHAOS_HISTORY']
+const HISTORIES = process.env['CHAOS_HISTORY']
 /** Requires enough activity for a meaningful result. */
 const FINE = { problems: [], acknowledged: expect.toSatisfy((count: number) => count > 50) }
 

@@ -19,8 +19,8 @@ import { referenceJson, referenceMillis, referenceShown } from './reference-form
 import type { Identity } from '#gateway/callers/consumers/identity.ts'
 import { PLUGIN_FIELDS } from '#test/shared/records/access-record.ts'
 
-const SEED = Number(process.env['RAFTWAY_RECORDS_SEED'] ?? 1)
-const RECORDS = Number(process.env['RAFTWAY_RECORDS'] ?? 5_000)
+const SEED = Number(process.env['TEST_RECORDS_SEED'] ?? 1)
+const RECORDS = Number(process.env['TEST_RECORDS'] ?? 5_000)
 
 const ALPHABETS = [
   'abcdefghijklmnopqrstuvwxyz0123456789-./',

@@ -128,7 +128,7 @@ describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
       join(home('gw2'), 'raftway-secrets/founding.token'),
       join(folder, 'founding.token'),
     )
-    await type('RAFTWAY_EXPECT=3')
+    await type('expect: 3')
     const hasToken = (name: string) =>
       existsSync(join(machine(name).root, 'var/lib/raftway/admin.token'))
     await until('the first token', () => NODES.some(hasToken))

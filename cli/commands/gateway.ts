@@ -41,7 +41,7 @@ export const GATEWAY_COMMANDS = [
         'Connect to the control plane on this machine, and serve port 8080',
       ],
       [
-        'raftway gateway start --name edge1 --control http://10.0.0.1:7400,http://10.0.0.2:7400 --http 0.0.0.0:80',
+        'raftway gateway start --name edge1 --control http://10.0.0.1:7400,http://10.0.0.2:7400 --http :80',
         'Connect to either of two nodes',
       ],
       [
@@ -177,7 +177,7 @@ export const GATEWAY_COMMANDS = [
           logger,
         })
         await reloader.open(predecessor)
-        logger.info({ httpPort, httpsPort, statusPort, ...gateway.otherPorts }, 'listening')
+        logger.info({ httpPort: httpPort || null, httpsPort, statusPort, ...gateway.otherPorts }, 'listening')
         return {
           replaced: reloader.replaced,
           async stop(signal) {

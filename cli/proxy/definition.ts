@@ -1,6 +1,6 @@
 import type { Comparable } from '#shared/text/comparable.ts'
 import { UsageError } from '#shared/command/failures.ts'
-import { readHostPort } from '../start/option-values.ts'
+import { readListenAddress } from '../start/option-values.ts'
 import type { HostPort } from '#shared/process/options.ts'
 
 /** What `raftway proxy` serves, and where. */
@@ -17,7 +17,7 @@ export type ProxyPlan = {
 export function planProxy(port: string, target: string): ProxyPlan {
   if (port.includes('://'))
     throw new UsageError('the port comes first: raftway proxy 8080 http://localhost:3000')
-  const listen = readHostPort('the port', /^\d+$/.test(port) ? `127.0.0.1:${port}` : port)
+  const listen = readListenAddress('the port', /^\d+$/.test(port) ? `127.0.0.1:${port}` : port)
   const url = readTarget(target)
   if (isOwn(url) && effectivePort(url) === listen.port)
     throw new UsageError(`port ${listen.port} cannot forward requests to itself`)

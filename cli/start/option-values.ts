@@ -3,6 +3,7 @@ import {
   parseByteSize,
   parseDuration,
   parseHostPort,
+  parseListenAddress,
   flattenRows,
   type HostPort,
   type OptionRow,
@@ -65,6 +66,13 @@ export function readHostPort(option: string, text: string): HostPort {
   return parseHostPort(text) ?? malformed(option, 'HOST:PORT, such as 127.0.0.1:7400', text)
 }
 
+/** Like `readHostPort`, but also accepts `:PORT` for all interfaces. */
+export function readListenAddress(option: string, text: string): HostPort {
+  return (
+    parseListenAddress(text) ?? malformed(option, 'HOST:PORT or :PORT, such as 127.0.0.1:7400', text)
+  )
+}
+
 const FLAG_TYPES: Partial<Record<OptionRow['type'], OptionSpec['type']>> = {
   integer: 'number',
   share: 'share',
@@ -97,7 +105,7 @@ function parseValue(row: OptionRow, flag: string, given: unknown): unknown {
   if (typeof given !== 'string') return given
   if (row.type === 'list') return given.split(',').flatMap((item) => item.trim() || [])
   if (row.type === 'switch') return given === (row.choices?.[0] ?? 'on')
-  if (row.type === 'address') return readHostPort(flag, given)
+  if (row.type === 'address') return readListenAddress(flag, given)
   if (row.type === 'duration') return /^0[a-z]*$/.test(given) ? 0 : readDuration(flag, given)
   if (row.type === 'size')
     return parseByteSize(given) ?? malformed(flag, 'a size such as 64MiB', given)

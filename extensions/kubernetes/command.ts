@@ -10,7 +10,7 @@ import { backoffMs } from '#shared/backoff.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { ApiProblem, UsageError } from '#shared/command/failures.ts'
 import { describeError, describeFileError } from '#shared/errors.ts'
-import { parseHostPort } from '#shared/process/options.ts'
+import { parseListenAddress } from '#shared/process/options.ts'
 
 /** `raftway controller`. */
 export const COMMANDS = [
@@ -58,8 +58,8 @@ export const COMMANDS = [
       ])
       const addressPool = readPool(args['address-pool'] ?? '')
       const template = await readTemplate(args['gateway-template'])
-      const address = args.status === undefined ? undefined : parseHostPort(args.status)
-      if (address === null) throw new UsageError('--status must be HOST:PORT, such as 0.0.0.0:8081')
+      const address = args.status === undefined ? undefined : parseListenAddress(args.status)
+      if (address === null) throw new UsageError('--status must be HOST:PORT or :PORT, such as :8081')
       const connection = await readConnection(args.kubeconfig ?? null, terminal.env).catch(
         (error: unknown) => {
           throw new UsageError(describeError(error))

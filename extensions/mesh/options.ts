@@ -1,7 +1,7 @@
 import { isLoopbackHost } from '#shared/addresses/loopback-host.ts'
 import { isNetwork } from '#shared/addresses/networks.ts'
 import { parseSecretHost } from '#shared/definitions/secrets/secret-hosts.ts'
-import { mustBe, parseHostPort, type HostPort, type OptionTable } from '#shared/process/options.ts'
+import { mustBe, parseHostPort, parseListenAddress, type HostPort, type OptionTable } from '#shared/process/options.ts'
 
 const section = 'Service mesh'
 
@@ -11,7 +11,7 @@ export const MESH_GATEWAY_OPTIONS = {
     flag: 'mesh',
     section,
     type: 'text',
-    parse: mustBe('HOST:PORT, such as 0.0.0.0:4143', parseHostPort),
+    parse: mustBe('HOST:PORT or :PORT, such as :4143', parseListenAddress),
     description: 'HOST:PORT for calls from other gateways, over mutual TLS; default none',
   },
   advertised: {
@@ -32,7 +32,7 @@ export const MESH_GATEWAY_OPTIONS = {
     parse: mustBe(
       'HOST:PORT on loopback, such as 127.0.0.1:4140, because its clients get the identity of this gateway',
       (text) => {
-        const address = parseHostPort(text)
+        const address = parseListenAddress(text, '127.0.0.1')
         return address !== null && isLoopbackHost(address.host) ? address : null
       },
     ),

@@ -19,7 +19,10 @@ export async function sendTestRequest(
   listener: Listener | null,
 ): Promise<TestResult> {
   if (listener === null) {
-    return { type: 'failure', reason: 'it has no HTTPS listener. Use an http:// URL' }
+    const reason = line.isTls
+      ? 'it has no HTTPS listener. Use an http:// URL'
+      : 'it runs with --http off. Use an https:// URL, or another gateway'
+    return { type: 'failure', reason }
   }
   const signal = AbortSignal.timeout(TEST_REQUEST_MS_MAX)
   const startMs = performance.now()

@@ -18,8 +18,8 @@ import {
   Invalid,
   mustBe,
   nameOfHost,
-  parseHostPort,
   parseHttpUrl,
+  parseListenAddress,
   readOptions,
   flattenRows,
   type HostPort,
@@ -44,7 +44,8 @@ const RECORD_FORMAT_CHARS_MAX = 4_096
 const MIB = 1_048_576
 const NAME = /^[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?$/
 
-const parseAddress = mustBe('HOST:PORT, such as 127.0.0.1:8080', parseHostPort)
+const parseAddress = mustBe('HOST:PORT or :PORT, such as 127.0.0.1:8080', parseListenAddress)
+const parseHttpAddress = mustBe('HOST:PORT, :PORT or off, such as :8080', parseListenAddress)
 
 const OWN_OPTIONS = {
   name: {
@@ -92,8 +93,8 @@ const OWN_OPTIONS = {
   http: {
     type: 'text',
     default: '0.0.0.0:8080',
-    parse: parseAddress,
-    description: 'HOST:PORT for traffic',
+    parse: (text: string) => (text === 'off' ? null : parseHttpAddress(text)),
+    description: 'HOST:PORT for traffic, :PORT for all interfaces, or off',
   },
   https: {
     type: 'text',

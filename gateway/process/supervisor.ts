@@ -93,9 +93,9 @@ export class Supervisor {
       for (const hooks of this.#parts.extensions.hooks) hooks.onListening?.(otherPorts)
       // Until now the previous process has responded, because this one was not ready.
       if (inherited !== undefined) await this.#status.listen({ fd: inherited.status.fd })
-      const ports = { httpPort, httpsPort, statusPort }
+      const ports = { httpPort: httpPort ?? 0, httpsPort, statusPort }
       source.listening?.(ports)
-      logger.info({ ...ports, ...otherPorts, workers: pool.listening }, 'gateway is up')
+      logger.info({ ...ports, httpPort, ...otherPorts, workers: pool.listening }, 'gateway is up')
       return { ...ports, otherPorts }
     } catch (error) {
       await this.stop()
@@ -184,7 +184,7 @@ function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSe
     counts: uplink.counts,
     affinityKey: affinityKey.memory,
     denied,
-    ownPorts: [settings.http.port, settings.https?.port ?? 0, settings.status.port],
+    ownPorts: [settings.http?.port ?? 0, settings.https?.port ?? 0, settings.status.port],
     onChannel: (extension, port) => extensions.findHooks(extension)?.onChannel?.(port),
     whole: () => pipeline.whole(),
     onApplied: (applied) => pipeline.onApplied(applied),

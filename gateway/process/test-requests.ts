@@ -6,6 +6,7 @@ const BOUNDS = { silenceMs: 5_000, responseBytesMax: 16 * 1024 }
 
 /** The ports in use, for options with port 0. */
 export type GatewayPorts = {
+  /** 0 with `--http off`. */
   readonly httpPort: number
   /** Null without TLS. */
   readonly httpsPort: number | null

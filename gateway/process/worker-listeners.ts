@@ -111,7 +111,7 @@ export class WorkerListeners {
 
   /** Resolves with the ports in use. Rejects with the error of the system. */
   async listen(addresses: Addresses, isShared: boolean): Promise<Ports> {
-    const http = await this.http.listen({ ...addresses.http, isShared })
+    const http = addresses.http && (await this.http.listen({ ...addresses.http, isShared }))
     const https =
       addresses.https === null
         ? null

@@ -227,17 +227,16 @@ export class WorkerPool {
       Object.entries(extensionPorts).map(([name, { port }]) => [name, port]),
     )
     this.#inherited = inherited
-    this.#ports = { http: http.port, https: https?.port ?? null, others, ...inherited?.ports }
-    if (!(await canSharePorts(http.host))) {
+    this.#ports = { http: http?.port ?? null, https: https?.port ?? null, others, ...inherited?.ports }
+    const all = [http ?? [], https ?? [], Object.values(extensionPorts)].flat()
+    if (!(await canSharePorts(all[0]?.host ?? settings.network.streamHost))) {
       this.#isShared = false
       if (this.#workers > 1) {
         logger.warn({ workers: 1 }, 'this platform cannot share a port between threads: one worker')
       }
       this.#workers = 1
     }
-    const addresses = [http, https ?? [], Object.values(extensionPorts)]
-      .flat()
-      .filter(({ port }) => port !== 0)
+    const addresses = all.filter(({ port }) => port !== 0)
     checkPortsDiffer(addresses)
     if (inherited === undefined && !settings.sharesPort)
       for (const address of addresses) await checkPortIsFree(address)
@@ -397,7 +396,7 @@ export class WorkerPool {
     )
     const addresses = {
       others: Object.fromEntries(others),
-      http: { host: http.host, port: this.#ports.http },
+      http: http === null ? null : { host: http.host, port: this.#ports.http ?? 0 },
       https: https === null ? null : { host: https.host, port: this.#ports.https ?? 0 },
     }
     const inherited = this.#claimInherited(link.index)

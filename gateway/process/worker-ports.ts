@@ -88,8 +88,7 @@ export class WorkerPorts {
    * tried.
    */
   async open({ http, https, others = {} }: Ports, isShared: boolean): Promise<void> {
-    for (const port of [http, ...Object.values(others)]) this.#own.add(port)
-    if (https !== null) this.#own.add(https)
+    for (const port of [http, https, ...Object.values(others)]) if (port !== null) this.#own.add(port)
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#whenTried = resolve
     this.#streams.open(isShared)

@@ -50,16 +50,16 @@ export type WorkerStart = {
   readonly savedTargets?: SavedTargets
 }
 
-/** Addresses to listen on. `https` is null without TLS. `others`: those of extensions, by name. */
+/** Addresses to listen on. `http` is null with `--http off`, and `https` without TLS. `others`: those of extensions, by name. */
 export type Addresses = {
-  readonly http: Address
+  readonly http: Address | null
   readonly https: Address | null
   readonly others?: Readonly<Record<string, Address>>
 }
 
 /** The ports in use. */
 export type Ports = {
-  readonly http: number
+  readonly http: number | null
   readonly https: number | null
   readonly others?: Readonly<Record<string, number>>
 }

@@ -82,6 +82,7 @@ export async function startLocalWorker(settings: GatewaySettings, given: LocalRe
   const { calls, parts } = await supervisor.start(given)
   const ports = await calls.listen(settings, false, [])
   if (!('http' in ports)) throw new RaftwayError('INTERNAL', ports.reason)
+  if (ports.http === null) throw new RaftwayError('INVALID_REQUEST', 'a test needs an HTTP port')
   starting.move()
   return {
     port: ports.http,

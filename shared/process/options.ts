@@ -36,7 +36,7 @@ type OptionType =
       readonly choices?: readonly [string, string]
       readonly default: string
     }
-  /** `HOST:PORT` on the command line. */
+  /** An address to listen on: `HOST:PORT` or `:PORT` on the command line. */
   | { readonly type: 'address'; readonly default: string }
   /** A `boolean` is a flag without a value. `pairs` is a repeatable `KEY=VALUE`. */
   | {
@@ -246,6 +246,11 @@ export function parseHostPort(text: string): HostPort | null {
   const parts = /^(?:\[([0-9a-fA-F:.]+)\]|([^:[\]\s/]+)):(\d{1,5})$/.exec(text)
   const port = Number(parts?.[3] ?? Number.NaN)
   return parts !== null && port <= 65_535 ? { host: parts[1] ?? parts[2] ?? '', port } : null
+}
+
+/** Like `parseHostPort`, for an address to listen on. `:PORT` means `host`, by default all interfaces. */
+export function parseListenAddress(text: string, host = '0.0.0.0'): HostPort | null {
+  return parseHostPort(text.startsWith(':') ? host + text : text)
 }
 
 /** Parses an http:// or https:// URL without a fragment. Returns null for anything else. */

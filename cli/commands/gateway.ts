@@ -56,7 +56,7 @@ export const GATEWAY_COMMANDS = [
     ],
     positionals: {},
     sections: {
-      Options: ['name', 'group', 'label', 'data-dir', 'workers', 'plugins', 'log-level'],
+      Options: ['name', 'group', 'app', 'label', 'data-dir', 'workers', 'plugins', 'log-level'],
       'Source of definitions': [
         'control',
         'learn-members',

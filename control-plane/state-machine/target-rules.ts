@@ -1,4 +1,5 @@
 import type { Definition } from '#shared/definitions/kinds.ts'
+import { APP } from '#shared/definitions/upstreams/application.ts'
 import { namedTargets, type NamedTarget } from '#shared/definitions/named-targets.ts'
 import { isInScope } from '#shared/definitions/token-scope.ts'
 import { compileTargets, parseDestination } from '#shared/addresses/destinations.ts'
@@ -42,6 +43,10 @@ export function* targetIssues(
       return `discovers targets that may be outside ${NOT_LISTED}: list them in \`targets\`, or have an admin write an Upstream for you`
     if (target.type === 'upstream') {
       const { name } = target
+      if (name === APP)
+        return targets === undefined || targets.includes(APP)
+          ? null
+          : `uses the application of a sidecar, but "${APP}" is not among ${NOT_LISTED}: ${REMEDY}`
       if (!usable.has(name)) usable.set(name, mayUse(name))
       return usable.get(name)
         ? null

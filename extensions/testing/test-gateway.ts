@@ -6,6 +6,7 @@ import type { GatewaySettings } from '#gateway/process/options.ts'
 import type { AssembledWorker } from '#gateway/process/worker.ts'
 import { loadPluginCode, mentionedPlugins } from '#gateway/request/phases/code.ts'
 import type { TestRequest } from '#sdk/callers/test-credentials.ts'
+import { APP_PLACEHOLDER_URL } from '#shared/definitions/upstreams/application.ts'
 import { LocalSupervisor, readTestOptions } from '#sdk/testing/local-worker.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { withRevision } from '#shared/definitions/parse.ts'
@@ -93,7 +94,7 @@ export async function runSuite(
   const clock = { nowMs: Date.now() - (Date.now() % MINUTE_MS), waitedMs: 0 }
 
   await using running = new AsyncDisposableStack()
-  const settings = readTestOptions({ group, network: { trustedProxies }, limitCounters: 16_384 })
+  const settings = readTestOptions({ group, app: APP_PLACEHOLDER_URL, network: { trustedProxies }, limitCounters: 16_384 })
   const supervisor = new LocalSupervisor({
     ...settings,
     pluginOptions: { ...settings.pluginOptions, ...pluginOptions },

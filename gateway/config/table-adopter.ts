@@ -1,7 +1,7 @@
 import { definitionKey, type DefinitionChange } from '#shared/changes.ts'
 import { describeError } from '#shared/errors.ts'
 import { QUARANTINED_MAX } from '#shared/limits.ts'
-import { adoptChanges, type AdoptionResult } from '#shared/routing/table.ts'
+import { adoptChanges, emptyTableFor, type AdoptionResult } from '#shared/routing/table.ts'
 import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { LiveUpstreams } from '../upstream/live-upstreams.ts'
 import type { CurrentTable } from '../base/current-table.ts'
@@ -17,7 +17,9 @@ export class TableAdopter {
   /** Key → why a definition could not be parsed or compiled at all. */
   readonly #unusable = new Map<string, QuarantinedDefinition>()
 
-  constructor(current: CurrentTable, upstreams: LiveUpstreams) {
+  /** `app`: the URL for `upstream: app`. Without one, definitions that use it are quarantined. */
+  constructor(current: CurrentTable, upstreams: LiveUpstreams, app: string | null = null) {
+    current.table = emptyTableFor(app)
     this.#current = current
     this.#upstreams = upstreams
   }

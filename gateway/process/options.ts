@@ -149,6 +149,11 @@ const OWN_OPTIONS = {
     description:
       'environment variables that replace ${NAME} in the files of --definitions, and override --variables: NAME,NAME',
   },
+  app: {
+    type: 'text',
+    parse: mustBe('a port, or a URL without a path, such as 3000 or http://10.0.0.7:3000', parseApp),
+    description: 'port on loopback, or URL, of the application that `upstream: app` refers to',
+  },
   readyCheck: {
     type: 'text',
     parse: mustBe(
@@ -156,7 +161,7 @@ const OWN_OPTIONS = {
       isCheckUrl,
     ),
     description:
-      'for a sidecar: /readyz also checks the application at this http:// URL or tcp://HOST:PORT',
+      'the gateway is ready only while this http:// URL or tcp://HOST:PORT responds; default the port of --app',
   },
   forgetAfterMs: {
     flag: 'forget-after',
@@ -371,6 +376,7 @@ export function readGatewayOptions(options: GatewayOptions): GatewaySettings {
   const destination = { path: to === 'stdout' ? null : to, bytesMax, kept }
   return {
     ...read,
+    readyCheck: read.readyCheck ?? (read.app && toTcpUrl(read.app)),
     token: options.token ?? null,
     tokenFile: options.tokenFile ?? null,
     ca: options.ca ?? null,
@@ -461,6 +467,16 @@ function parseDefinitionsLocation(text: string): string | Invalid {
 function parseOrigin(text: string): string | null {
   const url = parseHttpUrl(text.includes('://') ? text : `http://${text}`)
   return url?.pathname === '/' && url.search === '' ? url.origin : null
+}
+
+function parseApp(text: string): string | null {
+  const origin = parseOrigin(text.replace(/^:?(?=\d+$)/, '127.0.0.1:'))
+  return origin?.endsWith(':0') === true ? null : origin
+}
+
+function toTcpUrl(origin: string): string {
+  const { hostname, port, protocol } = new URL(origin)
+  return `tcp://${hostname}:${port || (protocol === 'https:' ? 443 : 80)}`
 }
 
 function isCheckUrl(text: string): boolean {

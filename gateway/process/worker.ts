@@ -178,7 +178,7 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>, given: Rep
   const sources = extensions.services.findAll('targetSources')
   const dialing = { ...shared, ...reportTargetsTo(supervisor), deadlines, guard, sources }
   const { connections, upstreams } = openUpstreams({ ...dialing, zone: settings.zone })
-  const adopter = new TableAdopter(current, upstreams)
+  const adopter = new TableAdopter(current, upstreams, settings.app)
 
   const counts = new WorkerCounts(start, supervisor, {
     ...clocks,

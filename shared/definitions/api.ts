@@ -292,7 +292,7 @@ export const apiSpecSchema = z
       ),
     upstream: upstreamSchema
       .optional()
-      .describe('The name of an Upstream, or its spec. Required unless every route has its own.'),
+      .describe('The name of an Upstream, its spec, or `app` for the application of the sidecar. Required unless every route has its own.'),
     https: z
       .enum(['optional', 'redirect'])
       .optional()

@@ -1,5 +1,6 @@
 import { withParsedSpec } from '../plugins/custom-kinds.ts'
 import { listExtensionKinds } from '../registry.ts'
+import { APP } from './upstreams/application.ts'
 import { ISSUER_SECRETS } from './certificate-issuers.ts'
 import type { KindRules, KindSpec, Specs, Subscription } from './kind-spec.ts'
 import type { RevocationSpec, TokenSpec } from './consumers/access.ts'
@@ -29,6 +30,7 @@ export const CORE_KINDS = {
   Upstream: {
     plural: 'upstreams',
     summary: 'A named group of targets that APIs send requests to.',
+    reservedNames: [APP],
   },
   Defaults: {
     plural: 'defaults',

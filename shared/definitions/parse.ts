@@ -83,8 +83,10 @@ function* parseBounded(
     const found = yield* documentIssues(spec, join(at, 'spec'))
     issues.push(...found.slice(0, ISSUES_MAX - issues.length))
     const { reservedNames, onlyName }: KindSpec = KINDS[kind]
-    if (reservedNames?.includes(String(given['name'])) === true)
-      issues.push({ path: join(at, 'name'), message: 'is reserved: choose another name' })
+    if (reservedNames?.includes(String(given['name'])) === true) {
+      const use = kind === 'Upstream' ? ' for the application of a sidecar' : ''
+      issues.push({ path: join(at, 'name'), message: `is reserved${use}: choose another name` })
+    }
     if (onlyName !== undefined && given['name'] !== undefined && given['name'] !== onlyName) {
       const message = `must be "${onlyName}": there is one ${kind} for all APIs`
       issues.push({ path: join(at, 'name'), message })

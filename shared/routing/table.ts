@@ -4,6 +4,7 @@ import { applyChanges } from './compile/apply.ts'
 import { NO_DEFAULTS } from './compile/compile-defaults.ts'
 import {
   allUpstreams,
+  applicationAt,
   findApi,
   upstreamAt,
   upstreamSpecAt,
@@ -22,6 +23,7 @@ export const EMPTY_TABLE: RoutingTable = {
   defaults: NO_DEFAULTS,
   apis: null,
   upstreams: null,
+  application: applicationAt(),
   users: null,
   listeners: new Map(),
   streams: new Map(),
@@ -29,6 +31,11 @@ export const EMPTY_TABLE: RoutingTable = {
   pending: null,
   upstreamMemo: new Map(),
   hostMemo: new Map(),
+}
+
+/** Returns the empty table of a gateway whose application has this URL. Null: it has none. */
+export function emptyTableFor(app: string | null): RoutingTable {
+  return { ...EMPTY_TABLE, application: app === null ? null : applicationAt(app), upstreamMemo: new Map() }
 }
 
 /**

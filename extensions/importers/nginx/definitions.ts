@@ -1,5 +1,6 @@
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
+import { APP } from '#shared/definitions/upstreams/application.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { Names } from '../parts/names.ts'
 import { reachableRoutes } from '../parts/reachable-routes.ts'
@@ -35,7 +36,7 @@ function sharedUpstreams(drafts: readonly DraftApi[]): readonly NamedUpstream[] 
   const all = drafts.map(({ routes }) =>
     different(routes.flatMap(({ upstream }) => upstream ?? [])),
   )
-  const names = new Names()
+  const names = new Names([APP])
   return different(all.flat())
     .filter(({ spec }) => {
       const users = all.filter((list) => list.some((other) => same(other.spec, spec)))

@@ -2,9 +2,13 @@ import { NAME_CHARS_MAX } from '#shared/limits.ts'
 
 /** Assigns valid, unique names to the definitions of one kind. */
 export class Names {
-  readonly #taken = new Set<string>()
+  readonly #taken: Set<string>
   /** The next number for each name. Thousands of keys may want the same one. */
   readonly #counts = new Map<string, number>()
+
+  constructor(reserved: readonly string[] = []) {
+    this.#taken = new Set(reserved)
+  }
 
   /**
    * Returns `wanted` in lower case, with `-` for characters that names cannot have. A name that is taken gets a number.

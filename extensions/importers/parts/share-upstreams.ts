@@ -1,4 +1,5 @@
 import type { ApiSpec } from '#shared/definitions/api.ts'
+import { APP } from '#shared/definitions/upstreams/application.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import type { ImportedDefinition } from '../source.ts'
 import { Names } from './names.ts'
@@ -22,7 +23,7 @@ export function shareUpstreams(
       return upstream
     })
   }
-  const names = new Names()
+  const names = new Names([APP])
   const shared = new Map<string, string>()
   const upstreams = Array.from(uses).flatMap(([key, { spec, count }]): ImportedDefinition[] => {
     const own = nameOf(spec)

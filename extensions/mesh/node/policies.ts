@@ -1,6 +1,7 @@
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { ConfigChange } from '#shared/definitions/config-watch.ts'
 import type { Definition, DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
+import { APP, applicationUpstream } from '#shared/definitions/upstreams/application.ts'
 import { listUpstreamLocations } from '#shared/definitions/upstreams/upstream-locations.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import { ALL_GROUPS, DEFAULT_GROUP, unionOfGroups } from '#shared/groups.ts'
@@ -70,7 +71,7 @@ export function findLongestTimeoutMs(spec: ApiSpec, find: Find, depth = 0): numb
   ]
   const ofUpstreams = upstreams.map((given) => {
     const named = typeof given === 'string' ? find('Upstream', given) : undefined
-    const upstream = named?.kind === 'Upstream' ? named.spec : given
+    const upstream = named?.kind === 'Upstream' ? named.spec : given === APP ? applicationUpstream() : given
     if (typeof upstream !== 'object') return 0
     const called = upstream.api === undefined ? undefined : find('Api', upstream.api)
     if (called?.kind === 'Api' && depth < API_CALLS_MAX)

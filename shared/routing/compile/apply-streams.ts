@@ -1,4 +1,5 @@
 import { definitionKey } from '../../changes.ts'
+import { APP } from '../../definitions/upstreams/application.ts'
 import { ISSUES_MAX, QUARANTINE_REASON_CHARS_MAX, SUGGESTION_NAMES_MAX } from '../../limits.ts'
 import { upstreamAt, type QuarantinedChange, type RoutingTable, type TableDraft } from './draft.ts'
 import {
@@ -147,6 +148,8 @@ function others(byPort: StreamsByPort, stream: CompiledStream): readonly Compile
 
 /** A suggestion to append to the message about a missing Upstream. Empty if there is none. */
 export function guessUpstream(table: RoutingTable, name: string): string {
+  if (name === APP)
+    return ': this gateway has no application. Start it with --app PORT, or remove its group from spec.groups'
   const prefix = definitionKey('Upstream', '')
   const known: string[] = []
   for (const { key } of iterateValues(table.upstreams)) {

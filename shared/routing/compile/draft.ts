@@ -2,6 +2,7 @@ import { findAccessList } from '../../definitions/access-lists.ts'
 import { definitionKey, splitKey } from '../../changes.ts'
 import type { ApiSpec } from '../../definitions/api.ts'
 import type { PlanSpec } from '../../definitions/consumers/plan.ts'
+import { APP_KEY, applicationUpstream } from '../../definitions/upstreams/application.ts'
 import type { UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
 import { hashText } from '../bytes.ts'
 import { hostsServed, type CompiledApi, type InlineUpstream } from './compile-api.ts'
@@ -51,6 +52,8 @@ export type RoutingTable = {
   readonly apis: HashMap<CompiledApi>
   /** Named Upstreams, by key. Inline upstreams are in their APIs. */
   readonly upstreams: HashMap<CompiledUpstream>
+  /** What `upstream: app` means. Null on a gateway without an application. */
+  readonly application: InlineUpstream | null
   /** By name of an Upstream, or by key of an internal API. */
   readonly users: HashMap<Users>
   /** By name. The map is replaced when a Listener changes, and only then. */
@@ -90,11 +93,17 @@ function findUpstream(
   table: RoutingTable,
   key: string,
 ): CompiledUpstream | InlineUpstream | undefined {
+  if (key === APP_KEY) return table.application ?? undefined
   const { kind, name } = splitKey(key)
   const isMeant = (upstream: { readonly key: string }): boolean => upstream.key === key
   if (kind === 'Api') return findApi(table, name)?.upstreams.find(isMeant)
   if (kind === 'Stream') return table.streams.get(name)?.inlines.find(isMeant)
   return find(table.upstreams, hashText(key), isMeant)
+}
+
+/** Returns the `application` of a table. */
+export function applicationAt(url?: string): InlineUpstream {
+  return { key: APP_KEY, spec: applicationUpstream(url), compiled: null }
 }
 
 function compiledInline(inline: InlineUpstream): CompiledUpstream {

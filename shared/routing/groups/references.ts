@@ -11,6 +11,7 @@ import { listUpstreamReferences } from '../compile/compile-api.ts'
 import { inheritedPlugins, mergePlugins } from '../compile/compile-plugins.ts'
 import { upstreamsOfPlugins } from '../compile/plugin-rules.ts'
 import { DEFAULT_GROUP } from '../../groups.ts'
+import { APP } from '../../definitions/upstreams/application.ts'
 import { placesOfStream } from '../../definitions/upstreams/upstream-locations.ts'
 
 /** The key that stands for all Consumers. A group that needs it receives the Consumers and Plans that allow the group. */
@@ -62,7 +63,7 @@ export function referencedKeys(definition: DefinitionInput): string[] {
 export function calledKeys({ kind, spec }: DefinitionInput): string[] {
   const keys: string[] = []
   const add = (upstreams: readonly { readonly upstream: string }[]): void => {
-    for (const { upstream } of upstreams) keys.push(definitionKey('Upstream', upstream))
+    for (const { upstream } of upstreams) if (upstream !== APP) keys.push(definitionKey('Upstream', upstream))
   }
   if (kind === 'Stream') {
     for (const { upstream } of placesOfStream(spec))

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { hasOneWorker, restartLight } from '#cli/start/one-worker.ts'
+import { makeFilesPrivate } from '#cli/start/umask.ts'
 
 /** npm's lifecycle events that mean npm runs this command directly. */
 const RUN_BY_NPM = new Set(['npx', 'start'])
@@ -15,7 +16,7 @@ const isOneWorker = hasOneWorker(argv, process.env)
 if (isOneWorker) restartLight()
 followParent()
 // Everything that a command writes may hold secrets: data, keys, logs. So files are private by default.
-process.umask(process.umask() | 0o077)
+makeFilesPrivate()
 // These load only now, because a restart would load them twice.
 await import('./modules.ts')
 const { runCommandLine } = await import('#cli/run.ts')

@@ -11,7 +11,7 @@ import { EXIT, toExitCode, type ExitCode } from '#shared/command/exit-codes.ts'
 import { ApiProblem, CommandFailure, InvalidInput, UsageError } from '#shared/command/failures.ts'
 import { withoutOverruled } from './contexts/precedence.ts'
 import { usePlugins, withoutPluginsOption } from './parse/plugins-option.ts'
-import { readPlainLine } from './parse/plain-line.ts'
+import { readPlainLine, type PlainLine } from './parse/plain-line.ts'
 import { exitCodeOfEnd } from './start/run-until-stopped.ts'
 import { VERSION } from '#shared/version.ts'
 
@@ -20,18 +20,24 @@ const COMPLETE = '--get-completions'
 
 /** Runs one command line (without node and script) and returns its exit code. Failures are printed, never thrown. */
 export async function runCommandLine(
-  argv: readonly string[],
+  line: readonly string[],
   terminal: Terminal,
 ): Promise<ExitCode> {
+  const dashes = line.includes('--') ? line.indexOf('--') : line.length
   let commands: readonly Command[]
   try {
-    await usePlugins(argv)
-    commands = await loadCommands(argv[argv[0] === COMPLETE && argv.length > 2 ? 1 : 0])
+    await usePlugins(line.slice(0, dashes))
+    commands = await loadCommands(line[line[0] === COMPLETE && line.length > 2 ? 1 : 0])
   } catch (error) {
     // The user's own plugins may fail to load.
     return report(error, '', terminal)
   }
   const tree: CommandTree = { commands, groups: describeGroups(commands), version: VERSION }
+  // The words after `--` may belong to another program.
+  const runsProgram = findCommand(line, tree)?.usage.includes('[-- ') === true
+  const argv = runsProgram ? line.slice(0, dashes) : line
+  const run = ({ command, args }: PlainLine): Promise<ExitCode> =>
+    command.run(runsProgram ? { ...args, '--': line.slice(dashes + 1) } : args, terminal)
   if (argv[0] === COMPLETE) {
     // Loaded on demand, because completion needs the schemas of all kinds.
     const { completeWords } = await import('./parse/complete.ts')
@@ -44,10 +50,10 @@ export async function runCommandLine(
     const rest = withoutPluginsOption(argv)
     const words = findCommand(rest, tree)?.options['plugins'] === undefined ? rest : argv
     const plain = readPlainLine(words, env, commands)
-    if (plain !== null) return await plain.command.run(plain.args, terminal)
+    if (plain !== null) return await run(plain)
     const { parseArguments } = await import('./parse/parser.ts')
     const requested = await parseArguments({ argv: words, env }, tree)
-    if (requested.type === 'run') return await requested.command.run(requested.args, terminal)
+    if (requested.type === 'run') return await run(requested)
     terminal.out(requested.text)
     return EXIT.ok
   } catch (error) {

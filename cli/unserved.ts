@@ -2,6 +2,7 @@ import type { Gateway } from '#shared/api/gateways.ts'
 import type { Terminal } from '#shared/command/command.ts'
 import { ApiProblem } from '#shared/command/failures.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { APP } from '#shared/definitions/upstreams/application.ts'
 import { ALL_GROUPS, DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
 import { catalog } from '#shared/plugins/catalog.ts'
 import { listLacking, listUsedPlugins } from '#shared/plugins/plugin-uses.ts'
@@ -101,9 +102,13 @@ function findWithoutGateway(
     if (groups === null || present.some((group) => hasGroup(groups, group))) return []
     const reason =
       groups.length === 1 ? `group ${groups[0]} has` : `groups ${groups.join(', ')} have`
+    const isOfSidecar = definition.kind === 'Api' && definition.spec.upstream === APP
+    const start = isOfSidecar
+      ? `run "raftway sidecar ${groups[0]} --app PORT"`
+      : `start a gateway with --group ${groups[0]}`
     return {
       problem: `${definition.kind}/${definition.name} is not served, because the ${reason} no gateway`,
-      remedy: `Check spec.groups, or start a gateway with --group ${groups[0]}`,
+      remedy: `Check spec.groups, or ${start}`,
     }
   })
 }

@@ -1,7 +1,8 @@
-# Only gateways started with `--group stock` receive this API: the sidecars of one application.
+# Only the sidecars of the service stock receive this API: raftway sidecar stock --app 9000
 kind: Api
 name: stock-sidecar
 spec:
   groups: [stock]
-  routes: [{ path: /stock/ }]
-  upstream: http://127.0.0.1:9000
+  callers: [web]
+  routes: [{ path: / }]
+  upstream: app

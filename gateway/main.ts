@@ -16,6 +16,10 @@ const ONE_WORKER_REST_MS = 30_000
 export type RunningGateway = OpenPorts & {
   /** Reports that the gateway is not ready, and resolves after `stopDelayMs`. It keeps serving, and `stop` then does not wait again. */
   announceStop(): Promise<void>
+  /** Like `announceStop`. Then it closes its ports and finishes their requests, but the outbound port keeps working. */
+  drainClients(): Promise<void>
+  /** Returns why the application cannot make calls yet, or null. */
+  findUnready(): string | null
   /** Keeps serving for `stopDelayMs`. Then it stops accepting, finishes requests within `drainMs`, and releases everything. */
   stop(endless?: EndlessStreams): Promise<void>
   /** For a reload. */
@@ -50,6 +54,8 @@ export async function startGateway(
   return {
     handover: supervisor.handover,
     announceStop: () => supervisor.announceStop(),
+    drainClients: () => supervisor.drainClients(),
+    findUnready: () => supervisor.findUnready(),
     async stop(endless) {
       stopSettling()
       if (!supervisor.handover.isComplete) await supervisor.announceStop()

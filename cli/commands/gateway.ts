@@ -1,11 +1,13 @@
 import { resolve } from 'node:path'
+import type { RunningGateway } from '#gateway/main.ts'
 import { GATEWAY_OPTIONS } from '#gateway/process/options.ts'
 import { nameOfHost } from '#shared/process/options.ts'
-import { defineCommand } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
+import { defineCommand, type ArgumentsOf, type Terminal } from '#shared/command/command.ts'
+import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
 import { CommandFailure } from '#shared/command/failures.ts'
 import { OUTPUT_OPTION, printJson } from '#shared/command/output.ts'
 import { describeError } from '#shared/errors.ts'
+import type { Logger } from '#shared/logger.ts'
 import { hasCode } from '#shared/process/files.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
 import { readGatewayToken } from '../start/gateway-token.ts'
@@ -13,7 +15,7 @@ import { LOG_OPTION, processLogger } from '../start/log.ts'
 import { toFlags, readFlags, refuseOptions } from '../start/option-values.ts'
 import { sendToGateway } from '../start/reload-socket.ts'
 import { Reloader } from '../start/reloader.ts'
-import { runUntilStopped } from '../start/run-until-stopped.ts'
+import { runUntilStopped, type RunningServer } from '../start/run-until-stopped.ts'
 import { readSealKeyOption, warnOfReaders, GATEWAY_SEAL_KEY_OPTION } from '../start/secret-files.ts'
 import { findPredecessor } from '../start/successor.ts'
 import { readToken, TOKEN_OPTIONS, resolveTokenFile } from '../token-option.ts'
@@ -29,6 +31,100 @@ const DATA_DIR_OPTION = {
     describe: 'data directory of the gateway',
   },
 } as const
+
+/** The headings in the help of the commands that run a gateway. */
+export const START_SECTIONS = {
+  Options: ['name', 'group', 'app', 'label', 'data-dir', 'workers', 'plugins', 'log-level'],
+  'Source of definitions': [
+    'control',
+    'learn-members',
+    'token',
+    'token-file',
+    'ca',
+    'definitions',
+    'variables',
+    'env',
+    'seal-key',
+  ],
+  Listeners: [
+    'http',
+    'https',
+    'https-certificate',
+    'http2',
+    'status',
+    'status-hosts',
+    'listener-ports',
+    'stream-ports',
+    'stream-host',
+  ],
+  'Behind a load balancer': ['trusted-proxies', 'client-address-from', 'proxy-protocol'],
+  'Readiness and shutdown': [
+    'ready-check',
+    'forget-after',
+    'stop-delay',
+    'drain-ms',
+    'route-drain-ms',
+    'share-port',
+  ],
+  'Limits on clients': [
+    'client-head-ms',
+    'client-idle-ms',
+    'client-body-rate',
+    'client-keep-alive-ms',
+    'client-requests',
+    'client-connections',
+    'client-address-connections',
+    'client-head-bytes',
+    'client-head-fields',
+    'client-target-bytes',
+  ],
+  'Rate limits and overload': ['limit-counters', 'shed-late-ms'],
+  'What definitions may access': [
+    'deny-targets',
+    'allow-files',
+    'allow-sockets',
+    'files',
+    'aws-hosts',
+  ],
+  'Access log': [
+    'access-log',
+    'access-log-format',
+    'access-log-query',
+    'access-log-sample',
+    'access-log-max-size',
+    'access-log-keep',
+    'records-disk-mib',
+  ],
+  'Metrics and traces': ['metrics'],
+}
+
+/** The options of the commands that run a gateway. */
+export const START_OPTIONS = {
+  ...toFlags(GATEWAY_OPTIONS),
+  // Repeated, as in other commands.
+  variables: { type: 'list', describe: GATEWAY_OPTIONS.variableFiles.description },
+  ...TOKEN_OPTIONS,
+  ca: {
+    type: 'string',
+    describe:
+      'PEM file with the CAs to trust for https; default: the CA pinned by the token, or the system CAs',
+  },
+  ...PLUGINS_OPTION,
+  ...GATEWAY_SEAL_KEY_OPTION,
+  ...LOG_OPTION,
+} as const
+
+/** What a command adds to the gateway that it runs. */
+type Additions = {
+  /** Called when the gateway listens. Its result takes the place of `server`. */
+  readonly extend?: (
+    server: RunningServer,
+    gateway: RunningGateway,
+    logger: Logger,
+  ) => Promise<RunningServer>
+  /** Why `gateway reload` is refused, with the remedy. */
+  readonly refusal?: string | undefined
+}
 
 /** `raftway gateway start` runs a gateway in this process. The other commands reach it through its data directory. */
 export const GATEWAY_COMMANDS = [
@@ -55,138 +151,9 @@ export const GATEWAY_COMMANDS = [
       ['raftway gateway start --files site=/srv/www', 'Let routes serve the files of a folder'],
     ],
     positionals: {},
-    sections: {
-      Options: ['name', 'group', 'app', 'label', 'data-dir', 'workers', 'plugins', 'log-level'],
-      'Source of definitions': [
-        'control',
-        'learn-members',
-        'token',
-        'token-file',
-        'ca',
-        'definitions',
-        'variables',
-        'env',
-        'seal-key',
-      ],
-      Listeners: [
-        'http',
-        'https',
-        'https-certificate',
-        'http2',
-        'status',
-        'status-hosts',
-        'listener-ports',
-        'stream-ports',
-        'stream-host',
-      ],
-      'Behind a load balancer': ['trusted-proxies', 'client-address-from', 'proxy-protocol'],
-      'Readiness and shutdown': [
-        'ready-check',
-        'forget-after',
-        'stop-delay',
-        'drain-ms',
-        'route-drain-ms',
-        'share-port',
-      ],
-      'Limits on clients': [
-        'client-head-ms',
-        'client-idle-ms',
-        'client-body-rate',
-        'client-keep-alive-ms',
-        'client-requests',
-        'client-connections',
-        'client-address-connections',
-        'client-head-bytes',
-        'client-head-fields',
-        'client-target-bytes',
-      ],
-      'Rate limits and overload': ['limit-counters', 'shed-late-ms'],
-      'What definitions may access': [
-        'deny-targets',
-        'allow-files',
-        'allow-sockets',
-        'files',
-        'aws-hosts',
-      ],
-      'Access log': [
-        'access-log',
-        'access-log-format',
-        'access-log-query',
-        'access-log-sample',
-        'access-log-max-size',
-        'access-log-keep',
-        'records-disk-mib',
-      ],
-      'Metrics and traces': ['metrics'],
-    },
-    options: {
-      ...toFlags(GATEWAY_OPTIONS),
-      // Repeated, as in other commands.
-      variables: { type: 'list', describe: GATEWAY_OPTIONS.variableFiles.description },
-      ...TOKEN_OPTIONS,
-      ca: {
-        type: 'string',
-        describe:
-          'PEM file with the CAs to trust for https; default: the CA pinned by the token, or the system CAs',
-      },
-      ...PLUGINS_OPTION,
-      ...GATEWAY_SEAL_KEY_OPTION,
-      ...LOG_OPTION,
-    },
-    run: async (args, terminal) => {
-      const given = readFlags(GATEWAY_OPTIONS, args)
-      const logger = processLogger(args['log-level'], { gateway: given.name ?? nameOfHost() })
-      const dataDir = given.dataDir ?? GATEWAY_OPTIONS.dataDir.default
-      const predecessor = await findPredecessor()
-      const options = {
-        // A pod that is gone never returns under its name.
-        ...('KUBERNETES_SERVICE_HOST' in terminal.env && { forgetAfterMs: POD_FORGOTTEN_MS }),
-        ...given,
-        controlUrls:
-          given.controlUrls ??
-          (given.definitionSource || given.localControlUrls ? [] : ['http://127.0.0.1:7400']),
-        // A reload must not replace a gateway that has a token with one that has none.
-        token: await (predecessor === null
-          ? readGatewayToken(args, dataDir, logger)
-          : readToken(args)),
-        tokenFile: resolveTokenFile(args),
-        ca: args.ca === undefined ? null : await readCaFile(args.ca),
-        sealKeys: await readSealKeyOption(args['seal-key'], terminal.env),
-      }
-      const { RAFTWAY_SEAL_KEY_FILE: sealKeyFile } = terminal.env
-      await warnOfReaders(
-        [args['seal-key'] ?? sealKeyFile, args.token ?? args['token-file']],
-        logger,
-      )
-      const { startGateway } = await import('#gateway/main.ts')
-      return runUntilStopped(terminal, logger, async () => {
-        const gateway = await startGateway(options, logger, predecessor?.inheritance)
-          .catch(refuseOptions(GATEWAY_OPTIONS))
-          .catch(async (error: unknown) => {
-            await predecessor?.report(describeError(error))
-            throw error
-          })
-        const hasLogFile = !['off', 'stdout'].includes(given.records?.to ?? 'off')
-        if (hasLogFile) terminal.onHangUp(() => gateway.reopenRecords())
-        const { handover, httpPort, httpsPort, statusPort } = gateway
-        const reloader = new Reloader({
-          handover,
-          announceStop: () => gateway.announceStop(),
-          dataDir,
-          env: terminal.env,
-          logger,
-        })
-        await reloader.open(predecessor)
-        logger.info({ httpPort: httpPort || null, httpsPort, statusPort, ...gateway.otherPorts }, 'listening')
-        return {
-          replaced: reloader.replaced,
-          async stop(signal) {
-            await reloader.close()
-            await gateway.stop(signal === 'SIGINT' ? 'close' : 'drain')
-          },
-        }
-      })
-    },
+    sections: START_SECTIONS,
+    options: START_OPTIONS,
+    run: (args, terminal) => runGateway(args, terminal),
   }),
   defineCommand({
     usage: 'gateway reload',
@@ -225,6 +192,66 @@ export const GATEWAY_COMMANDS = [
     },
   }),
 ]
+
+/** Runs a gateway in this process until it is stopped. */
+export async function runGateway(
+  args: ArgumentsOf<typeof START_OPTIONS>,
+  terminal: Terminal,
+  { extend, refusal }: Additions = {},
+): Promise<ExitCode> {
+  const given = readFlags(GATEWAY_OPTIONS, args)
+  const logger = processLogger(args['log-level'], { gateway: given.name ?? nameOfHost() })
+  const dataDir = given.dataDir ?? GATEWAY_OPTIONS.dataDir.default
+  const predecessor = await findPredecessor()
+  const options = {
+    // A pod that is gone never returns under its name.
+    ...('KUBERNETES_SERVICE_HOST' in terminal.env && { forgetAfterMs: POD_FORGOTTEN_MS }),
+    ...given,
+    controlUrls:
+      given.controlUrls ??
+      (given.definitionSource || given.localControlUrls ? [] : ['http://127.0.0.1:7400']),
+    // A reload must not replace a gateway that has a token with one that has none.
+    token: await (predecessor === null ? readGatewayToken(args, dataDir, logger) : readToken(args)),
+    tokenFile: resolveTokenFile(args),
+    ca: args.ca === undefined ? null : await readCaFile(args.ca),
+    sealKeys: await readSealKeyOption(args['seal-key'], terminal.env),
+  }
+  const { RAFTWAY_SEAL_KEY_FILE: sealKeyFile } = terminal.env
+  await warnOfReaders([args['seal-key'] ?? sealKeyFile, args.token ?? args['token-file']], logger)
+  const { startGateway } = await import('#gateway/main.ts')
+  return runUntilStopped(terminal, logger, async () => {
+    const gateway = await startGateway(options, logger, predecessor?.inheritance)
+      .catch(refuseOptions(GATEWAY_OPTIONS))
+      .catch(async (error: unknown) => {
+        await predecessor?.report(describeError(error))
+        throw error
+      })
+    const hasLogFile = !['off', 'stdout'].includes(given.records?.to ?? 'off')
+    if (hasLogFile) terminal.onHangUp(() => gateway.reopenRecords())
+    const { handover, httpPort, httpsPort, statusPort } = gateway
+    const reloader = new Reloader({
+      handover,
+      announceStop: () => gateway.announceStop(),
+      refusal,
+      dataDir,
+      env: terminal.env,
+      logger,
+    })
+    await reloader.open(predecessor)
+    logger.info(
+      { httpPort: httpPort || null, httpsPort, statusPort, ...gateway.otherPorts },
+      'listening',
+    )
+    const server: RunningServer = {
+      finished: reloader.replaced,
+      async stop(signal) {
+        await reloader.close()
+        await gateway.stop(signal === 'SIGINT' ? 'close' : 'drain')
+      },
+    }
+    return extend?.(server, gateway, logger) ?? server
+  })
+}
 
 async function request(action: 'drain' | 'reload', dataDir: string, cwd: string) {
   const result = await sendToGateway(resolve(cwd, dataDir), action).catch((error: unknown) => {

@@ -29,7 +29,8 @@ async function listData(dataDir: string): Promise<string[]> {
 /** Throws a failure unless the folder is empty, or was created by `raftway dev` (exit 1). */
 export async function checkOwnership(dataDir: string): Promise<void> {
   const names = await listData(dataDir)
-  if (names.length === 0 || names.includes(PLAN_FILE)) return
+  // `raftway sidecar` may have run first.
+  if (names.every((name) => name.startsWith('sidecar-')) || names.includes(PLAN_FILE)) return
   const reason = `${dataDir} was not created by "raftway dev": it has no ${PLAN_FILE}; delete it yourself`
   throw new CommandFailure(EXIT.error, reason)
 }

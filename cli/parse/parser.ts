@@ -111,6 +111,7 @@ function addGroup(parser: Argv, level: Level & { readonly group: string }, choos
 function addCommand(parser: Argv, command: Command, level: Level, choose: Choose): void {
   const depth = command.path.split(' ').length
   const usage = command.usage
+    .replace(/ \[-- .*/, '')
     .split(' ')
     .slice(depth - 1)
     .join(' ')
@@ -163,7 +164,8 @@ function fromEnvironment(command: Command, env: Terminal['env']): Record<string,
   return found
 }
 
-function unexpectedText(word: string, { options }: Command): string {
+function unexpectedText(word: string, { options, usage }: Command): string {
+  if (usage.includes('[-- ')) return `unexpected argument "${word}": put -- before a command to run`
   const cure = 'file' in options ? `: specify a file with -f ${word}` : ''
   return `unexpected argument "${word}"${cure}`
 }

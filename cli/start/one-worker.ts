@@ -22,10 +22,14 @@ export function tuneSmallHeap(): void {
 /** Whether a command line runs a gateway with one worker. It reads no other option, so that it needs no other code. */
 export function hasOneWorker(argv: readonly string[], env: NodeJS.ProcessEnv): boolean {
   if (argv[0] === 'proxy') return true
-  if (argv[0] !== 'gateway' || argv[1] !== 'start') return false
-  const at = argv.findIndex((word) => /^--workers(=|$)/.test(word))
-  const given = at === -1 ? env['RAFTWAY_WORKERS'] : (argv[at]?.split('=')[1] ?? argv[at + 1])
-  return Number(given || availableParallelism()) === 1
+  const isSidecar = argv[0] === 'sidecar'
+  if (!isSidecar && (argv[0] !== 'gateway' || argv[1] !== 'start')) return false
+  const at = argv.findIndex((word) => /^--(workers(=|$)|$)/.test(word))
+  const given =
+    at === -1 || argv[at] === '--'
+      ? env['RAFTWAY_WORKERS']
+      : (argv[at]?.split('=')[1] ?? argv[at + 1])
+  return Number(given || (isSidecar ? 1 : availableParallelism())) === 1
 }
 
 /**

@@ -69,7 +69,8 @@ export function readHostPort(option: string, text: string): HostPort {
 /** Like `readHostPort`, but also accepts `:PORT` for all interfaces. */
 export function readListenAddress(option: string, text: string): HostPort {
   return (
-    parseListenAddress(text) ?? malformed(option, 'HOST:PORT or :PORT, such as 127.0.0.1:7400', text)
+    parseListenAddress(text) ??
+    malformed(option, 'HOST:PORT or :PORT, such as 127.0.0.1:7400', text)
   )
 }
 

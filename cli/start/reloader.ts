@@ -11,6 +11,8 @@ import { startSuccessor, type Predecessor, type Successor } from './successor.ts
 type ReloaderParts = {
   readonly handover: RunningGateway['handover']
   readonly announceStop: RunningGateway['announceStop']
+  /** Why this gateway can never be reloaded, with the remedy. */
+  readonly refusal?: string | undefined
   readonly dataDir: string
   readonly env: Terminal['env']
   readonly logger: Logger
@@ -104,7 +106,7 @@ export class Reloader {
   #findRefusal(): string | null {
     if (this.#parts.handover.isComplete) return 'another reload has just replaced it. Try again'
     if (this.#stopping.signal.aborted) return 'it is stopping. Start it again'
-    if (process.pid !== 1) return null
+    if (process.pid !== 1) return this.#parts.refusal ?? null
     return 'it is the first process of a container, which would end with it. Replace the container'
   }
 

@@ -12,12 +12,12 @@ export type RunningServer = {
   /** `signal` is the name of the signal that stops it, if any. */
   stop(signal: unknown): Promise<void>
   readonly ended?: Promise<unknown>
-  /** Resolves when another process has taken over. */
-  readonly replaced?: Promise<void>
+  /** Resolves when it is no longer needed: another process has taken over, or its application has ended. */
+  readonly finished?: Promise<void>
 }
 
 /**
- * Starts a server, runs it until SIGINT, SIGTERM or its replacement, and stops it: exit code 0.
+ * Starts a server, runs it until SIGINT, SIGTERM or `finished`, and stops it: exit code 0.
  *
  * If it exits on its own, it is stopped too: exit code 1, or 7 if the cluster has removed or refused the node. A second signal ends
  * the process at once. A signal during the start takes effect after it. Throws if the start fails.
@@ -38,8 +38,8 @@ export async function runUntilStopped(
   flushCompileCache()
   tuneSmallHeap()
   const ended = running.ended?.then((reason) => ({ reason }))
-  const replaced = running.replaced?.then(() => null)
-  const outcome = await Promise.race([requested, ended ?? requested, replaced ?? requested])
+  const finished = running.finished?.then(() => null)
+  const outcome = await Promise.race([requested, ended ?? requested, finished ?? requested])
   if (outcome === null) logger.info({}, 'stopping')
   else logger.error(toLogFields(outcome.reason), 'stopped unexpectedly')
   try {

@@ -78,11 +78,16 @@ export async function startSuccessor(given: Inheritance, signal: AbortSignal): P
   }
 }
 
+/** Whether a reload has started this process. Call it before `findPredecessor`. */
+export function hasPredecessor(): boolean {
+  return process.env[MARK] !== undefined && process.connected
+}
+
 /** Returns the process that this one replaces, or null after an ordinary start. */
 export async function findPredecessor(): Promise<Predecessor | null> {
-  const isMarked = process.env[MARK] !== undefined
+  const isReload = hasPredecessor()
   delete process.env[MARK]
-  if (!isMarked || !process.connected) return null
+  if (!isReload) return null
   const { ppid } = process
   const ended = new Promise<number>((resolve) => process.once('disconnect', () => resolve(ppid)))
   const [inheritance] = (await once(process, 'message')) as [Inheritance] // Only `startSuccessor` sends it.

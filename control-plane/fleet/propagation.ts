@@ -167,7 +167,7 @@ export class PropagationTracker {
     const verdict = this.#verdictOf(status, request)
     if (verdict.type === 'applied' || this.#options.gateways.countNamesakes(status.name) < 2)
       return verdict
-    const place = status.report === null ? '' : `, at ${status.report.http}`
+    const place = status.report?.http === undefined ? '' : `, at ${status.report.http}`
     const reason = `one of several with this name${place}: ${verdict.behind.reason}`
     return { ...verdict, behind: { ...verdict.behind, reason } }
   }

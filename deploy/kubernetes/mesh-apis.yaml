@@ -5,7 +5,7 @@ spec:
   groups: [orders]
   callers: [payments]
   routes: [{ path: / }]
-  upstream: http://127.0.0.1:3000
+  upstream: app
 ---
 kind: Api
 name: payments-service
@@ -13,4 +13,4 @@ spec:
   groups: [payments]
   callers: [orders]
   routes: [{ path: / }]
-  upstream: http://127.0.0.1:3000
+  upstream: app

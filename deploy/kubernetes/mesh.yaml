@@ -4,7 +4,7 @@ apiVersion: v1
 kind: Namespace
 metadata: { name: services, labels: { pod-security.kubernetes.io/enforce: restricted } }
 ---
-# Options that all sidecars share. The name of a gateway is that of its pod.
+# Options that all sidecars share. The name of a gateway starts with that of its pod.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: gateway-options, namespace: services }
@@ -12,10 +12,7 @@ data:
   RAFTWAY_CONTROL: https://raftway-0.raftway-nodes.raftway.svc:7400,https://raftway-1.raftway-nodes.raftway.svc:7400,https://raftway-2.raftway-nodes.raftway.svc:7400
   RAFTWAY_TOKEN_FILE: /etc/raftway/token/token
   RAFTWAY_DATA_DIR: /var/lib/raftway/data
-  RAFTWAY_WORKERS: '1'
   RAFTWAY_OUTBOUND: 127.0.0.1:4140
-  # These sidecars serve no other clients, so they leave port 8080 to the application.
-  RAFTWAY_HTTP: 127.0.0.1:0
   RAFTWAY_DRAIN_MS: '5000'
 ---
 # For the applications. Some clients read only one of the two spellings.
@@ -63,8 +60,8 @@ spec:
         - name: gateway
           restartPolicy: Always
           image: raftway:0.1.0
-          # The sidecar advertises the pod's address. The ready check makes a rolling update wait until the application listens.
-          args: [gateway, start, --group=orders, '--mesh=0.0.0.0:4143', '--ready-check=tcp://127.0.0.1:3000']
+          # The sidecar advertises the pod's address. A rolling update waits until the application listens.
+          args: [sidecar, orders, --app=3000, '--mesh=:4143']
           envFrom: [{ configMapRef: { name: gateway-options } }]
           resources: { requests: { cpu: 50m, memory: 64Mi } }
           # The application starts when calls work.
@@ -115,7 +112,7 @@ spec:
         - name: gateway
           restartPolicy: Always
           image: raftway:0.1.0
-          args: [gateway, start, --group=payments, '--mesh=0.0.0.0:4143', '--ready-check=tcp://127.0.0.1:3000']
+          args: [sidecar, payments, --app=3000, '--mesh=:4143']
           envFrom: [{ configMapRef: { name: gateway-options } }]
           resources: { requests: { cpu: 50m, memory: 64Mi } }
           startupProbe:
@@ -162,7 +159,7 @@ spec:
         - name: gateway
           restartPolicy: Always
           image: raftway:0.1.0
-          args: [gateway, start, --group=reports]
+          args: [sidecar, reports]
           envFrom: [{ configMapRef: { name: gateway-options } }]
           resources: { requests: { cpu: 50m, memory: 64Mi } }
           startupProbe:

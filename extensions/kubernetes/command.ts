@@ -59,7 +59,8 @@ export const COMMANDS = [
       const addressPool = readPool(args['address-pool'] ?? '')
       const template = await readTemplate(args['gateway-template'])
       const address = args.status === undefined ? undefined : parseListenAddress(args.status)
-      if (address === null) throw new UsageError('--status must be HOST:PORT or :PORT, such as :8081')
+      if (address === null)
+        throw new UsageError('--status must be HOST:PORT or :PORT, such as :8081')
       const connection = await readConnection(args.kubeconfig ?? null, terminal.env).catch(
         (error: unknown) => {
           throw new UsageError(describeError(error))

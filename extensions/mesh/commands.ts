@@ -43,7 +43,7 @@ export const SERVICES_COMMANDS = [
       else if (items.length > 0) terminal.out(renderServices(items, services, colour))
       else
         terminal.log(
-          'there is no service yet: apply an API with `callers`, and start its gateways with --mesh',
+          'there is no service yet: apply an API with `callers`, and run `raftway sidecar SERVICE --app PORT`',
         )
       return EXIT.ok
     },
@@ -119,7 +119,7 @@ function renderDetails(
   return [
     `callers: ${service?.callers.join(', ') || 'none'}\n`,
     replicas.length === 0
-      ? 'no gateway of this group runs with --mesh\n'
+      ? 'no sidecar is running: start one with `raftway sidecar SERVICE --app PORT`\n'
       : renderTable(['GATEWAY', 'ADDRESS', 'ZONE', 'READY'], replicas, Infinity),
     rows.length === 0
       ? 'no calls in the last minute\n'

@@ -36,13 +36,19 @@ export async function startDemo({ targetUrl, ownUrl }: DemoContext): Promise<Dem
     message: 'Add three services to the mesh',
     definitions: Object.entries(SERVICES).map(([name, { callers }]) => {
       const routes = [{ path: '/', rewrite: { prefix: `${pathname}/${name}/` } }]
-      return { kind: 'Api', name, spec: { groups: [name], callers, routes, upstream: targetUrl } }
+      return { kind: 'Api', name, spec: { groups: [name], callers, routes, upstream: 'app' } }
     }),
     gateways: Object.entries(outbound).map(([group, port]) => ({
       name: `${group}-1`,
       role: 'sidecar',
       where: `outbound port on http://127.0.0.1:${port}`,
-      flags: { group, mesh: '127.0.0.1:0', outbound: `127.0.0.1:${port}` },
+      flags: {
+        group,
+        app: targetUrl,
+        http: 'off',
+        mesh: '127.0.0.1:0',
+        outbound: `127.0.0.1:${port}`,
+      },
     })),
     hint: 'Three services call each other through their sidecars: see the Services page of the console.',
     suggestions: [

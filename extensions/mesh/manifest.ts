@@ -93,6 +93,7 @@ export const mesh = defineExtension({
   errors: ERRORS,
   commands: {
     mesh: async () => (await loadCommands()).MESH_COMMANDS,
+    sidecar: async () => (await import('./sidecar/command.ts')).SIDECAR_COMMANDS,
     services: async () => (await loadCommands()).SERVICES_COMMANDS,
   },
   nodeOptions: async () => (await import('./options.ts')).MESH_NODE_OPTIONS,

@@ -1,7 +1,13 @@
 import { isLoopbackHost } from '#shared/addresses/loopback-host.ts'
 import { isNetwork } from '#shared/addresses/networks.ts'
 import { parseSecretHost } from '#shared/definitions/secrets/secret-hosts.ts'
-import { mustBe, parseHostPort, parseListenAddress, type HostPort, type OptionTable } from '#shared/process/options.ts'
+import {
+  mustBe,
+  parseHostPort,
+  parseListenAddress,
+  type HostPort,
+  type OptionTable,
+} from '#shared/process/options.ts'
 
 const section = 'Service mesh'
 

@@ -33,7 +33,10 @@ export const findUnreachable: UnservedCheck = async (client, definitions, runnin
         services.get(group)?.replicas.length === 0 && running.some((each) => each.group === group)
       if (callers === undefined || !isPortless) return found
       const problem = `Api/${name} has callers, but no gateway of the group ${group} has a mesh port`
-      return [{ problem, remedy: 'Start its gateways with --mesh HOST:PORT' }, ...found]
+      return [
+        { problem, remedy: `Start them with "raftway sidecar ${group} --app PORT"` },
+        ...found,
+      ]
     }),
   )
 }

@@ -94,7 +94,12 @@ export async function runSuite(
   const clock = { nowMs: Date.now() - (Date.now() % MINUTE_MS), waitedMs: 0 }
 
   await using running = new AsyncDisposableStack()
-  const settings = readTestOptions({ group, app: APP_PLACEHOLDER_URL, network: { trustedProxies }, limitCounters: 16_384 })
+  const settings = readTestOptions({
+    group,
+    app: APP_PLACEHOLDER_URL,
+    network: { trustedProxies },
+    limitCounters: 16_384,
+  })
   const supervisor = new LocalSupervisor({
     ...settings,
     pluginOptions: { ...settings.pluginOptions, ...pluginOptions },

@@ -19,7 +19,7 @@ import type { CompiledRoute, CompiledUpstream, RequestView } from '#shared/routi
 
 /** Holds the routing table for new requests. Plugins get it as `host.current`, and query it with its methods. */
 export class CurrentTable {
-  /** Read this once per request: a request keeps the table that it started with. Only its `TableAdopter` writes it. */
+  /** Read this once per request: a request keeps the table that it started with. Only the worker writes it. */
   table: RoutingTable = EMPTY_TABLE
   /** The revision of the last change that the worker has adopted. 0: none. */
   revision = 0

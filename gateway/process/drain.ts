@@ -31,22 +31,28 @@ export type Traffic = {
 }
 
 /** Stops accepting, and resolves when all connections are closed. Requests in progress are aborted after `drainMs`. */
-export async function drainTraffic(
-  { http, https, others = [], ports, tunnels }: Traffic,
-  times: DrainTimes,
-): Promise<void> {
+export async function drainTraffic(traffic: Traffic, times: DrainTimes): Promise<void> {
+  const { others = [], tunnels } = traffic
   // Early enough for the closing handshake.
   const lastCall = setTimeout(() => tunnels.closeWebSockets(), times.drainMs - times.quietMs)
   const timer = setTimeout(() => tunnels.cutOff('GATEWAY_STOPPING'), times.drainMs)
   const endMs = performance.now() + times.drainMs
   // Requests in flight may need the local ports. After a reload, the new process serves those.
   const last = times.idleMs === undefined ? others.filter(({ isLocal }) => isLocal) : []
-  const first = others.filter((each) => !last.includes(each)).map(({ listener }) => listener)
-  await Promise.all([http, https, ports, ...first].map(async (each) => each?.drain(times)))
+  await drainPorts({ ...traffic, others: others.filter((each) => !last.includes(each)) }, times)
   const rest = { ...times, drainMs: Math.max(times.quietMs, endMs - performance.now()) }
   await Promise.all(last.map(({ listener }) => listener.drain(rest)))
   // A tunnel is recorded when its target has closed too.
   await tunnels.whenClosed()
   clearTimeout(lastCall)
   clearTimeout(timer)
+}
+
+/** Closes these ports, and resolves when their connections are closed. A port may be drained again. */
+export async function drainPorts(
+  { http, https, others = [], ports }: Omit<Traffic, 'tunnels'>,
+  times: DrainTimes,
+): Promise<void> {
+  const all = [http, https, ports, ...others.map(({ listener }) => listener)]
+  await Promise.all(all.map(async (each) => each?.drain(times)))
 }

@@ -3,6 +3,7 @@ import { QUARANTINED_MAX, REPORT_MS, REPORTED_PLUGINS_MAX } from '#shared/limits
 import type { Logger } from '#shared/logger.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { catalog } from '#shared/plugins/catalog.ts'
+import { hostPortText } from '#shared/process/options.ts'
 import { VERSION } from '#shared/version.ts'
 import { PluginLoadMeter } from '../base/metrics/plugin-load.ts'
 import { FullCounters } from '../observe/events/full-counters.ts'
@@ -92,7 +93,7 @@ export class GatewayMonitor {
       status: 'serving',
       ...(forgetAfterMs !== null && { forgetAfterMs }),
       ...(Object.keys(labels).length === 0 ? {} : { labels: { ...labels } }),
-      http: `${http.host.includes(':') ? `[${http.host}]` : http.host}:${http.port}`,
+      ...(http !== null && { http: hostPortText(http) }),
       ...this.#failing.latest,
       ...(this.#pluginLoad.latest.length > 0 && { pluginLoads: this.#pluginLoad.latest }),
       alarms: alarms.list,

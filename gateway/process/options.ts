@@ -151,7 +151,10 @@ const OWN_OPTIONS = {
   },
   app: {
     type: 'text',
-    parse: mustBe('a port, or a URL without a path, such as 3000 or http://10.0.0.7:3000', parseApp),
+    parse: mustBe(
+      'a port, or a URL without a path, such as 3000 or http://10.0.0.7:3000',
+      parseApp,
+    ),
     description: 'port on loopback, or URL, of the application that `upstream: app` refers to',
   },
   readyCheck: {

@@ -24,7 +24,7 @@ import { createStatusSource } from './gateway-status.ts'
 import { Handover, type Inheritance } from './handover.ts'
 import { NodeSource } from './node-source.ts'
 import type { GatewaySettings } from './options.ts'
-import { StatusServer } from './status-server.ts'
+import { StatusServer, type StatusSource } from './status-server.ts'
 import { SupervisorServices } from './supervisor-services.ts'
 import { TargetStore } from './target-store.ts'
 import type { GatewayPorts } from './test-requests.ts'
@@ -43,6 +43,7 @@ type Parts = ReturnType<typeof createParts>
 export class Supervisor {
   readonly handover: Handover
   readonly #parts: Parts
+  readonly #statusSource: StatusSource
   readonly #status: StatusServer
   readonly #localPorts = new LocalPorts()
   /** Load balancers should send requests elsewhere. */
@@ -53,7 +54,8 @@ export class Supervisor {
     const parts = createParts(settings, logger, secrets)
     this.#parts = parts
     const isStopping = (): boolean => this.#isStopping
-    this.#status = new StatusServer(createStatusSource({ ...parts, isStopping }))
+    this.#statusSource = createStatusSource({ ...parts, isStopping })
+    this.#status = new StatusServer(this.#statusSource)
     const files = { usage: parts.uplink.usage, lastGood: parts.pipeline.lastGood }
     this.handover = new Handover(settings.dataDir, logger, {
       ...parts,
@@ -115,6 +117,19 @@ export class Supervisor {
     if (stopDelayMs > 0) logger.info({ stopDelayMs }, 'no longer ready, but still serving')
     const announced = extensions.hooks.map(async (hooks) => hooks.beforeDrain?.())
     await Promise.all([...announced, stopDelayMs > 0 ? sleep(stopDelayMs) : null])
+  }
+
+  /** Returns why the application cannot make calls yet, or null. */
+  findUnready(): string | null {
+    return this.#statusSource.unready() === null
+      ? (this.#statusSource.checkExtensions?.() ?? null)
+      : 'the gateway has no config'
+  }
+
+  /** Announces the stop, and finishes the requests of clients. The application can still make calls. */
+  async drainClients(): Promise<void> {
+    await this.announceStop()
+    await this.#parts.pool.drainClients(computeDrainTimes(this.#parts.settings.drainMs))
   }
 
   async stop(endless: EndlessStreams = 'drain'): Promise<void> {

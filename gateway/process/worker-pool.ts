@@ -227,7 +227,12 @@ export class WorkerPool {
       Object.entries(extensionPorts).map(([name, { port }]) => [name, port]),
     )
     this.#inherited = inherited
-    this.#ports = { http: http?.port ?? null, https: https?.port ?? null, others, ...inherited?.ports }
+    this.#ports = {
+      http: http?.port ?? null,
+      https: https?.port ?? null,
+      others,
+      ...inherited?.ports,
+    }
     const all = [http ?? [], https ?? [], Object.values(extensionPorts)].flat()
     if (!(await canSharePorts(all[0]?.host ?? settings.network.streamHost))) {
       this.#isShared = false
@@ -329,6 +334,12 @@ export class WorkerPool {
     await promise
     clearTimeout(telling)
     clearTimeout(ending)
+  }
+
+  /** See `WorkerCalls.drainClients`. Never rejects. */
+  async drainClients(times: DrainTimes): Promise<void> {
+    const calls = [...this.#links.values()].map((link) => link.calls.drainClients(times))
+    await within(Promise.allSettled(calls), times.drainMs + DRAIN_GRACE_MS)
   }
 
   /** Only one worker adds the counts, because all share the counters. */
@@ -542,7 +553,7 @@ async function canSharePorts(host: string): Promise<boolean> {
  * Throws the system's error if another process uses the port. Workers could not detect that: a shared port can also be
  * shared with other processes of the same user, such as a second gateway.
  */
-async function checkPortIsFree(address: Address): Promise<void> {
+export async function checkPortIsFree(address: Address): Promise<void> {
   try {
     await tryListen({ ...address, reusePort: false })
   } catch (error) {

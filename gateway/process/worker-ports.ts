@@ -88,7 +88,8 @@ export class WorkerPorts {
    * tried.
    */
   async open({ http, https, others = {} }: Ports, isShared: boolean): Promise<void> {
-    for (const port of [http, https, ...Object.values(others)]) if (port !== null) this.#own.add(port)
+    for (const port of [http, https, ...Object.values(others)])
+      if (port !== null) this.#own.add(port)
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#whenTried = resolve
     this.#streams.open(isShared)

@@ -109,6 +109,8 @@ export type WorkerCalls = {
   expire(isExpired: boolean): void
   /** Starts or stops records for delivery. */
   recordBlocks(isOn: boolean): void
+  /** Closes all ports but those for this machine, and resolves after their last request. Endless streams are closed at once. */
+  drainClients(times: DrainTimes): Promise<void>
   /** Resolves after the last request. */
   drain(times: DrainTimes, endless: EndlessStreams): Promise<void>
   /** The cluster's totals include this worker's usage up to a batch. */

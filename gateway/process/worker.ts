@@ -44,7 +44,7 @@ import { RouteDrain } from '../request/route-drain.ts'
 import { openUpstreams } from '../upstream/open-upstreams.ts'
 import { reportUpstreams } from '../upstream/report.ts'
 import { restoreTargets, saveEndpoints, saveHealth } from '../upstream/saved-targets.ts'
-import { drainTraffic, type EndlessStreams } from './drain.ts'
+import { drainPorts, drainTraffic, type EndlessStreams } from './drain.ts'
 import { GatewayExtensions, listLocalPorts } from './extensions.ts'
 import { startShedding } from './lateness.ts'
 import { SupervisorLink, type Supervisor } from './supervisor-link.ts'
@@ -271,6 +271,7 @@ function handleCalls(parts: Parts): WorkerCalls {
     hold: (isHeld) => void changed.then(() => parts.hold.set(isHeld)),
     expire: (isExpired) => void changed.then(() => (parts.current.isExpired = isExpired)),
     recordBlocks: (isOn) => void (parts.records.sendsBlocks = isOn),
+    drainClients: (times) => drainClients(parts, times),
     drain: (times, endless) => (drained ??= drain(parts, times, endless).finally(stopPolling)),
     applyUsage: (totals, through) => counts.usage.applyTotals(unpackTotals(totals), through),
     applyCounts: (response) => counts.apply(response, () => parts.plugins.reset()),
@@ -337,6 +338,12 @@ async function listen(
     const code = error instanceof Error && 'code' in error ? String(error.code) : ''
     return { code, reason: describeError(error) }
   }
+}
+
+function drainClients({ listeners, ports, routeDrain }: Parts, times: DrainTimes): Promise<void> {
+  const { http, https, others } = listeners
+  routeDrain.closeEndless()
+  return drainPorts({ http, https, ports, others: others.filter(({ isLocal }) => !isLocal) }, times)
 }
 
 async function drain(parts: Parts, times: DrainTimes, endless: EndlessStreams): Promise<void> {

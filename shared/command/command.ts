@@ -120,7 +120,7 @@ export type Terminal = {
   onHangUp(hear: () => void): void
 }
 
-/** Describes one command. `usage` begins with its path: `cluster add <peer>`. */
+/** Describes one command. `usage` begins with its path: `cluster add <peer>`. If it ends with `[-- command..]`, `args['--']` has the words after `--`. */
 export type CommandSpec<O extends OptionSpecs, P extends PositionalSpecs> = {
   readonly usage: string
   readonly summary: string
@@ -134,7 +134,10 @@ export type CommandSpec<O extends OptionSpecs, P extends PositionalSpecs> = {
   readonly examples: readonly [Example, ...Example[]]
   readonly positionals: P
   readonly options: O
-  run(args: ArgumentsOf<O> & PositionalsOf<P>, terminal: Terminal): Promise<ExitCode>
+  run(
+    args: ArgumentsOf<O> & PositionalsOf<P> & { readonly '--'?: readonly string[] },
+    terminal: Terminal,
+  ): Promise<ExitCode>
 }
 
 type Example = readonly [line: string, what: string]

@@ -292,7 +292,9 @@ export const apiSpecSchema = z
       ),
     upstream: upstreamSchema
       .optional()
-      .describe('The name of an Upstream, its spec, or `app` for the application of the sidecar. Required unless every route has its own.'),
+      .describe(
+        'The name of an Upstream, its spec, or `app` for the application of the sidecar. Required unless every route has its own.',
+      ),
     https: z
       .enum(['optional', 'redirect'])
       .optional()

@@ -132,7 +132,7 @@ export const gatewayReportSchema = z.strictObject({
   /** Nodes forget the gateway after this long without a report, if that is sooner than their own setting. */
   forgetAfterMs: z.int().min(1).optional(),
   labels: z.record(z.string().max(64), z.string().max(64)).optional(),
-  /** Host and port for requests. `0.0.0.0` or `[::]`: any address of the machine. */
+  /** Host and port for requests. `0.0.0.0` or `[::]`: any address of the machine. Omitted with `--http off`. */
   http: z.string().max(300).optional(),
   /** Targets that fail their requests, or get none because they failed. `upstream`: `Upstream/pets`, or `Api/petstore` for its own. */
   failing: z

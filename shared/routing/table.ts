@@ -35,7 +35,11 @@ export const EMPTY_TABLE: RoutingTable = {
 
 /** Returns the empty table of a gateway whose application has this URL. Null: it has none. */
 export function emptyTableFor(app: string | null): RoutingTable {
-  return { ...EMPTY_TABLE, application: app === null ? null : applicationAt(app), upstreamMemo: new Map() }
+  return {
+    ...EMPTY_TABLE,
+    application: app === null ? null : applicationAt(app),
+    upstreamMemo: new Map(),
+  }
 }
 
 /**

@@ -121,7 +121,7 @@ describe('wrong command lines', () => {
     ['start', 'unknown command "start", did you mean "server start" or "gateway start"?'],
     ['schema api rutes.path', 'spec.rutes is not a field; did you mean "routes"?'],
     ['snapshot inspect /no/such', '/no/such: no such file or directory'],
-    ['gateway start --http 8080', '--http: must be HOST:PORT, such as 127.0.0.1:8080: 8080'],
+    ['gateway start --http 8080', '--http: must be HOST:PORT, :PORT or off, such as :8080: 8080'],
     [
       'gateway start --control a,b --definitions x',
       '--definitions: is for a gateway without a control plane',

@@ -14,12 +14,12 @@ import { Command, LAUNCHER, paste, ROOT } from './command.ts'
 
 /** Ports of further gateways, of Streams, and of targets that the pages start. */
 const FURTHER_PORTS = [
-  8090, 8091, 8100, 8101, 8102, 8110, 8111, 8120, 8121, 8130, 8131, 8140, 8141, 8200, 8201, 7443,
-  9101, 9102, 9103, 9104, 9443, 7080, 4140, 4143, 4150, 4153, 4160,
+  8090, 8091, 8100, 8101, 8102, 8110, 8111, 8120, 8121, 8130, 8131, 8140, 8141, 7443, 9101, 9102,
+  9103, 9104, 9105, 9443, 7080, 4140,
 ]
 
 /** Matches blocks that run until Ctrl-C. */
-const FOREGROUND = /(gateway|server) start|s_server|^node \S+-server\.mjs/m
+const FOREGROUND = /(gateway|server) start|sidecar \S+ --app|s_server|^node \S+-server\.mjs/m
 /** Matches blocks that show state which follows a change after a moment. They are repeated until their output matches. */
 const SETTLING = /cluster status|raftway services|\.raftway\/n\d\/definitions/
 

@@ -60,7 +60,7 @@ function listNameAlarms(
 ): readonly Alarm[] {
   const count = gone === undefined ? gateways.countNamesakes(name) : 0
   if (count < 2) return []
-  const place = report === null ? '' : `. This one is at ${report.http}`
+  const place = report?.http === undefined ? '' : `. This one is at ${report.http}`
   const reason = `${count} gateways have this name, so their records and their credentials cannot be told apart. Give each its own --name${place}`
   // The start of the newest process.
   const starts = gateways

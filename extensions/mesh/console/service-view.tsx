@@ -66,8 +66,8 @@ export function ServiceView({ name, services, links: all, hasTraffic }: ServiceV
             keyOf={({ gateway }) => gateway}
             empty={
               <>
-                No sidecar is running. Start a gateway with <code>--group {name}</code> and{' '}
-                <code>--mesh</code> beside the application.
+                No sidecar is running. Start one with <code>raftway sidecar {name} --app PORT</code>
+                .
               </>
             }
           />

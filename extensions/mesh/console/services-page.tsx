@@ -21,7 +21,7 @@ spec:
   groups: [payments]
   callers: [orders]
   routes: [{ path: / }]
-  upstream: http://127.0.0.1:3000`
+  upstream: app`
 
 type Row = Service & { readonly traffic: Traffic | null }
 
@@ -158,7 +158,7 @@ function NoServices() {
       <p>Start a sidecar beside each replica of the application:</p>
       <Copy
         label="Command that starts a sidecar"
-        text="raftway gateway start --group payments --mesh 0.0.0.0:4143 --outbound 127.0.0.1:4140"
+        text="raftway sidecar payments --app 3000 -- node server.js"
       />
       <p class="muted">
         To see three sample services, run <code>raftway dev --demo</code>.

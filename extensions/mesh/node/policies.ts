@@ -71,7 +71,8 @@ export function findLongestTimeoutMs(spec: ApiSpec, find: Find, depth = 0): numb
   ]
   const ofUpstreams = upstreams.map((given) => {
     const named = typeof given === 'string' ? find('Upstream', given) : undefined
-    const upstream = named?.kind === 'Upstream' ? named.spec : given === APP ? applicationUpstream() : given
+    const upstream =
+      named?.kind === 'Upstream' ? named.spec : given === APP ? applicationUpstream() : given
     if (typeof upstream !== 'object') return 0
     const called = upstream.api === undefined ? undefined : find('Api', upstream.api)
     if (called?.kind === 'Api' && depth < API_CALLS_MAX)

@@ -63,7 +63,8 @@ export function referencedKeys(definition: DefinitionInput): string[] {
 export function calledKeys({ kind, spec }: DefinitionInput): string[] {
   const keys: string[] = []
   const add = (upstreams: readonly { readonly upstream: string }[]): void => {
-    for (const { upstream } of upstreams) if (upstream !== APP) keys.push(definitionKey('Upstream', upstream))
+    for (const { upstream } of upstreams)
+      if (upstream !== APP) keys.push(definitionKey('Upstream', upstream))
   }
   if (kind === 'Stream') {
     for (const { upstream } of placesOfStream(spec))

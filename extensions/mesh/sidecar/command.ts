@@ -1,0 +1,168 @@
+import { hash } from 'node:crypto'
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { hostname, tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { runGateway, START_OPTIONS, START_SECTIONS } from '#cli/commands/gateway.ts'
+import { isGatewayRunning } from '#cli/start/reload-socket.ts'
+import { hasPredecessor } from '#cli/start/successor.ts'
+import { GATEWAY_OPTIONS } from '#gateway/process/options.ts'
+import { defineCommand } from '#shared/command/command.ts'
+import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
+import { CommandFailure, UsageError } from '#shared/command/failures.ts'
+import { GROUP_NAME } from '#shared/groups.ts'
+import { Invalid, nameOfHost } from '#shared/process/options.ts'
+import { Application } from './application.ts'
+import { choosePorts, savePorts } from './ports.ts'
+
+/** A sidecar's group is its service, and its definitions come from the nodes. */
+const OMITTED = ['group', 'definitions', 'variables', 'env']
+
+/** The options that have another default, or another meaning, than in `gateway start`. */
+const OWN_OPTIONS = {
+  app: {
+    type: 'string',
+    describe: 'port on loopback, or URL, of the application; omit it if it only makes calls',
+  },
+  outbound: {
+    type: 'string',
+    describe: "HOST:PORT on loopback for the application's calls; default a free port",
+  },
+  mesh: {
+    type: 'string',
+    describe: 'HOST:PORT for calls from other services; default a free port on all interfaces',
+  },
+  http: {
+    type: 'string',
+    default: 'off',
+    describe: 'HOST:PORT for clients outside the mesh, for APIs without `callers`',
+  },
+  status: {
+    type: 'string',
+    describe: 'HOST:PORT of the status port; default a free port on loopback',
+  },
+  name: { type: 'string', describe: 'name of the gateway; default SERVICE-HOST-ID' },
+  'data-dir': {
+    type: 'string',
+    describe: 'directory for its config and its certificate; default .raftway/sidecar-SERVICE-PORT',
+  },
+  workers: { type: 'number', default: 1, describe: 'worker threads' },
+  'log-level': {
+    type: 'string',
+    choices: START_OPTIONS['log-level'].choices,
+    describe: 'log messages from this level up; default info, or warn for a command without --app',
+  },
+} as const
+
+/** `raftway sidecar`: `gateway start` with the defaults for one replica of a service. */
+export const SIDECAR_COMMANDS = [
+  defineCommand({
+    usage: 'sidecar <service> [-- command..]',
+    section: 'Run',
+    summary: 'Run a gateway beside one replica of a service, and optionally the application too',
+    examples: [
+      [
+        'raftway sidecar orders --app 3000 -- node server.js',
+        'Run the application too, with PORT and HTTP_PROXY set',
+      ],
+      [
+        'raftway sidecar orders --app 3000 --outbound 127.0.0.1:4140',
+        'For an application that you start yourself, with HTTP_PROXY=http://127.0.0.1:4140',
+      ],
+      [
+        'raftway sidecar reports -- curl -s http://orders/',
+        'Run a job that only makes calls, and exit with its exit code',
+      ],
+    ],
+    positionals: {
+      service: { describe: 'name of the service, which is its gateway group', required: true },
+    },
+    sections: Object.fromEntries(
+      Object.entries({
+        ...START_SECTIONS,
+        Options: [...START_SECTIONS.Options, 'outbound', 'mesh'],
+      }).map(([heading, names]) => [heading, names.filter((name) => !OMITTED.includes(name))]),
+    ),
+    options: {
+      // They come first in the help.
+      ...OWN_OPTIONS,
+      // None of the omitted ones is required.
+      ...(Object.fromEntries(
+        Object.entries(START_OPTIONS).filter(([name]) => !OMITTED.includes(name)),
+      ) as typeof START_OPTIONS),
+      ...OWN_OPTIONS,
+    },
+    run: async (args, terminal) => {
+      const { service, '--': command = [] } = args
+      if (!GROUP_NAME.test(service))
+        throw new UsageError(
+          `a service name has 1 to 63 characters of a-z, 0-9, "." and "-": ${service}`,
+        )
+      if ((args.app ?? args.outbound ?? command[0]) === undefined)
+        throw new UsageError(
+          'specify the port of the application with --app PORT. If it only makes calls, put its command after --, or specify --outbound',
+        )
+      const app = args.app === undefined ? null : readApp(args.app)
+      await using stack = new AsyncDisposableStack()
+      const dataDir =
+        args['data-dir'] ?? (await chooseDataDir(service, app?.host ?? args.outbound, stack))
+      if (!hasPredecessor() && (await isGatewayRunning(dataDir)))
+        throw new CommandFailure(
+          EXIT.conflict,
+          `a sidecar is already running in ${dataDir}: give each replica its own --app port, and its own --data-dir if you set one`,
+        )
+      const ports = await choosePorts(dataDir)
+      const given = {
+        ...args,
+        group: service,
+        name: args.name ?? (await deriveName(service, dataDir)),
+        'data-dir': dataDir,
+        'log-level': args['log-level'] ?? (app === null && command.length > 0 ? 'warn' : 'info'),
+        mesh: args.mesh ?? (app === null ? undefined : ports.mesh),
+        outbound: args.outbound ?? ports.outbound,
+        status: args.status ?? ports.status,
+      }
+      const application = command.length === 0 ? null : new Application(command, app, terminal)
+      const code = await runGateway(given, terminal, {
+        refusal: application === null ? undefined : 'it runs its application. Restart it instead',
+        async extend(server, gateway, logger) {
+          await savePorts(dataDir, gateway, logger)
+          return (
+            application?.attach(server, { gateway, logger, outbound: given.outbound }) ?? server
+          )
+        },
+      })
+      // Programs have more exit codes than our commands.
+      return (application?.exitCode as ExitCode | undefined) ?? code
+    },
+  }),
+]
+
+function readApp(text: string): URL {
+  const origin = GATEWAY_OPTIONS.app.parse(text)
+  if (origin instanceof Invalid) throw new UsageError(`--app: ${origin.reason}`)
+  return new URL(origin)
+}
+
+/** `address` tells this replica from others on the machine. A job has none, and many may run at once, so it keeps no data. */
+async function chooseDataDir(
+  service: string,
+  address: string | undefined,
+  stack: AsyncDisposableStack,
+): Promise<string> {
+  if (address !== undefined) {
+    const place = address.replace(/^(127\.0\.0\.1)?:/, '').replaceAll(/[^\w.]+/g, '-')
+    return join('.raftway', `sidecar-${service}-${place}`)
+  }
+  const temporary = await mkdtemp(join(tmpdir(), 'raftway-sidecar-'))
+  stack.defer(() => rm(temporary, { recursive: true, force: true }))
+  return temporary
+}
+
+/** The name stays while the machine and the data directory do. It starts with the service, so tokens can allow `SERVICE-*`. */
+async function deriveName(service: string, dataDir: string): Promise<string> {
+  const machine = await readFile('/etc/machine-id', 'utf8').catch(() => '')
+  const id = hash('sha256', [hostname(), machine, resolve(dataDir)].join('\n')).slice(0, 6)
+  // The name of a pod often starts with its service.
+  const host = nameOfHost()
+  return `${host.startsWith(`${service}-`) ? '' : `${service}-`}${host}-${id}`
+}

@@ -22,19 +22,23 @@ const COMPLETE = '--get-completions'
 
 /** Runs one command line (without node and script) and returns its exit code. Failures are printed, never thrown. */
 export async function runCommandLine(
-  argv: readonly string[],
+  words: readonly string[],
   terminal: Terminal,
 ): Promise<ExitCode> {
+  const dashes = words.includes('--') ? words.indexOf('--') : words.length
   let commands: readonly Command[]
   try {
-    await usePlugins(argv)
-    const isCompleting = argv[0] === COMPLETE && argv.length > 2
-    commands = await (isCompleting ? loadCommands(argv[1]) : loadCommands(argv[0], argv[1]))
+    await usePlugins(words.slice(0, dashes))
+    const isCompleting = words[0] === COMPLETE && words.length > 2
+    commands = await (isCompleting ? loadCommands(words[1]) : loadCommands(words[0], words[1]))
   } catch (error) {
     // The user's own plugins may fail to load.
     return report(error, '', terminal)
   }
   const tree: CommandTree = { commands, groups: describeGroups(commands), version: VERSION }
+  // The words after `--` may belong to another program.
+  const runsProgram = findCommand(words, tree)?.usage.includes('[-- ') === true
+  const argv = runsProgram ? words.slice(0, dashes) : words
   if (argv[0] === COMPLETE) {
     // Loaded on demand, because completion needs the schemas of all kinds.
     const { completeWords } = await import('./parse/complete.ts')
@@ -46,13 +50,17 @@ export async function runCommandLine(
     const env = withoutServiceVariables(withoutOverruled(argv, terminal.env))
     const rest = withoutPluginsOption(argv)
     const command = findCommand(rest, tree)
-    const line = { argv: command?.options['plugins'] === undefined ? rest : argv, env }
+    const line = {
+      argv: command?.options['plugins'] === undefined ? rest : argv,
+      env,
+      ...(runsProgram && { program: words.slice(dashes + 1) }),
+    }
     const file = findFlag(argv, 'config')
     if (file === undefined || command?.options['config'] !== CONFIG_OPTION.config)
       return await parseAndRun(line, tree, terminal)
     const { withConfigFile } = await import('./parse/config-file.ts')
     const configured = await withConfigFile(file, command, line)
-    return await parseAndRun({ argv: configured.argv, env }, tree, terminal).catch(
+    return await parseAndRun({ ...line, argv: configured.argv }, tree, terminal).catch(
       (error: unknown) => {
         throw configured.locate(error)
       },
@@ -63,7 +71,11 @@ export async function runCommandLine(
 }
 
 async function parseAndRun(
-  line: { readonly argv: readonly string[]; readonly env: Terminal['env'] },
+  line: {
+    readonly argv: readonly string[]
+    readonly env: Terminal['env']
+    readonly program?: readonly string[]
+  },
   tree: CommandTree,
   terminal: Terminal,
 ): Promise<ExitCode> {
@@ -75,7 +87,7 @@ async function parseAndRun(
     return EXIT.ok
   }
   await refuseUnknownVariables(line.env, requested.command, requested.args)
-  return requested.command.run(requested.args, terminal)
+  return requested.command.run({ ...requested.args, '--': line.program }, terminal)
 }
 
 function report(error: unknown, path: string, terminal: Terminal): ExitCode {

@@ -26,8 +26,12 @@ export async function hasOneWorker(
   env: NodeJS.ProcessEnv,
 ): Promise<boolean> {
   if (argv[0] === 'proxy') return true
-  if (argv[0] !== 'gateway' || argv[1] !== 'start') return false
-  return Number((await peekOption(argv, env, 'workers')) ?? availableParallelism()) === 1
+  const isSidecar = argv[0] === 'sidecar'
+  if (!isSidecar && (argv[0] !== 'gateway' || argv[1] !== 'start')) return false
+  return (
+    Number((await peekOption(argv, env, 'workers')) ?? (isSidecar ? 1 : availableParallelism())) ===
+    1
+  )
 }
 
 /**

@@ -28,7 +28,7 @@ export const readServices: Listing['read'] = async (client, query, colour) => {
     return { ...found, text: renderDetails(items[0], calls, colour) }
   if (items.length > 0) return { ...found, text: renderServices(items, services, colour) }
   const note =
-    'there is no service yet: apply an API with `callers`, and start its gateways with --mesh'
+    'there is no service yet: apply an API with `callers`, and run `raftway sidecar SERVICE --app PORT`'
   return { ...found, text: '', notes: [note] }
 }
 
@@ -101,7 +101,7 @@ function renderDetails(
   return [
     `callers: ${service?.callers.join(', ') || 'none'}\n`,
     replicas.length === 0
-      ? 'no gateway of this group runs with --mesh\n'
+      ? 'no sidecar is running: start one with `raftway sidecar SERVICE --app PORT`\n'
       : renderTable(['GATEWAY', 'ADDRESS', 'ZONE', 'READY'], replicas, Infinity),
     rows.length === 0
       ? 'no calls in the last minute\n'

@@ -90,7 +90,10 @@ export const mesh = defineExtension({
     },
   },
   errors: ERRORS,
-  commands: { 'cluster rotate': async () => (await import('./commands.ts')).MESH_COMMANDS },
+  commands: {
+    sidecar: async () => (await import('./sidecar/command.ts')).SIDECAR_COMMANDS,
+    'cluster rotate': async () => (await import('./commands.ts')).MESH_COMMANDS,
+  },
   nodeOptions: async () => (await import('./options.ts')).MESH_NODE_OPTIONS,
   gatewayOptions: async () => (await import('./options.ts')).MESH_GATEWAY_OPTIONS,
   gatewayPorts: ({ mesh: { inbound, outbound } }) => ({

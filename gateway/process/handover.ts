@@ -4,6 +4,7 @@ import { describeError } from '#shared/errors.ts'
 import type { Logger } from '#shared/logger.ts'
 import { hasCode } from '#shared/process/files.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
+import { hostPortText } from '#shared/process/options.ts'
 import type { UsageReport } from '#shared/protocols/usage-protocol.ts'
 import type { UsageReporter } from '../callers/quotas/usage-reporter.ts'
 import type { LastGoodFile } from '../config/last-good/last-good-file.ts'
@@ -130,8 +131,12 @@ export class Handover {
 
 /** Throws if an option differs from that of the previous process, and a reload cannot change it. */
 export function checkFixedOptions(settings: GatewaySettings, { fixedOptions }: Inheritance): void {
-  const changed = Object.entries(listFixedOptions(settings)).flatMap(([name, value]) =>
-    (fixedOptions[name] ?? value) === value ? [] : name,
+  // Port 0 is any port, so it accepts the one in use.
+  const isSame = (before: string, now: string): boolean =>
+    now === (now.endsWith(':0') ? before.replace(/:\d+$/, ':0') : before)
+  const now = listFixedOptions(settings)
+  const changed = Object.keys({ ...fixedOptions, ...now }).filter(
+    (name) => !isSame(fixedOptions[name] ?? 'off', now[name] ?? 'off'),
   )
   if (changed.length > 0)
     throw new Error(`a reload cannot change ${changed.join(', ')}: restart the gateway instead`)
@@ -140,9 +145,16 @@ export function checkFixedOptions(settings: GatewaySettings, { fixedOptions }: I
 /** The options that determine the identity, the files and the sockets that a new process takes over. */
 function listFixedOptions(settings: GatewaySettings): Inheritance['fixedOptions'] {
   const { name, group, dataDir, workers, http, https, status, extensionPorts } = settings
-  const addresses = { http, https, status, 'the ports of extensions': extensionPorts }
-  const options = Object.entries({ name, group, 'data-dir': dataDir, workers, ...addresses })
-  return Object.fromEntries(options.map(([option, value]) => [option, JSON.stringify(value)]))
+  const addresses = Object.entries({ http, https, status, ...extensionPorts }).flatMap(
+    ([option, address]) => (address === null ? [] : [[option, hostPortText(address)]]),
+  )
+  return {
+    name,
+    group,
+    'data-dir': dataDir,
+    workers: String(workers),
+    ...Object.fromEntries(addresses),
+  }
 }
 
 /** The file of unsent usage reports. */

@@ -18,8 +18,8 @@ import {
   Invalid,
   mustBe,
   nameOfHost,
-  parseHostPort,
   parseHttpUrl,
+  parseListenAddress,
   readOptions,
   flattenRows,
   type HostPort,
@@ -44,7 +44,8 @@ const RECORD_FORMAT_CHARS_MAX = 4_096
 const MIB = 1_048_576
 const NAME = /^[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?$/
 
-const parseAddress = mustBe('HOST:PORT, such as 127.0.0.1:8080', parseHostPort)
+const parseAddress = mustBe('HOST:PORT or :PORT, such as 127.0.0.1:8080', parseListenAddress)
+const parseHttpAddress = mustBe('HOST:PORT, :PORT or off, such as :8080', parseListenAddress)
 
 const OWN_OPTIONS = {
   name: {
@@ -92,8 +93,8 @@ const OWN_OPTIONS = {
   http: {
     type: 'text',
     default: '0.0.0.0:8080',
-    parse: parseAddress,
-    description: 'HOST:PORT for traffic',
+    parse: (text: string) => (text === 'off' ? null : parseHttpAddress(text)),
+    description: 'HOST:PORT for traffic, :PORT for all interfaces, or off',
   },
   https: {
     type: 'text',
@@ -148,6 +149,14 @@ const OWN_OPTIONS = {
     description:
       'environment variables that replace ${NAME} in the files of --definitions, and override --variables: NAME,NAME',
   },
+  app: {
+    type: 'text',
+    parse: mustBe(
+      'a port, or a URL without a path, such as 3000 or http://10.0.0.7:3000',
+      parseApp,
+    ),
+    description: 'port on loopback, or URL, of the application that `upstream: app` refers to',
+  },
   readyCheck: {
     type: 'text',
     parse: mustBe(
@@ -155,7 +164,7 @@ const OWN_OPTIONS = {
       isCheckUrl,
     ),
     description:
-      'for a sidecar: /readyz also checks the application at this http:// URL or tcp://HOST:PORT',
+      'the gateway is ready only while this http:// URL or tcp://HOST:PORT responds; default the port of --app',
   },
   forgetAfterMs: {
     flag: 'forget-after',
@@ -370,6 +379,7 @@ export function readGatewayOptions(options: GatewayOptions): GatewaySettings {
   const destination = { path: to === 'stdout' ? null : to, bytesMax, kept }
   return {
     ...read,
+    readyCheck: read.readyCheck ?? (read.app && toTcpUrl(read.app)),
     token: options.token ?? null,
     tokenFile: options.tokenFile ?? null,
     ca: options.ca ?? null,
@@ -460,6 +470,16 @@ function parseDefinitionsLocation(text: string): string | Invalid {
 function parseOrigin(text: string): string | null {
   const url = parseHttpUrl(text.includes('://') ? text : `http://${text}`)
   return url?.pathname === '/' && url.search === '' ? url.origin : null
+}
+
+function parseApp(text: string): string | null {
+  const origin = parseOrigin(text.replace(/^:?(?=\d+$)/, '127.0.0.1:'))
+  return origin?.endsWith(':0') === true ? null : origin
+}
+
+function toTcpUrl(origin: string): string {
+  const { hostname, port, protocol } = new URL(origin)
+  return `tcp://${hostname}:${port || (protocol === 'https:' ? 443 : 80)}`
 }
 
 function isCheckUrl(text: string): boolean {

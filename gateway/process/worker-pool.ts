@@ -227,17 +227,21 @@ export class WorkerPool {
       Object.entries(extensionPorts).map(([name, { port }]) => [name, port]),
     )
     this.#inherited = inherited
-    this.#ports = { http: http.port, https: https?.port ?? null, others, ...inherited?.ports }
-    if (!(await canSharePorts(http.host))) {
+    this.#ports = {
+      http: http?.port ?? null,
+      https: https?.port ?? null,
+      others,
+      ...inherited?.ports,
+    }
+    const all = [http ?? [], https ?? [], Object.values(extensionPorts)].flat()
+    if (!(await canSharePorts(all[0]?.host ?? settings.network.streamHost))) {
       this.#isShared = false
       if (this.#workers > 1) {
         logger.warn({ workers: 1 }, 'this platform cannot share a port between threads: one worker')
       }
       this.#workers = 1
     }
-    const addresses = [http, https ?? [], Object.values(extensionPorts)]
-      .flat()
-      .filter(({ port }) => port !== 0)
+    const addresses = all.filter(({ port }) => port !== 0)
     checkPortsDiffer(addresses)
     if (inherited === undefined && !settings.sharesPort)
       for (const address of addresses) await checkPortIsFree(address)
@@ -332,6 +336,12 @@ export class WorkerPool {
     clearTimeout(ending)
   }
 
+  /** See `WorkerCalls.drainClients`. Never rejects. */
+  async drainClients(times: DrainTimes): Promise<void> {
+    const calls = [...this.#links.values()].map((link) => link.calls.drainClients(times))
+    await within(Promise.allSettled(calls), times.drainMs + DRAIN_GRACE_MS)
+  }
+
   /** Only one worker adds the counts, because all share the counters. */
   applyCounts({ seed, counts }: CountsResponse): void {
     let left: CountsResponse['counts'] = counts
@@ -397,7 +407,7 @@ export class WorkerPool {
     )
     const addresses = {
       others: Object.fromEntries(others),
-      http: { host: http.host, port: this.#ports.http },
+      http: http === null ? null : { host: http.host, port: this.#ports.http ?? 0 },
       https: https === null ? null : { host: https.host, port: this.#ports.https ?? 0 },
     }
     const inherited = this.#claimInherited(link.index)
@@ -543,7 +553,7 @@ async function canSharePorts(host: string): Promise<boolean> {
  * Throws the system's error if another process uses the port. Workers could not detect that: a shared port can also be
  * shared with other processes of the same user, such as a second gateway.
  */
-async function checkPortIsFree(address: Address): Promise<void> {
+export async function checkPortIsFree(address: Address): Promise<void> {
   try {
     await tryListen({ ...address, reusePort: false })
   } catch (error) {

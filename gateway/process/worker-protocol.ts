@@ -50,16 +50,16 @@ export type WorkerStart = {
   readonly savedTargets?: SavedTargets
 }
 
-/** Addresses to listen on. `https` is null without TLS. `others`: those of extensions, by name. */
+/** Addresses to listen on. `http` is null with `--http off`, and `https` without TLS. `others`: those of extensions, by name. */
 export type Addresses = {
-  readonly http: Address
+  readonly http: Address | null
   readonly https: Address | null
   readonly others?: Readonly<Record<string, Address>>
 }
 
 /** The ports in use. */
 export type Ports = {
-  readonly http: number
+  readonly http: number | null
   readonly https: number | null
   readonly others?: Readonly<Record<string, number>>
 }
@@ -109,6 +109,8 @@ export type WorkerCalls = {
   expire(isExpired: boolean): void
   /** Starts or stops records for delivery. */
   recordBlocks(isOn: boolean): void
+  /** Closes all ports but those for this machine, and resolves after their last request. Endless streams are closed at once. */
+  drainClients(times: DrainTimes): Promise<void>
   /** Resolves after the last request. */
   drain(times: DrainTimes, endless: EndlessStreams): Promise<void>
   /** The cluster's totals include this worker's usage up to a batch. */

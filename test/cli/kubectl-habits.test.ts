@@ -52,7 +52,7 @@ test('there are no other top-level commands', async () => {
       .join(' '),
   ).toBe(
     'apply backup cache cluster completion consumer context controller delete describe dev diff doctor edit explain gateway get ' +
-      'history import init key login proxy revert rollout schema server test token traffic validate version',
+      'history import init key login proxy revert rollout schema server sidecar test token traffic validate version',
   )
 })
 

@@ -41,7 +41,7 @@ export async function printDefinitions(
     return terminal.out(
       definitions.map(({ kind, name }) => `${printable(`${kind}/${name}`)}\n`).join(''),
     )
-  const byKind = Map.groupBy(definitions, ({ kind }) => kind as Kind) // A kind that this program lacks gets the default columns.
+  const byKind = Map.groupBy(definitions, ({ kind }) => kind)
   const tables = [...byKind].map(async ([kind, items]) =>
     definitionTable(kind, items, {
       statuses: await readStatuses(client, kind, { consistency }),

@@ -145,13 +145,12 @@ async function showAll(get: Get): Promise<void> {
   const { all: keepsAll, output = terminalWidth() === Infinity ? 'yaml' : 'table' } = args
   const { CONFIG } = await import('#shared/api/config.ts')
   const config = await client.call(CONFIG.getConfig, { query: { revision: args.revision } })
-  // Both functions accept the kinds that this program lacks.
-  const writable = config.definitions.filter(({ kind }) => writerOf(kind as Kind) === null)
+  const writable = config.definitions.filter(({ kind }) => writerOf(kind) === null)
   const matching = writable.filter(parseSelection(args))
   const selected = matching.filter((each) => keepsAll === true || !hasManager(each))
   const named = parseKinds(args)
   const definitions = selected.filter(
-    ({ kind }) => keepsAll === true || named?.has(kind) === true || !isAccessKind(kind as Kind),
+    ({ kind }) => keepsAll === true || named?.has(kind) === true || !isAccessKind(kind),
   )
   if (output === 'json') printJson(terminal, { ...config, definitions })
   else await printDefinitions(get, definitions, output)

@@ -59,6 +59,8 @@ export async function showListing(
   query: ListingQuery & { readonly watch?: boolean | undefined },
 ): Promise<void> {
   const signal = query.watch === true ? terminal.captureStop() : null
+  const waitToRepeat = async (): Promise<boolean> =>
+    signal !== null && (await pause(WATCH_MS, true, { signal }).catch(() => false))
   let last: Listed | null = null
   do {
     const listed = await listing.read(client, query, colours(terminal))
@@ -76,7 +78,7 @@ export async function showListing(
       if (isTable || listed.text !== '') for (const note of listed.notes) terminal.log(note)
     }
     last = listed
-  } while (signal !== null && (await pause(WATCH_MS, true, { signal }).catch(() => false)))
+  } while (await waitToRepeat())
 }
 
 async function format(

@@ -8,7 +8,7 @@ export const stores = defineExtension({
     start: ({ services }) =>
       services.provide(
         'applyDestination',
-        async () => (await import('./command.ts')).STORE_DESTINATION,
+        async () => (await import('./destination.ts')).STORE_DESTINATION,
       ),
   }),
   supervisor: () => ({

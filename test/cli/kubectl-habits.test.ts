@@ -37,7 +37,8 @@ beforeAll(async () => {
 
 beforeEach(async () => {
   await node.empty()
-  expect(await node.run('apply -f - --wait -m first', { stdin: FILES })).toMatchObject({ exit: 0 })
+  const { exit, said } = await node.run('apply -f - --wait -m first', { stdin: FILES })
+  if (exit !== 0) throw new Error(said)
 })
 
 afterAll(async () => {
@@ -58,7 +59,7 @@ test('there are no other top-level commands', async () => {
 
 test('only --help-all shows the options for tuning, and each of them exists', async () => {
   for (const { path, options, tuning = [] } of await loadCommands()) {
-    expect(Object.keys(options), path).toEqual(expect.arrayContaining([...tuning]))
+    expect(tuning.filter((name) => !(name in options))).toEqual([])
     if (tuning.length === 0) continue
     const [short, all] = [await out(`${path} --help`), await out(`${path} --help-all`)]
     for (const name of Object.keys(options)) {
@@ -69,17 +70,17 @@ test('only --help-all shows the options for tuning, and each of them exists', as
 })
 
 test.for([
-  ['get api/shop -o name', 'Api/shop\n'],
-  ['get apis -l team=a -o name', 'Api/shop\n'],
-  ['get all --kinds Upstream -o name', 'Upstream/pets\n'],
-  ['get -o name gateway/gw1', 'gateway/gw1\n'],
-  ['get gateways -l zone=b -o name', ''],
-  ['get apis -o wide', expect.stringMatching(/LABELS +REVISION\n.*\nshop .* team=a /)],
-  ['get all -o table', expect.stringMatching(/\nUpstream\/pets /)],
-  ['history api/shop', expect.stringContaining('first')],
-  ['schema', expect.not.stringMatching(/Rollout|StagedChange/)],
+  ['get api/shop -o name', /^Api\/shop\n$/],
+  ['get apis -l team=a -o name', /^Api\/shop\n$/],
+  ['get all --kinds Upstream -o name', /^Upstream\/pets\n$/],
+  ['get -o name gateway/gw1', /^gateway\/gw1\n$/],
+  ['get gateways -l zone=b -o name', /^$/],
+  ['get apis -o wide', /LABELS +REVISION\n.*\nshop .* team=a /],
+  ['get all -o table', /\nUpstream\/pets /],
+  ['history api/shop', / first\n/],
+  ['schema', /^(?![^]*(Rollout|StagedChange))[^]*Consumer/],
 ] as const)('%s', async ([line, expected]) => {
-  expect(await node.run(line)).toMatchObject({ exit: 0, out: expected })
+  expect(await node.run(line)).toMatchObject({ exit: 0, out: expect.stringMatching(expected) })
 })
 
 test.for([

@@ -150,7 +150,7 @@ export type EntitlementSummary = {
 }
 
 /** Merges entitlements as gateways do, and names their sources. */
-export function summarizeEntitlements(
+function summarizeEntitlements(
   spec: ConsumerSpec,
   known: ReadonlyMap<string, PlanSpec>,
 ): EntitlementSummary {

@@ -512,7 +512,9 @@ describe('unknown peers', () => {
   test('are disconnected if they do not use the protocol', async () => {
     const a = await nodes.open(1)
     const { peer } = a.address
-    expect(await talk(peer, Buffer.from('GET / HTTP/1.1\r\nHost: x\r\n\r\n'))).toHaveLength(0)
+    const toHttp = await talk(peer, Buffer.from('GET / HTTP/1.1\r\nHost: x\r\n\r\n'))
+    expect(toHttp.toString()).toMatch(/^HTTP\/1.1 421 [^]*this is the peer port of a node/)
+    expect(await talk(peer, Buffer.from('SSH-2.0-OpenSSH_9.2\r\n'))).toHaveLength(0)
     expect(await talk(peer, encodeFrame(FRAME.message, Buffer.from('hello')))).toHaveLength(0)
     expect(await talk(peer, encodeFrame(FRAME.hello, Buffer.from('{"protocol":1}')))).toHaveLength(
       0,

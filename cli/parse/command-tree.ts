@@ -93,13 +93,17 @@ export async function loadCommands(first?: string, second?: string): Promise<rea
 
 /** Returns the families of the core, the extensions and the plugins. Throws PLUGIN_UNUSABLE if an operator's extension repeats one. */
 function listFamilies(): readonly (readonly [words: string, family: Family])[] {
+  const custom = listCustomExtensions()
+  const builtIn = registered().extensions.filter(
+    ({ name }) => !custom.some((each) => each.name === name),
+  )
   const families = [
     ...Object.entries(FAMILIES),
-    ...[...registered().extensions, ...catalog().plugins.values()].flatMap(({ commands = {} }) =>
+    ...[...builtIn, ...catalog().plugins.values()].flatMap(({ commands = {} }) =>
       Object.entries(commands),
     ),
   ]
-  for (const { name, commands = {} } of listCustomExtensions()) {
+  for (const { name, commands = {} } of custom) {
     for (const [word, family] of Object.entries(commands)) {
       if (families.some(([words]) => words === word)) {
         const detail = `--plugins: the extension "${name}" is invalid: commands.${word}: there is already such a command: rename yours`

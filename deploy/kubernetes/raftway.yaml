@@ -826,7 +826,7 @@ spec:
         app.kubernetes.io/component: controller
       annotations:
         # A new template restarts the controller.
-        raftway.dev/gateway-template: "c562cd34a2bd4ac953407a816189f60bfb2c84e871e334a0b7482c5263dac1b3"
+        raftway.dev/gateway-template: "7ad97a028ea07b8e7736c6d1956e5badf69d219cda9a330ef34704adb072e03f"
     spec:
       serviceAccountName: raftway-controller
       enableServiceLinks: false

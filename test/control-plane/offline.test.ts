@@ -171,7 +171,7 @@ test.concurrent('damage anywhere in a backup is found, with its location, and no
   await writeFile(longer, Buffer.concat([bytes, Buffer.from('x')]))
   expect((await raftway(['backup', 'inspect', longer])).exit).toBe(8)
   const argv = [
-    'snapshot',
+    'backup',
     'restore',
     damaged,
     '--data-dir',

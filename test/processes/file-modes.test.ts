@@ -111,7 +111,7 @@ test('a backup and its restored data are private too', async () => {
   await mkdir(dataDir, { mode: 0o755 })
   const at = `127.0.0.1:${await freePort()}`
   await raftway(
-    'snapshot',
+    'backup',
     'restore',
     backup,
     '--data-dir',

@@ -94,5 +94,7 @@ const PLAIN_EXAMPLES = commands
   .filter((words) => !/['"]| -( |$)/.test(words))
 
 test.for(PLAIN_EXAMPLES)('the simple parser reads the example "raftway %s"', (words) => {
-  expect(readPlainLine(words.trim().split(' '), {}, commands)).not.toBeNull()
+  // `runCommandLine` removes the words of another program first.
+  const [own = ''] = words.split(' -- ')
+  expect(readPlainLine(own.trim().split(' '), {}, commands)).not.toBeNull()
 })

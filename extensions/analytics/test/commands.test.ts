@@ -83,7 +83,14 @@ test('a saved file that lacks the requests of a node comes with a note', async (
   const two = await startCluster(2, { analytics: ANALYTICS })
   await two.node(1).stop()
   const file = join(dir, 'some.csv')
-  const { exit, said } = await raftway(['requests', 'save', file, '--control', two.url(0)])
+  const { exit, said } = await raftway([
+    'traffic',
+    'requests',
+    'save',
+    file,
+    '--control',
+    two.url(0),
+  ])
   expect([exit, said]).toEqual([0, expect.stringContaining('without the requests of n2')])
   await two.close()
 })

@@ -53,7 +53,7 @@ async function startNode(launcher: string, consumers: number, fleet: Fleet): Pro
   const [file, dataDir] = [join(fleet.dir, 'backup'), join(fleet.dir, 'n1')]
   await writeBackup(file, consumers, (at) => (at < OWN ? 'shop' : 'gold'))
   await promisify(execFile)(launcher, [
-    'snapshot',
+    'backup',
     'restore',
     file,
     '--data-dir',

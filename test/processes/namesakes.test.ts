@@ -79,10 +79,10 @@ test('two processes in one data directory stay apart through a restart, a crash 
   onTestFinished(() => relay.close())
   const dataDir = join(fleet.dir, 'data')
   const first = await edge(dataDir, `http://127.0.0.1:${relay.port}`)
-  const expectBoth = (state: string, { http }: { http: string }) =>
-    expect
-      .poll(() => listed(node))
-      .toEqual([`${first.http} ${state} alarm`, `${http} connected alarm`].toSorted())
+  const expectBoth = async (state: string, { http }: { http: string }) => {
+    const both = [`${first.http} ${state} alarm`, `${http} connected alarm`].toSorted()
+    await expect.poll(() => listed(node)).toEqual(both)
+  }
   let second = await edge(dataDir, node.url)
   await expectBoth('connected', second)
   relay.close()

@@ -152,7 +152,7 @@ configs:
         upstream: http://target:9000
         plugins:
           rate-limit:
-            limits: [{ name: all, limit: 3, windowMs: 60000, algorithm: token-bucket, by: api, scope: cluster }]
+            limits: [{ name: all, limit: 3, window: 1m, algorithm: token-bucket, by: api, scope: cluster }]
   rules:
     file: ./prometheus/rules.yml
   prometheus:

@@ -12,11 +12,11 @@ spec:
   health:
     active:
       type: tcp
-      intervalMs: 1000
+      interval: 1s
       unhealthyAfter: 2
     passive:
       failuresInRow: 3
-    slowStartMs: 10000
+    slowStart: 10s
 ---
 kind: Api
 name: watched

@@ -10,8 +10,8 @@ spec:
   targets:
     - url: http://127.0.0.1:9000
   timeouts:
-    connectMs: 1000
-    firstByteMs: 5000
+    connect: 1s
+    firstByte: 5s
 ---
 kind: Api
 name: petstore

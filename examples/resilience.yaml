@@ -10,18 +10,18 @@ spec:
     - url: http://127.0.0.1:9000
     - url: http://127.0.0.1:9999
   timeouts:
-    connectMs: 1000
-    requestMs: 15000
+    connect: 1s
+    request: 15s
   retries:
     attempts: 2
     statuses: [502, 503, 504]
-    perTryMs: 4000
-    backoff: { baseMs: 25, maxMs: 250 }
+    perTryTimeout: 4s
+    backoff: { base: 25ms, max: 250ms }
     budget: { percent: 20, perSecond: 10 }
   breaker:
     failurePercent: 50
     requestsMin: 20
-    openMs: 5000
+    openTime: 5s
 ---
 kind: Api
 name: orders
@@ -30,5 +30,5 @@ spec:
   routes:
     - path: /
     - path: /reports/
-      timeouts: { requestMs: 60000, firstByteMs: 60000 }
+      timeouts: { request: 1m, firstByte: 1m }
   upstream: orders

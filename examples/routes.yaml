@@ -11,7 +11,7 @@ spec:
     - url: http://localhost:9000
       weight: 1
   retries: { attempts: 2 }
-  keepAlive: { connectionsMax: 64, idleMs: 30000 }
+  keepAlive: { connectionsMax: 64, idleTimeout: 30s }
 ---
 kind: Api
 name: shop

@@ -10,6 +10,7 @@ export type {
   Setup,
 } from '#gateway/request/phases/plugin.ts'
 export type { Check, Effects } from '#gateway/request/context.ts'
+export { toMilliseconds, toSeconds } from '#shared/text/duration.ts'
 export type { Awaitable } from './util/preparation.ts'
 
 // Requests and responses

@@ -19,6 +19,7 @@ export {
   roleSchema,
   secretNameSchema,
 } from '#shared/definitions/common.ts'
+export { durationSchema, secondsSchema } from '#shared/definitions/duration-schema.ts'
 export { quotasSchema } from '#shared/definitions/consumers/quota.ts'
 export { rateLimitsSchema } from '#shared/definitions/consumers/rate-limit.ts'
 export { cookieNameSchema, headerNameSchema } from '#shared/definitions/key-source.ts'

@@ -18,7 +18,7 @@ export function limitTable(limits: readonly Limit[], currency: string): string {
         limit.limit === undefined
           ? 'unlimited'
           : amountCell(limit.limit, unitText(limit.count, currency)),
-        limit.windowMs === undefined ? '' : formatDuration(limit.windowMs),
+        limit.window ?? '',
         limit.bucket ?? '',
         ...cells,
         onlyText(limit.only),

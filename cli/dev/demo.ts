@@ -26,7 +26,7 @@ const PLANS = {
   free: {
     description: 'Read-only access to public data',
     access: FREE_APIS.map((api) => ({ api, methods: ['GET'] })),
-    limits: [{ name: 'minute', limit: 20, windowMs: 60_000 }],
+    limits: [{ name: 'minute', limit: 20, window: '1m' }],
     quotas: [{ name: 'monthly', limit: 10_000, period: 'month' }],
   },
   business: {
@@ -35,7 +35,7 @@ const PLANS = {
   },
   internal: {
     description: 'Our own services',
-    limits: [{ name: 'minute', limit: 6_000, windowMs: 60_000 }],
+    limits: [{ name: 'minute', limit: 6_000, window: '1m' }],
   },
 }
 
@@ -126,7 +126,7 @@ function apiSpec(name: string): object {
     upstream: name,
     plugins: {
       'key-auth': {},
-      'rate-limit': { limits: [{ name: 'minute', limit: 600, windowMs: 60_000 }] },
+      'rate-limit': { limits: [{ name: 'minute', limit: 600, window: '1m' }] },
       cors: { origins: ['https://shop.demo.example.com'] },
     },
   }

@@ -19,7 +19,7 @@ spec:
       limits:
         - name: per-minute
           limit: \${LIMIT}
-          windowMs: 60000
+          window: 1m
 `
 
 const SCHEMA_IGNORE = `# The schema for editors is large, and belongs to one version of Raftway. After a clone or an upgrade, run:

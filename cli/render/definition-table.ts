@@ -2,7 +2,6 @@ import type { CertificateStatus } from '#shared/api/certificates.ts'
 import { DEFAULT_CURRENCY } from '#shared/callers/model-counts.ts'
 import { counted } from '#shared/command/output.ts'
 import { hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
-import { formatDuration } from '#shared/text/duration.ts'
 import { unitText } from '../consumers/words.ts'
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import { ACCESS_LISTS, findAccessList, mergeAccessLists } from '#shared/definitions/access-lists.ts'
@@ -213,8 +212,7 @@ function limitText(limit: unknown, currency: string): string {
   const amount =
     numberAt(limit, 'limit') +
     (count === '' || count === 'requests' ? '' : ` ${unitText(count, currency)}`)
-  const ms = memberAt(limit, 'windowMs') ?? memberAt(limit, 'everyMs')
-  const period = typeof ms === 'number' ? formatDuration(ms) : textAt(limit, 'period')
+  const period = textAt(limit, 'window') || textAt(limit, 'every') || textAt(limit, 'period')
   if (period === 'forever') return `${amount} in total`
   return period === '' ? `${amount} concurrent` : `${amount}/${period}`
 }

@@ -5,6 +5,7 @@ import { renderTable, terminalWidth, wrapped } from './table.ts'
 /** The parts of JSON Schema that definitions use. */
 export type Schema = {
   readonly type?: string | readonly string[]
+  readonly title?: string
   readonly description?: string
   readonly properties?: Readonly<Record<string, Schema>>
   readonly required?: readonly string[]
@@ -105,6 +106,7 @@ function shortened(type: string): string {
 
 export function describeType({
   type,
+  title,
   items,
   anyOf,
   enum: values,
@@ -112,6 +114,7 @@ export function describeType({
   additionalProperties,
 }: Schema): string {
   if (value !== undefined) return JSON.stringify(value)
+  if (type === 'string' && title !== undefined) return title
   if (values !== undefined) return values.map(String).join(' | ')
   if (anyOf !== undefined) return [...new Set(anyOf.map(describeType))].join(' | ')
   if (type === 'array')

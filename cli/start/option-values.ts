@@ -10,7 +10,7 @@ import {
   type OptionsOf,
   type OptionTable,
 } from '#shared/process/options.ts'
-import { formatDuration, parseDuration } from '#shared/text/duration.ts'
+import { parseDuration, suggestDurations } from '#shared/text/duration.ts'
 import type { OptionSpec, OptionSpecs } from '#shared/command/command.ts'
 import { UsageError } from '#shared/command/failures.ts'
 
@@ -60,10 +60,7 @@ export function refuseOptions(table: OptionTable): (error: unknown) => never {
 export function readDuration(option: string, text: string, msMin = 1): number {
   const ms = parseDuration(text)
   if (ms !== null && ms >= msMin) return ms
-  const examples =
-    /^\d{1,9}$/.test(text) && Number(text) >= msMin
-      ? [...new Set([1, 1_000].map((unitMs) => formatDuration(Number(text) * unitMs)))].join(' or ')
-      : '250ms, 90s, 1h30m or 7d'
+  const examples = suggestDurations(Number(text) >= msMin ? text : null)
   return malformed(option, `a duration such as ${examples}`, text)
 }
 

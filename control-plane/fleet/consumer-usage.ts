@@ -151,13 +151,13 @@ function toCountedLimit({
   name,
   limit,
   count,
-  windowMs,
+  window,
   algorithm,
   burst,
   by,
   scope,
 }: RateLimitSpec) {
-  return { name, limit, count, windowMs, algorithm, burst, by, scope }
+  return { name, limit, count, window, algorithm, burst, by, scope }
 }
 
 /** Null if the usage cannot be determined. `first`: index of the limit's first counter in the request. */

@@ -16,6 +16,7 @@ import {
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { mergePlugins } from '#shared/routing/compile/compile-plugins.ts'
 import { isEnforced } from '#shared/plugins/enforce.ts'
+import { toMilliseconds } from '#shared/text/duration.ts'
 
 /** The Consumer whose limits are requested. */
 type Caller = {
@@ -119,7 +120,13 @@ export class HeldLimits {
     if (given === undefined && (!countsCallers(limit) || isTaken(takenBy, place))) return
     const bucket = limit.bucket ?? usual
     const counters = this.#findCounters(limit, place)
-    const id = JSON.stringify([bucket, limit.name, limit.limit, limit.windowMs, counters])
+    const id = JSON.stringify([
+      bucket,
+      limit.name,
+      limit.limit,
+      toMilliseconds(limit.window),
+      counters,
+    ])
     if (this.#held.has(id)) return
     const from = given?.from ?? ({ type: 'api', name: place.api } as const)
     const isOwn = limit.bucket === undefined && apiOfRoute(bucket) === place.api

@@ -8,6 +8,7 @@ import { calendarStart, periodEnd } from '#shared/callers/quota-period.ts'
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { UsageCount } from '#shared/protocols/usage-protocol.ts'
+import { toMilliseconds } from '#shared/text/duration.ts'
 import type { GroupScopes } from './group-scopes.ts'
 
 type Consumer = Extract<DefinitionInput, { kind: 'Consumer' }>
@@ -64,7 +65,7 @@ function namesOfCounts(
 }
 
 function hasPeriod({ startMs, periodMs }: UsageCount, quota: QuotaSpec): boolean {
-  if (startMs === null) return periodMs === quota.everyMs
+  if (startMs === null) return periodMs === toMilliseconds(quota.every)
   const lengthMs = Math.min(periodEnd(quota, startMs) - startMs, Number.MAX_SAFE_INTEGER)
   return calendarStart(quota, startMs) === startMs && periodMs === lengthMs
 }

@@ -12,7 +12,7 @@ data:
       routes: [{ path: / }]
       upstream: { targets: [{ url: 'http://127.0.0.1:3000' }] }
       plugins:
-        rate-limit: { limits: [{ name: all, limit: 100, windowMs: 1000 }] }
+        rate-limit: { limits: [{ name: all, limit: 100, window: 1s }] }
 ---
 apiVersion: apps/v1
 kind: Deployment

@@ -4,6 +4,7 @@ import type { Issue } from '#shared/errors.ts'
 import { CERTIFICATE_CHARS_MAX } from '#shared/limits.ts'
 import { findPemError } from '#shared/definitions/certificate-checks.ts'
 import { remoteUrlSchema, secretNameSchema } from '#shared/definitions/common.ts'
+import { secondsSchema } from '#shared/definitions/duration-schema.ts'
 import { ACME_DIRECTORY_DEFAULT } from './manifest.ts'
 
 /** Hosts of one Certificate with `acme`. Let's Encrypt accepts no more. @limit Definitions */
@@ -57,13 +58,10 @@ export const acmeSchema = z
         authorization: secretNameSchema
           .optional()
           .describe('A Secret with the whole Authorization header. Omitted: none.'),
-        propagationSeconds: z
-          .int()
-          .min(0)
-          .max(3_600)
+        propagationDelay: secondsSchema(0, 3_600)
           .optional()
           .describe(
-            'How long a new record takes to reach all name servers of the zone. Default 60.',
+            'How long a new record takes to reach all name servers of the zone. Default 1m.',
           ),
       })
       .optional()

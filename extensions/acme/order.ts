@@ -10,6 +10,7 @@ import { resolveAuthorization } from '#control-plane/base/secret-values.ts'
 import { pairFault } from '#shared/definitions/certificate-checks.ts'
 import { describeError } from '#shared/errors.ts'
 import { CERTIFICATE_CHARS_MAX } from '#shared/limits.ts'
+import { toSeconds } from '#shared/text/duration.ts'
 import { openClient, poll, type Attempt } from './attempt.ts'
 import { AcmeError, ORDER, problemText, type AcmeClient } from './client.ts'
 import { accountName, coversAll, openKey, write } from './issuance.ts'
@@ -162,7 +163,7 @@ async function publish(
   if (records.length === 0) return null
   if (memory.published?.order !== url) {
     await callDnsWebhook(attempt, 'present', records)
-    const seconds = issuance.acme.dns?.propagationSeconds ?? PROPAGATION_SECONDS_DEFAULT
+    const seconds = toSeconds(issuance.acme.dns?.propagationDelay) ?? PROPAGATION_SECONDS_DEFAULT
     memory.published = { order: url, dueAtMs: api.clock.now() + 1_000 * seconds }
   }
   const { dueAtMs } = memory.published

@@ -11,13 +11,13 @@ export const discovery = defineExtension({
       host: ({ name, type, server }) =>
         type === 'srv' || server !== undefined ? null : { name, path: 'name' },
       hasTrustedNames: ({ server }) => server === undefined,
-      timingOptions: ['ttlMsMin'],
+      timingOptions: ['ttlMin'],
     },
     http: {
       schema: async () => (await loadSchemas()).httpSchema,
-      timingOptions: ['intervalMs', 'timeoutMs'],
+      timingOptions: ['interval', 'timeout'],
     },
-    file: { schema: async () => (await loadSchemas()).fileSchema, timingOptions: ['intervalMs'] },
+    file: { schema: async () => (await loadSchemas()).fileSchema, timingOptions: ['interval'] },
     kubernetes: {
       schema: async () => (await loadSchemas()).kubernetesSchema,
       // A pod has the name of its Service.

@@ -1,13 +1,13 @@
 import { z } from 'zod'
 import { HOST_CHARS_MAX, PATH_CHARS_MAX, TIMEOUT_MS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
-import { millisecondsSchema } from '#shared/definitions/common.ts'
+import { durationSchema, timeoutSchema } from '#shared/definitions/duration-schema.ts'
 
 /** Shortest polling interval of service discovery. @limit Upstreams */
 const DISCOVERY_MS_MIN = 50
 const JSON_PATH_CHARS_MAX = 256
 
 const jsonPathSchema = z.string().max(JSON_PATH_CHARS_MAX)
-const intervalSchema = z.int().min(DISCOVERY_MS_MIN).max(TIMEOUT_MS_MAX)
+const intervalSchema = durationSchema(DISCOVERY_MS_MIN, TIMEOUT_MS_MAX)
 
 const listFields = {
   list: jsonPathSchema
@@ -45,10 +45,10 @@ export const dnsSchema = z
       .optional()
       .describe('A DNS server to use instead of those in resolv.conf.'),
     family: z.enum(['any', 'ipv4', 'ipv6']).optional().describe('Default any.'),
-    ttlMsMin: intervalSchema
+    ttlMin: intervalSchema
       .optional()
       .describe(
-        'The minimum time between two lookups, even if the TTL is shorter. A failed connection causes an earlier one. Default 1000.',
+        'The minimum time between two lookups, even if the TTL is shorter. A failed connection causes an earlier one. Default 1s.',
       ),
   })
   .describe('Find targets by DNS.')
@@ -65,8 +65,8 @@ export const httpSchema = z
       )
       .describe('A URL that responds to GET with 200 and JSON.'),
     ...listFields,
-    intervalMs: intervalSchema.optional().describe('The time between two requests. Default 10000.'),
-    timeoutMs: millisecondsSchema.optional().describe('Default 5000.'),
+    interval: intervalSchema.optional().describe('The time between two requests. Default 10s.'),
+    timeout: timeoutSchema.optional().describe('Default 5s.'),
   })
   .describe('Find targets in JSON from a URL.')
 
@@ -79,7 +79,7 @@ export const fileSchema = z
       .regex(/^\//, 'must begin with "/"')
       .describe('A JSON file on the gateway, below a folder of `--allow-files`.'),
     ...listFields,
-    intervalMs: intervalSchema.optional().describe('How often the file is read. Default 1000.'),
+    interval: intervalSchema.optional().describe('How often the file is read. Default 1s.'),
   })
   .describe('Find targets in a JSON file on the gateway.')
 

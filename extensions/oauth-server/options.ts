@@ -1,4 +1,4 @@
-import { remoteUrlSchema, URL_CHARS_MAX } from 'raftway/schemas'
+import { remoteUrlSchema, URL_CHARS_MAX, secondsSchema } from 'raftway/schemas'
 import { z } from 'zod'
 
 /** Audiences of one `oauth-server`. @limit Authentication */
@@ -21,12 +21,9 @@ export const schema = z.strictObject({
     .describe(
       'The `aud` of the tokens. A client may ask for some of them with `resource` or `audience`. Otherwise it gets all.',
     ),
-  lifetimeSeconds: z
-    .int()
-    .min(LIFETIME_SECONDS_MIN)
-    .max(LIFETIME_SECONDS_MAX)
+  lifetime: secondsSchema(LIFETIME_SECONDS_MIN, LIFETIME_SECONDS_MAX)
     .optional()
-    .describe('How long a token is valid. Default 900.'),
+    .describe('How long a token is valid. Default 15m.'),
 })
 
 /** Options for the reference page and the console. */

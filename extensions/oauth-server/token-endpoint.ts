@@ -10,6 +10,7 @@ import {
   type PluginHost,
   type Reply,
   type RequestContext,
+  toSeconds,
 } from 'raftway/plugin'
 import { createTokenSigner } from '#plugins/auth/tokens/own-tokens.ts'
 import type { plugin } from './manifest.ts'
@@ -35,10 +36,11 @@ const SINGLE_PARAMETERS = ['grant_type', 'scope', 'client_id', 'client_secret']
 
 /** Returns the handler of requests for tokens (RFC 6749 4.4). */
 export function createTokenEndpoint(
-  { issuer, audiences: known, lifetimeSeconds = LIFETIME_SECONDS_DEFAULT }: OAuthServerOptions,
+  { issuer, audiences: known, lifetime }: OAuthServerOptions,
   host: Host,
 ): (context: RequestContext) => Reply {
   const { refuse } = host
+  const lifetimeSeconds = toSeconds(lifetime) ?? LIFETIME_SECONDS_DEFAULT
   const issuers = host.findService('ownIssuers')
   const authenticate = createClientCheck(host)
   let signer = { version: -1, sign: null as ReturnType<typeof createTokenSigner> }

@@ -130,7 +130,7 @@ function buildDefinitions(
   }
   const plan = (name: string, description: string, limit: number, perSecond: number) => {
     const quotas = [{ name: 'daily', limit, period: 'day' }]
-    const limits = [{ name: 'burst', limit: perSecond, windowMs: 1_000 }]
+    const limits = [{ name: 'burst', limit: perSecond, window: '1s' }]
     const spec = { description, access: [{ api: 'weather' }], quotas, limits }
     return { kind: 'Plan', name, spec }
   }

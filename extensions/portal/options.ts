@@ -7,6 +7,7 @@ import {
 } from '#shared/definitions/common.ts'
 import { URL_CHARS_MAX } from '#shared/limits.ts'
 import { clientTlsSchema } from '#shared/definitions/upstreams/upstream-tls.ts'
+import { secondsSchema } from '#shared/definitions/duration-schema.ts'
 import {
   COLOR_DEFAULTS,
   contrastRatio,
@@ -221,13 +222,12 @@ export const schema = z
           .max(20)
           .optional()
           .describe(`Valid keys per developer. Default ${KEY_DEFAULTS.max}.`),
-        lifetimeDays: z.int().min(1).max(3_650).optional().describe('Omitted: keys never expire.'),
-        graceHours: z
-          .int()
-          .min(0)
-          .max(24 * 90)
+        lifetime: secondsSchema(86_400, 3_650 * 86_400)
           .optional()
-          .describe(`How long a rotated key stays valid. Default ${KEY_DEFAULTS.graceHours}.`),
+          .describe('Omitted: keys never expire.'),
+        gracePeriod: secondsSchema(0, 24 * 90 * 3_600)
+          .optional()
+          .describe(`How long a rotated key stays valid. Default ${KEY_DEFAULTS.gracePeriod}.`),
       })
       .optional()
       .describe('The keys that developers create.'),

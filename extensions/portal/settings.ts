@@ -13,7 +13,7 @@ type LimitName = keyof typeof LIMIT_DEFAULTS
 export type Offer = ListedPlan & { readonly access: NonNullable<ListedPlan['access']> }
 
 /** The defaults of `keys`. */
-export const KEY_DEFAULTS = { max: 5, graceHours: 24 } as const
+export const KEY_DEFAULTS = { max: 5, gracePeriod: '24h' } as const
 
 /** The defaults of `limits`. */
 export const LIMIT_DEFAULTS = {

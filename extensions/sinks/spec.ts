@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { OUTCOMES } from '#shared/records/outcome.ts'
 import { DESCRIPTION_CHARS_MAX } from '#shared/limits.ts'
 import { labelsSchema, nameSchema } from '#shared/definitions/common.ts'
+import { secondsSchema } from '#shared/definitions/duration-schema.ts'
 import { RECORD_FIELD_NAMES, SINK_DESTINATIONS } from './destination-schemas.ts'
 
 /** APIs, labels and statuses that a Sink can select records by. */
@@ -53,12 +54,9 @@ const batchSchema = z.strictObject({
     .max(SINK_BATCH_BYTES_MAX)
     .optional()
     .describe('Size as JSON lines. Default 4 MiB; for s3 16 MiB.'),
-  secondsMax: z
-    .int()
-    .min(1)
-    .max(SINK_BATCH_SECONDS_MAX)
+  interval: secondsSchema(1, SINK_BATCH_SECONDS_MAX)
     .optional()
-    .describe('How long a gateway collects records. Default 2; for s3 300.'),
+    .describe('How long a gateway collects records. Default 2s; for s3 5m.'),
 })
 
 const TYPES = Object.keys(SINK_DESTINATIONS) as readonly SinkType[] // The keys of a constant object.

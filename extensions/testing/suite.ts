@@ -2,6 +2,7 @@ import { isIP } from 'node:net'
 import { z } from 'zod'
 import { momentSchema, nameSchema } from '#shared/definitions/common.ts'
 import { DEFAULT_GROUP, GROUP_NAME } from '#shared/groups.ts'
+import { durationSchema } from '#shared/definitions/duration-schema.ts'
 
 /** Times that a test case may repeat its request. @limit Command line */
 const TEST_REPEAT_MAX = 100_000
@@ -63,7 +64,7 @@ export const caseSchema = z.strictObject({
   name: z.string().optional(),
   why: z.string().optional(),
   time: momentSchema.optional(),
-  waitSeconds: z.number().min(0).optional(),
+  wait: durationSchema(0).optional(),
   repeat: z.int().min(1).max(TEST_REPEAT_MAX).default(1),
   send: z.strictObject({
     method: z

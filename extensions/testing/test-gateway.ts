@@ -19,6 +19,7 @@ import { portOfUrl } from '#shared/routing/listeners.ts'
 import { explainHops } from '#shared/routing/match/explain-hops.ts'
 import { effectivePlugins, findApi, upstreams } from '#shared/routing/table.ts'
 import { runToEnd } from '#shared/steps.ts'
+import { toMilliseconds } from '#shared/text/duration.ts'
 import { Authenticators } from './authenticators.ts'
 import { TestClient, type ClientResponse } from './client.ts'
 import { LocalSockets } from './local-sockets.ts'
@@ -142,11 +143,12 @@ export async function runSuite(
 
 async function runCase(testCase: TestCase, parts: Parts): Promise<Observation> {
   const { authenticators, client, clock, standIns, supervisor, worker } = parts
-  const { send, time, waitSeconds = 0 } = testCase
-  clock.nowMs = (time === undefined ? clock.nowMs : Date.parse(time)) + waitSeconds * 1_000
-  clock.waitedMs += waitSeconds * 1_000
+  const { send, time, wait = '0s' } = testCase
+  const waitMs = toMilliseconds(wait)
+  clock.nowMs = (time === undefined ? clock.nowMs : Date.parse(time)) + waitMs
+  clock.waitedMs += waitMs
   // The gateway would close an idle connection just as the client reuses it.
-  if (waitSeconds > 0) client[Symbol.dispose]()
+  if (waitMs > 0) client[Symbol.dispose]()
   const [doubts, notes] = [new Set<string>(), new Set<string>()]
   for (let count = 1; ; count++) {
     parts.signal?.throwIfAborted()

@@ -5,6 +5,7 @@ import type { LinkLine } from '#shared/protocols/link-protocol.ts'
 import type { CounterName, ReadingRequest } from '#shared/protocols/reading-protocol.ts'
 import type { UsageResponse, UsageTotal } from '#shared/protocols/usage-protocol.ts'
 import { asObject, tryParseJson } from '#shared/text/json.ts'
+import { parseDuration } from '#shared/text/duration.ts'
 
 // Validated by hand, because gateways do not load the schemas. Another program or a later release may respond at a
 // node's address.
@@ -78,11 +79,12 @@ const ALGORITHMS: readonly unknown[] = [undefined, ...SHARED_ALGORITHMS, 'concur
 const SCOPES: readonly unknown[] = [undefined, 'worker', 'gateway', 'cluster']
 
 function isCountedLimit(value: unknown): value is CounterName['limit'] {
-  const { name, limit, windowMs = 1, burst = 0, algorithm, scope } = asObject(value)
+  const { name, limit, window = '1ms', burst = 0, algorithm, scope } = asObject(value)
   return (
     isText(name) &&
     isAtLeast(limit, 0) &&
-    isAtLeast(windowMs, 1) &&
+    isText(window) &&
+    isAtLeast(parseDuration(window), 1) &&
     isAtLeast(burst, 0) &&
     ALGORITHMS.includes(algorithm) &&
     SCOPES.includes(scope)

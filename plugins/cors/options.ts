@@ -1,5 +1,11 @@
 import { z } from 'zod'
-import { headerNameSchema, methodsSchema, REGEX_CHARS_MAX, URL_CHARS_MAX } from 'raftway/schemas'
+import {
+  headerNameSchema,
+  methodsSchema,
+  REGEX_CHARS_MAX,
+  URL_CHARS_MAX,
+  secondsSchema,
+} from 'raftway/schemas'
 
 /** How long browsers may be told to cache a preflight response. */
 const CORS_AGE_SECONDS_MAX = 86_400
@@ -51,10 +57,7 @@ export const schema = z
       .boolean()
       .optional()
       .describe('Pages may send cookies and certificates. Default false.'),
-    maxAgeSeconds: z
-      .int()
-      .min(0)
-      .max(CORS_AGE_SECONDS_MAX)
+    maxAge: secondsSchema(0, CORS_AGE_SECONDS_MAX)
       .optional()
       .describe('How long browsers may cache a preflight response. Omitted: their default.'),
     privateNetwork: z
@@ -108,7 +111,13 @@ export const form = {
       size: 'medium',
     },
     { name: 'exposed', type: 'lines', label: 'Exposed response headers', size: 'medium' },
-    { name: 'maxAgeSeconds', type: 'duration', label: 'Cache preflights for' },
+    {
+      name: 'maxAge',
+      type: 'text',
+      label: 'Cache preflights for',
+      placeholder: '10m',
+      size: 'small',
+    },
     { name: 'credentials', type: 'checkbox', label: 'Allow cookies and other credentials' },
   ],
 } as const

@@ -13,6 +13,7 @@ import {
   type Reply,
   type RequestContext,
   type Setup,
+  toSeconds,
 } from 'raftway/plugin'
 import { getPluginEffects } from 'raftway/routing'
 import { DecisionCache } from 'raftway/util'
@@ -176,7 +177,7 @@ function compilePreflight(
   options: CorsOptions,
   vary: ReadonlyHeaders,
 ): (request: PluginRequest, permission: ReadonlyHeaders | null) => Reply {
-  const { methods = METHODS, maxAgeSeconds } = options
+  const { methods = METHODS, maxAge } = options
   const allowedMethods = methods.includes('*') ? null : encodeHeaderValue(methods.join(', '))
   const allowedHeaders = options.headers?.map(encodeHeaderValue).join(', ')
   // Browsers ignore it here, but the Gateway API requires it.
@@ -199,7 +200,7 @@ function compilePreflight(
     }
     const more = {
       'Access-Control-Allow-Private-Network': isPrivate ? 'true' : null,
-      'Access-Control-Max-Age': maxAgeSeconds?.toString(),
+      'Access-Control-Max-Age': toSeconds(maxAge)?.toString(),
     }
     return reply({ status: 204, headers: permission.concat(allowed, exposed, more, varied) })
   }

@@ -44,7 +44,7 @@ export default definePlugin({
       firstByteMs: 60_000,
       hostHeader: 'target',
       // For read-only calls. A client that gets a single 503 while connecting permanently falls back to an old version.
-      retries: { attempts: 3, statuses: [502, 503], backoff: { baseMs: 100 } },
+      retries: { attempts: 3, statuses: [502, 503], backoff: { base: '100ms' } },
     },
   },
 })

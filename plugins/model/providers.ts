@@ -7,6 +7,7 @@ import {
   type PluginServices,
   type ReadonlyHeaders,
   type RequestContext,
+  toMilliseconds,
 } from 'raftway/plugin'
 import { definitionKey, type CompiledUpstream, upstreamFor } from 'raftway/routing'
 import { NO_RETRY } from './own-responses.ts'
@@ -96,8 +97,8 @@ export function providerUpstream(key: string, context: RequestContext): Compiled
     fitted = {
       ...upstream,
       hostHeader: hostHeader ?? (api === undefined ? 'target' : 'client'),
-      firstByteMs: timeouts?.firstByteMs ?? MODEL_SILENCE_MS_DEFAULT,
-      idleMs: timeouts?.idleMs ?? MODEL_SILENCE_MS_DEFAULT,
+      firstByteMs: toMilliseconds(timeouts?.firstByte) ?? MODEL_SILENCE_MS_DEFAULT,
+      idleMs: toMilliseconds(timeouts?.idle) ?? MODEL_SILENCE_MS_DEFAULT,
     }
     FITTED.set(upstream, fitted)
   }

@@ -2,6 +2,7 @@ import { createPrivateKey, createPublicKey, hash, sign, type KeyObject } from 'n
 import { compileValue, variableValue } from 'raftway/content'
 import type { PluginServices, Reply, RequestContext } from 'raftway/plugin'
 import { BoundedMap } from 'raftway/util'
+import { toSeconds } from 'raftway/plugin'
 import { bearer, failure, missingSecret, targetRefusal, type Login } from './login.ts'
 import type { JwtOptions } from './options.ts'
 import { isToken } from './token-sources.ts'
@@ -32,9 +33,9 @@ type SignedToken = { readonly token: string; readonly atMs: number }
 export function jwtLogin(options: JwtOptions, services: PluginServices): Login {
   const {
     key: { secret },
-    seconds = 60,
     header,
   } = options
+  const seconds = toSeconds(options.lifetime) ?? 60
   const signed = new BoundedMap<string, SignedToken>(CACHED_TOKENS_MAX, {
     sizeMax: CACHED_CHARS_MAX,
     sizeOf: ({ token }) => token.length,

@@ -6,6 +6,7 @@ import {
   type PluginServices,
   type Reply,
   type RequestContext,
+  toMilliseconds,
 } from 'raftway/plugin'
 import { bearer, failure, targetRefusal, mapAwaitable, type Login } from './login.ts'
 import plugin from './plugin.ts'
@@ -28,7 +29,7 @@ export function oauthLogin(options: OauthOptions, services: PluginServices): Log
     clientSecret,
     clientAuth = 'basic',
     ca = null,
-    timeoutMs = 5_000,
+    timeout = '5s',
   } = options
   const exchange = options.exchange === true ? {} : options.exchange || null
   const { tokens } = services.service(service)
@@ -37,7 +38,7 @@ export function oauthLogin(options: OauthOptions, services: PluginServices): Log
     clientId,
     clientAuth,
     ca,
-    timeoutMs,
+    timeoutMs: toMilliseconds(timeout),
     form: buildForm(options, exchange),
   }
   const header = (exchange?.header ?? 'Authorization').toLowerCase()

@@ -8,6 +8,8 @@ import {
   remoteUrlSchema,
   secretNameSchema,
   URL_CHARS_MAX,
+  durationSchema,
+  secondsSchema,
 } from 'raftway/schemas'
 
 /** Scopes, form fields, claims or Upstreams in the options of `upstream-auth`. @limit Other plugins */
@@ -83,12 +85,9 @@ const oauthSchema = z.strictObject({
     .describe(
       'The certificate authorities of the token endpoint, as PEM. Default: those of the system.',
     ),
-  timeoutMs: z
-    .int()
-    .min(1)
-    .max(60_000)
+  timeout: durationSchema(1, 60_000)
     .optional()
-    .describe('For each call to the token endpoint. Default 5000.'),
+    .describe('For each call to the token endpoint. Default 5s.'),
 })
 
 const awsNameSchema = z
@@ -137,7 +136,7 @@ const jwtSchema = z.strictObject({
     .record(
       keySchema.refine(
         (name) => name !== 'exp' && name !== 'iat',
-        'is set by the gateway: see `seconds`',
+        'is set by the gateway: see `lifetime`',
       ),
       z.union([
         openTemplateSchema,
@@ -152,7 +151,7 @@ const jwtSchema = z.strictObject({
       'Texts are templates, as in `headers`. A claim whose variables are all empty is omitted. ' +
         '`sub` defaults to the name of the Consumer, or else to `ISSUER#SUBJECT` of the caller’s token.',
     ),
-  seconds: z.int().min(2).max(3_600).optional().describe('The lifetime of a token. Default 60.'),
+  lifetime: secondsSchema(2, 3_600).optional().describe('The lifetime of a token. Default 1m.'),
   header: headerSchema,
 })
 

@@ -1,6 +1,7 @@
 import { unreachable } from '../assert.ts'
 import type { CalendarPeriod, QuotaSpec } from '../definitions/consumers/quota.ts'
 import { CLOCK_SKEW_MS_MAX } from '../limits.ts'
+import { toMilliseconds } from '../text/duration.ts'
 
 type Span = { readonly startMs: number; readonly periodMs: number }
 
@@ -29,11 +30,11 @@ export function periodEnd(
   {
     period,
     utcOffsetMinutes = 0,
-    everyMs = 0,
-  }: Pick<QuotaSpec, 'period' | 'utcOffsetMinutes' | 'everyMs'>,
+    every = '0s',
+  }: Pick<QuotaSpec, 'period' | 'utcOffsetMinutes' | 'every'>,
   startMs: number,
 ): number {
-  if (period === undefined) return startMs + everyMs
+  if (period === undefined) return startMs + toMilliseconds(every)
   if (period === 'forever') return Infinity
   const shiftMs = utcOffsetMinutes * MINUTE_MS
   const local = new Date(startMs + shiftMs)

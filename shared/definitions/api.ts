@@ -15,7 +15,6 @@ import {
   hostSchema,
   methodSchema,
   methodsSchema,
-  millisecondsSchema,
   servingGroupsSchema,
   servingPortsSchema,
 } from './common.ts'
@@ -24,6 +23,7 @@ import { patternSchema } from './pattern.ts'
 import { loadMemberSchemas } from './spec-member.ts'
 import { PREDICATES_PER_ROUTE_MAX, mirrorSchema, splitSchema } from './upstreams/split.ts'
 import { upstreamSchema } from './upstreams/upstream.ts'
+import { timeoutSchema } from './duration-schema.ts'
 
 /** Query parameters of one kind that `rewrite` edits. */
 const EDITED_PARAMETERS_MAX = 100
@@ -212,13 +212,11 @@ const routeSchema = z
       ),
     timeouts: z
       .strictObject({
-        requestMs: millisecondsSchema
+        request: timeoutSchema
           .optional()
           .describe('The timeout for the response, including all retries.'),
-        firstByteMs: millisecondsSchema
-          .optional()
-          .describe('The timeout for the head of the response.'),
-        idleMs: millisecondsSchema.optional().describe('The longest pause within a body.'),
+        firstByte: timeoutSchema.optional().describe('The timeout for the head of the response.'),
+        idle: timeoutSchema.optional().describe('The longest pause within a body.'),
       })
       .optional()
       .describe('Replaces the timeouts of the upstream for this route.'),

@@ -7,7 +7,6 @@ import {
   LABELS_MAX,
   NAME_CHARS_MAX,
   ROLE_CHARS_MAX,
-  TIMEOUT_MS_MAX,
   URL_CHARS_MAX,
 } from '../limits.ts'
 import { ALL_GROUPS, GROUP_NAME } from '../groups.ts'
@@ -111,8 +110,6 @@ export const labelsSchema = z
     (labels) => Object.keys(labels).length <= LABELS_MAX,
     `at most ${LABELS_MAX} labels (LABELS_MAX)`,
   )
-
-export const millisecondsSchema = z.int().min(1).max(TIMEOUT_MS_MAX)
 
 /** An HTTP method. */
 export const methodSchema = z

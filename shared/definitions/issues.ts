@@ -4,7 +4,7 @@ import { ISSUES_MAX } from '../limits.ts'
 import { suggest } from '../text/suggest.ts'
 import { placeOfField } from './field-paths.ts'
 import { isSecretSchema, SECRET_MESSAGE, secretSchema } from './secrets/secret.ts'
-import { formWords, unwrap, formatIssue } from './wording.ts'
+import { formWords, unwrap, formatIssue, respellDuration } from './wording.ts'
 import { type JsonObject, isObject } from '../text/json.ts'
 
 /** Above this many members and elements, zod does not check a value as a whole, because it records every fault. */
@@ -95,20 +95,15 @@ class Finder {
   #checkObject(schema: z.ZodObject, value: JsonObject, at: string): void {
     const { shape } = schema
     const isStrict = schema.def.catchall?._zod.def.type === 'never'
-    const strange = isStrict ? unknownFields(value, shape) : NONE
-    const misspelt = new Set(strange.values())
+    const strange = isStrict ? unknownFields(value, schema) : NONE
+    const misspelt = new Set([...strange.values()].map((each) => each?.meant))
     for (const [name, member] of Object.entries(shape)) {
       // The field exists under a misspelt name.
       if (value[name] === undefined && misspelt.has(name)) continue
       this.check(member as z.ZodType, value[name], join(at, name))
     }
-    for (const [name, meant] of strange)
-      this.#note(
-        join(at, name),
-        meant === null
-          ? this.#placeWords(name, schema, at)
-          : `unknown field, did you mean "${meant}"?`,
-      )
+    for (const [name, correction] of strange)
+      this.#note(join(at, name), correction?.message ?? this.#placeWords(name, schema, at))
   }
 
   #placeWords(name: string, schema: z.ZodObject, at: string): string {
@@ -166,14 +161,21 @@ class Finder {
   }
 }
 
-const NONE: ReadonlyMap<string, string | null> = new Map()
+/** The known field that was probably meant, or null. */
+type Correction = { readonly meant: string; readonly message: string } | null
 
-/** Returns up to ISSUES_MAX unknown fields, each with the known field that was probably meant. */
-function unknownFields(value: JsonObject, shape: JsonObject): ReadonlyMap<string, string | null> {
-  const strange = new Map<string, string | null>()
+const NONE: ReadonlyMap<string, Correction> = new Map()
+
+/** Returns up to ISSUES_MAX unknown fields. */
+function unknownFields(value: JsonObject, schema: z.ZodObject): ReadonlyMap<string, Correction> {
+  const strange = new Map<string, Correction>()
   for (const name in value) {
     if (strange.size >= ISSUES_MAX) break
-    if (!Object.hasOwn(shape, name)) strange.set(name, suggest(name, Object.keys(shape)))
+    if (Object.hasOwn(schema.shape, name)) continue
+    const meant = suggest(name, Object.keys(schema.shape))
+    const typo =
+      meant === null ? null : { meant, message: `unknown field, did you mean "${meant}"?` }
+    strange.set(name, respellDuration(name, value[name], schema) ?? typo)
   }
   return strange
 }

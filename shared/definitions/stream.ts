@@ -1,10 +1,11 @@
 import { z } from 'zod'
 import { STREAM_CONNECTIONS_MAX, TARGET_WEIGHT_MAX } from '../limits.ts'
-import { hostSchema, millisecondsSchema, portSchema, servingGroupsSchema } from './common.ts'
+import { hostSchema, portSchema, servingGroupsSchema } from './common.ts'
 import { findMember } from './spec-member.ts'
 import { DISCOVERY_PROVIDERS } from './upstreams/discovery-providers.ts'
 import { SPLIT_BRANCHES_MAX } from './upstreams/split.ts'
 import { hasOwnTargets, ONLY_IN_APIS, PROXY_HEADERS, upstreamSchema } from './upstreams/upstream.ts'
+import { timeoutSchema } from './duration-schema.ts'
 
 /** Hosts of one Stream. @limit Definitions */
 const HOSTS_PER_STREAM_MAX = 256
@@ -80,9 +81,9 @@ export const streamSpecSchema = z
       .describe(
         'Only accept connections of trusted proxies, with a PROXY header. The same for all Streams of a port. Default false.',
       ),
-    idleMs: millisecondsSchema
+    idleTimeout: timeoutSchema
       .optional()
-      .describe('Close a connection when both sides are idle for this long. Default 3600000.'),
+      .describe('Close a connection when both sides are idle for this long. Default 1h.'),
     connectionsMax: z
       .int()
       .min(1)

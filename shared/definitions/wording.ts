@@ -1,5 +1,7 @@
 import { z } from 'zod'
+import { formatDuration, parseDuration } from '../text/duration.ts'
 import { suggest } from '../text/suggest.ts'
+import { isDurationSchema } from './duration-schema.ts'
 
 /**
  * Turns a zod issue into a message that includes the remedy. `value` is undefined if it is missing or unknown. The message never quotes it.
@@ -7,7 +9,9 @@ import { suggest } from '../text/suggest.ts'
 export function formatIssue(issue: z.core.$ZodIssue, schema: z.ZodType, value: unknown): string {
   switch (issue.code) {
     case 'invalid_type':
-      return typeWords(issue.expected, schema, value)
+      return isDurationSchema(unwrap(schema))
+        ? issue.message
+        : typeWords(issue.expected, schema, value)
     case 'invalid_value':
       return valueWords(issue.values.map(String), value)
     case 'too_small':
@@ -29,6 +33,41 @@ export function formWords(schema: z.ZodUnion, value: unknown): string {
   }
   const forms = new Set(schema.options.map((option) => describeSchema(option as z.ZodType)))
   return `must be ${[...forms].join(' or ')}`
+}
+
+const UNITS_MS: Readonly<Record<string, number>> = {
+  ms: 1,
+  millis: 1,
+  seconds: 1_000,
+  minutes: 60_000,
+  hours: 3_600_000,
+  days: 86_400_000,
+}
+
+/** `windowMs`, `openMsMax`, `seconds` */
+const NAME_WITH_UNIT = /^([a-z]*?)_?(ms|millis|seconds|minutes|hours|days)(max|min)?$/i
+
+/**
+ * Recognizes a duration with its unit in the name, as other gateways write it. Returns the field that was meant, and a message
+ * with its spelling: `window: 1m` for `windowMs: 60000`. Returns null if the object has no such field.
+ */
+export function respellDuration(
+  name: string,
+  value: unknown,
+  { shape }: z.ZodObject,
+): { readonly meant: string; readonly message: string } | null {
+  const [, stem = '', unit, bound = ''] = NAME_WITH_UNIT.exec(name) ?? []
+  if (unit === undefined) return null
+  const similar = Object.keys(shape).filter(
+    (each) => each.startsWith(stem) && isDurationSchema(unwrap(shape[each] as z.ZodType)),
+  )
+  const meant = similar.find((each) => each.endsWith(bound)) ?? similar[0]
+  if (meant === undefined) return null
+  const given = typeof value === 'object' ? '' : String(value)
+  const unitMs = UNITS_MS[unit.toLowerCase()] ?? 1
+  const ms = /^\d{1,11}$/.test(given) ? Number(given) * unitMs : parseDuration(given)
+  const duration = formatDuration(ms ?? 30_000)
+  return { meant, message: `unknown field: write "${meant}: ${duration}"` }
 }
 
 function typeWords(expected: string, schema: z.ZodType, value: unknown): string {

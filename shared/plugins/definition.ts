@@ -110,7 +110,7 @@ export type UpstreamProtocol = {
     readonly retries: {
       readonly attempts: number
       readonly statuses: number[]
-      readonly backoff: { readonly baseMs: number }
+      readonly backoff: { readonly base: string }
     }
   }
 }

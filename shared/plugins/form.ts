@@ -8,8 +8,8 @@ export type PluginForm = {
 /** One control of a form. `name` is that of its option. */
 export type FormField = { readonly name: string } & (
   | {
-      /** `lines` edits a list of strings. `duration` edits milliseconds, or seconds if the name ends in `Seconds`. */
-      readonly type: 'text' | 'lines' | 'duration'
+      /** `lines` edits a list of strings. */
+      readonly type: 'text' | 'lines'
       readonly label: string
       /** What applies while the option is unset, or an example. */
       readonly placeholder?: string

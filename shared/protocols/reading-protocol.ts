@@ -7,7 +7,7 @@ const READING_ID_CHARS_MAX = 36
 /** The fields of a limit that decide how it counts. */
 export type CountedLimit = Pick<
   RateLimitSpec,
-  'name' | 'limit' | 'count' | 'windowMs' | 'algorithm' | 'burst' | 'by' | 'scope'
+  'name' | 'limit' | 'count' | 'window' | 'algorithm' | 'burst' | 'by' | 'scope'
 >
 
 /** Identifies a counter of a rate limit without a request. */

@@ -8,6 +8,7 @@ import { ANY_HOST, parseHost, type HostPattern } from './match/hosts.ts'
 import { sameJson } from './same-json.ts'
 import type { CompiledUpstream, CompileIssue } from './types.ts'
 import { shareGroup } from '../groups.ts'
+import { toMilliseconds } from '../text/duration.ts'
 
 /** Streams that share one port. @limit Definitions */
 const STREAMS_PER_PORT_MAX = 1_000
@@ -71,7 +72,7 @@ export function compileStream(
     inlines: [...inlines.values()],
     proxyProtocol: spec.proxyProtocol ?? 'none',
     acceptsProxyProtocol: spec.acceptProxyProtocol ?? false,
-    idleMs: spec.idleMs ?? STREAM_IDLE_MS_DEFAULT,
+    idleMs: toMilliseconds(spec.idleTimeout) ?? STREAM_IDLE_MS_DEFAULT,
     connectionsMax: spec.connectionsMax ?? STREAM_CONNECTIONS_MAX,
     definition,
   }

@@ -4,7 +4,7 @@ import type { UpstreamTls } from '../definitions/upstreams/upstream-tls.ts'
 import type { Balance, ProxyHeaderSent, UpstreamSpec } from '../definitions/upstreams/upstream.ts'
 import type { CheckType } from '../definitions/upstreams/health.ts'
 import type { ApiErrors } from '../definitions/api-errors.ts'
-import type { AmbiguousPaths, Match, RouteSpec } from '../definitions/api.ts'
+import type { AmbiguousPaths, Match } from '../definitions/api.ts'
 import type { PluginSet, PluginsOrOff } from '../plugins/schema.ts'
 import type { Issue } from '../errors.ts'
 import type { AddressRewrite } from './rewrite/address-rewrite.ts'
@@ -194,7 +194,7 @@ export type BreakerOptions = {
 }
 
 /** A route's own timeouts. For missing ones, those of the upstream apply. */
-type RouteTimeouts = NonNullable<RouteSpec['timeouts']>
+type RouteTimeouts = Readonly<Record<'requestMs' | 'firstByteMs' | 'idleMs', number | undefined>>
 
 /** When failed requests eject a target. */
 export type PassiveJudgement = {

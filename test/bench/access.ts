@@ -28,7 +28,7 @@ const KEY = 'rwk_of-the-bench-'
 const FEW = 1_000
 /** More than one round can use up. */
 const ENOUGH = 1_000_000_000
-const LIMIT = { limit: ENOUGH, windowMs: 60_000 }
+const LIMIT = { limit: ENOUGH, window: '1m' }
 
 type Variant = {
   readonly name: string

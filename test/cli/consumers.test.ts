@@ -152,12 +152,12 @@ describe('plan and usage', () => {
     expect((await raftway(line)).out).toBe('Plan/gold created\n')
     expect((await json('get plan gold')).spec).toEqual({
       limits: [
-        { name: 'minute', limit: 600, windowMs: 60_000 },
-        { name: 'day', limit: 5, windowMs: 86_400_000 },
+        { name: 'minute', limit: 600, window: '1m' },
+        { name: 'day', limit: 5, window: '1d' },
       ],
       quotas: [
         { name: 'calls', limit: 1_000, period: 'month' },
-        { name: 'burst', limit: 50, everyMs: 90_000 },
+        { name: 'burst', limit: 50, every: '1m30s' },
       ],
       access: [{ api: 'petstore', methods: ['GET', 'HEAD'] }, { api: 'cart' }],
       roles: ['r'],
@@ -189,7 +189,7 @@ describe('plan and usage', () => {
     expect(out).toContain('no quota of its own or of a plan')
     const only = [{ api: 'petstore', routes: ['/pets/'], methods: ['POST'] }, { api: 'cart' }]
     const spec = {
-      limits: [{ name: 'tight', limit: 1, windowMs: 1_000, only }],
+      limits: [{ name: 'tight', limit: 1, window: '1s', only }],
       quotas: [
         { name: 'monthly', limit: 1_000, period: 'month', only: [{ api: 'cart' }] },
         { name: 'team', limit: 5, period: 'day', by: { label: 'org' } },

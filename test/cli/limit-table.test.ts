@@ -4,7 +4,7 @@ import { CONSUMERS } from '#shared/api/consumers.ts'
 
 const limitResponse = CONSUMERS.getUsage.response.shape.limits.element
 
-const MINUTE = { name: 'minute', limit: 60, windowMs: 60_000, from: { type: 'plan', name: 'gold' } }
+const MINUTE = { name: 'minute', limit: 60, window: '1m', from: { type: 'plan', name: 'gold' } }
 const idle = { used: 0, left: 60, resetSeconds: 60 }
 
 /** The rows of a limit table, with single spaces between cells. */

@@ -78,9 +78,14 @@ describe('definitions', () => {
       '5:23: spec.routes.0.methods: must be a list: [ … ]',
     ],
     [
-      'a unit',
-      routes('[{ path: /, timeouts: { requestMs: 5s } }]'),
-      '5:35: spec.routes.0.timeouts.requestMs: must be a number: remove the unit',
+      'a duration without a unit',
+      routes('[{ path: /, timeouts: { request: 60 } }]'),
+      '5:35: spec.routes.0.timeouts.request: must be a duration such as 60ms or 1m',
+    ],
+    [
+      'a unit in the name of a duration',
+      routes('[{ path: /, timeouts: { requestMs: 5000 } }]'),
+      '5:35: spec.routes.0.timeouts.requestMs: unknown field: write "request: 5s"',
     ],
     [
       'a number in quotation marks',

@@ -12,7 +12,7 @@ test('a part of a kind is listed field by field', async () => {
   )
   expect(out).toMatch(/\nmatch +prefix \| text-prefix \| exact/)
   expect((await schema('api', 'spec.plugins.jwt.keys')).out).toMatch(/\njwks +string/)
-  expect((await schema('upstream', 'spec.timeouts.connectMs')).out).toContain('Default 3000')
+  expect((await schema('upstream', 'spec.timeouts.connect')).out).toContain('Default 3s')
 })
 
 test('an unknown field gets a suggestion', async () => {

@@ -45,7 +45,7 @@ async function several(
 describe('sticky sessions', () => {
   test('a cookie keeps a client on its target, and moves it only when that target accepts no requests', async () => {
     const [a, b] = [await named('a'), await named('b')]
-    const sticky = { cookie: { name: 'route', seconds: 3_600 } }
+    const sticky = { cookie: { name: 'route', lifetime: '1h' } }
     const upstream = { ...targets(a.url, b.url), sticky }
     const gateway = await worker(api('x', '/', upstream))
     const first = await fetch(gateway.url)

@@ -52,7 +52,7 @@ test('an API with errors of its own has none of Defaults', async () => {
 })
 
 test('a limit in Defaults is counted separately for each API', async () => {
-  const limits = [{ name: 'few', limit: 1, windowMs: 60_000 }]
+  const limits = [{ name: 'few', limit: 1, window: '1m' }]
   const bench = await benchOf({}, {}, [
     defaults({ plugins: { 'test-limit': { limits } } }),
     {

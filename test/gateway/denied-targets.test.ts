@@ -106,7 +106,7 @@ test('link-local addresses are denied by default', async () => {
   await gateway.stop()
   const other = await start({ network: { denyTargets: ['127.0.0.0/8'] } })
   expect(await ask(other, targets(mine.url))).toBe('502 UPSTREAM_DENIED')
-  const linkLocal = { ...targets('http://169.254.1.1:9'), timeouts: { connectMs: 100 } }
+  const linkLocal = { ...targets('http://169.254.1.1:9'), timeouts: { connect: '100ms' } }
   expect(await ask(other, linkLocal)).not.toContain('UPSTREAM_DENIED')
 })
 
@@ -124,11 +124,11 @@ test('health checks and mirrors cannot reach it either', async () => {
   const port = Number(new URL(url).port)
   await node.apply(
     ...(['http', 'tcp', 'grpc'] as const).map((type) =>
-      api(type, `/${type}`, { ...targets(url), health: { active: { type, intervalMs: 50 } } }),
+      api(type, `/${type}`, { ...targets(url), health: { active: { type, interval: '50ms' } } }),
     ),
     api('other-port', '/other-port', {
       ...targets('http://127.0.0.2:9'),
-      health: { active: { type: 'http', port, path: '/', intervalMs: 50 } },
+      health: { active: { type: 'http', port, path: '/', interval: '50ms' } },
     }),
     {
       kind: 'Api',

@@ -95,7 +95,7 @@ test('an HTTP/2 client gets 100 Continue too, once', async () => {
 
 test('the timeout of a target pauses while its client sends the body', async () => {
   const { url } = await silent('1.1')
-  const upstream = { ...targets(url), timeouts: { firstByteMs: 150 } }
+  const upstream = { ...targets(url), timeouts: { firstByte: '150ms' } }
   const gateway = await startOneWorker(api('a', '/', upstream))
   closing.push(() => gateway.stop())
   const socket = await openRaw(gateway.port)
@@ -111,7 +111,7 @@ test('the timeout of a target pauses while its client sends the body', async () 
 test('a client that does not wait is not delayed, and a silent target still times out', async () => {
   const behind = await startTarget((request) => void request.resume())
   closing.push(() => behind.close())
-  const upstream = { ...targets(behind.url), timeouts: { firstByteMs: 300 } }
+  const upstream = { ...targets(behind.url), timeouts: { firstByte: '300ms' } }
   const gateway = await startOneWorker(api('a', '/', upstream))
   closing.push(() => gateway.stop())
   const socket = await openRaw(gateway.port)

@@ -11,8 +11,6 @@ import { startTarget } from './support/target.ts'
 import { consumer, withKey } from './support/plugin-bench.ts'
 import { WatchedNode } from '../nodes/watched-node.ts'
 
-const HOUR = 3_600_000
-
 let gateway: RunningGateway
 let agent: Agent
 let warnings: { readonly about: object; readonly text: string }[]
@@ -47,7 +45,7 @@ beforeEach(async () => {
   const limits = (
     by: 'ip' | 'consumer' | { readonly header: string },
   ): Record<string, unknown> => ({
-    'test-limit': { limits: [{ name: 'few', limit: 3, windowMs: HOUR, by }] },
+    'test-limit': { limits: [{ name: 'few', limit: 3, window: '1h', by }] },
   })
   const upstream = targets(target.url)
   await node.apply(

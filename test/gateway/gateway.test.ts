@@ -294,7 +294,7 @@ test('a dead worker is replaced, and its successor never serves without a config
 
 test('the status port shows every target, over all workers and across changes', async () => {
   const [a, dead] = [await target('a'), await deadUrl()]
-  const health = { active: { type: 'tcp' as const, intervalMs: 50, unhealthyAfter: 1 } }
+  const health = { active: { type: 'tcp' as const, interval: '50ms', unhealthyAfter: 1 } }
   const upstream = { targets: [{ url: a.url, weight: 3 }, { url: dead }], health }
   await node.put(api('a', '/', upstream))
   const gateway = await start()
@@ -310,7 +310,7 @@ test('the status port shows every target, over all workers and across changes', 
   })
   const answers = await Promise.all(Array.from({ length: 20 }, () => ask(gateway, '/')))
   expect(answers.every(({ status }) => status === 200)).toBe(true)
-  await node.put(api('a', '/', { ...upstream, timeouts: { idleMs: 1_234 } }))
+  await node.put(api('a', '/', { ...upstream, timeouts: { idle: '1s234ms' } }))
   await applied(gateway, 2)
   const told = await targetsOf()
   expect(told.get(a.url)).toMatchObject({ state: 'up', weight: 3, requests: 20, failures: 0 })

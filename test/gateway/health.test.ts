@@ -45,7 +45,7 @@ function report(gateway: OneWorker, url: string): TargetReport | undefined {
 }
 
 const CHECKED = {
-  health: { active: { path: '/healthz', intervalMs: 50, unhealthyAfter: 2, healthyAfter: 2 } },
+  health: { active: { path: '/healthz', interval: '50ms', unhealthyAfter: 2, healthyAfter: 2 } },
 } satisfies Partial<UpstreamSpec>
 
 test('checks start with the config, remove an unhealthy target, and restore it', async () => {
@@ -63,13 +63,13 @@ test('checks start with the config, remove an unhealthy target, and restore it',
 test('results of checks survive a change, and a change does not trigger a check', async () => {
   const [a, b] = [await patient('a'), await patient('b')]
   a.status = 500
-  const health = { active: { ...CHECKED.health.active, intervalMs: 60_000, unhealthyAfter: 1 } }
+  const health = { active: { ...CHECKED.health.active, interval: '1m', unhealthyAfter: 1 } }
   const upstream = { ...targets(a.url, b.url), health }
   const gateway = await worker(api('x', '/', upstream))
   await until('a to be down', () => report(gateway, a.url)?.state === 'down')
   await until('b to be checked', () => report(gateway, b.url)?.lastCheck !== null)
   for (let i = 1; i <= 20; i++) {
-    gateway.adopt(api('x', '/', { ...upstream, timeouts: { idleMs: 1_000 + i } }))
+    gateway.adopt(api('x', '/', { ...upstream, timeouts: { idle: `${1_000 + i}ms` } }))
     expect(report(gateway, a.url)?.state).toBe('down')
   }
   expect(await answers(gateway, 4)).toEqual(new Set(['b']))
@@ -91,7 +91,7 @@ test('checks end with the upstream', async () => {
 test('a target that fails requests is ejected for a while, without active checks', async () => {
   const [a, b] = [await patient('a'), await patient('b')]
   a.status = 500
-  const health = { passive: { failuresInRow: 3, ejectMs: 400 } }
+  const health = { passive: { failuresInRow: 3, ejectionTime: '400ms' } }
   const gateway = await worker(api('x', '/', { ...targets(a.url, b.url), health }))
   const statuses: number[] = []
   for (let i = 0; i < 12; i++) statuses.push((await fetch(gateway.url)).status)

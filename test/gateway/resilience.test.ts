@@ -72,12 +72,12 @@ describe('retries', () => {
 
   test('a slow attempt is replaced by another, within the timeout of the request', async () => {
     const [slow, well] = [await target(never), await target(says(200, 'well'))]
-    const retries = { attempts: 1, perTryMs: 300 }
+    const retries = { attempts: 1, perTryTimeout: '300ms' }
     const gateway = await worker(api('x', '/', { ...targets(slow.url, well.url), retries }))
     for (let i = 0; i < 2; i++) expect(await (await fetch(gateway.url)).text()).toBe('well')
     expect(slow.requests).toHaveLength(1)
-    const alone = { ...targets(slow.url), retries: { attempts: 10, perTryMs: 200 } }
-    gateway.adopt(api('x', '/', { ...alone, timeouts: { requestMs: 720 } }))
+    const alone = { ...targets(slow.url), retries: { attempts: 10, perTryTimeout: '200ms' } }
+    gateway.adopt(api('x', '/', { ...alone, timeouts: { request: '720ms' } }))
     const began = performance.now()
     const answer = await fetch(gateway.url)
     expect(answer.status).toBe(504)
@@ -92,7 +92,7 @@ describe('retries', () => {
       request.resume()
       request.on('end', () => setTimeout(() => response.end('took it'), 150))
     })
-    const retries = { attempts: 2, perTryMs: 50 }
+    const retries = { attempts: 2, perTryTimeout: '50ms' }
     const gateway = await worker(api('x', '/', { ...targets(slow.url), retries }))
     const answer = await fetch(gateway.url, { method: 'PUT', body: 'x' })
     expect(await answer.text()).toBe('took it')
@@ -111,7 +111,7 @@ describe('retries', () => {
       request.on('data', (chunk: Buffer) => bodies.push(chunk.toString()))
       request.on('end', () => response.end('well'))
     })
-    const retries = { attempts: 3, statuses: [500, 502, 503, 504], perTryMs: 5_000 }
+    const retries = { attempts: 3, statuses: [500, 502, 503, 504], perTryTimeout: '5s' }
     const upstream = { targets: [{ url: broken.url, weight: 1_000 }, { url: well.url }], retries }
     const gateway = await worker(api('x', '/', upstream))
     const answer = await fetch(gateway.url, { method: 'PUT', body: 'once' })
@@ -122,7 +122,7 @@ describe('retries', () => {
 
   test('each retry has a delay before it', async () => {
     const ill = await target(says(503))
-    const retries = { attempts: 3, statuses: [503], backoff: { baseMs: 40, maxMs: 40 } }
+    const retries = { attempts: 3, statuses: [503], backoff: { base: '40ms', max: '40ms' } }
     const gateway = await worker(api('x', '/', { ...targets(ill.url), retries }))
     const began = performance.now()
     for (let i = 0; i < 5; i++) expect((await fetch(gateway.url)).status).toBe(503)
@@ -133,7 +133,7 @@ describe('retries', () => {
 
   test('a client that disconnects ends the delay, and nothing more is sent', async () => {
     const ill = await target(says(503))
-    const retries = { attempts: 1, statuses: [503], backoff: { baseMs: 60_000, maxMs: 60_000 } }
+    const retries = { attempts: 1, statuses: [503], backoff: { base: '1m', max: '1m' } }
     const gateway = await worker(api('x', '/', { ...targets(ill.url), retries }))
     const gone = new AbortController()
     const asked = fetch(gateway.url, { signal: gone.signal }).catch(() => 'gone')
@@ -157,12 +157,12 @@ describe('retries', () => {
 describe('time limits of a route', () => {
   test('replace those of its upstream', async () => {
     const slow = await target(never)
-    const upstream = { ...targets(slow.url), timeouts: { firstByteMs: 60_000 } }
+    const upstream = { ...targets(slow.url), timeouts: { firstByte: '1m' } }
     const gateway = await worker(
       api('x', '/', upstream, {
         routes: [
-          { path: '/first', timeouts: { firstByteMs: 50 } },
-          { path: '/whole', timeouts: { requestMs: 50 } },
+          { path: '/first', timeouts: { firstByte: '50ms' } },
+          { path: '/whole', timeouts: { request: '50ms' } },
         ],
       }),
     )
@@ -179,14 +179,14 @@ describe('time limits of a route', () => {
       setTimeout(() => response.end('and done'), 1_500)
     })
     const gateway = await worker(
-      api('x', '/', { ...targets(slow.url), timeouts: { requestMs: 1_000 } }),
+      api('x', '/', { ...targets(slow.url), timeouts: { request: '1s' } }),
     )
     expect(await (await fetch(gateway.url)).text()).toBe('begun and done')
   })
 })
 
 describe('a breaker', () => {
-  const OPENS = { requestsMin: 3, openMs: 300 }
+  const OPENS = { requestsMin: 3, openTime: '300ms' }
 
   test('refuses with 503 and Retry-After, lets a probe through, and closes', async () => {
     let status = 500
@@ -201,7 +201,7 @@ describe('a breaker', () => {
     const report = () => reportUpstreams(gateway.upstreams.all(), performance.now())[0]
     expect(report()?.breaker).toBe('open')
     // An unrelated config change does not close the breaker.
-    const changed = { ...targets(behind.url), breaker: OPENS, timeouts: { idleMs: 5_000 } }
+    const changed = { ...targets(behind.url), breaker: OPENS, timeouts: { idle: '5s' } }
     gateway.adopt(api('x', '/', changed))
     expect((await fetch(gateway.url)).status).toBe(503)
     await until('it to be half open', () => report()?.breaker === 'half-open')
@@ -240,7 +240,7 @@ describe('a breaker', () => {
 
   test('gives Retry-After in whole seconds', async () => {
     const behind = await target(says(500))
-    const breaker = { requestsMin: 1, openMs: 30_000 }
+    const breaker = { requestsMin: 1, openTime: '30s' }
     const gateway = await worker(api('x', '/', { ...targets(behind.url), breaker }))
     await fetch(gateway.url)
     expect((await fetch(gateway.url)).headers.get('retry-after')).toBe('30')

@@ -61,7 +61,7 @@ async function pause(ms: number): Promise<void> {
 }
 
 test.each(PROTOCOLS)('a pause in an upload is not blamed on the target (%s)', async (protocol) => {
-  const timeouts = { firstByteMs: TARGET_MS }
+  const timeouts = { firstByte: `${TARGET_MS}ms` }
   const { gateway, failures } = await gatewayTo(await counting(protocol), { protocol, timeouts })
   const socket = await openRaw(gateway.port)
   const answer = readUntil(socket, (text) => text.includes('bytes'))
@@ -78,7 +78,7 @@ test.each(PROTOCOLS)('a pause in an upload is not blamed on the target (%s)', as
 test.each(PROTOCOLS)(
   'a pause after 100 Continue is not blamed on the target either (%s)',
   async (protocol) => {
-    const timeouts = { firstByteMs: TARGET_MS }
+    const timeouts = { firstByte: `${TARGET_MS}ms` }
     const { gateway } = await gatewayTo(await counting(protocol), { protocol, timeouts })
     const socket = await openRaw(gateway.port)
     socket.write('POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\nExpect: 100-continue\r\n\r\n')
@@ -100,7 +100,7 @@ test.each(PROTOCOLS)(
       protocol === 'http1'
         ? await startTarget((request) => void request.resume())
         : await startHttp2Target((stream) => void stream.resume())
-    const timeouts = { firstByteMs: TARGET_MS }
+    const timeouts = { firstByte: `${TARGET_MS}ms` }
     const { gateway, failures } = await gatewayTo(silent, { protocol, timeouts })
     const socket = await openRaw(gateway.port)
     const answer = readUntil(socket, (text) => text.includes('UPSTREAM_TIMEOUT'))
@@ -128,7 +128,7 @@ test.each(PROTOCOLS)(
             stream.on('end', () => stream.end('whole')).resume()
           })
     // Longer than any pause on a busy machine.
-    const timeouts = { idleMs: 700 }
+    const timeouts = { idle: '700ms' }
     const { gateway, failures } = await gatewayTo(early, { protocol, timeouts })
     const session = await connectHttp2(gateway.url)
     closing.push(() => session.destroy())
@@ -146,7 +146,7 @@ test.each(PROTOCOLS)(
 )
 
 test('a request that its client sends too slowly does not count as a failure of the target', async () => {
-  const timeouts = { requestMs: TARGET_MS }
+  const timeouts = { request: `${TARGET_MS}ms` }
   const { gateway, failures } = await gatewayTo(await counting('http1'), { timeouts })
   const socket = await openRaw(gateway.port)
   socket.write('POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\na')

@@ -159,10 +159,10 @@ test('a target that does not speak HTTP gets 502 UPSTREAM_BAD_RESPONSE', async (
   expect(await answer.json()).toMatchObject({ error: { code: 'UPSTREAM_BAD_RESPONSE' } })
 })
 
-// The test times out before the default `firstByteMs` would expire.
+// The test times out before the default `firstByte` would expire.
 test('a target that does not respond in time gets 504 UPSTREAM_TIMEOUT', async () => {
   const behind = await target(() => {})
-  const upstream = { ...targets(behind.url), timeouts: { firstByteMs: 80 } }
+  const upstream = { ...targets(behind.url), timeouts: { firstByte: '80ms' } }
   const gateway = await worker(api('a', '/', upstream))
   const answer = await fetch(gateway.url)
   expect(answer.status).toBe(504)
@@ -175,7 +175,7 @@ test('a response body that stalls longer than the idle timeout is cut off', asyn
     response.writeHead(200, { 'Content-Length': 10 })
     response.write('half')
   })
-  const upstream = { ...targets(behind.url), timeouts: { idleMs: 700 } }
+  const upstream = { ...targets(behind.url), timeouts: { idle: '700ms' } }
   const gateway = await worker(api('a', '/', upstream))
   const answer = await fetch(gateway.url)
   expect(answer.status).toBe(200)

@@ -138,7 +138,7 @@ test.each([
   ['does not ask for one', {}, {}],
   ['gets one with max-age', {}, { 'Cache-Control': 'max-age=60' }],
 ])('each client that %s has an event stream of its own', async (_case, headers, more) => {
-  const bench = await clockBench({ cache: { defaultSeconds: 60 } })
+  const bench = await clockBench({ cache: { defaultTtl: '1m' } })
   const open: ServerResponse[] = []
   bench.answer = (_request, response) => {
     open.push(response)

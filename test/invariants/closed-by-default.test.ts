@@ -273,7 +273,7 @@ test('no definition lends the address of a gateway to a client, or reads a statu
           hop(at, { upstream: { api: 'inner' } }),
           { kind: 'Api', name: 'inner', spec: inner },
         ]
-      const health = { active: { path: '/status', intervalMs: 50 } }
+      const health = { active: { path: '/status', interval: '50ms' } }
       const source = `async function request() {
         const headers = { via: '1.1 raftway', 'x-real-ip': '127.0.0.1' }
         return { status: 200, body: await (await fetch('http://far/status', { headers })).text() }

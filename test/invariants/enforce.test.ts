@@ -23,7 +23,7 @@ import {
 const KEY = 'X-API-Key: key-of-ada'
 const ADA = consumer('ada', withKey('key-of-ada'))
 const enforce = false
-const minute = (limit: number) => ({ name: 'minute', limit, windowMs: 60_000 })
+const minute = (limit: number) => ({ name: 'minute', limit, window: '1m' })
 const month = (limit: number) => ({ name: 'month', limit, period: 'month' as const })
 const NAMED = { body: { type: 'object', required: ['name'] }, enforce }
 

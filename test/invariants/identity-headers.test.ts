@@ -19,7 +19,7 @@ test('a forged identity header reaches the target on no route of the API, in no 
   const { options, definitions } = await startSamples()
   const bench = await benchOf({}, {}, definitions)
   const upstream = { targets: [{ url: bench.targetUrl }] }
-  const gate = { url: options['forward-auth']?.url ?? '', timeoutMs: 30_000 }
+  const gate = { url: options['forward-auth']?.url ?? '', timeout: '30s' }
   const tellers = (name: string): readonly PluginSet[] => [
     { 'forward-auth': { ...gate, copyHeaders: [name] } },
     { 'forward-auth': { ...gate, identityHeader: name } },

@@ -78,7 +78,7 @@ test('a provider gets only known headers and listed models, and no method overri
 })
 
 test('limits and prices hold for a model that a call names as a fallback', async () => {
-  const limits = [{ name: 'large', limit: 3, windowMs: 60_000, models: ['large'] }]
+  const limits = [{ name: 'large', limit: 3, window: '1m', models: ['large'] }]
   const bench = await modelBench({ model: OPTIONS, 'rate-limit': { limits } })
   const statuses = []
   for (const served of ['real-small', 'real-large', 'unknown', 'real-small']) {

@@ -22,7 +22,7 @@ type Limits = NonNullable<NonNullable<PluginSet['rate-limit']>['limits']>
 
 const HOUR = 3_600_000
 const ADA = 'X-Api-Key: k'
-const ONE = { name: 'a', limit: 1, windowMs: HOUR }
+const ONE = { name: 'a', limit: 1, window: '1h' }
 
 /** A gateway with these limits, for clients with and without a key. */
 function gateway(...limits: Limits): Promise<PluginBench> {
@@ -70,7 +70,7 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
       expect(await passing(bench, 1)).toBe(1)
     },
   'API Umbrella: a refused request still counts for the other limits': async () => {
-    const second = { name: 'b', limit: 2, windowMs: 1_000 }
+    const second = { name: 'b', limit: 2, window: '1s' }
     const bench = await gateway({ ...ONE, limit: 4 }, second)
     expect(await passing(bench, 9)).toBe(2)
     bench.nowMs += 2_000
@@ -106,7 +106,7 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
     const bucket = {
       name: 'b',
       limit: 1,
-      windowMs: 1_000,
+      window: '1s',
       algorithm: 'token-bucket',
       burst: 3,
     } as const
@@ -120,7 +120,7 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
     expect([await passing(one, 6), await passing(other, 6)]).toEqual([4, 4])
   },
   'Tyk: rolling window: refused requests count, so an impatient client stays blocked': async () => {
-    const bench = await gateway({ name: 'a', limit: 5, windowMs: 10_000 })
+    const bench = await gateway({ name: 'a', limit: 5, window: '10s' })
     // Twice the allowed rate for a minute, and still half of them pass at the end.
     let passed = 0
     for (let second = 0; second < 60; second++) {
@@ -205,7 +205,7 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
     expect(await passing(bench, 3)).toBe(1)
   },
   'Tyk: a quota is renewed a fixed time after its first use': async () => {
-    const quotas = [{ name: 'calls', limit: 1, everyMs: 60_000 }]
+    const quotas = [{ name: 'calls', limit: 1, every: '1m' }]
     const bench = await pluginBench(
       { 'key-auth': {}, quota: { quotas } },
       consumer('ada', withKey('k')),

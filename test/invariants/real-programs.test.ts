@@ -22,7 +22,7 @@ test.each([
   'cache and compress leave a signed request and its response unchanged, and other plugins run: %s %j',
   async (path, signature) => {
     const plugins = {
-      cache: { defaultSeconds: 60 },
+      cache: { defaultTtl: '1m' },
       compress: {},
       headers: { response: { set: { 'X-Ran': 'yes' } } },
     }
@@ -52,7 +52,7 @@ test('a client without Accept-Encoding gets a compressed object as it is stored'
 
 test('behind cache and compress, the target still compresses other types', async () => {
   const bench = await bodyBench(
-    { cache: { defaultSeconds: 60 }, compress: {} },
+    { cache: { defaultTtl: '1m' }, compress: {} },
     (response, request) => {
       const head = { 'Content-Type': 'application/x-protobuf', Vary: 'Accept-Encoding' }
       if (request.headers['accept-encoding'] !== 'gzip')
@@ -104,7 +104,7 @@ function exposedIn({ head }: { readonly head: string }): readonly string[] {
 test('pages may read the headers that the target exposes, and those that the gateway sets', async () => {
   const bench = await pluginBench({
     cors: { origins: ['https://app.example'], exposed: ['X-Listed'] },
-    'rate-limit': { limits: [{ name: 'one', limit: 1, windowMs: 60_000, by: 'ip' }] },
+    'rate-limit': { limits: [{ name: 'one', limit: 1, window: '1m', by: 'ip' }] },
     headers: { response: { set: { 'X-Region': 'eu' } } },
   })
   bench.responseLines = 'Access-Control-Expose-Headers: Upload-Offset, Location\r\nX-Private: 1\r\n'
@@ -331,7 +331,7 @@ test.each([
 
 test('a compressed response without Vary is not served to a client that did not ask for it', async () => {
   const bench = await bodyBench(
-    { cache: { defaultSeconds: 60 }, compress: {} },
+    { cache: { defaultTtl: '1m' }, compress: {} },
     (response, { headers }) => {
       response.setHeader('Content-Type', 'text/plain')
       if (headers['accept-encoding'] === undefined) return response.end(TEXT)

@@ -125,12 +125,12 @@ function optionsFor(
   authorities: string,
 ): PluginSet {
   // The default timeouts could expire on a busy machine.
-  const timeoutMs = 30_000
+  const timeout = '30s'
   const client = {
     clientId: CLIENT_ID,
     clientSecret: { secret: 'client' },
     consumer: {},
-    timeoutMs,
+    timeout,
   }
   return {
     brownout: { periods: [{ from: '2020-01-01T08:00:00Z', until: '2020-01-01T10:00:00Z' }] },
@@ -141,7 +141,7 @@ function optionsFor(
         clientSecret: client.clientSecret,
         tokenUrl: `${introspectionUrl}/token`,
         header: 'X-Target-Token',
-        timeoutMs,
+        timeout,
       },
     },
     authentication: { attempts: false },
@@ -155,8 +155,8 @@ function optionsFor(
       copyHeaders: ['X-Gate-User', 'X-Gate-Groups'],
       identityHeader: 'X-Gate-User',
       consumer: {},
-      cacheSeconds: 60,
-      timeoutMs,
+      cacheTtl: '1m',
+      timeout,
     },
     roles: { any: ['user'] },
     validate: { headers: { type: 'object' } },

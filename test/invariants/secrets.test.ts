@@ -171,7 +171,7 @@ test('no option of an upstream or a route sends a Secret to another destination'
     status: { ...targets(failing.url, other.url), retries: { attempts: 1, statuses: [503] } },
     timeout: {
       ...targets(silent.url, other.url),
-      retries: { attempts: 1, perTryMs: 30 },
+      retries: { attempts: 1, perTryTimeout: '30ms' },
     },
   }
   const fetching = `async function request(request) {

@@ -19,7 +19,7 @@ test(
       limitStore.close()
       await server.close()
     })
-    const limit = { ...MINUTE, windowMs: longWindowMs(), limit: 84, scope: 'cluster' } as const
+    const limit = { ...MINUTE, window: `${longWindowMs()}ms`, limit: 84, scope: 'cluster' } as const
     const open = (more: Partial<RateLimitSpec>): Promise<ModelBench> =>
       modelBench({ 'rate-limit': { limits: [{ ...limit, ...more }] } }, { limitStore })
     const [one, other] = [await open({}), await open({})]
@@ -40,7 +40,7 @@ test('gateways count the cost of calls exactly in a Redis', needs('redis-server'
     {
       name: 'all',
       count: 'cost',
-      windowMs: longWindowMs(),
+      window: `${longWindowMs()}ms`,
       limit: 9_000_000,
       scope: 'cluster',
     } as const,

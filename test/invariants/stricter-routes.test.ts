@@ -6,7 +6,7 @@ import { request, routes } from '../shared/routing/samples.ts'
 
 test.each<[PluginSet, boolean]>([
   [{ 'key-auth': {} }, true],
-  [{ 'rate-limit': { limits: [{ name: 'a', limit: 1, windowMs: 1_000 }] } }, true],
+  [{ 'rate-limit': { limits: [{ name: 'a', limit: 1, window: '1s' }] } }, true],
   [{ 'ip-allow': { networks: ['10.0.0.0/8'] } }, true],
   [{ roles: { any: ['admin'] } }, true],
   [{ reply: { status: 503 } }, true],

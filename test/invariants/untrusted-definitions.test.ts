@@ -7,7 +7,7 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { checkText } from '#gateway/config/check-text.ts'
-import { KIND_NAMES, type DefinitionInput } from '#shared/definitions/kinds.ts'
+import { KIND_NAMES, writerOf, type DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
 import { SPEC_SCHEMAS } from '#shared/definitions/spec-schemas.ts'
 import { describeError } from '#shared/errors.ts'
@@ -23,7 +23,11 @@ import { asObject } from '#shared/text/json.ts'
 type Schema = z.core.JSONSchema.JSONSchema
 type Change = (value: unknown) => unknown
 /** Returns a value in which one field has been changed. */
-type Field = { readonly path: string; readonly build: (change: Change) => unknown }
+type Field = {
+  readonly path: string
+  readonly isDuration: boolean
+  readonly build: (change: Change) => unknown
+}
 
 const URL = 'https://a.example.com:8443'
 const TEXTS = ['a', URL, '/a', 'a.example.com', '10.0.0.0/8', 'a'.repeat(64), '{}']
@@ -42,6 +46,7 @@ function plausible(schema: Schema): unknown {
   const [option] = schema.anyOf ?? schema.oneOf ?? []
   if (option !== undefined) return plausible(option)
   if (schema.const !== undefined || schema.enum) return schema.const ?? schema.enum?.[0]
+  if (schema.examples !== undefined) return schema.examples[0]
   if (schema.type === 'array') return [plausible(schema.items as Schema)]
   if (schema.type === 'boolean') return true
   if (schema.type === 'integer' || schema.type === 'number') return Math.max(1, schema.minimum ?? 1)
@@ -60,7 +65,8 @@ function* fieldsOf(schema: Schema, given: unknown, path: string): Generator<Fiel
   }
   if (options !== undefined) return
   const value = given ?? (/url$/i.test(path) ? URL : plausible(schema))
-  yield { path, build: (change) => change(value) }
+  const isDuration = schema.title?.startsWith('duration') === true
+  yield { path, isDuration, build: (change) => change(value) }
   const { items, additionalProperties: other } = schema
   const parts = { ...schema.properties, ...(other && { a: other }), ...(items && { 0: items }) }
   for (const [name, part] of Object.entries(parts)) {
@@ -70,7 +76,7 @@ function* fieldsOf(schema: Schema, given: unknown, path: string): Generator<Fiel
     for (const field of fieldsOf(part as Schema, own, `${path}.${name}`)) {
       const build = (change: Change) =>
         items ? [field.build(change)] : { ...asObject(value), [name]: field.build(change) }
-      yield { path: field.path, build }
+      yield { ...field, build }
     }
   }
 }
@@ -78,7 +84,7 @@ function* fieldsOf(schema: Schema, given: unknown, path: string): Generator<Fiel
 function subject(path: string, schema: z.ZodType, sample: unknown, wrap: Change): Field[] {
   const described = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' })
   return Array.from(fieldsOf(described, sample, path), (field) => ({
-    path: field.path,
+    ...field,
     build: (change) => wrap(field.build(change)),
   }))
 }
@@ -160,6 +166,25 @@ test('many of the definitions are valid before they are changed', () => {
   const some = FIELDS.filter((_, at) => at % 10 === 0)
   const valid = some.filter(({ build }) => parseDefinition(build((value) => value)).ok)
   expect(valid.length).toBeGreaterThan(Math.max(50, some.length / 3))
+})
+
+test('every duration has its unit in the value, and a number gets an error that shows one', () => {
+  const messagesOf = (input: unknown): string => {
+    const parsed = parseDefinition(input)
+    return parsed.ok ? '' : parsed.issues.map(({ message }) => message).join()
+  }
+  const system = new Set<string>(KIND_NAMES.filter((kind) => writerOf(kind) !== null))
+  const written = FIELDS.filter(({ path }) => !system.has(path.split('.')[0] ?? ''))
+  // An offset from UTC and a point in time are not durations.
+  const withUnit = /(?<!utcOffset|until)(Ms|[sS]econds|Minutes|Hours|Days)(Max|Min)?$/
+  expect(written.map(({ path }) => path).filter((path) => withUnit.test(path))).toEqual([])
+
+  const durations = written.filter(({ isDuration }) => isDuration)
+  expect(durations.length).toBeGreaterThan(50)
+  const silent = durations.filter(
+    ({ build }) => !messagesOf(build(() => 60)).includes('60ms or 1m'),
+  )
+  expect(silent.map(({ path }) => path)).toEqual([])
 })
 
 test('no field throws with a deep value or a cycle, and no URL with a backslash', () => {

@@ -183,7 +183,7 @@ test('editors of different groups manage their own Consumers, and cannot reset t
   const { api, put, as, writeAs, editor, tokenOf } = await start()
   await put(api('shop', ['a', 'b'], WITH_KEYS))
   const [a, b] = [await editor('a', { groups: ['a'] }), await editor('b', { groups: ['b'] })]
-  const quotas = [{ name: 'calls', limit: 9, everyMs: 3_600_000 }]
+  const quotas = [{ name: 'calls', limit: 9, every: '1h' }]
   expect((await writeAs(a)(plan('gold', { quotas }))).text).toContain('set `groups: [a]`')
   expect(
     (await writeAs(a)(plan('gold', { groups: ['a'], quotas }), ada({ plans: ['gold'] }))).status,
@@ -313,7 +313,7 @@ test('a Consumer of a group cannot wait for the Plan of another, or keep it from
 
 test('a group gets neither the hashes of other Consumers, nor the quota of a namesake', async () => {
   const { api, put, admin, as, editor, tokenOf } = await start()
-  const quotas = [{ name: 'calls', limit: 9, everyMs: 3_600_000 }]
+  const quotas = [{ name: 'calls', limit: 9, every: '1h' }]
   await put(api('shop', ['a', 'b'], WITH_KEYS), ada({ groups: ['a'], quotas }))
   await admin('DELETE /v1/consumers/ada')
   await put(ada({ groups: ['b'], quotas }))

@@ -26,7 +26,7 @@ import { OUTER_ADDRESS, needs } from '../skips/needs.ts'
 
 const ADA = ada({ groups: ['*'] })
 const LIMITED = {
-  'test-limit': { limits: [{ name: 'all', limit: 5, windowMs: 60_000, bucket: 'of-b' }] },
+  'test-limit': { limits: [{ name: 'all', limit: 5, window: '1m', bucket: 'of-b' }] },
 }
 
 async function filesOf(directory: string): Promise<string> {
@@ -228,7 +228,7 @@ test('a watch ends when its token loses the group', async () => {
 
 test('a limit of a Consumer counts across groups and nodes', async () => {
   const { api, put, gateway, admin } = await startGroups(2)
-  const limits = [{ name: 'hour', limit: 5, windowMs: 3_600_000, scope: 'cluster' }]
+  const limits = [{ name: 'hour', limit: 5, window: '1h', scope: 'cluster' }]
   await put(api('shop', ['a'], WITH_KEYS), api('cart', ['b'], WITH_KEYS), api('open', ['c']), {
     ...ADA,
     spec: { ...ADA.spec, limits },
@@ -247,7 +247,7 @@ test('a limit of a Consumer counts across groups and nodes', async () => {
 
 test('a gateway hears only the counts and quota totals that its group uses', async () => {
   const { api, put, as, tokenOf } = await startGroups()
-  const quotas = [{ name: 'calls', limit: 9, everyMs: 3_600_000 }]
+  const quotas = [{ name: 'calls', limit: 9, every: '1h' }]
   await put(
     api('shop', ['a', 'b'], { plugins: { 'test-key': {}, 'test-quota': { quotas } } }),
     api('keys', ['c'], WITH_KEYS),

@@ -36,7 +36,7 @@ async function setUp(wrong: 'gateway' | 'both') {
     quotas: [{ name: 'calls', limit: 5, period: 'year' }],
     credentials: { keys: [{ name: 'main', hash: hashApiKey(KEY) }] },
   })
-  const limits = [{ name: 'daily', limit: 2, windowMs: 86_400_000, algorithm: 'token-bucket' }]
+  const limits = [{ name: 'daily', limit: 2, window: '1d', algorithm: 'token-bucket' }]
   await put(node.url, 'apis/shop', {
     routes: [
       { path: '/quota', plugins: { 'key-auth': {}, quota: {} } },

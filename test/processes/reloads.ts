@@ -58,7 +58,7 @@ async function startTarget() {
 
 /** An API for the target. */
 export function shop(spec: object = {}): object {
-  const upstream = { targets: [{ url: `http://${target.address}` }], timeouts: { idleMs: 600_000 } }
+  const upstream = { targets: [{ url: `http://${target.address}` }], timeouts: { idle: '10m' } }
   return { kind: 'Api', name: 'shop', spec: { routes: [{ path: '/' }], upstream, ...spec } }
 }
 

@@ -9,6 +9,7 @@ import { defineCommand } from '#shared/command/command.ts'
 import { createDefinition } from '../../consumers/edit.ts'
 import { GROUPS_OPTION, readGroups } from '../../consumers/options.ts'
 import { UsageError } from '#shared/command/failures.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import { WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
 import { readDuration } from '../../start/option-values.ts'
 
@@ -76,7 +77,7 @@ function readLimit(text: string): RateLimitSpec {
     text,
     '--limit must be NAME=REQUESTS/TIME, such as minute=600/1m',
   )
-  return { ...limit, windowMs: readDuration('--limit', time) }
+  return { ...limit, window: formatDuration(readDuration('--limit', time)) }
 }
 
 function readQuota(text: string): QuotaSpec {
@@ -86,7 +87,7 @@ function readQuota(text: string): QuotaSpec {
   )
   const period = QUOTA_PERIODS.find((each) => each === time)
   return period === undefined
-    ? { ...quota, everyMs: readDuration('--quota', time) }
+    ? { ...quota, every: formatDuration(readDuration('--quota', time)) }
     : { ...quota, period }
 }
 

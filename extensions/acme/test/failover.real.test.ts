@@ -160,5 +160,5 @@ async function startCaddy({ fleet, info }: Awaited<ReturnType<typeof open>>, lif
   const directory = `https://127.0.0.1:${port}/acme/local/directory`
   await eventually('Caddy', () => callInsecurely(directory).catch(() => null))
   const { url } = await startDnsWebhook(String(info['dnsUrl']))
-  return { relay: await AuthorityRelay.start(directory), dns: { url, propagationSeconds: 0 } }
+  return { relay: await AuthorityRelay.start(directory), dns: { url, propagationDelay: '0s' } }
 }

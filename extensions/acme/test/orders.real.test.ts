@@ -137,7 +137,7 @@ test('dns-01 issues a wildcard with an external account, a profile and an RSA ke
   const { id: keyId, key } = info['externalAccount'] as unknown as { id: string; key: string }
   await call(url, 'PUT /v1/secrets/eab', { json: { spec: { value: key } } })
   await call(url, 'PUT /v1/secrets/dns', { json: { spec: { value: 'Bearer dns' } } })
-  const dns = { url: webhook.url, authorization: { secret: 'dns' }, propagationSeconds: 0 }
+  const dns = { url: webhook.url, authorization: { secret: 'dns' }, propagationDelay: '0s' }
   await putCertificate(['*.wild.example.com', 'wild.example.com'], {
     dns,
     externalAccount: { keyId, key: { secret: 'eab' } },
@@ -435,7 +435,7 @@ test('a lost seal key is reported, and a manual renewal replaces the keys', asyn
 test('orders that wait for DNS do not hold back others', async (context) => {
   const { info, url, relay, putCertificate, served } = await open(context)
   const webhook = await startDnsWebhook(String(info['dnsUrl']))
-  const acme = { ...relay.acme, dns: { url: webhook.url, propagationSeconds: 3_600 } }
+  const acme = { ...relay.acme, dns: { url: webhook.url, propagationDelay: '1h' } }
   const operations = Array.from({ length: 33 }, (_, at) => ({
     op: 'put',
     kind: 'Certificate',

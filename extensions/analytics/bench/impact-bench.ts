@@ -19,7 +19,7 @@ function api(at: number, path = `/api${at}/things`, plugins = {}): object {
   return { op: 'put', kind: 'Api', name: `api${at}`, spec }
 }
 
-const LIMIT = { 'rate-limit': { limits: [{ name: 'minute', limit: 2, windowMs: 60_000 }] } }
+const LIMIT = { 'rate-limit': { limits: [{ name: 'minute', limit: 2, window: '1m' }] } }
 const CHANGES = {
   'a typo in a route': [api(3, '/api3/thing')],
   'a limit for an API': [api(3, undefined, LIMIT)],

@@ -4,6 +4,7 @@ import { findLoginRules, optionsOf, listPluginRules } from '#shared/plugins/sect
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
+import { toMilliseconds } from '#shared/text/duration.ts'
 import { BY_ADDRESS, enforcedOn, hasLogin } from './checks.ts'
 import { isShown, newDestination } from './destinations.ts'
 import type { Proposal } from './proposal.ts'
@@ -103,7 +104,10 @@ function detailOfLimits(limits: readonly RateLimitSpec[]): Detail {
   const needsAddress = ({ by, exempt }: RateLimitSpec): boolean =>
     exempt?.networks !== undefined ||
     [by].flat().some((part) => part === 'ip' || (typeof part === 'object' && 'label' in part))
-  const slotMs = Math.min(SLOT_MS_MAX, ...limits.map(({ windowMs = SLOT_MS_MAX }) => windowMs))
+  const slotMs = Math.min(
+    SLOT_MS_MAX,
+    ...limits.map(({ window }) => toMilliseconds(window) ?? SLOT_MS_MAX),
+  )
   return { byClient: limits.some(needsAddress), slotMs }
 }
 

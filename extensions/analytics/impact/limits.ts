@@ -16,6 +16,7 @@ import { calendarStart, periodEnd } from '#shared/callers/quota-period.ts'
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
+import { toMilliseconds } from '#shared/text/duration.ts'
 import { isWithin, type Sender, type Visit } from './checks.ts'
 
 /** Requests that are replayed between two pauses. */
@@ -24,7 +25,7 @@ const STEP_REQUESTS = 10_000
 /** How a counter counts. */
 export type CountingRule = { readonly cost: number } & (
   | { readonly rule: CounterRule }
-  | { readonly quota: Pick<QuotaSpec, 'limit' | 'period' | 'utcOffsetMinutes' | 'everyMs'> }
+  | { readonly quota: Pick<QuotaSpec, 'limit' | 'period' | 'utcOffsetMinutes' | 'every'> }
 )
 
 /** A counter that a sender's requests count in. */
@@ -84,7 +85,8 @@ function listLimitCharges(visit: Visit, sender: Sender): readonly Charge[] {
     if (spec.absent === 'skip' && parts.includes(null)) return []
     const address = sender.client === null ? undefined : networkText(sender.client)
     const values = parts.map((part) => (part === null ? address : part))
-    const { algorithm = 'sliding-window', limit = 0, windowMs = 1, cost = 1 } = spec
+    const { algorithm = 'sliding-window', limit = 0, cost = 1 } = spec
+    const windowMs = toMilliseconds(spec.window) ?? 1
     const isKnown =
       !values.includes(undefined) &&
       !isForModels(spec) &&
@@ -142,7 +144,7 @@ function listQuotaCharges(visit: Visit, sender: Sender): readonly Charge[] {
   const own = quotas.filter(({ name }) => !given.some((each) => each.name === name))
   return [...given, ...own].flatMap((spec) => {
     if (spec.onExceeded === 'count') return []
-    const { name, limit, period, utcOffsetMinutes, everyMs } = spec
+    const { name, limit, period, utcOffsetMinutes, every } = spec
     const isGiven = given.includes(spec)
     const base = isGiven ? name : `${name}@${route.api}`
     const counted =
@@ -156,7 +158,7 @@ function listQuotaCharges(visit: Visit, sender: Sender): readonly Charge[] {
           : `${countOwner(consumer.name, counted)} ${counted}`,
       isPerGateway: false,
       unit: spec.count ?? 'requests',
-      counting: { quota: { limit, period, utcOffsetMinutes, everyMs }, cost },
+      counting: { quota: { limit, period, utcOffsetMinutes, every }, cost },
     }
   })
 }

@@ -37,7 +37,7 @@ const PLUGINS: readonly NonNullable<RouteSpec['plugins']>[] = [
   { 'ip-deny': { networks: ['127.0.0.0/8'] } },
   { 'ip-allow': { networks: ['127.0.0.0/8'] } },
 ]
-const LIMIT = { name: 'day', limit: 3, windowMs: 86_400_000, algorithm: 'token-bucket' } as const
+const LIMIT = { name: 'day', limit: 3, window: '1d', algorithm: 'token-bucket' } as const
 
 /** `conditions`: some routes depend on a header. `limits`: the change adds a limit, and nothing else. */
 type Flavor = 'plain' | 'conditions' | 'limits'

@@ -102,10 +102,10 @@ const limited = (limit: object) =>
   shop({
     plugins: {
       ...KEY_AUTH,
-      'rate-limit': { limits: [{ name: 'minute', windowMs: 60_000, ...limit }] },
+      'rate-limit': { limits: [{ name: 'minute', window: '1m', ...limit }] },
     },
   })
-const TRIED = { limits: [{ name: 'minute', windowMs: 60_000, limit: 1 }], enforce: false }
+const TRIED = { limits: [{ name: 'minute', window: '1m', limit: 1 }], enforce: false }
 const quota = (limit: number) =>
   consumer('billing', { quotas: [{ name: 'all', limit, period: 'forever' }] })
 

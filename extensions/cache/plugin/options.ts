@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { openTemplateSchema, typePatternsSchema } from 'raftway/schemas'
+import { openTemplateSchema, typePatternsSchema, secondsSchema } from 'raftway/schemas'
 
 /** Upper limit for durations in the options of `cache`: one year. */
 const CACHE_SECONDS_MAX = 31_536_000
@@ -8,14 +8,14 @@ const CACHE_KEY_PARTS_MAX = 16
 /** Highest `bodyBytesMax` of `cache`. @limit Other plugins */
 const CACHED_BODY_BYTES_MAX = 1_024 * 1_024 * 1_024
 
-const secondsSchema = z.int().min(0).max(CACHE_SECONDS_MAX)
+const ttlSchema = secondsSchema(0, CACHE_SECONDS_MAX)
 
 /** The options of the plugin. */
 export const schema = z.strictObject({
-  defaultSeconds: secondsSchema
+  defaultTtl: ttlSchema
     .optional()
     .describe(
-      'How long a response without caching headers is fresh. It applies to `statuses`, or to 200, 203 and 204. Default 0: such a response is not stored. Ignored on routes with `graphql`.',
+      'How long a response without caching headers is fresh. It applies to `statuses`, or to 200, 203 and 204. Default 0s: such a response is not stored. Ignored on routes with `graphql`.',
     ),
   statuses: z
     .array(z.int().min(200).max(599))
@@ -51,10 +51,10 @@ export const schema = z.strictObject({
     .max(CACHED_BODY_BYTES_MAX)
     .optional()
     .describe('A response with a larger body is forwarded, but not stored. Default 10 MiB.'),
-  staleIfErrorSeconds: secondsSchema
+  staleIfError: ttlSchema
     .optional()
     .describe(
-      'How long an expired response may still be served while the target fails. A response can override this with stale-if-error, must-revalidate or s-maxage. Default 0.',
+      'How long an expired response may still be served while the target fails. A response can override this with stale-if-error, must-revalidate or s-maxage. Default 0s.',
     ),
   perCaller: z
     .boolean()
@@ -65,26 +65,26 @@ export const schema = z.strictObject({
 })
 
 /** Options for the reference page and the console. */
-export const example: z.input<typeof schema> = { defaultSeconds: 60, staleIfErrorSeconds: 600 }
+export const example: z.input<typeof schema> = { defaultTtl: '1m', staleIfError: '10m' }
 
 export type CacheOptions = z.infer<typeof schema>
 
 /** The console's form for the most common options. */
 export const form = {
-  initial: { defaultSeconds: 60 },
+  initial: { defaultTtl: '1m' },
   fields: [
     {
-      name: 'defaultSeconds',
-      type: 'duration',
+      name: 'defaultTtl',
+      type: 'text',
       label: 'Cache for',
-      placeholder: '0',
+      placeholder: '0s',
       hint: 'If the response has no caching headers.',
     },
     {
-      name: 'staleIfErrorSeconds',
-      type: 'duration',
+      name: 'staleIfError',
+      type: 'text',
       label: 'Serve stale for',
-      placeholder: '0',
+      placeholder: '0s',
       hint: 'While the target fails.',
     },
     {

@@ -6,6 +6,7 @@ import { describeError } from '#shared/errors.ts'
 import type { DiscoveryProviders } from '#shared/definitions/upstreams/discovery-providers.ts'
 import type { LookupResult } from '#gateway/upstream/discovery/known-endpoints.ts'
 import type { PolledSource } from '#gateway/upstream/discovery/target-source.ts'
+import { toMilliseconds } from '#shared/text/duration.ts'
 import { compileList, readEndpointList, type ListOptions } from './endpoint-list.ts'
 
 const DISCOVERY_HTTP_MS_DEFAULT = 10_000
@@ -20,15 +21,11 @@ export function httpSource(
   portDefault: number,
   guard: TargetGuard,
 ): PolledSource {
-  const {
-    url,
-    intervalMs = DISCOVERY_HTTP_MS_DEFAULT,
-    timeoutMs = DISCOVERY_TIMEOUT_MS_DEFAULT,
-  } = spec
-  const options = { url, timeoutMs, list: compileList(spec, portDefault) }
+  const timeoutMs = toMilliseconds(spec.timeout) ?? DISCOVERY_TIMEOUT_MS_DEFAULT
+  const options = { url: spec.url, timeoutMs, list: compileList(spec, portDefault) }
   return {
     type: 'poll',
-    intervalMsMin: intervalMs,
+    intervalMsMin: toMilliseconds(spec.interval) ?? DISCOVERY_HTTP_MS_DEFAULT,
     query: (signal) => findOverHttp(options, guard, signal),
   }
 }
@@ -39,9 +36,9 @@ export function fileSource(
   portDefault: number,
   guard: TargetGuard,
 ): PolledSource {
-  const { path, intervalMs = DISCOVERY_FILE_MS_DEFAULT } = spec
+  const intervalMsMin = toMilliseconds(spec.interval) ?? DISCOVERY_FILE_MS_DEFAULT
   const list = compileList(spec, portDefault)
-  return { type: 'poll', intervalMsMin: intervalMs, query: () => findInFile(path, list, guard) }
+  return { type: 'poll', intervalMsMin, query: () => findInFile(spec.path, list, guard) }
 }
 
 async function findOverHttp(

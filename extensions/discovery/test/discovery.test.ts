@@ -82,7 +82,7 @@ describe('by DNS', () => {
     port: number,
     more: Partial<UpstreamSpec> = {},
   ): DefinitionInput {
-    const found = { name: 'db.example.', server: server.address, ttlMsMin: 50 } as const
+    const found = { name: 'db.example.', server: server.address, ttlMin: '50ms' } as const
     return api('x', '/', { discover: { port, dns: { ...found, family: 'ipv4' } }, ...more })
   }
 
@@ -174,10 +174,10 @@ describe('by DNS', () => {
     const target = await box('127.0.0.1')
     let isSilent = true
     const server = await dns(({ name }) => (isSilent ? null : { answers: [a(name, '127.0.0.1')] }))
-    const gateway = await worker(byName(server, target.port, { timeouts: { connectMs: 100 } }))
+    const gateway = await worker(byName(server, target.port, { timeouts: { connect: '100ms' } }))
     expect((await fetch(gateway.url)).status).toBe(503)
     gateway.remove('Api', 'x')
-    gateway.adopt(byName(server, target.port, { timeouts: { connectMs: 20_000 } }))
+    gateway.adopt(byName(server, target.port, { timeouts: { connect: '20s' } }))
     const waiting = [ask(gateway), ask(gateway)]
     isSilent = false
     expect(await Promise.all(waiting)).toEqual(['127.0.0.1', '127.0.0.1'])
@@ -189,7 +189,7 @@ describe('by DNS', () => {
     const gateway = await worker(byName(server, target.port))
     await met(gateway, 2)
     for (let i = 1; i <= 20; i++) {
-      gateway.adopt(byName(server, target.port, { timeouts: { idleMs: 1_000 + i } }))
+      gateway.adopt(byName(server, target.port, { timeouts: { idle: `${1_000 + i}ms` } }))
       expect(await ask(gateway)).toBe('127.0.0.1')
     }
     // The interval is an hour, whatever changes.
@@ -240,7 +240,7 @@ test('over HTTP: the list is followed, and a failing registry changes nothing', 
     list: 'data.nodes',
     hostField: 'ip',
     portField: 'ports.http',
-    intervalMs: 50,
+    interval: '50ms',
   }
   const gateway = await worker(api('x', '/', { discover: { http } }))
   expect(await met(gateway)).toEqual(['127.0.0.1'])
@@ -269,7 +269,7 @@ test('in a file: a new list is used, and an incomplete one is not', async () => 
   const path = join(directory, 'targets.json')
   const texts = [`127.0.0.1:${one.port}`, `127.0.0.2:${two.port}`]
   await writeFile(path, JSON.stringify(texts.slice(0, 1)))
-  const gateway = await worker(api('x', '/', { discover: { file: { path, intervalMs: 50 } } }))
+  const gateway = await worker(api('x', '/', { discover: { file: { path, interval: '50ms' } } }))
   expect(await met(gateway)).toEqual(['127.0.0.1'])
   await writeFile(path, '["127.0.0.2')
   await until('the refusal', () => report(gateway)?.discovery?.failure === 'not JSON')

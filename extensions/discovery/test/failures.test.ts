@@ -20,7 +20,7 @@ test('targets lists the upstreams whose discovery fails or finds nothing, until 
   })
   onTestFinished(() => registry.close())
   for (const name of ['broken', 'empty']) {
-    const spec = { discover: { http: { url: `${registry.url}/${name}`, intervalMs: 100 } } }
+    const spec = { discover: { http: { url: `${registry.url}/${name}`, interval: '100ms' } } }
     await call(url, `PUT /v1/upstreams/${name}`, { json: { spec } })
     const api = { routes: [{ path: `/${name}` }], upstream: name }
     await call(url, `PUT /v1/apis/${name}`, { json: { spec: api } })

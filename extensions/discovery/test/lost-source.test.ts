@@ -32,8 +32,8 @@ async function prepare() {
   )
   const shop = (http: object = {}, before: readonly object[] = []) => {
     const upstream = {
-      discover: { http: { url: registry.url, intervalMs: 100, ...http } },
-      health: { active: { path: '/check', unhealthyAfter: 1, timeoutMs: 600_000 } },
+      discover: { http: { url: registry.url, interval: '100ms', ...http } },
+      health: { active: { path: '/check', unhealthyAfter: 1, timeout: '10m' } },
     }
     return { kind: 'Api', name: 'shop', spec: { routes: [...before, { path: '/', upstream }] } }
   }
@@ -71,13 +71,13 @@ test('edits and a reload keep the targets and their health, until the source cha
   const gateway = await standalone([shop()])
   await checked(gateway)
   Object.assign(state, { isListing: false, answersChecks: false })
-  await edit(gateway, shop({ intervalMs: 200 }))
+  await edit(gateway, shop({ interval: '200ms' }))
   expect(await responders(gateway)).toBe('well')
   const first = { path: '/first', upstream: { targets: [{ url: 'http://127.0.0.1:1' }] } }
   await edit(gateway, shop({}, [first]))
   expect(await responders(gateway)).toBe('well')
   const [unedited] = shop().spec.routes
-  await edit(gateway, shop({ intervalMs: 300 }, [{ ...unedited, path: '/copy' }]))
+  await edit(gateway, shop({ interval: '300ms' }, [{ ...unedited, path: '/copy' }]))
   expect(await responders(gateway)).toBe('well')
   await reload(gateway)
   await until('the old process has ended', () => !gateway.isRunning)

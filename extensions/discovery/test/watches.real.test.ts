@@ -246,7 +246,7 @@ function reportOf({ upstreams }: OneWorker) {
   return reportUpstreams(upstreams.all(), performance.now())[0]
 }
 
-const PATIENT = { timeouts: { connectMs: 60_000 } }
+const PATIENT = { timeouts: { connect: '1m' } }
 const ENDING = { ready: false, serving: true, terminating: true }
 
 describe('discovery', () => {

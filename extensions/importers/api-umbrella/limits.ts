@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 
 const LIMIT_BY = ['ip', 'apiKey', 'api_key'] as const
 
@@ -29,7 +30,7 @@ function convertLimit({ duration, ...limit }: UmbrellaLimit): RateLimitSpec {
   return {
     name: `${isByAddress ? 'ip' : 'key'}-${duration / 1_000}s`,
     limit: limit.limit ?? limit.limit_to ?? 0,
-    windowMs: duration,
+    window: formatDuration(duration),
     ...(isByAddress ? { by: 'ip' as const } : {}),
     ...((limit.distributed ?? duration > DISTRIBUTED_FROM_MS) ? { scope: 'cluster' as const } : {}),
     ...(limit.response_headers === true ? { shown: true } : {}),

@@ -1,5 +1,6 @@
 import type { Remarks } from '../parts/remarks.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import type { Original } from './documents.ts'
 import type { KeyLocations } from './plugins.ts'
 
@@ -10,9 +11,9 @@ const READ_SECONDS = 60
 /** Timeouts of the old gateway. They are set explicitly, because our defaults are shorter. */
 export function convertTimeouts({ options }: Original): UpstreamSpec['timeouts'] {
   const nginx = options.findLast(({ value }) => value.nginx)?.value.nginx
-  const readMs = (nginx?.proxy_read_timeout ?? READ_SECONDS) * 1_000
-  const connectMs = (nginx?.proxy_connect_timeout ?? CONNECT_SECONDS) * 1_000
-  return { connectMs, firstByteMs: readMs, idleMs: readMs }
+  const read = formatDuration((nginx?.proxy_read_timeout ?? READ_SECONDS) * 1_000)
+  const connect = formatDuration((nginx?.proxy_connect_timeout ?? CONNECT_SECONDS) * 1_000)
+  return { connect, firstByte: read, idle: read }
 }
 
 /** Where clients may send a key. */

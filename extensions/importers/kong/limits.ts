@@ -1,5 +1,6 @@
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import { Names } from '../parts/names.ts'
 import type { KongConfig } from './read/entities.ts'
 import { textAt, type Fields } from './read/fields.ts'
@@ -74,7 +75,14 @@ function convertPeriods(config: Fields): readonly RateLimitSpec[] {
   return Object.entries(PERIODS_MS).flatMap(([name, windowMs]): RateLimitSpec[] => {
     const limit = config.number(name)
     if (limit === undefined) return []
-    return [{ name, limit: Math.ceil(limit), windowMs, algorithm: 'fixed-window' }]
+    return [
+      {
+        name,
+        limit: Math.ceil(limit),
+        window: formatDuration(windowMs),
+        algorithm: 'fixed-window',
+      },
+    ]
   })
 }
 
@@ -84,8 +92,12 @@ function convertWindows(config: Fields): readonly RateLimitSpec[] {
   return config.texts('limit').flatMap((limit, at): RateLimitSpec[] => {
     const seconds = windows[at]
     if (seconds === undefined) return []
-    const window = { name: `per-${seconds}-s`, limit: Number(limit), windowMs: seconds * SECOND_MS }
-    return [isFixed ? { ...window, algorithm: 'fixed-window' } : window]
+    const spec = {
+      name: `per-${seconds}-s`,
+      limit: Number(limit),
+      window: formatDuration(seconds * SECOND_MS),
+    }
+    return [isFixed ? { ...spec, algorithm: 'fixed-window' } : spec]
   })
 }
 

@@ -1,5 +1,6 @@
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { RETRIES_MAX, TIMEOUT_MS_MAX } from '#shared/limits.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import { Fields, textAt, splitNames } from './read/fields.ts'
 import type { KongConfig, KongService } from './read/entities.ts'
 import type { Remarks } from '../parts/remarks.ts'
@@ -123,9 +124,9 @@ function convertTimeouts(fields: Fields): Pick<UpstreamSpec, 'timeouts'> {
   ]
   const idleMs = Math.max(readMs, writeMs)
   const timeouts = {
-    ...(connectMs !== OUR_CONNECT_MS && { connectMs }),
-    ...(readMs !== OUR_FIRST_BYTE_MS && { firstByteMs: readMs }),
-    ...(idleMs !== OUR_IDLE_MS && { idleMs }),
+    ...(connectMs !== OUR_CONNECT_MS && { connect: formatDuration(connectMs) }),
+    ...(readMs !== OUR_FIRST_BYTE_MS && { firstByte: formatDuration(readMs) }),
+    ...(idleMs !== OUR_IDLE_MS && { idle: formatDuration(idleMs) }),
   }
   return Object.keys(timeouts).length === 0 ? {} : { timeouts }
 }

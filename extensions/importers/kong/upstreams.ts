@@ -2,6 +2,7 @@ import { targetUrl } from '../parts/network.ts'
 import type { HealthSpec } from '#shared/definitions/upstreams/health.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { TARGET_WEIGHT_MAX } from '#shared/limits.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import { Fields } from './read/fields.ts'
 import type { KongConfig, KongUpstream } from './read/entities.ts'
 import type { Remarks } from '../parts/remarks.ts'
@@ -142,8 +143,8 @@ function convertActiveCheck(fields: Fields, remarks: Remarks): HealthSpec['activ
     ...(isHttp && path !== '/' && { path }),
     // Kong's default is 200 and 302. Ours is 200 to 399.
     ...(isHttp && statuses.length > 0 && !isUsual(statuses) && { statuses }),
-    ...(intervalMs !== 10_000 && { intervalMs: Math.min(intervalMs, DAY_MS / 24) }),
-    ...(timeoutMs !== 2_000 && { timeoutMs }),
+    ...(intervalMs !== 10_000 && { interval: formatDuration(Math.min(intervalMs, DAY_MS / 24)) }),
+    ...(timeoutMs !== 2_000 && { timeout: formatDuration(timeoutMs) }),
     ...(failures !== 3 && { unhealthyAfter: failures }),
     ...(successes !== 2 && { healthyAfter: Math.max(successes, 1) }),
   }

@@ -1,5 +1,6 @@
 import type { FindLocation } from './piece.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import { isEditable } from '../parts/editable.ts'
 import { pluginIssue } from '../parts/plugin-issue.ts'
 import { withoutEmpty } from '../parts/values.ts'
@@ -88,7 +89,7 @@ function readService(
     url,
     ...(setting(scope, 'proxy_pass_request_headers') === 'off' && { sendHeaders: [] }),
     ...withoutEmpty({ setHeaders: serviceHeaders(scope, run) }),
-    timeoutMs: Math.min(TIMEOUT_MS_MAX, timeoutMs),
+    timeout: formatDuration(Math.min(TIMEOUT_MS_MAX, timeoutMs)),
   }
 }
 

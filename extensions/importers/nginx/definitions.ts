@@ -67,7 +67,7 @@ function withOneWay(drafts: readonly DraftApi[]): readonly DraftApi[] {
 function withOwnTimeouts(drafts: readonly DraftApi[]): readonly DraftApi[] {
   const all = drafts.flatMap(({ routes }) => routes.flatMap(({ upstream }) => upstream?.spec ?? []))
   const rest = ({ timeouts, ...others }: UpstreamSpec): unknown => [
-    timeouts?.connectMs,
+    timeouts?.connect,
     sorted(others),
   ]
   const alike = Map.groupBy(all, (spec) => JSON.stringify(rest(spec)))
@@ -76,7 +76,7 @@ function withOwnTimeouts(drafts: readonly DraftApi[]): readonly DraftApi[] {
     if (route.upstream === undefined) return route
     const { spec: own } = route.upstream
     const spec = usual.get(JSON.stringify(rest(own))) ?? own
-    const { connectMs: _, ...timeouts } = own.timeouts ?? {}
+    const { connect: _, ...timeouts } = own.timeouts ?? {}
     return {
       ...route,
       upstream: { ...route.upstream, spec },

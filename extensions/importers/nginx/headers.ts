@@ -1,6 +1,7 @@
 import { STATUS_CODES } from 'node:http'
 import type { HeadersOptions } from '#plugins/headers/options.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import { isEditable } from '../parts/editable.ts'
 import { UnsupportedError } from './conditions.ts'
 import type { Remarks } from '../parts/remarks.ts'
@@ -231,7 +232,7 @@ function convertCache(scope: Scope, run: Evaluation, remarks: Remarks): PluginSe
     ...convertValidity(scope, remarks),
     ...(key.length > 0 && { key }),
     // nginx evicts entries that were not requested for ten minutes.
-    ...(isStaleUsed && { staleIfErrorSeconds: 600 }),
+    ...(isStaleUsed && { staleIfError: '10m' }),
   }
 }
 
@@ -244,7 +245,7 @@ const ANY_STATUS = Object.keys(STATUS_CODES)
 function convertValidity(
   scope: Scope,
   remarks: Remarks,
-): { readonly defaultSeconds?: number; readonly statuses?: number[] } {
+): { readonly defaultTtl?: string; readonly statuses?: number[] } {
   const times = new Map<number, { readonly seconds: number; readonly place: string }>()
   for (const { args, place } of closest(scope, 'proxy_cache_valid')) {
     const seconds = Math.floor((milliseconds(args.at(-1) ?? '') ?? 0) / 1_000)
@@ -267,7 +268,7 @@ function convertValidity(
   const statuses = stored.flatMap(([status, { seconds }]) =>
     seconds < defaultSeconds ? [] : status,
   )
-  return { defaultSeconds, statuses }
+  return { defaultTtl: formatDuration(defaultSeconds * 1_000), statuses }
 }
 
 /** Every cache key already includes these. */

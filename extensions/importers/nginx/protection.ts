@@ -171,7 +171,7 @@ function rates(scope: Scope, { zones, remarks }: Context): readonly Limit[] {
     return {
       name: allowedName(name) || 'requests',
       limit: Number(count),
-      windowMs: unit === 's' ? 1_000 : 60_000,
+      window: unit === 's' ? '1s' : '1m',
       algorithm: 'token-bucket',
       burst: burst + 1,
       ...key,

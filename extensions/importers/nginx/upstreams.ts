@@ -1,6 +1,7 @@
 import { basename, dirname } from 'node:path'
 import { SOCKET_URL_FORM, parseSocketPath } from '#shared/addresses/socket-url.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import type { WithLocation } from '../source.ts'
 import type { Directive } from './read/parse.ts'
 import type { Remarks } from '../parts/remarks.ts'
@@ -42,9 +43,9 @@ export function upstreamFor(
   const isTarget = block === undefined && (named === undefined || named === own)
   const hostHeader = isTarget ? 'target' : (named ?? hostNamedLike(own))
   const prefix = isGrpc ? 'grpc' : 'proxy'
-  const time = (name: string): number => {
+  const time = (name: string): string => {
     const ms = milliseconds(setting(scope, `${prefix}_${name}_timeout`) ?? '') ?? TIMEOUT_MS_DEFAULT
-    return Math.min(3_600_000, Math.max(1, ms))
+    return formatDuration(Math.min(3_600_000, Math.max(1, ms)))
   }
   const redirects = convertRedirects(scope, replaced, remarks)
   reportIntercepted(scope, remarks)
@@ -62,7 +63,7 @@ export function upstreamFor(
       ...(hostHeader !== 'client' && { hostHeader }),
       ...(redirects !== null && { redirects }),
       ...convertCookieFlags(scope, { host, prefix: replaced }, remarks),
-      timeouts: { connectMs: time('connect'), firstByteMs: time('read'), idleMs: time('read') },
+      timeouts: { connect: time('connect'), firstByte: time('read'), idle: time('read') },
       ...convertRetries(scope),
       ...(isTls && { tls: convertTls(scope, { read, remarks }, place) }),
     },
@@ -244,7 +245,7 @@ function convertHealth(servers: readonly Directive[]): Pick<UpstreamSpec, 'healt
   const fails = Math.max(...numbers.map((each) => each.fails))
   if (numbers.every((each) => each.fails === 0)) return {}
   const time = Math.max(1, ...numbers.map((each) => each.time))
-  return { health: { passive: { failuresInRow: fails, ejectMs: time } } }
+  return { health: { passive: { failuresInRow: fails, ejectionTime: formatDuration(time) } } }
 }
 
 type Flags = NonNullable<UpstreamSpec['cookieFlags']>

@@ -1,3 +1,4 @@
+import { formatDuration } from '#shared/text/duration.ts'
 import { groupsField } from './groups.ts'
 import type { Names } from './names.ts'
 import { pluginIssue } from './plugin-issue.ts'
@@ -77,7 +78,11 @@ export class TokenServers {
       ],
       plugins: {
         ...(endpoint.requiresHttps && { 'require-https': {} }),
-        'oauth-server': { issuer, audiences: AUDIENCES, lifetimeSeconds },
+        'oauth-server': {
+          issuer,
+          audiences: AUDIENCES,
+          lifetime: formatDuration(lifetimeSeconds * 1_000),
+        },
       },
     }
     const name = this.#names.allocate(base, 'oauth')

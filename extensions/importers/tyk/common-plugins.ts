@@ -1,5 +1,6 @@
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import { normalizeNetwork } from '../parts/network.ts'
 import { refusal } from '../parts/refusal.ts'
 import type { Field } from './field.ts'
@@ -37,7 +38,9 @@ export function convertCors(member: (name: string) => Field, remarks: Remarks): 
     ...(exposed.length === 0 ? {} : { exposed: [...exposed], exposedOnly: true }),
     // Browsers reject credentials with a wildcard origin.
     ...(member('allow_credentials').isOn && !isAny ? { credentials: true } : {}),
-    ...(maxAgeSeconds > 0 ? { maxAgeSeconds: Math.min(maxAgeSeconds, 86_400) } : {}),
+    ...(maxAgeSeconds > 0
+      ? { maxAge: formatDuration(Math.min(maxAgeSeconds, 86_400) * 1_000) }
+      : {}),
   }
   const passes = member('options_passthrough')
   if (passes.isOn) {
@@ -96,12 +99,12 @@ export function buildLimit(
   name: string,
   rate: number,
   perSeconds: number,
-): RateLimitSpec & { limit: number; windowMs: number } {
+): RateLimitSpec & { limit: number } {
   const windowMs = Math.min(Math.max(1, Math.round(perSeconds * 1_000)), WINDOW_MS_MAX)
   const limit = Math.min(Math.floor(rate), COUNT_MAX)
   // A fractional rate becomes one request in a longer window.
-  if (limit >= 1) return { name, limit, windowMs }
-  return { name, limit: 1, windowMs: Math.round(windowMs / rate) }
+  if (limit >= 1) return { name, limit, window: formatDuration(windowMs) }
+  return { name, limit: 1, window: formatDuration(Math.round(windowMs / rate)) }
 }
 
 /** The cache settings of an API. */
@@ -121,8 +124,10 @@ export function cacheFor({ seconds, headers, codes }: Cache): Plugins {
     .filter((code) => code >= 200 && code < 600)
   if (statuses.length === 0 && codes.items.length > 0) return { cache: false }
   const key = headers.map((name) => `{{header.${name.toLowerCase()}}}`)
-  const defaultSeconds = Math.min(Math.max(1, Math.round(seconds)), YEAR_SECONDS)
-  return { cache: { defaultSeconds, ...withoutEmpty({ key, statuses }) } }
+  const defaultTtl = formatDuration(
+    Math.min(Math.max(1, Math.round(seconds)), YEAR_SECONDS) * 1_000,
+  )
+  return { cache: { defaultTtl, ...withoutEmpty({ key, statuses }) } }
 }
 
 /** Returns the limit for all callers of an API together, if it limits anything. */

@@ -9,6 +9,7 @@ import type { Context } from './context.ts'
 import type { Field } from './field.ts'
 import type { Effect, Plugins } from './model.ts'
 import { runToEnd } from '#shared/steps.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import { headerEdits, type GivenHeaders } from './headers.ts'
 
 const REPLY_CHARS_MAX = 65_536
@@ -152,7 +153,7 @@ export function breakerEffect(entry: Field, ...members: readonly string[]): Effe
   const breaker = {
     failurePercent: Math.min(100, Math.max(1, percent)),
     ...(samples >= 1 ? { requestsMin: Math.round(samples) } : {}),
-    ...(openSeconds > 0 ? { openMs: Math.round(openSeconds * 1_000) } : {}),
+    ...(openSeconds > 0 ? { openTime: formatDuration(Math.round(openSeconds * 1_000)) } : {}),
   }
   return { type: 'breaker', breaker }
 }

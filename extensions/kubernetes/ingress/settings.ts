@@ -3,6 +3,7 @@ import { STICKY_SECONDS_MAX } from '#shared/definitions/upstreams/sticky.ts'
 import { BODY_BYTES_BOUND_MAX, TARGET_WEIGHT_MAX, TIMEOUT_MS_MAX } from '#shared/limits.ts'
 import { BUFFERED_BYTES_MAX } from '#plugins/buffer/options.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import { Fault, uniqueName } from '../translate/output.ts'
 import { CLIENT_VARIABLES, readAccess, readNetworks } from './access.ts'
 import { readRouting } from './addresses.ts'
@@ -158,7 +159,9 @@ function readCors(read: Annotations): object | undefined {
     exposed: unlessAny(namesOf('cors-expose-headers')),
     // Browsers never send credentials to `*`.
     credentials: read.flag('cors-allow-credentials') !== false && !isAny,
-    maxAgeSeconds: Math.min(read.number('cors-max-age') ?? Infinity, CORS_AGE_SECONDS_MAX),
+    maxAge: formatDuration(
+      Math.min(read.number('cors-max-age') ?? Infinity, CORS_AGE_SECONDS_MAX) * 1_000,
+    ),
   }
   return read.flag('enable-cors') === true && origins.length > 0 ? cors : undefined
 }
@@ -177,16 +180,16 @@ function readLimits(read: Annotations, bucket: string): object | undefined {
     .filter(Boolean)
   const networks = listed.length === 0 ? undefined : listed
   const limits = Object.entries({
-    'limit-rps': 1_000,
-    'limit-rpm': 60_000,
+    'limit-rps': '1s',
+    'limit-rpm': '1m',
     'limit-connections': null,
-  }).flatMap(([name, windowMs]) => {
+  }).flatMap(([name, window]) => {
     const limit = read.number(name)
     if (!limit) return []
     const rate =
-      windowMs === null
+      window === null
         ? { limit, algorithm: 'concurrency' }
-        : { limit, windowMs, algorithm: 'token-bucket', burst: limit * multiplier }
+        : { limit, window, algorithm: 'token-bucket', burst: limit * multiplier }
     return { name, ...rate, by: 'ip', bucket, exempt: networks && { networks } }
   })
   return limits.length === 0 ? undefined : { limits, headers: 'none' }
@@ -245,13 +248,14 @@ function readTimeouts(read: Annotations): object {
   const [connect, receive, send] = ['connect', 'read', 'send'].map(
     (name) => read.number(`proxy-${name}-timeout`) || undefined,
   )
-  const msOf = (seconds = Infinity) => Math.min(seconds * 1_000, TIMEOUT_MS_MAX)
+  const timeoutOf = (seconds = Infinity) =>
+    formatDuration(Math.min(seconds * 1_000, TIMEOUT_MS_MAX))
   // One timeout covers the pauses of both bodies.
   const idle = send === undefined ? receive : Math.max(send, receive ?? READ_SECONDS)
   return {
-    connectMs: connect && msOf(connect),
-    firstByteMs: msOf(receive),
-    idleMs: msOf(idle),
+    connect: connect && timeoutOf(connect),
+    firstByte: timeoutOf(receive),
+    idle: timeoutOf(idle),
   }
 }
 
@@ -302,7 +306,7 @@ function readCookie(read: Annotations) {
   const cookie = {
     name: read.matching('session-cookie-name', /^[\w.-]+$/, 'a cookie name') ?? 'INGRESSCOOKIE',
     path: read.matching('session-cookie-path', /^\/[!-:<-~]*$/, 'a path'),
-    seconds: seconds ? Math.min(seconds, STICKY_SECONDS_MAX) : undefined,
+    lifetime: seconds ? formatDuration(Math.min(seconds, STICKY_SECONDS_MAX) * 1_000) : undefined,
     sameSite: read
       .matching('session-cookie-samesite', /^(?:none|lax|strict)$/i, 'None, Lax or Strict')
       ?.toLowerCase(),

@@ -1,3 +1,4 @@
+import { formatDuration } from '#shared/text/duration.ts'
 import type { Filter, HeaderModifier, NameMatch, Objects, PathModifier, Route } from '../objects.ts'
 import { resolveBackend, type Backend } from './backends.ts'
 import { Fault, type Output, type Source } from './output.ts'
@@ -167,7 +168,7 @@ function translateCors({
     exposed: exposesAll || exposeHeaders.length === 0 ? undefined : exposeHeaders,
     exposedOnly: !exposesAll,
     credentials: allowCredentials,
-    maxAgeSeconds: Math.min(maxAge, 86_400),
+    maxAge: formatDuration(Math.min(maxAge, 86_400) * 1_000),
   }
 }
 

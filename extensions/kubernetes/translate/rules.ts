@@ -6,6 +6,7 @@ import {
   RETRIES_MAX,
   TIMEOUT_MS_MAX,
 } from '#shared/limits.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import type { BackendRef, Match, NameMatch, Rule } from '../objects.ts'
 import { resolveBackend, weighted } from './backends.ts'
 import {
@@ -235,12 +236,12 @@ function translateTiming({ timeouts, retry }: Rule): {
   const totalMs = retry === undefined ? (perTryMs ?? requestMs) : requestMs
   const baseMs = parseDurationMs(retry?.backoff)
   return {
-    timeouts: totalMs === undefined ? undefined : { requestMs: totalMs },
+    timeouts: totalMs === undefined ? undefined : { request: formatDuration(totalMs) },
     retries: retry && {
       attempts: Math.min(retry.attempts ?? 1, RETRIES_MAX),
       statuses: retry.codes?.length ? retry.codes : undefined,
-      perTryMs,
-      backoff: baseMs && { baseMs },
+      perTryTimeout: perTryMs && formatDuration(perTryMs),
+      backoff: baseMs && { base: formatDuration(baseMs) },
     },
   }
 }

@@ -1,11 +1,12 @@
 import { TIMEOUT_MS_MAX } from '#shared/limits.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import type { Service, ServicePort } from '../objects.ts'
 import { uniqueName, type Output } from './output.ts'
 
 /** Users of Kubernetes expect no time limit that they have not set, and responses as the backend sent them. */
 const DEFAULTS = {
   redirects: 'keep',
-  timeouts: { firstByteMs: TIMEOUT_MS_MAX, idleMs: TIMEOUT_MS_MAX },
+  timeouts: { firstByte: formatDuration(TIMEOUT_MS_MAX), idle: formatDuration(TIMEOUT_MS_MAX) },
 }
 
 /** Adds the Upstream for a port of a Service, and returns its name. Routes with the same `options` share it, with its connections. */

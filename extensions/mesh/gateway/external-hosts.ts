@@ -14,6 +14,7 @@ import { CONNECT_MS_DEFAULT, TIMEOUT_MS_MAX } from '#shared/limits.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { compileUpstream } from '#shared/routing/compile/compile-upstream.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import { MESH_SUFFIX } from '../manifest.ts'
 
 /** Hosts whose connections one worker keeps. With one more, it closes those that are idle. */
@@ -50,7 +51,7 @@ export class ExternalHosts {
     const upstream = compileUpstream(key, {
       targets: [{ url: `http://${host}:${port}` }],
       redirects: 'keep',
-      timeouts: { firstByteMs: TIMEOUT_MS_MAX, idleMs: TIMEOUT_MS_MAX },
+      timeouts: { firstByte: formatDuration(TIMEOUT_MS_MAX), idle: formatDuration(TIMEOUT_MS_MAX) },
     })
     this.#upstreams.set(key, upstream)
     live.adopt(key, upstream)

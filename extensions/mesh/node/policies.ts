@@ -7,6 +7,7 @@ import { getOrCreate } from '#shared/get-or-create.ts'
 import { ALL_GROUPS, DEFAULT_GROUP, unionOfGroups } from '#shared/groups.ts'
 import { API_CALLS_MAX } from '#shared/limits.ts'
 import { compileUpstream } from '#shared/routing/compile/compile-upstream.ts'
+import { toMilliseconds } from '#shared/text/duration.ts'
 
 type Api = Extract<DefinitionInput, { kind: 'Api' }>
 type Find = (kind: Kind, name: string) => Definition | undefined
@@ -81,7 +82,7 @@ export function findLongestTimeoutMs(spec: ApiSpec, find: Find, depth = 0): numb
     return connectMs + Math.max(firstByteMs, idleMs)
   })
   const ofRoutes = spec.routes.map(({ timeouts }) =>
-    Math.max(timeouts?.firstByteMs ?? 0, timeouts?.idleMs ?? 0),
+    Math.max(toMilliseconds(timeouts?.firstByte) ?? 0, toMilliseconds(timeouts?.idle) ?? 0),
   )
   return [...ofUpstreams, ...ofRoutes].reduce((longest, ms) => Math.max(longest, ms), 0)
 }

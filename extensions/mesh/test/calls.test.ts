@@ -38,7 +38,7 @@ beforeAll(async () => {
       { path: '/refunds', callers: ['edge'] },
       {
         path: '/limited',
-        plugins: { 'rate-limit': { limits: [{ name: 'each', limit: 1, windowMs: 3_600_000 }] } },
+        plugins: { 'rate-limit': { limits: [{ name: 'each', limit: 1, window: '1h' }] } },
       },
       {
         path: '/host',

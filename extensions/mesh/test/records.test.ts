@@ -132,7 +132,7 @@ test('calls between services never count for a public API, or against a wider li
 })
 
 test('a new limit is replayed for each calling service', async () => {
-  const limits = [{ name: 'day', limit: 2, windowMs: 86_400_000 }]
+  const limits = [{ name: 'day', limit: 2, window: '1d' }]
   expect(
     (await preview(payments({ plugins: { 'rate-limit': { limits } } }))).effects,
   ).toMatchObject([{ effect: 'limited', services: [{ name: 'orders', requests: 1 }] }])

@@ -60,7 +60,7 @@ async function join(group: string, name = group) {
 }
 
 test('a replica that comes or goes costs only its callers a message', async () => {
-  await putService('a', ['b'], { routes: [{ path: '/', timeouts: { firstByteMs: 120_000 } }] })
+  await putService('a', ['b'], { routes: [{ path: '/', timeouts: { firstByte: '2m' } }] })
   const [a, b, c] = [await join('a'), await join('b'), await join('c')]
   for (const ready of [true, false]) {
     await a.report({ replica: { address: '10.0.0.1:4143', ready } })

@@ -106,10 +106,10 @@ test('Defaults neither lock clients out nor cache a token, but their limits appl
     'key-auth': {},
     jwt: { issuers: [issuer] },
     roles: { any: ['user'] },
-    cache: { defaultSeconds: 60 },
+    cache: { defaultTtl: '1m' },
     headers: { response: { set: { 'Cache-Control': 'max-age=60' } } },
     'rate-limit': {
-      limits: [{ name: 'all', limit: 3, windowMs: 3_600_000, algorithm: 'token-bucket' }],
+      limits: [{ name: 'all', limit: 3, window: '1h', algorithm: 'token-bucket' }],
     },
   }
   await put({ kind: 'Defaults', name: 'default', spec: { plugins } })
@@ -172,7 +172,7 @@ test('a Consumer that may not call gets no token', async () => {
 
 test('a narrower scope or audience allows less, and evades no limit', async () => {
   const { call, fetchToken, issuer, put, trusting } = await startIssuer()
-  const limits = [{ name: 'all', limit: 3, windowMs: 3_600_000, algorithm: 'token-bucket' }]
+  const limits = [{ name: 'all', limit: 3, window: '1h', algorithm: 'token-bucket' }]
   await put(
     plan('buy', { access: [{ api: 'orders' }], roles: ['buyer'] }),
     plan('pay', { access: [{ api: 'billing' }], roles: ['payer'], limits }),

@@ -5,6 +5,7 @@ import {
   remoteUrlSchema,
   secretNameSchema,
   URL_CHARS_MAX,
+  secondsSchema,
 } from 'raftway/schemas'
 import { CLIENT_ID_CHARS_MAX } from '#plugins/auth/limits.ts'
 import {
@@ -71,17 +72,14 @@ export const schema = z.strictObject({
   cookie: cookieNameSchema
     .optional()
     .describe('Name of the session cookie. Default raftway-session.'),
-  sessionSeconds: z
-    .int()
-    .min(1)
-    .max(SESSION_SECONDS_MAX)
+  sessionLifetime: secondsSchema(1, SESSION_SECONDS_MAX)
     .optional()
-    .describe('A session ends this long after the login. Default 28800.'),
-  timeoutMs: remoteTimeoutSchema
+    .describe('A session ends this long after the login. Default 8h.'),
+  timeout: remoteTimeoutSchema
     .optional()
-    .describe('The timeout for requests to the provider. Default 5000.'),
+    .describe('The timeout for requests to the provider. Default 5s.'),
   ...claimUse,
-  skewSeconds: skewSchema,
+  skew: skewSchema,
 })
 
 /** Options for the reference page and the console. */

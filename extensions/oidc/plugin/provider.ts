@@ -24,6 +24,7 @@ import { remoteSource } from '#plugins/auth/tokens/token-sources.ts'
 import { verifyToken } from '#plugins/auth/tokens/verify-token.ts'
 import type { TokenDependencies } from '#plugins/auth/tokens/token-identity.ts'
 import { SKEW_SECONDS_DEFAULT } from '#plugins/auth/tokens/limits.ts'
+import { toMilliseconds, toSeconds } from 'raftway/plugin'
 
 export const PROVIDER_CACHE_MS = 3_600_000
 const PROVIDER_STALE_MS = 86_400_000
@@ -72,7 +73,7 @@ export class ProviderClient {
   constructor(options: ClientOptions, dependencies: TokenDependencies) {
     this.#options = options
     this.#dependencies = dependencies
-    this.timeoutMs = options.timeoutMs ?? 5_000
+    this.timeoutMs = toMilliseconds(options.timeout) ?? 5_000
     this.#transport = createTransport(dependencies.send, {
       timeoutMs: this.timeoutMs,
       ca: options.ca,
@@ -202,7 +203,7 @@ export class ProviderClient {
     { keysUrl }: Provider,
     { needsExpiry }: { readonly needsExpiry: boolean },
   ): Promise<Claims | 'refused' | 'unavailable'> {
-    const { ca, clientId, issuer, skewSeconds = SKEW_SECONDS_DEFAULT } = this.#options
+    const { ca, clientId, issuer, skew } = this.#options
     const times = { cacheMs: KEYS_CACHE_MS, staleMs: PROVIDER_STALE_MS, timeoutMs: this.timeoutMs }
     const source = remoteSource(remoteKeys({ url: keysUrl, ca, ...times }, this.#dependencies), {
       issuers: [issuer],
@@ -213,7 +214,7 @@ export class ProviderClient {
       rules: {
         algorithms: null,
         audiences: [clientId],
-        skewSeconds,
+        skewSeconds: toSeconds(skew) ?? SKEW_SECONDS_DEFAULT,
         maxAgeSeconds: null,
         needsExpiry,
         type: null,

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { ID_TOKEN, type Claims } from 'raftway/callers'
 import { isClientChosen } from 'raftway/counters'
+import { toSeconds } from 'raftway/plugin'
 import type { EndedSession } from './ended-sessions.ts'
 import { fitsInCookies } from './cookies.ts'
 import type { OidcOptions } from './options.ts'
@@ -71,12 +72,12 @@ export function collectClaims({ claims, userInfo, idToken }: Session): Claims {
 export function createSession(
   granted: TokenGrant,
   login: Session['login'],
-  { sessionSeconds = SESSION_SECONDS_DEFAULT }: Pick<OidcOptions, 'sessionSeconds'>,
+  { sessionLifetime }: Pick<OidcOptions, 'sessionLifetime'>,
   nowMs: number,
 ): Session | Failure {
   if (granted.userInfo === 'unavailable') return 'unavailable'
   const claims = granted.claims ?? {}
-  const endsAtMs = nowMs + sessionSeconds * 1_000
+  const endsAtMs = nowMs + (toSeconds(sessionLifetime) ?? SESSION_SECONDS_DEFAULT) * 1_000
   const empty = { claims, userInfo: {}, idToken: null, refreshToken: null, login, endsAtMs }
   return withGrant(empty, granted, nowMs)
 }

@@ -1,4 +1,6 @@
 import type { Reply } from 'raftway/plugin'
+import { describeDuration } from '#shared/text/duration.ts'
+import { toMilliseconds } from 'raftway/plugin'
 import type { Account, Action, Result } from '../contracts.ts'
 import { KEY_DEFAULTS, listOffers, type Offer } from '../settings.ts'
 import { listTokenUrls } from './catalog.ts'
@@ -121,7 +123,7 @@ function keySection(view: View): Content {
 
 function keyCard(view: View, key: Account['keys'][number]): Content {
   const { name, lastFour, createdAt, expiresAt, isValid } = key
-  const { graceHours = KEY_DEFAULTS.graceHours } = view.options.keys ?? {}
+  const { gracePeriod = KEY_DEFAULTS.gracePeriod } = view.options.keys ?? {}
   const choice = (type: Action['type'], label: string, effect: string): Content =>
     formFor(
       view,
@@ -131,11 +133,11 @@ function keyCard(view: View, key: Account['keys'][number]): Content {
         <button class="button ${type === 'revoke-key' ? 'danger' : 'plain'}">${label}</button>`,
     )
   const state = formatState(view, key)
-  const grace = `${graceHours} more ${graceHours === 1 ? 'hour' : 'hours'}`
+  const grace = describeDuration(gracePeriod).replace(' ', ' more ')
   const choices = [
     mayGetKeys(view) && [
       isValid &&
-        graceHours > 0 &&
+        toMilliseconds(gracePeriod) > 0 &&
         choice('rotate-key', 'Rotate key', `Get a new key. This one works for up to ${grace}.`),
       choice(
         'replace-key',

@@ -1,5 +1,6 @@
 import { DEFAULT_CURRENCY } from '#shared/callers/model-counts.ts'
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import { describeDuration } from '#shared/text/duration.ts'
 import type { Offer } from '../settings.ts'
 import { html, type Content } from './html.ts'
 import { markdown } from './markdown.ts'
@@ -8,17 +9,9 @@ import { findPlan, findRules, listPublications } from './publications.ts'
 import { formatNumber } from './usage.ts'
 
 /** The fields of a quota or a rate limit that specify its period. */
-type Span = Pick<QuotaSpec, 'name' | 'period' | 'everyMs'> & {
-  readonly windowMs?: number | undefined
+type Span = Pick<QuotaSpec, 'name' | 'period' | 'every'> & {
+  readonly window?: string | undefined
 }
-
-const PERIODS = [
-  ['day', 86_400_000],
-  ['hour', 3_600_000],
-  ['minute', 60_000],
-  ['second', 1_000],
-  ['millisecond', 1],
-] as const
 
 /** What limits count, for one and for several. */
 const UNITS = {
@@ -92,9 +85,8 @@ function renderFacts(visit: Visit, name: string): Content {
   </dl>`
 }
 
-function formatPeriod({ period, everyMs, windowMs = everyMs }: Span): string {
+function formatPeriod({ period, every, window = every }: Span): string {
   if (period !== undefined) return period === 'forever' ? 'in total' : `per ${period}`
-  if (windowMs === undefined) return 'at a time'
-  const [unit, unitMs] = PERIODS.find(([, ms]) => windowMs % ms === 0) ?? PERIODS[4]
-  return windowMs === unitMs ? `per ${unit}` : `per ${formatNumber(windowMs / unitMs)} ${unit}s`
+  if (window === undefined) return 'at a time'
+  return `per ${describeDuration(window).replace(/^1 /, '')}`
 }

@@ -13,6 +13,7 @@ import { nameSchema } from '#shared/definitions/common.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import { MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
 import { METADATA_CHARS_MAX } from '#shared/limits.ts'
+import { toMilliseconds } from '#shared/text/duration.ts'
 import type { Account } from '../contracts.ts'
 import { KEY_DEFAULTS, listOffers, type Offer } from '../settings.ts'
 import { PENDING_LABEL, PORTAL_LABEL, Refusal, SITE_LABEL, type Portal } from './portals.ts'
@@ -205,7 +206,8 @@ function changeKeys(
   developer: Developer,
   { type, name, key, nowMs }: KeyChange,
 ): Developer {
-  const { max = KEY_DEFAULTS.max, graceHours = KEY_DEFAULTS.graceHours } = portal.options.keys ?? {}
+  const { max = KEY_DEFAULTS.max, gracePeriod = KEY_DEFAULTS.gracePeriod } =
+    portal.options.keys ?? {}
   const { spec } = developer
   const old = keysOf(developer.spec).find((each) => each.name === name)
   if (type !== 'create-key' && old === undefined)
@@ -230,7 +232,7 @@ function changeKeys(
   const rotated = withRotatedKey(spec, {
     name,
     key,
-    untilMs: nowMs + graceHours * 3_600_000,
+    untilMs: nowMs + toMilliseconds(gracePeriod),
     nowMs,
   })
   if (type === 'replace-key' || !isValid(rotated.previous, nowMs))

@@ -11,6 +11,7 @@ import { getOrCreate } from '#shared/get-or-create.ts'
 import { SKEW_SECONDS_DEFAULT } from '#shared/limits.ts'
 import { urlSender } from '#gateway/request/forward/url-request.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
+import { toMilliseconds, toSeconds } from '#shared/text/duration.ts'
 import { WindowCounts } from '../window-counts.ts'
 import { readMailbox, type Mailbox } from './mailbox.ts'
 import { listProviders, Refusal, type Portal } from './portals.ts'
@@ -68,7 +69,8 @@ export class IdTokens {
   }
 
   async #redeemAt(provider: OidcOptions, portal: Portal, token: string): Promise<Mailbox | Fault> {
-    const { ca, clientId, issuer, skewSeconds = SKEW_SECONDS_DEFAULT, timeoutMs = 5_000 } = provider
+    const { ca, clientId, issuer, skew, timeout = '5s' } = provider
+    const timeoutMs = toMilliseconds(timeout)
     const from = { url: issuer, isIssuer: true, ca, timeoutMs, ...KEY_TIMES }
     const keys = remoteKeys(from, this.#dependencies)
     const source = remoteSource(keys, { issuers: [issuer], audiences: [clientId] })
@@ -77,7 +79,7 @@ export class IdTokens {
       rules: {
         algorithms: null,
         audiences: null,
-        skewSeconds,
+        skewSeconds: toSeconds(skew) ?? SKEW_SECONDS_DEFAULT,
         maxAgeSeconds: ID_TOKEN_SECONDS_MAX,
         needsExpiry: true,
         type: null,

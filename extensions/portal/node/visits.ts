@@ -6,6 +6,7 @@ import { quotaUsage } from '#control-plane/fleet/consumer-usage.ts'
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
+import { toSeconds } from '#shared/text/duration.ts'
 import type { Action, Result, Usage } from '../contracts.ts'
 import { listOffers, resolveLimits, PROOF_SECONDS } from '../settings.ts'
 import { WindowCounts } from '../window-counts.ts'
@@ -294,8 +295,8 @@ export class Visits {
 
   #newKey({ options }: Portal) {
     const nowMs = this.#api.clock.now()
-    const days = options.keys?.lifetimeDays
-    return { ...makeKey(days === undefined ? {} : { ttlSeconds: days * 86_400 }, nowMs), nowMs }
+    const ttlSeconds = toSeconds(options.keys?.lifetime)
+    return { ...makeKey(ttlSeconds === undefined ? {} : { ttlSeconds }, nowMs), nowMs }
   }
 
   #show({ portal, mailbox, name, consumer }: Visitor): AccountResult {

@@ -158,7 +158,7 @@ test('one mailbox is one account, and another spelling cannot take it over', asy
 })
 
 test('keys are rotated with a grace period, replaced at once, and revoked', async () => {
-  const portal = await TestPortal.open(url, { keys: { max: 1, lifetimeDays: 30 } })
+  const portal = await TestPortal.open(url, { keys: { max: 1, lifetime: '30d' } })
   const ann = await portal.signUp('ann@example.com', 'free')
   const first = ann.secret
   expect(await ann.change({ type: 'create-key', key: '' })).toEqual(refusal(409, 'can have 1 key'))

@@ -117,7 +117,7 @@ test('the card of a Plan shows its limits, and only its published APIs', async (
       { name: 'budget', limit: 50, period: 'day', count: 'cost' },
     ],
     limits: [
-      { name: 'burst', limit: 5, windowMs: 10_000, only: [{ api: 'shop' }] },
+      { name: 'burst', limit: 5, window: '10s', only: [{ api: 'shop' }] },
       { name: 'parallel', limit: 2, algorithm: 'concurrency' },
       { name: 'route', unlimited: true },
     ],

@@ -96,7 +96,7 @@ test('the restrictions of an operator survive whatever the developer does', asyn
   const limits = { codesPerMailboxHour: 100 }
   const portals = [
     await TestPortal.open(url, { limits }),
-    await TestPortal.open(url, { limits, keys: { lifetimeDays: 5 } }),
+    await TestPortal.open(url, { limits, keys: { lifetime: '5d' } }),
   ]
   const steps = fc.array(fc.tuple(fc.constantFrom(...ACTIONS), fc.nat(3)), { maxLength: 6 })
   const cases = [

@@ -227,7 +227,7 @@ describe('a cluster', needs('valkey-server'), () => {
 })
 
 function limitBy(header: string, onFailure: 'open' | 'closed') {
-  const window = { limit: 9, windowMs: longWindowMs(), scope: 'cluster' } as const
+  const window = { limit: 9, window: `${longWindowMs()}ms`, scope: 'cluster' } as const
   return { name: header, by: { header }, onFailure, ...window }
 }
 

@@ -59,7 +59,7 @@ test(
     const limit = {
       name: 'all',
       limit: 30,
-      windowMs: longWindowMs(),
+      window: `${longWindowMs()}ms`,
       by: 'api',
       scope: 'cluster',
     } as const

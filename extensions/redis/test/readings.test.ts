@@ -8,14 +8,14 @@ import { benchOf, consumer, withKey } from '#test/gateway/support/plugin-bench.t
 import { needs } from '#test/skips/needs.ts'
 import { limitsOf, RedisServer } from './redis-server.ts'
 
-const HOUR = { limit: 100, windowMs: 3_600_000 }
+const HOUR = { limit: 100, window: '1h' }
 
 test('counters in Redis are read from Redis while it responds', needs('redis-server'), async () => {
   const redis = await RedisServer.open()
   const { limits: limitStore } = await limitsOf(redis.settings)
   const all = { ...HOUR, name: 'all', algorithm: 'fixed-window', scope: 'cluster' } as const
   const slow = { name: 'slow', limit: 2, algorithm: 'concurrency', scope: 'cluster' } as const
-  const ada: ConsumerSpec = { ...withKey('k'), limits: [{ ...all, windowMs: 86_400_000 }, slow] }
+  const ada: ConsumerSpec = { ...withKey('k'), limits: [{ ...all, window: '1d' }, slow] }
   const api = { plugins: { 'key-auth': {} } }
   const bench = await benchOf(api, { limitStore, epochMs: Date.now }, [consumer('ada', ada)])
   await bench.get('X-Api-Key: k')
@@ -28,7 +28,7 @@ test('counters in Redis are read from Redis while it responds', needs('redis-ser
 test('limits that a Redis counts, while it responds', needs('redis-server'), async () => {
   const redis = await RedisServer.open()
   const { limits: limitStore } = await limitsOf(redis.settings)
-  const shared = { scope: 'cluster', windowMs: 86_400_000, algorithm: 'fixed-window' } as const
+  const shared = { scope: 'cluster', window: '1d', algorithm: 'fixed-window' } as const
   const limits = [
     { name: 'all', limit: 5, ...shared },
     { name: 'slow', limit: 1, algorithm: 'concurrency', scope: 'cluster' } as const,

@@ -7,7 +7,7 @@ import { longWindowMs } from '#test/gateway/support/long-window.ts'
 const WINDOW_MS = longWindowMs()
 
 /** Makes a `charge` count concurrent requests. */
-export const CONCURRENT = { algorithm: 'concurrency', windowMs: 1 } as const
+export const CONCURRENT = { algorithm: 'concurrency', window: '1ms' } as const
 
 /** One request against a fixed window that outlasts the test. */
 export function charge(limit: number, more: Partial<CounterRule> = {}, key = 'k'): StoreCharge {

@@ -42,7 +42,11 @@ describe('limits that a Redis counts', needs('redis-server'), () => {
     return benchOf({ plugins }, { limitStore, epochMs: Date.now }, definitions)
   }
 
-  const everywhere = { scope: 'cluster', algorithm: 'fixed-window', windowMs: WINDOW_MS } as const
+  const everywhere = {
+    scope: 'cluster',
+    algorithm: 'fixed-window',
+    window: `${WINDOW_MS}ms`,
+  } as const
 
   test('two gateways admit as many requests as one, and report the same remaining count', async () => {
     const limits: Limits = [{ name: 'all', limit: 20, by: 'api', ...everywhere }]
@@ -77,7 +81,12 @@ describe('limits that a Redis counts', needs('redis-server'), () => {
   })
 
   test('a request refused by the store does not count here, and vice versa', async () => {
-    const here = { name: 'here', limit: 5, windowMs: WINDOW_MS, algorithm: 'fixed-window' } as const
+    const here = {
+      name: 'here',
+      limit: 5,
+      window: `${WINDOW_MS}ms`,
+      algorithm: 'fixed-window',
+    } as const
     const limits: Limits = [here, { name: 'all', limit: 3, ...everywhere }]
     const bench = await gateway(limits)
     const told: (string | undefined)[] = []

@@ -1,3 +1,4 @@
+import { toSeconds } from '#shared/text/duration.ts'
 import type { SinkSpec } from '../spec.ts'
 
 const SINK_BATCH_RECORDS_DEFAULT = 5_000
@@ -18,7 +19,8 @@ export function batchBounds({ batch = {}, s3 }: SinkSpec): {
   const {
     bytesMax = isFile ? SINK_FILE_BYTES_DEFAULT : SINK_BATCH_BYTES_DEFAULT,
     recordsMax = isFile ? SINK_FILE_RECORDS_DEFAULT : SINK_BATCH_RECORDS_DEFAULT,
-    secondsMax = isFile ? SINK_FILE_SECONDS_DEFAULT : SINK_BATCH_SECONDS_DEFAULT,
   } = batch
-  return { records: recordsMax, bytes: bytesMax, ms: secondsMax * 1_000 }
+  const seconds =
+    toSeconds(batch.interval) ?? (isFile ? SINK_FILE_SECONDS_DEFAULT : SINK_BATCH_SECONDS_DEFAULT)
+  return { records: recordsMax, bytes: bytesMax, ms: seconds * 1_000 }
 }

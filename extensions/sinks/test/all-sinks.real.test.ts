@@ -94,7 +94,7 @@ const PLACES: Readonly<Record<string, Place>> = {
     server: keeping('s3'),
     spec: ({ accessKeyId, bucket = '', region = '', url }) => ({
       s3: { bucket, region, endpoint: url, accessKeyId, secretAccessKey: { secret: 's3' } },
-      batch: { secondsMax: 2 },
+      batch: { interval: '2s' },
     }),
     async paths({ bucket = '' }) {
       const database = await DuckDBInstance.create(':memory:')

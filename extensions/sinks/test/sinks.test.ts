@@ -65,7 +65,7 @@ function start(): Promise<RunningGateway> {
 
 function sink(spec: Partial<SinkSpec> = {}, path = '/'): DefinitionInput {
   const http = { url: `${receiver.url}${path}`, authorization: { secret: 'logs' } }
-  return { kind: 'Sink', name: 'logs', spec: { http, batch: { secondsMax: 1 }, ...spec } }
+  return { kind: 'Sink', name: 'logs', spec: { http, batch: { interval: '1s' }, ...spec } }
 }
 
 const SECRET: DefinitionInput = { kind: 'Secret', name: 'logs', spec: { value: 'Bearer x' } }
@@ -172,7 +172,7 @@ test('a Sink that leaves the group with its last API still gets the pending reco
   await apply(
     api('a', '/a', targets(behind.url)),
     SECRET,
-    sink({ only: { apis: ['a'] }, batch: { secondsMax: 3_600 } }),
+    sink({ only: { apis: ['a'] }, batch: { interval: '1h' } }),
   )
   const expected = await ask('/a', 3)
   await until('the records wait', async () => {

@@ -20,7 +20,7 @@ function issuesOf(spec: object): readonly string[] {
 
 test.each(Object.entries(PLACES))('a Sink can send to %s', (type, place) => {
   const only = { apis: ['shop'], labels: { team: 'a' }, statuses: ['5xx', 404] }
-  const batch = { recordsMax: 10, bytesMax: 1_000_000, secondsMax: 1 }
+  const batch = { recordsMax: 10, bytesMax: 1_000_000, interval: '1s' }
   expect(issuesOf({ [type]: place, only, without: ['client'], batch })).toEqual([])
 })
 

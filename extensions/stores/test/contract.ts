@@ -44,7 +44,7 @@ export function sourceContract(open: (context: TestContext) => Source): void {
   test('a gateway applies changes and deletions, and unchanged APIs keep their counts', async (context) => {
     const source = open(context)
     const limits = [
-      { name: 'two', limit: 2, windowMs: longWindowMs(), by: 'api', scope: 'cluster' },
+      { name: 'two', limit: 2, window: `${longWindowMs()}ms`, by: 'api', scope: 'cluster' },
     ]
     const limited = replying('limited', 'ok', {}, { 'rate-limit': { limits } })
     await source.write([limited, replying('shop', 'one'), replying('gone')])

@@ -53,7 +53,7 @@ function writeRepository(apis: number, files: number): string {
   mkdirSync(join(folder, 'tests'))
   const plugins = {
     'key-auth': {},
-    'rate-limit': { limits: [{ name: 'usual', limit: 1_000, windowMs: 60_000 }] },
+    'rate-limit': { limits: [{ name: 'usual', limit: 1_000, window: '1m' }] },
   }
   const definitions = Array.from({ length: apis }, (_, at) => ({
     kind: 'Api',

@@ -36,7 +36,7 @@ const PLUGINS: readonly (readonly [string, object])[] = [
     'oidc',
     { issuer: ISSUER, clientId: 'a', sessionSecret: { secret: 'key' }, callbackPath: '/back' },
   ],
-  ['forward-auth', { url: `${ISSUER}/auth`, identityHeader: 'X-User', cacheSeconds: 60 }],
+  ['forward-auth', { url: `${ISSUER}/auth`, identityHeader: 'X-User', cacheTtl: '1m' }],
 ]
 
 test('every authenticator is tried', () => {

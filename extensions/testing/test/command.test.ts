@@ -98,7 +98,7 @@ test.each([
 
 test('a run without test files is invalid input, and each named file has a gateway of its own', async () => {
   const folder = temporaryFolder()
-  const limits = [{ name: 'one', limit: 1, windowMs: 60_000 }]
+  const limits = [{ name: 'one', limit: 1, window: '1m' }]
   writeFileSync(
     join(folder, 'shop.json'),
     JSON.stringify(shop({ plugins: { 'rate-limit': { limits } } })),
@@ -126,12 +126,12 @@ test('the JUnit report is well-formed, whatever the cases contain', async () => 
 })
 
 test('repeats reach a limit, and only a case moves the clock', async () => {
-  const limits = [{ name: 'burst', limit: 50, windowMs: 10 }]
+  const limits = [{ name: 'burst', limit: 50, window: '10ms' }]
   const requests = [
     expectStatus(200, {}, { repeat: 50 }),
     { ...expectStatus(429), response: { status: 429, code: 'OVER_RATE_LIMIT' } },
     expectStatus(200, { from: '2001:db8::1' }),
-    expectStatus(200, {}, { waitSeconds: 1 }),
+    expectStatus(200, {}, { wait: '1s' }),
   ]
   expect(await findFailures([shop({ plugins: { 'rate-limit': { limits } } })], { requests })).toBe(
     '',
@@ -171,7 +171,7 @@ test('every kind of target is a stand-in, and the real one gets no connection', 
   const local = `127.0.0.1:${(real.address() as AddressInfo).port}`
   const clientCertificate = { certFile: '/etc/absent.pem', keyFile: '/etc/absent.key' }
   const upstreams = {
-    [local]: { targets: [{ url: `http://${local}` }], health: { active: { intervalMs: 50 } } },
+    [local]: { targets: [{ url: `http://${local}` }], health: { active: { interval: '50ms' } } },
     'tls.internal:443': { targets: [{ url: 'https://tls.internal' }], tls: { clientCertificate } },
     'h2c.internal:80': { targets: [{ url: 'http://h2c.internal' }], protocol: 'http2' },
     'h2.internal:443': { targets: [{ url: 'https://h2.internal' }], protocol: 'http2' },
@@ -262,11 +262,11 @@ test('a case that may pass for the wrong reason gets a warning', async () => {
 test('waiting closes a circuit breaker', async () => {
   const upstream = {
     targets: [{ url: 'http://shop.internal' }],
-    breaker: { requestsMin: 2, openMs: 600_000 },
+    breaker: { requestsMin: 2, openTime: '10m' },
   }
   const requests = [
     expectStatus(503, {}, { repeat: 30, reply: { status: 500 } }),
-    expectStatus(200, {}, { waitSeconds: 601 }),
+    expectStatus(200, {}, { wait: '10m1s' }),
   ]
   expect(await findFailures([shop({ upstream })], { requests })).toBe('')
 })

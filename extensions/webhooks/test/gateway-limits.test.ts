@@ -47,7 +47,7 @@ async function start(more: Partial<GatewayOptions>) {
 
 test('a Webhook learns that the counters of rate limits are full', async () => {
   const { node, hook, heard, get } = await start({ limitCounters: 64 })
-  const limits = [{ name: 'few', limit: 3, windowMs: 3_600_000, by: { header: 'x-tenant' } }]
+  const limits = [{ name: 'few', limit: 3, window: '1h', by: { header: 'x-tenant' } }]
   await node.apply(api('a', '/', UPSTREAM, { plugins: { 'rate-limit': { limits } } }), {
     kind: 'Webhook',
     name: 'w',

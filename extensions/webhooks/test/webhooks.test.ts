@@ -69,7 +69,7 @@ async function listen(
   target = 'http://127.0.0.1:1',
 ): Promise<void> {
   const plugins = { 'key-auth': {} }
-  const health = { active: { path: '/', intervalMs: 50, unhealthyAfter: 1, healthyAfter: 1 } }
+  const health = { active: { path: '/', interval: '50ms', unhealthyAfter: 1, healthyAfter: 1 } }
   await node.apply(
     { kind: 'Webhook', name: 'on-call', spec: { url: `${hook.url}/events`, ...spec } },
     api('shop', '/shop', targets('http://127.0.0.1:1'), { plugins }),

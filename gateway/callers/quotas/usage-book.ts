@@ -4,6 +4,7 @@ import { countOwner } from '#shared/callers/quota-count.ts'
 import { calendarStart, periodEnd } from '#shared/callers/quota-period.ts'
 import type { UsageCount, UsageTotal } from '#shared/protocols/usage-protocol.ts'
 import { KeyHash } from '#shared/callers/key-hash.ts'
+import { toMilliseconds } from '#shared/text/duration.ts'
 import { EVERY, HANDED, KNOWN, PENDING, START, USED_AT, UsageTable } from './usage-table.ts'
 
 /** How often a worker asks for the total of an active quota. */
@@ -84,11 +85,12 @@ export class UsageBook {
   entry(owner: QuotaOwner, quota: QuotaSpec, nowMs: number): number {
     const period = quota.period === undefined ? null : this.#periodOf(quota, nowMs)
     const startMs = period?.startMs ?? -1
+    const everyMs = toMilliseconds(quota.every)
     const table = this.#table
     this.#computeHash(owner.consumer, owner.name, startMs)
     const known = table.find(this.#hash)
     if (known >= 0) {
-      if (quota.everyMs === undefined || this.#isCurrent(known, quota.everyMs, nowMs)) {
+      if (everyMs === undefined || this.#isCurrent(known, everyMs, nowMs)) {
         table.set(known, USED_AT, nowMs)
         // This makes a watched quota active again.
         this.#onDue()
@@ -98,7 +100,7 @@ export class UsageBook {
     }
     const at = table.make(this.#hash, nowMs)
     table.set(at, START, startMs)
-    table.set(at, EVERY, period === null ? (quota.everyMs ?? 0) : -periodLength(period))
+    table.set(at, EVERY, period === null ? (everyMs ?? 0) : -periodLength(period))
     return at
   }
 

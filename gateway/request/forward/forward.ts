@@ -46,11 +46,11 @@ const FAILOVERS_MAX = 16
 const STREAMING_MS = 1_000
 const TRY_TIMEOUT: UpstreamFailure = {
   code: 'UPSTREAM_TIMEOUT',
-  detail: 'the attempt took longer than perTryMs',
+  detail: 'the attempt took longer than retries.perTryTimeout',
 }
 const REQUEST_TIMEOUT: UpstreamFailure = {
   code: 'UPSTREAM_TIMEOUT',
-  detail: 'the request took longer than requestMs',
+  detail: 'the request took longer than timeouts.request',
 }
 const CALL_TIMEOUT: UpstreamFailure = {
   code: 'UPSTREAM_TIMEOUT',
@@ -402,7 +402,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
       this.#send(target, credential, nowMs)
       return
     }
-    // The wait counts neither as a call in flight nor towards `perTryMs`.
+    // The wait counts neither as a call in flight nor towards `perTryTimeout`.
     this.#attempts.target = null
     // The promise never rejects.
     void credential.then((later) =>

@@ -86,8 +86,8 @@ export function callTimeouts(
   const { timeouts } = upstream.spec
   const ms = callMs + AFTER_DEADLINE_MS
   return {
-    firstByteMs: timeouts?.firstByteMs ?? Math.max(upstream.firstByteMs, ms),
-    idleMs: timeouts?.idleMs ?? Math.max(upstream.idleMs, ms),
+    firstByteMs: Math.max(upstream.firstByteMs, timeouts?.firstByte === undefined ? ms : 0),
+    idleMs: Math.max(upstream.idleMs, timeouts?.idle === undefined ? ms : 0),
   }
 }
 

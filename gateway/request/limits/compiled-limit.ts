@@ -16,6 +16,7 @@ import { getClaimText } from '#shared/callers/claims.ts'
 import { apiOfRoute } from '#shared/definitions/route-name.ts'
 import { findCharged, type RequestContext } from '../context.ts'
 import { KeyHash, type KeyParts } from '#shared/callers/key-hash.ts'
+import { toMilliseconds } from '#shared/text/duration.ts'
 import { isFor } from './limit-scope.ts'
 import type { CounterRule } from '../../callers/limits/rules.ts'
 import { findCallerPart } from '../../callers/limits/store-key.ts'
@@ -108,7 +109,7 @@ export function namedCounter(
 function compileRule({
   algorithm = 'sliding-window',
   limit = 0,
-  windowMs = 1,
+  window = '1ms',
   burst = limit,
   count,
 }: CountedLimit): CounterRule {
@@ -116,7 +117,7 @@ function compileRule({
   return {
     algorithm,
     limit: toParts(limit, count),
-    windowMs,
+    windowMs: toMilliseconds(window),
     burst: limit === 0 ? 0 : toParts(burst, count),
   }
 }

@@ -52,7 +52,7 @@ type RateLimitOptions = {
  * `scope: 'cluster'`, all gateways count together.
  *
  * @example
- * const limits = [{ name: 'exports', limit: 10, windowMs: 60_000, scope: 'cluster' }] as const
+ * const limits = [{ name: 'exports', limit: 10, window: '1m', scope: 'cluster' }] as const
  * const check = rateLimit({ limits, bucket: host.bucket, isAlone: true }, host)
  * return { request: (context) => (context.request.path === '/export' ? check(context) : undefined) }
  */

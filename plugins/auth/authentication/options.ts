@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { headerNameSchema, nameSchema } from 'raftway/schemas'
+import { headerNameSchema, nameSchema, durationSchema } from 'raftway/schemas'
 import { LIMIT_WINDOW_MS_MAX } from 'raftway/counters'
 import { claimPathSchema } from '../tokens/options.ts'
 
@@ -31,7 +31,7 @@ const fieldsSchema = z.strictObject({
       z.literal(false),
       z.strictObject({
         limit: z.int().min(1).max(ATTEMPTS_MAX).describe('Failed attempts allowed in one window.'),
-        windowMs: z.int().min(1).max(LIMIT_WINDOW_MS_MAX).describe('The length of the window.'),
+        window: durationSchema(1, LIMIT_WINDOW_MS_MAX).describe('The length of the window.'),
       }),
     ])
     .optional()

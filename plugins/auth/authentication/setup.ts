@@ -31,6 +31,7 @@ import {
   type RequestContext,
   type Setup,
   type StageResult,
+  toMilliseconds,
 } from 'raftway/plugin'
 import type { CurrentTable } from 'raftway/routing'
 import { ownError } from './error-messages.ts'
@@ -176,10 +177,10 @@ function admission(
   const { steadyMs, workerMetrics } = dependencies
   const { counters } = dependencies.service(service)
   const onFull = (): void => workerMetrics.noRoom('attempts', 1)
-  const guard =
-    attempts === false
-      ? null
-      : new Attempts(attempts ?? USUAL_ATTEMPTS, { counters, steadyMs, onFull })
+  const rate = attempts
+    ? { ...attempts, windowMs: toMilliseconds(attempts.window) }
+    : USUAL_ATTEMPTS
+  const guard = attempts === false ? null : new Attempts(rate, { counters, steadyMs, onFull })
   return {
     lockout: ({ exchange: { clientAddress } }) => {
       const waitMs = guard?.failures.waitMs(clientAddress) ?? 0

@@ -5,6 +5,7 @@ import {
   type InnerResponse,
   type PluginServices,
   type Reply,
+  toMilliseconds,
 } from 'raftway/plugin'
 import { BoundedMap, describeError } from 'raftway/util'
 import { TOKEN_REPLIES } from '../tokens/bearer.ts'
@@ -63,7 +64,7 @@ export class AuthService {
 
   /** Returns the decision of the service. Never rejects: a failure is a refusal. */
   decide(call: Call): Decision | Promise<Decision> {
-    if (!this.#options.cacheSeconds) return this.#query(call)
+    if (!toMilliseconds(this.#options.cacheTtl)) return this.#query(call)
     const key = hash('sha256', JSON.stringify(call), 'base64')
     const known = this.#readCache(key)
     if (known !== null) return known
@@ -84,7 +85,7 @@ export class AuthService {
   async #queryAndCache(key: string, call: Call): Promise<Decision> {
     const decision = await this.#query(call)
     this.#pending.delete(key)
-    const untilMs = this.#services.steadyMs() + (this.#options.cacheSeconds ?? 0) * 1_000
+    const untilMs = this.#services.steadyMs() + (toMilliseconds(this.#options.cacheTtl) ?? 0)
     if (decision.type === 'allow')
       this.#cached.set(key, { permission: { ...decision, cookies: [] }, untilMs })
     return decision
@@ -106,7 +107,8 @@ export class AuthService {
 
   /** A client that disconnects does not cancel the call: the service may be renewing its session. */
   #send({ url, method, headers, body }: Call): Promise<InnerResponse> {
-    const { ca, timeoutMs = 5_000 } = this.#options
+    const { ca, timeout = '5s' } = this.#options
+    const timeoutMs = toMilliseconds(timeout)
     const isHost = ([name]: Header): boolean => name.toLowerCase() === 'host'
     return this.#services.send({
       url,

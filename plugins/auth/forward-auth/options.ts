@@ -11,7 +11,7 @@ import {
 import {
   claimUse,
   remoteCaSchema,
-  remoteSecondsSchema,
+  remoteTtlSchema,
   remoteTimeoutSchema,
 } from '../tokens/options.ts'
 import { maySend } from './header-names.ts'
@@ -100,10 +100,10 @@ const fieldsSchema = z.strictObject({
       'Templates of headers for the service, such as `X-Original-URI: "{{request.uri}}"`. They replace other headers of the ' +
         'same name. An empty value removes the header.',
     ),
-  cacheSeconds: remoteSecondsSchema
+  cacheTtl: remoteTtlSchema
     .optional()
     .describe(
-      'How long a 2xx response also applies to requests for which the service would get exactly the same data. Default 0.',
+      'How long a 2xx response also applies to requests for which the service would get exactly the same data. Default 0s.',
     ),
   identityHeader: headerNameSchema
     .optional()
@@ -125,7 +125,7 @@ const fieldsSchema = z.strictObject({
       'Redirect to this URL if the service responds with 401, unless the client accepts application/json. A template, such as ' +
         '`/oauth2/start?rd={{request.uri}}`. Default none: the client gets the 401.',
     ),
-  timeoutMs: remoteTimeoutSchema.optional().describe('For the whole response. Default 5000.'),
+  timeout: remoteTimeoutSchema.optional().describe('For the whole response. Default 5s.'),
   ca: remoteCaSchema.describe(
     'Authorities that may sign the certificate of the service, as PEM. Default: those of the gateway’s system.',
   ),
@@ -144,7 +144,7 @@ export const schema = fieldsSchema
     }
     if (options.enforce === false) for (const name of OF_LOGINS) refuse(name, 'enforce: false')
     if (options.bodyBytesMax !== undefined)
-      for (const name of [...OF_LOGINS, 'cacheSeconds'] as const) refuse(name, 'bodyBytesMax')
+      for (const name of [...OF_LOGINS, 'cacheTtl'] as const) refuse(name, 'bodyBytesMax')
   })
   .refine(
     ({ consumer, identityHeader }) => consumer === undefined || identityHeader !== undefined,
@@ -183,7 +183,13 @@ export const form = {
       hint: 'One per line. Targets get them from the service, never from clients.',
     },
     { name: 'identityHeader', type: 'text', label: 'Header with the user', placeholder: 'None' },
-    { name: 'cacheSeconds', type: 'duration', label: 'Cache decisions for', placeholder: '0' },
+    {
+      name: 'cacheTtl',
+      type: 'text',
+      label: 'Cache decisions for',
+      placeholder: '0s',
+      size: 'small',
+    },
     { name: 'enforce', type: 'enforce' },
   ],
 } as const

@@ -22,6 +22,7 @@ import {
   type RequestContext,
   type Setup,
   type StageResult,
+  toMilliseconds,
 } from 'raftway/plugin'
 import { isLoop } from 'raftway/routing'
 import { withoutSecrets } from '../tokens/remote-document.ts'
@@ -140,7 +141,7 @@ function forwardAuth(options: ForwardAuthOptions, services: PluginServices): Bod
       .filter(([name]) => isSent(name) || (body !== undefined && OF_BODY.includes(name)))
     const usual = [...sent, ...describeRequest(context)]
     // With an id, no two requests would share a decision.
-    if (!options.cacheSeconds) usual.push(['X-Request-Id', assignRequestId(context)])
+    if (!toMilliseconds(options.cacheTtl)) usual.push(['X-Request-Id', assignRequestId(context)])
     const headers = usual.filter(([name]) => !replaced.includes(normalHeaderName(name)))
     for (const { name, template } of set) {
       const value = template.map((part) => renderPart(part, context)).join('')

@@ -6,7 +6,7 @@ import type { ForwardAuthOptions } from './options.ts'
 /** The service allows the requests of a case with `as`, and responds to all others with 401. A firewall allows all. */
 export const testCredentials: TestCredentials<ForwardAuthOptions> = {
   // The request has no credential that would distinguish the callers in the cache.
-  trust: (options) => ({ ...options, cacheSeconds: 0 }),
+  trust: (options) => ({ ...options, cacheTtl: '0s' }),
   authenticate(request, { identityHeader }) {
     if (identityHeader !== undefined) addTestSubject(request)
     return identityHeader !== undefined

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { headerNameSchema } from 'raftway/schemas'
+import { headerNameSchema, secondsSchema } from 'raftway/schemas'
 import { SIGNED_COMPONENTS_MAX } from '../limits.ts'
 
 /** Highest accepted age of a request signature. */
@@ -38,18 +38,12 @@ export const schema = z.strictObject({
       'What a signature must cover at least. @target-uri and (request-target) cover several of them. @query counts ' +
         'only if the request has a query. Default @method, @path and @query.',
     ),
-  maxAgeSeconds: z
-    .int()
-    .min(1)
-    .max(SIGNATURE_AGE_SECONDS_MAX)
+  maxAge: secondsSchema(1, SIGNATURE_AGE_SECONDS_MAX)
     .optional()
-    .describe('The maximum age of a signature. Default 300.'),
-  skewSeconds: z
-    .int()
-    .min(0)
-    .max(SIGNATURE_AGE_SECONDS_MAX)
+    .describe('The maximum age of a signature. Default 5m.'),
+  skew: secondsSchema(0, SIGNATURE_AGE_SECONDS_MAX)
     .optional()
-    .describe("How far a client's clock may be ahead. Default 60."),
+    .describe("How far a client's clock may be ahead. Default 1m."),
   nonce: z
     .enum(['checked', 'required'])
     .optional()

@@ -17,6 +17,7 @@ import {
   type RequestContext,
   type Setup,
   type StreamedBody,
+  toSeconds,
 } from 'raftway/plugin'
 import { ownError } from './error-messages.ts'
 import { SIGNED_COMPONENTS_MAX } from '../limits.ts'
@@ -146,8 +147,9 @@ function createVerifier(
   dependencies: PluginServices,
   digests: Digests,
 ): Verifier {
-  const { components = ['@method', '@path', '@query'], skewSeconds = 60 } = options
-  const maxAgeSeconds = options.maxAgeSeconds ?? 300
+  const { components = ['@method', '@path', '@query'] } = options
+  const skewSeconds = toSeconds(options.skew) ?? 60
+  const maxAgeSeconds = toSeconds(options.maxAge) ?? 300
   const algorithms: readonly string[] = options.algorithms ?? Object.keys(HASHES)
   /** From the earliest accepted time to the latest, both included. */
   const forMs = (skewSeconds + maxAgeSeconds + 1) * 1_000

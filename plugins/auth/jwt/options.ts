@@ -1,12 +1,18 @@
 import { createPublicKey } from 'node:crypto'
 import { z } from 'zod'
-import { nameSchema, remoteUrlSchema, secretNameSchema, URL_CHARS_MAX } from 'raftway/schemas'
+import {
+  nameSchema,
+  remoteUrlSchema,
+  secretNameSchema,
+  URL_CHARS_MAX,
+  secondsSchema,
+} from 'raftway/schemas'
 import {
   audiencesSchema,
   claimUse,
   issuersSchema,
   remoteCaSchema,
-  remoteSecondsSchema,
+  remoteTtlSchema,
   remoteTimeoutSchema,
   skewSchema,
   tokenLocations,
@@ -90,13 +96,13 @@ const keySchema = z.union([
       token: secretNameSchema
         .optional()
         .describe('A bearer token to send when fetching the metadata and the keys. Default none.'),
-      cacheSeconds: remoteSecondsSchema
+      cacheTtl: remoteTtlSchema
         .optional()
-        .describe('How long fetched keys are used before they are fetched again. Default 600.'),
-      staleSeconds: remoteSecondsSchema
+        .describe('How long fetched keys are used before they are fetched again. Default 10m.'),
+      staleTtl: remoteTtlSchema
         .optional()
-        .describe('How long old keys are used if fetching fails. Default 86400.'),
-      timeoutMs: remoteTimeoutSchema.optional().describe('Default 5000.'),
+        .describe('How long old keys are used if fetching fails. Default 24h.'),
+      timeout: remoteTimeoutSchema.optional().describe('Default 5s.'),
       ...ofIssuer,
       ...ofOwner,
     })
@@ -128,15 +134,11 @@ export const schema = z
     audiences: audiencesSchema,
     ...tokenPurpose,
     ...claimUse,
-    skewSeconds: skewSchema,
-    maxAgeSeconds: z
-      .int()
-      .min(1)
+    skew: skewSchema,
+    maxAge: secondsSchema(1)
       .optional()
       .describe('The maximum age of a token. It then needs `iat`.'),
-    expiresWithinSeconds: z
-      .int()
-      .min(1)
+    expiresWithin: secondsSchema(1)
       .optional()
       .describe(
         'Refuse tokens that are valid for longer than this, from now. They then need `exp`.',

@@ -5,6 +5,7 @@ import {
   type Reply,
   type RequestContext,
   type Setup,
+  toSeconds,
 } from 'raftway/plugin'
 import type { JwtOptions } from './options.ts'
 import { TOKEN_REPLIES, tokenLocations, type TokenLocations } from '../tokens/bearer.ts'
@@ -179,9 +180,9 @@ function compileRules(options: JwtOptions): TokenRules {
   return {
     algorithms: options.algorithms === undefined ? null : new Set(options.algorithms),
     audiences: options.audiences ?? null,
-    skewSeconds: options.skewSeconds ?? SKEW_SECONDS_DEFAULT,
-    maxAgeSeconds: options.maxAgeSeconds ?? null,
-    expiresWithinSeconds: options.expiresWithinSeconds,
+    skewSeconds: toSeconds(options.skew) ?? SKEW_SECONDS_DEFAULT,
+    maxAgeSeconds: toSeconds(options.maxAge) ?? null,
+    expiresWithinSeconds: toSeconds(options.expiresWithin),
     needsExpiry: options.requireExpiry !== false,
     type: options.type ?? null,
   }

@@ -183,9 +183,9 @@ describe('caching of responses', () => {
   test("but never beyond the token's expiry", async () => {
     const server = await startServer({ exp: NOW + 10 })
     const gateway = await benchFor(server, {
-      skewSeconds: 0,
-      cacheSeconds: 3_600,
-      staleSeconds: 60,
+      skew: '0s',
+      cacheTtl: '1h',
+      staleTtl: '1m',
     })
     gateway.nowMs += 9_999
     expect(await codeOf(gateway)).toBeNull()
@@ -244,7 +244,7 @@ describe('without a response', () => {
   test('a server that is slow or down', async () => {
     const silent = await startTarget(() => {})
     closing.push(() => silent.close())
-    const gateway = await benchFor({ url: silent.url }, { timeoutMs: 50 })
+    const gateway = await benchFor({ url: silent.url }, { timeout: '50ms' })
     expect(await codeOf(gateway)).toBe('IDENTITY_UNAVAILABLE')
     await silent.close()
     expect(await codeOf(gateway)).toBe('IDENTITY_UNAVAILABLE')
@@ -252,7 +252,7 @@ describe('without a response', () => {
 
   test('a recently valid token passes for the configured time, and no other', async () => {
     const server = await startServer({})
-    const gateway = await benchFor(server, { staleSeconds: 10 })
+    const gateway = await benchFor(server, { staleTtl: '10s' })
     expect(await codeOf(gateway)).toBeNull()
     server.status = 500
     gateway.nowMs += 69_999
@@ -264,7 +264,7 @@ describe('without a response', () => {
 
   test('a cached token is dropped once the server says that it is inactive', async () => {
     const server = await startServer({})
-    const gateway = await benchFor(server, { staleSeconds: 1_000 })
+    const gateway = await benchFor(server, { staleTtl: '16m40s' })
     expect(await codeOf(gateway)).toBeNull()
     server.told = { active: false }
     gateway.nowMs += 60_000

@@ -5,7 +5,7 @@ import {
   audiencesSchema,
   claimUse,
   issuersSchema,
-  remoteSecondsSchema,
+  remoteTtlSchema,
   remoteTimeoutSchema,
   skewSchema,
   tokenLocations,
@@ -40,20 +40,20 @@ export const schema = z.strictObject({
     ),
   ...tokenPurpose,
   ...claimUse,
-  skewSeconds: skewSchema,
-  timeoutMs: remoteTimeoutSchema.optional().describe('Default 3000.'),
-  cacheSeconds: remoteSecondsSchema
+  skew: skewSchema,
+  timeout: remoteTimeoutSchema.optional().describe('Default 3s.'),
+  cacheTtl: remoteTtlSchema
     .optional()
     .describe(
-      'How long a response is cached, at most until `exp`. A revoked token still works for this time. Default 60.',
+      'How long a response is cached, at most until `exp`. A revoked token still works for this time. Default 1m.',
     ),
-  negativeSeconds: remoteSecondsSchema
+  negativeTtl: remoteTtlSchema
     .optional()
-    .describe('How long the gateway remembers that a token is not active. Default 5.'),
-  staleSeconds: remoteSecondsSchema
+    .describe('How long the gateway remembers that a token is not active. Default 5s.'),
+  staleTtl: remoteTtlSchema
     .optional()
     .describe(
-      'How much longer a cached token works while the server does not respond. Default 0: 503 immediately.',
+      'How much longer a cached token works while the server does not respond. Default 0s: 503 immediately.',
     ),
 })
 

@@ -5,7 +5,14 @@ import {
   oauthClient,
   type SendToUrl,
 } from 'raftway/http'
-import { withReason, type Reply, type RequestContext, type Setup } from 'raftway/plugin'
+import {
+  withReason,
+  type Reply,
+  type RequestContext,
+  type Setup,
+  toMilliseconds,
+  toSeconds,
+} from 'raftway/plugin'
 import { BoundedMap } from 'raftway/util'
 import { createTransport, withJson } from '../tokens/discovery.ts'
 import type { Oauth2IntrospectionOptions } from './options.ts'
@@ -77,7 +84,7 @@ class Introspection {
   readonly fields: readonly string[]
   readonly removeUnverified: TokenLocations['removeUnverified']
   readonly #known: KnownTokens
-  /** Recently valid tokens, which pass for `staleSeconds` while the server does not respond. */
+  /** Recently valid tokens, which pass for `staleTtl` while the server does not respond. */
   readonly #stale: KnownTokens
   /** Token hash → until when the token is known to be refused, and why. */
   readonly #inactive = new BoundedMap<
@@ -141,22 +148,23 @@ class Introspection {
     }
     const refusal = this.#findRefusal(claims, nowMs)
     if (refusal === null) return this.#admitted(context, this.#keep(claims, lookup, nowMs))
-    const { negativeSeconds = 5 } = this.#options
+    const { negativeTtl = '5s' } = this.#options
     const { message = '', reason = message } = refusal
-    this.#inactive.set(hashed, { untilMs: nowMs + negativeSeconds * 1_000, reason })
+    this.#inactive.set(hashed, { untilMs: nowMs + toMilliseconds(negativeTtl), reason })
     this.#known.forget(hashed)
     this.#stale.forget(hashed)
     return refusal
   }
 
   #keep(claims: Claims, { token, hashed }: Lookup, nowMs: number): Identity | Reply {
-    const { cacheSeconds = 60, staleSeconds = 0 } = this.#options
+    const { cacheTtl = '1m', staleTtl = '0s' } = this.#options
+    const staleMs = toMilliseconds(staleTtl)
     const expiry = parseSeconds(claims['exp'])
     const endMs = expiry === null ? Infinity : (expiry + this.#skewSeconds) * 1_000
     const entry = { claims, chars: token.length }
-    const cachedMs = Math.min(endMs, nowMs + cacheSeconds * 1_000)
-    if (staleSeconds > 0) {
-      const untilMs = Math.min(endMs, cachedMs + staleSeconds * 1_000)
+    const cachedMs = Math.min(endMs, nowMs + toMilliseconds(cacheTtl))
+    if (staleMs > 0) {
+      const untilMs = Math.min(endMs, cachedMs + staleMs)
       this.#stale.keep(hashed, { ...entry, untilMs })
     }
     return this.#known.keep(hashed, { ...entry, untilMs: cachedMs })
@@ -177,7 +185,7 @@ class Introspection {
   }
 
   get #skewSeconds(): number {
-    return this.#options.skewSeconds ?? SKEW_SECONDS_DEFAULT
+    return toSeconds(this.#options.skew) ?? SKEW_SECONDS_DEFAULT
   }
 
   /** Returns why a token is invalid, or null if it is valid. */
@@ -213,13 +221,13 @@ class Introspection {
 
 /** Queries the server (RFC 7662 2). Never rejects. */
 async function introspect(
-  { url, clientId, clientAuth, timeoutMs = 3_000 }: Oauth2IntrospectionOptions,
+  { url, clientId, clientAuth, timeout = '3s' }: Oauth2IntrospectionOptions,
   { token, secret }: { readonly token: string; readonly secret: string },
   send: SendToUrl,
 ): Promise<TokenClaims> {
   try {
     const { oauth, options } = await oauthClient(
-      createTransport(send, { timeoutMs, isIdempotent: true }),
+      createTransport(send, { timeoutMs: toMilliseconds(timeout), isIdempotent: true }),
     )
     const response = await oauth.introspectionRequest(
       { issuer: url, introspection_endpoint: url },

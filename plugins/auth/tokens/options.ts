@@ -5,6 +5,8 @@ import {
   headerNameSchema,
   nameSchema,
   URL_CHARS_MAX,
+  durationSchema,
+  secondsSchema,
 } from 'raftway/schemas'
 
 /** Length of a claim's value in the options. */
@@ -24,9 +26,9 @@ export const remoteCaSchema = clientTlsSchema.shape.ca.describe(
   'Authorities that may sign the certificate of the issuer, as PEM. Default: those of the gateway’s system.',
 )
 
-export const remoteTimeoutSchema = z.int().min(10).max(REMOTE_TIMEOUT_MS_MAX)
+export const remoteTimeoutSchema = durationSchema(10, REMOTE_TIMEOUT_MS_MAX)
 
-export const remoteSecondsSchema = z.int().min(0).max(REMOTE_CACHE_SECONDS_MAX)
+export const remoteTtlSchema = secondsSchema(0, REMOTE_CACHE_SECONDS_MAX)
 
 /** Where a request carries its token. Gateways check in this order: header, query, cookie. */
 export const tokenLocations = {
@@ -168,12 +170,9 @@ export const claimUse = {
     ),
 }
 
-export const skewSchema = z
-  .int()
-  .min(0)
-  .max(TOKEN_SKEW_SECONDS_MAX)
+export const skewSchema = secondsSchema(0, TOKEN_SKEW_SECONDS_MAX)
   .optional()
-  .describe('How far clocks may differ. Default 30.')
+  .describe('How far clocks may differ. Default 30s.')
 
 const claimUseSchema = z.strictObject(claimUse)
 const purposeSchema = z.strictObject(tokenPurpose)

@@ -1,3 +1,4 @@
+import { toMilliseconds } from 'raftway/plugin'
 import type { JwtOptions } from '../jwt/options.ts'
 import { remoteKeys } from './jwks.ts'
 import type { RemoteDocument } from './remote-document.ts'
@@ -37,8 +38,6 @@ export type KeySource = TokensOf & {
 
 type KeySpec = NonNullable<JwtOptions['keys']>[number]
 
-const HOUR_SECONDS = 3_600
-
 /** Returns the key sources of the options, in their order. */
 export function keySources(
   { keys, issuers }: Pick<JwtOptions, 'keys' | 'issuers'>,
@@ -54,9 +53,14 @@ export function keySources(
     }
     if ('secret' in spec) return sharedSource(spec, of, dependencies)
     if (!('pem' in spec) && !('jwk' in spec)) {
-      const { jwks, ca, token, cacheSeconds = 600, staleSeconds = 24 * HOUR_SECONDS } = spec
-      const { issuer = '', timeoutMs = 5_000 } = spec
-      const times = { cacheMs: cacheSeconds * 1_000, staleMs: staleSeconds * 1_000, timeoutMs }
+      const { jwks, ca, token, cacheTtl = '10m', staleTtl = '24h' } = spec
+      const { issuer = '', timeout = '5s' } = spec
+      const timeoutMs = toMilliseconds(timeout)
+      const times = {
+        cacheMs: toMilliseconds(cacheTtl),
+        staleMs: toMilliseconds(staleTtl),
+        timeoutMs,
+      }
       const from = { url: jwks ?? issuer, isIssuer: jwks === undefined, ca, secret: token?.secret }
       return remoteSource(remoteKeys({ ...from, ...times }, dependencies), {
         ...of,

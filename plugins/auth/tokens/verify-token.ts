@@ -261,7 +261,7 @@ function checkLifetime(claims: Claims, { rules, nowMs }: VerifyOptions): TokenVe
     return { type: 'expired', reason: `the token expired at ${timeText(expiry)}` }
   const ageSeconds = now - (parseSeconds(claims['iat']) ?? now)
   if (maxAgeSeconds !== null && ageSeconds - skewSeconds > maxAgeSeconds)
-    return { type: 'expired', reason: 'the token is older than maxAgeSeconds' }
+    return { type: 'expired', reason: 'the token is older than maxAge' }
   return null
 }
 
@@ -277,5 +277,5 @@ function faultOfTimes(
     return `the token was issued in the future, at ${timeText(issuedAt)}: check the clocks`
   if (expiresWithinSeconds === undefined) return null
   const isSoon = (parseSeconds(claims['exp']) ?? Infinity) <= latest + expiresWithinSeconds
-  return isSoon ? null : 'the token expires later than expiresWithinSeconds allows'
+  return isSoon ? null : 'the token expires later than expiresWithin allows'
 }

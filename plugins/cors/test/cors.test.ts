@@ -117,7 +117,7 @@ describe('a request', () => {
 
 describe('errors of the gateway', () => {
   test('over a limit are readable by the page, and a preflight counts nothing', async () => {
-    const limits = [{ name: 'one', limit: 1, windowMs: 60_000 }]
+    const limits = [{ name: 'one', limit: 1, window: '1m' }]
     await using gateway = await testPlugin(
       plugin,
       { origins: [APP] },
@@ -201,7 +201,7 @@ describe('a preflight', () => {
         methods: ['GET', 'PUT'],
         headers: ['X-A', 'Content-Type'],
         credentials: true,
-        maxAgeSeconds: 600,
+        maxAge: '10m',
         privateNetwork: true,
       },
       {

@@ -286,7 +286,7 @@ test('authentication, limits, CORS, headers and compression apply to files', asy
   }
   const plugins = {
     'key-auth': {},
-    'rate-limit': { limits: [{ name: 'hourly', limit: 6, windowMs: 3_600_000 }] },
+    'rate-limit': { limits: [{ name: 'hourly', limit: 6, window: '1h' }] },
     cors: { origins: ['https://a.example'] },
     headers: { response: { set: { 'Cache-Control': 'no-cache' } } },
     compress: {},
@@ -315,7 +315,7 @@ test('a plugin that changes the body gets the whole plain file, also through an 
   const front = {
     routes: [{ path: '/' }],
     upstream: { api: 'site' },
-    plugins: { cache: { defaultSeconds: 60 } },
+    plugins: { cache: { defaultTtl: '1m' } },
   }
   const site = await startSite(
     files,

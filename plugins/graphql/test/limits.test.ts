@@ -276,7 +276,7 @@ test.each(['limits', 'quotas'] as const)(
     const counted = { name: 'cost', limit: 30, count: 'query-cost' } as const
     const spec =
       list === 'limits'
-        ? { limits: [{ ...counted, windowMs: 3_600_000 }] }
+        ? { limits: [{ ...counted, window: '1h' }] }
         : { quotas: [{ ...counted, period: 'forever' as const }] }
     const bench = await graphqlBench(
       {},
@@ -305,14 +305,14 @@ test.each(['limits', 'quotas'] as const)(
 )
 
 test('a refused query counts against limits of requests', async () => {
-  const limits = [{ name: 'all', limit: 1, windowMs: 3_600_000 }]
+  const limits = [{ name: 'all', limit: 1, window: '1h' }]
   const bench = await graphqlBench({}, { 'rate-limit': { limits } })
   expect((await bench.post('{')).status).toBe(400)
   expect((await bench.post('{ a }')).status).toBe(429)
 })
 
 test('a limit of query cost needs the plugin', async () => {
-  const limits = [{ name: 'cost', limit: 1, windowMs: 1_000, count: 'query-cost' as const }]
+  const limits = [{ name: 'cost', limit: 1, window: '1s', count: 'query-cost' as const }]
   const { worker } = await graphqlBench({})
   const rest = api('rest', '/rest', targets('http://127.0.0.1:1'), {
     plugins: { 'rate-limit': { limits } },

@@ -233,7 +233,7 @@ test('errors of the gateway are GraphQL errors that web pages can read', async (
 })
 
 test('cache stores only what the target marks as fresh', async () => {
-  const bench = await graphqlBench({}, { cache: { defaultSeconds: 60 } })
+  const bench = await graphqlBench({}, { cache: { defaultTtl: '1m' } })
   const get = () => bench.send('/?query={a}')
   await get()
   await get()

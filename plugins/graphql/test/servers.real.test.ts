@@ -97,7 +97,7 @@ async function through<Server extends { url: string }>(
   const worker = await gatewayTo(server.url, {
     graphql,
     compress: {},
-    cache: { defaultSeconds: 60 },
+    cache: { defaultTtl: '1m' },
   })
   return { ...server, worker, uri: `${worker.url}/graphql` }
 }

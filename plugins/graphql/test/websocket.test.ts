@@ -124,10 +124,10 @@ test('large messages of the target arrive whole before it closes, and a lost tar
 })
 
 test('each operation counts against limits of cost, and the connection against limits of requests', async () => {
-  const windowMs = 3_600_000
+  const window = '1h'
   const limits = [
-    { name: 'cost', limit: 5, windowMs, count: 'query-cost' as const },
-    { name: 'requests', limit: 1, windowMs },
+    { name: 'cost', limit: 5, window, count: 'query-cost' as const },
+    { name: 'requests', limit: 1, window },
   ]
   const { open, reached } = await socketBench({}, { 'rate-limit': { limits } })
   const { client, received } = await open()

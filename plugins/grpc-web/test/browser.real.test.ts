@@ -161,14 +161,14 @@ describe('in Chromium', needs('chromium', 'grpc-web-clients'), () => {
     '%s reads the errors of a gateway without the plugin',
     async (client) => {
       const { upstream: silent } = await grpcTarget(() => {})
-      const limits = [{ name: 'one', limit: 1, windowMs: 86_400_000 }]
+      const limits = [{ name: 'one', limit: 1, window: '1d' }]
       const cases: readonly (readonly [code: number, start: string, spec: Partial<ApiSpec>])[] = [
         [16, 'API_KEY_', { plugins: { 'key-auth': {} } }],
         [7, 'ACCESS_DENIED', { plugins: { 'ip-deny': { networks: ['127.0.0.0/8'] } } }],
         [8, 'OVER_RATE_LIMIT', { plugins: { 'rate-limit': { limits } } }],
         [8, 'BODY_TOO_LARGE', { plugins: { 'size-limit': { bytes: 1 } } }],
         [14, 'UPSTREAM_UNREACHABLE', {}],
-        [4, 'UPSTREAM_TIMEOUT', { upstream: { ...silent, timeouts: { firstByteMs: 20 } } }],
+        [4, 'UPSTREAM_TIMEOUT', { upstream: { ...silent, timeouts: { firstByte: '20ms' } } }],
       ]
       for (const [code, start, spec] of cases) {
         const plugins = { ...spec.plugins, 'grpc-web': false as const, cors: { origins: [origin] } }

@@ -256,7 +256,7 @@ describe.each([BINARY, TEXT])('%s with other features', (type) => {
     const target = await grpcTarget()
     const plugins = {
       compress: { types: ['*/*'], bytesMin: 1 },
-      cache: { defaultSeconds: 60 },
+      cache: { defaultTtl: '1m' },
       buffer: { bytesMax: 100 },
       transform: { response: { template: 'changed' } },
       script: {
@@ -273,7 +273,7 @@ describe.each([BINARY, TEXT])('%s with other features', (type) => {
   })
 
   test('keys, rate limits and size limits apply, and records have their HTTP status', async () => {
-    const limits = [{ name: 'one', limit: 1, windowMs: 86_400_000 }]
+    const limits = [{ name: 'one', limit: 1, window: '1d' }]
     const plugins = { 'key-auth': {}, 'rate-limit': { limits }, 'size-limit': { bytes: 20 } }
     const gateway = await webGateway(
       (await grpcTarget()).upstream,

@@ -48,7 +48,7 @@ async function burst(
       name: 'all',
       by: 'api',
       limit,
-      windowMs: WINDOW_MS,
+      window: `${WINDOW_MS}ms`,
       scope: 'cluster',
       algorithm: 'fixed-window',
     },

@@ -86,7 +86,7 @@ test('with `by: api` each API has its own limit', async () => {
 })
 
 test('waiting requests pass in order, and one beyond the queue is refused', async () => {
-  const one = await bench({ limit: 1, queue: 2, waitMs: 20_000 })
+  const one = await bench({ limit: 1, queue: 2, wait: '20s' })
   const first = await ask(one, '/one/1')
   await reached(one, 1)
   const second = await ask(one, '/one/2')
@@ -106,7 +106,7 @@ test('waiting requests pass in order, and one beyond the queue is refused', asyn
 })
 
 test('a request that waits too long is refused, and a client that disconnects frees its slot', async () => {
-  const one = await bench({ limit: 1, queue: 1, waitMs: 100 })
+  const one = await bench({ limit: 1, queue: 1, wait: '100ms' })
   const first = await ask(one, '/one/1')
   await reached(one, 1)
   expect(await (await ask(one, '/one/2')).status).toBe(503)
@@ -116,7 +116,7 @@ test('a request that waits too long is refused, and a client that disconnects fr
 })
 
 test('a client that disconnects frees a slot for another', async () => {
-  const one = await bench({ limit: 1, queue: 1, waitMs: 20_000 })
+  const one = await bench({ limit: 1, queue: 1, wait: '20s' })
   const first = await ask(one, '/one/1')
   await reached(one, 1)
   const leaving = await ask(one, '/one/2')

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { enforceOption } from 'raftway/schemas'
+import { enforceOption, durationSchema } from 'raftway/schemas'
 
 /** Highest value of a `concurrency-limit`. @limit Consumers and rate limits */
 const CONCURRENT_MAX = 100_000
@@ -25,12 +25,9 @@ export const schema = z.strictObject({
     .max(CONCURRENT_WAITING_MAX)
     .optional()
     .describe('Requests that may wait in each worker thread, first in, first out. Default 0.'),
-  waitMs: z
-    .int()
-    .min(1)
-    .max(CONCURRENT_WAIT_MS_MAX)
+  wait: durationSchema(1, CONCURRENT_WAIT_MS_MAX)
     .optional()
-    .describe('Maximum time that a request waits. Default 1,000.'),
+    .describe('Maximum time that a request waits. Default 1s.'),
   ...enforceOption,
 })
 

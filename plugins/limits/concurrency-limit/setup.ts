@@ -6,6 +6,7 @@ import {
   type Reply,
   type RequestContext,
   type Setup,
+  toMilliseconds,
 } from 'raftway/plugin'
 import { ownError } from './error-messages.ts'
 import type { ConcurrencyLimitOptions } from './options.ts'
@@ -39,7 +40,8 @@ function concurrencyLimit(
   options: ConcurrencyLimitOptions,
   { after, counters, steadyMs, workerMetrics }: PluginServices,
 ): Check {
-  const { limit, by = 'upstream', queue: waitingMax = 0, waitMs = 1_000 } = options
+  const { limit, by = 'upstream', queue: waitingMax = 0 } = options
+  const waitMs = toMilliseconds(options.wait) ?? 1_000
   // A trial must not take the slots of an enforced limit on the same upstream.
   const counted = isEnforced(options) ? by : `${by} trial`
   const rule: CounterRule = { algorithm: 'concurrency', limit, windowMs: 1, burst: 0 }

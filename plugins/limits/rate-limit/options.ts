@@ -22,14 +22,14 @@ export const schema = z.strictObject({
 
 /** Options for the reference page and the console. */
 export const example: z.input<typeof schema> = {
-  limits: [{ name: 'per-minute', limit: 600, windowMs: 60_000 }],
+  limits: [{ name: 'per-minute', limit: 600, window: '1m' }],
 }
 
 export type RateLimitOptions = z.infer<typeof schema>
 
 /** The console's form for the most common options. */
 export const form = {
-  initial: { limits: [{ name: 'requests', limit: 600, windowMs: 60_000 }] },
+  initial: { limits: [{ name: 'requests', limit: 600, window: '1m' }] },
   fields: [
     { name: 'limits', type: 'limits' },
     { name: 'enforce', type: 'enforce' },

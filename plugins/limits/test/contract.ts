@@ -10,7 +10,7 @@ import { startTarget } from '#test/gateway/support/target.ts'
 import { until } from '#test/kit/until.ts'
 
 /** A window that does not end during a test. */
-export const WINDOW = { scope: 'cluster', windowMs: longWindowMs() } as const
+export const WINDOW = { scope: 'cluster', window: `${longWindowMs()}ms` } as const
 /** Counts by a header. */
 export const BY_CALLER = { by: { header: 'X-Caller' } } as const
 const ALGORITHMS = ['sliding-window', 'fixed-window', 'token-bucket'] as const
@@ -74,8 +74,8 @@ export function testClusterLimits(openStore: () => Promise<LimitStore | null>): 
   test('Retry-After is that of the limit that is exceeded for longest', async () => {
     const bucket = { scope: 'cluster', algorithm: 'token-bucket', limit: 1 } as const
     const bench = await gateway([
-      { name: 'own', windowMs: 3_600_000, ...bucket, ...BY_CALLER },
-      { name: 'all', windowMs: 86_400_000, by: 'api', ...bucket },
+      { name: 'own', window: '1h', ...bucket, ...BY_CALLER },
+      { name: 'all', window: '1d', by: 'api', ...bucket },
     ])
     await bench.get('X-Caller: ada')
     const { head } = await bench.get('X-Caller: ada')

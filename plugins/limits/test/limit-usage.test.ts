@@ -9,7 +9,6 @@ import { put } from '#test/kit/put.ts'
 import { call, Fleet } from '#test/processes/processes.ts'
 
 const KEY = 'k-0123456789'
-const DAY_MS = 86_400_000
 
 let fleet: Fleet
 
@@ -32,9 +31,9 @@ async function usage(url: string): Promise<string> {
 test('the remaining count of each limit is shown per gateway or in total, whichever node is queried', async () => {
   await fleet.form(3)
   const [url = '', other = ''] = fleet.nodes.map((node) => node.url)
-  const each = { name: 'each', limit: 100, windowMs: DAY_MS }
-  const all = { name: 'all', limit: 1_000, windowMs: DAY_MS, scope: 'cluster' }
-  const shop = { name: 'shop', limit: 50, windowMs: DAY_MS, scope: 'worker' }
+  const each = { name: 'each', limit: 100, window: '1d' }
+  const all = { name: 'all', limit: 1_000, window: '1d', scope: 'cluster' }
+  const shop = { name: 'shop', limit: 50, window: '1d', scope: 'worker' }
   await put(url, 'plans/gold', { limits: [each, all] })
   const keys = [{ name: 'main', hash: hashApiKey(KEY) }]
   await put(url, 'consumers/ada', { plans: ['gold'], credentials: { keys } })

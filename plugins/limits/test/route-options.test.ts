@@ -24,7 +24,7 @@ test('quotas of routes cannot have alerts, because nodes send those for Consumer
 
 test('limits and quotas of routes cannot have `only`, which is for Consumers and Plans', () => {
   const only = [{ api: 'shop', routes: ['/'], methods: ['GET'] }]
-  const limits = [{ name: 'a', limit: 1, windowMs: 1_000, only }]
+  const limits = [{ name: 'a', limit: 1, window: '1s', only }]
   const quotas = [{ name: 'b', limit: 1, period: 'day', only }]
   expect(issuesOf('Plan', { limits, quotas })).toEqual([])
   expect(issuesOf('Consumer', { limits, quotas })).toEqual([])

@@ -9,18 +9,18 @@ import { workerOf } from '#sdk/testing/gateway.ts'
 import { shop, told } from '../test/usage-support.ts'
 import { until } from '#test/kit/until.ts'
 
-const MINUTE = { name: 'minute', limit: 10, windowMs: 60_000 }
+const MINUTE = { name: 'minute', limit: 10, window: '1m' }
 
 test('the limits of the client and the API with their remaining counts, however often it is called', async () => {
   const bucket = {
     name: 'burst',
     limit: 1,
-    windowMs: 1_000,
+    window: '1s',
     algorithm: 'token-bucket',
     burst: 5,
   } as const
   const slow = { name: 'slow', limit: 4, algorithm: 'concurrency' } as const
-  const free = { name: 'free', limit: 1, windowMs: 1_000, exempt: { consumers: ['ada'] } }
+  const free = { name: 'free', limit: 1, window: '1s', exempt: { consumers: ['ada'] } }
   const limits = [MINUTE, bucket, slow, free]
   const bench = await shop({ 'key-auth': {}, 'rate-limit': { limits } }, [
     consumer('ada', { ...withKey('k'), plans: ['gold'] }),
@@ -46,7 +46,7 @@ test("quotas, with the cluster's current totals", async () => {
       ...withKey('k'),
       quotas: [
         { name: 'calls', limit: 100, period: 'day' },
-        { name: 'burst', limit: 5, everyMs: 60_000 },
+        { name: 'burst', limit: 5, every: '1m' },
       ],
     }),
   ])

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { getOwnMember } from 'raftway/content'
 import type { DocumentRules } from 'raftway/define'
+import { durationSchema } from 'raftway/schemas'
 import { selectedDocument } from './selected-document.ts'
 import { readTools } from './tools.ts'
 
@@ -51,12 +52,9 @@ export const schema = z.strictObject({
     .max(4 * 1_024 * 1_024)
     .optional()
     .describe('A larger response is truncated, and the model is told so. Default 100000.'),
-  timeoutMs: z
-    .int()
-    .min(1)
-    .max(3_600_000)
+  timeout: durationSchema(1, 3_600_000)
     .optional()
-    .describe('How long a tool call may take in total. Default 50000.'),
+    .describe('How long a tool call may take in total. Default 50s.'),
 })
 
 /** Options for the reference page and the console. */

@@ -10,6 +10,7 @@ import {
   type Reply,
   type RequestContext,
   type Setup,
+  toMilliseconds,
 } from 'raftway/plugin'
 import { Preparation, VERSION, whenReady } from 'raftway/util'
 import { MCP_FREE_BYTES_MAX, MCP_NAME_CHARS_MAX } from '../call.ts'
@@ -203,7 +204,8 @@ class Server {
     context: RequestContext,
   ): Promise<ToolResult> {
     const { options, services, site } = this.#dependencies
-    const { responseBytesMax = RESPONSE_BYTES_DEFAULT, timeoutMs = TIMEOUT_MS_DEFAULT } = options
+    const { responseBytesMax = RESPONSE_BYTES_DEFAULT } = options
+    const timeoutMs = toMilliseconds(options.timeout) ?? TIMEOUT_MS_DEFAULT
     const { current } = services
     const spec = current.apiOf(site.api)
     const isAlone = spec !== undefined && hasOnlyTools(spec)

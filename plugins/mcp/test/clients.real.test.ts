@@ -142,7 +142,7 @@ describe.for(SDKS)('a %s client', (sdk) => {
 
   test('finds the new version although its limit is used up', async (context) => {
     const { url } = await server(context, NEW)
-    const limits = [{ name: 'all', limit: 1, windowMs: 86_400_000, by: 'api' as const }]
+    const limits = [{ name: 'all', limit: 1, window: '1d', by: 'api' as const }]
     const { mcpUrl } = await gateway(
       context,
       api('x', '/', mcp(url), { plugins: { 'rate-limit': { limits } } }),

@@ -36,7 +36,7 @@ const PLUGINS = {
       { tools: ['read_*'], plans: ['readers'], consumers: ['eve'] },
       { tools: ['*'], roles: ['editor'] },
     ],
-    limits: [{ tools: ['search'], limits: [{ name: 'searches', limit: 2, windowMs: 60_000 }] }],
+    limits: [{ tools: ['search'], limits: [{ name: 'searches', limit: 2, window: '1m' }] }],
   },
 }
 

@@ -232,7 +232,7 @@ describe('a call', () => {
 
   test('to server/discover is not limited, if it really is that call', async () => {
     const a = await server('a')
-    const limits = [{ name: 'all', limit: 1, windowMs: 60_000, by: 'api' as const }]
+    const limits = [{ name: 'all', limit: 1, window: '1m', by: 'api' as const }]
     const one = await gateway(api('x', '/', mcp(a), { plugins: { 'rate-limit': { limits } } }))
     const discover = { 'Mcp-Method': 'server/discover' }
     for (let i = 0; i < 3; i++)
@@ -330,7 +330,7 @@ test.for(['GET', 'POST'])(
       setTimeout(() => response.end('data: late\n\n'), silentMs)
     })
     closing.push(() => target.close())
-    const upstream = { ...targets(target.url), mcp: true, timeouts: { idleMs: 20 } }
+    const upstream = { ...targets(target.url), mcp: true, timeouts: { idle: '20ms' } }
     const one = await gateway(api('x', '/', upstream, { plugins: { compress: {} } }))
     const listen = { method, body: '{"id":1,"method":"subscriptions/listen"}' }
     const response = await fetch(one.url, {

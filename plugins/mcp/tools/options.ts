@@ -48,7 +48,7 @@ export const schema = z.strictObject({
 /** Options for the reference page and the console. */
 export const example: z.input<typeof schema> = {
   allow: [{ tools: ['search', 'read_*'] }, { tools: ['*'], roles: ['editor'] }],
-  limits: [{ tools: ['search'], limits: [{ name: 'searches', limit: 60, windowMs: 60_000 }] }],
+  limits: [{ tools: ['search'], limits: [{ name: 'searches', limit: 60, window: '1m' }] }],
 }
 
 export type McpToolsOptions = z.infer<typeof schema>

@@ -11,7 +11,7 @@ import type { PluginSet } from '#shared/plugins/schema.ts'
 import { modelBench, statuses, STREAMS } from './support.ts'
 import { respondWell, thinksOn } from './stand-in.ts'
 
-const HOUR = { name: 'hour', windowMs: 3_600_000, count: 'cost' } as const
+const HOUR = { name: 'hour', window: '1h', count: 'cost' } as const
 const MONTH = { name: 'month', period: 'month', count: 'cost' } as const
 /** A call of `small` costs 0.00002, and one of `large` 30. */
 const prices = {
@@ -160,7 +160,7 @@ test.each([
   const bench = await modelBench({})
   const { first, worker } = bench
   // A request must count only once against this limit.
-  const requests = { name: 'requests', limit: 3, windowMs: 3_600_000, bucket: 'all' }
+  const requests = { name: 'requests', limit: 3, window: '1h', bucket: 'all' }
   const spec = planSpecSchema.parse({
     ...given,
     limits: [...('limits' in given ? given.limits : []), requests],

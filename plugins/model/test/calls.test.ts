@@ -110,7 +110,7 @@ describe.each(STREAMED)('%s', (_name, ask) => {
 
   test('`cache` and `compress` leave events as they are', async () => {
     const bench = await modelBench({
-      cache: { defaultSeconds: 60, methods: ['GET', 'POST'] },
+      cache: { defaultTtl: '1m', methods: ['GET', 'POST'] },
       compress: { types: ['text/*'], bytesMin: 1 },
     })
     expect([await ask(bench.worker), await ask(bench.worker)]).toEqual([TEXT, TEXT])

@@ -12,7 +12,7 @@ import { runToEnd } from '#shared/steps.ts'
 
 const OPENAI = targets('https://api.openai.com')
 const UPSTREAM: DefinitionInput = { kind: 'Upstream', name: 'openai', spec: OPENAI }
-const LIMITS = [{ name: 'a', limit: 1, windowMs: 1, count: 'tokens' as const }]
+const LIMITS = [{ name: 'a', limit: 1, window: '1ms', count: 'tokens' as const }]
 const QUOTAS = [{ name: 'a', limit: 1, period: 'day' as const, models: ['large'] }]
 const MODEL = {
   providers: { main: { upstream: 'openai', key: { secret: 'key' } } },

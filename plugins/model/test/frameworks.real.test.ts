@@ -184,7 +184,7 @@ describe.each(Object.entries(LOOPS))('%s', (_name, loop) => {
 test('OpenAI Agents tells its model why an MCP tool was refused', NEEDS, async () => {
   const server = await startNewMcpServer('s')
   onTestFinished(() => server.close())
-  const limits = [{ tools: ['*'], limits: [{ name: 'all', limit: 1, windowMs: 86_400_000 }] }]
+  const limits = [{ tools: ['*'], limits: [{ name: 'all', limit: 1, window: '1d' }] }]
   const plugins = { 'mcp-tools': { allow: [{ tools: ['search'] }], limits } }
   const bench = await modelBench(
     {},

@@ -10,7 +10,7 @@ import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import { ALL_CALLS, modelBench, statuses, STREAMS } from './support.ts'
 import { failWith, respondWell, thinksOn } from './stand-in.ts'
 
-const MINUTE = { name: 'minute', windowMs: 60_000, count: 'tokens' } as const
+const MINUTE = { name: 'minute', window: '1m', count: 'tokens' } as const
 const MONTH = { name: 'month', period: 'month', count: 'tokens' } as const
 
 const THRICE = ['ann', 'ann', 'ann']

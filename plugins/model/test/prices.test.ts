@@ -102,7 +102,7 @@ test.each([false, true])(
 )
 
 test('a limit for a model also counts its snapshots, and calls whose model the provider chooses', async () => {
-  const limits = [{ name: 'large', limit: 3, windowMs: 60_000, models: ['large'] }]
+  const limits = [{ name: 'large', limit: 3, window: '1m', models: ['large'] }]
   const bench = await modelBench({ 'rate-limit': { limits } })
   const calls = [
     { model: 'large-2025-08-07' },

@@ -28,7 +28,13 @@ test('a budget of a team counts at all gateways, alerts, survives a restart, and
   const alertUrl = `http://127.0.0.1:${(hook.address() as AddressInfo).port}`
   await put(url, 'plans/budget', {
     limits: [
-      { name: 'own', count: 'cost', limit: 9_000_000, windowMs: longWindowMs(), scope: 'cluster' },
+      {
+        name: 'own',
+        count: 'cost',
+        limit: 9_000_000,
+        window: `${longWindowMs()}ms`,
+        scope: 'cluster',
+      },
     ],
     quotas: [
       { ...shared, limit: 0.000_04, period: 'forever', alerts: { percents: [100], url: alertUrl } },

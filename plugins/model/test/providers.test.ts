@@ -66,7 +66,10 @@ test.each<readonly [string, Respond]>([
 })
 
 test('the next provider takes over if the first is silent, or cannot be reached', async () => {
-  const bench = await modelBench({ model: MODEL }, { upstream: { timeouts: { firstByteMs: 20 } } })
+  const bench = await modelBench(
+    { model: MODEL },
+    { upstream: { timeouts: { firstByte: '20ms' } } },
+  )
   bench.first.respond = () => {}
   expect(await ask(bench.worker)).toBe(TEXT)
   bench.worker.apply({ kind: 'Upstream', name: 'first', spec: targets(await deadUrl()) })

@@ -20,7 +20,7 @@ test('tokens used at one gateway count at the other, and in analytics', async ()
     'key-auth': {},
     model: { prices: { small: { input: 1_000, output: 0 } } },
     'rate-limit': {
-      limits: [{ ...tokens, windowMs: longWindowMs(), scope: 'cluster' }],
+      limits: [{ ...tokens, window: `${longWindowMs()}ms`, scope: 'cluster' }],
       headers: 'x-ratelimit',
     },
     quota: { quotas: [{ ...tokens, period: 'forever' }] },

@@ -271,7 +271,7 @@ test('no token goes to an internal API, or to a host that a shared Secret lacks'
 test('the wait for a token ends with the request timeout, and the target is not called later', async () => {
   const { send, worker, issuer, target, plugins } = await start()
   worker.apply(
-    api('hasty', '/hasty', { ...targets(target.url), timeouts: { requestMs: 10 } }, { plugins }),
+    api('hasty', '/hasty', { ...targets(target.url), timeouts: { request: '10ms' } }, { plugins }),
   )
   const asked = new Promise<ServerResponse>(
     (resolve) => (issuer.respond = (_request, response) => resolve(response)),

@@ -45,9 +45,9 @@ async function start(
 
 test('1,000 concurrent requests on four workers fetch one token, and one more when it is revoked', async () => {
   const [issuer, target] = [await startIssuer(), await startServer()]
-  const plugins = { 'upstream-auth': { oauth: { ...clientAt(issuer), timeoutMs: 60_000 } } }
+  const plugins = { 'upstream-auth': { oauth: { ...clientAt(issuer), timeout: '1m' } } }
   // The connections overflow the target's backlog, and the kernel retries them only after seconds.
-  const upstream = { ...targets(target.url), timeouts: { connectMs: 60_000 } }
+  const upstream = { ...targets(target.url), timeouts: { connect: '1m' } }
   const send = await start([secret('client', 's'), api('shop', '/', upstream, { plugins })])
   expect(await send('/', 1_000)).toEqual(new Set(['200']))
   expect(issuer.seen).toHaveLength(1)

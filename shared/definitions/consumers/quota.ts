@@ -9,6 +9,7 @@ import {
 import { accessRulesSchema } from './access-rule.ts'
 import { COUNTED_FIELDS, findAmountIssue } from './counted.ts'
 import { byLabelSchema, nameSchema } from '../common.ts'
+import { durationSchema } from '../duration-schema.ts'
 
 const QUOTA_ALERTS_MAX = 16
 
@@ -38,10 +39,7 @@ const quotaSchema = z
       .max(840)
       .optional()
       .describe('The time zone of the calendar, in minutes east of UTC. Default 0.'),
-    everyMs: z
-      .int()
-      .min(QUOTA_PERIOD_MS_MIN)
-      .max(QUOTA_PERIOD_MS_MAX)
+    every: durationSchema(QUOTA_PERIOD_MS_MIN, QUOTA_PERIOD_MS_MAX)
       .optional()
       .describe('Instead of `period`: a period of this length begins with the first use.'),
     by: z
@@ -76,9 +74,9 @@ const quotaSchema = z
     const message = findAmountIssue(limit, count)
     if (message !== null) context.addIssue({ code: 'custom', path: ['limit'], message })
   })
-  .refine(({ period, everyMs }) => (period === undefined) !== (everyMs === undefined), {
+  .refine(({ period, every }) => (period === undefined) !== (every === undefined), {
     path: ['period'],
-    message: 'or `everyMs` is required, but not both',
+    message: 'or `every` is required, but not both',
   })
   .refine(
     ({ utcOffsetMinutes, period }) => utcOffsetMinutes === undefined || period !== undefined,

@@ -12,6 +12,7 @@ import { accessRulesSchema } from './access-rule.ts'
 import { COUNTED_FIELDS, findAmountIssue } from './counted.ts'
 import { byLabelSchema, labelsSchema, nameSchema, networksSchema, roleSchema } from '../common.ts'
 import { headerNameSchema } from '../key-source.ts'
+import { durationSchema } from '../duration-schema.ts'
 
 /** Highest cost of one request for a rate limit. @limit Consumers and rate limits */
 const LIMIT_COST_MAX = 1_000_000
@@ -59,7 +60,7 @@ const exemptSchema = z.strictObject({
 /** Fields that only matter for counting. `unlimited` allows none of them. */
 const COUNTED = [
   'limit',
-  'windowMs',
+  'window',
   'algorithm',
   'burst',
   'by',
@@ -88,17 +89,12 @@ const rateLimitSchema = z
       .literal(true)
       .optional()
       .describe('Instead of `limit`: removes the limit with this name.'),
-    windowMs: z
-      .int()
-      .min(1)
-      .max(LIMIT_WINDOW_MS_MAX)
-      .optional()
-      .describe('The length of the window.'),
+    window: durationSchema(1, LIMIT_WINDOW_MS_MAX).optional().describe('The length of the window.'),
     algorithm: z
       .enum(LIMIT_ALGORITHMS)
       .optional()
       .describe(
-        'sliding-window (default): counts the last `windowMs`. fixed-window: starts at 0 in each window. token-bucket: ' +
+        'sliding-window (default): counts the last `window`. fixed-window: starts at 0 in each window. token-bucket: ' +
           '`limit` tokens are refilled in each window, and up to `burst` can be saved. concurrency: counts requests at a ' +
           'time, without a window.',
       ),
@@ -165,7 +161,7 @@ const rateLimitSchema = z
     }
     if (limit.limit === undefined) report('limit', 'is required, unless `unlimited` is set')
     const isConcurrency = limit.algorithm === 'concurrency'
-    if (limit.windowMs === undefined && !isConcurrency) report('windowMs', 'is required')
+    if (limit.window === undefined && !isConcurrency) report('window', 'is required')
     if (limit.burst !== undefined && limit.algorithm !== 'token-bucket') {
       report('burst', 'applies only to algorithm token-bucket')
     }
@@ -177,7 +173,7 @@ const rateLimitSchema = z
       report('cost', `does not apply to ${limit.count}`)
     if (!isConcurrency) return
     if (countsCharges(limit)) report('count', 'must be requests for algorithm concurrency')
-    if (limit.windowMs !== undefined) report('windowMs', 'does not apply to algorithm concurrency')
+    if (limit.window !== undefined) report('window', 'does not apply to algorithm concurrency')
     if (limit.cost !== undefined) report('cost', 'does not apply to algorithm concurrency')
   })
 

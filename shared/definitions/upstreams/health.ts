@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { HOST_CHARS_MAX, PATH_CHARS_MAX, TIMEOUT_MS_MAX } from '../../limits.ts'
-import { millisecondsSchema } from '../common.ts'
+import { durationSchema, timeoutSchema } from '../duration-schema.ts'
 
 const CHECK_INTERVAL_MS_MIN = 50
 const CHECK_STATUSES_MAX = 32
@@ -46,15 +46,12 @@ const activeSchema = z
       .optional()
       .describe('The service name of a grpc check. Default: the whole server.'),
     port: z.int().min(1).max(65_535).optional().describe('Default: the port of the target.'),
-    intervalMs: z
-      .int()
-      .min(CHECK_INTERVAL_MS_MIN)
-      .max(TIMEOUT_MS_MAX)
+    interval: durationSchema(CHECK_INTERVAL_MS_MIN, TIMEOUT_MS_MAX)
       .optional()
       .describe(
-        'The time between two checks of a target. Each worker runs its own checks. Default 10000.',
+        'The time between two checks of a target. Each worker runs its own checks. Default 10s.',
       ),
-    timeoutMs: millisecondsSchema.optional().describe('The timeout of one check. Default 2000.'),
+    timeout: timeoutSchema.optional().describe('The timeout of one check. Default 2s.'),
     unhealthyAfter: z
       .int()
       .min(1)
@@ -94,14 +91,14 @@ const passiveSchema = z.strictObject({
     .describe(
       'Eject a target after this many failures in a row: no response, a malformed one, or 5xx or its equivalent, such as the gRPC status UNAVAILABLE. Default 5.',
     ),
-  ejectMs: millisecondsSchema
+  ejectionTime: timeoutSchema
     .optional()
     .describe(
-      'How long the target is ejected. The time doubles with each further ejection. Default 30000.',
+      'How long the target is ejected. The time doubles with each further ejection. Default 30s.',
     ),
-  ejectMsMax: millisecondsSchema
+  ejectionTimeMax: timeoutSchema
     .optional()
-    .describe('The maximum ejection time. Default 300000, or ejectMs if that is more.'),
+    .describe('The maximum ejection time. Default 5m, or `ejectionTime` if that is more.'),
   ejectPercentMax: z
     .int()
     .min(1)
@@ -131,7 +128,7 @@ export const healthSchema = z.strictObject({
       'If a smaller share of the targets than this is healthy, all of them get requests, because the checks are ' +
         'probably wrong. 0: never; requests then get 503 UPSTREAM_UNHEALTHY if no target is healthy. Default 10.',
     ),
-  slowStartMs: millisecondsSchema
+  slowStart: timeoutSchema
     .optional()
     .describe(
       'A new or recovered target gets its full share of requests only after this time. Default: immediately.',

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { RETRIES_MAX, TIMEOUT_MS_MAX } from '../../limits.ts'
-import { millisecondsSchema } from '../common.ts'
+import { durationSchema, timeoutSchema } from '../duration-schema.ts'
 
 const RETRY_STATUSES_MAX = 32
 const RETRIES_PER_SECOND_MAX = 100_000
@@ -9,12 +9,12 @@ const BREAKER_WINDOW_MS_MIN = 100
 const BREAKER_PROBES_MAX = 100
 
 const backoffSchema = z.strictObject({
-  baseMs: millisecondsSchema.describe(
+  base: timeoutSchema.describe(
     'The longest wait before the first retry, chosen at random. It doubles with each retry.',
   ),
-  maxMs: millisecondsSchema
+  max: timeoutSchema
     .optional()
-    .describe('The longest wait before any retry. Default ten times baseMs.'),
+    .describe('The longest wait before any retry. Default ten times `base`.'),
 })
 
 const budgetSchema = z.strictObject({
@@ -42,10 +42,10 @@ export const retriesSchema = z.strictObject({
     .max(RETRY_STATUSES_MAX)
     .optional()
     .describe('Also retry after these status codes, if the method is idempotent. Default none.'),
-  perTryMs: millisecondsSchema
+  perTryTimeout: timeoutSchema
     .optional()
     .describe(
-      'Retry if an attempt has no response after this time. Not once a body was sent. Default: firstByteMs ends an ' +
+      'Retry if an attempt has no response after this time. Not once a body was sent. Default: `timeouts.firstByte` ends an ' +
         'attempt, without a retry.',
     ),
   backoff: backoffSchema.optional().describe('Wait before retries. Omitted: retry immediately.'),
@@ -72,19 +72,16 @@ export const breakerSchema = z.strictObject({
     .max(BREAKER_REQUESTS_MAX)
     .optional()
     .describe('The breaker stays closed with fewer requests than this in the window. Default 20.'),
-  windowMs: z
-    .int()
-    .min(BREAKER_WINDOW_MS_MIN)
-    .max(TIMEOUT_MS_MAX)
+  window: durationSchema(BREAKER_WINDOW_MS_MIN, TIMEOUT_MS_MAX)
     .optional()
-    .describe('The length of the window. Default 10000.'),
-  openMs: millisecondsSchema
+    .describe('The length of the window. Default 10s.'),
+  openTime: timeoutSchema
     .optional()
-    .describe('How long the breaker stays open. Requests get 503 UPSTREAM_OPEN. Default 5000.'),
-  openMsMax: millisecondsSchema
+    .describe('How long the breaker stays open. Requests get 503 UPSTREAM_OPEN. Default 5s.'),
+  openTimeMax: timeoutSchema
     .optional()
     .describe(
-      'Each failed probe doubles openMs, up to this. Default 60000, or openMs if that is more.',
+      'Each failed probe doubles `openTime`, up to this. Default 1m, or `openTime` if that is more.',
     ),
   probes: z
     .int()

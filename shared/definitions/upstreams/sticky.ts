@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { PATH_CHARS_MAX } from '../../limits.ts'
 import { cookieNameSchema, headerNameSchema } from '../key-source.ts'
+import { secondsSchema } from '../duration-schema.ts'
 
 /** The longest life of a sticky cookie. */
 export const STICKY_SECONDS_MAX = 31_536_000
@@ -17,10 +18,7 @@ export const stickySchema = z
           .regex(/^\/[!-:<-~]*$/, 'must begin with "/", without spaces and ";"')
           .optional()
           .describe('Default /.'),
-        seconds: z
-          .int()
-          .min(1)
-          .max(STICKY_SECONDS_MAX)
+        lifetime: secondsSchema(1, STICKY_SECONDS_MAX)
           .optional()
           .describe('How long the client keeps the cookie. Default: until the browser closes.'),
         sameSite: z

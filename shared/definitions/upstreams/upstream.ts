@@ -10,7 +10,7 @@ import {
   TARGET_WEIGHT_MAX,
   URL_CHARS_MAX,
 } from '../../limits.ts'
-import { millisecondsSchema, nameSchema, NAME_PATTERN } from '../common.ts'
+import { nameSchema, NAME_PATTERN } from '../common.ts'
 import { discoverSchema } from './discovery.ts'
 import { healthSchema } from './health.ts'
 import { keySourceSchema } from '../key-source.ts'
@@ -19,6 +19,7 @@ import { stickySchema } from './sticky.ts'
 import { upstreamTlsSchema } from './upstream-tls.ts'
 import type { ProtocolName } from '../../registry.ts'
 import { getOwnMember } from '../../text/json.ts'
+import { timeoutSchema } from '../duration-schema.ts'
 
 /** The options that select the plugin for a protocol. */
 const PROTOCOL_OPTIONS = Object.fromEntries(
@@ -73,18 +74,18 @@ const targetSchema = z
   .describe('One address of an upstream.')
 
 const timeoutsSchema = z.strictObject({
-  connectMs: millisecondsSchema.optional().describe('The connection timeout. Default 3000.'),
-  firstByteMs: millisecondsSchema
+  connect: timeoutSchema.optional().describe('The connection timeout. Default 3s.'),
+  firstByte: timeoutSchema
     .optional()
     .describe(
-      'The timeout for the head of the response. Default 30000, or the deadline of a gRPC call if that is longer.',
+      'The timeout for the head of the response. Default 30s, or the deadline of a gRPC call if that is longer.',
     ),
-  idleMs: millisecondsSchema
+  idle: timeoutSchema
     .optional()
     .describe(
-      'The longest pause within a body. Default 60000, or the deadline of a gRPC call if that is longer.',
+      'The longest pause within a body. Default 1m, or the deadline of a gRPC call if that is longer.',
     ),
-  requestMs: millisecondsSchema
+  request: timeoutSchema
     .optional()
     .describe('The timeout for the response, including all retries. Default: no limit.'),
 })
@@ -96,15 +97,15 @@ const keepAliveSchema = z.strictObject({
     .max(CONNECTIONS_PER_TARGET_MAX)
     .optional()
     .describe('The maximum number of connections from one worker to one target. Default 256.'),
-  idleMs: millisecondsSchema
+  idleTimeout: timeoutSchema
     .optional()
     .describe(
-      'How long an unused connection is kept, unless the target is known to close it earlier. Default 60000.',
+      'How long an unused connection is kept, unless the target is known to close it earlier. Default 1m.',
     ),
-  maxAgeMs: millisecondsSchema
+  maxAge: timeoutSchema
     .optional()
     .describe(
-      'The maximum age of a connection, so that DNS changes take effect. Requests in flight complete first. Default 300000.',
+      'The maximum age of a connection, so that DNS changes take effect. Requests in flight complete first. Default 5m.',
     ),
 })
 

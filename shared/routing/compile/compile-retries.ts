@@ -1,5 +1,6 @@
 import type { BreakerSpec, RetriesSpec } from '../../definitions/upstreams/retries.ts'
 import type { BreakerOptions, CompiledRetry } from '../types.ts'
+import { toMilliseconds } from '../../text/duration.ts'
 
 const RETRIES_PER_SECOND_DEFAULT = 10
 const BREAKER_FAILURE_PERCENT_DEFAULT = 50
@@ -24,9 +25,9 @@ export function compileRetry(retries: RetriesSpec | undefined): CompiledRetry {
   const { budget, backoff } = retries ?? {}
   return {
     statuses: retries?.statuses ?? PLAIN.statuses,
-    perTryMs: retries?.perTryMs ?? 0,
-    backoffMs: backoff?.baseMs ?? 0,
-    backoffMsMax: backoff?.maxMs ?? 10 * (backoff?.baseMs ?? 0),
+    perTryMs: toMilliseconds(retries?.perTryTimeout) ?? 0,
+    backoffMs: toMilliseconds(backoff?.base) ?? 0,
+    backoffMsMax: toMilliseconds(backoff?.max) ?? 10 * (toMilliseconds(backoff?.base) ?? 0),
     budget:
       budget === undefined
         ? null
@@ -37,13 +38,16 @@ export function compileRetry(retries: RetriesSpec | undefined): CompiledRetry {
 /** Returns the options of a circuit breaker with their defaults, or null for an upstream without one. */
 export function compileBreaker(spec: BreakerSpec | undefined): BreakerOptions | null {
   if (spec === undefined) return null
-  const openMs = spec.openMs ?? BREAKER_OPEN_MS_DEFAULT
+  const openMs = toMilliseconds(spec.openTime) ?? BREAKER_OPEN_MS_DEFAULT
   return {
     failurePercent: spec.failurePercent ?? BREAKER_FAILURE_PERCENT_DEFAULT,
     requestsMin: spec.requestsMin ?? BREAKER_REQUESTS_DEFAULT,
-    windowMs: spec.windowMs ?? BREAKER_WINDOW_MS_DEFAULT,
+    windowMs: toMilliseconds(spec.window) ?? BREAKER_WINDOW_MS_DEFAULT,
     openMs,
-    openMsMax: Math.max(openMs, spec.openMsMax ?? BREAKER_LONGEST_OPEN_MS_DEFAULT),
+    openMsMax: Math.max(
+      openMs,
+      toMilliseconds(spec.openTimeMax) ?? BREAKER_LONGEST_OPEN_MS_DEFAULT,
+    ),
     probes: spec.probes ?? BREAKER_PROBES_DEFAULT,
   }
 }

@@ -12,6 +12,7 @@ import { conditionMark } from '../../definitions/route-name.ts'
 import { compileRegex } from './regex.ts'
 import { encodeRequestTarget, withoutTrailingSlash } from './rewrite.ts'
 import { parseTemplate } from './template.ts'
+import { toMilliseconds } from '../../text/duration.ts'
 
 /** Distinct settings that routes of an API share in memory. */
 const SHARED_TRAITS_MAX = 256
@@ -109,7 +110,14 @@ function compileTraits(
     methods: compileMethods(spec),
     headers: withVersion(headers, version, 'header'),
     query: withVersion(query, version, 'query'),
-    timeouts: spec.timeouts ?? null,
+    timeouts:
+      spec.timeouts === undefined
+        ? null
+        : {
+            requestMs: toMilliseconds(spec.timeouts.request),
+            firstByteMs: toMilliseconds(spec.timeouts.firstByte),
+            idleMs: toMilliseconds(spec.timeouts.idle),
+          },
     bodyBytesMax: spec.bodyBytesMax ?? null,
     split,
     mirrors: spec.mirror === undefined ? null : compileMirrors(spec.mirror, keys),

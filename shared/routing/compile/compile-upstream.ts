@@ -20,6 +20,7 @@ import type { HealthSpec } from '../../definitions/upstreams/health.ts'
 import { hostNamed } from '../../definitions/upstreams/host-header.ts'
 import { compileDiscovery } from './compile-discovery.ts'
 import { compileBreaker, compileRetry } from './compile-retries.ts'
+import { toMilliseconds, toSeconds } from '../../text/duration.ts'
 
 /** Default size limit of a target's response head. A larger head results in 502. @limit Upstreams */
 const RESPONSE_HEAD_BYTES_MAX = 256 * 1024
@@ -53,18 +54,19 @@ export function compileUpstream(key: string, given: UpstreamSpec): CompiledUpstr
       spec.api === undefined ? (spec.targets ?? []).map(compileTarget) : [apiTarget(spec.api)],
     discovery: compileDiscovery(spec.discover),
     protocol: spec.protocol ?? 'http1',
-    connectMs: spec.timeouts?.connectMs ?? CONNECT_MS_DEFAULT,
-    firstByteMs: spec.timeouts?.firstByteMs ?? defaults?.firstByteMs ?? FIRST_BYTE_MS_DEFAULT,
-    idleMs: spec.timeouts?.idleMs ?? UPSTREAM_IDLE_MS_DEFAULT,
-    requestMs: spec.timeouts?.requestMs ?? 0,
+    connectMs: toMilliseconds(spec.timeouts?.connect) ?? CONNECT_MS_DEFAULT,
+    firstByteMs:
+      toMilliseconds(spec.timeouts?.firstByte) ?? defaults?.firstByteMs ?? FIRST_BYTE_MS_DEFAULT,
+    idleMs: toMilliseconds(spec.timeouts?.idle) ?? UPSTREAM_IDLE_MS_DEFAULT,
+    requestMs: toMilliseconds(spec.timeouts?.request) ?? 0,
     // An internal API retries its own targets.
     retries:
       spec.api === undefined
         ? (spec.retries?.attempts ?? defaults?.retries.attempts ?? defaultRetries(spec))
         : 0,
     connectionsMax: spec.keepAlive?.connectionsMax ?? CONNECTIONS_PER_TARGET_DEFAULT,
-    keepAliveMs: spec.keepAlive?.idleMs ?? KEEP_ALIVE_MS_DEFAULT,
-    connectionAgeMs: spec.keepAlive?.maxAgeMs ?? CONNECTION_AGE_MS_DEFAULT,
+    keepAliveMs: toMilliseconds(spec.keepAlive?.idleTimeout) ?? KEEP_ALIVE_MS_DEFAULT,
+    connectionAgeMs: toMilliseconds(spec.keepAlive?.maxAge) ?? CONNECTION_AGE_MS_DEFAULT,
     hostHeader: spec.hostHeader ?? defaults?.hostHeader ?? 'client',
     redirects: spec.redirects ?? 'translate',
     cookieFlags: compileCookieFlags(spec),
@@ -194,8 +196,8 @@ function compilePlainTarget(
 function compileSticky(spec: StickySpec | undefined): StickyOptions | null {
   if (spec?.header !== undefined) return { type: 'header', name: spec.header }
   if (spec?.cookie === undefined) return null
-  const { name, path = '/', sameSite = 'lax', seconds } = spec.cookie
-  const age = seconds === undefined ? '' : `; Max-Age=${seconds}`
+  const { name, path = '/', sameSite = 'lax', lifetime } = spec.cookie
+  const age = lifetime === undefined ? '' : `; Max-Age=${toSeconds(lifetime)}`
   // Browsers reject SameSite=None without Secure.
   const secure = sameSite === 'none' ? '; Secure' : ''
   return {
@@ -249,7 +251,7 @@ export function compileHealth(
     active: spec.active === undefined ? null : compileActive(spec.active, upstream),
     passive: spec.passive === undefined ? null : compilePassive(spec.passive),
     panicPercent: spec.panicPercent ?? PANIC_PERCENT_DEFAULT,
-    slowStartMs: spec.slowStartMs ?? 0,
+    slowStartMs: toMilliseconds(spec.slowStart) ?? 0,
   }
 }
 
@@ -267,19 +269,19 @@ function compileActive(
     tls: tls ?? null,
     protocol: protocol ?? 'http1',
     proxyProtocol: proxyProtocol ?? 'none',
-    intervalMs: spec.intervalMs ?? CHECK_INTERVAL_MS_DEFAULT,
-    timeoutMs: spec.timeoutMs ?? CHECK_TIMEOUT_MS_DEFAULT,
+    intervalMs: toMilliseconds(spec.interval) ?? CHECK_INTERVAL_MS_DEFAULT,
+    timeoutMs: toMilliseconds(spec.timeout) ?? CHECK_TIMEOUT_MS_DEFAULT,
     unhealthyAfter: spec.unhealthyAfter ?? UNHEALTHY_AFTER_DEFAULT,
     healthyAfter: spec.healthyAfter ?? HEALTHY_AFTER_DEFAULT,
   }
 }
 
 function compilePassive(spec: NonNullable<HealthSpec['passive']>): PassiveJudgement {
-  const ejectMs = spec.ejectMs ?? EJECT_MS_DEFAULT
+  const ejectMs = toMilliseconds(spec.ejectionTime) ?? EJECT_MS_DEFAULT
   return {
     failuresInRow: spec.failuresInRow ?? FAILURES_IN_ROW_DEFAULT,
     ejectMs,
-    ejectMsMax: Math.max(ejectMs, spec.ejectMsMax ?? EJECT_LONGEST_MS_DEFAULT),
+    ejectMsMax: Math.max(ejectMs, toMilliseconds(spec.ejectionTimeMax) ?? EJECT_LONGEST_MS_DEFAULT),
     ejectPercentMax: spec.ejectPercentMax ?? EJECT_PERCENT_DEFAULT,
   }
 }

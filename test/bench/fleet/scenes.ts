@@ -113,7 +113,7 @@ async function quotas(
       return { consumer: `c${at}`, quota: 'calls', used: amount, startMs: null, periodMs: 3.6e6 }
     })
   // Nodes accept usage only for the quotas that a group has.
-  const spec = { quotas: [{ name: 'calls', limit: 1e9, everyMs: 3.6e6 }] }
+  const spec = { quotas: [{ name: 'calls', limit: 1e9, every: '1h' }] }
   const consumers = textsOf(0).map(({ consumer }) => ({ kind: 'Consumer', name: consumer, spec }))
   const served = { groups: ['*'], routes: [{ path: '/metered' }], upstream: 'http://127.0.0.1:9' }
   const api = { kind: 'Api', name: 'metered', spec: { ...served, plugins: { 'key-auth': {} } } }

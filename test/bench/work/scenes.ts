@@ -56,7 +56,7 @@ const ENCODE = 'ngx.req.set_body_data(require("cjson").encode(order))'
 /** The APIs by name, which is also the first segment of their paths, with the directives that do the same in nginx. */
 export function apisOf(publicKey: string): Readonly<Record<string, readonly [PluginSet, string]>> {
   const lua = (code: string): string => `access_by_lua_block { ${code} }`
-  const limits = [{ name: 'user', limit: 1_000_000, windowMs: 60_000, by: { claim: 'sub' } }]
+  const limits = [{ name: 'user', limit: 1_000_000, window: '1m', by: { claim: 'sub' } }]
   const guarded = { jwt: { keys: [{ pem: publicKey }] }, 'rate-limit': { limits } }
   return {
     plain: [{}, ''],

@@ -53,7 +53,7 @@ const OF_A = [
   { kind: 'Consumer', name: 'shop-till', labels: A, spec: { plans: ['payroll-plan'] } },
 ]
 const LIMITED = {
-  'test-limit': { limits: [{ name: 'payroll-limit', limit: 5, windowMs: 1000 }] },
+  'test-limit': { limits: [{ name: 'payroll-limit', limit: 5, window: '1s' }] },
 }
 const OF_B = [
   { kind: 'Upstream', name: 'payroll-pool', labels: B, spec: UPSTREAM },

@@ -9,7 +9,7 @@ import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import { mergeEntitlements } from '#shared/callers/entitlements.ts'
 import { HeldLimits } from '#control-plane/fleet/held-limits.ts'
 
-const MINUTE = { name: 'minute', limit: 60, windowMs: 60_000 }
+const MINUTE = { name: 'minute', limit: 60, window: '1m' }
 const KNOWN = { 'test-key': {} }
 
 type Around = {

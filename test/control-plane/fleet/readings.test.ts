@@ -7,7 +7,7 @@ import { linkedExchanges } from './linked-exchanges.ts'
 
 test('silent gateways are awaited until the timeout, with a bounded number of requests', async () => {
   const counter = {
-    limit: { name: 'minute', limit: 5, windowMs: 60_000 },
+    limit: { name: 'minute', limit: 5, window: '1m' },
     bucket: '*',
     key: ['ada'],
     groups: ['default'],

@@ -210,7 +210,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
       await writeFile(join(machine.root, 'root/service.cjs'), service)
       await machine.type(`
       mkdir end; cp /usr/lib/raftway/bin/node .; systemd-run --quiet /root/node /root/service.cjs
-      echo '{"kind":"Api","name":"a","spec":{"routes":[{"path":"/"}],"upstream":{"targets":[{"url":"http://127.0.0.1:3000"}],"timeouts":{"idleMs":600000}}}}' > /srv/api.yaml
+      echo '{"kind":"Api","name":"a","spec":{"routes":[{"path":"/"}],"upstream":{"targets":[{"url":"http://127.0.0.1:3000"}],"timeouts":{"idle":"10m"}}}}' > /srv/api.yaml
       printf '%s\\n' 'definitions: /srv/api.yaml' 'http: 0.0.0.0:80' 'drain: 10m' >> /etc/raftway/gateway.yaml
       systemctl start raftway-gateway
       curl -sf --retry 30 http://127.0.0.1/`)

@@ -51,7 +51,7 @@ test.each([
   expect(readCountsResponse(answer)).toBeNull()
 })
 
-const COUNTER = { limit: { name: 'calls', limit: 5, windowMs: 1_000 }, bucket: '*', key: ['ada'] }
+const COUNTER = { limit: { name: 'calls', limit: 5, window: '1s' }, bucket: '*', key: ['ada'] }
 const QUESTION = { type: 'read-counters', ask: 'a', counters: [COUNTER] }
 
 test('a counter query is accepted, unless this release does not support its counters', () => {
@@ -59,7 +59,7 @@ test('a counter query is accepted, unless this release does not support its coun
   for (const limit of [
     { algorithm: 'later' },
     { scope: 'planet' },
-    { windowMs: 0 },
+    { window: '0s' },
     { limit: '5' },
   ]) {
     const counters = [COUNTER, { ...COUNTER, limit: { ...COUNTER.limit, ...limit } }]

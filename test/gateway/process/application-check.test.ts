@@ -70,7 +70,7 @@ test('an HTTP check follows the status of the application, and runs only on dema
 })
 
 test('the gateway is not ready while its active health checks hold the application down', async () => {
-  const active = { path: '/healthz', intervalMs: 100, timeoutMs: 100, unhealthyAfter: 1 }
+  const active = { path: '/healthz', interval: '100ms', timeout: '100ms', unhealthyAfter: 1 }
   const sidecar = await aSidecar('tcp://localhost:PORT', { health: { active } })
   await expect.poll(() => sidecar.status('/targets')).toContain('"state":"down"')
   let status = 503

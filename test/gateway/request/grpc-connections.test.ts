@@ -79,7 +79,7 @@ test('cancelled calls end no other stream: of the client, between gateways, or a
 test('timeouts at a quiet target cause one PING for each connection, and end no other stream', async () => {
   const target = await echoTarget()
   const gateway = await gatewayTo(target.url)
-  const routes = [{ path: '/chat' }, { path: '/', timeouts: { firstByteMs: 50 } }]
+  const routes = [{ path: '/chat' }, { path: '/', timeouts: { firstByte: '50ms' } }]
   gateway.adopt(api('a', '/', { ...targets(target.url), protocol: 'http2' }, { routes }))
   const session = await clientOf(gateway)
   const endChat = await openChat(session)
@@ -126,7 +126,7 @@ test.each([
   ['no deadline', {}, null, [30_000, 60_000]],
   ['a short deadline', {}, 100, [30_000, 60_000]],
   ['a long deadline', {}, 120_000, [121_000, 121_000]],
-  ['timeouts of the upstream', { firstByteMs: 30_000, idleMs: 5 }, 120_000, [30_000, 5]],
+  ['timeouts of the upstream', { firstByte: '30s', idle: '5ms' }, 120_000, [30_000, 5]],
 ])('a deadline replaces only default timeouts: %s', (_what, timeouts, callMs, expected) => {
   const upstream = compileUpstream('Upstream/a', { ...targets('http://a'), timeouts })
   const { firstByteMs, idleMs } = callTimeouts(upstream, callMs)

@@ -65,7 +65,7 @@ describe('grpc-go', needs('grpc-interop-client', 'grpc-interop-server'), () => {
   })
 
   /** A client of a gateway whose route to the slow method has these timeouts. */
-  async function clientWith(timeouts: { readonly firstByteMs?: number }) {
+  async function clientWith(timeouts: { readonly firstByte?: string }) {
     const routes = [{ path: '/' }, { path: SLOW[':path'], timeouts }]
     const own = await startOneWorker(api('a', '/', upstream, { routes }))
     const session = await connectHttp2(own.url)
@@ -77,7 +77,7 @@ describe('grpc-go', needs('grpc-interop-client', 'grpc-interop-server'), () => {
   }
 
   test('timeouts at a quiet server end no other stream', async () => {
-    const session = await clientWith({ firstByteMs: 100 })
+    const session = await clientWith({ firstByte: '100ms' })
     const stream = session.request(DUPLEX)
     const response = responseOf(stream)
     stream.write(after(0))
@@ -97,7 +97,7 @@ describe('grpc-go', needs('grpc-interop-client', 'grpc-interop-server'), () => {
     expect(new Set(responses.map(({ headers }) => headers['grpc-status']))).toEqual(new Set(['4']))
   })
 
-  test('a call outlasts the default of firstByteMs if its deadline allows', async () => {
+  test('a call outlasts the default of firstByte if its deadline allows', async () => {
     const call = { ...SLOW, 'grpc-timeout': '90S' }
     const { trailers } = await fetchHttp2(await clientWith({}), call, AFTER_33_S)
     expect(trailers['grpc-status']).toBe('0')

@@ -208,7 +208,7 @@ test('a call to a silent target gets DEADLINE_EXCEEDED, which clients do not rep
   const upstream = {
     targets: [{ url: target.url }],
     protocol: 'http2' as const,
-    timeouts: { firstByteMs: 50 },
+    timeouts: { firstByte: '50ms' },
   }
   const gateway = await startOneWorker(api('a', '/test.Echo/', upstream))
   closing.push(() => gateway.stop())

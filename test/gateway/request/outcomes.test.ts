@@ -174,7 +174,7 @@ test('a client that disconnects has cancelled its request', async () => {
   expect(await recordsAfter(1, { ...rig, call }, worker)).toMatchObject([{ outcome: 'cancelled' }])
 })
 
-describe('a pause of more than idleMs', () => {
+describe('a pause of more than the idle timeout', () => {
   const quiet = (type: string): Rig => ({
     ...httpRig((response) => response.writeHead(200, { 'content-type': type }).write(':\n\n')),
     call: ({ url }) =>
@@ -192,7 +192,7 @@ describe('a pause of more than idleMs', () => {
     ['does not count in an event stream', quiet('text/event-stream'), 'UPSTREAM_TIMEOUT'],
     ['does not count in a gRPC stream', quietCall, 'UPSTREAM_TIMEOUT'],
   ])('%s', async (_name, rig, code) => {
-    const options = { timeouts: { idleMs: 50 }, breaker: { requestsMin: 3 } }
+    const options = { timeouts: { idle: '50ms' }, breaker: { requestsMin: 3 } }
     const worker = await gatewayTo(rig, [await rig.start('case')], options)
     expect((await recordsAfter(4, rig, worker)).at(-1)?.code).toBe(code)
   })

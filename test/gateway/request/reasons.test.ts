@@ -82,7 +82,7 @@ test('a success has no reason, and a malformed request has one', async () => {
 
 test.each<[PluginSet, string, RegExp]>([
   [
-    { 'test-limit': { limits: [{ name: 'minute', limit: 1, windowMs: 60_000, cost: 2 }] } },
+    { 'test-limit': { limits: [{ name: 'minute', limit: 1, window: '1m', cost: 2 }] } },
     'X-A: b',
     /"minute" of 1 per 60 s/,
   ],

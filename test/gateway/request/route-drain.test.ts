@@ -64,7 +64,7 @@ test('an event stream survives changes of other definitions and of its own API',
     kind: 'Api',
     name: 'a',
     spec: {
-      routes: [{ path: '/new' }, { path: '/events', timeouts: { idleMs: 60_000 } }],
+      routes: [{ path: '/new' }, { path: '/events', timeouts: { idle: '1m' } }],
       upstream: 'events',
     },
   })

@@ -198,7 +198,7 @@ export class Model {
         ...(isBuffered && { 'test-guard': { bytesMax: 100 } }),
         ...(limit !== null && {
           'test-limit': {
-            limits: [{ name: limit, limit: 1, burst: LIMIT, windowMs: 86_400_000, ...counts }],
+            limits: [{ name: limit, limit: 1, burst: LIMIT, window: '1d', ...counts }],
           },
         }),
       },
@@ -207,11 +207,11 @@ export class Model {
 
   #upstreamSpec({ id, targets, isChecked, idleMs }: Upstream): UpstreamSpec {
     // No check is due during a test, so the gateway has only the first result.
-    const active = { path: `/check/${id}`, intervalMs: 600_000, timeoutMs: 60_000 }
+    const active = { path: `/check/${id}`, interval: '10m', timeout: '1m' }
     return {
       targets: targets.map((target) => ({ url: this.#servers.urls[target] ?? '' })),
       hostHeader: id,
-      timeouts: { idleMs, firstByteMs: 600_000 },
+      timeouts: { idle: `${idleMs}ms`, firstByte: '10m' },
       retries: { attempts: 1, statuses: [503] },
       ...(isChecked && { health: { active: { ...active, unhealthyAfter: 1 } } }),
     }

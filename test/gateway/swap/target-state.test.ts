@@ -9,7 +9,7 @@ import { api, targets } from '../support/definitions.ts'
 import { startOneWorker, type OneWorker } from '../support/one-worker.ts'
 import { startTarget } from '../support/target.ts'
 
-const ACTIVE = { path: '/check', intervalMs: 600_000, timeoutMs: 600_000 }
+const ACTIVE = { path: '/check', interval: '10m', timeout: '10m' }
 
 /** A target that responds with its name. `checks` are those that it has received. Without `checkStatus`, they wait for the test. */
 async function target(name: string, { status = 200, checkStatus = 0 } = {}) {
@@ -80,7 +80,7 @@ test('a check under way outlives edits, and a shorter interval applies at once',
   check.writeHead(500).end()
   await expect.poll(() => states(gateway)).toBe('down,up')
   expect(a.checks).toHaveLength(1)
-  const health = { active: { ...active, intervalMs: 50 } }
+  const health = { active: { ...active, interval: '50ms' } }
   gateway.adopt(api('x', '/', { ...targets(a.url, b.url), health }))
   expect(states(gateway)).toBe('down,up')
   ;(await until(() => a.checks[1])).end()
@@ -90,10 +90,10 @@ test('a check under way outlives edits, and a shorter interval applies at once',
 test('an ejection survives other edits, and ends with the passive check', async () => {
   const [a, b] = [await target('a'), await target('b', { status: 500 })]
   const both = targets(a.url, b.url)
-  const health = { passive: { failuresInRow: 1, ejectMs: 600_000 } }
+  const health = { passive: { failuresInRow: 1, ejectionTime: '10m' } }
   const gateway = await start({ ...both, health })
   await responders(gateway)
-  gateway.adopt(api('x', '/', { ...both, health, timeouts: { idleMs: 1_234 } }))
+  gateway.adopt(api('x', '/', { ...both, health, timeouts: { idle: '1s234ms' } }))
   expect(await responders(gateway)).toBe('a')
   gateway.adopt(api('x', '/', both))
   expect(await responders(gateway)).toBe('a,b')
@@ -101,10 +101,10 @@ test('an ejection survives other edits, and ends with the passive check', async 
 
 test('an open breaker stays open while a target remains, and closes with the last one', async () => {
   const [a, b] = [await target('a', { status: 500 }), await target('b')]
-  const breaker = { requestsMin: 1, openMs: 600_000 }
+  const breaker = { requestsMin: 1, openTime: '10m' }
   const gateway = await start({ ...targets(a.url), breaker })
   await fetch(gateway.url)
-  gateway.adopt(api('x', '/', { ...targets(a.url), breaker, timeouts: { idleMs: 1_234 } }))
+  gateway.adopt(api('x', '/', { ...targets(a.url), breaker, timeouts: { idle: '1s234ms' } }))
   expect(await responders(gateway)).toContain('UPSTREAM_OPEN')
   gateway.adopt(api('x', '/', { ...targets(b.url), breaker }))
   expect(await responders(gateway)).toBe('b')

@@ -41,7 +41,7 @@ test.each(['http1', 'http2'] as const)(
       api('a', '/', {
         ...targets(`http://localhost:${port}`),
         protocol,
-        keepAlive: { maxAgeMs: 200 },
+        keepAlive: { maxAge: '200ms' },
       }),
     )
     closing.push(() => gateway.stop())

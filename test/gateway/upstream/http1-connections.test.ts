@@ -297,7 +297,7 @@ test('the upstream sets the trusted CAs and the client certificate for a TLS tar
 })
 
 /** A worker with an open connection to a target that has not carried a call yet. */
-async function connectedInVain(target: Counted, keepAlive: { readonly idleMs?: number } = {}) {
+async function connectedInVain(target: Counted, keepAlive: { readonly idleTimeout?: string } = {}) {
   const upstream = { ...targets(target.url), keepAlive, retries: { attempts: 0 } }
   const gateway = await worker(api('a', '/', upstream))
   const compiled = compileUpstream('Api/a', upstream)
@@ -333,7 +333,7 @@ async function counted(answers: readonly string[]): Promise<Counted> {
 
 test('a connection that was never used is closed like any other', async () => {
   const target = await counted([])
-  await connectedInVain(target, { idleMs: 100 })
+  await connectedInVain(target, { idleTimeout: '100ms' })
   await until('its end', () => target.seen.open === 0)
   expect(target.seen.opened).toBe(1)
 })

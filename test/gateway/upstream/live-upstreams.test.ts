@@ -34,7 +34,7 @@ test('round robin continues after a change that keeps the targets', async () => 
   const gateway = await worker(api('x', '/', targets(a.url, b.url)))
   const seen = [await ask(gateway)]
   for (let i = 0; i < 5; i++) {
-    gateway.adopt(api('x', '/', { ...targets(a.url, b.url), timeouts: { idleMs: 1_000 + i } }))
+    gateway.adopt(api('x', '/', { ...targets(a.url, b.url), timeouts: { idle: `${1_000 + i}ms` } }))
     seen.push(await ask(gateway))
   }
   expect(seen).toEqual(['a', 'b', 'a', 'b', 'a', 'b'])
@@ -96,7 +96,7 @@ test('least connections counts calls in flight across a change', async () => {
   const gateway = await worker(api('x', '/', upstream))
   const underWay = ask(gateway)
   await until('the first', () => held.length === 1)
-  gateway.adopt(api('x', '/', { ...upstream, timeouts: { idleMs: 5_000 } }))
+  gateway.adopt(api('x', '/', { ...upstream, timeouts: { idle: '5s' } }))
   // One call at weight 2 against none at weight 1: the idle one wins each time.
   for (let i = 0; i < 4; i++) expect(await ask(gateway)).toBe('fast')
   held[0]?.()

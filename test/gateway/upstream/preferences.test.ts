@@ -8,7 +8,7 @@ import { Random } from '#shared/random.ts'
 import { compileHealth } from '#shared/routing/compile/compile-upstream.ts'
 import { candidate, candidates, type Named } from './candidates.ts'
 
-const HEALTH = compileHealth({ passive: { failuresInRow: 1, ejectMs: 1_000 } }, {})
+const HEALTH = compileHealth({ passive: { failuresInRow: 1, ejectionTime: '1s' } }, {})
 
 function createSelector(
   targets: readonly Named[],

@@ -93,7 +93,7 @@ test('an unrequested protocol switch is rejected', async () => {
 
 test('health checks declare the connection as the gateway’s own', async () => {
   const { url, heard } = await target()
-  const health = { active: { path: '/healthz', intervalMs: 100 } }
+  const health = { active: { path: '/healthz', interval: '100ms' } }
   await worker({ targets: [{ url }], proxyProtocol: 'v1', health })
   const [first] = await until('a check', () => (heard.size > 0 ? [...heard.values()] : null))
   expect(first?.toString()).toMatch(/^PROXY UNKNOWN\r\nGET \/healthz HTTP\/1\.1\r\n/)
@@ -108,7 +108,7 @@ test.each(['v1', 'v2'] as const)(
     const nginx = await startSecureNginx(pathOf('nginx'), pair, { needsProxyHeader: true })
     closing.push(() => nginx.close())
     const tls = { ca: authority.pem, serverName: 'pets.internal' }
-    const health = { active: { intervalMs: 100, unhealthyAfter: 1 }, panicPercent: 0 }
+    const health = { active: { interval: '100ms', unhealthyAfter: 1 }, panicPercent: 0 }
     const gateway = await worker({ targets: [{ url: nginx.url }], proxyProtocol, tls, health })
     for (const client of ['203.0.113.7', '203.0.113.8']) {
       expect(await ask(gateway, client)).toContain(`HTTP/1.1 pets.internal ${client}`)

@@ -27,7 +27,7 @@ test("some retries per second are always allowed, and a quiet time saves up one 
 })
 
 test('delays grow up to their limit, and are spread over the whole range', () => {
-  const { ...retry } = compileRetry({ attempts: 5, backoff: { baseMs: 100, maxMs: 300 } })
+  const { ...retry } = compileRetry({ attempts: 5, backoff: { base: '100ms', max: '300ms' } })
   const random = new Random(1)
   for (const [retryNumber, bound] of [
     [1, 100],

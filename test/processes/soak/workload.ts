@@ -30,7 +30,7 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   keys: {
     plugins: {
       'key-auth': {},
-      'rate-limit': { limits: [{ name: 'per-minute', limit: 1_000_000, windowMs: 60_000 }] },
+      'rate-limit': { limits: [{ name: 'per-minute', limit: 1_000_000, window: '1m' }] },
     },
     request: (at) => ({ headers: { 'x-api-key': apiKey(at % CONSUMERS) } }),
   },
@@ -39,7 +39,7 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
     request: (at) => ({ headers: { authorization: `Bearer ${signToken(at % 1_000)}` } }),
   },
   cached: {
-    plugins: { cache: { defaultSeconds: 5 } },
+    plugins: { cache: { defaultTtl: '5s' } },
     request: (at) => ({ path: `page-${at % 200}` }),
   },
   compressed: {

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
 import { mergeEntitlements } from '#shared/callers/entitlements.ts'
 
-const limit = (name: string, most: number) => ({ name, limit: most, windowMs: 1_000 })
+const limit = (name: string, most: number) => ({ name, limit: most, window: '1s' })
 
 test('the limit of the Consumer comes first, then the Plan with the highest priority, then the first by name', () => {
   const plans = new Map<string, PlanSpec>([

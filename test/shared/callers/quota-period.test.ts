@@ -35,7 +35,7 @@ test('forever has one period in every time zone', () => {
 
 test('a custom period begins with its first use', () => {
   expect(calendarStart({}, 5)).toBeNull()
-  expect(periodEnd({ everyMs: 1_000 }, 5)).toBe(1_005)
+  expect(periodEnd({ every: '1s' }, 5)).toBe(1_005)
 })
 
 test('every moment is in exactly one period, from its start up to its end', () => {

@@ -47,9 +47,9 @@ test('explicit settings of an upstream are kept', () => {
   const compiled = compileUpstream('k', {
     targets: [{ url: 'http://a' }],
     balance: 'ip-hash',
-    timeouts: { connectMs: 1, firstByteMs: 2, idleMs: 3 },
+    timeouts: { connect: '1ms', firstByte: '2ms', idle: '3ms' },
     retries: { attempts: 0 },
-    keepAlive: { connectionsMax: 5, idleMs: 6 },
+    keepAlive: { connectionsMax: 5, idleTimeout: '6ms' },
     hostHeader: 'target',
   })
   expect(compiled).toMatchObject({

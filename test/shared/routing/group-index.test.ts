@@ -134,7 +134,7 @@ test('only groups that verify signatures receive the secrets of Consumers', () =
 })
 
 test('a bucket of rate limits belongs to the groups whose routes count in it', () => {
-  const limits = [{ name: 'minute', limit: 1, windowMs: 60_000, by: 'ip', bucket: 'shared' }]
+  const limits = [{ name: 'minute', limit: 1, window: '1m', by: 'ip', bucket: 'shared' }]
   const index = indexOf([
     api('one', { groups: ['a'], plugins: { 'test-limit': { limits } } }),
     api('two', { groups: ['b'], plugins: { 'test-limit': { limits } } }),

@@ -111,7 +111,7 @@ test('an Upstream that a Stream uses cannot be deleted alone', () => {
 
 test('an inline upstream has the key of its Stream, and survives other changes to the Stream', () => {
   const table = tableOf(stream('a', 1))
-  const next = applyChanges(table, [put(stream('a', 1, { idleMs: 5 }))])
+  const next = applyChanges(table, [put(stream('a', 1, { idleTimeout: '5ms' }))])
   expect(next.ok && next.upstreamsChanged).toEqual([])
   expect(upstreamOf(table, 'Stream/a')?.targets[0]).toMatchObject({
     origin: 'tcp://127.0.0.1:9001',
@@ -154,7 +154,7 @@ test.each([
   [{ sni: [] }, 'spec.sni'],
   [{ sni: ['a.example:443'] }, 'spec.sni.0'],
   [{ proxyProtocol: 'v3' }, 'spec.proxyProtocol'],
-  [{ idleMs: 0 }, 'spec.idleMs'],
+  [{ idleTimeout: '0s' }, 'spec.idleTimeout'],
   [{ connectionsMax: 0 }, 'spec.connectionsMax'],
   [{ hosts: ['a'] }, 'spec.hosts'],
   [{ upstream: { targets: [{ url: 'tcp://a' }] } }, 'spec.upstream'],

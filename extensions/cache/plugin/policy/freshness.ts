@@ -6,7 +6,7 @@ import type { PolicyOptions, TargetResponse } from './types.ts'
 export function freshnessLifetimeMs(
   { status, get, epochMs }: TargetResponse,
   { directives, isTargeted }: { readonly directives: Directives; readonly isTargeted: boolean },
-  { defaultSeconds, statuses }: PolicyOptions,
+  { defaultTtlMs, statuses }: PolicyOptions,
 ): number | null {
   const { maxAge, noCache, sMaxage } = directives
   if (noCache) return 0
@@ -19,9 +19,7 @@ export function freshnessLifetimeMs(
     if (until === null) return 0
     return Math.max(0, until - (parseDate(get('date') ?? '') ?? epochMs))
   }
-  return (statuses ?? SUCCESSFUL).includes(status) && defaultSeconds > 0
-    ? defaultSeconds * 1_000
-    : null
+  return (statuses ?? SUCCESSFUL).includes(status) && defaultTtlMs > 0 ? defaultTtlMs : null
 }
 
 /** The successful statuses that a cache may store without explicit freshness (RFC 9110 15.1). */

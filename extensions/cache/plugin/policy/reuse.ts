@@ -38,10 +38,10 @@ export function isFor(
 /** Whether a stored response may be served because the target returned none, or 500, 502, 503 or 504 (RFC 5861 4). */
 export function mayServeOnError(
   { bornAtMs, freshMs, staleIfErrorMs }: StoredRules,
-  { staleIfErrorSeconds }: PolicyOptions,
+  { defaultStaleMs }: PolicyOptions,
   nowMs: number,
 ): boolean {
-  return nowMs - bornAtMs < freshMs + (staleIfErrorMs ?? staleIfErrorSeconds * 1_000)
+  return nowMs - bornAtMs < freshMs + (staleIfErrorMs ?? defaultStaleMs)
 }
 
 /** Whether a status counts as a failure of the target, so that a stale response may be served instead (RFC 5861 4). */

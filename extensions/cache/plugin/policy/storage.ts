@@ -111,10 +111,10 @@ function staleTimes(
 function isUseful(
   { bornAtMs, freshMs, staleIfErrorMs, staleWhileRevalidateMs }: StoredRules,
   { get, respondedAtMs }: TargetResponse,
-  { staleIfErrorSeconds }: PolicyOptions,
+  { defaultStaleMs }: PolicyOptions,
 ): boolean {
   if (get('etag') !== undefined || get('last-modified') !== undefined) return true
-  const staleMs = Math.max(staleWhileRevalidateMs, staleIfErrorMs ?? staleIfErrorSeconds * 1_000)
+  const staleMs = Math.max(staleWhileRevalidateMs, staleIfErrorMs ?? defaultStaleMs)
   return bornAtMs + freshMs + staleMs > respondedAtMs
 }
 

@@ -4,12 +4,7 @@ import type { CacheSettings } from '../settings.ts'
 /** The options of the plugin that the policy needs. */
 export type PolicyOptions = Pick<
   CacheSettings,
-  | 'defaultSeconds'
-  | 'statuses'
-  | 'isStoredType'
-  | 'isCompressedHere'
-  | 'perCaller'
-  | 'staleIfErrorSeconds'
+  'defaultTtlMs' | 'statuses' | 'isStoredType' | 'isCompressedHere' | 'perCaller' | 'defaultStaleMs'
 > & { readonly methods: readonly string[] }
 
 /** A request as the target receives it: with the fields that the gateway sets, and without those that it drops. */

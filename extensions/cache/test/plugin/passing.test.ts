@@ -9,7 +9,7 @@ const SECOND = 1_000
 const PUBLIC = { 'Cache-Control': 'public, max-age=60' }
 
 test('a hit has its age, and the limits and request id of the current client', async () => {
-  const limits = [{ name: 'few', limit: 3, windowMs: 60_000, by: 'ip' as const }]
+  const limits = [{ name: 'few', limit: 3, window: '1m', by: 'ip' as const }]
   const bench = await clockBench({ cache: {}, 'rate-limit': { limits } })
   bench.answer = (_request, response) => {
     response.writeHead(200, { ...PUBLIC, 'X-Request-Id': 'of the target' }).end('hello')
@@ -101,7 +101,7 @@ test('a stale response is served immediately, and revalidated once in the backgr
 })
 
 test('a stored response is served while the target fails, if that is allowed', async () => {
-  const bench = await clockBench({ cache: { staleIfErrorSeconds: 600 } })
+  const bench = await clockBench({ cache: { staleIfError: '10m' } })
   bench.answer = ({ url }, response) => {
     const strict = url === '/strict' ? ', must-revalidate' : ''
     response.writeHead(200, { 'Cache-Control': `max-age=5${strict}` }).end('old')

@@ -26,12 +26,12 @@ let paths = 0
 /** The prefix of a path selects its plugins. */
 const PLUGINS: Readonly<Record<string, PluginOptions>> = {
   '/plain/': { cache: {} },
-  '/default/': { cache: { defaultSeconds: 60 } },
+  '/default/': { cache: { defaultTtl: '1m' } },
   '/keys/': { 'key-auth': {}, cache: {} },
   '/shared/': { 'key-auth': {}, cache: { perCaller: false } },
   '/cors/': { cors: { origins: ['https://a.example', 'https://b.example'] }, cache: {} },
   '/limited/': {
-    'rate-limit': { limits: [{ name: 'two', limit: 2, windowMs: 60_000 }] },
+    'rate-limit': { limits: [{ name: 'two', limit: 2, window: '1m' }] },
     cache: {},
   },
   '/tenants/': { cache: { key: ['{{header.x-tenant}}'] } },
@@ -108,9 +108,9 @@ describe('whether a response is stored, judged by whether the second request rea
     ['Expires: 0 alone', '/plain/', { fields: { Expires: '0' } }, {}, 2],
     ['no-store', '/plain/', cacheControl('max-age=60, no-store'), {}, 2],
     ['nothing about freshness', '/plain/', {}, {}, 2],
-    ['nothing about freshness, with defaultSeconds', '/default/', {}, {}, 1],
-    ['404 with defaultSeconds', '/default/', { status: 404 }, {}, 2],
-    ['500 with defaultSeconds', '/default/', { status: 500 }, {}, 2],
+    ['nothing about freshness, with defaultTtl', '/default/', {}, {}, 1],
+    ['404 with defaultTtl', '/default/', { status: 404 }, {}, 2],
+    ['500 with defaultTtl', '/default/', { status: 500 }, {}, 2],
     ['Set-Cookie', '/plain/', cacheControl(MINUTE, { 'Set-Cookie': 'a=b' }), {}, 2],
     ['a cookie of the client', '/plain/', cacheControl(MINUTE), { Cookie: 'a=b' }, 2],
     ['the same, but public', '/plain/', cacheControl('public, max-age=60'), { Cookie: 'a=b' }, 1],

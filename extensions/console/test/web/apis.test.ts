@@ -236,7 +236,7 @@ describe('the tabs of an API', needs('chromium'), () => {
     },
     plugins: {
       'key-auth': { header: ['X-Key', 'X-Old-Key'] },
-      'rate-limit': { limits: [{ name: 'burst', limit: 50, windowMs: 7_000, scope: 'cluster' }] },
+      'rate-limit': { limits: [{ name: 'burst', limit: 50, window: '7s', scope: 'cluster' }] },
       cors: { origins: [{ regex: 'https://a+[.]example[.]com' }] },
       headers: { response: { set: { 'X-Shop': 'yes' }, remove: ['Server'] } },
     },
@@ -299,7 +299,7 @@ describe('the tabs of an API', needs('chromium'), () => {
         {
           ...orders,
           methods: ['GET', 'PURGE', 'POST'],
-          plugins: { cache: { defaultSeconds: 300 } },
+          plugins: { cache: { defaultTtl: '5m' } },
         },
         health,
       ],
@@ -310,7 +310,7 @@ describe('the tabs of an API', needs('chromium'), () => {
       plugins: {
         ...spec.plugins,
         'rate-limit': {
-          limits: [{ name: 'burst', limit: 600, windowMs: 60_000, scope: 'cluster' }],
+          limits: [{ name: 'burst', limit: 600, window: '1m', scope: 'cluster' }],
         },
         headers: { response: { set: { 'X-Shop': 'yes', 'X-Shop-Id': '7' }, remove: ['Server'] } },
       },
@@ -385,7 +385,7 @@ describe('the tabs of an API', needs('chromium'), () => {
   })
 
   test('have the same forms as Plans and Upstreams', async () => {
-    const limits = [{ name: 'all', limit: 600, windowMs: 60_000 }]
+    const limits = [{ name: 'all', limit: 600, window: '1m' }]
     await call(`${api}/v1/plans/gold`, 'PUT', { spec: { limits } })
     await call(`${api}/v1/upstreams/pool`, 'PUT', { spec: { targets: [{ url: target }] } })
     const page = await open('plans/gold/edit')
@@ -415,7 +415,7 @@ describe('the page of an API', needs('chromium'), () => {
   test('warns of a target that fails its health check', async () => {
     const upstream = {
       targets: [{ url: 'http://127.0.0.1:1' }],
-      health: { active: { path: '/', intervalMs: 100, unhealthyAfter: 1 } },
+      health: { active: { path: '/', interval: '100ms', unhealthyAfter: 1 } },
     }
     await put(api, 'apis/ill', { routes: [{ path: '/ill/' }], upstream })
     const page = await open('apis/ill')

@@ -19,7 +19,7 @@ beforeAll(async () => {
   ;({ traffic } = await fleet.gateway())
   await fleet.connected(1)
   await put(node, 'plans/gold?wait=applied', {
-    limits: [{ name: 'burst', limit: 100, windowMs: 60_000 }],
+    limits: [{ name: 'burst', limit: 100, window: '1m' }],
     quotas: [{ name: 'monthly', limit: 10, period: 'month' }],
   })
   await put(node, 'apis/shop?wait=applied', {

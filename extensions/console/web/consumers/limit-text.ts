@@ -1,21 +1,26 @@
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
-import { windowText } from '../components/durations.ts'
+import { parseDuration, describeDuration } from '#shared/text/duration.ts'
 import { formatExact } from '../components/format.ts'
 
 type LimitSummary = Partial<
-  Pick<RateLimitSpec, 'limit' | 'count' | 'windowMs'> & Pick<QuotaSpec, 'period' | 'everyMs'>
+  Pick<RateLimitSpec, 'limit' | 'count' | 'window'> & Pick<QuotaSpec, 'period' | 'every'>
 >
 
 /** `600 per minute`, `10,000 tokens per month`, `200 USD per month`, `5 at a time` */
 export function limitText(summary: LimitSummary, currency: string): string {
-  const { limit, count, windowMs, everyMs = windowMs, period } = summary
+  const { limit, count, window, every = window, period } = summary
   if (limit === undefined) return 'unlimited'
   const amount = amountText(limit, count, currency)
   if (period !== undefined)
     return period === 'forever' ? `${amount} in total` : `${amount} per ${period}`
-  if (everyMs === undefined) return `${amount} at a time`
-  return `${amount} per ${windowText(everyMs)}`
+  if (typeof every !== 'string') return `${amount} at a time`
+  return `${amount} per ${windowText(every)}`
+}
+
+/** What follows "per": `minute`, `10 seconds`. A form may still hold an invalid duration. */
+export function windowText(duration: string): string {
+  return parseDuration(duration) === null ? duration : describeDuration(duration).replace(/^1 /, '')
 }
 
 /** `600`, `10,000 tokens`, `0.5 USD` */

@@ -1,4 +1,5 @@
 import { BODY_BYTES_BOUND_MAX } from '#shared/limits.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import { normalizeNetwork } from '../../parts/network.ts'
 import type { Login } from '../draft.ts'
 import { textAt, type Fields } from '../read/fields.ts'
@@ -78,7 +79,7 @@ export const readJwt: PluginReader = (config, draft, site) => {
     ...(cookie !== undefined && { cookie }),
     keep: true,
     keys: [...keys],
-    ...(longest > 0 && { expiresWithinSeconds: Math.ceil(longest) }),
+    ...(longest > 0 && { expiresWithin: formatDuration(Math.ceil(longest) * 1_000) }),
     ...(!checked.includes('exp') && { requireExpiry: false }),
   }
 }

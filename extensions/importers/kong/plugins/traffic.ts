@@ -1,6 +1,7 @@
 import { STATUS_CODES } from 'node:http'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import { missingIn } from '../read/placeholders.ts'
 import type { Fields } from '../read/fields.ts'
 import { convertLimits } from '../limits.ts'
@@ -33,7 +34,9 @@ export const readCors: PluginReader = (config, draft, { place, remarks }) => {
     ...(exposed.length > 0 && { exposed: [...exposed], exposedOnly: true }),
     ...(credentials && { credentials }),
     ...(seconds !== undefined && {
-      maxAgeSeconds: Math.min(Math.max(Math.floor(seconds), 0), CORS_AGE_SECONDS_MAX),
+      maxAge: formatDuration(
+        Math.min(Math.max(Math.floor(seconds), 0), CORS_AGE_SECONDS_MAX) * 1_000,
+      ),
     }),
     ...(config.flag('private_network') === true && { privateNetwork: true }),
   }
@@ -178,7 +181,7 @@ export const readCache: PluginReader = (config, draft, { place, remarks }) => {
     statuses,
     types: [...new Set(types)],
     ...(methods.length === 1 && { methods }),
-    ...(!heedsTarget && { defaultSeconds: seconds }),
+    ...(!heedsTarget && { defaultTtl: formatDuration(seconds * 1_000) }),
     ...(key.length > 0 && { key }),
   }
 }

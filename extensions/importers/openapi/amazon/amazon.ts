@@ -1,4 +1,5 @@
 import { asObject, type JsonObject } from '#shared/text/json.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import type { ImportInput } from '../../source.ts'
 import { parseAddress, buildUpstream, type Address } from '../address.ts'
 import { convertSecurity, type Fault, type Plugins, type Scheme } from '../checks.ts'
@@ -65,7 +66,9 @@ export function readAmazon(
     const integration = convertIntegration(given, path, method, `${place}.${name}`)
     if ('text' in integration) return lost([integration], integration.place)
     const { address, rewrite } = integration
-    const upstream = buildUpstream(address, { timeouts: { requestMs: integration.timeoutMs } })
+    const upstream = buildUpstream(address, {
+      timeouts: { request: formatDuration(integration.timeoutMs) },
+    })
     return [{ path, method, upstream, rewrite, plugins: checks.plugins }]
   }
 
@@ -100,7 +103,7 @@ function convertCors(root: JsonObject): Plugins {
       ...(headers.length > 0 && { headers }),
       ...(exposed.length > 0 && { exposed, exposedOnly: true }),
       ...(cors['allowCredentials'] === true && { credentials: true }),
-      ...(typeof maxAge === 'number' && { maxAgeSeconds: maxAge }),
+      ...(typeof maxAge === 'number' && { maxAge: formatDuration(maxAge * 1_000) }),
     },
   }
 }

@@ -1,4 +1,5 @@
 import { isObject, getOwnMember, asObject, type JsonObject } from '#shared/text/json.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import type { ImportInput } from '../../source.ts'
 import { convertSecurity, type Fault, type Plugins } from '../checks.ts'
 import type { ApiDocument, Operation } from '../document.ts'
@@ -272,7 +273,7 @@ function convertQuotas(
       const cost = Number(own[metric] ?? 0)
       if (!(cost > 0)) return []
       const more = { ...(cost !== 1 && { cost }), ...bucket }
-      return [{ name, limit: perMinute, windowMs: 60_000, by: 'key', ...more, scope: 'cluster' }]
+      return [{ name, limit: perMinute, window: '1m', by: 'key', ...more, scope: 'cluster' }]
     })
     return used.length === 0 ? null : { 'rate-limit': { limits: used } }
   }
@@ -355,7 +356,8 @@ function localBackend(target: string | undefined, place: string): Backend | Faul
 
 function upstreamOfBackend({ address, deadlineMs }: Backend): object {
   const isLong = deadlineMs > FIRST_BYTE_MS
-  const timeouts = { requestMs: deadlineMs, ...(isLong && { firstByteMs: deadlineMs }) }
+  const request = formatDuration(deadlineMs)
+  const timeouts = { request, ...(isLong && { firstByte: request }) }
   return buildUpstream(address, { timeouts })
 }
 

@@ -64,8 +64,8 @@ test('imports users of API Umbrella, with their limits and whether their address
     description: 'Sums',
     emailVerified: true,
     limits: [
-      { name: 'ip-1s', by: 'ip', limit: 50, windowMs: 1_000 },
-      { name: 'key-3600s', limit: 9, scope: 'cluster', shown: true, windowMs: 3_600_000 },
+      { name: 'ip-1s', by: 'ip', limit: 50, window: '1s' },
+      { name: 'key-3600s', limit: 9, scope: 'cluster', shown: true, window: '1h' },
     ],
     metadata: { email: 'ada@example.com', firstName: 'Ada', registrationSource: 'signup' },
     replaceLimits: true,
@@ -73,7 +73,7 @@ test('imports users of API Umbrella, with their limits and whether their address
   })
   expect(await specOf('free')).toEqual({ enabled: false, plans: ['unlimited'] })
   expect(await specOf('silent')).toEqual({
-    limits: [{ name: 'ip-1s', by: 'ip', limit: 5, windowMs: 1_000 }],
+    limits: [{ name: 'ip-1s', by: 'ip', limit: 5, window: '1s' }],
     replaceLimits: true,
   })
   // A mode without limits keeps those of the APIs.

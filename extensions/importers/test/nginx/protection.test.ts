@@ -239,7 +239,7 @@ test('a folder without a matching file is not a loss', async () => {
 test('the cache stores the statuses of proxy_cache_valid', async () => {
   const valid = 'proxy_cache_valid 200 404 10m; proxy_cache_valid 301 1h; proxy_cache_valid any 1s;'
   const { definitions } = await imported(`proxy_cache pages; ${valid}`)
-  const cache = { defaultSeconds: 600, statuses: [200, 404, 301] }
+  const cache = { defaultTtl: '10m', statuses: [200, 404, 301] }
   expect(definitions).toMatchObject([{ spec: { plugins: { cache } } }])
 })
 

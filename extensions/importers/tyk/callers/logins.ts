@@ -5,6 +5,7 @@ import { fromBase64 } from '../effects.ts'
 import type { Field } from '../field.ts'
 import type { Login, Plugins, TokenPolicies } from '../model.ts'
 import { getOwnMember } from '#shared/text/json.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 
 /** As in the plugin `hmac`. */
 const SIGNATURE_AGE_SECONDS_MAX = 86_400
@@ -56,14 +57,15 @@ export function hmacLogin(
     remarks.changed(given.algorithms, `clients must sign with ${algorithms.join(', ')}`)
   }
   const seconds = Math.min(Math.ceil(given.skew.number / 1_000), SIGNATURE_AGE_SECONDS_MAX)
+  const skew = formatDuration(seconds * 1_000)
   if (seconds <= 0)
-    remarks.changed(given.skew, 'signatures expire after 5 minutes: see hmac.maxAgeSeconds')
+    remarks.changed(given.skew, 'signatures expire after 5 minutes: see hmac.maxAge')
   const plugins: Plugins = {
     hmac: {
       forms: ['draft-cavage'],
       algorithms,
       components: ['date'],
-      ...(seconds > 0 && { maxAgeSeconds: seconds, skewSeconds: seconds }),
+      ...(seconds > 0 && { maxAge: skew, skew }),
       ...(given.keep && { keep: true }),
     },
   }
@@ -227,7 +229,9 @@ export function jwtLogin(
       // A token that names a policy gets no other.
       ...(byDefault === undefined || policyClaim === '' ? {} : { claim, others: 'refuse' }),
     },
-    ...(given.skewSeconds > 30 ? { skewSeconds: Math.min(given.skewSeconds, 3_600) } : {}),
+    ...(given.skewSeconds > 30
+      ? { skew: formatDuration(Math.min(given.skewSeconds, 3_600) * 1_000) }
+      : {}),
     requireExpiry: false,
   }
   const ids = [...new Set([...named.ids, ...usual.ids])]

@@ -2,6 +2,7 @@ import { QUOTA_PERIOD_MS_MAX, QUOTA_PERIOD_MS_MIN } from '#shared/limits.ts'
 import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import { allowedName } from '../../parts/names.ts'
 import type { MadeApi } from '../api.ts'
 import { COUNT_MAX, isLimit, buildLimit, REFUSE } from '../common-plugins.ts'
@@ -139,9 +140,13 @@ function oneAllowance(
 }
 
 /** A period begins with the first use, as in Tyk. */
-function convertPeriod(seconds: number): Pick<QuotaSpec, 'everyMs' | 'period'> {
+function convertPeriod(seconds: number): Pick<QuotaSpec, 'every' | 'period'> {
   if (seconds <= 0) return { period: 'forever' }
-  return { everyMs: Math.min(QUOTA_PERIOD_MS_MAX, Math.max(QUOTA_PERIOD_MS_MIN, seconds * 1_000)) }
+  return {
+    every: formatDuration(
+      Math.min(QUOTA_PERIOD_MS_MAX, Math.max(QUOTA_PERIOD_MS_MIN, seconds * 1_000)),
+    ),
+  }
 }
 
 /** Returns the requests per second. Among several policies the highest wins: -1 is the highest, and 0 means unset. */

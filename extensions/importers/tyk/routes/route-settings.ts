@@ -1,5 +1,6 @@
 import type { RouteSpec } from '#shared/definitions/api.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
+import { formatDuration } from '#shared/text/duration.ts'
 import type { Effect, Endpoint, Plugins, UrlRewrite } from '../model.ts'
 import { expressionOfSegments, isLiteral, literalPrefix, type Region } from './region.ts'
 
@@ -56,7 +57,7 @@ export function routesWith(
 function changed(route: RouteSpec, effect: Effect, upstream: UpstreamSpec): RouteSpec {
   switch (effect.type) {
     case 'timeout':
-      return { ...route, timeouts: { requestMs: effect.requestMs } }
+      return { ...route, timeouts: { request: formatDuration(effect.requestMs) } }
     case 'breaker':
       return { ...route, upstream: { ...upstream, breaker: effect.breaker } }
     case 'method':

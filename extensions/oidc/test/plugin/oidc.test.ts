@@ -412,7 +412,7 @@ describe('a session', () => {
   })
 
   test('ends at the configured time, whatever happens', async () => {
-    const { gateway, browser, provider } = await shop({ sessionSeconds: 60 })
+    const { gateway, browser, provider } = await shop({ sessionLifetime: '1m' })
     provider.habits.givesRefresh = false
     expect((await browser.logIn('/a')).status).toBe(200)
     gateway.nowMs += 59_999
@@ -511,7 +511,7 @@ describe('expiring tokens', () => {
   })
 
   test('a refresh token is not sent again after its response was lost', async () => {
-    const { gateway, browser, provider } = await shop({ timeoutMs: 1_000 })
+    const { gateway, browser, provider } = await shop({ timeout: '1s' })
     await browser.logIn('/a')
     provider.habits.wait = new Promise(() => {})
     gateway.nowMs += 270_000

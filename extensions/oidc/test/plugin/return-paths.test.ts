@@ -14,7 +14,7 @@ describe('the callback path of a login', () => {
   test('must lead to a route of the API with the same client, which may have its own options', () => {
     const open = { path: '/shop/open', plugins: { oidc: false } } as const
     expect(issuesOf(api('a', { routes: [{ path: '/shop' }, open], plugins: { oidc } }))).toEqual([])
-    const admin = { path: '/admin', plugins: { oidc: { ...oidc, sessionSeconds: 60 } } }
+    const admin = { path: '/admin', plugins: { oidc: { ...oidc, sessionLifetime: '1m' } } }
     expect(issuesOf(api('a', { routes: [{ path: '/' }, admin], plugins: { oidc } }))).toEqual([])
     const out = { ...oidc, logoutPath: '/shop/out' }
     expect(issuesOf(api('a', { routes: [{ path: '/shop' }], plugins: { oidc: out } }))).toEqual([])

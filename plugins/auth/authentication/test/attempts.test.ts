@@ -14,9 +14,7 @@ afterEach(stopAll)
 
 const GOOD = 'X-Api-Key: k'
 
-async function guarded(
-  attempts?: false | { limit: number; windowMs: number },
-): Promise<TestGateway> {
+async function guarded(attempts?: false | { limit: number; window: string }): Promise<TestGateway> {
   return testPlugin(
     authentication,
     { require: 'none', ...(attempts === undefined ? {} : { attempts }) },
@@ -34,7 +32,7 @@ async function guess(gateway: TestGateway, n: number): Promise<(string | null)[]
 }
 
 test('an address is blocked after its number of failed attempts', async () => {
-  const gateway = await guarded({ limit: 3, windowMs: 60_000 })
+  const gateway = await guarded({ limit: 3, window: '1m' })
   const invalid = 'API_KEY_INVALID'
   expect(await guess(gateway, 4)).toEqual([invalid, invalid, invalid, 'TOO_MANY_ATTEMPTS'])
   const { head, status } = await gateway.get('X-Api-Key: wrong')
@@ -45,7 +43,7 @@ test('an address is blocked after its number of failed attempts', async () => {
 })
 
 test('a blocked address cannot learn whether a guess is right', async () => {
-  const gateway = await guarded({ limit: 3, windowMs: 60_000 })
+  const gateway = await guarded({ limit: 3, window: '1m' })
   await guess(gateway, 3)
   expect((await gateway.get(GOOD)).code).toBe('TOO_MANY_ATTEMPTS')
   gateway.nowMs += 20_000
@@ -53,7 +51,7 @@ test('a blocked address cannot learn whether a guess is right', async () => {
 })
 
 test('a credential that was valid from there before still passes, others do not', async () => {
-  const gateway = await guarded({ limit: 3, windowMs: 60_000 })
+  const gateway = await guarded({ limit: 3, window: '1m' })
   expect((await gateway.get(GOOD)).status).toBe(200)
   await guess(gateway, 5)
   expect((await gateway.get(GOOD)).status).toBe(200)
@@ -61,7 +59,7 @@ test('a credential that was valid from there before still passes, others do not'
 })
 
 test('a request without credentials is not an attempt', async () => {
-  const gateway = await guarded({ limit: 1, windowMs: 60_000 })
+  const gateway = await guarded({ limit: 1, window: '1m' })
   await guess(gateway, 2)
   for (let i = 0; i < 3; i++) expect((await gateway.get()).status).toBe(200)
 })
@@ -78,7 +76,7 @@ test('the default is 20 per minute, and false means no limit', async () => {
 const LONG = 'rwk_0123456789abcdefghij'
 
 test('a long random key is never blocked by others, nor counted when it is wrong', async () => {
-  const attempts = { limit: 3, windowMs: 60_000 }
+  const attempts = { limit: 3, window: '1m' }
   const plugins = { 'key-auth': {}, authentication: { attempts } }
   await using gateway = await testGateway({
     plugins,
@@ -93,7 +91,7 @@ test('a long random key is never blocked by others, nor counted when it is wrong
 })
 
 test('if a blocked address looks like a proxy, the log says how to trust it', async () => {
-  const gateway = await guarded({ limit: 1, windowMs: 600_000 })
+  const gateway = await guarded({ limit: 1, window: '10m' })
   await guess(gateway, 3)
   expect(gateway.warnings).toEqual([])
   const { head } = await gateway.get('X-Api-Key: wrong', 'X-Forwarded-For: 192.0.2.1')

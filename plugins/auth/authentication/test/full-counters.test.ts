@@ -25,7 +25,7 @@ test('guessing is limited even if the rate limit counters are full', async () =>
   )
   onTestFinished(() => gateway.stop())
   const upstream = targets('http://127.0.0.1:9')
-  const limits = [{ name: 'few', limit: 3, windowMs: 3_600_000, by: { header: 'x-tenant' } }]
+  const limits = [{ name: 'few', limit: 3, window: '1h', by: { header: 'x-tenant' } }]
   await node.apply(
     api('tenants', '/tenants', upstream, {
       plugins: { 'rate-limit': { limits }, reply: { status: 200 } },

@@ -169,7 +169,7 @@ test('an address may guess passwords a limited number of times, then even the ri
     plugin,
     {},
     {
-      plugins: { authentication: { attempts: { limit: 2, windowMs: 60_000 } } },
+      plugins: { authentication: { attempts: { limit: 2, window: '1m' } } },
       definitions: [user('ada', 'ada', 'pass')],
     },
   )

@@ -82,7 +82,7 @@ test('a larger body and a stream are refused, and reach nobody', async () => {
 test('strangers and callers over their limit do not reach the service', async () => {
   const plugins = {
     'key-auth': {},
-    'rate-limit': { limits: [{ name: 'one', limit: 1, windowMs: 60_000 }] },
+    'rate-limit': { limits: [{ name: 'one', limit: 1, window: '1m' }] },
   }
   const { asked, gateway, put } = await setUp(
     {},
@@ -99,7 +99,7 @@ test('strangers and callers over their limit do not reach the service', async ()
 })
 
 test('a cached response is not served without the check', async () => {
-  const { asked, gateway } = await setUp({}, { plugins: { cache: { defaultSeconds: 60 } } })
+  const { asked, gateway } = await setUp({}, { plugins: { cache: { defaultTtl: '1m' } } })
   for (const _ of [1, 2]) await (await gateway.fetch('/')).text()
   expect(asked).toHaveLength(2)
 })
@@ -136,7 +136,7 @@ test.each([
   { enforce: false, identityHeader: 'X-User' },
   { enforce: false, copyHeaders: ['X-User'] },
   { bodyBytesMax: 1, identityHeader: 'X-User' },
-  { bodyBytesMax: 1, cacheSeconds: 5 },
+  { bodyBytesMax: 1, cacheTtl: '5s' },
 ])('%j is refused', (options) => {
   expect(schema.safeParse({ url: 'http://a', ...options }).error?.message).toContain(
     'cannot be combined',

@@ -183,8 +183,8 @@ test.each<[string, Respond]>([
   ['breaks off a 200', (_request, response) => response.write('a', () => response.destroy())],
   ['sends too much', (_request, response) => response.end(Buffer.alloc(2 ** 21))],
 ])('requests get 503 if the service %s', async (name, respond) => {
-  const timeoutMs = name === 'does not respond' ? 10 : 30_000
-  const { send, target, worker } = await setUp(respond, { timeoutMs })
+  const timeout = name === 'does not respond' ? '10ms' : '30s'
+  const { send, target, worker } = await setUp(respond, { timeout })
   expect((await send()).status).toBe(503)
   expect(target.requests).toEqual([])
   const [{ code, reason } = {}] = worker.records()
@@ -316,10 +316,10 @@ test.each<PluginSet>([{}, { buffer: { bytesMax: 10 } }])(
   },
 )
 
-test('a permission is cached for the same data and for cacheSeconds, without its cookies', async () => {
+test('a permission is cached for the same data and for cacheTtl, without its cookies', async () => {
   const { clock, send, service } = await setUp(
     (given, response) => byToken(given, response.setHeader('Set-Cookie', 's=1')),
-    { cacheSeconds: 10 },
+    { cacheTtl: '10s' },
   )
   const ann = { 'x-token': 'ann' }
   const all = await Promise.all([1, 2, 3].map((id) => send({ ...ann, traceparent: `${id}` })))
@@ -337,7 +337,7 @@ test('a permission is cached for the same data and for cacheSeconds, without its
 })
 
 test('identityHeader identifies callers for limits and records', async () => {
-  const limits = [{ name: 'each', limit: 1, windowMs: 60_000, by: 'consumer' as const }]
+  const limits = [{ name: 'each', limit: 1, window: '1m', by: 'consumer' as const }]
   const options = { identityHeader: 'X-User', consumer: { by: 'name' as const, required: false } }
   const { send, worker } = await setUp(byToken, options, { 'rate-limit': { limits } })
   for (const token of ['ada', 'bob', 'eve', 'bob', '']) await send({ 'x-token': token })
@@ -456,7 +456,7 @@ test('scripts and limits read the header of the service, and cannot remove its c
   const source = `
     function requestHead({ headers }) { headers.set('X-Seen', headers.get('x-user')) }
     function responseHead(response) { response.headers.set('Set-Cookie', 'c=3') }`
-  const limits = [{ name: 'each', limit: 1, windowMs: 60_000, by: { header: 'X-User' } }]
+  const limits = [{ name: 'each', limit: 1, window: '1m', by: { header: 'X-User' } }]
   const { send, target } = await setUp(
     (given, response) => byToken(given, response.setHeader('Set-Cookie', COOKIES)),
     { copyHeaders: ['X-User'] },

@@ -194,7 +194,7 @@ test('the token of RFC 7515 A.1 is valid with its key until it expires', async (
     'eyJ0eXAiOiJKV1QiLA0KICJhbGciOiJIUzI1NiJ9.eyJpc3MiOiJqb2UiLA0KICJleHAiOjEzMDA4MTkzODAsDQogImh0dHA6Ly9leGFtcGxlLmNvbS9pc19yb290Ijp0cnVlfQ.dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk'
   const keys: JwtOptions['keys'] = [{ secret: 'rfc', encoding: 'base64' }]
   const gateway = await withKeys(
-    { keys, skewSeconds: 0, claims: { 'http://example.com/is_root': true } },
+    { keys, skew: '0s', claims: { 'http://example.com/is_root': true } },
     secret('rfc', text),
   )
   gateway.nowMs = 1_300_819_379_999
@@ -314,7 +314,7 @@ describe('token validity period', () => {
   })
 
   test('with a maximum age, a token needs `iat` and must be younger', async () => {
-    const gateway = await withKeys({ maxAgeSeconds: 60, skewSeconds: 0 })
+    const gateway = await withKeys({ maxAge: '1m', skew: '0s' })
     const shown = token(rsa, { ...CLAIMS, iat: NOW })
     gateway.nowMs = START_MS + 60_000
     expect(await codeOf(gateway, shown)).toBeNull()
@@ -528,8 +528,8 @@ test('a key of a Consumer is only for tokens that name it, and they belong to th
   expect(await codeOf(gateway, token(rsa, CLAIMS))).toBe('TOKEN_INVALID')
 })
 
-test('`expiresWithinSeconds` refuses tokens that are valid for longer', async () => {
-  const gateway = await withKeys({ expiresWithinSeconds: 600, requireExpiry: false })
+test('`expiresWithin` refuses tokens that are valid for longer', async () => {
+  const gateway = await withKeys({ expiresWithin: '10m', requireExpiry: false })
   expect(await codeOf(gateway, token(rsa, CLAIMS))).toBeNull()
   expect(await codeOf(gateway, token(rsa, { exp: NOW + 700 }))).toBe('TOKEN_INVALID')
   expect(await codeOf(gateway, token(rsa, { sub: 'ada' }))).toBe('TOKEN_INVALID')
@@ -706,7 +706,7 @@ describe('keys at a URL', () => {
   test('a removed key invalidates its tokens after the next reload, even cached ones', async () => {
     let keys = [rsa, ec]
     const issuer = await startIssuerOf(() => keys)
-    const gateway = await withKeys({ keys: [{ jwks: issuer.url, cacheSeconds: 60 }] })
+    const gateway = await withKeys({ keys: [{ jwks: issuer.url, cacheTtl: '1m' }] })
     const [first, second] = [token(rsa, CLAIMS), token(ec, CLAIMS)]
     for (let times = 0; times < 3; times++) {
       for (const each of [first, second]) expect(await codeOf(gateway, each)).toBeNull()
@@ -725,7 +725,7 @@ describe('keys at a URL', () => {
   test('keys that were loaded while the clock was ahead are loaded again', async () => {
     let keys = [rsa]
     const issuer = await startIssuerOf(() => keys)
-    const gateway = await withKeys({ keys: [{ jwks: issuer.url, cacheSeconds: 60 }] })
+    const gateway = await withKeys({ keys: [{ jwks: issuer.url, cacheTtl: '1m' }] })
     gateway.nowMs += 7_200_000
     await codeOf(gateway, token(rsa, CLAIMS))
     gateway.nowMs -= 7_200_000
@@ -740,7 +740,7 @@ describe('keys at a URL', () => {
       () => status,
     )
     const gateway = await withKeys({
-      keys: [{ jwks: issuer.url, cacheSeconds: 60, staleSeconds: 100 }],
+      keys: [{ jwks: issuer.url, cacheTtl: '1m', staleTtl: '1m40s' }],
     })
     const later = (n: number): string => token(rsa, { ...CLAIMS, n })
     expect(await codeOf(gateway, later(1))).toBeNull()
@@ -774,7 +774,7 @@ describe('keys at a URL', () => {
   ])('%s instead of keys rejects every request', async (_what, answer) => {
     const target = await startTarget((_request, response) => answer(response))
     closing.push(() => target.close())
-    const gateway = await withKeys({ keys: [{ jwks: `${target.url}/keys`, timeoutMs: 1_000 }] })
+    const gateway = await withKeys({ keys: [{ jwks: `${target.url}/keys`, timeout: '1s' }] })
     expect(await codeOf(gateway, token(rsa, CLAIMS))).toBe('IDENTITY_UNAVAILABLE')
     expect(target.requests).toHaveLength(1)
   })

@@ -126,11 +126,10 @@ test("a Consumer's own quota wins, then its Plans', then the route's", async () 
 })
 
 test('a request refused by a quota counts for no rate limit, and vice versa', async () => {
-  const HOUR_MS = 3_600_000
   await using gateway = await testGateway({
     plugins: {
       'key-auth': {},
-      'rate-limit': { limits: [{ name: 'a', limit: 5, windowMs: HOUR_MS }] },
+      'rate-limit': { limits: [{ name: 'a', limit: 5, window: '1h' }] },
     },
     definitions: [
       consumer('ada', { ...withKey('k'), quotas: [{ name: 'calls', limit: 3, period: 'hour' }] }),

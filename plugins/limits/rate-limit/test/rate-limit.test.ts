@@ -27,9 +27,8 @@ import { until } from '#test/kit/until.ts'
 
 afterEach(stopAll)
 
-const HOUR = 3_600_000
 const KEY = 'X-Api-Key: k'
-const TEN_AN_HOUR = { name: 'hour', limit: 10, windowMs: HOUR }
+const TEN_AN_HOUR = { name: 'hour', limit: 10, window: '1h' }
 
 type Limit = NonNullable<RateLimitOptions['limits']>[number]
 
@@ -104,7 +103,7 @@ describe('ten an hour, as API Umbrella counts them', () => {
 })
 
 describe('several limits', () => {
-  const LIMITS = [{ name: 'seconds', limit: 3, windowMs: 10_000 }, TEN_AN_HOUR]
+  const LIMITS = [{ name: 'seconds', limit: 3, window: '10s' }, TEN_AN_HOUR]
 
   test('are counted down, never below 0, and refused requests do not count', async () => {
     const gateway = await limited(LIMITS, 'x-ratelimit')
@@ -178,7 +177,7 @@ describe('several limits', () => {
 })
 
 describe('which requests share a counter', () => {
-  const one = { name: 'a', limit: 1, windowMs: HOUR }
+  const one = { name: 'a', limit: 1, window: '1h' }
 
   test.each<[readonly Limit[], readonly number[]]>([
     // ip_fallback in API Umbrella: keys count separately, clients without one by address.
@@ -238,7 +237,7 @@ describe('which requests share a counter', () => {
 })
 
 describe('who is exempt', () => {
-  const none = { name: 'a', limit: 0, windowMs: HOUR }
+  const none = { name: 'a', limit: 0, window: '1h' }
 
   test.each([
     [{ consumers: ['ada'] }, 200],
@@ -274,8 +273,8 @@ describe('who is exempt', () => {
 })
 
 describe('limits of callers', () => {
-  const limits = [{ name: 'a', limit: 1, windowMs: HOUR }]
-  const gold = plan('gold', { limits: [{ name: 'a', limit: 3, windowMs: HOUR }] })
+  const limits = [{ name: 'a', limit: 1, window: '1h' }]
+  const gold = plan('gold', { limits: [{ name: 'a', limit: 3, window: '1h' }] })
 
   async function gateway(spec: ConsumerSpec): Promise<TestGateway> {
     return testPlugin(
@@ -286,7 +285,7 @@ describe('limits of callers', () => {
         definitions: [
           consumer('ada', { ...withKey('k'), ...spec }),
           gold,
-          plan('more', { limits: [{ name: 'b', limit: 2, windowMs: HOUR }] }),
+          plan('more', { limits: [{ name: 'b', limit: 2, window: '1h' }] }),
           plan('free', { priority: 1, limits: [{ name: 'a', unlimited: true }] }),
         ],
       },
@@ -298,7 +297,7 @@ describe('limits of callers', () => {
     ['of a Plan in place of the route’s', { plans: ['gold'] }, 3],
     [
       'its own in place of its Plan’s',
-      { plans: ['gold'], limits: [{ name: 'a', limit: 2, windowMs: HOUR }] },
+      { plans: ['gold'], limits: [{ name: 'a', limit: 2, window: '1h' }] },
       2,
     ],
     ['a further one of a Plan applies, too', { plans: ['gold', 'more'] }, 2],
@@ -320,7 +319,7 @@ describe('limits of callers', () => {
       plugins: { 'key-auth': {} },
       definitions: [
         consumer('ada', { ...withKey('k'), plans: ['more'] }),
-        plan('more', { limits: [{ name: 'b', limit: 2, windowMs: HOUR }] }),
+        plan('more', { limits: [{ name: 'b', limit: 2, window: '1h' }] }),
       ],
     })
     ask.apply(api('cart', '/cart/', targets('http://127.0.0.1:1'), { plugins: { 'key-auth': {} } }))
@@ -335,7 +334,7 @@ describe('a limit of a caller for some requests only', () => {
 
   /** The statuses of several requests for each of these request lines. */
   async function asked(only: Limit['only'], ...lines: readonly string[]): Promise<number[]> {
-    const limits = [{ name: 'a', limit: 3, windowMs: HOUR }]
+    const limits = [{ name: 'a', limit: 3, window: '1h' }]
     const gateway = await testPlugin(
       rateLimit,
       { limits },
@@ -344,7 +343,7 @@ describe('a limit of a caller for some requests only', () => {
         api: { routes },
         definitions: [
           consumer('ada', { ...withKey('k'), plans: ['gold'] }),
-          plan('gold', { limits: [{ name: 'a', limit: 1, windowMs: HOUR, only }] }),
+          plan('gold', { limits: [{ name: 'a', limit: 1, window: '1h', only }] }),
         ],
       },
     )
@@ -379,7 +378,7 @@ describe('a limit of a caller for some requests only', () => {
 })
 
 describe('where limits count', () => {
-  const limit = { name: 'a', limit: 2, windowMs: HOUR, by: 'ip' as const }
+  const limit = { name: 'a', limit: 2, window: '1h', by: 'ip' as const }
 
   /** Two routes of one API, and another API, with limits of the same name. */
   async function statuses(own: Partial<Limit>): Promise<Record<string, number>> {
@@ -420,7 +419,7 @@ describe('where limits count', () => {
 })
 
 describe('what a request costs', () => {
-  const limit = { name: 'a', limit: 10, windowMs: HOUR }
+  const limit = { name: 'a', limit: 10, window: '1h' }
 
   test.each([
     [{ ...limit, cost: 4 }, 'X-None: 1', '6'],
@@ -445,7 +444,7 @@ test('a token bucket admits its burst, then what is refilled', async () => {
   const bucket = {
     name: 'a',
     limit: 1,
-    windowMs: 1_000,
+    window: '1s',
     algorithm: 'token-bucket',
     burst: 3,
   } as const
@@ -460,7 +459,7 @@ test('a token bucket admits its burst, then what is refilled', async () => {
 
 test('a fixed window resets at its end', async () => {
   const gateway = await limited([
-    { name: 'a', limit: 1, windowMs: 1_000, algorithm: 'fixed-window', scope: 'worker' },
+    { name: 'a', limit: 1, window: '1s', algorithm: 'fixed-window', scope: 'worker' },
   ])
   gateway.nowMs += 999
   expect(await times(2, () => gateway.get(KEY))).toEqual([200, 429])
@@ -537,12 +536,12 @@ test('responses of the gateway itself have limit headers too', async () => {
 })
 
 test.each([
-  ['a Consumer', { replaceLimits: true, limits: [{ name: 'own', limit: 2, windowMs: HOUR }] }],
+  ['a Consumer', { replaceLimits: true, limits: [{ name: 'own', limit: 2, window: '1h' }] }],
   ['its Plan', { plans: ['two'] }],
 ])(
   'limits of %s may replace all those of the API, whatever they are called',
   async (_whose, spec) => {
-    const one = { name: 'hour', limit: 1, windowMs: HOUR }
+    const one = { name: 'hour', limit: 1, window: '1h' }
     await using gateway = await testPlugin(
       rateLimit,
       { limits: [one] },
@@ -551,7 +550,7 @@ test.each([
         definitions: [
           plan('two', {
             replaceLimits: true,
-            limits: [{ name: 'mine', limit: 2, windowMs: HOUR }],
+            limits: [{ name: 'mine', limit: 2, window: '1h' }],
           }),
           plan('free', { replaceLimits: true }),
           consumer('ada', { ...withKey('k'), ...spec }),

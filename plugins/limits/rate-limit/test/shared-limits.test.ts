@@ -21,7 +21,7 @@ test('requests admitted by one gateway count for the others', async () => {
   await fleet.form(3)
   const [one] = fleet.nodes
   const upstream = { targets: [{ url: await fleet.target('a') }] }
-  const limits = [{ name: 'all', by: 'api', limit: LIMIT, windowMs: 3_600_000, scope: 'cluster' }]
+  const limits = [{ name: 'all', by: 'api', limit: LIMIT, window: '1h', scope: 'cluster' }]
   await call(`${one?.url}/v1/apis/shop`, 'PUT', {
     spec: {
       routes: [{ path: '/' }],

@@ -10,7 +10,7 @@ import { startTarget } from '#test/gateway/support/target.ts'
 import { as, PETS, toolBench } from './support.ts'
 
 const KEYS = { 'key-auth': {} }
-const limitOf = (limit: number) => ({ limits: [{ name: 'calls', limit, windowMs: 3_600_000 }] })
+const limitOf = (limit: number) => ({ limits: [{ name: 'calls', limit, window: '1h' }] })
 
 test('the rules of the operation apply to the caller, and both requests are recorded', async () => {
   const routes: RouteSpec[] = [
@@ -60,7 +60,7 @@ test.each<[string, Parameters<typeof toolBench>[0]]>([
   [
     'a limit of a Plan',
     {
-      own: { 'rate-limit': { limits: [{ name: 'own', limit: 100, windowMs: 3_600_000 }] } },
+      own: { 'rate-limit': { limits: [{ name: 'own', limit: 100, window: '1h' }] } },
       spec: { plugins: KEYS },
       definitions: () => [
         plan('small', limitOf(3)),
@@ -241,7 +241,7 @@ test('the request to the target ends when the client disconnects', async () => {
 
 test.each([
   [{ responseBytesMax: 10 }, 'truncated'],
-  [{ timeoutMs: 50 }, 'took too long'],
+  [{ timeout: '50ms' }, 'took too long'],
 ])('an endless response is cancelled by %j', async (options, note) => {
   let open = 0
   const { call, worker } = await toolBench({

@@ -18,7 +18,7 @@ beforeEach(async () => {
   await call(url, 'PUT /v1/plans/gold', {
     json: { spec: { priority: 1, quotas: [{ name: 'calls', limit: 100, period: 'month' }] } },
   })
-  const quotas = [{ name: 'daily', limit: 10, everyMs: 86_400_000, by: 'key' }]
+  const quotas = [{ name: 'daily', limit: 10, every: '1d', by: 'key' }]
   await call(url, 'PUT /v1/consumers/ada', {
     json: {
       spec: {
@@ -68,7 +68,7 @@ test('a report to any node is counted once, and the response has the totals', as
 test('counts with the longest possible names are accepted', async () => {
   const name = 'n'.repeat(NAME_CHARS_MAX)
   const subject = 'u'.repeat(USERNAME_CHARS_MAX)
-  const quotas = [{ name, limit: 9, everyMs: 1_000, by: 'key' }]
+  const quotas = [{ name, limit: 9, every: '1s', by: 'key' }]
   await putApi(running.url(0), name, 'http://127.0.0.1:9', {
     plugins: { 'test-key': {}, 'test-quota': { quotas } },
   })
@@ -144,7 +144,7 @@ test.each([
 })
 
 test('a quota needs exactly one period', async () => {
-  for (const period of [{}, { period: 'day', everyMs: 5_000 }]) {
+  for (const period of [{}, { period: 'day', every: '5s' }]) {
     const quotas = [{ name: 'q', limit: 1, ...period }]
     const answer = await call(running.url(0), 'PUT /v1/plans/bad', { json: { spec: { quotas } } })
     expect(answer.body).toMatchObject({ issues: [{ path: 'spec.quotas.0.period' }] })
@@ -160,7 +160,7 @@ async function gateway(name: string, at: number): Promise<TestWatch> {
 }
 
 async function limit(name: string): Promise<void> {
-  const limits = [{ name: 'minute', limit: 60, windowMs: 60_000 }]
+  const limits = [{ name: 'minute', limit: 60, window: '1m' }]
   await call(running.url(0), `PUT /v1/consumers/${name}`, { json: { spec: { limits } } })
 }
 
@@ -171,7 +171,7 @@ test('gateways of all nodes report the remainder of limits, and silent gateways 
   watches.push(stranger)
   const asking = call(running.url(0), 'GET /v1/consumers/eve/usage')
   const { ask, counters } = await one.nextOf('read-counters')
-  const counted = { name: 'minute', limit: 60, windowMs: 60_000 }
+  const counted = { name: 'minute', limit: 60, window: '1m' }
   expect(counters).toEqual([{ limit: counted, bucket: '*', key: ['eve'] }])
   const say = async (at: number, name: string, answered: string): Promise<void> => {
     const json = { ask: answered, readings: [[{ left: 40, resetMs: 1_500 }]] }

@@ -7,7 +7,7 @@ const HOUR_MS = 3_600_000
 const SEED = [1, 2] as const
 const ADA = { consumer: 'ada', name: 'calls' }
 const HOURLY: QuotaSpec = { name: 'calls', limit: 10, period: 'hour' }
-const ROLLING: QuotaSpec = { name: 'calls', limit: 10, everyMs: 1_000 }
+const ROLLING: QuotaSpec = { name: 'calls', limit: 10, every: '1s' }
 
 function use(book: UsageBook, quota: QuotaSpec, nowMs: number, used = 1, owner = ADA): void {
   book.use(book.entry(owner, quota, nowMs), used, owner)
@@ -102,7 +102,7 @@ test('a changed limit keeps the used amount', () => {
 test('a period with a new length starts again, and the old use is still reported', () => {
   const book = new UsageBook(SEED)
   use(book, ROLLING, 5, 3)
-  const longer = { ...ROLLING, everyMs: 2_000 }
+  const longer = { ...ROLLING, every: '2s' }
   expect(left(book, longer, 6)).toBe(10)
   use(book, longer, 6, 1)
   expect(book.collect(6)?.counts).toMatchObject([

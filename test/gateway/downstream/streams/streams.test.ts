@@ -207,7 +207,7 @@ describe('a port without names', () => {
     const streams = await start()
     const port = await freePort()
     await streams.adopt(
-      stream('db', port, [await echo('db')], { connectionsMax: 1, idleMs: 1_000 }),
+      stream('db', port, [await echo('db')], { connectionsMax: 1, idleTimeout: '1s' }),
     )
     const first = await openRaw(port)
     await readUntil(first, (text) => text === 'db:')

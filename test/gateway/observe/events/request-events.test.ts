@@ -15,7 +15,7 @@ test('each kind of refusal becomes one event, with a count and the credentials',
   const bench = await pluginBench(
     {
       'test-key': {},
-      'test-limit': { limits: [{ name: 'minute', limit: 1, windowMs: 60_000 }] },
+      'test-limit': { limits: [{ name: 'minute', limit: 1, window: '1m' }] },
       'test-quota': {},
     },
     consumer('ada', withKey('k')),

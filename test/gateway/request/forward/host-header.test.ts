@@ -50,7 +50,7 @@ test('a target gets the named host, and the one of the client in X-Forwarded-Hos
 test('WebSocket handshakes, mirrored requests and health checks also get the configured host', async () => {
   const [behind, copies, checked] = [await target(), await target(), await target()]
   const named = ({ url }: TestTarget): UpstreamSpec => ({ ...targets(url), ...NAMED })
-  const health = { active: { path: '/healthz', intervalMs: 50 } }
+  const health = { active: { path: '/healthz', interval: '50ms' } }
   const gateway = await worker(
     api('a', '/', named(behind), {
       routes: [{ path: '/', mirror: { upstream: named(copies), percent: 100 } }],

@@ -171,7 +171,7 @@ test('a tunnel survives config changes, and ends after the drain time when its r
   const gateway = await startImpatientWorker({ routeDrainMs: 200 }, first)
   closing.push(() => gateway.stop())
   const socket = await openTunnel(gateway)
-  gateway.adopt(api('a', '/', { ...targets((await echoTarget()).url), timeouts: { idleMs: 10 } }))
+  gateway.adopt(api('a', '/', { ...targets((await echoTarget()).url), timeouts: { idle: '10ms' } }))
   socket.write('still there')
   await readUntil(socket, (text) => text.endsWith('still there'))
   const startedAt = performance.now()

@@ -25,7 +25,7 @@ async function statusesOf(
     {
       name: 'units',
       limit: 10,
-      windowMs: 86_400_000,
+      window: '1d',
       by: 'ip' as const,
       count,
       algorithm: 'token-bucket' as const,

@@ -14,7 +14,7 @@ import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
 import { benchOf, consumer, plan, T0, withKey } from '../../support/plugin-bench.ts'
 import { readingsOf } from '../../support/readings.ts'
 
-const HOUR = { limit: 100, windowMs: 3_600_000 }
+const HOUR = { limit: 100, window: '1h' }
 
 test('the limits of clients and routes can be read, whatever they count by', async () => {
   const ada: ConsumerSpec = {

@@ -58,7 +58,7 @@ test.each(['http1', 'http2', 'auto'] as const)(
     const { key, cert } = await aPair(await anAuthority(), { role: 'gateway' })
     const path = await file('gateway.pem', key + cert)
     const tls = { verify: false, clientCertificate: { certFile: path, keyFile: path } }
-    const health = { active: { path: '/', intervalMs: 50 } }
+    const health = { active: { path: '/', interval: '50ms' } }
     const upstream = { targets: [{ url: behind.url }], protocol, tls }
     const worker = await startOneWorker(
       api('a', '/', upstream),

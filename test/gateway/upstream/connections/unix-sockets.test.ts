@@ -55,7 +55,7 @@ test('a socket serves HTTP/1.1, HTTP/2, WebSockets, health checks and Streams', 
   )
   const checked = (type: 'http' | 'tcp') => ({
     ...targets(one, `unix:${root}/open/gone.sock`),
-    health: { active: { type, intervalMs: 50 } },
+    health: { active: { type, interval: '50ms' } },
   })
   const port = await freePort()
   const { gateway, get } = await gatewayIn(

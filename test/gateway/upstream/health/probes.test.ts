@@ -61,7 +61,7 @@ describe('http', () => {
     expect(await probe(await deadUrl(), {})).toBe('ECONNREFUSED')
     const silent = await startRawTarget(() => {})
     closing.push(() => silent.close())
-    expect(await probe(silent.url, { timeoutMs: 50 })).toBe('no response in time')
+    expect(await probe(silent.url, { timeout: '50ms' })).toBe('no response in time')
   })
 })
 
@@ -123,7 +123,7 @@ describe('http/2', () => {
     expect(await probe(await http2Server(503), {}, {}, 'http2')).toBe('status 503')
     expect(await probe(await deadUrl(), {}, {}, 'http2')).toBe('ECONNREFUSED')
     const silent = await http2Server(0)
-    expect(await probe(silent, { timeoutMs: 100 }, {}, 'http2')).toBe('no response in time')
+    expect(await probe(silent, { timeout: '100ms' }, {}, 'http2')).toBe('no response in time')
   })
 
   test('another port is checked over HTTP/1.1', async () => {
@@ -197,7 +197,7 @@ describe('grpc', () => {
     })
     expect(await probe(broken, { type: 'grpc' })).toBe('status 503')
     const silent = await grpcServer(() => {})
-    expect(await probe(silent, { type: 'grpc', timeoutMs: 100 })).toBe('no response in time')
+    expect(await probe(silent, { type: 'grpc', timeout: '100ms' })).toBe('no response in time')
     expect(await probe(await deadUrl(), { type: 'grpc' })).toBe('ECONNREFUSED')
   })
 

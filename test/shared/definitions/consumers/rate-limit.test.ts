@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { rateLimitsSchema } from '#shared/definitions/consumers/rate-limit.ts'
 
-const PLAIN = { name: 'a', limit: 10, windowMs: 1_000 }
+const PLAIN = { name: 'a', limit: 10, window: '1s' }
 
 function issuesOf(...limits: readonly object[]): readonly string[] {
   const parsed = rateLimitsSchema.safeParse(limits)
@@ -27,15 +27,15 @@ test.each([
 })
 
 test.each([
-  [{ name: 'a' }, ['0.limit', '0.windowMs']],
-  [{ name: 'a', limit: 1 }, ['0.windowMs']],
-  [{ ...PLAIN, unlimited: true }, ['0.limit', '0.windowMs']],
+  [{ name: 'a' }, ['0.limit', '0.window']],
+  [{ name: 'a', limit: 1 }, ['0.window']],
+  [{ ...PLAIN, unlimited: true }, ['0.limit', '0.window']],
   [{ ...PLAIN, unlimited: false }, ['0.unlimited']],
   [{ ...PLAIN, limit: -1 }, ['0.limit']],
-  [{ ...PLAIN, windowMs: 0 }, ['0.windowMs']],
-  [{ ...PLAIN, windowMs: 31 * 86_400_000 + 1 }, ['0.windowMs']],
+  [{ ...PLAIN, window: '0s' }, ['0.window']],
+  [{ ...PLAIN, window: '31d1ms' }, ['0.window']],
   [{ ...PLAIN, burst: 5 }, ['0.burst']],
-  [{ ...PLAIN, algorithm: 'concurrency' }, ['0.windowMs']],
+  [{ ...PLAIN, algorithm: 'concurrency' }, ['0.window']],
   [{ ...PLAIN, by: [] }, ['0.by']],
   [{ ...PLAIN, cost: 0 }, ['0.cost']],
   [{ ...PLAIN, cost: { header: 'X-Cost' } }, ['0.cost']],

@@ -75,11 +75,7 @@ describe('with an open / and a protected', () => {
 
 describe('another reading counts only if its route is stricter, such as by', () => {
   test.each([
-    [
-      'limits',
-      { 'test-limit': { limits: [{ name: 'a', limit: 1, windowMs: 1_000 }] } },
-      'ambiguous',
-    ],
+    ['limits', { 'test-limit': { limits: [{ name: 'a', limit: 1, window: '1s' }] } }, 'ambiguous'],
     ['a check', { 'test-guard': {} }, 'ambiguous'],
     ['a plugin that never refuses', { 'test-headers': {} }, 'open'],
   ] as const)('%s', (_, plugins, expected) => {

@@ -6,7 +6,7 @@ import { startOneWorker } from '#test/gateway/support/one-worker.ts'
 import { startTarget } from '#test/gateway/support/target.ts'
 import { until } from '#test/kit/until.ts'
 
-const CACHED = { plugins: { cache: { defaultSeconds: 600 } } }
+const CACHED = { plugins: { cache: { defaultTtl: '10m' } } }
 
 /** A target that numbers its responses. Those to `/held` wait for the test. */
 async function target(name: string) {

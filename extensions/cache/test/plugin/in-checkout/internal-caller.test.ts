@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { KEY, bench, consumer } from '#test/gateway/support/internal-bench.ts'
 
 test('the caller is known to the internal API behind a cache too', async () => {
-  const plugins = { 'key-auth': {}, cache: { defaultSeconds: 60 } }
+  const plugins = { 'key-auth': {}, cache: { defaultTtl: '1m' } }
   const { worker, target } = await bench(
     { front: { plugins }, orders: { plugins: { roles: { all: ['reader'] } } } },
     (_request, response) => response.end('stored'),

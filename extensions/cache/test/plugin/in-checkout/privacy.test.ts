@@ -42,7 +42,7 @@ test('each caller gets only its own responses or public ones', async () => {
   const random = new Random(SEED)
   const bench = await cacheBench(
     {},
-    { plugins: { 'key-auth': {}, cache: { staleIfErrorSeconds: 60 } } },
+    { plugins: { 'key-auth': {}, cache: { staleIfError: '1m' } } },
     consumer('alice', withKey('K1')),
     consumer('bob', withKey('K2')),
   )
@@ -111,7 +111,7 @@ test('a response of an internal API that checks keys itself is for one caller', 
     consumer('bob', withKey('K2')),
   )
   const spec = { internal: true, plugins: { 'key-auth': {} } }
-  const outer = api('shop', '/', { api: 'inner' }, { plugins: { cache: { defaultSeconds: 60 } } })
+  const outer = api('shop', '/', { api: 'inner' }, { plugins: { cache: { defaultTtl: '1m' } } })
   await bench.put(outer, api('inner', '/', targets(bench.targetUrl), spec))
   bench.answer = ({ headers }, response) => void response.end(headers['x-consumer-name'])
   expect((await bench.get('/a')).status).toBe(401)

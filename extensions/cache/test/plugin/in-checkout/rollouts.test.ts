@@ -8,7 +8,7 @@ test('a canary neither serves nor leaves cached responses of the other side', as
   const { api, put, gateway, stage, admin } = await start()
   const other = await startTarget((_request, response) => response.end('bad'))
   onTestFinished(() => other.close())
-  const plugins = { cache: { defaultSeconds: 300 } }
+  const plugins = { cache: { defaultTtl: '5m' } }
   await put(api('old', { plugins }))
   const canary = await gateway('a')
   const change = api('old', { plugins, upstream: other.url })

@@ -8,7 +8,7 @@ test('a content type cannot put the error of an internal API into the cache', as
   const gateway = await gatewayWith({})
   gateway.adopt(
     api('inner', '/', targets(await deadUrl()), { internal: true }),
-    api('a', '/', { api: 'inner' }, { plugins: { cache: { defaultSeconds: 60 } } }),
+    api('a', '/', { api: 'inner' }, { plugins: { cache: { defaultTtl: '1m' } } }),
   )
   for (const headers of RPC_HEADERS) {
     await (await fetch(gateway.url, { headers })).arrayBuffer()

@@ -146,14 +146,11 @@ describe('stale responses', () => {
     ['RFC 9111 5.2.2.8', 'max-age=5, proxy-revalidate', 6, false],
     ['RFC 9111 5.2.2.4', 'no-cache', 1, false],
     ['RFC 5861 4', 'max-age=5, stale-if-error=0', 6, false],
-  ] as const)(
-    '%s: with staleIfErrorSeconds: %s, after %i s: %s',
-    (_section, directives, seconds, may) => {
-      const options = { ...OPTIONS, staleIfErrorSeconds: config }
-      const rules = rulesOf(`ETag: "a" | Cache-Control: ${directives}`, request(), options)
-      expect(mayServeOnError(rules, options, NOW + seconds * 1_000)).toBe(may)
-    },
-  )
+  ] as const)('%s: with staleIfError: %s, after %i s: %s', (_section, directives, seconds, may) => {
+    const options = { ...OPTIONS, defaultStaleMs: config * 1_000 }
+    const rules = rulesOf(`ETag: "a" | Cache-Control: ${directives}`, request(), options)
+    expect(mayServeOnError(rules, options, NOW + seconds * 1_000)).toBe(may)
+  })
 
   test('RFC 5861 4: 500, 502, 503 and 504 are errors, 404 and 501 are responses', () => {
     expect([200, 404, 500, 501, 502, 503, 504, 505].filter(isErrorStatus)).toEqual([
@@ -162,7 +159,7 @@ describe('stale responses', () => {
   })
 
   test('a response that was never fresh is kept for errors', () => {
-    const options = { ...OPTIONS, staleIfErrorSeconds: config }
+    const options = { ...OPTIONS, defaultStaleMs: config * 1_000 }
     expect(
       mayServeOnError(rulesOf('Cache-Control: max-age=0', request(), options), options, NOW),
     ).toBe(true)

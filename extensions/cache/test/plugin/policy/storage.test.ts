@@ -185,7 +185,7 @@ describe('statuses', () => {
     [200, '', 'type'],
   ])('with `statuses` and `types`: %i, %s → %s', (status, text, expected) => {
     const options = compileSettings({
-      defaultSeconds: 5,
+      defaultTtl: '5s',
       statuses: [200, 404],
       types: ['image/*', 'application/json'],
     })
@@ -193,16 +193,16 @@ describe('statuses', () => {
   })
 
   const known = [200, 203, 204]
-  test.each(known)('RFC 9110 15.1: %i is stored for defaultSeconds', (status) => {
-    const options = { defaultSeconds: 5 }
+  test.each(known)('RFC 9110 15.1: %i is stored for defaultTtl', (status) => {
+    const options = { defaultTtlMs: 5_000 }
     expect(fate({ response: response('', status), options })).toBe('fresh for 5 s')
   })
 
   const unknown = [
     201, 202, 301, 302, 303, 307, 400, 401, 403, 404, 410, 414, 429, 500, 501, 502, 503, 504,
   ]
-  test.each(unknown)('RFC 9110 15.1: %i is not stored for defaultSeconds', (status) => {
-    expect(fate({ response: response('', status), options: { defaultSeconds: 5 } })).toBe(
+  test.each(unknown)('RFC 9110 15.1: %i is not stored for defaultTtl', (status) => {
+    expect(fate({ response: response('', status), options: { defaultTtlMs: 5_000 } })).toBe(
       'no-freshness',
     )
   })
@@ -214,8 +214,8 @@ describe('statuses', () => {
     ['RFC 9111 4.2.2', 200, 'Expires: 0', 'no-freshness'],
     ['RFC 9111 4.2.2', 200, 'Cache-Control: no-cache', 'no-freshness'],
     ['RFC 9111 4.2.2', 200, 'Age: 3', 'fresh for 2 s'],
-  ])('%s: with defaultSeconds %i, %s → %s', (_section, status, text, expected) => {
-    expect(fate({ response: response(text, status), options: { defaultSeconds: 5 } })).toBe(
+  ])('%s: with defaultTtl %i, %s → %s', (_section, status, text, expected) => {
+    expect(fate({ response: response(text, status), options: { defaultTtlMs: 5_000 } })).toBe(
       expected,
     )
   })

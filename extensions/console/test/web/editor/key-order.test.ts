@@ -11,7 +11,7 @@ test('a stored definition is shown in the documented order, with unknown fields 
     routes: [{ path: '/a', match: 'exact', methods: ['GET'], later: null }],
     upstream: { targets: [{ url: 'http://a', weight: 2 }], balance: 'ip-hash' },
     plugins: {
-      'rate-limit': { limits: [{ name: 'a', limit: 1, windowMs: 1, by: 'ip' }] },
+      'rate-limit': { limits: [{ name: 'a', limit: 1, window: '1ms', by: 'ip' }] },
       cache: false,
     },
   }

@@ -33,7 +33,7 @@ test.each([
     ['prefix', 'template'],
   ],
   ['plugins', 'spec:\n  plugins:\n    |', ['key-auth', 'cache', 'rate-limit']],
-  ['options of a plugin', 'spec:\n  plugins:\n    cache:\n      def|', ['defaultSeconds']],
+  ['options of a plugin', 'spec:\n  plugins:\n    cache:\n      def|', ['defaultTtl']],
   ['true and false', 'spec:\n  internal: t|', ['true', 'false']],
 ])('the cursor gets %s', (_what, text, wanted) => {
   expect(labels(text)).toEqual(expect.arrayContaining(wanted))

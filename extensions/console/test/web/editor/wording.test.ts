@@ -5,14 +5,14 @@ import { DECLARATIONS } from '#shared/plugins/declared.ts'
 import { SCHEMAS } from './schemas.ts'
 
 test.each([
-  [{ limits: [{ limit: 600, windowMs: 60_000 }] }, '600 per minute'],
-  [{ limits: [{ limit: 5, windowMs: 90_000 }, { limit: 2 }] }, '5 per 90 seconds, 2 at a time'],
+  [{ limits: [{ limit: 600, window: '1m' }] }, '600 per minute'],
+  [{ limits: [{ limit: 5, window: '1m30s' }, { limit: 2 }] }, '5 per 90 seconds, 2 at a time'],
   [
     { quotas: [{ limit: 1_000, count: 'input-tokens', period: 'month' }] },
     '1,000 input tokens per month',
   ],
   [{ quotas: [{ limit: 0.5, count: 'cost', period: 'day' }] }, '0.5 EUR per day'],
-  [{ defaultSeconds: 7_200 }, '2 hours'],
+  [{ defaultTtl: '2h' }, '2 hours'],
   [{ networks: ['10.0.0.0/8', '::1'] }, '10.0.0.0/8 and 1 more'],
   [false, 'disabled'],
 ])('%j reads as "%s"', (options, text) => {

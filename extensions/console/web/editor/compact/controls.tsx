@@ -13,7 +13,6 @@ import {
   type Control,
   type ControlProps,
 } from './compact-form.tsx'
-import { selectUnit, UNITS } from '../../components/durations.ts'
 
 type ControlAppearance = {
   readonly label: string
@@ -129,39 +128,6 @@ function Amount({ input, appearance, value, set }: AmountProps) {
 
 function parseNumber(typed: string): number | undefined {
   return typed === '' ? undefined : Number(typed)
-}
-
-/** An amount with a unit of time. The name of the field tells whether it is stored in seconds or milliseconds. */
-export function duration(name: string, appearance: ControlAppearance): Control {
-  const storedMs = name.endsWith('Seconds') ? 1_000 : 1
-  return control(name, appearance, isNumber, function Duration({ input, value, set }) {
-    const ms = isNumber(value) ? value * storedMs : undefined
-    // The chosen unit applies only to the value that it was chosen for.
-    const [chosen, setChosen] = useState<{ value: unknown; unit: number } | null>(null)
-    const unitMs = chosen !== null && chosen.value === value ? chosen.unit : selectUnit(ms ?? 0)[1]
-    const amount = ms === undefined ? undefined : ms / unitMs
-    const change = (next: number | undefined, unit: number): void => {
-      const stored = next === undefined ? undefined : Math.round(next * unit) / storedMs
-      setChosen({ value: stored, unit })
-      set(stored)
-    }
-    return (
-      <div class="duration">
-        <Amount {...{ input, appearance }} value={amount} set={(next) => change(next, unitMs)} />
-        <select
-          aria-label={`Unit of ${appearance.label}`}
-          value={unitMs}
-          onChange={({ currentTarget }) => change(amount, Number(currentTarget.value))}
-        >
-          {UNITS.filter(([, each]) => each >= storedMs).map(([unit, each]) => (
-            <option key={unit} value={each}>
-              {each === 1 ? 'ms' : `${unit}s`}
-            </option>
-          ))}
-        </select>
-      </div>
-    )
-  })
 }
 
 /** One of a few values, with their titles. The first is the default, unless the field is required. */

@@ -1,28 +1,26 @@
 import { asObject } from '#shared/text/json.ts'
+import { parseDuration } from '#shared/text/duration.ts'
+import { windowText } from '../../consumers/limit-text.ts'
 import { useCurrency } from '../../shell/session.tsx'
 import type { Control } from './compact-form.tsx'
 import { choice, control, number, rows, text } from './controls.tsx'
-import { windowText } from '../../components/durations.ts'
 
-const WINDOWS_MS = [1_000, 10_000, 60_000, 300_000, 900_000, 3_600_000, 86_400_000]
+const WINDOWS = ['1s', '10s', '1m', '5m', '15m', '1h', '1d']
 
 const WINDOW = control(
-  'windowMs',
+  'window',
   { label: 'Per', size: 'small', isPartial: true },
-  (value) => typeof value === 'number',
+  (value) => typeof value === 'string',
   ({ input, value, set }) => {
-    const all = new Set(typeof value === 'number' ? [...WINDOWS_MS, value] : WINDOWS_MS)
+    const chosen = typeof value === 'string' ? value : ''
+    const others = WINDOWS.filter((each) => parseDuration(each) !== parseDuration(chosen))
     return (
-      <select
-        {...input}
-        value={typeof value === 'number' ? value : ''}
-        onChange={({ currentTarget }) => set(Number(currentTarget.value))}
-      >
-        {[...all]
-          .toSorted((a, b) => a - b)
-          .map((ms) => (
-            <option key={ms} value={ms}>
-              {windowText(ms)}
+      <select {...input} value={chosen} onChange={({ currentTarget }) => set(currentTarget.value)}>
+        {[...others, chosen]
+          .toSorted((a, b) => (parseDuration(a) ?? 0) - (parseDuration(b) ?? 0))
+          .map((each) => (
+            <option key={each} value={each}>
+              {windowText(each)}
             </option>
           ))}
       </select>
@@ -48,7 +46,7 @@ function Budget(props: Parameters<Control['render']>[0]) {
 /** The rate limits of a route, an API, a Plan or a Consumer. */
 export const LIMITS = rows('limits', {
   noun: 'limit',
-  create: (others) => ({ name: freeName('requests', others), limit: 600, windowMs: 60_000 }),
+  create: (others) => ({ name: freeName('requests', others), limit: 600, window: '1m' }),
   controls: [
     ...[
       ...AMOUNTS,
@@ -94,7 +92,7 @@ export const QUOTAS = rows('quotas', {
           forever: 'lifetime',
         },
       ),
-      ({ everyMs }) => everyMs === undefined,
+      ({ every }) => every === undefined,
     ),
     choice(
       'by',

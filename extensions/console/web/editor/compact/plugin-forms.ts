@@ -1,7 +1,7 @@
 import { getOrCreate } from '#shared/get-or-create.ts'
 import type { FormField } from '#shared/plugins/form.ts'
 import type { Control } from './compact-form.tsx'
-import { check, duration, lines, methods, rows, text } from './controls.tsx'
+import { check, lines, methods, rows, text } from './controls.tsx'
 import { headerRules } from './header-rules.tsx'
 import { LIMITS, QUOTAS } from './limits.tsx'
 
@@ -19,8 +19,7 @@ function createControl(field: FormField): Control | null {
   switch (field.type) {
     case 'text':
     case 'lines':
-    case 'duration':
-      return { text, lines, duration }[field.type](name, field)
+      return { text, lines }[field.type](name, field)
     case 'checkbox':
       return check(name, field.label, field.default ? 'on' : 'off')
     case 'enforce':

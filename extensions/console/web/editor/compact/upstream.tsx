@@ -5,7 +5,7 @@ import { SelectField } from '../../components/field.tsx'
 import { useForm } from '../form/form-context.ts'
 import { TextInput } from '../form/inputs.tsx'
 import { CompactForm, OtherIssues, type Control, type ControlProps } from './compact-form.tsx'
-import { choice, duration, generated, Labeled, nested, number, rows, text } from './controls.tsx'
+import { choice, generated, Labeled, nested, number, rows, text } from './controls.tsx'
 
 /** The targets of an upstream. */
 export const TARGETS = rows('targets', {
@@ -56,7 +56,7 @@ export const UPSTREAM_CONTROLS: readonly Control[] = [
         label: 'Check path',
         hint: 'Default: /. Checks are on while any of these fields is set.',
       }),
-      duration('intervalMs', { label: 'Interval', hint: 'Default: 10 seconds.' }),
+      text('interval', { label: 'Interval', placeholder: '10s', size: 'small' }),
       number('unhealthyAfter', {
         label: 'Unhealthy after',
         hint: 'Failed checks in a row. Default: 3.',
@@ -65,9 +65,9 @@ export const UPSTREAM_CONTROLS: readonly Control[] = [
     ]),
   ]),
   nested('timeouts', 'Timeouts', [
-    duration('connectMs', { label: 'Connect', hint: 'Default: 3 seconds.' }),
-    duration('firstByteMs', { label: 'First byte', hint: 'Default: 30 seconds.' }),
-    duration('requestMs', { label: 'Whole request', hint: 'Default: no limit.' }),
+    text('connect', { label: 'Connect', placeholder: '3s', size: 'small' }),
+    text('firstByte', { label: 'First byte', placeholder: '30s', size: 'small' }),
+    text('request', { label: 'Whole request', placeholder: 'no limit', size: 'small' }),
   ]),
 ]
 

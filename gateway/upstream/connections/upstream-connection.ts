@@ -48,9 +48,9 @@ export type UpstreamFailure = {
 
 /** The `detail` of each timeout, with the option that sets it. */
 export const TIMED_OUT = {
-  connect: 'the connection was not established within connectMs',
-  head: 'the target sent no response within firstByteMs',
-  body: 'the body stalled for longer than idleMs',
+  connect: 'the connection was not established within timeouts.connect',
+  head: 'the target sent no response within timeouts.firstByte',
+  body: 'the body stalled for longer than timeouts.idle',
 }
 
 /**

@@ -16,7 +16,7 @@ import type plugin from './plugin.ts'
 const CONCURRENT_POLL_MS = 10
 
 const OVERLOADED = ownError('OVERLOADED.requests')
-const WAITED = withReason(OVERLOADED, 'the request waited longer than waitMs of concurrency-limit')
+const WAITED = withReason(OVERLOADED, 'the request waited longer than concurrency-limit.wait')
 
 /** A request that waits for a free slot. */
 type QueuedRequest = {

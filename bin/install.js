@@ -9,7 +9,7 @@ import { isDeepStrictEqual, promisify } from 'node:util'
 
 /** The development dependencies that a checkout needs to run: Node, and what the console is built with. Packages contain their results. */
 const RUNTIME_TOOLS =
-  /^(node|vite|preact|lucide-preact|uplot|codemirror|@codemirror\/.*|@lezer\/.*|@dagrejs\/dagre)$/
+  /^(node|vite|preact|lucide-preact|uplot|minisearch|highlight\.js|codemirror|@codemirror\/.*|@lezer\/.*|@dagrejs\/dagre)$/
 /** The portal serves one prebuilt script of this package, which needs none of its 300 MB of dependencies. */
 const VIEWER = 'node_modules/@scalar/api-reference'
 /** npm's record of what it has installed. It is written last, so it does not list the packages of an interrupted installation. */

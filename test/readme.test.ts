@@ -5,7 +5,6 @@ import { dirname, join, normalize } from 'node:path'
 import { expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { isTestFile } from '#deploy/bundle/sources.ts'
-import { sidebars } from '#docs/.vitepress/sidebars.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import { blocksOf, PAGES, readPage } from './pages.ts'
 
@@ -120,13 +119,12 @@ test('the package has every page that its pages link to', () => {
   const missing = pages.flatMap(linksOf).filter(({ to }) => !files.includes(to))
   expect(missing).toEqual([])
   expect(files.filter(isTestFile)).toEqual([])
-  expect(
-    files.filter((path) => /^(dist\/site|docs\/\.vitepress\/|docs\/.*-dark\.png$)/.test(path)),
-  ).toEqual([])
+  expect(files.filter((path) => path.endsWith('-dark.png'))).toEqual([])
 })
 
-test('every page is in the sidebar of the site', () => {
-  expect(sidebars).not.toThrow()
+test('every page is in the sidebar, or in the list of decisions', () => {
+  const listed = ['docs/README.md', 'docs/decisions/README.md'].flatMap(linksOf).map(({ to }) => to)
+  expect(PAGES.filter((page) => !listed.includes(page))).toEqual(['README.md', 'docs/README.md'])
 })
 
 test('README has at most 160 lines', () => {

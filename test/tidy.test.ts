@@ -329,17 +329,14 @@ test('only bin/ imports the lists of plugins and extensions', () => {
 })
 
 test('imports use a subpath such as #shared/ to leave their top-level folder, or to climb three levels', () => {
-  const broken = sources
-    .filter(({ path }) => !path.startsWith('docs/.vitepress/'))
-    .flatMap((source) =>
-      referencesOf(source)
-        .filter(([, specifier]) => !/^(#|raftway\/)/.test(specifier))
-        .filter(
-          ([to, specifier]) =>
-            topOf(to) !== topOf(source.path) || specifier.startsWith('../../../'),
-        )
-        .map(([, specifier]) => `${source.path} → ${specifier}`),
-    )
+  const broken = sources.flatMap((source) =>
+    referencesOf(source)
+      .filter(([, specifier]) => !/^(#|raftway\/)/.test(specifier))
+      .filter(
+        ([to, specifier]) => topOf(to) !== topOf(source.path) || specifier.startsWith('../../../'),
+      )
+      .map(([, specifier]) => `${source.path} → ${specifier}`),
+  )
   expect(broken).toEqual([])
 })
 
@@ -366,7 +363,7 @@ const isPage = (path: string): boolean => /^extensions\/(console\/web|[^/]+\/con
 
 test('the pages of the console know nodes only by their API', () => {
   const allowed =
-    /^(extensions\/console\/(web\/|session-protocol)|shared\/(?!(client|command|documents|http1|net|routing)\/))/
+    /^(extensions\/console\/(web\/|(session|docs)-protocol)|shared\/(?!(client|command|documents|http1|net|routing)\/))/
   expect(
     importsWhere((from, to) => from.startsWith('extensions/console/web/') && !allowed.test(to)),
   ).toEqual([])

@@ -19,7 +19,7 @@ export function page(...parts: readonly string[]): string {
   return `${kept.join('\n\n')}\n`
 }
 
-/** The site would read tags and double braces outside of code as markup. */
+/** Escapes tags outside of code, which GitHub would read as markup, and formats templates as code. */
 export function prose(text: string): string {
   return text.replaceAll(/`[^`]*`|\{\{.*?\}\}|</g, (found) => {
     if (found === '<') return '&lt;'

@@ -9,6 +9,7 @@ import type { InlineConfig } from 'vite'
 const DECLARATION = /extensions[\\/][\w-]+[\\/](manifest|plugin[\\/]plugin)\.ts$/
 
 const root = join(import.meta.dirname, '../..')
+const web = join(import.meta.dirname, 'web')
 const outDir = join(root, 'dist/console')
 
 const vite = await import('vite').catch((error: NodeJS.ErrnoException) => {
@@ -29,7 +30,7 @@ try {
 
 function viteOptions(dir: string): InlineConfig {
   return {
-    root: join(import.meta.dirname, 'web'),
+    root: web,
     configFile: false,
     logLevel: 'warn',
     // Relative addresses, so that the console works behind a prefix.
@@ -47,6 +48,15 @@ function viteOptions(dir: string): InlineConfig {
       license: { fileName: 'LICENSES.md' },
       modulePreload: { polyfill: false },
       chunkSizeWarningLimit: 1_000,
+      // Nodes render the pages of the documentation, which refer to docs.js and docs.css. So these two names have no hash.
+      rolldownOptions: {
+        input: { index: join(web, 'index.html'), docs: join(web, 'docs/docs.tsx') },
+        output: {
+          entryFileNames: ({ name }) => (name === 'docs' ? 'docs.js' : '[name]-[hash].js'),
+          assetFileNames: ({ names }) =>
+            names.includes('docs.css') ? 'docs.css' : '[name]-[hash][extname]',
+        },
+      },
     },
     plugins: [
       {
@@ -70,11 +80,11 @@ async function compress(file: string): Promise<void> {
 }
 
 /**
- * Renames the new files into place one by one, because two folders cannot be swapped in one step. The page is renamed after the files
- * that it refers to, so a running node always serves a complete console.
+ * Renames the new files into place one by one, because two folders cannot be swapped in one step. The entry points are renamed after the files
+ * that they refer to, so a running node always serves a complete console.
  */
 async function replaceFiles(newDir: string): Promise<void> {
-  const rank = (name: string): number => Number(name.startsWith('index.html'))
+  const rank = (name: string): number => Number(/^(index\.html|docs\.js)/.test(name))
   const names = (await readdir(newDir)).sort((a, b) => rank(a) - rank(b))
   for (const name of names) await rename(join(newDir, name), join(outDir, name))
   for (const name of await readdir(outDir)) {

@@ -3,7 +3,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { basename, extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ifExists } from '#shared/process/files.ts'
-import { isDocsPath, readDocsFile } from './docs-files.ts'
+import { isDocsPath, readDocsFile, readSearchEntries } from './docs-files.ts'
+import { SEARCH_PATH } from './docs-protocol.ts'
 
 const TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
@@ -18,8 +19,8 @@ const DOCS_TYPES: Readonly<Record<string, string>> = {
   '.png': 'image/png',
   '.svg': 'image/svg+xml',
 }
-/** The documentation runs no scripts. Its pages and diagrams contain their styles. */
-const DOCS_POLICY =
+/** Pages have the console's policy. The other files run no scripts, and diagrams contain their styles. */
+const ATTACHMENT_POLICY =
   "default-src 'none'; style-src 'unsafe-inline'; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
 const REDIRECTS = new Map([
@@ -34,8 +35,9 @@ const ENCODINGS = [
   { name: 'gzip', extension: '.gz' },
 ] as const
 
-/** The names of all other files contain a hash of their content. */
 const PAGE = 'index.html'
+/** The names of all other files contain a hash of their content. */
+const ENTRY_POINTS = new Set([PAGE, 'docs.js', 'docs.css'])
 /** File names that a build produces. None can escape its folder. */
 const FILE_NAME = /^\w[\w.-]{0,200}$/
 const KEPT_FOR_EVER = 'public, max-age=31536000, immutable'
@@ -75,7 +77,7 @@ export function createConsoleServer(policy: ConsolePolicy, dir = buildDir()): Co
   }
 }
 
-/** The static site and people omit the extension of a page. */
+/** People omit the extension of a page. */
 function findRedirect(path: string): string | undefined {
   const page = `${path.slice('/console/'.length)}.md`
   const isPage = path.startsWith('/console/docs/') && isDocsPath(page)
@@ -111,19 +113,32 @@ async function sendFile({ request, response, dir }: Exchange, name: string): Pro
   }
   response.setHeader('Content-Type', type)
   if (found.encoding !== null) response.setHeader('Content-Encoding', found.encoding)
-  response.setHeader('Cache-Control', name === PAGE ? 'no-cache' : KEPT_FOR_EVER)
+  response.setHeader('Cache-Control', ENTRY_POINTS.has(name) ? 'no-cache' : KEPT_FOR_EVER)
   response.setHeader('Content-Length', found.content.length)
   response.end(request.method === 'HEAD' ? undefined : found.content)
 }
 
 async function sendDocs(response: ServerResponse, path: string): Promise<void> {
+  if (path === SEARCH_PATH) return sendSearchEntries(response)
   const content = isDocsPath(path) ? await readDocsFile(path) : null
   if (content === null) return sendText(response, 404, NO_SUCH_PAGE)
+  if (extname(path) !== '.md') response.setHeader('Content-Security-Policy', ATTACHMENT_POLICY)
   response.writeHead(200, {
-    'Content-Security-Policy': DOCS_POLICY,
     'Content-Type': DOCS_TYPES[extname(path)] ?? 'text/plain; charset=utf-8',
     'Content-Length': content.length,
     'Cache-Control': 'no-cache',
+  })
+  response.end(content)
+}
+
+/** Only browsers request the entries, and all of them accept gzip. */
+async function sendSearchEntries(response: ServerResponse): Promise<void> {
+  const content = await readSearchEntries()
+  response.writeHead(200, {
+    'Content-Type': 'application/json',
+    'Content-Encoding': 'gzip',
+    'Content-Length': content.length,
+    'Cache-Control': 'max-age=300',
   })
   response.end(content)
 }

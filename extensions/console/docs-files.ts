@@ -1,5 +1,7 @@
-import { readFile } from 'node:fs/promises'
+import { readdir, readFile } from 'node:fs/promises'
 import { extname } from 'node:path'
+import { promisify } from 'node:util'
+import { gzip } from 'node:zlib'
 import { ifExists } from '#shared/process/files.ts'
 
 /** The checkout or the package. This file and the bundle are both two folders below it. */
@@ -22,6 +24,7 @@ const LINKED_FILES = new Set([
 
 /** Rendered pages by path, at most one per file. Without them, clients without a token could keep the node busy rendering. */
 const pages = new Map<string, Buffer>()
+let searchEntries: Promise<Buffer> | null = null
 
 /** Whether a path from the root of the package belongs to the documentation. */
 export function isDocsPath(path: string): boolean {
@@ -38,4 +41,28 @@ export async function readDocsFile(path: string): Promise<Buffer | null> {
   const page = pages.get(path) ?? Buffer.from(renderDocsPage(path, content.toString(), contents))
   pages.set(path, page)
   return page
+}
+
+/** Returns the search entries of all pages as gzipped JSON. The first call collects them, and browsers build the index. */
+export function readSearchEntries(): Promise<Buffer> {
+  searchEntries ??= collectSearchEntries().catch((error: unknown) => {
+    searchEntries = null
+    throw error
+  })
+  return searchEntries
+}
+
+/** Reads one page at a time, so that Raft gets a turn after each. */
+async function collectSearchEntries(): Promise<Buffer> {
+  const { listSearchEntries } = await import('./docs-page.ts')
+  const names = await readdir(new URL('docs', ROOT), { recursive: true })
+  const paths = names
+    .map((name) => `docs/${name.replaceAll('\\', '/')}`)
+    .filter((path) => isDocsPath(path) && /^docs\/(?!generator\/).*\.md$/.test(path))
+  const entries: string[] = []
+  for (const path of paths.toSorted()) {
+    const source = await readFile(new URL(path, ROOT), 'utf8')
+    entries.push(...listSearchEntries(path, source).map((entry) => JSON.stringify(entry)))
+  }
+  return promisify(gzip)(`[${entries.join(',')}]`)
 }

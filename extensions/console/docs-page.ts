@@ -1,44 +1,120 @@
-import MarkdownIt from 'markdown-it'
-import { anchor, renderCodeTitle } from '#shared/text/markdown.ts'
+import MarkdownIt, { type Token } from 'markdown-it'
+import { anchor } from '#shared/text/markdown.ts'
+import type { SearchEntry } from './docs-protocol.ts'
 
 /** By default, markdown-it escapes HTML in the source. */
 const markdown = new MarkdownIt()
 const { escapeHtml } = markdown.utils
 markdown.renderer.rules['fence'] = (tokens, at) => {
   const { info = '', content = '' } = tokens[at] ?? {}
-  return `${renderCodeTitle(info)}<pre tabindex="0">${escapeHtml(content)}</pre>\n`
+  const [language = '', mark = ''] = escapeHtml(info).split(' ')
+  const code = `<pre tabindex="0" data-language="${language}">${escapeHtml(content)}</pre>`
+  return `<div class="code">${renderCodeTitle(mark)}${code}</div>\n`
+}
+markdown.renderer.rules['table_open'] = () => '<table tabindex="0">\n'
+
+/** A heading, or a table row that describes one name, such as an option or an error code. */
+type Section = {
+  readonly tag: string
+  readonly id: string
+  readonly title: string
+  readonly texts: string[]
 }
 
 /**
  * Renders the Markdown file at `path` as a page. `contents` is the text of docs/README.md, which becomes the sidebar. URLs mirror
- * the paths of the files, so relative links work unchanged, even behind a prefix.
+ * the paths of the files, so relative links work unchanged, even behind a prefix. `web/docs/` has the script and the styles.
  */
 export function renderDocsPage(path: string, source: string, contents: string): string {
   const root = `./${'../'.repeat(path.split('/').length - 1)}`
+  const { tokens, sections } = parse(source)
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
-<title>${escapeHtml(/^# (.*)/.exec(source)?.[1] ?? path)} · Raftway</title>
-<link rel="icon" href="data:,">
-<style>${STYLE}</style>
+<title>${escapeHtml(sections[0]?.title ?? path)} · Raftway</title>
+<link rel="stylesheet" href="${root}docs.css">
+<script type="module" src="${root}docs.js"></script>
 <header>
 <a href="${root}docs/README.md">Raftway documentation</a>
+<div id="search"></div>
 <a href="${root}docs/reference/README.md">Reference</a>
 <a href="${root}">Console</a>
 </header>
-<nav aria-label="Guides">${renderSidebar(contents, path, root)}</nav>
-<main>${renderBody(source)}</main>
+<nav class="guides" aria-label="Guides">${renderSidebar(contents, path, root)}</nav>
+${renderOutline(sections)}
+<main>${markdown.renderer.render(tokens, markdown.options, {})}</main>
 </html>
 `
 }
 
-function renderBody(source: string): string {
+/** Returns what the search can find in the Markdown file at `path`. */
+export function listSearchEntries(path: string, source: string): readonly SearchEntry[] {
+  const { sections } = parse(source)
+  const page = sections[0]?.title ?? path
+  let heading = page
+  return sections.map(({ tag, id, title, texts }) => {
+    if (tag !== 'tr') heading = title
+    const place = tag === 'tr' && heading !== page ? `${page} › ${heading}` : page
+    if (tag === 'h1') return { href: path, place: '', title, text: texts.join(' ') }
+    return { href: `${path}#${id}`, place, title, text: texts.join(' ') }
+  })
+}
+
+/** Parses a page, and sets the id of each section. A repeated id gets a number, as on GitHub. */
+function parse(source: string): { readonly tokens: Token[]; readonly sections: Section[] } {
   const tokens = markdown.parse(source, {})
-  for (const [at, token] of tokens.entries()) {
-    if (token.type === 'heading_open') token.attrSet('id', anchor(tokens[at + 1]?.content ?? ''))
+  const sections: Section[] = []
+  const counts = new Map<string, number>()
+  const addSection = (token: Token, name: string, title: string): Section => {
+    const count = counts.get(name) ?? 0
+    counts.set(name, count + 1)
+    const section = {
+      tag: token.tag,
+      id: count === 0 ? name : `${name}-${count}`,
+      title,
+      texts: [],
+    }
+    token.attrSet('id', section.id)
+    sections.push(section)
+    return section
   }
-  return markdown.renderer.render(tokens, markdown.options, {})
+  let heading: Section | undefined
+  let row: Section | undefined
+  for (const [at, token] of tokens.entries()) {
+    if (token.type === 'heading_open') {
+      const title = textOf(tokens[at + 1])
+      heading = addSection(token, anchor(title), title)
+    } else if (token.type === 'tr_open' && /^\[?`/.test(tokens[at + 2]?.content ?? '')) {
+      const title = textOf(tokens[at + 2])
+      row = addSection(token, `${heading?.id}.${anchor(title)}`, title)
+    } else if (token.type === 'tr_close') {
+      row = undefined
+    } else if (token.content !== '' && tokens[at - 1]?.type !== 'th_open') {
+      const section = row ?? heading
+      if (textOf(token) !== section?.title) section?.texts.push(textOf(token))
+    }
+  }
+  return { tokens, sections }
+}
+
+function textOf(token: Token | undefined): string {
+  const parts = token?.children?.map(({ type, content }) => (type === 'softbreak' ? ' ' : content))
+  return parts?.join('') ?? token?.content ?? ''
+}
+
+/** The title of a code block is its file or machine. Other marks are for tests: see docs/generator/README.md. */
+function renderCodeTitle(mark: string): string {
+  if (/^(n\d|gw)$/.test(mark)) return `<div class="code-title">on ${mark}</div>`
+  return /^[\w/-]+\.\w+$/.test(mark) ? `<div class="code-title">${mark}</div>` : ''
+}
+
+function renderOutline(sections: readonly Section[]): string {
+  const links = sections
+    .filter(({ tag }) => tag === 'h2' || tag === 'h3')
+    .map(({ tag, id, title }) => `<a class="${tag}" href="#${id}">${escapeHtml(title)}</a>`)
+  if (links.length === 0) return ''
+  return `<nav class="outline" aria-label="On this page"><details><summary>On this page</summary>${links.join('')}</details></nav>`
 }
 
 /** Only the group of the current page is open. */
@@ -54,27 +130,3 @@ function renderSidebar(contents: string, path: string, root: string): string {
   })
   return rendered.join('\n')
 }
-
-/** The colors are those of the console. */
-const STYLE = `
-:root { color-scheme: light dark; --line: 1px solid light-dark(#e2e6ec, #2b313c); --soft: light-dark(#f1f3f6, #20252e);
-  font: 16px/1.6 Inter, system-ui, sans-serif; color: light-dark(#1b222c, #e3e7ed); background: light-dark(#fff, #101318) }
-body { display: grid; grid-template-columns: 15rem minmax(0, 1fr); gap: 0 2.5rem; max-width: 76rem; margin: auto; padding: 0 1rem 4rem }
-a { color: light-dark(#0b5cc9, #7ab0ff) }
-header { grid-column: 1 / -1; display: flex; gap: 1.25rem; padding: 1rem 0; border-bottom: var(--line) }
-header a:first-child { margin-right: auto; font-weight: 600 }
-header a, nav a:not([aria-current]) { color: inherit }
-header a, nav a { text-decoration: none }
-nav { position: sticky; top: 0; align-self: start; max-height: 95vh; overflow: auto; padding-top: 1.5rem; font-size: 14px }
-nav a { display: block; padding: .2rem 0 .2rem 1rem }
-summary { padding: .3rem 0; font-weight: 600; cursor: pointer }
-main { overflow-wrap: break-word }
-h1, h2 { line-height: 1.25; margin-top: 2rem }
-img { max-width: 100% }
-code, pre, .code-title { font: .85em/1.5 ui-monospace, monospace }
-code, pre { background: var(--soft); border-radius: 6px; padding: .1em .3em }
-pre { margin: .25rem 0 1rem; padding: 1rem; overflow: auto }
-table { display: block; overflow: auto; border-collapse: collapse; font-size: 14px }
-th, td { border: var(--line); padding: .4rem .7rem; text-align: left; vertical-align: top }
-@media (max-width: 50rem) { body { display: block } nav { display: none } }
-`

@@ -1,5 +1,5 @@
-// npx node test/docs/screenshots.ts [MINUTES]: starts the demo cluster, and saves pages of its console to docs/images/, light and
-// dark. It first collects traffic for 5 minutes, or for MINUTES, so that the charts are not empty.
+// npx node test/docs/screenshots.ts [MINUTES]: starts the demo cluster, and saves pages of its console to docs/images/.
+// It first collects traffic for 5 minutes, or for MINUTES, so that the charts are not empty.
 import { readFile } from 'node:fs/promises'
 import { hostname, userInfo } from 'node:os'
 import { join } from 'node:path'
@@ -19,8 +19,10 @@ const PAGES = {
 }
 const VIEWPORT = { width: 1280, height: 1140 }
 
-/** The console uses the system's font. The site's font makes the images the same on every machine. */
-const FONT = 'node_modules/vitepress/dist/client/theme-default/fonts/inter-roman-latin.woff2'
+/** The console uses the system's font. This one makes the images the same on every machine. */
+const FONT = new URL(
+  import.meta.resolve('@fontsource-variable/inter/files/inter-latin-wght-normal.woff2'),
+)
 /** A page has loaded its data when it has started no request for this long. */
 const QUIET_MS = 1_000
 
@@ -47,6 +49,8 @@ try {
   await using browser = await chromium.launch({ executablePath })
   for (const [name, address] of Object.entries(PAGES)) {
     for (const colorScheme of ['light', 'dark'] as const) {
+      // Only the README has a dark image.
+      if (colorScheme === 'dark' && name !== 'console-overview') continue
       await using page = await browser.newPage({ viewport: VIEWPORT, colorScheme })
       const file = `docs/images/${name}${colorScheme === 'dark' ? '-dark' : ''}.png`
       await load(page, `${consoleUrl}${address}`)
@@ -89,7 +93,7 @@ async function load(page: Page, url: string): Promise<void> {
 async function hideMachine(page: Page): Promise<void> {
   const author = JSON.stringify(`${userInfo().username}@${hostname()}`)
   await page.evaluate(`(async () => {
-    const bytes = Uint8Array.from(atob('${await readFile(join(ROOT, FONT), 'base64')}'), (c) => c.charCodeAt(0))
+    const bytes = Uint8Array.from(atob('${await readFile(FONT, 'base64')}'), (c) => c.charCodeAt(0))
     document.fonts.add(await new FontFace('Inter', bytes, { weight: '100 900' }).load())
     document.body.style.fontFamily = 'Inter, sans-serif'
     const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT)

@@ -58,6 +58,7 @@ test.each([
 test('the node serves its console, its OpenAPI document and analytics', async () => {
   expect(await (await fetch(`${node.url}/console/`)).text()).toContain('<script')
   expect(await (await fetch(`${node.url}/console/docs/`)).text()).toContain('<h1 id=')
+  expect(await (await fetch(`${node.url}/console/docs/search.json`)).text()).toContain('NO_LEADER')
   expect((await call(`${node.url}/openapi.json`)).body).toHaveProperty('paths')
   await expect
     .poll(async () => (await call(`${node.url}/v1/analytics`)).body['missing'])

@@ -58,7 +58,7 @@ test('the first start installs only what running needs, and prints no warning', 
   expect(start.said).toContain('Installing what Raftway needs to run')
   expect(start.text).not.toMatch(/npm warn/i)
   expect((await get('')).status).toBe(200)
-  const tools = ['vitest', 'typescript', 'oxlint', 'openai', 'playwright-core', 'vitepress', 'vue']
+  const tools = ['vitest', 'typescript', 'oxlint', 'openai', 'playwright-core', 'vue']
   expect(tools.filter(isInstalled)).toEqual([])
   const libraries = Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies })
   expect(libraries.filter((name) => !isInstalled(name))).toEqual([])

@@ -7,7 +7,7 @@ const ROOT = join(import.meta.dirname, '../..')
 /** A file with one of these tags is not a part of `npm test`. CI runs `slow`, and of the others only the tests with the tag `smoke`. */
 export const SLOW_GROUPS = {
   slow: 'Takes more than about a second.',
-  browser: 'Drives a browser through the console or the documentation site.',
+  browser: 'Drives a browser through the console or the documentation.',
   machines: 'Runs a cluster on several machines, which are made of namespaces.',
   processes: 'A long scenario with several processes.',
   real: 'Runs outside servers or SDKs. The name NAME.real.test.ts declares it, instead of a tag.',

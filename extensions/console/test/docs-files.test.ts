@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createConsoleServer } from '../console-files.ts'
 import { renderDocsPage } from '../docs-page.ts'
+import { SEARCH_PATH, type SearchEntry } from '../docs-protocol.ts'
 import { readPage } from '#test/pages.ts'
 
 const serve = createConsoleServer({ otherNodes: () => [] })
@@ -22,14 +23,18 @@ beforeAll(async () => {
 
 afterAll(() => void server.close())
 
-test('every link, anchor and image that can be reached from the console works', async () => {
+test('every link, anchor and image that can be reached from the console or the search works', async () => {
   const sources = globSync('extensions/{console/web,*/console}/**/*.{ts,tsx}', {
     cwd: join(import.meta.dirname, '../../..'),
   })
   const pages = sources.flatMap(
     (file) => readPage(file).match(/(?<=docs: '|docs="|docsHref\(')[\w/-]+/g) ?? [],
   )
-  const links = new Set(pages.map((page) => `${base}docs/${page}.md`))
+  const entries = (await (await fetch(base + SEARCH_PATH)).json()) as readonly SearchEntry[]
+  const links = new Set([
+    ...pages.map((page) => `${base}docs/${page}.md`),
+    ...entries.map(({ href }) => new URL(href, base).href),
+  ])
   const texts = new Map<string, string | null>([[base, '']])
   for (const link of links) {
     const [url = ''] = link.split('#')
@@ -48,10 +53,18 @@ test('every link, anchor and image that can be reached from the console works', 
   expect(broken).toEqual([])
 })
 
+test.each(['docs', 'docs/', 'docs/guides/rate-limiting'])(
+  '%s is served as a page, with the policy of the console',
+  async (path) => {
+    const { headers } = await fetch(base + path, { method: 'HEAD' })
+    const policy = (await fetch(base, { method: 'HEAD' })).headers.get('content-security-policy')
+    expect(headers.get('content-type')).toContain('text/html')
+    expect(headers.get('content-security-policy')).toBe(policy)
+    expect(headers.get('x-content-type-options')).toBe('nosniff')
+  },
+)
+
 test.each([
-  ['docs', 'text/html'],
-  ['docs/', 'text/html'],
-  ['docs/guides/rate-limiting', 'text/html'],
   ['docs/images/request.svg', 'image/svg+xml'],
   ['docs/images/console-api.png', 'image/png'],
   ['deploy/kubernetes/sidecar.yaml', 'text/plain'],
@@ -79,7 +92,7 @@ test.each([
 })
 
 test('HTML in a page is shown as text', () => {
-  expect(renderDocsPage('docs/a.md', '# <b>\n\n<b>\n\n```sh <b>\n<b>\n```', '')).not.toContain(
-    '<b>',
-  )
+  expect(
+    renderDocsPage('docs/a.md', '# <b>\n\n## <b>\n\n<b>\n\n```<b> <b>\n<b>\n```', ''),
+  ).not.toContain('<b>')
 })

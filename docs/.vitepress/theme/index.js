@@ -1,3 +1,0 @@
-import './style.css'
-
-export { default } from 'vitepress/theme'

@@ -145,7 +145,7 @@ function errorsPage(): string {
     '**Fault** shows who must change something. **Repeat** shows whether the same request may be retried.',
     '- [Errors of gateways](#errors-of-gateways)\n- [Messages of gateways](#messages-of-gateways)\n- [Errors of nodes and commands](#errors-of-nodes-and-commands)',
     '## Errors of gateways',
-    'A gateway responds with `{"error":{"code","message"}}`. An API can choose another format and other messages: see [Routing](../guides/routing.md#custom-error-responses).',
+    'A gateway responds with `{"error":{"code","message"}}`. An API can choose another format and other messages: see [Routing](../details/routing.md#custom-error-responses).',
     codeTable(ofGateways),
     extensionErrorTable(),
     '## Messages of gateways',

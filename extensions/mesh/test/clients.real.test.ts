@@ -1,4 +1,4 @@
-// Goal: the clients in docs/guides/service-mesh.md reach a service with only the settings that the guide lists, and can read why a call
+// Goal: the clients in docs/details/service-mesh.md reach a service with only the settings that the page lists, and can read why a call
 // is refused. Method: each client is a process with nothing else in its environment, and calls through an allowed and a refused sidecar.
 import { execFile } from 'node:child_process'
 import { afterAll, beforeAll, expect, test } from 'vitest'

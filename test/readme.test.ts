@@ -66,6 +66,15 @@ test('commands are only in shell blocks, where tests find them', () => {
   expect(blocks.filter(({ text }) => /^(npx )?raftway /m.test(text))).toEqual([])
 })
 
+test('only pages about the checkout write `npx raftway`, which elsewhere downloads any package of that name', () => {
+  const files = [...PAGES, ...REFERENCE, ...globSync('examples/*.yaml', { cwd: ROOT })]
+  expect(files.filter((file) => /npx\s+raftway/.test(readPage(file)))).toEqual([
+    'README.md',
+    'docs/decisions/project.md',
+    'docs/operate/install.md',
+  ])
+})
+
 /** Returns the link anchor of a heading, as on GitHub. */
 function anchorOf(heading: string): string {
   return heading

@@ -386,7 +386,7 @@ test('the guide works as written, with the directory of Pebble', async (context)
   let printed = ''
   for (const { text } of blocks.filter((each) => each.mark === 'authority')) {
     const ran = await run(
-      text.trim().replace('npx raftway ', '').replace('shop-tls.yaml', '-'),
+      text.trim().replace('raftway ', '').replace('shop-tls.yaml', '-'),
       JSON.stringify(definition),
     )
     expect(ran).toMatchObject({ exit: 0 })

@@ -98,9 +98,9 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
       if (!isInstalled(server)) skipWithout(server.name, context)
     const machine = await boot('first-week', bringDeb)
     const block = (page: string, part: string): string =>
-      (blocksOf(`docs/${page}.md`).find(({ text }) => text.includes(part))?.text ?? 'false')
-        .replaceAll('npx raftway', 'raftway')
-        .replaceAll('shop.example.com', 'wiki.example.com')
+      (
+        blocksOf(`docs/${page}.md`).find(({ text }) => text.includes(part))?.text ?? 'false'
+      ).replaceAll('shop.example.com', 'wiki.example.com')
     const type = (page: string, part: string) => machine.type(`${WITH_TOKEN} ${block(page, part)}`)
     const save = (name: string, text: string) => writeFile(join(machine.root, 'root', name), text)
 

@@ -1,7 +1,7 @@
 # A canary by header, and another by weight. A client that sends `x-canary: yes` gets the new version; of the others, one in
 # twenty does.
 #
-#   npx raftway apply -f examples/canary.yaml --wait
+#   raftway apply -f examples/canary.yaml --wait
 #   curl -i http://127.0.0.1:8080/cart/ -H 'Host: cart.example.com' -H 'x-canary: yes'
 kind: Upstream
 name: cart-stable

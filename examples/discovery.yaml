@@ -1,7 +1,7 @@
 # Targets that are found by DNS: the addresses of `localhost`, looked up as this machine does. A change of what the name means
 # is followed without a change here.
 #
-#   npx raftway apply -f examples/discovery.yaml --wait
+#   raftway apply -f examples/discovery.yaml --wait
 #   curl -i http://127.0.0.1:8080/ -H 'Host: found.example.com'
 #   curl http://127.0.0.1:8081/targets
 kind: Upstream

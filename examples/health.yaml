@@ -1,6 +1,6 @@
 # An Upstream whose targets are watched: one of the two is not there, and no client notices.
 #
-#   npx raftway apply -f examples/health.yaml --wait
+#   raftway apply -f examples/health.yaml --wait
 #   curl -i http://127.0.0.1:8080/ -H 'Host: watched.example.com'
 #   curl http://127.0.0.1:8081/targets
 kind: Upstream

@@ -1,7 +1,7 @@
 # One Upstream and one Api that sends requests to it. `raftway dev` runs a target on port 9000 that responds with what
 # it was asked, so that you can see what a gateway does:
 #
-#   npx raftway apply -f examples/petstore.yaml --wait
+#   raftway apply -f examples/petstore.yaml --wait
 #   curl -i http://127.0.0.1:8080/pets/7 -H 'Host: api.example.com'
 kind: Upstream
 name: pets

@@ -1,6 +1,6 @@
 # Retries with a budget, time limits and a circuit breaker in front of two targets, one of which is not there.
 #
-#   npx raftway apply -f examples/resilience.yaml --wait
+#   raftway apply -f examples/resilience.yaml --wait
 #   curl -i http://127.0.0.1:8080/ -H 'Host: orders.example.com'
 #   curl http://127.0.0.1:8081/targets
 kind: Upstream

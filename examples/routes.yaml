@@ -1,6 +1,6 @@
 # Every way to match a path, a host and what else a request has. Which route wins never depends on the order here:
 #
-#   npx raftway explain GET http://shop.example.com/orders/7/items
+#   raftway explain GET http://shop.example.com/orders/7/items
 kind: Upstream
 name: shop
 spec:

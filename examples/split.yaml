@@ -1,7 +1,7 @@
 # A canary: a client that sends `x-canary: yes` or has the cookie gets the next version; of the others, one client in twenty. Each
 # client stays with its version. One request in ten is copied to a shadow, whose responses are dropped.
 #
-#   npx raftway apply -f examples/split.yaml --wait
+#   raftway apply -f examples/split.yaml --wait
 #   curl -i http://127.0.0.1:8080/basket/ -H 'Host: basket.example.com' -H 'x-canary: yes'
 kind: Upstream
 name: basket

@@ -1,7 +1,7 @@
 # TCP and TLS pass-through: two names on one port, and a database on another one.
 #
-#   npx raftway gateway start --name gw1 --stream-ports 8443,5432
-#   npx raftway apply -f examples/streams.yaml --wait
+#   raftway gateway start --name gw1 --stream-ports 8443,5432
+#   raftway apply -f examples/streams.yaml --wait
 kind: Stream
 name: shop-tls
 spec:

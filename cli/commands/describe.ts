@@ -2,6 +2,7 @@ import type { DefinitionResponse } from '#shared/api/common.ts'
 import { CONFIG } from '#shared/api/config.ts'
 import { definitionContracts } from '#shared/api/definitions.ts'
 import { GATEWAYS } from '#shared/api/gateways.ts'
+import { PROBLEMS } from '#shared/api/problems.ts'
 import { colours } from '#shared/command/colour.ts'
 import { defineCommand, type Terminal } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
@@ -9,6 +10,7 @@ import { ApiProblem, UsageError } from '#shared/command/failures.ts'
 import { OUTPUT_OPTION, printable, printJson } from '#shared/command/output.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { Kind } from '#shared/definitions/kinds.ts'
+import { APP } from '#shared/definitions/upstreams/application.ts'
 import { listUpstreamLocations } from '#shared/definitions/upstreams/upstream-locations.ts'
 import { definitionYaml } from '#shared/text/definition-yaml.ts'
 import { escapePlaceholders } from '#shared/text/placeholders.ts'
@@ -22,6 +24,7 @@ import { findListing, showListing } from '../listings/listing.ts'
 import { renderTargets, selectTargets } from '../listings/targets.ts'
 import { readReference, splitReference } from '../parse/kind-argument.ts'
 import { definitionTable } from '../render/definition-table.ts'
+import { renderProblems } from '../render/problems.ts'
 import { renderTable } from '../render/table.ts'
 import { keyTable } from './callers/key.ts'
 import { historyTable } from './history.ts'
@@ -121,11 +124,7 @@ const TARGETS: Section = {
   title: 'Targets',
   async read({ client, kind, terminal, definition }) {
     if (!['Api', 'Upstream', 'Stream'].includes(kind)) return null
-    const spec = definition.spec as Partial<ApiSpec> // A Stream names its upstreams as an API does.
-    const named = [spec, ...(spec.routes ?? [])]
-      .flatMap((each) => listUpstreamLocations({ ...each, path: '/' }))
-      .flatMap(({ upstream }) => (typeof upstream === 'string' ? `Upstream/${upstream}` : []))
-    const owners = new Set([`${kind}/${definition.name}`, ...named])
+    const owners = new Set(listOwners(kind, definition))
     const found = selectTargets(await client.call(GATEWAYS.listTargets, {}), (owner) =>
       owners.has(owner),
     )
@@ -133,6 +132,13 @@ const TARGETS: Section = {
       renderTargets(found, colours(terminal)) || 'no gateway has called or checked one yet\n'
     return { json: found, text }
   },
+}
+
+const PROBLEMS_OF_DEFINITION: Section = {
+  name: 'problems',
+  title: 'Problems',
+  read: ({ client, terminal, kind, definition }) =>
+    readProblems(client, terminal, listOwners(kind, definition)),
 }
 
 const CHANGES: Section = {
@@ -169,9 +175,14 @@ export const DESCRIBE_COMMANDS = [
       if (listing !== undefined) {
         if (given === undefined) throw new UsageError(`specify a name, as in ${word}/NAME`)
         const query = { name: given, output: args.output === 'json' ? 'json' : 'wide' } as const
-        await withClient(args, terminal, (client) =>
-          showListing({ client, terminal }, listing, query),
-        )
+        await withClient(args, terminal, async (client) => {
+          await showListing({ client, terminal }, listing, query)
+          if (args.output === 'json') return
+          const { plural } = listing
+          const subject = `${plural.charAt(0).toUpperCase()}${plural.slice(1, -1)}/${given}`
+          const { json, text } = await readProblems(client, terminal, [subject])
+          if (json.length > 0) terminal.out(`\n${text}`)
+        })
         return EXIT.ok
       }
       const { kind, name } = readReference(word, given)
@@ -199,9 +210,35 @@ export const DESCRIBE_COMMANDS = [
   }),
 ]
 
+async function readProblems(client: ControlClient, terminal: Terminal, about: readonly string[]) {
+  const found = await client.call(PROBLEMS.listProblems, { query: { about: about.join() } })
+  return { json: found.items, text: renderProblems(found, colours(terminal)) || 'none\n' }
+}
+
+/** The key of a definition, followed by those of the Upstreams and services whose targets it uses. */
+function listOwners(kind: Kind, { name, spec: given }: DefinitionResponse): readonly string[] {
+  if (kind !== 'Api' && kind !== 'Stream') return [`${kind}/${name}`]
+  const spec = given as Partial<ApiSpec> // A Stream names its upstreams as an API does.
+  const used = [spec, ...(spec.routes ?? [])]
+    .flatMap((each) => listUpstreamLocations({ ...each, path: '/' }))
+    .flatMap(({ upstream }) => {
+      if (upstream === APP) return (spec.groups ?? ['default']).map((group) => `Service/${group}`)
+      return typeof upstream === 'string' ? `Upstream/${upstream}` : []
+    })
+  return [...new Set([`${kind}/${name}`, ...used])]
+}
+
 /** A section that the token may not read, or that the nodes have switched off, says so. */
 async function readSections(subject: Parameters<Section['read']>[0]) {
-  const all = [STATUS, KEYS, SERVED_BY, TARGETS, ...SERVICES.findAll('describeSection'), CHANGES]
+  const all = [
+    PROBLEMS_OF_DEFINITION,
+    STATUS,
+    KEYS,
+    SERVED_BY,
+    TARGETS,
+    ...SERVICES.findAll('describeSection'),
+    CHANGES,
+  ]
   const results = all.map(async (section) => {
     const result = await section.read(subject).catch((error: unknown) => {
       if (!(error instanceof ApiProblem)) throw error

@@ -1,14 +1,14 @@
-import { colours, type Colours } from '#shared/command/colour.ts'
+import { PROBLEMS, type ProblemList } from '#shared/api/problems.ts'
+import { colours } from '#shared/command/colour.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { ApiProblem } from '#shared/command/failures.ts'
-import { counted, OUTPUT_OPTION, printable, printResult } from '#shared/command/output.ts'
+import { counted, OUTPUT_OPTION, printResult } from '#shared/command/output.ts'
 import { CONTROL_OPTION, withClient } from '../client-options.ts'
-import { error, findProblems, type Problem } from '../doctor/checks.ts'
-import { examine } from '../doctor/examine.ts'
-
-/** Problems with one code that are printed. JSON has all. */
-const SHOWN_PER_CODE_MAX = 10
+import type { ControlClient } from '../client.ts'
+import { checkFromClient } from '../cluster/client-checks.ts'
+import { fetchClusterWithLeader, inspectCluster } from '../cluster/inspect.ts'
+import { renderProblems } from '../render/problems.ts'
 
 /** `raftway doctor`: checks a running installation. */
 export const DOCTOR_COMMANDS = [
@@ -18,7 +18,7 @@ export const DOCTOR_COMMANDS = [
     examples: [
       [
         'raftway doctor',
-        'Quorum, versions, clocks, disks, backups, certificates, gateways and definitions',
+        'Services, targets, failing APIs, gateways, nodes, certificates and backups',
       ],
       [
         'raftway doctor --control https://10.0.0.1:7400,https://10.0.0.2:7400,https://10.0.0.3:7400',
@@ -28,33 +28,42 @@ export const DOCTOR_COMMANDS = [
     positionals: {},
     options: { ...CONTROL_OPTION, ...OUTPUT_OPTION },
     run: async (args, terminal) => {
-      const problems = await withClient(args, terminal, examine).then(findProblems, reportNoAccess)
-      printResult(args, terminal, { problems }, render(problems, colours(terminal)))
-      return problems.some(({ severity }) => severity === 'error') ? EXIT.error : EXIT.ok
+      const found = await withClient(args, terminal, findProblems).catch(reportNoAccess)
+      const { items: problems, omitted } = found
+      const errors = problems.filter(({ severity }) => severity === 'error').length
+      const text =
+        problems.length === 0
+          ? `${colours(terminal).green('no problems found')}\n`
+          : `${renderProblems(found, colours(terminal))}\n${counted(errors, 'error')}, ${counted(problems.length - errors, 'warning')}\n`
+      printResult(args, terminal, { problems, ...(omitted > 0 && { omitted }) }, text)
+      return errors > 0 ? EXIT.error : EXIT.ok
     },
   }),
 ]
 
-function reportNoAccess(failure: unknown): Problem[] {
+async function findProblems(client: ControlClient): Promise<ProblemList> {
+  const inspected = await inspectCluster(client, await fetchClusterWithLeader(client), null)
+  const own = await checkFromClient(client, inspected)
+  const { items, omitted } = await client.call(PROBLEMS.listProblems, {})
+  // A node cannot tell whether another is down or only cut off from it.
+  const up = inspected.members.flatMap(({ name, condition }) =>
+    condition === 'up' ? `Node/${name}` : [],
+  )
+  const listed = items.filter(
+    ({ code, severity, subject }) =>
+      severity !== 'info' && !(code === 'NODE_DOWN' && up.includes(subject)),
+  )
+  return {
+    items: [...own, ...listed].toSorted((a, b) => a.severity.localeCompare(b.severity)),
+    omitted,
+  }
+}
+
+function reportNoAccess(failure: unknown): ProblemList {
   if (!(failure instanceof ApiProblem)) throw failure
   const remedy = [401, 403].includes(failure.status)
     ? 'Use the token of an admin: set RAFTWAY_TOKEN, or run `raftway login`.'
     : 'Check that the nodes are running, and read their logs.'
-  return [error('NO_ACCESS', failure.message, remedy)]
-}
-
-function render(problems: readonly Problem[], { red, yellow, green, dim }: Colours): string {
-  if (problems.length === 0) return `${green('no problems found')}\n`
-  const groups = Map.groupBy(problems, ({ severity, code }) => `${severity} ${code}`)
-  const blocks = [...groups].flatMap(([title, same]) => [
-    ...same.slice(0, SHOWN_PER_CODE_MAX).map(({ severity, message, remedy }) => {
-      const paint = severity === 'error' ? red : yellow
-      return `${paint(title)}: ${printable(message)}\n  ${dim('remedy:')} ${printable(remedy)}\n`
-    }),
-    ...(same.length > SHOWN_PER_CODE_MAX
-      ? [`${title}: ${same.length - SHOWN_PER_CODE_MAX} more, which -o json lists\n`]
-      : []),
-  ])
-  const errors = problems.filter(({ severity }) => severity === 'error').length
-  return `${blocks.join('\n')}\n${counted(errors, 'error')}, ${counted(problems.length - errors, 'warning')}\n`
+  const problem = { code: 'NO_ACCESS', severity: 'error', subject: 'Cluster' } as const
+  return { items: [{ ...problem, message: failure.message, remedy }], omitted: 0 }
 }

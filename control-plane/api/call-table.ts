@@ -17,6 +17,7 @@ import { HEALTH_CALLS } from './health.ts'
 import { HISTORY_CALLS } from './definitions/history.ts'
 import { NODE_PARTS } from './extensions.ts'
 import { OPENAPI_CALL } from './openapi/openapi.ts'
+import { PROBLEMS_CALL } from './problems/problems.ts'
 import { REPORT_CALLS } from './gateways/reports.ts'
 import { RESEAL_CALL } from './definitions/reseal.ts'
 import { TOKEN_CALL } from './definitions/token-issue.ts'
@@ -39,6 +40,7 @@ export function apiCalls(): readonly Call[] {
     ...HISTORY_CALLS,
     ...ROLLOUT_CALLS,
     ...CLUSTER_CALLS,
+    PROBLEMS_CALL,
     ...ENROLMENT_CALLS,
     CALLER_INFO_CALL,
     ...HEALTH_CALLS,

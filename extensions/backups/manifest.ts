@@ -5,5 +5,4 @@ export const backups = defineExtension({
   name: 'backups',
   nodeOptions: async () => (await import('./options.ts')).BACKUP_OPTIONS,
   node: () => import('./node.ts'),
-  cli: () => import('./doctor.ts'),
 })

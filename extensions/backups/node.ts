@@ -5,6 +5,7 @@ import type { BackupReport } from '#control-plane/ports.ts'
 import { isS3Address } from '#control-plane/storage/backup/s3-address.ts'
 import { backupBucket } from './bucket.ts'
 import { backupFolder } from './folder.ts'
+import { checkBackups } from './problems.ts'
 import { BackupSchedule } from './schedule.ts'
 
 declare module '#shared/extension.ts' {
@@ -19,6 +20,7 @@ const EXAMPLE: BackupReport = { to: '/var/backups', everyMs: 0, last: null, fail
 
 /** Starts the schedule, if the node has `--backup-to`. It waits until the node belongs to a cluster. */
 export function start({ options, services, api, space }: NodeHost): AsyncDisposable | void {
+  services.provide('problemCheck', checkBackups)
   const { to, everyMs, keep } = options.backups
   if (to === null) return
   const { plane, clock, logger } = api

@@ -11,7 +11,11 @@ export function start({ services }: CliHost): void {
     filters: [],
     read: async (...args) => (await import('./commands.ts')).readServices(...args),
   })
-  services.provide('unservedCheck', async (...args) =>
-    (await import('./unserved.ts')).findUnreachable(...args),
-  )
+  services.provide('unservedCheck', async (client, definitions, running) => {
+    const { findUnreachable, listMeshApis } = await import('./unserved.ts')
+    const apis = listMeshApis(definitions)
+    if (apis.length === 0) return []
+    const { MESH } = await import('./contracts.ts')
+    return findUnreachable(apis, (await client.call(MESH.listServices)).items, running)
+  })
 }

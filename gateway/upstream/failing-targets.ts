@@ -1,3 +1,4 @@
+import { APP_KEY } from '#shared/definitions/upstreams/application.ts'
 import { FAILING_TARGETS_MAX } from '#shared/limits.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { isFailing, NO_TARGETS_FOUND, worstFirst } from '#shared/target-standings.ts'
@@ -68,7 +69,10 @@ function updateOnsets(before: Onsets, upstreams: readonly UpstreamReport[], nowM
 /** If there are too many targets, healthy ones are omitted first. */
 function targetsReport(reports: readonly UpstreamReport[], onsets: Onsets): TargetsReport {
   // Nodes accept only the upstreams of definitions, and only valid zones. A discovery provider may return others.
-  const upstreams = reports.filter(({ upstream }) => /^(Api|Stream|Upstream)\//.test(upstream))
+  // They know the application of a sidecar as a replica of its service.
+  const upstreams = reports.filter(
+    ({ upstream }) => upstream !== APP_KEY && /^(Api|Stream|Upstream)\//.test(upstream),
+  )
   const all = upstreams
     .flatMap(({ upstream, targets }) =>
       targets.map(({ url, state, backup, zone, lastFailure: last }) => ({

@@ -39,10 +39,7 @@ export function countWords(words: readonly string[]): string {
   return [...counts].map(([word, count]) => `${count} ${word}`).join(', ')
 }
 
-/** Formats a count: `1 node`, `2 nodes`. */
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
-}
+export { counted } from '../text/phrases.ts'
 
 /** Text for people, or JSON for programs. */
 export const OUTPUT_OPTION = {

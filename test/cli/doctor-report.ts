@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import type { Problem } from '#cli/doctor/checks.ts'
+import type { Problem } from '#shared/api/problems.ts'
 import { raftway } from './terminal.ts'
 
 /** Runs `raftway doctor`, and returns its problems. */

@@ -2,8 +2,8 @@
 // @module-tag slow
 import { expect, test } from 'vitest'
 import { ControlClient } from '#cli/client.ts'
-import { findProblems } from '#cli/doctor/checks.ts'
-import { examine } from '#cli/doctor/examine.ts'
+import { checkClocks } from '#cli/cluster/client-checks.ts'
+import { fetchClusterWithLeader, inspectCluster } from '#cli/cluster/inspect.ts'
 import { call, TestWatch } from '../conformance/api-client.ts'
 import { freePort } from '../free-port.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
@@ -58,13 +58,33 @@ test('risks are warnings, and do not change the exit code', async (context) => {
     'NO_REDUNDANCY',
     'NO_GATEWAY',
     'CERTIFICATE_EXPIRING',
-    'CREDENTIAL_LENT',
     'NOT_SERVED',
-    'PLAN_MISSING',
     'TOKEN_EXPIRING',
+    'CREDENTIAL_LENT',
+    'PLAN_MISSING',
   ])
   const team = await addToken(cluster, 'team', { role: 'viewer', scope: { labels: { team: 'a' } } })
-  expect((await doctor(url, team)).codes).toContain('warning NOT_CHECKED')
+  expect((await doctor(url, team)).codes.filter(isOfCore)).toEqual([
+    'warning NOT_CHECKED',
+    'warning NO_REDUNDANCY',
+    'warning NO_GATEWAY',
+  ])
+})
+
+test('the list is limited for each code, but has the problem of any one definition', async (context) => {
+  const cluster = clusterForTest(context)
+  await cluster.found(1)
+  const url = cluster.url(0)
+  const operations = Array.from({ length: 130 }, (_, at) => {
+    const spec = { groups: ['shop'], routes: [{ path: `/${at}` }], upstream: 'http://127.0.0.1:9' }
+    return { op: 'put', kind: 'Api', name: `a${at}`, spec }
+  })
+  await call(url, 'POST /v1/transactions', { json: { operations } })
+  expect((await call(url, 'GET /v1/problems')).body.omitted).toBe(30)
+  const about = async () => (await call(url, 'GET /v1/problems?about=Api/a99')).body
+  expect(await about()).toMatchObject({ items: [{ code: 'NOT_SERVED' }], omitted: 0 })
+  await call(url, 'DELETE /v1/apis/a99')
+  expect(await about()).toEqual({ items: [], omitted: 0 })
 })
 
 test('a gateway of another version that lags and has an alarm', async (context) => {
@@ -94,11 +114,12 @@ test.for([
   const cluster = clusterForTest(context)
   await cluster.found(1)
   const client = new ControlClient({ urls: [cluster.url(0)], token: null, ca: null, log() {} })
-  const found = await examine(client).finally(() => client.close())
+  const found = await inspectCluster(client, await fetchClusterWithLeader(client), null)
+  client.close()
   expect(found.members).toMatchObject([{ clockAheadMs: 0 }])
   const members = offsets.flatMap((ms, at) =>
     found.members.map((member) => ({ ...member, name: `n${at + 1}`, clockAheadMs: Number(ms) })),
   )
-  const problems = findProblems({ ...found, members }).filter(({ code }) => code === 'CLOCK_SKEW')
+  const problems = [...checkClocks(members)]
   expect(problems.map(({ severity, message }) => `${severity}: ${message}`)).toEqual(expected)
 })

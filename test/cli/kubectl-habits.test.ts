@@ -120,7 +120,7 @@ test('describe shows who serves an API, why its target fails, and its last chang
     .poll(() => out('describe api/shop'))
     .toMatch(/Targets:\n.*\n +Upstream\/pets .* refused/)
   expect(await out('describe api shop')).toMatch(
-    /^kind: Api\n[^]*Gateways:\n +1 of 1 have [^]*Last changes:\n.*\n.* first\n/,
+    /^kind: Api\n[^]*Problems:\n +error TARGET_FAILING: .* pets .* refused[^]*Gateways:\n +1 of 1 have [^]*Last changes:\n.*\n.* first\n/,
   )
   const cart = await out('describe api cart')
   expect(cart).toContain('no gateway runs in the group nowhere')

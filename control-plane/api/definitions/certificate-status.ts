@@ -11,18 +11,34 @@ import { managerOf } from '#shared/definitions/managed.ts'
 import { secretFingerprint, isSealed } from '#shared/definitions/secrets/secret-values.ts'
 import { sliced } from '#shared/process/slices.ts'
 import { rawCall, sendLong } from '../calls.ts'
-import { seenBy } from './shown.ts'
+import type { ApiContext } from '../context.ts'
+import { seenBy, type Sees } from './shown.ts'
 
 const EXPIRING_MS_MAX = 30 * 86_400_000
 
 /** `GET /v1/certificate-status` */
 export const CERTIFICATE_STATUS_CALL = rawCall(CERTIFICATES.listCertificateStatus, async (call) => {
   const { api, request } = call
-  const { state } = api.plane
-  const { revision } = state
-  const sees = seenBy(api, request)
+  const { revision } = api.plane.state
+  await sendLong(
+    call,
+    'items',
+    { items: await listCertificates(api, seenBy(api, request)) },
+    revision,
+  )
+})
+
+/** `GET /v1/secret-status` */
+export const SECRET_STATUS_CALL = rawCall(CERTIFICATES.listSecretStatus, async (call) => {
+  const { api, request } = call
+  const { revision } = api.plane.state
+  await sendLong(call, 'items', { items: await listSecrets(api, seenBy(api, request)) }, revision)
+})
+
+/** The state of each Certificate. */
+export async function listCertificates(api: ApiContext, sees: Sees): Promise<CertificateStatus[]> {
   const items: CertificateStatus[] = []
-  for await (const definition of sliced(state.view('Certificate'))) {
+  for await (const definition of sliced(api.plane.state.view('Certificate'))) {
     if (definition.kind !== 'Certificate' || !sees(definition)) continue
     const { name, spec } = definition
     const { isPending, ...contents } = readContents(spec)
@@ -34,25 +50,21 @@ export const CERTIFICATE_STATUS_CALL = rawCall(CERTIFICATES.listCertificateStatu
       state: isPending ? 'pending' : certificateState(known, api.clock.now()),
     })
   }
-  await sendLong(call, 'items', { items }, revision)
-})
+  return items
+}
 
-/** `GET /v1/secret-status` */
-export const SECRET_STATUS_CALL = rawCall(CERTIFICATES.listSecretStatus, async (call) => {
-  const { api, request } = call
-  const { state } = api.plane
-  const { revision } = state
-  const sees = seenBy(api, request)
+/** The state of each Secret that has a source. */
+export async function listSecrets(api: ApiContext, sees: Sees): Promise<SecretStatus[]> {
   const items: SecretStatus[] = []
-  for await (const definition of sliced(state.view('Secret'))) {
+  for await (const definition of sliced(api.plane.state.view('Secret'))) {
     const source = managerOf(definition)
     if (definition.kind !== 'Secret' || source === null || !sees(definition)) continue
     const { value, status } = definition.spec
     const fingerprint = isSealed(value) ? secretFingerprint(value) : undefined
     items.push({ name: definition.name, source, fingerprint, error: status?.error })
   }
-  await sendLong(call, 'items', { items }, revision)
-})
+  return items
+}
 
 type CertificateFacts = Omit<CertificateStatus, 'name' | 'state'>
 type Contents = CertificateFacts & { readonly isPending: boolean }

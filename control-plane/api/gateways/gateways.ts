@@ -23,7 +23,10 @@ export const GATEWAY_CALLS: readonly Call[] = [
   rawCall(GATEWAYS.forgetGateway, forgetGateway),
 ]
 
-function listGateways({ api, request }: IncomingCall): { readonly items: readonly Gateway[] } {
+/** The known gateways, as the caller may see them. */
+export function listGateways({ api, request }: Pick<IncomingCall, 'api' | 'request'>): {
+  readonly items: readonly Gateway[]
+} {
   const sees = seenByName(api, request)
   const items = api.gateways.list().map(({ status, labels }) => ({
     ...gatewayItem(status, api.hub.groups),

@@ -1,17 +1,37 @@
 import { splitKey } from '#shared/changes.ts'
-import { GATEWAYS, type DiscoveryFailure, type FleetTarget } from '#shared/api/gateways.ts'
+import {
+  GATEWAYS,
+  type DiscoveryFailure,
+  type FleetTarget,
+  type TargetList,
+} from '#shared/api/gateways.ts'
 import { parseKind } from '#shared/definitions/kinds.ts'
 import { DEFAULT_GROUP } from '#shared/groups.ts'
 import { sliced } from '#shared/process/slices.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { worstFirst } from '#shared/target-standings.ts'
-import { localCall } from '../calls.ts'
-import { seenByName } from '../definitions/shown.ts'
+import { localCall, type IncomingCall } from '../calls.ts'
+import { seenBy, seenByName, type Sees } from '../definitions/shown.ts'
 
 type ReportedTarget = NonNullable<GatewayReport['targets']>[number] & { readonly gateway: string }
 
-/** `GET /v1/targets`: merges what the connected gateways report about their targets. */
-export const TARGETS_CALL = localCall(GATEWAYS.listTargets, async ({ api, request, query }) => {
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In nodes: corrects and extends the targets that gateways report. `group`: the caller asks only for this one. */
+    reviseTargets: (targets: readonly FleetTarget[], sees: Sees, group?: string) => FleetTarget[]
+  }
+}
+
+/** `GET /v1/targets` */
+export const TARGETS_CALL = localCall(GATEWAYS.listTargets, (call) =>
+  listTargets(call, call.query.group),
+)
+
+/** Merges what the connected gateways report about their targets, optionally for one group only. */
+export async function listTargets(
+  { api, request }: Pick<IncomingCall, 'api' | 'request'>,
+  onlyGroup?: string,
+): Promise<TargetList> {
   const sees = seenByName(api, request)
   const byTarget = new Map<string, [ReportedTarget, ...ReportedTarget[]]>()
   const failures = new Map<string, Omit<DiscoveryFailure, 'gateways'> & { gateways: string[] }>()
@@ -20,7 +40,7 @@ export const TARGETS_CALL = localCall(GATEWAYS.listTargets, async ({ api, reques
     const { connected, group = DEFAULT_GROUP, name: gateway, report } = status
     // The upstreams of another cluster only share their names with those of this one.
     if (!connected || report === null || report.otherCluster !== undefined) continue
-    if (group !== (query.group ?? group)) continue
+    if (group !== (onlyGroup ?? group)) continue
     if (report.targetsOmitted !== undefined) incomplete.push(gateway)
     for (const failure of report.discoveryFailures ?? []) {
       const known = failures.get(failure.upstream) ?? { ...failure, gateways: [] }
@@ -39,15 +59,17 @@ export const TARGETS_CALL = localCall(GATEWAYS.listTargets, async ({ api, reques
     const kind = parseKind(prefix)
     return kind !== null && sees(kind, name)
   }
-  const items = [...byTarget]
+  const reported = [...byTarget]
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([, reports]) => merged(reports))
     .filter(isVisible)
+  const items =
+    api.services.find('reviseTargets')?.(reported, seenBy(api, request), onlyGroup) ?? reported
   const discoveryFailures = [...failures.values()]
     .filter(isVisible)
     .sort((a, b) => (a.upstream < b.upstream ? -1 : 1))
   return { items: items.sort(worstFirst), discoveryFailures, incomplete }
-})
+}
 
 function merged(reports: [ReportedTarget, ...ReportedTarget[]]): FleetTarget {
   const [{ upstream, url, state }] = reports.sort(worstFirst)

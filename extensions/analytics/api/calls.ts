@@ -64,15 +64,24 @@ const SECOND_MS = 1_000
 type TotalsCall = IncomingCall<typeof ANALYTICS.getAnalytics>
 type RecordsCall = IncomingCall<typeof ANALYTICS.listRequests>
 
-async function showTotals(call: TotalsCall): Promise<void> {
-  const { api, request } = call
-  const query = readTotalsQuery(call)
+/** Adds up the records of all nodes. `parameters` is the same query as the text of a URL, for the other nodes. */
+export async function gatherTotals(
+  { api, request }: Pick<IncomingCall, 'api' | 'request'>,
+  query: TotalsQuery,
+  parameters: string,
+) {
   const { caller } = api.authenticator.admitted(request)
   const { parts, missing } = await trafficOf(api).gather<PartialTotals>(
     () => trafficOf(api).store.call('totals', query),
-    { target: `/v1/analytics/partial?${sameFor(request, query)}`, caller },
+    { target: `/v1/analytics/partial?${parameters}`, caller },
   )
-  const { rows, hasMore } = await runInSlices(mergeTotals(parts, query))
+  return { ...(await runInSlices(mergeTotals(parts, query))), missing }
+}
+
+async function showTotals(call: TotalsCall): Promise<void> {
+  const { api, request } = call
+  const query = readTotalsQuery(call)
+  const { rows, hasMore, missing } = await gatherTotals(call, query, sameFor(request, query))
   await sendLong(call, 'rows', {
     ...shownRange(api, query),
     missing,

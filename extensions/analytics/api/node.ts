@@ -30,6 +30,7 @@ import type { ApiContext } from '#control-plane/api/context.ts'
 import { ANALYTICS_CALLS } from './calls.ts'
 import { consumerTraffic } from './consumer-traffic.ts'
 import { IMPACT_CALLS } from './impact.ts'
+import { checkApis } from './problems.ts'
 import { startTraffic, trafficOf } from './traffic.ts'
 import { sameFor, visibleApis } from './scope.ts'
 import { buildSelection } from './selection.ts'
@@ -120,6 +121,7 @@ export async function start({
   const stopping = new AbortController()
   const job = { dataDir: options.dataDir, logger: api.logger, signal: stopping.signal }
   const adding = sample && addSampleHistory(sample, { ...job, store: traffic.store })
+  services.provide('problemCheck', checkApis)
   services.provide('consumerTraffic', (consumer, fromMs) => consumerTraffic(api, consumer, fromMs))
   return {
     async [Symbol.asyncDispose]() {

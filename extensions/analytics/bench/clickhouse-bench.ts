@@ -18,7 +18,7 @@ const SPAN_MS = Number(process.env['BENCH_CLICKHOUSE_HOURS'] ?? 24) * 3_600_000
 const INSERT_RECORDS = 1_000_000
 const ROUNDS = 15
 
-/** The calls of `OverviewTraffic`, `Charts` and `useProblems`, by the minutes that they look back. */
+/** The calls of `OverviewTraffic`, `Charts` and `checkApis`, by the minutes that they look back. */
 const OVERVIEW = [
   [60, 'by=api&filter=!api:'],
   [15, ''],

@@ -1,7 +1,7 @@
 import { ChartColumn, ScrollText } from 'lucide-preact'
 import type { ConsoleExtension } from '#extensions/console/web/shell/extensions.tsx'
 import { href } from '#extensions/console/web/shell/router.ts'
-import { useProblems } from './use-problems.ts'
+import { explainProblem } from './problems.ts'
 import { useKeyUses, useTraffic } from './use-traffic.ts'
 
 /** What analytics adds to the console. */
@@ -38,5 +38,5 @@ export const extension: ConsoleExtension = {
   },
   useTraffic,
   useKeyUses,
-  useProblems,
+  explainProblem,
 }

@@ -1,8 +1,13 @@
 import { Workflow } from 'lucide-preact'
 import type { ConsoleExtension } from '#extensions/console/web/shell/extensions.tsx'
+import { href } from '#extensions/console/web/shell/router.ts'
 
 /** What the mesh adds to the console. */
 export const extension: ConsoleExtension = {
+  explainProblem({ subject }) {
+    const [kind, name = ''] = subject.split('/')
+    return kind === 'Service' ? { href: href(['services', name]) } : null
+  },
   pages: [
     {
       path: 'services',

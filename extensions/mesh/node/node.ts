@@ -12,6 +12,7 @@ import { RaftwayError } from '#shared/errors.ts'
 import { MESH } from '../contracts.ts'
 import { ROOTS_MAX } from '../schemas.ts'
 import { addServiceMetrics } from './metrics.ts'
+import { checkServices, reviseTargets } from './problems.ts'
 import { Publisher } from './publisher.ts'
 import { ServiceRegistry } from './registry.ts'
 import { sumTraffic } from './traffic.ts'
@@ -86,6 +87,12 @@ export function start({ api, options, services }: NodeHost): AsyncDisposable {
       .find(({ name }) => name === group)
     return service?.replicas.map(({ gateway, address, ready }) => ({ gateway, address, ready }))
   })
+  services.provide('problemCheck', (installation) =>
+    checkServices(installation, () => open().registry),
+  )
+  services.provide('reviseTargets', (targets, sees, group) =>
+    parts === null ? [...targets] : reviseTargets(targets, parts.registry, { api, sees, group }),
+  )
   stack.defer(api.gateways.onChange((_name, status) => status?.report?.extensions?.mesh && open()))
   return stack
 }

@@ -29,7 +29,12 @@ type Sidecar = Sender &
     /** On the monotonic clock. Null: it is connected. */
     readonly awaySinceMs: number | null
     readonly isLost: boolean
+    /** When this node learned that it cannot serve, in ISO 8601. Null: it can. */
+    readonly downSince: string | null
   }
+
+/** A replica that cannot serve, and why. */
+export type DownReplica = Readonly<Record<'gateway' | 'address' | 'since' | 'reason', string>>
 
 /** A service, as its callers may know it. */
 export type ServiceEntry = {
@@ -126,6 +131,23 @@ export class ServiceRegistry {
     })
   }
 
+  /** The replicas of a service that cannot serve. Those that have stopped count only if no other is left. */
+  listDown(name: string): DownReplica[] {
+    const known = this.#sidecarsOf(name).filter(({ id }) => this.#api.gateways.status(id) !== null)
+    const running = known.filter(({ hasStopped }) => !hasStopped)
+    return (running.length > 0 ? running : known).flatMap((sidecar) => {
+      const { name: gateway, address, downSince: since, hasStopped, awaySinceMs } = sidecar
+      const away = hasStopped ? 'the sidecar has stopped' : 'the sidecar is not connected'
+      const reason = hasStopped || awaySinceMs !== null ? away : 'the application is not ready'
+      return since === null ? [] : { gateway, address, since, reason }
+    })
+  }
+
+  /** The names of the APIs with `callers` that a service has, and that a caller may see. */
+  listApis(name: string, sees: Sees): string[] {
+    return this.#policies.apisOf(name).flatMap((api) => (sees(api) ? api.name : []))
+  }
+
   #sidecarsOf(group: string): Sidecar[] {
     const ids = [...(this.#byGroup.get(group) ?? [])].toSorted()
     return ids.flatMap((id) => this.#sidecars.get(id) ?? [])
@@ -148,6 +170,10 @@ export class ServiceRegistry {
       hasStopped: gone !== undefined,
       awaySinceMs: connected ? null : (before?.awaySinceMs ?? this.#api.clock.monotonic()),
       isLost: !connected && before?.isLost === true,
+      downSince:
+        connected && replica.ready && gone === undefined
+          ? null
+          : (before?.downSince ?? new Date(this.#api.clock.now()).toISOString()),
     })
   }
 

@@ -4,12 +4,14 @@ import { leaderCall, localCall, type IncomingCall, type Call } from '#control-pl
 import type { ApiContext } from '#control-plane/api/context.ts'
 import { findShown, seenBy } from '#control-plane/api/definitions/shown.ts'
 import type { NodeHost } from '#control-plane/api/extensions.ts'
+import type { Finding, Installation } from '#control-plane/api/problems/check.ts'
 import { writeCall, type WritePlan } from '#control-plane/api/write.ts'
 import { assert } from '#shared/assert.ts'
 import type { ResponseOf } from '#shared/api/contract.ts'
 import { definitionKey } from '#shared/changes.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { DEFAULT_GROUP } from '#shared/groups.ts'
+import { counted, listSome } from '#shared/text/phrases.ts'
 import { PORTAL, PORTAL_REQUESTS_MAX } from '../contracts.ts'
 import { listOffers } from '../settings.ts'
 import { emailOf, METADATA, withDecision, withoutPortalGroups } from './account.ts'
@@ -60,12 +62,7 @@ export const calls: readonly Call[] = [
     }
   }),
   localCall(PORTAL.listPortalRequests, async ({ api, request }) => {
-    const sees = seenBy(api, request)
-    const items = []
-    const renames = await loadRenames(api.plane.state)
-    for await (const each of developersIn(api.plane.state))
-      if (each.labels?.[PENDING_LABEL] && sees(each)) items.push(toRequest(each, renames))
-    items.sort((a, b) => (a.requestedAt < b.requestedAt ? -1 : 1))
+    const items = await listRequests({ api, request })
     return { items: items.slice(0, PORTAL_REQUESTS_MAX), count: items.length }
   }),
   writeCall(PORTAL.approvePortalRequest, (call, { plan }) => planDecision(call, 'approved', plan)),
@@ -95,6 +92,7 @@ export function start({ api, services, guard, repeatAsLeader }: NodeHost): Dispo
   const visits = new Visits(api, mailer, guard)
   SERVICES.set(api, { mailer, visits })
   services.provide('revisionEvents', deriveEvents)
+  services.provide('problemCheck', checkRequests)
   services.provide('reviewer', reviewPublications)
   let reviewedAtMs = -Infinity
   repeatAsLeader('review of portal accounts', 1_000, async () => {
@@ -189,5 +187,27 @@ async function planDecision(
       }
       return { status: 200, revision, body: { kind: 'Consumer', name, revision } }
     },
+  }
+}
+
+/** The developers who wait for approval, oldest first. */
+async function listRequests({ api, request }: Pick<IncomingCall, 'api' | 'request'>) {
+  const sees = seenBy(api, request)
+  const items = []
+  const renames = await loadRenames(api.plane.state)
+  for await (const each of developersIn(api.plane.state))
+    if (each.labels?.[PENDING_LABEL] && sees(each)) items.push(toRequest(each, renames))
+  return items.sort((a, b) => (a.requestedAt < b.requestedAt ? -1 : 1))
+}
+
+async function* checkRequests(installation: Installation): AsyncGenerator<Finding> {
+  const emails = (await listRequests(installation)).map(({ email }) => email)
+  if (emails.length === 0) return
+  yield {
+    code: 'APPROVAL_PENDING',
+    severity: 'info',
+    subject: 'Cluster',
+    message: `${counted(emails.length, 'developer')} ${emails.length === 1 ? 'is' : 'are'} waiting for approval: ${listSome(emails)}`,
+    remedy: 'Approve or reject each request.',
   }
 }

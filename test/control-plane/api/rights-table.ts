@@ -59,6 +59,7 @@ export const MAY: Rights = {
   'GET /v1/secret-status': READERS,
   'GET /v1/gateways': READERS,
   'GET /v1/targets': READERS,
+  'GET /v1/problems': READERS,
   'DELETE /v1/gateways/{name}': ['admin'],
   'POST /v1/gateways/{name}/confirm': ['admin'],
   'POST /v1/gateways/{name}/compare': ['admin'],

@@ -46,6 +46,7 @@ const OF_NO_KIND = [
   'plugins',
   'gateways',
   'targets',
+  'problems',
   'services',
   'services/traffic',
   'config',

@@ -74,13 +74,7 @@ export function formatAgo(time: string | number, nowMs = Date.now()): string {
   return 'now'
 }
 
-/** `a, b, c and 2 more` */
-export function formatSome(names: readonly string[], shown = 3): string {
-  const more = names.length - shown
-  return more > 0
-    ? `${names.slice(0, shown).join(', ')} and ${formatCount(more)} more`
-    : names.join(', ')
-}
+export { listSome as formatSome } from '#shared/text/phrases.ts'
 
 /** Turns a phrase, such as the reason of a failure, into a sentence. */
 export function formatSentence(phrase: string): string {

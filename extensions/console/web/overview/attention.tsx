@@ -1,47 +1,42 @@
 import { CircleAlert, CircleCheck, GitCommitHorizontal, Info, TriangleAlert } from 'lucide-preact'
 import { useState } from 'preact/hooks'
-import type { CertificateStatus, SecretStatus } from '#shared/api/certificates.ts'
 import type { Cluster } from '#shared/api/cluster.ts'
 import type { GatewayList } from '#shared/api/gateways.ts'
-import type { RolloutStatus } from '#shared/api/rollouts.ts'
+import type { ProblemList } from '#shared/api/problems.ts'
 import { formatCounted, formatSentence } from '../components/format.ts'
 import { useLoaded } from '../components/hooks.ts'
 import { Waiting } from '../components/notice.tsx'
 import { Ago } from '../components/time.tsx'
-import { useTargetList } from '../definitions/discovery-failures.tsx'
 import { changesText } from '../history/changes-text.ts'
 import type { UndoDialog } from '../history/undo-dialog.tsx'
 import { useApi, type LoadState } from '../shell/api.ts'
-import { listExtensions, type Problem } from '../shell/extensions.tsx'
+import type { Problem } from '../shell/extensions.tsx'
 import { href } from '../shell/router.ts'
 import { useMay } from '../shell/session.tsx'
 import { groupByCause } from './causes.ts'
 import { useOrigins, type TracedProblem } from './origins.ts'
-import {
-  certificateProblems,
-  discoveryProblems,
-  secretProblems,
-  gatewayProblems,
-  nodeProblems,
-  rolloutProblems,
-  targetProblems,
-} from './problems.ts'
+import { presentProblem } from './problems.ts'
 
 const ICONS = { bad: CircleAlert, warning: TriangleAlert, accent: Info }
 const SHOWN = 6
 const RELATED_SHOWN = 2
+/** A change of these kinds reloads the list at once. */
+const WATCHED = ['Certificate', 'Secret', 'Rollout']
 
-type List<T> = { readonly items: readonly T[] }
 type FleetProps = {
   readonly cluster: LoadState<Cluster>
   readonly gateways: LoadState<GatewayList>
 }
 
-/** Everything that an operator should look at: one row for each cause, the worst first. */
-export function Attention(fleet: FleetProps) {
-  const { problems, isComplete, error } = useProblems(fleet)
-  const current = fleet.cluster.data?.revision ?? 0
-  const rows = groupByCause(useOrigins(problems, current))
+/** Everything that an operator should look at: one row for each cause, the worst first. Warnings about the setup are collapsed. */
+export function Attention({ cluster }: Pick<FleetProps, 'cluster'>) {
+  const { data, error } = useApi<ProblemList>('v1/problems', { on: WATCHED, everyMs: 5_000 })
+  const { advice = [], urgent = [] } = Object.groupBy(data?.items ?? [], ({ subject, severity }) =>
+    subject === 'Cluster' && severity === 'warning' ? 'advice' : 'urgent',
+  )
+  const isComplete = data !== null
+  const current = cluster.data?.revision ?? 0
+  const rows = groupByCause(useOrigins(urgent.map(presentProblem), current))
   const [isExpanded, setExpanded] = useState(false)
   const [reverted, setReverted] = useState<number | null>(null)
   const hidden = isExpanded ? 0 : rows.length - SHOWN
@@ -59,7 +54,11 @@ export function Attention(fleet: FleetProps) {
       )}
       <ul>
         {rows.slice(0, isExpanded ? undefined : SHOWN).map((row) => (
-          <Row key={row[0]?.causes?.[0] ?? row[0]?.title} problems={row} onRevert={setReverted} />
+          <Row
+            key={`${row[0]?.href} ${row[0]?.causes?.[0] ?? row[0]?.title}`}
+            problems={row}
+            onRevert={setReverted}
+          />
         ))}
       </ul>
       {hidden > 0 ? (
@@ -67,6 +66,19 @@ export function Attention(fleet: FleetProps) {
           Show {hidden} more
         </button>
       ) : null}
+      {data === null || data.omitted === 0 ? null : (
+        <p class="muted">{formatCounted(data.omitted, 'further problem')} omitted.</p>
+      )}
+      {advice.length === 0 ? null : (
+        <details class="muted">
+          <summary>{formatCounted(advice.length, 'warning')} about the setup</summary>
+          {advice.map(({ message, remedy }) => (
+            <p key={message}>
+              {message} <Remedy text={remedy} />
+            </p>
+          ))}
+        </details>
+      )}
       {reverted === null ? null : (
         <LazyUndoDialog
           type="revert"
@@ -83,6 +95,13 @@ export function Attention(fleet: FleetProps) {
 function LazyUndoDialog(props: Parameters<typeof UndoDialog>[0]) {
   const { data, error } = useLoaded(() => import('../history/undo-dialog.tsx'))
   return data === null ? <Waiting error={error} /> : <data.UndoDialog {...props} />
+}
+
+/** Shows the commands in backticks as code. */
+function Remedy({ text }: { readonly text: string }) {
+  return (
+    <>{text.split('`').map((part, at) => (at % 2 === 0 ? part : <code key={at}>{part}</code>))}</>
+  )
 }
 
 type RowProps = {
@@ -113,6 +132,9 @@ function Row({ problems, onRevert }: RowProps) {
           {first.title}
         </a>
         <div class="muted">{first.detail}</div>
+        <div class="muted">
+          <Remedy text={first.remedy} />
+        </div>
         {related.length === 0 ? null : (
           <div class="attention-related">
             {related.slice(0, isExpanded ? undefined : RELATED_SHOWN).map((each, at) => (
@@ -152,43 +174,6 @@ function Row({ problems, onRevert }: RowProps) {
       </div>
     </li>
   )
-}
-
-function useProblems({ cluster, gateways }: FleetProps) {
-  const targets = useTargetList()
-  const certificates = useApi<List<CertificateStatus>>('v1/certificate-status', {
-    on: ['Certificate'],
-    everyMs: 60_000,
-  })
-  const secrets = useApi<List<SecretStatus>>('v1/secret-status', {
-    on: ['Secret'],
-    everyMs: 60_000,
-  })
-  const rollouts = useApi<List<RolloutStatus>>('v1/rollouts', { on: ['Rollout'], everyMs: 60_000 })
-  const added = listExtensions().map((each) =>
-    each.useProblems === undefined ? [] : each.useProblems(),
-  )
-  const problems: readonly Problem[] = [
-    // Without a leader nothing can be reverted, so that row must not be hidden below those of APIs.
-    ...(cluster.data === null ? [] : nodeProblems(cluster.data)),
-    ...added.flatMap((list) => list ?? []),
-    ...(targets.data === null
-      ? []
-      : [...discoveryProblems(targets.data), ...targetProblems(targets.data)]),
-    ...gatewayProblems(gateways.data?.items ?? []),
-    ...certificateProblems(certificates.data?.items ?? []),
-    ...secretProblems(secrets.data?.items ?? []),
-    ...rolloutProblems(rollouts.data?.items ?? []),
-  ]
-  // A token that may not read a list cannot act on its problems either.
-  const lists = [cluster, gateways, targets, certificates, secrets, rollouts].filter(
-    ({ error }) => error?.status !== 403,
-  )
-  return {
-    problems,
-    isComplete: lists.every(({ data }) => data !== null) && !added.includes(null),
-    error: lists.find(({ error }) => error !== null)?.error ?? null,
-  }
 }
 
 /** The state of the nodes and of the gateways, in one line. */

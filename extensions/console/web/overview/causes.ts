@@ -1,13 +1,6 @@
-import { splitKey } from '#shared/changes.ts'
 import type { Problem } from '../shell/extensions.tsx'
 
 const SEVERITIES: readonly Problem['severity'][] = ['bad', 'warning', 'accent']
-
-/** The definition that contains an upstream: `Api/petstore` for `Api/petstore /pets`. */
-export function ownerOf(upstream: string): string {
-  const { kind, name } = splitKey(upstream)
-  return `${kind}/${name}`
-}
 
 /**
  * Groups the problems that have a cause in common, directly or through others: two APIs that fail on one Upstream, its target, and

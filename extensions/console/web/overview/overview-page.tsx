@@ -23,7 +23,7 @@ export function OverviewPage() {
     <>
       <h1 tabIndex={-1}>Overview</h1>
       {apis?.items.length === 0 ? <FirstSteps /> : null}
-      <Attention {...fleet} />
+      <Attention cluster={fleet.cluster} />
       <Rollouts />
       <Panels slot="overview" />
       <LatestChanges />

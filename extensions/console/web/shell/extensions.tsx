@@ -1,5 +1,6 @@
 import type { LucideIcon } from 'lucide-preact'
 import type { FunctionComponent } from 'preact'
+import type { Problem as ListedProblem } from '#shared/api/problems.ts'
 import { useLoaded } from '../components/hooks.ts'
 
 /** What a page gets. `path` is the rest of the address: for `#/apis/petstore/traffic`, `['petstore', 'traffic']`. */
@@ -55,11 +56,12 @@ export type TrafficByName = {
   readonly caveat?: string | undefined
 }
 
-/** Something that needs attention. `title` is a sentence without a full stop, and leads to `href`. */
+/** A problem as "Needs attention" shows it. `title` is a sentence without a full stop, and leads to `href`. */
 export type Problem = {
   readonly severity: 'bad' | 'warning' | 'accent'
   readonly title: string
   readonly detail: string
+  readonly remedy: string
   readonly href: string
   /** Its subject, such as `Upstream/pets`, and then what causes it, such as the URL of a target. Problems that have one in common share a row. */
   readonly causes?: readonly string[]
@@ -87,8 +89,8 @@ export type ConsoleExtension = {
   readonly sharedManager?: { readonly name: string; readonly notice: string }
   /** Provides the traffic columns of lists, grouped by a field of access records. */
   readonly useTraffic?: (field: string, filter?: string) => TrafficByName
-  /** Provides entries for "Needs attention". Null while they are loading. */
-  readonly useProblems?: () => readonly Problem[] | null
+  /** Provides the link for a problem that its part on the nodes has reported. Null: it is not one of those. */
+  readonly explainProblem?: (problem: ListedProblem) => Pick<Problem, 'href' | 'origin'> | null
   /** Provides when each key of a Consumer was last used, by name. Null: that is not known. */
   readonly useKeyUses?: (consumer: string) => ReadonlyMap<string, string> | null
 }

@@ -1,0 +1,88 @@
+import { findAccessList } from '../definitions/access-lists.ts'
+import { catalog } from '../plugins/catalog.ts'
+import { definitionKey } from '../changes.ts'
+import type { ApiSpec, RouteSpec } from '../definitions/api.ts'
+import type { DefinitionInput } from '../definitions/kinds.ts'
+import { findSecretUses } from '../definitions/secrets/secret-uses.ts'
+import { listUpstreamLocations } from '../definitions/upstreams/upstream-locations.ts'
+import type { UpstreamSpec } from '../definitions/upstreams/upstream.ts'
+import { isEnforced } from '../plugins/enforce.ts'
+import { findLoginRules, optionsOf, listPluginRules } from '../plugins/sections.ts'
+import { mergePlugins } from './compile/compile-plugins.ts'
+
+/** Internal APIs that are followed from one route. */
+const CALL_DEPTH_MAX = 4
+
+/** What to do about a result of `describeLending`. */
+export const LENDING_REMEDY =
+  'Add an authentication plugin or ip-allow, or list the intended ports in spec.ports'
+
+type Config = ReadonlyMap<string, DefinitionInput>
+
+/** Describes an API that uses a credential of the gateway for anonymous callers on every port. `config` is by `KIND/NAME`. */
+export function describeLending(api: DefinitionInput, config: Config): string | null {
+  if (api.kind !== 'Api' || api.spec.internal === true || api.spec.ports !== undefined) return null
+  if (findAccessList(api.spec) !== null) return null
+  for (const route of api.spec.routes) {
+    const [credential] = lentCredentials(api.spec, route, config, 0)
+    if (credential !== undefined)
+      return `Api/${api.name} lends ${credential} at ${route.path} to anonymous callers on every port`
+  }
+  return null
+}
+
+/** The credentials that a route uses for callers who have none. */
+function lentCredentials(
+  api: ApiSpec,
+  route: RouteSpec,
+  config: Config,
+  depth: number,
+): readonly string[] {
+  const defaults = api.internal === true ? undefined : config.get('Defaults/default')
+  const inherited = defaults?.kind === 'Defaults' ? defaults.spec.plugins : undefined
+  const plugins = mergePlugins(mergePlugins(inherited ?? null, api.plugins), route.plugins) ?? {}
+  const has = (name: string): boolean =>
+    Boolean(optionsOf(plugins, name)) && isEnforced(optionsOf(plugins, name))
+  const enforced = listPluginRules(plugins).filter(({ name }) => has(name))
+  const login = findLoginRules(plugins) ?? {}
+  const isOpen = login.require === 'none' || login.anonymous !== undefined
+  if (catalog().authenticators.some(has) && !isOpen) return []
+  if (enforced.some(({ rules, options }) => rules.restrictsNetworks?.(options))) return []
+  // The Secrets of these plugins check callers, or serve the leader.
+  const acting = Object.entries(plugins).filter(
+    ([name]) =>
+      !catalog().authenticators.some((each) => each === name) &&
+      !catalog().rules.get(name)?.createsConsumers,
+  )
+  const spec = { plugins: Object.fromEntries(acting) }
+  const secrets = findSecretUses({ kind: 'Defaults', name: 'default', spec })
+  const inheritsUpstream = route.upstream === undefined && route.split === undefined
+  const upstreams = [
+    ...(inheritsUpstream && api.upstream !== undefined ? [api.upstream] : []),
+    ...listUpstreamLocations(route).map(({ upstream }) => upstream),
+  ]
+  return [
+    ...enforced.flatMap(({ name, rules }) =>
+      rules.addsCredential ? `the credentials of ${name}` : [],
+    ),
+    ...secrets.map(({ secret }) => `the Secret "${secret}"`),
+    ...upstreams.flatMap((upstream) => credentialsOfUpstream(upstream, config, depth)),
+  ]
+}
+
+function credentialsOfUpstream(
+  upstream: string | UpstreamSpec,
+  config: Config,
+  depth: number,
+): readonly string[] {
+  if (typeof upstream === 'string') {
+    const named = config.get(definitionKey('Upstream', upstream))
+    return named?.kind === 'Upstream' ? credentialsOfUpstream(named.spec, config, depth) : []
+  }
+  if (upstream.tls?.clientCertificate !== undefined) return ['a client certificate']
+  const called = config.get(definitionKey('Api', upstream.api ?? ''))
+  if (called?.kind !== 'Api' || depth >= CALL_DEPTH_MAX) return []
+  return called.spec.routes.flatMap((route) =>
+    lentCredentials(called.spec, route, config, depth + 1),
+  )
+}

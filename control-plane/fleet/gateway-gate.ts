@@ -1,6 +1,7 @@
 import { splitKey } from '#shared/changes.ts'
 import { BoundedMap } from '#shared/bounded-map.ts'
 import { parseKind, type Kind } from '#shared/definitions/kinds.ts'
+import { APP_KEY } from '#shared/definitions/upstreams/application.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { FairShares } from '#shared/fair-shares.ts'
 import { GATEWAYS_MAX, REPORT_MS } from '#shared/limits.ts'
@@ -148,6 +149,8 @@ export class GatewayGate {
 
   /** Like `isInScope`, for a key such as `Upstream/pets`, or `Api/shop /orders` for a part of a definition. */
   isKeyInScope(sender: Sender, key: string): boolean {
+    // It is not a definition: every sidecar has its own.
+    if (key === APP_KEY) return true
     const { kind: prefix, name } = splitKey(key)
     const kind = parseKind(prefix)
     return kind !== null && this.isInScope(sender, kind, name)

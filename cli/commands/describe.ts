@@ -11,7 +11,6 @@ import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { Kind } from '#shared/definitions/kinds.ts'
 import { listUpstreamLocations } from '#shared/definitions/upstreams/upstream-locations.ts'
 import { definitionYaml } from '#shared/text/definition-yaml.ts'
-import { escapePlaceholders } from '#shared/text/placeholders.ts'
 import { CONTROL_OPTION, withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
 import { consumerSpec } from '../consumers/edit.ts'
@@ -193,7 +192,7 @@ export const DESCRIBE_COMMANDS = [
       const texts = sections.map(
         ({ title, text }) => `${bold(`${title}:`)}\n${text.replaceAll(/^(?=.)/gm, '  ')}`,
       )
-      terminal.out([definitionYaml(escapePlaceholders(definition)), ...texts].join('\n'))
+      terminal.out([definitionYaml(definition), ...texts].join('\n'))
       return EXIT.ok
     },
   }),

@@ -17,7 +17,6 @@ import { parseDefinition } from '#shared/definitions/parse.ts'
 import type { PlacedIssue } from '#shared/documents/placed-definitions.ts'
 import { isSame, userPart } from '#shared/text/comparable.ts'
 import { definitionYaml } from '#shared/text/definition-yaml.ts'
-import { escapePlaceholders } from '#shared/text/placeholders.ts'
 import { withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
 import { loadDefinitions } from '../documents/load-definitions.ts'
@@ -172,7 +171,7 @@ async function isConflict({ client, original }: Edit, error: unknown): Promise<b
 /** Nodes store fields in alphabetical order. Parsing restores the documented one. */
 function formatDefinition(definition: DefinitionResponse): string {
   const parsed = parseDefinition(userPart(definition))
-  return definitionYaml(escapePlaceholders(parsed.ok ? parsed.value : definition))
+  return definitionYaml(parsed.ok ? parsed.value : definition)
 }
 
 function formatHeader(

@@ -1,7 +1,6 @@
 import type { Terminal, OptionSpecs } from './command.ts'
 import type { Comparable } from '../text/comparable.ts'
 import { EXIT, type ExitCode } from './exit-codes.ts'
-import { escapePlaceholders } from '../text/placeholders.ts'
 
 /** Prints one JSON value on stdout, indented, with a final newline. */
 export function printJson(terminal: Pick<Terminal, 'out'>, value: unknown): void {
@@ -27,9 +26,7 @@ export async function printYaml(
 ): Promise<void> {
   // Loaded only on demand, because the YAML library has 72 files.
   const { definitionYaml } = await import('../text/definition-yaml.ts')
-  terminal.out(
-    definitions.map((definition) => definitionYaml(escapePlaceholders(definition))).join('---\n'),
-  )
+  terminal.out(definitions.map((definition) => definitionYaml(definition)).join('---\n'))
 }
 
 /** Counts words in order of first appearance: `3 created, 1 unchanged`. */

@@ -1,7 +1,8 @@
 import { stringify } from 'yaml'
 import { userPart, type Comparable } from './comparable.ts'
+import { escapePlaceholders } from './placeholders.ts'
 
-/** Prints a definition as users write it: YAML without revisions. */
+/** Prints a definition as users write it: YAML without revisions, which can be applied unchanged. */
 export function definitionYaml(definition: Comparable): string {
-  return stringify(userPart(definition), { lineWidth: 100 })
+  return stringify(escapePlaceholders(userPart(definition)), { lineWidth: 100 })
 }

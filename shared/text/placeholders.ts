@@ -10,13 +10,22 @@ export const PLACEHOLDER =
 
 /** Returns a copy of a JSON value for a file: `$${NAME}` there is read as the text `${NAME}`. */
 export function escapePlaceholders<T>(value: T): T {
-  return JSON.parse(JSON.stringify(value), (_, each: unknown) => {
-    if (typeof each === 'string') return escapeText(each)
-    if (each === null || typeof each !== 'object' || Array.isArray(each)) return each
-    return Object.fromEntries(Object.entries(each).map(([key, part]) => [escapeText(key), part]))
-  }) as T
+  return mapTexts(value, (text) => text.replaceAll(PLACEHOLDER, '$$$&'))
 }
 
-function escapeText(text: string): string {
-  return text.replaceAll(PLACEHOLDER, '$$$&')
+const ESCAPE = new RegExp(String.raw`\$(?=${PLACEHOLDER.source})`, 'g')
+
+/** Reverses `escapePlaceholders`. */
+export function unescapePlaceholders<T>(value: T): T {
+  return mapTexts(value, (text) => text.replaceAll(ESCAPE, ''))
+}
+
+/** Changes all texts in a JSON value, including keys. */
+function mapTexts<T>(value: T, change: (text: string) => string): T {
+  if (value === undefined) return value
+  return JSON.parse(JSON.stringify(value), (_, each: unknown) => {
+    if (typeof each === 'string') return change(each)
+    if (each === null || typeof each !== 'object' || Array.isArray(each)) return each
+    return Object.fromEntries(Object.entries(each).map(([key, part]) => [change(key), part]))
+  }) as T
 }

@@ -4,6 +4,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parse, stringify } from 'yaml'
+import { definitionYaml } from '#shared/text/definition-yaml.ts'
 import { readDraft } from '#extensions/console/web/editor/text/draft.ts'
 import { editText, rewriteText } from '#extensions/console/web/editor/text/edit-text.ts'
 
@@ -120,6 +121,16 @@ describe('a text that is rewritten for a new value', () => {
 })
 
 describe('a draft', () => {
+  test('escapes placeholders in its text, but not in its value', () => {
+    const value = { kind: 'Api', name: 'a', spec: { '${KEY}': '$${A} ${b} ${c:-d}' } }
+    const text = definitionYaml(value)
+    expect(text).toContain('$${KEY}: $$${A} ${b} $${c:-d}')
+    expect(readDraft(text).value).toEqual(value)
+    expect(rewriteText(text, value)).toBe(text)
+    const edited = editText(text, { path: ['spec', '${KEY}'], value: '${NEW}' })
+    expect(parse(edited).spec).toEqual({ '$${KEY}': '$${NEW}' })
+  })
+
   test('with a YAML syntax error keeps the previous value, and reports the location of the error', () => {
     const text = 'spec:\n  a: 1\n  a: 2\n'
     const draft = readDraft(text, { spec: {} })

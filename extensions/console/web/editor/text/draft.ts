@@ -1,10 +1,11 @@
 import { parseDocument, type Document } from 'yaml'
+import { unescapePlaceholders } from '#shared/text/placeholders.ts'
 import { yamlFaults } from '#shared/text/yaml-message.ts'
 
 /** A definition as text, while someone edits it. */
 export type Draft = {
   readonly text: string
-  /** The parsed value. If the YAML is invalid, the last valid value. */
+  /** The parsed value, in which `$${NAME}` has become `${NAME}`. If the YAML is invalid, the last valid value. */
   readonly value: unknown
   /** Mistakes in the YAML. The form works only without them. */
   readonly faults: readonly TextFault[]
@@ -22,7 +23,7 @@ export function readDraft(text: string, before: unknown = null): Draft {
   })
   if (faults.length > 0) return { text, value: before, faults }
   try {
-    return { text, value: document.toJS(), faults }
+    return { text, value: unescapePlaceholders(document.toJS()), faults }
   } catch {
     // An alias without an anchor, or aliases that expand too far.
     const message = 'has an alias that cannot be resolved'

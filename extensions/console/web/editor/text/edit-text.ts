@@ -13,6 +13,7 @@ import { canonicalJson } from '#shared/text/canonical-json.ts'
 import type { Path } from '../schema/schema.ts'
 import { isObject } from '#shared/text/json.ts'
 import { diffLines, type DiffLine } from '#shared/text/line-diff.ts'
+import { escapePlaceholders, unescapePlaceholders } from '#shared/text/placeholders.ts'
 import { parseText } from './draft.ts'
 
 /** As `definitionYaml` writes, so that an edit changes no other line of a stored definition. */
@@ -27,7 +28,8 @@ export type Edit = {
 }
 
 /** Changes one value in valid YAML, preserving comments, order, anchors and everything else. Missing parents are created. */
-export function editText(text: string, { path, value, order = [] }: Edit): string {
+export function editText(text: string, edit: Edit): string {
+  const { path, value, order = [] } = escapePlaceholders(edit)
   const document = parseText(text)
   const formatted = document.toString(FORMAT)
   detach(document, path)
@@ -49,7 +51,7 @@ function isSameValue(text: string, wanted: Document): boolean {
 export function rewriteText(text: string, wanted: unknown): string {
   const document = parseText(text)
   const edits: Edit[] = []
-  collectEdits(document.toJS(), wanted, { path: [], edits })
+  collectEdits(unescapePlaceholders(document.toJS()), wanted, { path: [], edits })
   const isRemoval = ({ value }: Edit): boolean => value === undefined
   const changes = edits.filter((edit) => !isRemoval(edit))
   // Last and from the end, so that removed elements do not move those that are still to be changed.

@@ -116,7 +116,7 @@ function formatTraffic(traffic: Traffic | undefined, { red, yellow }: Colours): 
   const success = successRate === null ? '-' : `${Math.floor(successRate * 1_000) / 10}%`
   return [
     formatNumber(callsPerSecond),
-    (successRate ?? 1) < 1 ? red(success) : success,
+    traffic.failing ? red(success) : success,
     deniedPerSecond > 0 ? yellow(formatNumber(deniedPerSecond)) : '0',
     ...[p50Ms, p95Ms, p99Ms].map((ms) => (ms === null ? '-' : `${formatNumber(ms)}ms`)),
   ]

@@ -28,6 +28,9 @@ const trafficSchema = z.strictObject({
     .number()
     .nullable()
     .describe('The share of the allowed calls that did not fail. Null: there were none.'),
+  failing: z
+    .boolean()
+    .describe('At least 5 of the allowed calls failed, and at least 5 % of them.'),
   p50Ms: z
     .number()
     .nullable()

@@ -12,3 +12,8 @@ export function classifyOutcome(status: number): Outcome {
   if (status === CLIENT_GONE) return 'cancelled'
   return status < 500 || status === 501 || status === 505 ? 'refused' : 'failed'
 }
+
+/** Whether failures are a problem, which the console and the commands show in red: at least 5 of them, and at least 5 % of the requests. */
+export function isHighErrorRate(failed: number, requests: number): boolean {
+  return failed >= 5 && 100 * failed >= 5 * requests
+}

@@ -1,5 +1,6 @@
 import { colours } from '#shared/command/colour.ts'
 import { renderTable } from '#cli/render/table.ts'
+import { isHighErrorRate } from '#shared/records/outcome.ts'
 import type { RecordFields, Totals } from '../contracts.ts'
 
 type Row = Totals['rows'][number]
@@ -74,7 +75,8 @@ function amountText(amount: number): string | null {
 function errorsText({ errors, requests }: Row, red: (text: string) => string): string {
   if (errors === 0) return '0'
   const percent = (100 * errors) / requests
-  return red(`${errors} (${percent < 1 ? '<1' : Math.round(percent)}%)`)
+  const text = `${errors} (${percent < 1 ? '<1' : Math.round(percent)}%)`
+  return isHighErrorRate(errors, requests) ? red(text) : text
 }
 
 /** Milliseconds with three significant digits. */

@@ -2,11 +2,11 @@ import { useMemo } from 'preact/hooks'
 import {
   formatBytes,
   formatMs,
-  formatShare,
   formatShort,
   formatTime,
 } from '#extensions/console/web/components/format.ts'
 import { Bar } from '#extensions/console/web/components/bar.tsx'
+import { ErrorRate } from '#extensions/console/web/components/error-rate.tsx'
 import { Waiting } from '#extensions/console/web/components/notice.tsx'
 import { Table, type Column } from '#extensions/console/web/components/table.tsx'
 import { useApi } from '#extensions/console/web/shell/api.ts'
@@ -86,8 +86,7 @@ function buildColumns(
     {
       id: 'errors',
       title: 'Errors',
-      cell: ({ errors, requests }) =>
-        errors === 0 ? '' : <span class="bad">{formatShare(errors, requests)}</span>,
+      cell: ({ errors, requests }) => (errors === 0 ? '' : <ErrorRate {...{ errors, requests }} />),
       sort: ({ errors, requests }) => errors / requests,
       isNumber: true,
     },

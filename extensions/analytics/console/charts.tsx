@@ -1,11 +1,7 @@
 import { Chart } from '#extensions/console/web/components/chart.tsx'
 import type { ChartProps } from '#extensions/console/web/components/chart-canvas.ts'
-import {
-  formatBytes,
-  formatMs,
-  formatShare,
-  formatShort,
-} from '#extensions/console/web/components/format.ts'
+import { formatBytes, formatMs, formatShort } from '#extensions/console/web/components/format.ts'
+import { ErrorRate } from '#extensions/console/web/components/error-rate.tsx'
 import { Notice, Waiting } from '#extensions/console/web/components/notice.tsx'
 import { useApi } from '#extensions/console/web/shell/api.ts'
 import type { Totals } from '../contracts.ts'
@@ -150,7 +146,10 @@ function Figures({ totals, hasSample }: { readonly totals: Totals; readonly hasS
         <strong>{formatShort(requests)}</strong> {requests === 1 ? 'request' : 'requests'}
       </span>{' '}
       <span>
-        <strong class={errors === 0 ? '' : 'bad'}>{formatShare(errors, requests)}</strong> failed
+        <strong>
+          <ErrorRate {...{ errors, requests }} />
+        </strong>{' '}
+        failed
       </span>{' '}
       <span>
         <strong>{requests === 0 ? '–' : formatMs(p95Ms)}</strong> p95 latency

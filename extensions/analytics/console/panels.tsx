@@ -1,7 +1,8 @@
 import type { ComponentChildren } from 'preact'
 import { TRAFFIC_COLUMNS } from '#extensions/console/web/apis/traffic-columns.tsx'
 import { Bar } from '#extensions/console/web/components/bar.tsx'
-import { formatMs, formatShare, formatShort } from '#extensions/console/web/components/format.ts'
+import { ErrorRate } from '#extensions/console/web/components/error-rate.tsx'
+import { formatMs, formatShort } from '#extensions/console/web/components/format.ts'
 import { Waiting } from '#extensions/console/web/components/notice.tsx'
 import { Table, type Column } from '#extensions/console/web/components/table.tsx'
 import { href } from '#extensions/console/web/shell/router.ts'
@@ -141,10 +142,14 @@ function Groups({ title, field, filter, nameless }: GroupsProps) {
                 {value === '' ? nameless : value}
               </a>
               <span>{formatShort(row.requests)}</span>
-              <span class={row.errors === 0 ? 'muted' : 'bad'}>
-                {row.errors === 0
-                  ? formatMs(row.p95Ms)
-                  : `${formatShare(row.errors, row.requests)} failed`}
+              <span class="muted">
+                {row.errors === 0 ? (
+                  formatMs(row.p95Ms)
+                ) : (
+                  <>
+                    <ErrorRate errors={row.errors} requests={row.requests} /> failed
+                  </>
+                )}
               </span>
             </li>
           )

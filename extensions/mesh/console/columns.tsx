@@ -17,7 +17,7 @@ export const TRAFFIC_COLUMNS: readonly Column<Row>[] = [
   {
     id: 'success',
     title: 'Success',
-    cell: ({ traffic }) => <Success rate={traffic?.successRate ?? null} />,
+    cell: ({ traffic }) => traffic && <Success {...traffic} />,
     sort: ({ traffic }) => traffic?.successRate ?? 1,
     isNumber: true,
   },
@@ -46,13 +46,12 @@ export const TRAFFIC_COLUMNS: readonly Column<Row>[] = [
   })),
 ]
 
-function Success({ rate }: { readonly rate: number | null }) {
-  if (rate === null) return null
-  if (rate === 1) return <>100 %</>
+function Success({ successRate, failing }: Traffic) {
+  if (successRate === null) return null
   // Rounded down, so that only a service without failures shows 100 %.
   return (
-    <span class="bad">
-      <TriangleAlert /> {Math.floor(rate * 1_000) / 10} %
+    <span class={failing ? 'bad' : ''}>
+      {failing ? <TriangleAlert /> : null} {Math.floor(successRate * 1_000) / 10} %
     </span>
   )
 }

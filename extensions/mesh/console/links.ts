@@ -24,7 +24,7 @@ const LINK_STATES = ['failing', 'denied', 'active', 'idle'] as const
 /** Returns the most urgent state that applies to some calls. */
 export function classifyTraffic(traffic: Traffic | null): (typeof LINK_STATES)[number] {
   if (traffic === null) return 'idle'
-  if (traffic.failedPerSecond > 0) return 'failing'
+  if (traffic.failing) return 'failing'
   return traffic.deniedPerSecond > 0 ? 'denied' : 'active'
 }
 

@@ -155,14 +155,14 @@ function Box({ name, service, isCurrent }: BoxProps) {
 }
 
 function Label({ traffic }: { readonly traffic: Traffic }) {
-  const { callsPerSecond, deniedPerSecond, failedPerSecond, successRate } = traffic
+  const { callsPerSecond, deniedPerSecond, failedPerSecond, successRate, failing } = traffic
   const allowed = callsPerSecond - deniedPerSecond
   return (
     <div class="map-label">
       {successRate === null ? null : <div>{formatShort(allowed)}/s</div>}
       {failedPerSecond === 0 ? null : (
-        <div class="bad">
-          <TriangleAlert /> {formatShare(failedPerSecond, allowed)} failed
+        <div class={failing ? 'bad' : ''}>
+          {failing ? <TriangleAlert /> : null} {formatShare(failedPerSecond, allowed)} failed
         </div>
       )}
       {deniedPerSecond === 0 ? null : (

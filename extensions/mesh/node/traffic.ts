@@ -1,6 +1,7 @@
 import type { GatewayStatus } from '#control-plane/ports.ts'
 import type { ResponseOf } from '#shared/api/contract.ts'
 import { DEFAULT_GROUP } from '#shared/groups.ts'
+import { isHighErrorRate } from '#shared/records/outcome.ts'
 import type { MESH, Traffic } from '../contracts.ts'
 import { addCounts, countsOfPair, fromLatencyBucket, type CallCounts } from '../protocol.ts'
 
@@ -13,6 +14,8 @@ export function sumTraffic(
   shown: ReadonlySet<string>,
 ): ResponseOf<typeof MESH.getServiceTraffic> {
   const [pairs, services] = [new Map<string, CallCounts>(), new Map<string, CallCounts>()]
+  // Both kinds of sums again, as numbers of calls instead of rates.
+  const totals = new Map<string, CallCounts>()
   for (const { connected, group = DEFAULT_GROUP, report } of statuses) {
     const { calls = [], windowMs = Infinity } = (connected && report?.extensions?.mesh) || {}
     for (const reported of calls) {
@@ -21,23 +24,30 @@ export function sumTraffic(
       const counts = to === group ? reported : { ...reported, ok: 0, latency: {} }
       addCounts(countsOfPair(pairs, from, to), counts, 1_000 / windowMs)
       addCounts(countsOfPair(services, '', to), counts, 1_000 / windowMs)
+      for (const caller of [from, '']) addCounts(countsOfPair(totals, caller, to), counts)
     }
   }
   const sorted = (sums: Map<string, CallCounts>): CallCounts[] =>
     [...sums.keys()].toSorted().flatMap((key) => sums.get(key) ?? [])
+  const describe = (rates: CallCounts): Traffic =>
+    summarize(rates, countsOfPair(totals, rates.from, rates.to))
   return {
-    services: sorted(services).map((sum) => ({ name: sum.to, ...summarize(sum) })),
-    calls: sorted(pairs).map((sum) => ({ from: sum.from, to: sum.to, ...summarize(sum) })),
+    services: sorted(services).map((sum) => ({ name: sum.to, ...describe(sum) })),
+    calls: sorted(pairs).map((sum) => ({ from: sum.from, to: sum.to, ...describe(sum) })),
   }
 }
 
-function summarize({ ok, denied, refused, failed, latency }: CallCounts): Traffic {
+function summarize(
+  { ok, denied, refused, failed, latency }: CallCounts,
+  total: CallCounts,
+): Traffic {
   const allowed = ok + refused + failed
   return {
     callsPerSecond: allowed + denied,
     deniedPerSecond: denied,
     failedPerSecond: failed,
     successRate: allowed === 0 ? null : 1 - failed / allowed,
+    failing: isHighErrorRate(total.failed, total.ok + total.refused + total.failed),
     p50Ms: findPercentileMs(latency, 0.5),
     p95Ms: findPercentileMs(latency, 0.95),
     p99Ms: findPercentileMs(latency, 0.99),

@@ -132,7 +132,14 @@ test('a gateway is believed only about calls from or to its own group, and not a
   expect((await liar.report({ windowMs: 10_000, calls })).status).toBeLessThan(300)
   expect((await mesh.admin('GET /v1/services/traffic')).body.calls).toMatchObject([
     { from: 'liar', to: 'victim', callsPerSecond: 1, successRate: 0, p50Ms: null },
-    { from: 'other', to: 'liar', callsPerSecond: 2, successRate: 0.5, p50Ms: 105_000 },
+    {
+      from: 'other',
+      to: 'liar',
+      callsPerSecond: 2,
+      successRate: 0.5,
+      p50Ms: 105_000,
+      failing: true,
+    },
   ])
   expect((await mesh.admin('GET /metrics')).text.split('\n')).toEqual(
     expect.arrayContaining([

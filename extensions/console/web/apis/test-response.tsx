@@ -14,7 +14,7 @@ export function TestResponse({ sent }: { readonly sent: SentTestRequest }) {
     )
   }
   const { status, headers, body, bodyBytes, isComplete, durationMs } = result
-  const colour = status >= 400 ? 'bad' : status < 300 ? 'good' : ''
+  const colour = status >= 500 ? 'bad' : status >= 400 ? 'warning' : status < 300 ? 'good' : ''
   return (
     <section class="panel test-response" aria-label="Response">
       <div class="title">

@@ -1,4 +1,5 @@
-import { formatMs, formatShare, formatShort } from '../components/format.ts'
+import { ErrorRate } from '../components/error-rate.tsx'
+import { formatMs, formatShort } from '../components/format.ts'
 import { Unknown } from '../components/notice.tsx'
 import type { Column } from '../components/table.tsx'
 import type { Traffic } from '../shell/extensions.tsx'
@@ -16,11 +17,7 @@ export const TRAFFIC_COLUMNS: readonly Column<{ readonly traffic: Traffic | null
     id: 'errors',
     title: 'Errors',
     cell: ({ traffic }) =>
-      traffic === null || traffic.errors === 0 ? (
-        ''
-      ) : (
-        <span class="bad">{formatShare(traffic.errors, traffic.requests)}</span>
-      ),
+      traffic === null || traffic.errors === 0 ? '' : <ErrorRate {...traffic} />,
     sort: ({ traffic }) => (traffic === null ? 0 : traffic.errors / (traffic.requests || 1)),
     isNumber: true,
   },

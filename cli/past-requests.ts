@@ -2,6 +2,7 @@ import { SERVICES } from './extensions.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import { ACCESS_LISTS } from '#shared/definitions/access-lists.ts'
 import type { CoreRecord } from '#shared/records/access-record.ts'
+import { isCallerHop } from '#shared/records/hop.ts'
 import type { ControlClient } from './client.ts'
 
 /** Records of one request id that are explained. A client may reuse an id, and then these are the newest. */
@@ -77,11 +78,13 @@ function encloses(outer: PastRequest, inner: PastRequest): boolean {
   return outer.gateway === inner.gateway && isDuring && outer.durationMs > inner.durationMs
 }
 
-/** Returns the calling or the called service of a record. Undefined: it has none. */
+/** Returns the caller of an incoming call, or the service of an outgoing call without a route. Undefined: it is not such a call. */
 export function readService(
   record: PastRequest,
   role: 'callerField' | 'calleeField',
 ): string | undefined {
+  const isOutgoing = isCallerHop(record['hop'])
+  if (role === 'callerField' ? isOutgoing : !isOutgoing || record.api !== null) return undefined
   const values = Array.from(ACCESS_LISTS.values(), (list) => record[list[role]])
   return values.find((value) => typeof value === 'string')
 }

@@ -3,6 +3,9 @@ import { defineExtension } from '#shared/extension.ts'
 /** Names the calling service to the application. */
 export const CALLER_HEADER = 'X-Caller-Service'
 
+/** Tells the called sidecar that a route of the caller records the call. Applications can neither send nor receive it. */
+export const ROUTED_HEADER = 'raftway-routed'
+
 /** `GROUP.mesh` is the DNS name in the certificates of a service, and a host for calls to it. */
 export const MESH_SUFFIX = '.mesh'
 
@@ -81,12 +84,13 @@ export const mesh = defineExtension({
       type: 'text',
       title: 'Calling service',
       cardinality: 'low',
-      description: 'on the mesh port: the service that has called, by its certificate; else null',
+      description:
+        'the service that has made a call, on the mesh port by its certificate; else null',
     },
     calledService: {
       type: 'text',
       title: 'Called service',
-      description: 'on the outbound port: the service that the application has called; else null',
+      description: 'the service that was called; else null',
     },
   },
   errors: ERRORS,

@@ -19,9 +19,9 @@ export type AccessList = {
   readonly routeSchema: () => Promise<z.ZodType>
   /** The status and code for a caller that is not listed: `403 CALLER_NOT_ALLOWED`. */
   readonly refusal: string
-  /** The field of access records that contains the calling group. Only the port that serves these APIs sets it. */
+  /** The field of access records that contains the calling group. `hop` tells which side has written a record. */
   readonly callerField: string
-  /** The field that contains the called group, in the record that the calling gateway writes for a call without a route. */
+  /** The field that contains the called group. */
   readonly calleeField: string
   /** The request header that contains the calling group, in lower case. Routes can match on it. */
   readonly callerHeader: string

@@ -182,6 +182,11 @@ const CORE_FIELDS = {
     title: 'Gateway group',
     description: 'group of the gateway',
   },
+  hop: {
+    type: 'text',
+    description:
+      'the role of the record in a [call between services](../guides/analytics.md#calls-between-services); else null',
+  },
 } as const satisfies Readonly<Record<string, FieldSpec>>
 
 /** The last field. JSON lines of requests omit it. */

@@ -26,7 +26,7 @@ import type { ApiContext } from '#control-plane/api/context.ts'
 import { isForwarded } from '#control-plane/api/cluster/forward.ts'
 import { streamResponse } from '#control-plane/api/response.ts'
 import { sameFor, visibleApis } from './scope.ts'
-import { parseMoment, buildSelection } from './selection.ts'
+import { parseMoment, buildSelection, withoutRepeats } from './selection.ts'
 import { trafficOf } from './traffic.ts'
 import { ANALYTICS, ROWS_MAX, type RecordFields, type TotalsRow } from '../contracts.ts'
 import { invalidParameter } from '#control-plane/api/input.ts'
@@ -151,12 +151,18 @@ function readTotalsQuery({ api, request, query }: Omit<TotalsCall, 'contract'>):
   const groups = Math.max(1, Math.floor(ROWS_MAX / slots))
   const limit = query.limit ?? groups
   const apis = visibleApis(api, request)
-  return { ...selection, apis, by, everyMs, groupsMax: Math.min(limit, groups) }
+  return {
+    ...withoutRepeats({ ...selection, apis }, by),
+    by,
+    everyMs,
+    groupsMax: Math.min(limit, groups),
+  }
 }
 
 function readRecordsQuery({ api, request, query }: RecordsCall): RecordsQuery {
   const selection = buildSelection(query, api.clock.now())
   const [, time, requestId = ''] = /^(\d+)~(.*)$/s.exec(query.cursor ?? '') ?? []
   const before = time === undefined ? null : { timeMs: Number(time), requestId }
-  return { ...selection, apis: visibleApis(api, request), limit: query.limit, before }
+  const apis = visibleApis(api, request)
+  return { ...withoutRepeats({ ...selection, apis }), limit: query.limit, before }
 }

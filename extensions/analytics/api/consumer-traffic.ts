@@ -4,6 +4,7 @@ import { runInSlices } from '#shared/process/slices.ts'
 import { mergeRecords } from '../store/merge-records.ts'
 import { mergeTotals } from '../store/merge-totals.ts'
 import type { Filter, PartialTotals, ShownRecord } from '../store/traffic-query.ts'
+import { withoutRepeats } from './selection.ts'
 import { trafficOf } from './traffic.ts'
 
 const DAY_MS = 86_400_000
@@ -19,15 +20,9 @@ export async function consumerTraffic(
   const toMs = Math.max(api.clock.now(), fromMs) + 1
   const own: Filter = { field: 'consumer', isNot: false, type: 'equals', value: consumer }
   const failed: Filter = { field: 'outcome', isNot: true, type: 'equals', value: 'ok' }
-  const totals = { fromMs, toMs, apis: null, filters: [own], by: [], everyMs: DAY_MS, groupsMax: 1 }
-  const records = {
-    fromMs,
-    toMs,
-    apis: null,
-    filters: [own, failed],
-    limit: ERRORS_MAX,
-    before: null,
-  }
+  const select = (...filters: Filter[]) => withoutRepeats({ fromMs, toMs, apis: null, filters })
+  const totals = { ...select(own), by: [], everyMs: DAY_MS, groupsMax: 1 }
+  const records = { ...select(own, failed), limit: ERRORS_MAX, before: null }
   const [from, to] = [fromMs, toMs].map((ms) => new Date(ms).toISOString())
   const query = `from=${from}&to=${to}&filter=consumer:${consumer}`
   const caller = localCaller('')

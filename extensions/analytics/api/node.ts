@@ -32,7 +32,7 @@ import { consumerTraffic } from './consumer-traffic.ts'
 import { IMPACT_CALLS } from './impact.ts'
 import { startTraffic, trafficOf } from './traffic.ts'
 import { sameFor, visibleApis } from './scope.ts'
-import { buildSelection } from './selection.ts'
+import { buildSelection, withoutRepeats } from './selection.ts'
 
 /** Maximum number of concurrent exports. Each uses disk space. */
 const EXPORTS_MAX = 2
@@ -260,7 +260,7 @@ async function sendExport({
 }: IncomingCall<typeof ANALYTICS.exportRequests>): Promise<void> {
   const range = buildSelection(query, api.clock.now())
   const { format } = query
-  const selection = { ...range, apis: visibleApis(api, request) }
+  const selection = withoutRepeats({ ...range, apis: visibleApis(api, request) })
   const { file, missing } = await writeExport(api, request, { ...selection, format })
   try {
     response.setHeader('Content-Type', FORMATS[format])

@@ -3,7 +3,15 @@ import { isNetwork } from '#shared/addresses/networks.ts'
 import { parseDuration } from '#shared/text/duration.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { suggest } from '#shared/text/suggest.ts'
-import { GROUP_FIELDS, STORED_FIELDS, type Filter, type Selection } from '../store/traffic-query.ts'
+import type { Hop } from '#shared/records/hop.ts'
+import {
+  CALLEE_FIELDS,
+  CALLER_FIELDS,
+  GROUP_FIELDS,
+  STORED_FIELDS,
+  type Filter,
+  type Selection,
+} from '../store/traffic-query.ts'
 
 const FILTER_FIELDS = STORED_FIELDS.map(({ name }) => name).filter((name) => name !== 'time')
 const FILTER_CHARS_MAX = 2_048
@@ -62,6 +70,37 @@ export function buildSelection(
   throw new RaftwayError('INVALID_REQUEST', 'The request is not valid: from must be before `to`.', {
     issues,
   })
+}
+
+/** The fields that describe a call as a whole. The others, such as `api` or `cost`, may have a value in only one of its records. */
+const CALL_FIELDS = new Set([
+  ...'method path status grpcStatus outcome durationMs client country userAgent'.split(' '),
+  ...CALLER_FIELDS,
+  ...CALLEE_FIELDS,
+])
+
+/** With a filter for one of these, the record that counts a call may not match. Then its other records must not be left out. */
+const RECORD_SELECTORS = new Set(['requestId', 'traceId', 'api', 'route', 'gateway'])
+
+/** Adds the filters that select one record for each call between services. Lists, totals and exports all use it, so they agree. */
+export function withoutRepeats(selection: Selection, by: readonly string[] = []): Selection {
+  const { filters, apis } = selection
+  const wanted = filters
+    .filter((filter) => !filter.isNot && !(filter.type === 'equals' && filter.value === null))
+    .map(({ field }) => field)
+  const isAboutHops = by.includes('hop') || filters.some(({ field }) => field === 'hop')
+  if (apis !== null || isAboutHops || wanted.some((field) => RECORD_SELECTORS.has(field)))
+    return selection
+  // A call through a route belongs to two APIs: that of the caller, and that of the service.
+  const isPerApi = [...by, ...wanted].some((field) => !CALL_FIELDS.has(field))
+  const repeats: Hop[] = isPerApi ? ['forwarded', 'returned'] : ['forwarded', 'returned', 'routed']
+  const added = repeats.map((value): Filter => ({
+    field: 'hop',
+    isNot: true,
+    type: 'equals',
+    value,
+  }))
+  return { ...selection, filters: [...filters, ...added] }
 }
 
 const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?)(Z|[+ -]\d\d:?\d\d)?)?$/i

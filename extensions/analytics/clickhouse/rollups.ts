@@ -1,4 +1,4 @@
-import { countedSql, coveredSql, IS_COUNTED_SQL, IS_ERROR_SQL } from '../store/conditions.ts'
+import { coveredSql, IS_ERROR_SQL } from '../store/conditions.ts'
 import { bucketSql } from '../store/histogram.ts'
 import {
   RESULT_FIELDS,
@@ -100,7 +100,7 @@ export function rollUpSql({ slotMs, keys }: Rollup, records: string, sign: 1 | -
       arrayFilter((name, amount) -> amount != 0, plugin_names, plugin_amounts) AS "pluginsMap.name",
       arrayMap(each -> ${sign} * each, arrayFilter(each -> each != 0, plugin_amounts)) AS "pluginsMap.amount"
     FROM (SELECT ${slotSql(slotMs)}, ${fields.join()}, ${COUNTS_SQL} FROM ${records}
-      WHERE ${IS_COUNTED_SQL} GROUP BY slot, ${fields.join()}) AS cells`
+      GROUP BY slot, ${fields.join()}) AS cells`
 }
 
 /** A table, and the ranges of a query that it answers. */
@@ -158,8 +158,7 @@ export async function selectTotals(
   const cells = selectSources(query).map(({ table, ranges }) => {
     const head = `SELECT ${[...groups, slotSql(everyMs)].join()}`
     const from = `FROM ${connection.table(table)} WHERE ${conditions.during(ranges)} AND ${matching}`
-    if (table === 'records')
-      return `${head}, ${COUNTS_SQL} ${from} AND ${countedSql(query)} GROUP BY ${keys}`
+    if (table === 'records') return `${head}, ${COUNTS_SQL} ${from} GROUP BY ${keys}`
     return `${head}, requests, errors, sent, received, durationsMap.bucket AS buckets, durationsMap.requests AS counts,
       pluginsMap.name AS plugin_names, pluginsMap.amount AS plugin_amounts ${from}`
   })

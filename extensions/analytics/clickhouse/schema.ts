@@ -1,12 +1,7 @@
 import { hash } from 'node:crypto'
 import type { RecordField } from '#shared/records/access-record.ts'
 import type { StoreOptions } from '../store/protocol.ts'
-import {
-  CALLEE_FIELDS,
-  STORED_FIELDS,
-  TEXT_CHARS_MAX,
-  TOTAL_FIELDS,
-} from '../store/traffic-query.ts'
+import { STORED_FIELDS, TEXT_CHARS_MAX, TOTAL_FIELDS } from '../store/traffic-query.ts'
 import { TIME_MS_SQL } from './conditions.ts'
 import { extractErrorType, type Connection } from './connection.ts'
 import { COUNT_COLUMNS_SQL, ROLLUPS, rollUpSql } from './rollups.ts'
@@ -82,8 +77,7 @@ export async function prepareTables(connection: Connection, options: SchemaOptio
     await connection.run(createMarks)
   })
   const marks = await readMarks(connection, ['schema', 'total'])
-  const fields = [...TOTAL_FIELDS.map(({ name }) => name), ...CALLEE_FIELDS]
-  const totals = fields.map((name): Mark => ['total', name, 0])
+  const totals = TOTAL_FIELDS.map(({ name }): Mark => ['total', name, 0])
   const isNew = ([kind, name]: Mark) => !marks.some((mark) => mark[0] === kind && mark[1] === name)
   const { creations, changes, newTotals } = buildStatements(connection, options)
   const fingerprint = hash('sha256', [...changes, ...newTotals].join())

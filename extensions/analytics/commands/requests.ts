@@ -15,6 +15,8 @@ import { followRequests, type ListedRecord } from './follow.ts'
 import { missingNote, SELECTION_OPTIONS, selectionQuery } from './selection.ts'
 import { describeSample, SAMPLE_GATEWAY } from '../sample/label.ts'
 import { ANALYTICS } from '../contracts.ts'
+import { findServices } from '../find-services.ts'
+import { CALLEE_FIELDS, CALLER_FIELDS } from '../store/traffic-query.ts'
 
 /** How long nodes may prepare an export. */
 const EXPORT_MS_MAX = 15 * 60_000
@@ -116,7 +118,7 @@ const LIST = defineCommand({
       const lineOf = (item: ListedRecord): string =>
         args.output === 'json'
           ? JSON.stringify(item)
-          : printable(formatRow(item, terminal).join('  '))
+          : printable(formatRow(item, listColumns([item]), terminal).join('  '))
       const show = (items: readonly ListedRecord[]): void => {
         for (const item of items) terminal.out(`${lineOf(item)}\n`)
       }
@@ -134,10 +136,11 @@ const LIST = defineCommand({
     if (note !== null) terminal.log(note)
     if (found.sampleUntil && found.items.some(({ gateway }) => gateway === SAMPLE_GATEWAY))
       terminal.log(describeSample(found.sampleUntil))
-    const rows = found.items.map((item) => formatRow(item, terminal))
+    const head = listColumns(found.items)
+    const rows = found.items.map((item) => formatRow(item, head, terminal))
     if (rows.length === 0) terminal.log('no requests in this period')
     // An id or a reason is useless if it is cut off at the edge of the terminal.
-    else terminal.out(renderTable(HEAD, rows, Infinity))
+    else terminal.out(renderTable(head, rows, Infinity))
     return EXIT.ok
   },
 })
@@ -147,16 +150,39 @@ function codeText(code: unknown, wouldRefuse: unknown): string | null {
   return codes.filter((each) => typeof each === 'string').join(', ') || null
 }
 
-const HEAD = ['TIME', 'STATUS', 'METHOD', 'PATH', 'MS', 'API', 'CONSUMER', 'CODE', 'ID', 'REASON']
+const SERVICE_FIELDS = { callers: CALLER_FIELDS, callees: CALLEE_FIELDS }
 
-function formatRow(item: ListedRecord, terminal: Terminal): readonly (string | number)[] {
+function listColumns(items: readonly ListedRecord[]): readonly string[] {
+  const hasCalls = items.some((item) => findServices(item, SERVICE_FIELDS).some(Boolean))
+  const services = hasCalls ? ['CALLER', 'SERVICE'] : []
+  return [
+    'TIME',
+    'STATUS',
+    'METHOD',
+    'PATH',
+    'MS',
+    ...services,
+    'API',
+    'CONSUMER',
+    'CODE',
+    'ID',
+    'REASON',
+  ]
+}
+
+function formatRow(
+  item: ListedRecord,
+  head: readonly string[],
+  terminal: Terminal,
+): readonly (string | number)[] {
   const { red, yellow } = colours(terminal)
   const { time, outcome, method, path, durationMs, api, consumer, code, requestId, reason } = item
   const status = formatStatus(item)
   const shown = outcome === 'failed' ? red(status) : outcome === 'refused' ? yellow(status) : status
   const codes = codeText(code, item['wouldRefuse'])
-  const cells = [time, shown, method, path, durationMs, api, consumer, codes, requestId, reason]
-  return cells.map((cell) => cell ?? '-')
+  const services = head.includes('SERVICE') ? findServices(item, SERVICE_FIELDS) : []
+  const request = [time, shown, method, path, durationMs, ...services]
+  return [...request, api, consumer, codes, requestId, reason].map((cell) => cell ?? '-')
 }
 
 /** `raftway traffic requests …`: shows, saves, deletes and copies access records. */

@@ -28,11 +28,9 @@ export function Charts({ view, onSelect, isGrouped = false }: ChartsProps) {
   const path = `v1/analytics?${callQuery(view)}`
   const stepped = `${path}&every=${everySeconds}`
   const refresh = view.to === '' ? { everyMs: REFRESH_MS } : {}
-  // Only a query that mentions the called service counts the records of callers. This filter excludes nothing.
-  const asGrouped = isGrouped && view.fields.callees.includes(by) ? `&filter=!${by}:-` : ''
   const whole = useApi<Totals>(path, refresh)
   const byOutcome = useApi<Totals>(`${stepped}&by=outcome`, refresh)
-  const overTime = useApi<Totals>(stepped + asGrouped, refresh)
+  const overTime = useApi<Totals>(stepped, refresh)
   const byGroup = useApi<Totals>(
     isGrouped ? `${stepped}&by=${by}&limit=${GROUP_COLOURS.length}` : null,
     refresh,

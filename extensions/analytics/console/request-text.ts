@@ -65,6 +65,9 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     referer: 'Referer',
   },
   Routing: {
+    callerService: 'Calling service',
+    calledService: 'Called service',
+    hop: 'Hop',
     api: 'API',
     route: 'Route',
     stream: 'Stream',

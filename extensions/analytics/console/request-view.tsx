@@ -1,3 +1,4 @@
+import { findServices } from '../find-services.ts'
 import { formatStatus } from '../format-status.ts'
 import { useState } from 'preact/hooks'
 import type { RouteExplanation } from '#shared/api/config.ts'
@@ -8,6 +9,7 @@ import { Notice, Waiting } from '#extensions/console/web/components/notice.tsx'
 import { upstreamHref } from '#extensions/console/web/definitions/targets.ts'
 import { useApi } from '#extensions/console/web/shell/api.ts'
 import { href } from '#extensions/console/web/shell/router.ts'
+import { isCallerHop } from '#shared/records/hop.ts'
 import type { RecordFields } from '../contracts.ts'
 import { SAMPLE_GATEWAY } from '../sample/label.ts'
 import { filteredHref } from './link.ts'
@@ -137,10 +139,9 @@ function Value({ name, text }: ShownField) {
 function Explanation({ record }: { readonly record: ListedRecord }) {
   const { data: fields, error } = useApi<RecordFields>('v1/analytics/fields')
   if (fields === null) return <Waiting error={error} />
-  const [caller, called] = [fields.callers, fields.callees].map((names) =>
-    names.map((name) => record[name]).find((value) => typeof value === 'string'),
-  )
-  if (called === undefined) return <Routing record={record} caller={caller} />
+  const [caller, called] = findServices(record, fields)
+  if (!isCallerHop(record['hop'])) return <Routing record={record} caller={caller} />
+  if (record['api']) return <Routing record={record} caller={undefined} />
   return <p class="muted">This is an outgoing call. The gateways of {called} route it.</p>
 }
 

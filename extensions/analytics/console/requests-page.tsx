@@ -10,6 +10,7 @@ import { call, download, useApi } from '#extensions/console/web/shell/api.ts'
 import type { PageProps } from '#extensions/console/web/shell/extensions.tsx'
 import { go, href, setQuery, useRoute } from '#extensions/console/web/shell/router.ts'
 import type { RecordFields } from '../contracts.ts'
+import { findServices } from '../find-services.ts'
 import { SAMPLE_GATEWAY } from '../sample/label.ts'
 import { AnalyticsOff, Missing } from './charts.tsx'
 import { Filters } from './filters.tsx'
@@ -86,7 +87,7 @@ function Requests({ filters }: Pick<View, 'filters'>) {
           </button>
         </div>
       </div>
-      <RequestTable selection={selection} isLive={isLive} />
+      <RequestTable selection={selection} isLive={isLive} fields={shown.fields} />
       {isExporting ? <Export selection={selection} onClose={() => setExporting(false)} /> : null}
     </>
   )
@@ -95,9 +96,11 @@ function Requests({ filters }: Pick<View, 'filters'>) {
 function RequestTable({
   selection,
   isLive,
+  fields,
 }: {
   readonly selection: string
   readonly isLive: boolean
+  readonly fields: RecordFields
 }) {
   const path = `v1/analytics/requests?${selection}&limit=${PAGE_ITEMS}`
   const { data, error } = useApi<RecordPage>(path, isLive ? { everyMs: LIVE_MS } : {})
@@ -115,8 +118,9 @@ function RequestTable({
       <Table
         label="Requests"
         rows={[...data.items, ...(older?.items ?? [])]}
-        columns={COLUMNS}
-        keyOf={({ time, requestId, api }) => `${time} ${requestId} ${api}`}
+        columns={listColumns(fields)}
+        hasTallRows
+        keyOf={({ time, requestId, api, gateway }) => `${time} ${requestId} ${api} ${gateway}`}
         empty="No requests match this period and these filters."
       />
       {(problem ?? error) === null ? null : <Problem error={problem ?? error} />}
@@ -131,7 +135,7 @@ function RequestTable({
   )
 }
 
-const COLUMNS: readonly Column<ListedRecord>[] = [
+const listColumns = (fields: RecordFields): readonly Column<ListedRecord>[] => [
   {
     id: 'time',
     title: 'Time',
@@ -146,33 +150,37 @@ const COLUMNS: readonly Column<ListedRecord>[] = [
     id: 'status',
     title: 'Status',
     cell: (record) => (
-      <span title={String(record['reason'] ?? '')}>
+      <>
         <StatusBadge record={record} />{' '}
         {record['wouldRefuse'] && !record['code'] ? (
           <span class="badge">would refuse: {record['wouldRefuse']}</span>
         ) : null}
-      </span>
+      </>
     ),
     sort: ({ status }) => Number(status),
   },
   {
     id: 'request',
     title: 'Request',
-    cell: ({ method, path, stream, requestId, time }) => (
-      <a href={href(['requests', String(requestId)], { at: time })}>
-        {stream ?? `${method ?? ''} ${path}`}
-      </a>
+    cell: ({ method, path, stream, requestId, time, reason, code }) => (
+      <div class="request">
+        <a href={href(['requests', String(requestId)], { at: time })}>
+          {stream ?? `${method ?? ''} ${path}`}
+        </a>
+        {(reason ?? code) && <p class="hint">{reason ?? code}</p>}
+      </div>
     ),
+    isText: true,
   },
+  ...['Caller', 'Service'].map((title, at): Column<ListedRecord> => ({
+    id: title,
+    title,
+    cell: (record) => findServices(record, fields)[at],
+    isWide: true,
+    hideIf: 'empty',
+  })),
   { id: 'api', title: 'API', cell: ({ api }) => api, isWide: true },
   { id: 'consumer', title: 'Consumer', cell: ({ consumer }) => consumer, isWide: true },
-  {
-    id: 'reason',
-    title: 'Reason',
-    cell: ({ reason, code }) =>
-      (reason ?? code) && <span title={String(reason ?? '')}>{reason ?? code}</span>,
-    isWide: true,
-  },
   {
     id: 'duration',
     title: 'Duration',

@@ -1,4 +1,5 @@
 import { ACCESS_LISTS } from '#shared/definitions/access-lists.ts'
+import { isCallerHop } from '#shared/records/hop.ts'
 import { tableOfGroup } from '#shared/routing/groups/group-table.ts'
 import { possibleRoutes } from '#shared/routing/match/explain.ts'
 import { accessListHost } from '#shared/routing/match/hosts.ts'
@@ -120,7 +121,8 @@ export function buildRequestView(row: ScanRows['paths']): RequestView {
 }
 
 function findCallingService(row: ScanRows['paths']): CallingService | null {
-  const [, , , , , , ...services] = row
+  const [, , , , , , hop, ...services] = row
+  if (isCallerHop(hop)) return null
   let at = 0
   for (const [list, { refusal }] of ACCESS_LISTS) {
     const name = services[at++]

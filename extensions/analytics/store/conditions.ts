@@ -1,11 +1,5 @@
 import { FIELDS_BY_NAME, type RecordField } from '#shared/records/access-record.ts'
-import {
-  CALLEE_FIELDS,
-  TOTAL_FIELDS,
-  type Filter,
-  type Selection,
-  type TotalsQuery,
-} from './traffic-query.ts'
+import { TOTAL_FIELDS, type Filter, type Selection } from './traffic-query.ts'
 
 /** Values by name. A condition refers to them as `$name`. */
 export type SqlValues = Record<string, string | number>
@@ -19,18 +13,6 @@ export type SqlCondition = {
 
 /** Failed requests. */
 export const IS_ERROR_SQL = `("outcome" = 'failed')`
-
-/**
- * The records that rollups count. Both gateways record a call between services, so the record of the caller counts only if its gateway
- * has responded itself.
- */
-export const IS_COUNTED_SQL = `("code" IS NOT NULL OR (${['true', ...CALLEE_FIELDS.map((field) => `"${field}" IS NULL`)].join(' AND ')}))`
-
-/** The records that a query counts. One that groups or filters by the called service is about the records of callers. */
-export function countedSql({ by, filters }: TotalsQuery): string {
-  const fields = [...by, ...filters.map(({ field }) => field)]
-  return fields.some((field) => CALLEE_FIELDS.includes(field)) ? 'true' : IS_COUNTED_SQL
-}
 
 /** Where a formula begins in a cell of a CSV file. If the list separator is `;` or a tab, a cell also begins after these. */
 export const FORMULA_PATTERN = String.raw`(^|[;\t\r\n])([ "]*[=+@-])`

@@ -1,5 +1,4 @@
 import type { DuckDBConnection } from '@duckdb/node-api'
-import { IS_COUNTED_SQL } from './conditions.ts'
 import { RECORD_COLUMNS } from './record-table.ts'
 import { RESULT_FIELDS, STORED_FIELDS, type TotalsQuery } from './traffic-query.ts'
 
@@ -109,13 +108,13 @@ function selectSql({ slotMs, fields }: Cube, file: number, source: string): stri
   if (slotMs === null) {
     // Groups are small. Counting their buckets takes twice as long, and saves no space.
     return `SELECT ${file}, NULL, ${columns}, ${counts}, list(bucket::SMALLINT), NULL
-      FROM ${source} WHERE ${IS_COUNTED_SQL} GROUP BY ALL`
+      FROM ${source} GROUP BY ALL`
   }
   return `SELECT ${file}, slot, ${columns}, sum(requests), sum(sent), sum(received),
       list(bucket::SMALLINT), list(requests::INTEGER)
     FROM (
       SELECT "time" // ${slotMs} * ${slotMs} AS slot, ${columns}, bucket, ${counts}
-      FROM ${source} WHERE ${IS_COUNTED_SQL} GROUP BY ALL
+      FROM ${source} GROUP BY ALL
     ) GROUP BY ALL`
 }
 

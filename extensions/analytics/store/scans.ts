@@ -21,6 +21,7 @@ export type ScanRows = {
     host: string | null,
     method: string,
     path: string | null,
+    hop: string | null,
     /** The values of CALLER_FIELDS. */
     ...services: (string | null)[],
   ]
@@ -65,7 +66,7 @@ export type Scan = Selection &
 export type ScanSummary = { readonly id: number; readonly rows: number; readonly requests: number }
 
 /** The columns by which a scan of `paths` tells requests apart. */
-export const ROUTED_BY = ['group', 'api', 'host', 'method', 'path', ...CALLER_FIELDS]
+export const ROUTED_BY = ['group', 'api', 'host', 'method', 'path', 'hop', ...CALLER_FIELDS]
   .map((field) => `"${field}"`)
   .join(', ')
 /** Leaves out connections of Streams, outgoing calls of applications, and requests that were rejected before routing. */

@@ -1,7 +1,6 @@
 import type { DuckDBConnection, DuckDBValue } from '@duckdb/node-api'
 import {
   buildCondition,
-  countedSql,
   coveredSql,
   HAS_TOTALS_SQL,
   IS_ERROR_SQL,
@@ -62,13 +61,12 @@ export async function selectSources(
   const whole = files.filter((file) => isWhole(file) && !rolledUp.has(file.id))
   const partly = files.filter((file) => !isWhole(file))
   const { time, rest, values } = buildCondition(query)
-  const counted = `${rest} AND ${countedSql(query)}`
-  const where = `${time} AND ${counted}`
+  const where = `${time} AND ${rest}`
   const sources: Source[] = [{ from: 'recent', where, isRolledUp: false }]
   if (partly.length > 0) sources.push({ from: await closed.sql(partly), where, isRolledUp: false })
   if (whole.length > 0) {
     // A condition for the time would make this five times as slow, although all records meet it.
-    sources.push({ from: await closed.sql(whole), where: counted, isRolledUp: false })
+    sources.push({ from: await closed.sql(whole), where: rest, isRolledUp: false })
   }
   if (inRollup.length > 0 && cube !== null) {
     const isIn = `file IN (${inRollup.map(({ id }) => id).join(', ')})`

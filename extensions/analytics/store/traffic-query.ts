@@ -33,11 +33,11 @@ export const GROUP_FIELDS: readonly string[] = STORED_FIELDS.filter(
 /** The fields that contain the calling service, one for each access list. */
 export const CALLER_FIELDS = Array.from(ACCESS_LISTS.values(), ({ callerField }) => callerField)
 
-/** The fields that contain the called service, in the records of the calling gateway. */
+/** The fields that contain the called service. */
 export const CALLEE_FIELDS = Array.from(ACCESS_LISTS.values(), ({ calleeField }) => calleeField)
 
-/** How a request ended. Every rollup has these fields: they depend on each other, so together they add few rows. */
-export const RESULT_FIELDS = ['status', 'grpcStatus', 'outcome', 'code'] as const
+/** How a request ended, and whether another record repeats it. Every rollup has these fields, which together add few rows. */
+export const RESULT_FIELDS = ['status', 'grpcStatus', 'outcome', 'code', 'hop'] as const
 
 /** The numbers of plugins. Rows of totals contain the sum of a count or an amount, and percentiles of a duration. */
 export const TOTAL_FIELDS = RECORD_FIELDS.filter(

@@ -3,6 +3,7 @@ import { Table, type Column } from '#extensions/console/web/components/table.tsx
 import { Fact } from '#extensions/console/web/definitions/definition-view.tsx'
 import { Links } from '#extensions/console/web/definitions/kind-page.tsx'
 import { useDefinitions } from '#extensions/console/web/shell/definitions.ts'
+import { Panels } from '#extensions/console/web/shell/extensions.tsx'
 import { href } from '#extensions/console/web/shell/router.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import { ALL_GROUPS, hasGroup } from '#shared/groups.ts'
@@ -25,7 +26,7 @@ type ServiceViewProps = {
   readonly hasTraffic: boolean
 }
 
-/** One service, or a group that only calls: its APIs, its neighbors on the map, its calls and its replicas. */
+/** One service, or a group that only calls: its APIs, its charts, its neighbors on the map, its calls and its replicas. */
 export function ServiceView({ name, services, links: all, hasTraffic }: ServiceViewProps) {
   const service = services.find((each) => each.name === name)
   const links = findLinks(all, [name]).toSorted(mostUrgentFirst)
@@ -42,6 +43,9 @@ export function ServiceView({ name, services, links: all, hasTraffic }: ServiceV
       ) : (
         <Facts service={service} />
       )}
+      {hasTraffic ? (
+        <Panels slot="traffic" name={`${service ? 'calledService' : 'callerService'}:${name}`} />
+      ) : null}
       <section class="panel">
         <h2>{hasTraffic ? 'Calls in the last minute' : 'Allowed calls'}</h2>
         {excerpt.isComplete ? null : (

@@ -1,7 +1,8 @@
 import type { Reply } from '#gateway/http/reply.ts'
 import { pluginErrorReply } from '#gateway/request/phases/plugin-error.ts'
 import type { RelayedFailure } from '#gateway/upstream/connections/transport.ts'
-import { ERRORS } from '../manifest.ts'
+import type { Fields } from '#shared/http1/fields.ts'
+import { ERRORS, ROUTED_HEADER } from '../manifest.ts'
 
 /** Returns the reply for an error of the mesh. `message` replaces its usual one. */
 export function meshError(
@@ -46,3 +47,27 @@ export const RELAYED_FAILURES: ReadonlyMap<string, RelayedFailure> = new Map([
     },
   ],
 ])
+
+const DETAILS = 'raftway-mesh; details='
+const DETAILS_CHARS_MAX = 300
+
+/** Returns the Proxy-Status that describes any other error of a sidecar. It has the message, because the reason is not for callers. */
+export function formatProxyStatus({ code, message = '' }: Reply): string {
+  const details = `${code}: ${message}`.slice(0, DETAILS_CHARS_MAX)
+  return `${DETAILS}"${details.replaceAll(/[^ -~]|["\\]/g, "'")}"`
+}
+
+/** Removes a Proxy-Status of the mesh from a response. Returns its details, or null. */
+export function takeProxyStatus(fields: Fields): string | null {
+  const value = fields.get('proxy-status')
+  if (value?.startsWith('raftway-mesh;') !== true) return null
+  fields.keep((at) => !fields.isNamed(at, ['proxy-status']))
+  return value.startsWith(DETAILS) ? value.slice(DETAILS.length + 1, -1) : null
+}
+
+/** Removes ROUTED_HEADER from a request, and returns whether it had one. */
+export function takeRoutedHeader(fields: Fields): boolean {
+  if (fields.get(ROUTED_HEADER) === undefined) return false
+  fields.keep((at) => !fields.isNamed(at, [ROUTED_HEADER]))
+  return true
+}

@@ -13,14 +13,21 @@ import type { RequestServices } from '#gateway/request/services.ts'
 import { assert } from '#shared/assert.ts'
 import type { Services } from '#shared/extension.ts'
 import { hasGroup } from '#shared/groups.ts'
-import type { Fields } from '#shared/http1/fields.ts'
 import { findLoginRules } from '#shared/plugins/sections.ts'
 import { accessListHost } from '#shared/routing/match/hosts.ts'
 import type { CompiledRoute } from '#shared/routing/types.ts'
 import type { MeshIdentity } from '../identity.ts'
 import { CALLER_HEADER } from '../manifest.ts'
 import { MESH_NODE_OPTIONS } from '../options.ts'
-import { callerNotAllowed, meshError, RELAYED_FAILURES, UNANSWERED, UNSENT } from './errors.ts'
+import {
+  callerNotAllowed,
+  formatProxyStatus,
+  meshError,
+  takeProxyStatus,
+  takeRoutedHeader,
+  UNANSWERED,
+  UNSENT,
+} from './errors.ts'
 import type { MeshWorker } from './mesh-worker.ts'
 
 const EXPIRED = meshError(
@@ -102,10 +109,13 @@ function createRules(
     route: (context) => admit(context, mesh.group, services),
     isRevoked: (context, route) =>
       context.calledBy === null && !isAllowed(route, callerOf(context)),
-    filterResponse: removeOwnStatus,
-    ownError: returnToCaller,
+    // An application that passes on the responses of others must not make its callers repeat a request.
+    filterResponse: takeProxyStatus,
+    ownError: markError,
     done(context, status, durationMs) {
-      if (parentOf(context) !== null || (status >= 500 && IS_RETURNED.get(context))) return
+      if (parentOf(context) !== null) return
+      if (status >= 500 && IS_RETURNED.get(context))
+        return void Object.assign((context.internal.fields ??= {}), { hop: 'returned' })
       const from = callerOf(context).peer.group
       if (String(context.code) === 'CALLER_NOT_ALLOWED') mesh.calls?.deny(from, mesh.group)
       else mesh.calls?.add(from, mesh.group, status, durationMs)
@@ -117,7 +127,12 @@ function admit(context: RequestContext, service: string, services: RequestServic
   const { internal } = context
   const caller = callerOf(context)
   const { group, validToMs } = caller.peer
-  internal.fields = { callerService: group, host: readHost(context.exchange.authority) ?? '' }
+  internal.fields = {
+    callerService: group,
+    calledService: service,
+    hop: takeRoutedHeader(internal.exchange.fields) ? 'routed' : 'service',
+    host: readHost(context.exchange.authority) ?? '',
+  }
   if (Date.now() > validToMs) {
     internal.exchange.closeAfterResponse?.()
     return EXPIRED
@@ -147,25 +162,23 @@ function isAllowed({ traits: { accessList } }: CompiledRoute, { peer }: Caller):
 }
 
 /**
- * Marks an error if the caller may try another replica. That of an internal API reaches the caller as the response of the calling API.
- * The inner requests of an envelope may have had effects.
+ * Marks an error if the caller may try another replica, or else describes it for the record of the caller's route. The error of an
+ * internal API reaches the caller as the response of the calling API. The inner requests of an envelope may have had effects.
  */
-function returnToCaller(context: RequestContext, reply: Reply): Reply {
+function markError(context: RequestContext, reply: Reply): Reply {
   let outermost = context
   while (outermost.calledBy !== null && !outermost.access.isEnvelope) outermost = outermost.calledBy
   const { access, internal } = outermost
   const mayMove = internal.wasSent
     ? reply.code === 'UPSTREAM_UNREACHABLE'
     : UNAVAILABLE.test(reply.code ?? '')
-  if (!mayMove || access.isEnvelope || access.sentBy !== null) return reply
+  if (access.isEnvelope || access.sentBy !== null) return reply
+  if (!mayMove)
+    return internal.fields?.hop === 'routed'
+      ? withHeaders(reply, { 'Proxy-Status': formatProxyStatus(reply) })
+      : reply
   IS_RETURNED.set(outermost, true)
   return withHeaders(reply, { 'Proxy-Status': internal.wasSent ? UNANSWERED : UNSENT })
-}
-
-/** An application that passes on the responses of others must not make its callers repeat a request. */
-function removeOwnStatus(fields: Fields): void {
-  if (RELAYED_FAILURES.has(fields.get('proxy-status') ?? ''))
-    fields.keep((at) => !fields.isNamed(at, ['proxy-status']))
 }
 
 function callerOf({ exchange: { tls } }: RequestContext): Caller {

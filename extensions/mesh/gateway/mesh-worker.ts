@@ -63,6 +63,7 @@ export class MeshWorker {
     }
     return {
       type: 'watch',
+      recordFields: { callerService: this.group, calledService: service, hop: 'caller' },
       watch: (onResult) => {
         report(onResult)
         return this.onChange(

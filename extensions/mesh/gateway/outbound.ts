@@ -17,7 +17,7 @@ import { RELAY_MARK } from '#shared/net/relay-mark.ts'
 import { compileUpstream } from '#shared/routing/compile/compile-upstream.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
 import { MESH_SUFFIX } from '../manifest.ts'
-import { callerNotAllowed, meshError } from './errors.ts'
+import { callerNotAllowed, meshError, takeRoutedHeader } from './errors.ts'
 import { ExternalHosts, refuseTunnel } from './external-hosts.ts'
 import type { MeshWorker } from './mesh-worker.ts'
 
@@ -87,10 +87,20 @@ class OutboundRules implements PortRules {
     if (destination !== null)
       return void (context.upstream = this.#external.upstreamFor(destination, upstreams))
     const service = host.endsWith(MESH_SUFFIX) ? host.slice(0, -MESH_SUFFIX.length) : host
+    takeRoutedHeader(exchange.fields)
+    if (looksLikeService(host) || this.#mesh.find(service) !== undefined)
+      context.internal.fields = { callerService: this.#mesh.group, calledService: service }
     if (!this.#mustWait(service)) return this.#choose(context, service)
     return this.#waitFor(service).then(() =>
       context.isOver ? undefined : this.#choose(context, service),
     )
+  }
+
+  done({ attempt, code, internal }: RequestContext): void {
+    if (!internal.fields?.calledService) return
+    // The called sidecar also records a call that the application has cancelled.
+    const isForwarded = attempt.upstreamMs !== null || (code === null && internal.wasSent)
+    Object.assign(internal.fields, { hop: isForwarded ? 'forwarded' : 'caller' })
   }
 
   #choose(context: RequestContext, service: string): Reply | undefined {
@@ -102,7 +112,7 @@ class OutboundRules implements PortRules {
       const message = `there is no service ${service}: \`raftway get services\` lists them`
       return looksLikeService(host) ? meshError('UNKNOWN_SERVICE', message) : hostNotAllowed(host)
     }
-    context.internal.fields = { calledService: service }
+    context.internal.fields ??= { callerService: mesh.group, calledService: service }
     if (view === 'forbidden') {
       mesh.calls.deny(mesh.group, service)
       return callerNotAllowed(mesh.group, service)

@@ -20,9 +20,9 @@ import {
   type MeshIdentity,
   type RevocationList,
 } from '../identity.ts'
-import { MESH_SUFFIX } from '../manifest.ts'
+import { MESH_SUFFIX, ROUTED_HEADER } from '../manifest.ts'
 import type { Trust } from '../protocol.ts'
-import { RELAYED_FAILURES } from './errors.ts'
+import { RELAYED_FAILURES, takeProxyStatus } from './errors.ts'
 import type { Credential } from './messages.ts'
 
 type OnSecure = (socket: TLSSocket, peer: MeshIdentity) => void
@@ -98,6 +98,11 @@ export class Peers {
       }),
       onSocket: (socket) => socket.once('secureConnect', () => this.#track(socket as TLSSocket)), // It uses TLS.
       findFailure: (fields) => RELAYED_FAILURES.get(fields.get('proxy-status') ?? '') ?? null,
+      countedLine: `${ROUTED_HEADER}: 1\r\n`,
+      takeReason(fields) {
+        const details = takeProxyStatus(fields)
+        return details === null ? null : `${service} responded with ${details}`
+      },
     }
   }
 

@@ -9,10 +9,13 @@ import { until } from '#test/kit/until.ts'
 import { addToken } from '#test/nodes/tokens.ts'
 import { accessRecord } from '#test/shared/records/access-record.ts'
 import { ANALYTICS } from '#extensions/analytics/test/store/store-options.ts'
+import { ROUTED_HEADER } from '../manifest.ts'
 import { callThrough } from './applications.ts'
-import { TestMesh } from './test-mesh.ts'
+import { TestMesh, type Sidecar } from './test-mesh.ts'
 
 let mesh: TestMesh
+let orders: Sidecar
+let edge: Sidecar
 let spec: object
 const payments = (more: object) => ({
   kind: 'Api',
@@ -26,6 +29,8 @@ const run = (line: string, { token = mesh.cluster.adminToken, stdin = '' } = {})
     env: { RAFTWAY_CONTROL: mesh.cluster.url(0), RAFTWAY_TOKEN: token },
   })
 const json = async (line: string) => JSON.parse((await run(`${line} -o json`)).out)
+const list = async (filter: string): Promise<Record<string, unknown>[]> =>
+  (await json(`traffic requests --filter ${filter}`)).items
 const preview = async (operation: object) =>
   (await mesh.admin('POST /v1/impact', { operations: [{ op: 'put', ...operation }] })).body
 const BOTH = [
@@ -35,9 +40,14 @@ const BOTH = [
 
 beforeAll(async () => {
   mesh = await TestMesh.start({ analytics: ANALYTICS })
-  const { port } = await mesh.addService('payments', { callers: [] })
+  const { port, seen } = await mesh.addService('payments', { callers: [] })
   const upstream = `http://127.0.0.1:${port}`
-  spec = { groups: ['payments'], callers: ['orders', 'edge'], routes: [{ path: '/' }], upstream }
+  spec = {
+    groups: ['payments'],
+    callers: ['orders', 'edge'],
+    routes: [{ path: '/' }],
+    upstream: 'app',
+  }
   const publicApi = (name: string, more: object) => ({
     kind: 'Api',
     name,
@@ -50,24 +60,23 @@ beforeAll(async () => {
   ]
   const operations = definitions.map((each) => ({ op: 'put', ...each }))
   assert.equal((await mesh.admin('POST /v1/transactions', { operations })).status, 200)
-  await mesh.addSidecar('payments', { name: 'pay' })
+  await mesh.addSidecar('payments', { name: 'pay', app: upstream })
   await mesh.whenReady('payments', 1)
-  const [orders, edge, stranger] = await Promise.all([
-    mesh.addSidecar('orders', { name: 'orders' }),
-    mesh.addSidecar('edge', { name: 'edge' }),
-    mesh.addSidecar('stranger', { name: 'stranger' }),
-  ])
+  const start = (name: string) => mesh.addSidecar(name, { name })
+  ;[orders, edge] = await Promise.all([start('orders'), start('edge')])
+  const stranger = await start('stranger')
   const withId = (id: string) => ({ headers: { 'x-request-id': id } })
   const calls = [
     await orders.call('http://payments/pay', withId('from-orders')),
-    await orders.call('http://payments/pay'),
+    await orders.call('http://payments/pay', { headers: { [ROUTED_HEADER]: '1' } }),
     await orders.call('http://payments.mesh/refunds'),
     await callThrough(edge.httpPort, 'http://shop.example/pay', withId('from-edge')),
     await stranger.call('http://payments/pay', withId('refused')),
   ]
   const statuses = calls.map(({ status }) => status)
   assert.deepEqual(statuses, [200, 200, 200, 200, 403])
-  await until('all records', async () => (await json('traffic requests')).items.length === 9)
+  assert.ok(seen.every(({ headers }) => !(ROUTED_HEADER in headers)))
+  await until('all records', async () => (await list('hop:*')).length === 9)
 })
 afterAll(() => mesh.close())
 
@@ -86,10 +95,25 @@ test('totals count a call once, and can be grouped and filtered by both services
     '/pay': 2,
     '/refunds': 1,
   })
-  expect(await count('group', ' --filter calledService:payments')).toEqual({
+  expect(await count('callerService', ' --filter calledService:payments')).toEqual({
     orders: 3,
+    edge: 1,
     stranger: 1,
   })
+  expect(await count('status')).toEqual({ 200: 4, 403: 1 })
+})
+
+test('lists and exports have a call once, with its caller and its service', async () => {
+  const { out } = await run('traffic requests')
+  expect(out.match(/(?<=\d +)[a-z]+(?= +payments )/g)).toEqual([
+    'stranger',
+    'edge',
+    'orders',
+    'orders',
+    'orders',
+  ])
+  const { text } = await mesh.admin('GET /v1/analytics/export')
+  expect(text.trim().split('\n')).toHaveLength(1 + 5)
 })
 
 test('diff --impact names the services that would lose their place in callers', async () => {
@@ -161,6 +185,28 @@ test("a team's token sees only the hops through its APIs", async () => {
   expect(JSON.parse(out).hops).toMatchObject([{ request: { gateway: 'pay' } }])
 })
 
+test('a failed call is listed once, with the reason that the called sidecar knows', async () => {
+  const routes = [{ path: '/' }, { path: '/fail/key', plugins: { 'key-auth': {} } }]
+  const operations = [{ op: 'put', ...payments({ routes }) }]
+  await mesh.admin('POST /v1/transactions?wait=applied', { operations })
+  const refused = await callThrough(edge.httpPort, 'http://shop.example/fail/key')
+  expect([refused.status, refused.headers['proxy-status']]).toEqual([401, undefined])
+  await orders.call('http://payments/fail/key')
+  await orders.call('http://payments/fail/drop', { method: 'POST' })
+  await orders.call('http://nobody/fail/host')
+  await until('all records', async () => (await list('path:/fail/* --filter hop:*')).length === 7)
+  const listed = (await list('path:/fail/*')).map((each) =>
+    ['callerService', 'calledService', 'reason'].map((field) => each[field]).join(': '),
+  )
+  expect(listed.toSorted()).toEqual([
+    'edge: payments: payments responded with API_KEY_MISSING: no API key was provided',
+    'orders: nobody: there is no service nobody: `raftway get services` lists them',
+    'orders: payments: the application closed the connection without a response',
+    'orders: payments: there is no key in the header x-api-key',
+  ])
+  expect(await list('api:payments --filter status:502')).toMatchObject([{ hop: 'returned' }])
+})
+
 test.for([-5_000, 0, 5_000])('hops stay in order if a clock is off by %i ms', (skewMs) => {
   const hop = (group: string, atMs: number, durationMs: number, more = {}): PastRequest => ({
     ...accessRecord({ group, gateway: group, durationMs, ...more }),
@@ -169,7 +215,7 @@ test.for([-5_000, 0, 5_000])('hops stay in order if a clock is off by %i ms', (s
   const hops = [
     hop('edge', 0, 30),
     hop('orders', skewMs + 1, 28, { callerService: 'edge' }),
-    hop('orders', skewMs + 5, 9, { calledService: 'payments' }),
+    hop('orders', skewMs + 5, 9, { api: null, hop: 'forwarded', calledService: 'payments' }),
     hop('payments', 6, 10, { callerService: 'orders' }),
   ]
   expect(orderHops(hops.toReversed())).toEqual(hops)

@@ -4,8 +4,8 @@ import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DuckDBInstance } from '@duckdb/node-api'
 import { expect, test } from 'vitest'
+import { withoutRepeats } from '#extensions/analytics/api/selection.ts'
 import { ClickhouseStore } from '#extensions/analytics/clickhouse/clickhouse-store.ts'
-import { ROLLUPS } from '#extensions/analytics/clickhouse/rollups.ts'
 import type { Store } from '#extensions/analytics/store/protocol.ts'
 import { RecordStore } from '#extensions/analytics/store/record-store.ts'
 import { encodeRecords } from '#shared/records/codec.ts'
@@ -20,27 +20,37 @@ const FIELDS = ['callerService', 'calledService']
 const ALL = { fromMs: 0, toMs: Number.MAX_SAFE_INTEGER, filters: [], apis: null }
 const COUNTS = {
   api: { payments: 1, null: 1 },
-  callerService: { orders: 1, null: 1 },
-  calledService: { payments: 2, null: 1 },
-  replayed: [[1, 'default', 'payments', 'api.example.com', 'GET', '/pets/7', 'orders']],
+  callerService: { orders: 2 },
+  calledService: { payments: 2 },
+  replayed: [[1, 'default', 'payments', 'api.example.com', 'GET', '/pets/7', 'service', 'orders']],
 }
 
 const server = sharedServer('clickhouse')
 
 function addCalls(store: Store): Promise<null> {
-  const outgoing = { api: null, route: null, calledService: 'payments' }
+  const call = {
+    time: Date.now() - 2 * HOUR_MS,
+    callerService: 'orders',
+    calledService: 'payments',
+  }
   const records = [
-    { api: 'payments', callerService: 'orders' },
-    outgoing,
-    { ...outgoing, status: 403, code: 'CALLER_NOT_ALLOWED' },
-  ].map((each) => accessRecord({ time: Date.now() - 2 * HOUR_MS, ...each }))
+    { api: 'payments', hop: 'service' },
+    { api: null, route: null, hop: 'forwarded' },
+    { api: null, route: null, hop: 'caller', status: 403, code: 'CALLER_NOT_ALLOWED' },
+  ].map((each) => accessRecord({ ...call, ...each }))
   const bytes = encodeRecords(records)
   return store.add({ id: 'calls', gateway: 'gw1', isRepeat: false, doubt: null, bytes })
 }
 
 async function readCounts(store: Store): Promise<object> {
   const count = async (field: string) => {
-    const { rows } = await store.totals({ ...ALL, by: [field], everyMs: null, groupsMax: 10 })
+    const by = [field]
+    const { rows } = await store.totals({
+      ...withoutRepeats(ALL, by),
+      by,
+      everyMs: null,
+      groupsMax: 10,
+    })
     return Object.fromEntries(rows.map(({ group, requests }) => [group[0], requests]))
   }
   const { id } = await store.scan({ ...ALL, type: 'paths' })
@@ -79,19 +89,7 @@ test('ClickHouse gains the columns, and its rollups count a call once', async (c
     return store
   }
   await open()
-  for (const { name } of ROLLUPS) {
-    const view = `raftway_${name}_view`
-    const query = await sql(
-      clickhouse,
-      `SELECT as_select FROM system.tables WHERE database = currentDatabase() AND name = '${view}' FORMAT TSVRaw`,
-    )
-    const earlier = query
-      .replace(/'\w+' AS query_hash/, "'0' AS query_hash")
-      .replace('calledService IS NULL', 'true')
-    await sql(clickhouse, `ALTER TABLE ${view} MODIFY QUERY ${earlier}`)
-  }
   await sql(clickhouse, 'DROP VIEW raftway_records_view')
-  await sql(clickhouse, "DELETE FROM raftway_marks WHERE name = 'calledService'")
   for (const table of ['incoming', 'records'])
     for (const field of FIELDS)
       await sql(clickhouse, `ALTER TABLE raftway_${table} DROP COLUMN ${field}`)

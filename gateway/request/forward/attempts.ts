@@ -69,6 +69,7 @@ export class Attempts {
         this.#failed = sameTargets(this.#live, this.#failed)
       }
       this.#context.internal.discovered = this.#live.targets
+      this.#recordService()
     }
     const { exchange, outgoing } = this.#context
     this.target =
@@ -221,6 +222,15 @@ export class Attempts {
   /** The client gets this error in place of a response. */
   noteError({ status }: Reply): void {
     if (this.#context.attempt.upstreamMs === null) this.#live.discovery?.onFailedRequest(status)
+    this.#recordService()
+  }
+
+  /** Other ports describe their calls themselves, and a fetch has no record. */
+  #recordService(): void {
+    const { internal } = this.#context
+    const fields = this.#live.discovery?.recordFields
+    if (fields !== undefined && internal.port === null && internal.fetch === null)
+      Object.assign((internal.fields ??= {}), fields)
   }
 
   /** Leaves a target that failed. Returns the milliseconds to wait before the next attempt. */

@@ -145,8 +145,10 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
   }
 
   onStart(status: number, given: Fields, length: number | null): void {
-    const relayed = this.#attempts.target?.transport?.findFailure(given) ?? null
+    const transport = this.#attempts.target?.transport
+    const relayed = transport?.findFailure(given) ?? null
     if (relayed !== null) return this.#onRelayedFailure(relayed)
+    const reason = transport?.takeReason(given) ?? null
     if (this.#compiled.spec.api === undefined) this.#context.internal.port?.filterResponse?.(given)
     this.#body?.discardCopy()
     const fields = this.#context.outgoing.secrets?.redact(given) ?? given
@@ -154,6 +156,8 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
     const firstByteMs = now() - this.#context.attempt.startedAtMs
     this.#context.attempt.upstreamMs = firstByteMs
     const effective = this.#readStatus(status, fields)
+    if (reason !== null && effective >= 400)
+      this.#context.internal.responseError = { status: effective, reason }
     metrics.upstreamResponded(this.#compiled.key, effective, firstByteMs)
     this.#attempts.recordLatency(effective, firstByteMs)
     if (effective >= 400 && this.#attempts.mayRetryStatus(effective, this.#isBodyGone)) {

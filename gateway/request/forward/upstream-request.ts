@@ -49,7 +49,8 @@ export function callTarget(
     credential === null
       ? hostFor(target, upstream, exchange)
       : signedHost(target, upstream, exchange)
-  const given = context.internal.requestLines ?? ''
+  const counted = context.internal.fields?.hop === 'caller' ? live.transport?.countedLine : ''
+  const given = (context.internal.requestLines ?? '') + (counted ?? '')
   context.internal.isRequestFinal = true
   const lines =
     method === 'MOVE' || method === 'COPY'

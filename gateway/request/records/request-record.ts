@@ -99,6 +99,7 @@ export function requestRecord(
     rollout: null,
     referer: referer === undefined ? null : recordedReferer(referer, query),
     userAgent: exchange.header('user-agent') ?? null,
+    hop: null,
     stream: null,
   }
   return fields === null ? record : Object.assign(record, fields)

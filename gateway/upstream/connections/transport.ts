@@ -16,6 +16,10 @@ export type TargetTransport = {
   onSocket(socket: Socket): void
   /** Inspects the head of a response. Null: it does not report that the target has failed to pass the request on. */
   findFailure(fields: Fields): RelayedFailure | null
+  /** A header line that tells the target that the caller's record counts the call. */
+  readonly countedLine: string
+  /** Removes the description of the target's own error from the head of a response, and returns it. Null: it has none. */
+  takeReason(fields: Fields): string | null
 }
 
 /** A failure behind a target. Unless `isSent`, no server has seen the request, so it may be retried whatever its method. */

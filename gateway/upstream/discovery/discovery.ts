@@ -100,6 +100,11 @@ export class Discovery {
   }
 
   /** See `WatchedSource`. */
+  get recordFields(): WatchedSource['recordFields'] {
+    return this.#watched?.recordFields
+  }
+
+  /** See `WatchedSource`. */
   onFailedRequest(status: number): void {
     this.#watched?.onFailedRequest?.(status)
   }

@@ -1,3 +1,4 @@
+import type { FieldValues } from '#shared/records/access-record.ts'
 import type { DiscoveryProviders } from '#shared/definitions/upstreams/discovery-providers.ts'
 import type { LookupResult } from './known-endpoints.ts'
 
@@ -17,6 +18,8 @@ export type WatchedSource = {
   readonly type: 'watch'
   /** Returns a function that stops the reports. */
   watch(onFinding: (finding: LookupResult) => void): () => void
+  /** For the access record of a request that a route of a public port sends to these targets. */
+  readonly recordFields?: FieldValues
   /** A request has ended with this error of the gateway, because no target has responded. */
   onFailedRequest?(status: number): void
 }

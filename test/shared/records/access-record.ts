@@ -18,6 +18,7 @@ export function accessRecord(fields: WithFields<AccessRecord>): AccessRecord {
     time: Date.UTC(2026, 0, 31, 12),
     gateway: 'gw1',
     group: 'default',
+    hop: null,
     requestId: '0123456789abcdef01-1',
     traceId: null,
     client: '10.1.2.3',

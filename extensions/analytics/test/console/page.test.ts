@@ -11,6 +11,7 @@ import {
   errorsOf,
   expectAccessible,
   expectFits,
+  NARROW,
   shoot,
   useBrowser,
 } from '#extensions/console/test/web/support/browser.ts'
@@ -63,6 +64,7 @@ describe('Analytics', needs('chromium'), () => {
     await page.getByText('600 requests').waitFor()
     await page.getByRole('button', { name: 'news', exact: true }).waitFor()
     await page.locator('.u-over').first().waitFor()
+    expect(await page.getByRole('main').locator('span.bad').count()).toBe(0)
     await expectAccessible(page)
     await expectFits(page)
     await shoot(page, 'analytics')
@@ -80,6 +82,9 @@ describe('Analytics', needs('chromium'), () => {
     await shoot(copy, 'record')
     await record.getByRole('link', { name: 'Requests', exact: true }).click()
     await copy.getByText('would refuse: OVER_QUOTA').waitFor()
+    await copy.setViewportSize(NARROW)
+    await copy.getByText('the connection was refused').waitFor()
+    await expectFits(copy)
     await page.getByRole('button', { name: /^Remove the filter/ }).click()
     await page.getByText('600 requests').waitFor()
     expect(errors).toEqual([])

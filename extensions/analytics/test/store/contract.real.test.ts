@@ -409,6 +409,7 @@ describe.for(['DuckDB', 'ClickHouse'])('%s', (name) => {
       'api.example.com',
       'GET',
       '/lost',
+      null,
       ...CALLER_FIELDS.map(() => null),
     ])
     const classes = Int32Array.from(paths.rows, (row) =>

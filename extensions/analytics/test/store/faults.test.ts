@@ -189,7 +189,7 @@ test('tables and files that another release wrote with other columns keep workin
   await writeFile(join(dir, 'parts', 'n2'), await readFile(older))
   await rename(older, file)
   await alter(`ALTER TABLE live DROP COLUMN team; ALTER TABLE doubtful DROP COLUMN team;
-    ALTER TABLE live DROP COLUMN "group"; DROP TABLE totals_900000_group_api_status_grpcStatus_outcome_code;
+    ALTER TABLE live DROP COLUMN "group"; DROP TABLE totals_900000_group_api_status_grpcStatus_outcome_code_hop;
     ALTER TABLE live ADD COLUMN later INTEGER; ALTER TABLE files ADD COLUMN later INTEGER;
     UPDATE files SET checksum = ${await computeChecksum(file)},
       columns = (SELECT string_agg(column_name, ',') FROM (DESCRIBE SELECT * FROM '${file}'))`)

@@ -46,6 +46,8 @@ export type TableProps<T> = {
   readonly empty: ComponentChildren
   /** URL parameter that holds the sort order. Needed if a page has several tables. */
   readonly sortParameter?: string
+  /** Texts wrap however long the table is, so all rows are in the page. For lists that load in small parts. */
+  readonly hasTallRows?: boolean
 }
 
 /** A sortable table. A button below it shows the columns that are hidden because few rows have a value. */
@@ -89,13 +91,17 @@ function isSparse<T>(column: Column<T>, rows: readonly T[]): boolean {
   return examined.filter(isEmpty).length > examined.length / 2
 }
 
-type RowsProps<T> = Required<TableProps<T>> & { readonly order: string; readonly showsAll: boolean }
+type RowsProps<T> = TableProps<T> & {
+  readonly order: string
+  readonly sortParameter: string
+  readonly showsAll: boolean
+}
 
 /** Thousands of rows scroll smoothly, because only the visible ones are in the page. */
 function Rows<T>(props: RowsProps<T>) {
   const { label, rows, columns, keyOf, empty, order, sortParameter, showsAll } = props
   const sorted = useMemo(() => sortRows(rows, columns, order), [rows, columns, order])
-  const isWhole = sorted.length <= WHOLE_ROWS_MAX
+  const isWhole = props.hasTallRows === true || sorted.length <= WHOLE_ROWS_MAX
   const box = useRef<HTMLElement>(null)
   const [range, setRange] = useState({ top: 0, rows: 40, spare: SPARE_ROWS })
   useLayoutEffect(() => {

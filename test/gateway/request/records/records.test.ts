@@ -93,6 +93,7 @@ test('a record has exactly the fields that the reference lists', async () => {
     referer: 'https://a.test/x?token=*',
     userAgent: '"quoted" \\ Ã©',
     group: 'default',
+    hop: null,
     ...UNSET_PLUGIN_FIELDS,
   })
   expect(Date.parse(String(record['time']))).toBeGreaterThanOrEqual(startedMs)

@@ -62,6 +62,7 @@ export function referenceJson(
     ['referer', value(referer === undefined ? null : recordedReferer(referer, query))],
     ['userAgent', value(exchange.header('user-agent') ?? null)],
     ['group', value(group)],
+    ['hop', 'null'],
     ...PLUGIN_FIELDS.map(({ name, type, unset }) => {
       const given = fields?.[name] ?? unset
       if (typeof given !== 'number') return [name, value(given)] as const

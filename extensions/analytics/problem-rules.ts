@@ -1,3 +1,5 @@
+import { HIGH_ERROR_RATE } from '#shared/records/outcome.ts'
+
 /** When an API has a problem. Some rejections are normal for a protected API, so they count only if there is little else. */
 export const PROBLEM_RULES = [
   {
@@ -5,8 +7,7 @@ export const PROBLEM_RULES = [
     severity: 'error',
     verb: 'fails',
     outcome: 'failed',
-    requestsMin: 5,
-    shareMin: 0.05,
+    ...HIGH_ERROR_RATE,
   },
   {
     code: 'API_REJECTING',

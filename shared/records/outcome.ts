@@ -12,3 +12,11 @@ export function classifyOutcome(status: number): Outcome {
   if (status === CLIENT_GONE) return 'cancelled'
   return status < 500 || status === 501 || status === 505 ? 'refused' : 'failed'
 }
+
+/** Failures are a problem from this number on, and from this share of the requests. */
+export const HIGH_ERROR_RATE = { requestsMin: 5, shareMin: 0.05 } as const
+
+/** Whether failures are a problem. The console and the commands then show them in red. */
+export function isHighErrorRate(failed: number, requests: number): boolean {
+  return failed >= HIGH_ERROR_RATE.requestsMin && failed / requests >= HIGH_ERROR_RATE.shareMin
+}

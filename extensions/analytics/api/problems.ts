@@ -7,7 +7,7 @@ import { PROBLEM_RULES, PROBLEM_WINDOW_MS } from '../problem-rules.ts'
 import { SAMPLE_GATEWAY } from '../sample/label.ts'
 import { gatherTotals } from './calls.ts'
 import { visibleApis } from './scope.ts'
-import { filterSchema } from './selection.ts'
+import { filterSchema, withoutRepeats } from './selection.ts'
 
 /** A problem is over if the requests of this last period do not have it. */
 const RECENT_MS = 30_000
@@ -88,7 +88,12 @@ async function queryByApi(
   for (const text of texts) parameters.append('filter', text)
   const filters = texts.map((text) => filterSchema.parse(text))
   const apis = visibleApis(api, request)
-  const query = { fromMs, toMs, filters, apis, by, everyMs: null, groupsMax: ROWS_MAX }
+  const query = {
+    ...withoutRepeats({ fromMs, toMs, filters, apis }, by),
+    by,
+    everyMs: null,
+    groupsMax: ROWS_MAX,
+  }
   const { rows } = await gatherTotals({ api, request }, query, parameters.toString())
   return Map.groupBy(rows, (row) => String(row['api']))
 }

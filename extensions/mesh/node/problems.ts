@@ -11,10 +11,6 @@ import { findUnreachable, listMeshApis, type MeshApi } from '../unserved.ts'
 import type { DownReplica, ServiceRegistry } from './registry.ts'
 import { sumTraffic } from './traffic.ts'
 
-/** A service is failing from this many failed calls in the last minute, and this share of all. */
-const FAILURES_MIN = 5
-const FAILED_SHARE_MIN = 0.05
-
 /** By the definitions of an installation, which stay the same until the config changes. */
 const MESH_APIS = new WeakMap<Installation['definitions'], readonly MeshApi[]>()
 
@@ -59,7 +55,7 @@ export function* checkServices(
   for (const service of services) {
     const { name, replicas } = service
     const down = registry.listDown(name)
-    const { failedPerSecond = 0, successRate = null } = byName.get(name) ?? {}
+    const { failing = false, successRate = null } = byName.get(name) ?? {}
     const failedShare = 1 - (successRate ?? 1)
     const isDown = !replicas.some(({ ready }) => ready)
     // A service that was never started and is not called is only NOT_SERVED.
@@ -70,7 +66,7 @@ export function* checkServices(
       const related = registry.listApis(name, sees).map((each) => `Api/${each}`)
       yield { ...reportReplicas(service, down), related }
     }
-    if (60 * failedPerSecond < FAILURES_MIN || failedShare < FAILED_SHARE_MIN) continue
+    if (!failing) continue
     yield {
       code: 'SERVICE_FAILING',
       severity: 'warning',

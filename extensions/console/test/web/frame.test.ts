@@ -22,13 +22,13 @@ afterAll(async () => {
 })
 
 describe('a node', () => {
-  test('redirects browsers from its root to the console, and returns 404 to other clients', async () => {
+  test('redirects browsers from its root to the console, and gives other clients its address', async () => {
     const page = await request(url, { headers: { accept: 'text/html,*/*' } })
     expect([page.statusCode, page.headers['location']]).toEqual([303, 'console/'])
     await page.body.dump()
     const other = await request(url, { headers: { accept: '*/*' } })
-    expect(other.statusCode).toBe(404)
-    await other.body.dump()
+    expect(other.statusCode).toBe(200)
+    expect(await other.body.text()).toContain('/console/')
   })
 
   test('serves the page with a strict policy, and assets with cache headers', async () => {

@@ -63,7 +63,7 @@ export function respellDuration(
   )
   const meant = similar.find((each) => each.endsWith(bound)) ?? similar[0]
   if (meant === undefined) return null
-  const given = typeof value === 'object' ? '' : String(value)
+  const given = typeof value === 'string' || typeof value === 'number' ? String(value) : ''
   const unitMs = UNITS_MS[unit.toLowerCase()] ?? 1
   const ms = /^\d{1,11}$/.test(given) ? Number(given) * unitMs : parseDuration(given)
   const duration = formatDuration(ms ?? 30_000)

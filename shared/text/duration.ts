@@ -62,8 +62,8 @@ export function describeDuration(duration: string): string {
 
 /** Examples for an error message. If `given` only lacks its unit, they are what it can mean: `60ms or 1m` for 60. */
 export function suggestDurations(given: unknown): string {
-  if (typeof given === 'object' || !/^\d{1,11}$/.test(String(given)))
-    return '250ms, 90s, 1h30m or 7d'
+  const text = typeof given === 'number' ? String(given) : given
+  if (typeof text !== 'string' || !/^\d{1,11}$/.test(text)) return '250ms, 90s, 1h30m or 7d'
   return [...new Set([1, 1_000].map((unitMs) => formatDuration(Number(given) * unitMs)))].join(
     ' or ',
   )

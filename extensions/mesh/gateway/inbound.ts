@@ -114,8 +114,10 @@ function createRules(
     ownError: markError,
     done(context, status, durationMs) {
       if (parentOf(context) !== null) return
-      if (status >= 500 && IS_RETURNED.get(context))
-        return void Object.assign((context.internal.fields ??= {}), { hop: 'returned' })
+      if (status >= 500 && IS_RETURNED.get(context)) {
+        Object.assign((context.internal.fields ??= {}), { hop: 'returned' })
+        return
+      }
       const from = callerOf(context).peer.group
       if (String(context.code) === 'CALLER_NOT_ALLOWED') mesh.calls?.deny(from, mesh.group)
       else mesh.calls?.add(from, mesh.group, status, durationMs)

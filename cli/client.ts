@@ -152,6 +152,6 @@ function checked(body: unknown, { response }: ContractSummary): unknown {
   const error = response instanceof z.ZodType ? response.safeParse(body).error : undefined
   const issue = error?.issues.find(({ code }) => code === 'invalid_type')
   if (issue === undefined) return body
-  const detail = `unexpected response: ${issue.path.join('.')} ${issue.message}`
+  const detail = `unexpected response: ${issue.path.join('.')} ${issue.message}. Check that --control is the API port of a node`
   throw new ApiProblem({ code: 'BAD_ANSWER', status: 200, detail, cause: error })
 }

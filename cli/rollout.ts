@@ -44,10 +44,7 @@ export async function writeAndWait<C extends WriteContract>(
   input: CallInput<C>,
   args: WaitArguments,
 ): Promise<ResponseOf<C>> {
-  const timeoutMs = readDuration('--timeout', args.timeout, 0)
-  if (timeoutMs > WAIT_APPLIED_MS_MAX) {
-    throw new UsageError(`--timeout must be at most ${formatDuration(WAIT_APPLIED_MS_MAX)}`)
-  }
+  const timeoutMs = readTimeoutMs(args)
   const query = { ...input.query, wait: 'applied', timeoutMs }
   const response =
     args.wait === true
@@ -63,6 +60,13 @@ export async function writeAndWait<C extends WriteContract>(
     printed.add(warning)
   }
   return response
+}
+
+/** Parses `--timeout`. Throws UsageError. */
+export function readTimeoutMs({ timeout }: WaitArguments): number {
+  const timeoutMs = readDuration('--timeout', timeout, 0)
+  if (timeoutMs <= WAIT_APPLIED_MS_MAX) return timeoutMs
+  throw new UsageError(`--timeout must be at most ${formatDuration(WAIT_APPLIED_MS_MAX)}`)
 }
 
 /** Like `writeAndWait`, with its own client. */

@@ -6,3 +6,5 @@ spec:
   callers: [web]
   routes: [{ path: / }]
   upstream: app
+# To publish it, add the group of the edge gateways to callers: [web, default].
+# Then give an API of that group this upstream: { discover: { group: stock } }

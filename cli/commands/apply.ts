@@ -26,7 +26,13 @@ import { warnOfLentCredentials } from '../lent-credentials.ts'
 import { warnOfUnserved } from '../unserved.ts'
 import { withoutSecrets } from '../secrets.ts'
 import { prunable, PRUNE_OPTIONS, type SelectionArguments } from '../selection.ts'
-import { reportRollout, WAIT_OPTIONS, writeAndWait, type WaitArguments } from '../rollout.ts'
+import {
+  readTimeoutMs,
+  reportRollout,
+  WAIT_OPTIONS,
+  writeAndWait,
+  type WaitArguments,
+} from '../rollout.ts'
 import { ROLLOUTS } from '#shared/api/rollouts.ts'
 import {
   ROLLOUT_OPTIONS,
@@ -125,6 +131,8 @@ export const APPLY_COMMANDS = [
         )
       }
       const rollout = readRolloutOptions(args)
+      // It is a mistake even if there is nothing to write.
+      readTimeoutMs(args)
       const loaded = await loadDefinitions(requireFiles(args.file), terminal, args)
       if (loaded.length === 0) throw new UsageError(`no definition in ${args.file?.join(', ')}`)
       return withClient(args, terminal, async (client) => {
@@ -255,11 +263,34 @@ async function finish(
     terminal.log(`rollout ${id} has started. See: raftway rollout status ${id}`)
   const ended = id === undefined || args.detach === true ? null : await followRollout(context, id)
   const waited = ended === null ? response.rollout : await awaitGateways(context, ended, args)
-  const exit = reportRollout(waited, terminal)
+  const exit = reportRollout(waited, terminal) || (await reportQuarantined(context, plan, args))
   const staged = ended ?? (id === undefined ? {} : { id, state })
   if (args.output === 'json')
     printReport({ plan, args, terminal, answer: { ...response, rollout: waited }, staged })
   return ended === null || exit !== EXIT.ok ? exit : exitCodeOfRollout(ended)
+}
+
+/** With `--wait`, a repeated `apply` must not succeed while gateways still reject a definition. A write reports only those that it changes. */
+async function reportQuarantined(
+  { client, terminal }: Context,
+  plan: readonly PlannedChange[],
+  args: ApplyArguments,
+): Promise<ExitCode> {
+  const unchanged = new Set(
+    plan.flatMap(({ kind, name, change }) =>
+      change === 'unchanged' ? definitionKey(kind, name) : [],
+    ),
+  )
+  if (args.wait !== true || args['dry-run'] === true || unchanged.size === 0) return EXIT.ok
+  const { GATEWAYS } = await import('#shared/api/gateways.ts')
+  const lines = (await client.call(GATEWAYS.listGateways)).items.flatMap((gateway) =>
+    (gateway.connected ? gateway.quarantined : []).flatMap(({ kind, name, reason }) => {
+      const key = definitionKey(kind, name)
+      return unchanged.has(key) ? `${gateway.name} has quarantined ${key}: ${reason}` : []
+    }),
+  )
+  for (const line of lines) terminal.log(printable(line))
+  return lines.length === 0 ? EXIT.ok : EXIT.unavailable
 }
 
 function stagedKeys(definitions: readonly Comparable[]): ReadonlySet<string> {

@@ -95,6 +95,12 @@ async function chooseView(
     const given = options.find((option) => args[option] !== undefined)
     if (given !== undefined) throw new UsageError(`--${given} does not apply to "get ${word}"`)
   }
+  if (word.includes(',') && name === undefined) {
+    refuse('kinds')
+    const selected = { ...args, kinds: word }
+    const show = await chooseView('all', undefined, selected)
+    return (get) => show({ ...get, args: selected })
+  }
   if (word !== 'all' && parseKind(word) === null) {
     const { findListing, showListing } = await import('../listings/listing.ts')
     const listing = findListing(word)

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { join, resolve, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../dev/words.ts'
 
@@ -37,7 +37,7 @@ export function buildPluginFiles(name: string): Readonly<Record<string, string>>
     name: `raftway-plugin-${name}`,
     private: true,
     type: 'module',
-    scripts: { test: `node${preload} --test`, check: 'tsc' },
+    scripts: { test: `${findNode()}${preload} --test "**/*.test.ts"`, check: 'tsc' },
     devDependencies: {
       '@types/node': '26.6.6',
       raftway: `file:${root}`,
@@ -54,6 +54,12 @@ export function buildPluginFiles(name: string): Readonly<Record<string, string>>
     '.gitignore': 'node_modules/\n',
     '.npmrc': NPMRC,
   }
+}
+
+/** A checkout and the Debian and RPM packages contain their own Node. That of the machine may be too old to run TypeScript. */
+function findNode(): string {
+  const path = relative(fileURLToPath(packageRoot()), process.execPath)
+  return path.startsWith('..') ? 'node' : join('node_modules', PACKAGE, path)
 }
 
 /** The folder to link to, because the package is not in a registry. Debian and RPM packages run a copy that an upgrade deletes. */
@@ -114,7 +120,7 @@ test('a request without the header is rejected', async () => {
 function formatReadme(name: string): string {
   return `# ${name}
 
-A Raftway plugin that rejects requests that lack a header. It needs Node 24.12 or newer, and no build step.
+A Raftway plugin that rejects requests that lack a header. It needs no build step. Its tests need Node 24.12 or newer, and use that of Raftway if it has its own.
 
 \`\`\`sh
 npm install

@@ -118,7 +118,7 @@ function findMistake(
 ): string | null {
   const spec = specs.get(name)
   if (spec === undefined) {
-    const meant = suggest(name.replace(/^RAFTWAY_/, ''), specs.keys())
+    const meant = suggest(name.replaceAll(/^RAFTWAY_|-(ms|seconds)$/g, ''), specs.keys())
     return `unknown option "${name}"${meant === null ? '' : `, did you mean "${meant}"?`}`
   }
   const takesMany = spec.type === 'list' || spec.isCommaSeparated === true

@@ -18,7 +18,9 @@ export function readKind(text: string, others: readonly string[] = []): Kind {
   const known = WRITABLE_KINDS.flatMap((name) => [name.toLowerCase(), KINDS[name].plural])
   const meant = suggest(text, [...known, ...others])
   const hint =
-    meant === null ? `expected one of ${WRITABLE_KINDS.join(', ')}` : `did you mean "${meant}"?`
+    meant === null
+      ? `expected one of ${[...WRITABLE_KINDS, ...others].join(', ')}`
+      : `did you mean "${meant}"?`
   throw new UsageError(`unknown kind "${text}", ${hint}`)
 }
 

@@ -33,6 +33,7 @@ const GUESSES: Readonly<Record<string, string>> = {
   snapshot: 'backup',
   targets: 'get targets',
   watch: 'get all --watch',
+  'rollout undo': 'revert REVISION',
 }
 
 type Line = { readonly argv: readonly string[]; readonly env: Terminal['env'] }
@@ -293,8 +294,8 @@ function explainUnknown(
   if (command !== undefined) return unexpectedText(word, command)
   const group = helpPath(line.argv, line.tree)
   const refusal = `unknown command "${word}"`
-  if (group === '' && Object.hasOwn(GUESSES, word))
-    return withGuess(refusal, GUESSES[word] ?? '', '')
+  const typed = `${group} ${word}`.trim()
+  if (Object.hasOwn(GUESSES, typed)) return withGuess(refusal, GUESSES[typed] ?? '', '')
   // The same word in another group is closer than a similar one.
   const elsewhere = line.tree.commands.filter(({ path }) => `${path} `.includes(` ${word} `))
   if (elsewhere.length === 0)

@@ -51,7 +51,7 @@ function listVariables({ options }: Command): readonly string[] {
 function explain(name: string, known: ReadonlySet<string>): string {
   // With their common prefix, all short names would be similar.
   const strip = (each: string): string => each.slice('RAFTWAY_'.length)
-  const meant = suggest(strip(name), [...known].map(strip))
+  const meant = suggest(strip(name).replace(/_(MS|SECONDS)$/, ''), [...known].map(strip))
   const hint = meant === null ? ': unset or rename it' : `, did you mean "RAFTWAY_${meant}"?`
   return `unknown variable ${name}${hint}`
 }

@@ -14,6 +14,8 @@ export const FRAME_BYTES_MAX = ENTRY_BYTES_MAX + 1 * 1024 * 1024
 //   └────────┴────────┴──────┴─────────────┘
 //                     ╰── length bytes, which crc32 covers ──╯
 
+/** The text `HTTP`, read as a length. */
+const HTTP_PREFIX = 0x48_54_54_50
 const PREFIX_BYTES = 8
 const TYPE_AT = 8
 
@@ -91,6 +93,8 @@ export class FrameDecoder {
     while (bytes.length - at >= PREFIX_BYTES) {
       const length = readU32(bytes, at)
       if (length < 1) this.#fail('a frame has no type')
+      if (length === HTTP_PREFIX)
+        this.#fail('the other side speaks HTTP, so it is not the peer port of a node')
       if (length > this.#bytesMax) {
         this.#fail(`a frame of ${length} bytes is larger than ${this.#bytesMax}`)
       }

@@ -52,7 +52,7 @@ export function checkLeftovers(
     if (typeof secret !== 'string') return secret
     secrets.add(path)
     const name = origin.substitution.defaults.get(path)
-    if (name !== undefined) notes.push({ path, message: `uses its default: ${toSet(name)}` })
+    if (name !== undefined) issues.push({ path, message: explainDefault(name, origin) })
     const isKnown = found.some((each) => each.path === path) || isEscaped(secret, 0, origin)
     if (!isKnown && TEMPLATE.test(secret)) issues.push({ path, message: explainTemplate(secret) })
     return secret
@@ -148,6 +148,12 @@ function isEscaped(text: string, index: number, { substitution }: Origin): boole
 
 function isWord(text: string): boolean {
   return !/[\s"'`]/.test(text.replaceAll(/\$\{[^}]{0,256}\}/g, ''))
+}
+
+/** Everyone who can read the file knows the default. */
+function explainDefault(name: string, { variables }: Origin): string {
+  const remedy = variables.has(name) ? `${name} is empty` : toSet(name)
+  return `is a secret, so it cannot use the default of \${${name}}: ${remedy}`
 }
 
 function explainTemplate(secret: string): string {

@@ -144,3 +144,18 @@ test.for([
   stop.abort()
   expect((await watching).exit).toBe(0)
 })
+
+test('get takes several kinds', async () => {
+  expect(await out('get upstreams,plans -o name')).toBe(await out('get upstreams -o name'))
+  expect((await out('get apis,upstreams -o name')).trim().split('\n')).toHaveLength(3)
+})
+
+test('apply --wait fails again while a gateway rejects the definition', async () => {
+  const stdin = 'kind: Api\nname: lost\nspec: { routes: [{ path: /lost }], upstream: app }'
+  for (const change of ['created', 'unchanged']) {
+    const { exit, said } = await node.run('apply -f - --wait', { stdin })
+    expect(said).toMatch(new RegExp(`${change}[^]*quarantined Api/lost`))
+    expect(exit).toBe(6)
+  }
+  expect((await node.run('apply -f - --wait --timeout 30', { stdin })).exit).toBe(2)
+})

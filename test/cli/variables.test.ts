@@ -113,9 +113,6 @@ const header = (value: string): string =>
 
 test.for([
   ['${X:-other}', 'real', 'real'],
-  ['${X:-other}', '', 'other'],
-  ['${Y:-a, [b]: #c}', 'real', 'a, [b]: #c'],
-  ['a${Y:-}-${y:-b}', 'real', 'a-b'],
   ['$${X} $${Y:-a} $${{ env "Y" }} $$${X}', 'real', '${X} ${Y:-a} ${{ env "Y" }} $${X}'],
   ['$${Y}', 'real', '${Y}'],
   ['pa$$WORD$1$${price}', 'real', 'pa$$WORD$1$${price}'],
@@ -123,6 +120,18 @@ test.for([
 ] as const)('the secret %s with X=%s is %s', async ([written, X, value]) => {
   expect(await load(secret(written), X)).toMatchObject({ spec: { value } })
 })
+
+test.for([
+  ['${X:-other}', '', 'other'],
+  ['${Y:-a, [b]: #c}', 'real', 'a, [b]: #c'],
+  ['a${Y:-}-${y:-b}', 'real', 'a-b'],
+] as const)(
+  '%s with X=%s is %s in a header, but a secret cannot use a default',
+  async ([written, X, value]) => {
+    expect(JSON.stringify(await load(header(written), X))).toContain(`:"${value}"`)
+    expect(await load(secret(written), X)).toContain('is a secret, so it cannot use the default')
+  },
+)
 
 test('a default needs no variables, and has the type of its field', async () => {
   const stdin = Readable.from([api('records: { sample: ${X:-0.5} }')])

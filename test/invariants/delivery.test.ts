@@ -81,7 +81,8 @@ function credentialOf({ owner, kind, name, other, place, variant }: Step): objec
   if (kind === 'Secret') return { ...groups, description, value: 'v' }
   if (kind === 'Plan') return { ...groups, description }
   const hmac = [{ keyId: `${description}${name}`, secret: 'a-secret-of-32-characters-or-more' }]
-  return { ...groups, description, plans, credentials: { hmac } }
+  // The marker is in the credential. After a Consumer was given away, a revert restores its description, but not its credentials.
+  return { ...groups, plans, credentials: { hmac } }
 }
 
 function specOf(step: Step): object {

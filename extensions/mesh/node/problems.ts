@@ -77,7 +77,24 @@ export function* checkServices(
       isSymptom: true,
     }
   }
+  for (const calls of traffic.calls) {
+    const service = services.find(({ name }) => name === calls.to)
+    // The share is null if no call was allowed.
+    if (service !== undefined && calls.deniedPerSecond > 0 && calls.successRate === null)
+      yield reportDenied(calls.from, service, registry.listApis(service.name, sees))
+  }
   yield* findUnreachable(apis, services, listRunningGroups(gateways)).map(reportUnserved)
+}
+
+function reportDenied(from: string, { name, callers }: Service, apis: readonly string[]): Finding {
+  return {
+    code: 'CALLER_DENIED',
+    severity: 'warning',
+    subject: `Service/${name}`,
+    message: `Service ${name} has denied all calls of ${from} in the last minute: its APIs allow ${listSome(callers) || 'no caller'}.`,
+    remedy: `If ${from} may call it, add ${from} to \`callers\` of the API or its route.`,
+    related: [`Service/${from}`, ...apis.map((each) => `Api/${each}`)],
+  }
 }
 
 function reportReplicas({ name, replicas }: Service, down: readonly DownReplica[]): Finding {

@@ -41,13 +41,14 @@ function summarize(
   { ok, denied, refused, failed, latency }: CallCounts,
   total: CallCounts,
 ): Traffic {
-  const allowed = ok + refused + failed
+  // Shares come from the numbers: a sidecar that has just started has high rates from a few calls.
+  const allowed = total.ok + total.refused + total.failed
   return {
-    callsPerSecond: allowed + denied,
+    callsPerSecond: ok + refused + failed + denied,
     deniedPerSecond: denied,
     failedPerSecond: failed,
-    successRate: allowed === 0 ? null : 1 - failed / allowed,
-    failing: isHighErrorRate(total.failed, total.ok + total.refused + total.failed),
+    successRate: allowed === 0 ? null : 1 - total.failed / allowed,
+    failing: isHighErrorRate(total.failed, allowed),
     p50Ms: findPercentileMs(latency, 0.5),
     p95Ms: findPercentileMs(latency, 0.95),
     p99Ms: findPercentileMs(latency, 0.99),

@@ -72,6 +72,10 @@ export const SIDECAR_COMMANDS = [
         'raftway sidecar reports -- curl -s http://orders/',
         'Run a job that only makes calls, and exit with its exit code',
       ],
+      [
+        'raftway sidecar orders --app 3001',
+        'A second replica. An edge API reaches both with "upstream: {discover: {group: orders}}", if "callers" of orders lists the edge\'s group, such as default',
+      ],
     ],
     positionals: {
       service: { describe: 'name of the service, which is its gateway group', required: true },

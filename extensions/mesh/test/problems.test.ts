@@ -94,6 +94,12 @@ test('a service that is down is the only error, until it is back', async () => {
   await Promise.all([mesh.addApplication('a', port), mesh.addApplication('b', otherPort)])
   await untilErrors()
 
+  await mesh.putApi('stock', { groups: ['stock'], callers: ['ordrs'], routes, upstream: 'app' })
+  await until('the denied calls', async () => {
+    await edge.call('http://stock/')
+    return /CALLER_DENIED: .* calls of edge .* allow ordrs/.test(await out('describe api stock'))
+  })
+
   await Promise.all(sidecars.map((sidecar) => sidecar.stop()))
   await until('the stop', async () =>
     /stock is down: the sidecar has stopped on [ab], [ab]/.test(await out('doctor')),

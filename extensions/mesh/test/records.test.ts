@@ -220,3 +220,17 @@ test.for([-5_000, 0, 5_000])('hops stay in order if a clock is off by %i ms', (s
   ]
   expect(orderHops(hops.toReversed())).toEqual(hops)
 })
+
+test('an API that fails is an error, but only a warning as soon as it is repaired', async () => {
+  const respondWith = async (status: number, expected: RegExp): Promise<void> => {
+    const spec = { groups: ['edge'], routes: [{ path: '/flaky', plugins: { reply: { status } } }] }
+    const operations = [{ op: 'put', kind: 'Api', name: 'flaky', spec }]
+    await mesh.admin('POST /v1/transactions?wait=applied', { operations })
+    await until(`the problem ${expected}`, async () => {
+      await (await fetch(`http://127.0.0.1:${edge.httpPort}/flaky`)).text()
+      return expected.test((await run('describe api flaky')).out)
+    })
+  }
+  await respondWith(500, /error API_FAILING/)
+  await respondWith(200, /warning API_FAILING: .* Its latest requests are fine/)
+})

@@ -68,7 +68,7 @@ test('errors name the nodes and gateways that lack a plugin', async () => {
   const quarantine = /gw2.*Api\/shop.*unknown plugin "tenant".*--plugins/
   expect(await apply('--wait')).toEqual(ended(6, quarantine))
   expect(await apply()).toEqual(ended(0, /warning: Api\/shop .*"tenant". Restart gw2 .* --plugins/))
-  expect(await raftway('get gateways')).toEqual(ended(0, quarantine))
+  expect(await raftway('get', 'gateways')).toEqual(ended(0, quarantine))
   expect(await raftway('doctor')).toEqual(ended(1, /gw2 cannot use Api\/shop[^]*--plugins/))
 
   // A node loses it.

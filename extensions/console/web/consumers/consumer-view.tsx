@@ -102,11 +102,12 @@ function useAccess(spec: ConsumerSpec): {
 
 /** Disables, enables or deletes a Consumer. */
 function Actions({ consumer }: { readonly consumer: StoredConsumer }) {
-  const [isAsking, setAsking] = useState(false)
+  // The dialog keeps its question when the Consumer changes, which happens before gateways have the change.
+  const [action, setAction] = useState<'Disable' | 'Enable' | null>(null)
   const { kind, name, labels, spec = {}, revision } = consumer
-  const isEnabled = spec.enabled !== false
+  const offered = spec.enabled === false ? 'Enable' : 'Disable'
   const change = async (): Promise<void> => {
-    const next = { ...spec, enabled: !isEnabled }
+    const next = { ...spec, enabled: action === 'Enable' }
     const definition = { kind, name, ...(labels && { labels }), spec: next }
     toast(savedText(await saveDefinition(definition, { ifRevision: revision })))
   }
@@ -115,19 +116,19 @@ function Actions({ consumer }: { readonly consumer: StoredConsumer }) {
       <DeleteButton kind="Consumer" name={name} onDeleted={() => go(['consumers'])}>
         Its keys stop working immediately.
       </DeleteButton>
-      <button type="button" onClick={() => setAsking(true)}>
-        {isEnabled ? 'Disable' : 'Enable'}
+      <button type="button" onClick={() => setAction(offered)}>
+        {offered}
       </button>
-      {isAsking ? (
+      {action !== null ? (
         <Confirm
-          title={`${isEnabled ? 'Disable' : 'Enable'} ${name}?`}
-          action={isEnabled ? 'Disable' : 'Enable'}
-          isDanger={isEnabled}
+          title={`${action} ${name}?`}
+          action={action}
+          isDanger={action === 'Disable'}
           onConfirm={change}
-          onClose={() => setAsking(false)}
+          onClose={() => setAction(null)}
         >
           <p>
-            {isEnabled
+            {action === 'Disable'
               ? 'All its requests are rejected until you enable it again. Its keys are kept.'
               : 'Its keys work again.'}
           </p>

@@ -83,12 +83,12 @@ function measure(rows: Rows = [], outcome: string) {
 
 /** Counts the requests after the last step that has this outcome. The rows are in order of time. */
 function countSince(rows: Rows = [], outcome: string): number {
-  const last = rows.findLast((row) => row['outcome'] === outcome)?.time ?? ''
-  return sum(rows.filter(({ time = '' }) => time > last))
+  const last = String(rows.findLast((row) => row['outcome'] === outcome)?.['time'] ?? '')
+  return sum(rows.filter((row) => String(row['time']) > last))
 }
 
 function sum(rows: Rows): number {
-  return rows.reduce((total, { requests }) => total + requests, 0)
+  return rows.reduce((total, { requests }) => total + Number(requests), 0)
 }
 
 async function queryByApi(

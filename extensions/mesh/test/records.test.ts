@@ -233,4 +233,5 @@ test('an API that fails is an error, but only a warning as soon as it is repaire
   }
   await respondWith(500, /error API_FAILING/)
   await respondWith(200, /warning API_FAILING: .* Its latest requests are fine/)
+  expect((await run('doctor')).out).not.toMatch(/error API_FAILING: API flaky/)
 })

@@ -15,7 +15,7 @@ import type { ControlClient } from './client.ts'
 import { SERVICES } from './extensions.ts'
 
 /** Finds further reasons why definitions are not served. `running`: the groups that have gateways. May throw ApiProblem. */
-export type UnservedCheck = (
+type UnservedCheck = (
   client: ControlClient,
   definitions: readonly DefinitionInput[],
   running: readonly string[],

@@ -96,7 +96,10 @@ describe('wrong command lines', () => {
     ['get apis a b', 'unexpected argument "b"'],
     ['get', 'an argument is missing: raftway get <kind> [name]'],
     ['get apsi', 'unknown kind "apsi", did you mean "api"?'],
-    ['get unicorns', `unknown kind "unicorns", expected one of ${WRITABLE_KINDS.join(', ')}\n`],
+    [
+      'get unicorns',
+      `unknown kind "unicorns", expected one of ${WRITABLE_KINDS.join(', ')}, all, gateways, targets, services\n`,
+    ],
     ['cluster', 'specify a subcommand of "cluster": status, members, leader, add, remove, promote'],
     ['apply -m one -m two -f x', '--message is given more than once'],
     ['history --limit many', '--limit must be a whole number'],

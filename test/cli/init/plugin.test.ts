@@ -30,7 +30,7 @@ test('the new plugin passes its test, and uses our versions of packages', async 
   mkdirSync(join(folder, 'node_modules'))
   symlinkSync(root, join(folder, 'node_modules/raftway'))
   symlinkSync(join(root, 'node_modules/zod'), join(folder, 'node_modules/zod'))
-  const line = scripts.test.replace('node', process.execPath)
+  const line = scripts.test.replace(/^node(?= )/, process.execPath)
   const { stdout } = await promisify(exec)(line, { cwd: folder })
   expect(stdout).toMatch(/pass 2\n.* fail 0\n/)
 })

@@ -11,7 +11,7 @@ import type { ClientArguments } from './client-options.ts'
 import type { ControlClient } from './client.ts'
 import { fetchCurrency } from './consumers/words.ts'
 import { definitionTable, type Status } from './render/definition-table.ts'
-import { writeOnce, reportWrite, type WaitArguments } from './rollout.ts'
+import { writeOnce, reportWrite, type WaitArguments } from './propagation.ts'
 
 /** A table for humans, YAML for editing, or JSON for programs. */
 export const SHOW_OPTIONS = {

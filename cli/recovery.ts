@@ -1,4 +1,4 @@
-import type { RefoundResult, Survivor } from '#control-plane/offline.ts'
+import type { RefoundResult, Survivor } from '#control-plane/node/recovery/offline.ts'
 import type { Terminal } from '#shared/command/command.ts'
 
 /** The text that a user must type to confirm. */

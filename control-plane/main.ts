@@ -16,17 +16,17 @@ import { catalog } from '#shared/plugins/catalog.ts'
 import { listCustomKinds } from '#shared/registry.ts'
 import { DEFAULT_BOUNDS, type ApiBounds } from './api/bounds.ts'
 import { startApi, type ApiServer } from './api/server.ts'
-import { Admission } from './cluster/admission.ts'
+import { JoinGuard } from './cluster/join-guard.ts'
 import { FormingResponder, formOrJoin } from './cluster/forming.ts'
 import { MERGE_REMEDY, watchJoinList } from './cluster/join-check.ts'
 import { expandJoin } from './cluster/join-list.ts'
 import { writeMemberCard, type MemberCard } from './cluster/member-card.ts'
 import { Alarms } from '#shared/alarms.ts'
-import { ControlPlaneProxy } from './node/control-plane-proxy.ts'
+import { LocalControlPlane } from './node/local-control-plane.ts'
 import { Node } from './node/node.ts'
 import { PeerSwitch } from './node/membership/peer-switch.ts'
 import { assertNotRemoved, isRemoved } from './node/membership/removal.ts'
-import { DefinitionFiles } from './storage/definition-files/definition-files.ts'
+import { DefinitionFiles } from './definition-files/definition-files.ts'
 import { DiskSpace, raiseWhileFull } from './storage/disk-space.ts'
 import { isEmptyClusterOfOne } from './storage/empty-cluster.ts'
 import type { NodeStore } from './storage/node-store.ts'
@@ -34,8 +34,7 @@ import type { Scrub } from './storage/scrub.ts'
 import { tcpLinks } from './transport/links.ts'
 import { TcpTransport } from './transport/tcp-transport.ts'
 import { deniedNetworks, type DenyList } from '#shared/addresses/denied-targets.ts'
-import { TRANSFER_MS_MAX } from './limits.ts'
-import { openOrReplace, type OpenedStore } from './damage.ts'
+import { openOrReplace, type OpenedStore } from './node/recovery/replace-damaged-store.ts'
 import { FaultBarrier, outsideBarriers } from './base/fault-barrier.ts'
 import {
   resolveApiAccess,
@@ -47,11 +46,12 @@ import {
   type ServerOptions,
 } from './options.ts'
 import type { Auth, ControlPlane, Identity, Lookup, NodeAddress, PeerNote } from './ports.ts'
-import type { Security } from './security.ts'
-import { beginScrub } from './scrubbing.ts'
-import { setAside, wasRemoved } from './set-aside.ts'
-import { systemLookup } from './system-lookup.ts'
-import { SYSTEM_CLOCK } from './system-clock.ts'
+import type { NodeTls } from './tls/node-tls.ts'
+import { beginScrub } from './node/recovery/start-scrub.ts'
+import { setAside, wasRemoved } from './node/recovery/archive-data.ts'
+import { systemLookup } from './transport/system-lookup.ts'
+import { SYSTEM_CLOCK } from './base/system-clock.ts'
+import { TRANSFER_MS_MAX } from './base/peer-bounds.ts'
 
 export { containBackgroundErrors } from './base/fault-barrier.ts'
 export type { ServerOptions } from './options.ts'
@@ -175,7 +175,7 @@ class ServerProcess {
   readonly #lost: MemberCard | null
   readonly #stops: (() => void)[] = []
   readonly #files: DefinitionFiles
-  readonly #proxy: ControlPlaneProxy
+  readonly #plane: LocalControlPlane
   readonly #responder: FormingResponder
   readonly #peers: PeerSwitch
   readonly #aborted = new AbortController()
@@ -183,7 +183,7 @@ class ServerProcess {
   #self: NodeAddress
   #node: Node | null = null
   #scrub: Scrub | null = null
-  #security: Security | null = null
+  #tls: NodeTls | null = null
   #api: ApiServer | null = null
   #transport: TcpTransport | null = null
   #stopping: Promise<void> | null = null
@@ -222,7 +222,7 @@ class ServerProcess {
     this.#files = new DefinitionFiles(join(options.dataDir, 'definitions'), logger, space, {
       alarms: this.#alarms,
     })
-    this.#proxy = new ControlPlaneProxy(() => this.#self, this.#barrier.attempt)
+    this.#plane = new LocalControlPlane(() => this.#self, this.#barrier.attempt)
     this.#responder = new FormingResponder({
       self: () => this.#self,
       notes: store.notes,
@@ -234,8 +234,8 @@ class ServerProcess {
 
   async start(): Promise<Server> {
     const { api, peer, advertiseApi, advertisePeer } = this.#options
-    const security = await this.#openSecurity()
-    this.#security = security
+    const tls = await this.#openTls()
+    this.#tls = tls
     // A damaged note must stop the node before it listens.
     await this.#responder.state()
     const transport = await TcpTransport.listen({
@@ -245,14 +245,14 @@ class ServerProcess {
         clusterId: this.#store.identity?.clusterId ?? null,
         ...this.#common,
       }),
-      handler: security?.handling(this.#peers) ?? this.#peers,
+      handler: tls?.handling(this.#peers) ?? this.#peers,
       logger: this.#logger,
-      membershipOf: (id) => this.#proxy.state.membershipOf(id),
-      ...(security === null
+      membershipOf: (id) => this.#plane.state.membershipOf(id),
+      ...(tls === null
         ? { links: tcpLinks(this.#lookup) }
-        : { links: security.links, onEnrol: (call: PeerNote) => security.onEnrol(call) }),
+        : { links: tls.links, onEnrol: (call: PeerNote) => tls.onEnrol(call) }),
     }).catch(async (error: unknown) => {
-      await security?.close()
+      await tls?.close()
       throw error
     })
     this.#transport = transport
@@ -261,7 +261,7 @@ class ServerProcess {
       this.#api = await startApi({
         ...api,
         barrier: this.#barrier,
-        plane: this.#proxy,
+        plane: this.#plane,
         clock: SYSTEM_CLOCK,
         logger: this.#logger,
         alarms: this.#alarms,
@@ -285,14 +285,12 @@ class ServerProcess {
         disk: { space: this.#space, onSynced: (listener) => this.#store.onSynced(listener) },
         denied: denyList(this.#options, transport.address),
         access: resolveApiAccess(this.#options),
-        ...(security === null
-          ? {}
-          : { tls: security.apiTls, certificateService: security.certificateService }),
+        ...(tls === null ? {} : { tls: tls.apiTls, certificateService: tls.certificateService }),
       })
       this.#self = { ...this.#self, api: advertiseApi ?? this.#api.url }
     } catch (error) {
       await transport.close()
-      await security?.close()
+      await tls?.close()
       throw error
     }
     const formed = this.#form(transport)
@@ -306,13 +304,13 @@ class ServerProcess {
       name: this.#self.name,
       apiUrl,
       peer: this.#self.peer,
-      fingerprint: this.#security?.credentials.fingerprint ?? null,
-      plane: this.#proxy,
+      fingerprint: this.#tls?.credentials.fingerprint ?? null,
+      plane: this.#plane,
       store: this.#store,
       formed,
       ended: this.#ended.promise,
       hasSeenLeader: () => this.#hasSeenLeader,
-      reload: async () => this.#security?.reload(),
+      reload: async () => this.#tls?.reload(),
       announcePause: () => this.#node?.announcePause(),
       stop: () => (this.#stopping ??= this.#stop()),
     }
@@ -332,9 +330,11 @@ class ServerProcess {
       seeds: () => this.#joinAddresses(),
       removeDead: afterMs === null ? null : { afterMs, votersMin },
       store: this.#store,
+      files: this.#files,
+      extensionRules: () => this.#api?.services.findAll('admissionRule') ?? [],
       space: this.#space,
       transport,
-      gateways: this.#proxy.gateways,
+      gateways: this.#plane.gateways,
       clock: outsideBarriers(SYSTEM_CLOCK),
       logger: this.#logger,
       seed: randomInt(2 ** 32),
@@ -346,15 +346,15 @@ class ServerProcess {
       staysLearner: this.#options.learner,
       backup: () => this.#api?.services.find('backupStatus')?.() ?? null,
       alarms: this.#alarms,
-      admission: new Admission({
-        plane: this.#proxy,
+      joinGuard: new JoinGuard({
+        plane: this.#plane,
         ...this.#common,
         clock: SYSTEM_CLOCK,
         logger: this.#logger,
       }),
       bootstrap: {
         newSecret: () => randomBytes(TOKEN_SECRET_BYTES).toString('base64url'),
-        fingerprint: () => this.#security?.credentials.fingerprint ?? '',
+        fingerprint: () => this.#tls?.credentials.fingerprint ?? '',
         announce: this.#announceToken,
         adminSecret: this.#adminSecret,
         checkMs: this.#options.tickMs,
@@ -364,19 +364,18 @@ class ServerProcess {
     this.#node = node
     this.#noteFirstLeader(node)
     this.#peers.deliverTo(node)
-    this.#proxy.arrive(node)
-    this.#files.follow(this.#proxy)
+    this.#plane.attach(node)
     this.#keepCard(node, identity, hints)
     this.#checkJoinOptions(node, transport)
     this.#scrub = beginScrub({
       options: this.#options,
       store: this.#store,
-      plane: node,
+      plane: this.#plane,
       logger: this.#logger,
       onFatal: (error) => this.#ended.resolve(error),
     })
     // Must come last: a certificate for a changed address may have to wait for a member with the authority.
-    await this.#security?.onFormed(identity, (...call) => transport.call(...call))
+    await this.#tls?.onFormed(identity, (...call) => transport.call(...call))
   }
 
   async #joinAddresses(): Promise<string[]> {
@@ -398,7 +397,7 @@ class ServerProcess {
       this.#logger.warn({ expect, members: count }, text)
     }
     const wanted = parseToken(joinToken ?? '')?.fingerprint
-    if (wanted !== undefined && wanted !== this.#security?.credentials.fingerprint) {
+    if (wanted !== undefined && wanted !== this.#tls?.credentials.fingerprint) {
       const problem = '--join-token belongs to another cluster than the data of this node'
       this.#alarms.raise('join-token', `${problem}. ${MERGE_REMEDY}`)
     }
@@ -448,12 +447,12 @@ class ServerProcess {
   }
 
   /** Loaded only for nodes with TLS: the certificate library takes 20 MB of memory. */
-  async #openSecurity(): Promise<Security | null> {
+  async #openTls(): Promise<NodeTls | null> {
     if (!usesTls(this.#options)) return null
-    const { Security: Opened } = await import('./security.ts')
+    const { NodeTls: Opened } = await import('./tls/node-tls.ts')
     return Opened.open({
       options: this.#options,
-      plane: this.#proxy,
+      plane: this.#plane,
       self: this.#self,
       identity: this.#store.identity,
       isOnlyMember: [...this.#store.restored.members].length === 1,
@@ -511,7 +510,7 @@ class ServerProcess {
     await this.#scrub?.stop()
     await this.#node?.stop(TRANSFER_MS_MAX)
     await this.#transport?.close()
-    await this.#security?.close()
+    await this.#tls?.close()
     await Promise.all([this.#files.close(), this.#cardWritten])
     await this.#store.close()
     await this.#space.close()

@@ -5,7 +5,6 @@ import { isHostPattern } from '#shared/addresses/own-hosts.ts'
 import { NAME_PATTERN } from '#shared/definitions/common.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { Issue } from '#shared/errors.ts'
-import { ELECTION_MS_DEFAULT, GATEWAY_FORGOTTEN_MS, MEMBERS_MAX } from './limits.ts'
 import { OWN_HOSTS_MAX } from '#shared/limits.ts'
 import type { Logger } from '#shared/logger.ts'
 import {
@@ -22,7 +21,11 @@ import {
 } from '#shared/process/options.ts'
 import type { ApiBounds } from './api/bounds.ts'
 import type { Retention } from './storage/history/retention.ts'
+import { MEMBERS_MAX } from './base/peer-bounds.ts'
 
+export const ELECTION_MS_DEFAULT = 300
+/** How long a disconnected gateway is remembered. `--forget-gateways-after` changes it. */
+export const GATEWAY_FORGOTTEN_MS = 3_600_000
 export const TICK_MS_DEFAULT = 20
 export const HEARTBEAT_MS_DEFAULT = 60
 

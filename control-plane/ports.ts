@@ -6,13 +6,13 @@ import type { TokenScope } from '#shared/definitions/token-scope.ts'
 import type { GroupCounter, GatewayReadings } from '#shared/protocols/reading-protocol.ts'
 import type { Progress } from '#shared/protocols/link-protocol.ts'
 import type { GatewayReport, WatchLine } from '#shared/protocols/watch-protocol.ts'
-import type { Operation, RequestedOperation, OperationResult, Origin } from './ports/commands.ts'
+import type { RequestedOperation, OperationResult, Origin } from './ports/commands.ts'
 import type { BackupReport, OutgoingBackup, SpaceLevel } from './ports/disk.ts'
 import type { FleetEventState } from './ports/fleet.ts'
 import type { Identity, NodeAddress } from './ports/members.ts'
 import type { Auth } from './ports/peers.ts'
 import type { AppliedChange, StateReader } from './ports/state.ts'
-import type { UsagePort } from './ports/usage.ts'
+import type { UsagePort, UsageStep } from './ports/usage.ts'
 import type { NodeId } from './raft/messages.ts'
 import type { RolloutOptions, RolloutSpec } from '#shared/definitions/rollout.ts'
 
@@ -58,7 +58,7 @@ export type WriteRequest = {
      */
     | { readonly type: 'replace'; readonly definitions: readonly DefinitionInput[] }
     /**
-     * Changes one definition, based on its state when the write is planned. `change` is a pure function and may run more than once, or
+     * Changes one definition, based on its state when the write is admitted. `change` is a pure function and may run more than once, or
      * throw a RaftwayError. `asked` identifies repeats. It is included in a digest, so it must not contain secrets.
      */
     | {
@@ -85,10 +85,6 @@ export type WriteRequest = {
    * fingerprint, because a store may have changed when a request is repeated.
    */
   readonly managed?: ReadonlyMap<string, ManagedFields> | undefined
-  /** Adds operations to the write. Omitted: none. */
-  readonly derivers?: readonly Deriver[] | undefined
-  /** Adds warnings to the response. Omitted: none. */
-  readonly reviewers?: readonly Reviewer[] | undefined
   /** Starts a rollout of the action's changes. Omitted: all gateways get them at once. */
   readonly rollout?: RolloutOptions | undefined
   /** Whether the caller may write Secrets, and so may refer to any of them. Omitted: only to Secrets that allow it. */
@@ -109,34 +105,6 @@ export type WriteRequest = {
   /** The client waits at another node until that node has applied the write too. */
   readonly isForwarded?: boolean
 }
-
-/** Returns warnings about a write. Only callers who may see `subject` get one. It runs while the leader plans, so it must return early. */
-export type Reviewer = (write: {
-  /** What the write creates, changes or deletes. */
-  readonly written: readonly { readonly kind: Kind; readonly name: string }[]
-  readonly before: ReviewedConfig
-  readonly after: ReviewedConfig
-}) => readonly { readonly subject: Definition; readonly text: string }[]
-
-/** `listOf` is not for Consumers. */
-type ReviewedConfig = {
-  readonly get: (kind: Kind, name: string) => Definition | undefined
-  readonly listOf: (kind: Kind) => readonly Definition[]
-}
-
-/**
- * Returns operations that follow from the changes of a write, and are committed in the same revision. They are for kinds with
- * `writtenBy`, and the caller needs no right for them. It runs while the leader plans, perhaps more than once, and may throw a
- * RaftwayError to refuse the write.
- */
-export type Deriver = (
-  config: {
-    readonly changes: readonly { readonly kind: Kind; readonly name: string }[]
-    readonly after: (kind: Kind, name: string) => Definition | undefined
-    readonly listOf: (kind: Kind) => readonly Definition[]
-  },
-  request: Pick<WriteRequest, 'origin' | 'rollout'>,
-) => readonly Operation[]
 
 /**
  * The issue paths of INVALID_DEFINITION start at the action: `operations.0.spec.routes.0.path`, `definitions.3.spec…`.
@@ -271,47 +239,52 @@ export type MembershipPort = {
   transferLeadership(name: string | null): Promise<string>
 }
 
-/** A control-plane node as its HTTP API sees it. All errors are RaftwayErrors. */
+/** The cluster as the admin API and extensions see it. It exists from the start of the process. */
 export type ControlPlane = {
   /** Null until the node has formed or joined a cluster. */
   readonly identity: Identity | null
+  /** Everything that needs a cluster. Throws NOT_FORMED while `identity` is null. */
+  readonly node: ClusterNode
   readonly self: NodeAddress
+  /** Empty until the node belongs to a cluster. */
   readonly state: StateReader
-  readonly usage: UsagePort
+  readonly gateways: GatewayChannel
   readonly isLeader: boolean
-  /** Milliseconds since this node became the leader. 0 if it is not the leader. */
-  readonly ledForMs: number
   /** Null while no leader is known. */
   leader(): NodeAddress | null
-  /** Waits up to `timeoutMs` for a leader. Rejects with NO_LEADER. */
-  waitForLeader(timeoutMs: number): Promise<NodeAddress>
-  /**
-   * Proposes a write. This node must be the leader. Resolves when the write is committed and applied on this node. Rejects with
-   * NOT_LEADER, NO_LEADER, INVALID_DEFINITION, REVISION_CONFLICT, OVERLOADED, or WRITE_UNCERTAIN if leadership was lost in the
-   * meantime.
-   */
-  write(request: WriteRequest): Promise<WriteResponse>
-  /**
-   * Linearizable read: resolves when this node's state is at least as new as the call. Rejects with NO_LEADER or
-   * TIMEOUT.
-   */
-  readBarrier(timeoutMs: number): Promise<void>
-  /** Resolves when this node has applied `revision`. Rejects with TIMEOUT. */
-  waitForRevision(revision: number, timeoutMs: number): Promise<void>
   status(): ClusterStatus
-  /** Number of silent members that this node has removed automatically since it started. */
-  readonly deadMembersRemoved: number
   /** A human-readable reason why this node is not following the cluster. Null if it knows a leader and its state is up to date. */
   notReadyReason(): string | null
-  /** Throws NOT_FORMED while the node belongs to no cluster. */
-  readonly membership: MembershipPort
   /** Called synchronously for every applied revision, in order. Returns a function that unregisters it. */
   onApplied(listener: (change: AppliedChange) => void): () => void
   /** Called when a snapshot replaced the state. The changes in between are never reported. */
   onReset(listener: () => void): () => void
+  /** Called on the leader for every total of a quota that grew. */
+  onUsageGrown(listener: (steps: readonly UsageStep[]) => void): () => void
+}
+
+/** What a node can do once it is a member of a cluster. All errors are RaftwayErrors. */
+export type ClusterNode = {
+  /**
+   * Runs the admission rules on a write, and proposes it. This node must be the leader. Resolves when the write is committed and applied on
+   * this node. Rejects with NOT_LEADER, NO_LEADER, FORBIDDEN, INVALID_DEFINITION, REVISION_CONFLICT, OVERLOADED, or WRITE_UNCERTAIN if
+   * leadership was lost in the meantime.
+   */
+  write(request: WriteRequest): Promise<WriteResponse>
+  /** Linearizable read: resolves when this node's state is at least as new as the call. Rejects with NO_LEADER or TIMEOUT. */
+  readBarrier(timeoutMs: number): Promise<void>
+  /** Resolves when this node has applied `revision`. Rejects with TIMEOUT. */
+  waitForRevision(revision: number, timeoutMs: number): Promise<void>
+  /** Waits up to `timeoutMs` for a leader. Rejects with NO_LEADER. */
+  waitForLeader(timeoutMs: number): Promise<NodeAddress>
+  readonly usage: UsagePort
+  readonly membership: MembershipPort
+  /** Milliseconds since this node became the leader. 0 if it is not the leader. */
+  readonly ledForMs: number
+  /** Number of silent members that this node has removed automatically since it started. */
+  readonly deadMembersRemoved: number
   /** Opens a backup of the currently applied state. The caller must close it. */
   openBackup(): Promise<OutgoingBackup>
-  readonly gateways: GatewayChannel
   /**
    * Proposes the replicated state for fleet events. Returns false if this node cannot be sure that it is the leader. The proposal may
    * still be lost if leadership changes: `state.fleet` contains what was committed.

@@ -10,6 +10,9 @@ export type { SupervisorHost, WorkerHost } from '#gateway/process/extensions.ts'
 export type { Config, ConfigChange } from '#shared/definitions/config-watch.ts'
 export { ServiceRegistry, type Services } from '#shared/extension.ts'
 
+// Rules on writes
+export type { AdmissionRule, ProposedWrite, Warning } from '#control-plane/admission/rule.ts'
+
 // Admin calls and commands
 export { defineCall, defineClientCommand } from './extension/admin-calls.ts'
 export { colours, type Colours } from '#shared/command/colour.ts'

@@ -1,5 +1,6 @@
 import type { Command } from './command/command.ts'
 import type { ExtensionKinds, ExtensionKindSpec, Specs } from './definitions/kind-spec.ts'
+import type { DefinitionInput } from './definitions/kinds.ts'
 import type { Plugin } from './plugins/definition.ts'
 
 /**
@@ -29,6 +30,10 @@ export interface Extension {
   readonly fields?: NonNullable<Plugin['fields']>
   /** The errors that its ports respond with, by code. */
   readonly errors?: NonNullable<Plugin['errors']>
+  /** For `raftway test`, which has no nodes: returns the definitions that its admission rules would derive from these. */
+  readonly testDefinitions?: (
+    definitions: readonly DefinitionInput[],
+  ) => Promise<readonly DefinitionInput[]>
   /** Files of libraries that it reads, such as scripts for browsers. The bundle gets them in its folder `files`. */
   readonly libraryFiles?: readonly string[]
 }

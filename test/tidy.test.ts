@@ -45,7 +45,9 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'control-plane/access/',
     'control-plane/api/',
     'control-plane/cluster/',
+    'control-plane/definition-files/',
     'control-plane/node/',
+    'control-plane/tls/',
     'control-plane/raft/',
     'control-plane/storage/',
     'control-plane/transport/',
@@ -60,7 +62,33 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'control-plane/raft/',
     'control-plane/',
   ],
+  'control-plane/admission/': [
+    'shared/',
+    'shared/definitions/',
+    'shared/routing/',
+    'control-plane/',
+    'control-plane/access/',
+    'control-plane/state-machine/',
+  ],
+  'control-plane/definition-files/': [
+    'shared/',
+    'shared/definitions/',
+    'control-plane/',
+    'control-plane/state-machine/',
+    'control-plane/storage/',
+  ],
+  'control-plane/tls/': [
+    'shared/',
+    'shared/definitions/',
+    'control-plane/',
+    'control-plane/access/',
+    'control-plane/api/',
+    'control-plane/cluster/',
+    'control-plane/transport/',
+  ],
   'control-plane/storage/': [
+    // A restore aborts the rollouts of its backup.
+    'control-plane/admission/',
     'shared/',
     'shared/definitions/',
     'control-plane/',
@@ -84,6 +112,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'control-plane/',
     'control-plane/raft/',
     'control-plane/state-machine/',
+    'control-plane/admission/',
+    'control-plane/definition-files/',
     'control-plane/storage/',
     'control-plane/cluster/',
     'control-plane/access/',
@@ -112,12 +142,14 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'control-plane/access/',
     'control-plane/api/',
     'control-plane/fleet/',
-    // To validate definitions by the rules of nodes.
+    // To add rules on writes, and to validate definitions by the rules of nodes.
+    'control-plane/admission/',
     'control-plane/state-machine/',
     // To write and verify backups.
     'control-plane/storage/',
   ],
   'control-plane/api/': [
+    'control-plane/admission/',
     'control-plane/fleet/',
     'shared/',
     'shared/http1/',
@@ -151,6 +183,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'shared/net/',
     'shared/documents/',
     'control-plane/',
+    'control-plane/cluster/',
+    'control-plane/node/',
     'gateway/',
   ],
   // Passes the plugins and extensions to the core, and starts it.
@@ -171,21 +205,16 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 
 /** The files of other processes that `cli/` may import. Everything behind them is off limits. */
 const ENTRY_POINTS = [
-  'control-plane/founding-token.ts',
+  'control-plane/cluster/founding-token.ts',
   'control-plane/main.ts',
-  'control-plane/offline.ts',
+  'control-plane/node/recovery/offline.ts',
   'control-plane/options.ts',
   'gateway/main.ts',
   'gateway/process/options.ts',
 ]
 
 /** Files from which folders with I/O may import only types. */
-const PORTS = [
-  'control-plane/limits.ts',
-  'control-plane/ports.ts',
-  'control-plane/clock.ts',
-  'control-plane/options.ts',
-]
+const PORTS = ['control-plane/ports.ts', 'control-plane/options.ts']
 
 /** Folders without clock, randomness or I/O. */
 const PURE = [
@@ -193,6 +222,7 @@ const PURE = [
   'sdk/http/',
   'shared/',
   'control-plane/access/',
+  'control-plane/admission/',
   'control-plane/raft/',
   'control-plane/state-machine/',
   'control-plane/base/stored-definition.ts',

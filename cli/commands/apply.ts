@@ -28,11 +28,11 @@ import { withoutSecrets } from '../secrets.ts'
 import { prunable, PRUNE_OPTIONS, type SelectionArguments } from '../selection.ts'
 import {
   readTimeoutMs,
-  reportRollout,
+  reportPropagation,
   WAIT_OPTIONS,
   writeAndWait,
   type WaitArguments,
-} from '../rollout.ts'
+} from '../propagation.ts'
 import { ROLLOUTS } from '#shared/api/rollouts.ts'
 import {
   ROLLOUT_OPTIONS,
@@ -263,7 +263,7 @@ async function finish(
     terminal.log(`rollout ${id} has started. See: raftway rollout status ${id}`)
   const ended = id === undefined || args.detach === true ? null : await followRollout(context, id)
   const waited = ended === null ? response.rollout : await awaitGateways(context, ended, args)
-  const exit = reportRollout(waited, terminal) || (await reportQuarantined(context, plan, args))
+  const exit = reportPropagation(waited, terminal) || (await reportQuarantined(context, plan, args))
   const staged = ended ?? (id === undefined ? {} : { id, state })
   if (args.output === 'json')
     printReport({ plan, args, terminal, answer: { ...response, rollout: waited }, staged })

@@ -8,7 +8,7 @@ import { UsageError, offline } from '#shared/command/failures.ts'
 import { printJson, OUTPUT_OPTION, printable, printResult } from '#shared/command/output.ts'
 import { readHostPort } from '../start/option-values.ts'
 import { nameOfHost, hostPortText } from '#shared/process/options.ts'
-import type { Founder, BackupContents } from '#control-plane/offline.ts'
+import type { Founder, BackupContents } from '#control-plane/node/recovery/offline.ts'
 import { describeNextSteps } from '../recovery.ts'
 import { renderTable } from '../render/table.ts'
 
@@ -37,7 +37,7 @@ const SAVE = defineCommand({
     ...OUTPUT_OPTION,
   },
   run: async (args, terminal) => {
-    const { BackupCheck, saveBackup } = await import('#control-plane/offline.ts')
+    const { BackupCheck, saveBackup } = await import('#control-plane/node/recovery/offline.ts')
     const contents = await withClient(args, terminal, (client) =>
       offline(async () => {
         const query = { consistency: args.stale ? 'stale' : undefined } as const
@@ -72,7 +72,7 @@ const INSPECT = defineCommand({
   positionals: { file: SOURCE },
   options: OUTPUT_OPTION,
   run: async (args, terminal) => {
-    const { inspectBackup } = await import('#control-plane/offline.ts')
+    const { inspectBackup } = await import('#control-plane/node/recovery/offline.ts')
     const contents = await offline(() => inspectBackup(args.file))
     return printResult(args, terminal, backupJson(contents), renderBackup(contents))
   },
@@ -137,7 +137,7 @@ const RESTORE = defineCommand({
     if (!founders.some((founder) => founder.name === name)) {
       throw new UsageError(`--members must include ${name}, the --name of this node`)
     }
-    const { newClusterId, restore } = await import('#control-plane/offline.ts')
+    const { newClusterId, restore } = await import('#control-plane/node/recovery/offline.ts')
     const clusterId = clusterIdGiven ?? newClusterId()
     const { contents, refounded } = await offline(() =>
       restore({

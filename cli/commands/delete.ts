@@ -5,7 +5,7 @@ import { printable } from '#shared/command/output.ts'
 import { deleteByName } from '../definitions.ts'
 import { FILE_OPTION, loadDefinitions } from '../documents/load-definitions.ts'
 import { readReference, type Reference } from '../parse/kind-argument.ts'
-import { reportWrite, WRITE_OPTIONS, writeOnce } from '../rollout.ts'
+import { reportWrite, WRITE_OPTIONS, writeOnce } from '../propagation.ts'
 
 /** `raftway delete`. */
 export const DELETE_COMMANDS = [

@@ -22,7 +22,7 @@ import type { ControlClient } from '../client.ts'
 import { loadDefinitions } from '../documents/load-definitions.ts'
 import { readReference } from '../parse/kind-argument.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
-import { reportWrite, WRITE_OPTIONS, writeAndWait } from '../rollout.ts'
+import { reportWrite, WRITE_OPTIONS, writeAndWait } from '../propagation.ts'
 import { withPlaces } from './apply.ts'
 
 const OPTIONS = {

@@ -9,7 +9,7 @@ import { readKind, splitReference } from '../parse/kind-argument.ts'
 import { printJson, OUTPUT_OPTION, printable } from '#shared/command/output.ts'
 import { regainedText } from '../render/regained.ts'
 import { renderTable } from '../render/table.ts'
-import { reportRollout, writeOnce, WRITE_OPTIONS } from '../rollout.ts'
+import { reportPropagation, writeOnce, WRITE_OPTIONS } from '../propagation.ts'
 
 /** `raftway history`. */
 export const HISTORY_COMMANDS = [
@@ -145,7 +145,7 @@ async function rollBack(
     else if (isDry) terminal.log('dry run: nothing was changed')
     else terminal.log(`as at revision ${revision}, in revision ${response.revision}`)
   }
-  return reportRollout(response.rollout, terminal)
+  return reportPropagation(response.rollout, terminal)
 }
 
 async function revert(
@@ -174,7 +174,7 @@ async function revert(
     else if (isDry) terminal.log('dry run: nothing was changed')
     else terminal.log(`reverted revision ${revision}, in revision ${response.revision}`)
   }
-  return reportRollout(response.rollout, terminal)
+  return reportPropagation(response.rollout, terminal)
 }
 
 function printRestored(results: WrittenMany['results'], terminal: Terminal): void {

@@ -1,7 +1,7 @@
 import { COMPARED_STATUSES } from '#shared/protocols/rollout-protocol.ts'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ROLLOUTS, type RolloutStatus } from '#shared/api/rollouts.ts'
-import type { Rollout } from '#shared/api/common.ts'
+import type { Propagation } from '#shared/api/common.ts'
 import {
   defineCommand,
   type ArgumentsOf,
@@ -15,7 +15,7 @@ import { rolloutOptionsSchema, type RolloutOptions } from '#shared/definitions/r
 import { CONTROL_OPTION, withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
 import { renderTable } from '../render/table.ts'
-import { reportWrite, WRITE_OPTIONS, writeAndWait, type WaitArguments } from '../rollout.ts'
+import { reportWrite, WRITE_OPTIONS, writeAndWait, type WaitArguments } from '../propagation.ts'
 import { readDuration } from '../start/option-values.ts'
 
 const POLL_MS = 250
@@ -101,7 +101,7 @@ export async function awaitGateways(
   context: Context,
   { id, state }: RolloutStatus,
   args: WaitArguments,
-): Promise<Rollout | undefined> {
+): Promise<Propagation | undefined> {
   if (args.wait !== true) return undefined
   const contract = state === 'promoted' ? ROLLOUTS.promoteRollout : ROLLOUTS.abortRollout
   return (await writeAndWait(context, contract, { params: { id } }, args)).rollout

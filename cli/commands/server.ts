@@ -159,7 +159,7 @@ const RECOVER = defineCommand({
     if (!args['force-new-cluster']) {
       throw new UsageError('--force-new-cluster is required: there is no other way to recover')
     }
-    const { forceNewCluster } = await import('#control-plane/offline.ts')
+    const { forceNewCluster } = await import('#control-plane/node/recovery/offline.ts')
     const { survivor, refounded } = await offline(() =>
       forceNewCluster({
         dataDir: args['data-dir'],

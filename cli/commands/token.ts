@@ -102,7 +102,7 @@ const CREATE = defineCommand({
     if (role === null) throw new UsageError(`--role is required: ${ROLES.join(', ')}`)
     if (args.founding === true) {
       if (role !== 'node') throw new UsageError('--founding requires --role node')
-      const { makeFoundingToken } = await import('#control-plane/founding-token.ts')
+      const { makeFoundingToken } = await import('#control-plane/cluster/founding-token.ts')
       return printToken(terminal, args.output, { token: await makeFoundingToken(), role })
     }
     const secret = randomBytes(TOKEN_SECRET_BYTES).toString('base64url')

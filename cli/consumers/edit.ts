@@ -5,7 +5,7 @@ import { CLIENT_ROUNDS_MAX } from '#shared/limits.ts'
 import type { ControlClient } from '../client.ts'
 import type { Terminal } from '#shared/command/command.ts'
 import { ApiProblem } from '#shared/command/failures.ts'
-import { writeAndWait, type WaitArguments } from '../rollout.ts'
+import { writeAndWait, type WaitArguments } from '../propagation.ts'
 
 type Context = { readonly client: ControlClient; readonly terminal: Terminal }
 

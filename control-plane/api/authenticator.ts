@@ -30,7 +30,7 @@ import {
   type TokenHolder,
   type TokenRefusal,
 } from '../access/verify-token.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { ControlPlane, AppliedChange } from '../ports.ts'
 import type { RequestHead } from './request-head.ts'
 import { PageGuard, type PageGuardOptions } from './page-guard.ts'
@@ -375,7 +375,7 @@ export class Authenticator {
     text: string,
   ): Promise<AdmittedCaller> {
     try {
-      await this.#plane.readBarrier(TOKEN_CATCH_UP_MS_MAX)
+      await this.#plane.node.readBarrier(TOKEN_CATCH_UP_MS_MAX)
     } catch (error) {
       if (!isRaftwayError(error)) throw error
       // Without a leader, only this node's local data is available.

@@ -1,7 +1,12 @@
 import { API_BODY_BYTES_MAX } from '#shared/limits.ts'
-import { API_HEADERS_MS_MAX } from '../limits.ts'
 import type { GatewayBounds } from '../fleet/gateway-gate.ts'
 
+export const FORWARD_MS_MAX = 30_000
+/** How long we discard what a refused client still sends, so that it can read the error. */
+export const API_LINGER_MS_MAX = 2_000
+export const API_HEADERS_MS_MAX = 10_000
+/** Body size of any other admin call. @limit Cluster and admin API */
+export const API_CALL_BODY_BYTES_MAX = 3 * 1024 * 1024
 /** Open connections without an authenticated request. Beyond this, the oldest one is closed. */
 const API_UNAUTHENTICATED_MAX = 1_024
 /** How long a stopping node asks its callers to connect elsewhere before it stops accepting connections. */

@@ -3,7 +3,7 @@ import type { CertificateSeries } from '#shared/definitions/certificate-expiry.t
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { ComparisonReport } from '#shared/protocols/comparison-protocol.ts'
 import type { Logger } from '#shared/logger.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { ApiBounds } from './bounds.ts'
 import type { BackupReport, ControlPlane, ScrubReport } from '../ports.ts'
 import type { BodyBudgets } from './bodies/body-budget.ts'
@@ -47,7 +47,7 @@ export type ApiContext = {
   readonly gate: GatewayGate
   readonly barrier: Pick<FaultBarrier, 'report'>
   readonly balance: GatewayBalance
-  readonly rollouts: PropagationTracker
+  readonly propagation: PropagationTracker
   readonly leaderless: LeaderlessPeriod
   readonly forwarder: Forwarder
   readonly counts: CountExchange

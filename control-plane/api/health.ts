@@ -46,7 +46,7 @@ export const HEALTH_CALLS: readonly Call[] = [
 
 /** The current values for the metrics. */
 export function metricsSource(api: Omit<ApiContext, 'metrics' | 'forwarder'>): MetricsSource {
-  const { plane, hub, gateways, rollouts, version } = api
+  const { plane, hub, gateways, propagation, version } = api
   const { term, commitIndex, appliedIndex, members, leader, node } = plane.status()
   const { revision, count } = plane.state
   const connected = gateways.statuses().filter((status) => status.connected)
@@ -65,10 +65,10 @@ export function metricsSource(api: Omit<ApiContext, 'metrics' | 'forwarder'>): M
     watcherBytesQueued: hub.bytesQueued,
     gatewaysConnected: connected.length,
     gatewaysBehind: connected.filter((status) => !hub.groups.isCurrent(status, revision)).length,
-    writesWaiting: rollouts.count,
+    writesWaiting: propagation.count,
     rollouts: [...plane.state.view('Rollout')].filter((each) => each.kind === 'Rollout'),
     listCertificates: () => listCertificates(api),
-    deadMembersRemoved: plane.deadMembersRemoved,
+    deadMembersRemoved: plane.identity === null ? 0 : plane.node.deadMembersRemoved,
     alarms: members.find(({ name }) => name === node)?.alarms.length ?? 0,
     scrub: api.scrub(),
   }

@@ -1,7 +1,8 @@
 import type { ServerResponse } from 'node:http'
-import { RESPONSE_STALL_MS_MAX } from '../limits.ts'
 import { yieldToEventLoop } from '#shared/process/turns.ts'
 
+/** How long a response may stall before the client is disconnected. */
+const RESPONSE_STALL_MS_MAX = 60_000
 const JSON_TYPE = 'application/json; charset=utf-8'
 
 /** The response of a call before it is sent. */

@@ -10,14 +10,13 @@ import { TargetGuard } from '#shared/net/target-guard.ts'
 import { DENIED_NETWORKS, type DenyList } from '#shared/addresses/denied-targets.ts'
 import type { Alarms } from '#shared/alarms.ts'
 import { RaftwayError } from '#shared/errors.ts'
-import { API_LINGER_MS_MAX, ELECTION_MS_DEFAULT } from '../limits.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { Logger } from '#shared/logger.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { ControlPlane, FreeSpace, ScrubReport } from '../ports.ts'
 import { createApp } from './app.ts'
 import type { ApiContext, CertificateService } from './context.ts'
-import { DEFAULT_BOUNDS, type ApiBounds } from './bounds.ts'
+import { DEFAULT_BOUNDS, type ApiBounds, API_LINGER_MS_MAX } from './bounds.ts'
 import { CountExchange } from '../fleet/count-exchange.ts'
 import { Forwarder, isForwarded } from './cluster/forward.ts'
 import { ServiceRegistry } from '#shared/extension.ts'
@@ -47,6 +46,7 @@ import { WatchHub } from './watch/watch-hub.ts'
 import { apiCalls } from './call-table.ts'
 import { enrolBearer } from './gateways/reports.ts'
 import { RolloutController } from '../fleet/rollouts/controller.ts'
+import { ELECTION_MS_DEFAULT } from '../options.ts'
 
 const API_HEAD_BYTES_MAX = 32 * 1024
 /** Open connections to the admin API of one node. Further connections are closed. @limit Cluster and admin API */
@@ -217,7 +217,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
   const leaderWaitMs = Math.max(1_000, 2 * (options.electionMs ?? ELECTION_MS_DEFAULT))
   const services = new ServiceRegistry()
   const fleet = createFleet(options, { hub, bounds, metrics, leaderWaitMs, services })
-  const { gateways, gate, balance, rollouts, counts } = fleet
+  const { gateways, gate, balance, propagation, counts } = fleet
   const files = fleetFiles(options, fleet)
   const forwarder = createForwarder(options, { metrics, leaderWaitMs })
   const usage = new UsageRelay({ plane, clock, forwarder })
@@ -225,7 +225,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
     new RolloutController({ ...options, gateways, groups: hub.groups }),
     new QuotaAlerts({ plane, clock, logger, guard, services }),
   ]
-  const parts = [authenticator, hub, rollouts, balance, gateways, gate, counts, usage]
+  const parts = [authenticator, hub, propagation, balance, gateways, gate, counts, usage]
   const api: ApiContext = {
     plane,
     clock,
@@ -299,7 +299,7 @@ function createFleet(
     gateways,
     gate: new GatewayGate({ plane, clock, bounds, groups, gateways, metrics }),
     balance: new GatewayBalance({ gateways, clock }),
-    rollouts: new PropagationTracker({ gateways, hashAt }),
+    propagation: new PropagationTracker({ gateways, hashAt }),
     counts: new CountExchange({ plane, clock, groups, metrics, markers }),
     readings: new ReadingService({ plane, clock, gateways }),
     leaderless: new LeaderlessPeriod({ plane, clock, alarms, graceMs, leaderWaitMs, file }),

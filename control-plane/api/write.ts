@@ -10,7 +10,7 @@ import { resolveAuthor, callerName, type Caller } from '../access/caller.ts'
 import { createsConsumers, findConsumerGrants } from '#shared/plugins/creates-consumers.ts'
 import { missingRight } from '../access/rights.ts'
 import type {
-  ControlPlane,
+  ClusterNode,
   WriteResponse,
   WriteRequest,
   StateReader,
@@ -23,7 +23,7 @@ import { type Call, type IncomingCall, rawCall, forwarded } from './calls.ts'
 import { noteWritten } from './audit.ts'
 import { parseBody } from './bodies/body-syntax.ts'
 import { parseContractBody } from './input.ts'
-import { runWriteHooks } from './definitions/managed.ts'
+import { resolveContents } from '../admission/phases.ts'
 import { readBody } from './bodies/body.ts'
 import type { GroupFeeds } from './watch/group-feeds.ts'
 import { ALL_GROUPS } from '#shared/groups.ts'
@@ -36,7 +36,7 @@ const LARGE_BODY_BYTES = 1024 * 1024
 const AUDITED_BYTES_MAX = 64 * 1024
 
 /** What a write does, and how it responds. */
-export type WritePlan<Body = Readonly<Record<string, unknown>>> = {
+export type WriteIntent<Body = Readonly<Record<string, unknown>>> = {
   readonly action: WriteRequest['action']
   readonly rollout?: WriteRequest['rollout']
   readonly managed?: WriteRequest['managed']
@@ -46,8 +46,8 @@ export type WritePlan<Body = Readonly<Record<string, unknown>>> = {
   readonly hiddenPath?: string
   /** Translates an error of the write into the terms of the call. */
   readonly reword?: (error: unknown) => unknown
-  /** Plans the write again after a revision conflict. */
-  readonly replan?: () => Promise<WritePlan<Body>>
+  /** Returns a new intent after a revision conflict. */
+  readonly retry?: () => Promise<WriteIntent<Body>>
   /** The call has already authorized its caller. If omitted, the caller needs the right to write these definitions. */
   readonly isAllowed?: true
   readonly buildResponse: (
@@ -55,15 +55,16 @@ export type WritePlan<Body = Readonly<Record<string, unknown>>> = {
   ) => ResponseContent<Body> | Promise<ResponseContent<Body>>
 }
 
-/** Turns a request into a plan. Runs at most once, and only on the leader. */
-export type Planner<C extends Contract, Body = BodyOf<C>> = (
+/** Turns a request into an intent. Runs at most once, and only on the leader. */
+export type WriteHandler<C extends Contract, Body = BodyOf<C>> = (
   call: IncomingCall<C>,
   body: Body,
-) => WritePlan<ResponseOf<C>> | Promise<WritePlan<ResponseOf<C>>>
+) => WriteIntent<ResponseOf<C>> | Promise<WriteIntent<ResponseOf<C>>>
 
 /** The dependencies of a write. */
 type WriteContext = {
-  readonly plane: Pick<ControlPlane, 'write' | 'waitForRevision'> & {
+  readonly plane: {
+    readonly node: Pick<ClusterNode, 'write' | 'waitForRevision'>
     readonly state: Pick<StateReader, 'revision'>
   }
   readonly forwarder: Pick<ApiContext['forwarder'], 'carryOut'>
@@ -81,7 +82,7 @@ export type ArrivedWrite = Omit<LeaderCall, 'isRepeatable' | 'local'> & {
     readonly dryRun: boolean
   }
   /** Parses the body. Called at most once, and only on the leader. */
-  readonly plan: () => Promise<WritePlan>
+  readonly readIntent: () => Promise<WriteIntent>
 }
 
 type WriteHead = {
@@ -90,19 +91,19 @@ type WriteHead = {
 }
 
 /** A call that writes definitions. */
-export function writeCall<C extends WriteContract>(contract: C, plan: Planner<C>): Call {
+export function writeCall<C extends WriteContract>(contract: C, handler: WriteHandler<C>): Call {
   return rawCall(contract, (call) =>
-    runWrite(call, (_call, body) => plan(call, parseContractBody(contract, body))),
+    runWrite(call, (_call, body) => handler(call, parseContractBody(contract, body))),
   )
 }
 
 /**
- * Serves a write from the request to the response. `plan` gets the body before validation. `subject` identifies the written definition
+ * Serves a write from the request to the response. `handler` gets the body before validation. `subject` identifies the written definition
  * in the audit log; by default the response does.
  */
 export async function runWrite<C extends WriteContract>(
   call: IncomingCall<C>,
-  plan: Planner<C, unknown>,
+  handler: WriteHandler<C, unknown>,
   subject?: string,
 ): Promise<void> {
   const { api, request, response } = call
@@ -113,8 +114,8 @@ export async function runWrite<C extends WriteContract>(
 
   // 1. Read the body. Only the leader parses it.
   using body = await readBody(api, request)
-  const parse = async () =>
-    (await plan(call, await parseBody(body.bytes, body.syntax))) as WritePlan
+  const readIntent = async () =>
+    (await handler(call, await parseBody(body.bytes, body.syntax))) as WriteIntent
 
   // 2. Meanwhile, find all gateways that are connected when the write starts.
   const gatewaysKnown = waits
@@ -122,7 +123,7 @@ export async function runWrite<C extends WriteContract>(
     : null
 
   // 3. Commit on the leader, and wait until this node has applied the write.
-  const answer = await carryOutWrite(api, {
+  const content = await commitOnLeader(api, {
     ...forwarded(api, request, body.bytes),
     // Without `wait`: this node waits for the gateways itself.
     target: dryRun ? `${request.path}?dryRun=true` : request.path,
@@ -132,65 +133,75 @@ export async function runWrite<C extends WriteContract>(
       dryRun,
     },
     beforeForwarding: () => (dryRun ? undefined : assertCanApply(api)),
-    plan: body.bytes.length > LARGE_BODY_BYTES ? () => api.plane.whileBusy(parse) : parse,
+    readIntent:
+      body.bytes.length > LARGE_BODY_BYTES
+        ? () => api.plane.node.whileBusy(readIntent)
+        : readIntent,
   })
   // Other requests may need the memory while this one waits.
   body[Symbol.dispose]()
-  if (answer.status >= 300) return sendResponse(response, answer)
+  if (content.status >= 300) return sendResponse(response, content)
 
   // 4. Note what was written, for the audit log.
   if (subject !== undefined) noteWritten(request, [subject])
-  else if (!Buffer.isBuffer(answer.body) || answer.body.length <= AUDITED_BYTES_MAX)
-    noteWritten(request, writtenKeys(parseMembers(answer)))
-  if (!waits) return sendResponse(response, answer)
+  else if (!Buffer.isBuffer(content.body) || content.body.length <= AUDITED_BYTES_MAX)
+    noteWritten(request, writtenKeys(parseMembers(content)))
+  if (!waits) return sendResponse(response, content)
 
   // 5. Wait until the gateways serve the write.
   await gatewaysKnown
-  const members = parseMembers(answer)
+  const members = parseMembers(content)
   const definitions = new Set(writtenKeys(members))
   const { groups: feeds } = api.hub
   await feeds.settled()
-  const { revision } = answer
+  const { revision } = content
   // A definition that a write left as it was has an earlier revision.
   const unchanged = (members.revision ?? revision) < revision
   const groups = query.allGroups
     ? [ALL_GROUPS]
     : groupsTouched(api, { revision, unchanged, ...members }, definitions)
   const isCurrent = (status: GatewayStatus): boolean => feeds.isCurrent(status, revision)
-  const rollout = await api.rollouts.wait({ revision, definitions, timeoutMs, groups, isCurrent })
-  sendResponse(response, { ...answer, body: { ...members, rollout } })
+  const propagation = await api.propagation.wait({
+    revision,
+    definitions,
+    timeoutMs,
+    groups,
+    isCurrent,
+  })
+  sendResponse(response, { ...content, body: { ...members, rollout: propagation } })
 }
 
 /**
- * Executes a write, here or on the leader. Resolves when the write is visible on this node. Rejects with the errors of `Forwarder`,
- * `ControlPlane.write` and the plan. Rejects with TIMEOUT if the write succeeded but this node is too far behind.
+ * Commits a write on this node if it is the leader, and otherwise forwards the request to the leader. Resolves when the write is visible on this node. Rejects with the errors of `Forwarder`,
+ * `ClusterNode.write` and the handler. Rejects with TIMEOUT if the write succeeded but this node is too far behind.
  */
-export async function carryOutWrite(
+export async function commitOnLeader(
   api: WriteContext,
   write: ArrivedWrite,
 ): Promise<ResponseContent> {
-  const { options, plan, ...call } = write
-  let planned: Promise<WritePlan> | null = null
-  const answer = await api.forwarder.carryOut({
+  const { options, readIntent, ...call } = write
+  let intent: Promise<WriteIntent> | null = null
+  const content = await api.forwarder.carryOut({
     ...call,
     headers: { ...write.headers, 'idempotency-key': options.key },
     isRepeatable: true,
     async local() {
-      planned ??= plan()
-      return writeHere(api, await planned, write)
+      intent ??= readIntent()
+      return submitIntent(api, await intent, write)
     },
   })
-  if (!options.dryRun && answer.status < 300) await catchUp(api, answer)
-  return answer
+  if (!options.dryRun && content.status < 300) await catchUp(api, content)
+  return content
 }
 
-async function writeHere(
+/** Runs on the leader: adds the rights of the caller to an intent, passes it to the node, and builds the response. */
+async function submitIntent(
   api: WriteContext,
-  plan: WritePlan,
+  intent: WriteIntent,
   { options, caller, isForwarded }: Pick<ArrivedWrite, 'options' | 'caller' | 'isForwarded'>,
 ): Promise<ResponseContent> {
-  const { action, rollout, ifConfigRevision = null, isAllowed = false } = plan
-  const message = plan.message === '' ? null : (plan.message ?? null)
+  const { action, rollout, ifConfigRevision = null, isAllowed = false } = intent
+  const message = intent.message === '' ? null : (intent.message ?? null)
   const { key, dryRun } = options
   if (!isAllowed) assertMayWriteKinds(caller, collectKinds(action))
   const author = resolveAuthor(caller, options.author)
@@ -215,23 +226,21 @@ async function writeHere(
   let written: WriteResponse
   try {
     const managed =
-      plan.managed ??
-      (await runWriteHooks(api.services?.findAll('writeHook') ?? [], action, caller))
-    const derivers = api.services?.findAll('deriver')
-    const reviewers = api.services?.findAll('reviewer')
-    written = await api.plane.write({ ...request, managed, derivers, reviewers })
+      intent.managed ??
+      (await resolveContents(api.services?.findAll('admissionRule') ?? [], action, caller))
+    written = await api.plane.node.write({ ...request, managed })
   } catch (error) {
-    if (plan.replan !== undefined && isRaftwayError(error, 'REVISION_CONFLICT'))
-      return writeHere(api, await plan.replan(), { options, caller, isForwarded })
-    if (plan.reword !== undefined) throw plan.reword(error)
-    throw plan.hiddenPath === undefined ? error : withoutPath(error, plan.hiddenPath)
+    if (intent.retry !== undefined && isRaftwayError(error, 'REVISION_CONFLICT'))
+      return submitIntent(api, await intent.retry(), { options, caller, isForwarded })
+    if (intent.reword !== undefined) throw intent.reword(error)
+    throw intent.hiddenPath === undefined ? error : withoutPath(error, intent.hiddenPath)
   }
   const { warnings = [] } = written
-  const content = await plan.buildResponse(written)
-  const answer =
-    warnings.length === 0 ? content : { ...content, body: { ...parseMembers(content), warnings } }
+  const built = await intent.buildResponse(written)
+  const content =
+    warnings.length === 0 ? built : { ...built, body: { ...parseMembers(built), warnings } }
   // A dry run creates no revision, so the response must not report the one that it would have created.
-  return dryRun ? { ...answer, revision: api.plane.state.revision } : answer
+  return dryRun ? { ...content, revision: api.plane.state.revision } : content
 }
 
 /** Checks the kinds of a write, which are known only after parsing. Throws FORBIDDEN. */
@@ -244,7 +253,7 @@ export function assertMayWriteKinds(caller: Caller, kinds: Iterable<Kind>): void
   }
 }
 
-function collectKinds(action: WritePlan['action']): ReadonlySet<Kind> {
+function collectKinds(action: WriteIntent['action']): ReadonlySet<Kind> {
   switch (action.type) {
     case 'operations':
       return new Set(
@@ -279,11 +288,11 @@ function kindsWrittenBy(definition: DefinitionInput): readonly Kind[] {
 }
 
 /** Waits until this node has applied the write. Rejects with TIMEOUT if that takes too long or the node stops. */
-async function catchUp(api: WriteContext, answer: ResponseContent): Promise<void> {
-  const { revision } = answer
+async function catchUp(api: WriteContext, content: ResponseContent): Promise<void> {
+  const { revision } = content
   if (api.plane.state.revision >= revision) return
   try {
-    await api.plane.waitForRevision(revision, api.bounds.catchUpMs)
+    await api.plane.node.waitForRevision(revision, api.bounds.catchUpMs)
   } catch (error) {
     // The write has succeeded, and no error may claim otherwise.
     const detail = `The write is committed as revision ${revision}, but this node has not applied it yet.`

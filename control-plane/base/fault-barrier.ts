@@ -4,7 +4,7 @@ import { describeError } from '#shared/errors.ts'
 import type { Logger } from '#shared/logger.ts'
 import { withPrecondition } from '#shared/process/precondition.ts'
 import { interceptStrayErrors } from '#shared/process/stray-errors.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from './clock.ts'
 
 const ALARM = 'internal-error'
 /** The alarm is cleared after this long without another exception. */

@@ -1,8 +1,9 @@
 import { crc32 } from 'node:zlib'
 import { assert } from '#shared/assert.ts'
 import { RaftwayError } from '#shared/errors.ts'
-import { ENTRY_BYTES_MAX } from '../limits.ts'
 
+/** Size of one write. It exceeds the largest request body, because a rollback can undo several requests. @limit Cluster and admin API */
+export const ENTRY_BYTES_MAX = 48 * 1024 * 1024
 /** Largest frame between nodes: the largest entry, and the message around it. */
 export const FRAME_BYTES_MAX = ENTRY_BYTES_MAX + 1 * 1024 * 1024
 

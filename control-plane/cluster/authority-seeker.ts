@@ -1,10 +1,10 @@
 import { describeError } from '#shared/errors.ts'
-import { MEMBER_CALL_MS_MAX } from '../limits.ts'
 import type { Logger } from '#shared/logger.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { ControlPlane, Transport } from '../ports.ts'
 import type { Credentials } from './credentials.ts'
 import { AUTHORITY_CALL, authorityResponseSchema } from './peer-enrolment.ts'
+import { MEMBER_CALL_MS_MAX } from '../base/peer-bounds.ts'
 
 /** Delay between two rounds of asking members for the cluster authority. */
 const AUTHORITY_RETRY_MS = 1_000

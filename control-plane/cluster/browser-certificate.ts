@@ -3,7 +3,7 @@ import { isIP } from 'node:net'
 import { readCertificate, validityFault } from '#shared/callers/certificate.ts'
 import type { Logger } from '#shared/logger.ts'
 import { createSelfSigned } from '#shared/net/self-signed.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { CredentialFiles, KeyPair } from './credential-files.ts'
 
 /** Apple's systems reject certificates that are valid for more than 825 days. */

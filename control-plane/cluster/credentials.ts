@@ -18,7 +18,7 @@ import {
 import { describeError, RaftwayError } from '#shared/errors.ts'
 import { CERTIFICATE_BACKDATE_MS, CERTIFICATE_CHECK_MS } from '#shared/limits.ts'
 import type { Logger } from '#shared/logger.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { NodeCredentials } from '../ports.ts'
 import { openAuthority, type Authority, type CertificateRequest } from './authority.ts'
 import type { CredentialFiles, KeyPair } from './credential-files.ts'

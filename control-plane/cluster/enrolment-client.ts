@@ -11,7 +11,7 @@ import { enrolmentResponseSchema, type EnrolmentResponse } from './enrolment.ts'
 import { MERGE_REMEDY } from './join-check.ts'
 import { expandJoin } from './join-list.ts'
 import { ENROL_CALL_MS_MAX, referralSchema } from './peer-enrolment.ts'
-import { sleep } from '../clock.ts'
+import { sleep } from '../base/clock.ts'
 
 /** How long a new node looks for a member that enrols it before it exits. */
 const ENROL_MS_MAX = 60_000

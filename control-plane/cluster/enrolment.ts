@@ -8,7 +8,7 @@ import { RaftwayError } from '#shared/errors.ts'
 import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '#shared/limits.ts'
 import type { Logger } from '#shared/logger.ts'
 import { isNamed, tokenUsesMax, type TokenUse } from '#shared/callers/token-uses.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { ControlPlane } from '../ports.ts'
 import { refusalOfUse, useOfToken } from '../access/token-uses.ts'
 import type { Credentials } from './credentials.ts'
@@ -89,7 +89,7 @@ export class EnrolmentService {
     const { role, name, nodeId, hosts } = request
     if (right.type === 'token' && leaderlessUntilMs !== null) this.#checkReusable(right.name, name)
     else if (right.type === 'token')
-      await plane.write(useOfToken(right.name, { name, key: computeHash(request) }))
+      await plane.node.write(useOfToken(right.name, { name, key: computeHash(request) }))
     const token = right.type === 'token' ? toTokenMark(plane, right.name) : right.enrolledWith
     // Only members have the cluster in their certificate. A node issues that certificate itself, after it has joined
     // and received the authority's seed.

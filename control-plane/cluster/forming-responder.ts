@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import { BoundedMap } from '#shared/bounded-map.ts'
 import { RaftwayError } from '#shared/errors.ts'
-import { FORM_CONTACTS_MAX } from '../limits.ts'
 import type { Logger } from '#shared/logger.ts'
 import type { CommonOptions, NodeAddress, NodeId, PeerIdentity, PeerNote } from '../ports.ts'
 import { describeDifference } from './common-options.ts'
@@ -17,6 +16,7 @@ import {
   type Proposal,
   type FormationState,
 } from './formation-state.ts'
+import { FORM_CONTACTS_MAX } from '../base/peer-bounds.ts'
 
 /** Small values that survive a restart. `put` resolves when the value is durable. */
 export type Notes = {

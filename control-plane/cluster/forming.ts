@@ -2,10 +2,9 @@ import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
 import { backoffMs } from '#shared/backoff.ts'
 import { describeError, isRaftwayError, levelOfFailure, RaftwayError } from '#shared/errors.ts'
-import { FORM_CALL_MS_MAX, FORM_LOG_MS } from '../limits.ts'
 import type { Logger } from '#shared/logger.ts'
 import type { Random } from '#shared/random.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { Lookup, NodeAddress, NodeId, Transport } from '../ports.ts'
 import type { FormingResponder, Invite } from './forming-responder.ts'
 import { chooseFounders, listSize } from './founders.ts'
@@ -19,6 +18,7 @@ import {
   type FormationState,
 } from './formation-state.ts'
 import { Survey, type Round, type SurveyResponse } from './survey.ts'
+import { FORM_CALL_MS_MAX, FORM_LOG_MS } from '../base/peer-bounds.ts'
 
 const FORM_POLL_MS = 100
 const FORM_JOIN_MS_MAX = 10_000

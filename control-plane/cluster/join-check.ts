@@ -1,9 +1,9 @@
 import type { Alarms } from '#shared/alarms.ts'
 import { backoffMs } from '#shared/backoff.ts'
 import { isRaftwayError } from '#shared/errors.ts'
-import type { Clock } from '../clock.ts'
-import { FORM_CALL_MS_MAX, FORM_CONTACTS_MAX } from '../limits.ts'
+import type { Clock } from '../base/clock.ts'
 import type { Transport } from '../ports.ts'
+import { FORM_CALL_MS_MAX, FORM_CONTACTS_MAX } from '../base/peer-bounds.ts'
 
 /** Nodes of one installation start at about the same time, so the first checks are frequent. */
 const CHECK_MS_MIN = 200

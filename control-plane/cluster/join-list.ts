@@ -1,7 +1,7 @@
 import { describeError } from '#shared/errors.ts'
-import { FORM_CONTACTS_MAX } from '../limits.ts'
 import type { HostPort, Lookup } from '../ports.ts'
 import { hostPortText } from '#shared/process/options.ts'
+import { FORM_CONTACTS_MAX } from '../base/peer-bounds.ts'
 
 /** The addresses that a join list currently resolves to. */
 export type Expansion = {

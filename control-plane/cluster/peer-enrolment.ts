@@ -48,7 +48,7 @@ export async function handleEnrolment(
     throw new RaftwayError('NO_LEADER', 'no leader is known: try again')
   }
   // A newly elected leader may not have applied the token yet.
-  await plane.readBarrier(ENROL_CALL_MS_MAX)
+  await plane.node.readBarrier(ENROL_CALL_MS_MAX)
   const { token, request } = parsed.data
   const verified = verify(token)
   if (!verified.ok)

@@ -1,10 +1,10 @@
 import type { z } from 'zod'
 import { describeError, isRaftwayError } from '#shared/errors.ts'
-import { FORM_CALL_MS_MAX, FORM_CONTACTS_MAX } from '../limits.ts'
 import type { Auth, NodeAddress, NodeId, PeerIdentity, Transport } from '../ports.ts'
 import { helloResponseSchema, type FormingResponder } from './forming-responder.ts'
 import type { FreshNode } from './founders.ts'
 import type { Expansion } from './join-list.ts'
+import { FORM_CALL_MS_MAX, FORM_CONTACTS_MAX } from '../base/peer-bounds.ts'
 
 /** After this many rounds without a response, an address outside the join list is forgotten. */
 const SILENT_ROUNDS_MAX = 50

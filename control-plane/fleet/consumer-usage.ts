@@ -49,7 +49,7 @@ export async function consumerUsage(
 
 /** Returns the quotas of a Consumer and its Plans, with their usage. */
 export function quotaUsage(
-  { state, usage }: ControlPlane,
+  { state, node: { usage } }: ControlPlane,
   consumer: Consumer,
 ): ConsumerUsage['quotas'] {
   return resolveEntitlements(state, consumer).quotas.map(({ quota, from }) => {

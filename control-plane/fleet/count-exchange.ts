@@ -4,7 +4,7 @@ import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
 import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '#shared/limits.ts'
 import { runInTurn } from '#shared/process/turns.ts'
 import type { OwnNotices } from '#shared/protocols/link-protocol.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { ControlPlane } from '../ports.ts'
 import { ALL_GROUPS } from '#shared/groups.ts'
 import { ownerOf, type DroppedKind } from './gateway-gate.ts'
@@ -37,7 +37,7 @@ export type MarkerStore = {
 
 declare module '#shared/extension.ts' {
   interface Services {
-    /** In nodes. */
+    /** In nodes: keeps the revocations of credentials that gateways report, and passes them to the others. Without it, they are dropped. */
     countMarkers: MarkerStore
   }
 }

@@ -1,4 +1,4 @@
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { GatewayRegistry } from './gateway-registry.ts'
 
 const POLL_MS = 1_000

@@ -8,7 +8,7 @@ import { GATEWAYS_MAX, REPORT_MS } from '#shared/limits.ts'
 import { sliced } from '#shared/process/slices.ts'
 import type { UsageReport } from '#shared/protocols/usage-protocol.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { ControlPlane } from '../ports.ts'
 import type { GatewayRegistry } from './gateway-registry.ts'
 import type { GroupScopes } from './group-scopes.ts'
@@ -43,7 +43,7 @@ export type GatewayBounds = {
 }
 
 type GatewayGateOptions = {
-  readonly plane: Pick<ControlPlane, 'readBarrier'>
+  readonly plane: Pick<ControlPlane, 'node'>
   readonly clock: Pick<Clock, 'every' | 'monotonic'>
   readonly bounds: GatewayBounds & { readonly catchUpMs: number }
   readonly groups: { readonly scopes: GroupScopes; settled(): Promise<void> }
@@ -166,7 +166,7 @@ export class GatewayGate {
     for await (const item of sliced(items)) if (!isOwn(item)) doubtful.push(item)
     const foreign = new Set<T>()
     if (doubtful.length === 0) return foreign
-    await plane.readBarrier(bounds.catchUpMs)
+    await plane.node.readBarrier(bounds.catchUpMs)
     await groups.settled()
     await groups.scopes.recall()
     for await (const item of sliced(doubtful)) if (!isOwn(item)) foreign.add(item)

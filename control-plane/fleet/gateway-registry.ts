@@ -1,5 +1,4 @@
 import { encodeLine, type GatewayReport } from '#shared/protocols/watch-protocol.ts'
-import { GATEWAY_FORGOTTEN_MS } from '../limits.ts'
 import { GATEWAYS_MAX, REPORT_MS } from '#shared/limits.ts'
 import type { Logger } from '#shared/logger.ts'
 import { isSameButProgress } from '#shared/protocols/link-protocol.ts'
@@ -16,6 +15,7 @@ import type { Sender } from './rate-budget.ts'
 import { DEFAULT_GROUP } from '#shared/groups.ts'
 import { gatewayId, parseGatewayId } from './gateway-id.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
+import { GATEWAY_FORGOTTEN_MS } from '../options.ts'
 
 /** If a node publishes nothing for this long, its gateways count as disconnected. */
 const GATEWAYS_NODE_SILENT_MS = 15_000

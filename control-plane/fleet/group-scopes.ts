@@ -13,7 +13,7 @@ import {
 } from '#shared/routing/groups/credential-groups.ts'
 import { CONSUMERS, servingGroups, plansAssignedBy } from '#shared/routing/groups/references.ts'
 import { quotasGivenBy } from '#shared/callers/quota-count.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { StateReader } from '../ports.ts'
 
 /** How long a gateway may still report on a definition that its group has lost. @limit Cluster and admin API */

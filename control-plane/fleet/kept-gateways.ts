@@ -1,5 +1,5 @@
 import type { KeptList } from '#shared/process/kept-list.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { GatewayStatus } from '../ports.ts'
 import type { GatewayRegistry } from './gateway-registry.ts'
 

@@ -2,7 +2,7 @@ import type { Alarms } from '#shared/alarms.ts'
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { AWAY_MS_MAX } from '#shared/limits.ts'
 import type { KeptList } from '#shared/process/kept-list.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { ControlPlane } from '../ports.ts'
 
 const ALARM = 'no-leader'
@@ -11,7 +11,7 @@ const CHECK_MS = 1_000
 const SAVE_MS = 60_000
 
 type LeaderlessPeriodOptions = {
-  readonly plane: Pick<ControlPlane, 'identity' | 'leader' | 'self' | 'waitForLeader'>
+  readonly plane: Pick<ControlPlane, 'identity' | 'leader' | 'self' | 'node'>
   readonly clock: Pick<Clock, 'every' | 'monotonic' | 'now'>
   readonly alarms: Alarms
   /** The length of the period. */
@@ -66,7 +66,7 @@ export class LeaderlessPeriod {
     const { plane, clock, leaderWaitMs } = this.#options
     const leftMs = this.#ledAt + CHECK_MS + leaderWaitMs - clock.monotonic()
     if (this.#isLeaderless && leftMs > 0) {
-      await plane.waitForLeader(Math.min(leftMs, leaderWaitMs)).catch((error: unknown) => {
+      await plane.node.waitForLeader(Math.min(leftMs, leaderWaitMs)).catch((error: unknown) => {
         if (!isRaftwayError(error, 'NO_LEADER', 'TIMEOUT')) throw error
       })
     }

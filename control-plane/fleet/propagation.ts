@@ -160,7 +160,7 @@ export class PropagationTracker {
       )
       .map(({ name, report }) => ({ name, revision: report?.revision ?? 0 }))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
-    return { ...buildRollout(request, verdicts), ...(stopped.length > 0 && { stopped }) }
+    return { ...summarize(request, verdicts), ...(stopped.length > 0 && { stopped }) }
   }
 
   #evaluateGateway(status: GatewayStatus, request: PropagationRequest): Verdict {
@@ -237,7 +237,7 @@ function behind(name: string, revision: number, reason: string, isFinal: boolean
   return { type: 'behind', isFinal, behind: { name, revision, reason } }
 }
 
-function buildRollout(
+function summarize(
   request: PropagationRequest,
   verdicts: ReadonlyMap<string, Verdict>,
 ): Propagation {

@@ -8,7 +8,7 @@ import type { Logger } from '#shared/logger.ts'
 import { fromParts, toParts } from '#shared/callers/model-counts.ts'
 import { readCounted } from '#shared/callers/quota-count.ts'
 import { periodEnd } from '#shared/callers/quota-period.ts'
-import { sleep, type Clock } from '../clock.ts'
+import { sleep, type Clock } from '../base/clock.ts'
 import type { ControlPlane, UsageStep } from '../ports.ts'
 import { resolveEntitlements } from './consumer-usage.ts'
 
@@ -67,7 +67,7 @@ type SenderOptions = {
 }
 
 type QuotaAlertsOptions = SenderOptions & {
-  readonly plane: Pick<ControlPlane, 'usage' | 'state'>
+  readonly plane: Pick<ControlPlane, 'onUsageGrown' | 'state'>
   readonly services: ServiceRegistry
 }
 
@@ -83,7 +83,7 @@ export class QuotaAlerts {
   constructor(options: QuotaAlertsOptions) {
     this.#options = options
     this.#sender = new AlertSender(options)
-    this.#stop = options.plane.usage.onGrown((steps) => {
+    this.#stop = options.plane.onUsageGrown((steps) => {
       const alerts: Alert[] = []
       for (const step of steps) this.#checkThresholds(step, alerts)
       if (alerts.length === 0) return

@@ -3,7 +3,7 @@ import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { knownFeatureLevel } from '#shared/features.ts'
 import type { Logger } from '#shared/logger.ts'
 import { runToEnd } from '#shared/steps.ts'
-import { nextTurn, type Clock } from '../clock.ts'
+import { nextTurn, type Clock } from '../base/clock.ts'
 import type {
   AppliedBatch,
   AppliedChange,

@@ -1,7 +1,7 @@
 import { BOOTSTRAP_NAME } from '#shared/definitions/kinds.ts'
 import type { Logger } from '#shared/logger.ts'
 import { formatToken, hashOfSecret } from '#shared/callers/token-text.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { RawNode } from '../raft/raw-node.ts'
 import { encodeCommand } from '../state-machine/command.ts'
 import type { Applier } from './applier.ts'

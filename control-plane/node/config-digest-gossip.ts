@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import type { Alarm, Alarms } from '#shared/alarms.ts'
 import { alarmsSchema } from '#shared/protocols/watch-protocol.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { AppliedChange, Auth, BackupReport, FreeSpace, NodeId, Transport } from '../ports.ts'
 import type { ReplicatedState } from '../state-machine/state.ts'
 

@@ -1,4 +1,4 @@
-import { nextTurn, type Clock } from '../clock.ts'
+import { nextTurn, type Clock } from '../base/clock.ts'
 import type { NodeStore } from '../storage/node-store.ts'
 import type { AppliedBatch, Transport } from '../ports.ts'
 import type { RawNode, ReadState, Ready, SoftState } from '../raft/raw-node.ts'

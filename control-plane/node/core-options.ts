@@ -1,10 +1,11 @@
-import { UNCOMMITTED_BYTES_MAX } from '../limits.ts'
 import { Random } from '#shared/random.ts'
 import type { LogStorage } from '../raft/log/log-storage.ts'
 import type { RaftOptions } from '../raft/raw-node.ts'
 import type { Applier } from './applier.ts'
 import type { NodeOptions } from './node-options.ts'
 
+/** Size of uncommitted writes. Further writes are rejected with OVERLOADED. @limit Cluster and admin API */
+export const UNCOMMITTED_BYTES_MAX = 64 * 1024 * 1024
 /** Entries in one append message. Heartbeats must still get through on a slow link. */
 const APPEND_BYTES_MAX = 1024 * 1024
 const COMMITTED_BYTES_MAX = 16 * 1024 * 1024
@@ -30,7 +31,7 @@ export function coreOptions(options: NodeOptions, applier: Applier): RaftOptions
     preVote: true,
     readOnly: 'quorum',
     random: new Random(options.seed),
-    // Writes are planned against the leader's state before they are proposed. Forwarding in the core would skip that.
+    // Writes are checked against the leader's state before they are proposed. Forwarding in the core would skip that.
     disableProposalForwarding: true,
     disableConfChangeValidation: false,
     stepDownOnRemoval: true,

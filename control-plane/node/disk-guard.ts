@@ -1,6 +1,6 @@
 import { describeError, RaftwayError } from '#shared/errors.ts'
 import type { Logger } from '#shared/logger.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { FreeSpace, NodeId } from '../ports.ts'
 import { assertRoom } from '../storage/disk-space.ts'
 import type { Leadership } from './leadership.ts'
@@ -47,7 +47,7 @@ export class DiskGuard {
     ]
   }
 
-  /** Call it before a write is planned. Throws STORAGE_FULL, or NOT_LEADER if a voter with space took over. */
+  /** Call it before a write is admitted. Throws STORAGE_FULL, or NOT_LEADER if a voter with space took over. */
   async admitWrite(): Promise<void> {
     const { space, leadership } = this.#options
     if (space.level() === 'plenty') return

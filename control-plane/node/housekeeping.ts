@@ -1,5 +1,5 @@
 import type { Logger } from '#shared/logger.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { FreeSpace } from '../ports.ts'
 import { compactionPoint, findSurplus } from '../storage/history/retention.ts'
 import type { NodeStore } from '../storage/node-store.ts'

@@ -1,5 +1,5 @@
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
-import { sleep, type Clock } from '../clock.ts'
+import { sleep, type Clock } from '../base/clock.ts'
 import type { NodeAddress, Transport } from '../ports.ts'
 import { NO_NODE, type NodeId } from '../raft/messages.ts'
 import type { RawNode, SoftState } from '../raft/raw-node.ts'

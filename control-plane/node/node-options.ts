@@ -1,7 +1,7 @@
 import type { Alarms } from '#shared/alarms.ts'
 import type { Logger } from '#shared/logger.ts'
-import type { Clock } from '../clock.ts'
-import type { Admission } from '../cluster/admission.ts'
+import type { Clock } from '../base/clock.ts'
+import type { JoinGuard } from '../cluster/join-guard.ts'
 import type {
   Auth,
   BackupReport,
@@ -16,6 +16,8 @@ import type { WindowBounds } from '../state-machine/idempotency.ts'
 import type { NodeStore } from '../storage/node-store.ts'
 import type { BootstrapPort } from './bootstrap.ts'
 import type { GatewayExchange } from './gateway-exchange.ts'
+import type { AdmissionRule } from '../admission/rule.ts'
+import type { DefinitionFiles } from '../definition-files/definition-files.ts'
 
 /** The dependencies and options of a node. Times are in milliseconds. */
 export type NodeOptions = {
@@ -28,6 +30,10 @@ export type NodeOptions = {
   /** When silent members are removed; null for never. */
   readonly removeDead: DeadMemberRule | null
   readonly store: NodeStore
+  /** The copies of the definitions in the data directory. Omitted: there are none. */
+  readonly files?: Pick<DefinitionFiles, 'update' | 'reset'>
+  /** The rules that extensions add to admission. */
+  readonly extensionRules?: () => readonly AdmissionRule[]
   readonly transport: Transport
   /** The exchange that the HTTP API already uses. Omitted without an API. */
   readonly gateways?: GatewayExchange
@@ -54,7 +60,7 @@ export type NodeOptions = {
   /** The alarms of this node, which it reports to the other members. */
   readonly alarms?: Alarms
   /** Decides which nodes may join. Omitted if any node may. */
-  readonly admission?: Admission
+  readonly joinGuard?: JoinGuard
   /** Creates the first admin's token. Omitted if callers need none. */
   readonly bootstrap?: BootstrapPort
   /** The process must end: the disk failed, an invariant was violated, or this node was removed. */

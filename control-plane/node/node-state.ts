@@ -11,7 +11,7 @@ import type { Explanation, ExplainedRequest } from '#shared/routing/types.ts'
 import type {
   ClusterAccess,
   ConsumerAudiences,
-  ControlPlane,
+  ClusterNode,
   FleetEventState,
   SnapshotView,
   HistoryRecord,
@@ -28,9 +28,9 @@ import { tableOfGroup } from '#shared/routing/groups/group-table.ts'
 export class NodeState implements StateReader {
   readonly #applier: Applier
   readonly #store: NodeStore
-  readonly #node: Pick<ControlPlane, 'whileBusy'>
+  readonly #node: Pick<ClusterNode, 'whileBusy'>
 
-  constructor(applier: Applier, store: NodeStore, node: Pick<ControlPlane, 'whileBusy'>) {
+  constructor(applier: Applier, store: NodeStore, node: Pick<ClusterNode, 'whileBusy'>) {
     this.#applier = applier
     this.#store = store
     this.#node = node

@@ -3,7 +3,7 @@ import type {
   AppliedBatch,
   AppliedChange,
   ClusterStatus,
-  ControlPlane,
+  ClusterNode,
   FleetEventState,
   GatewayChannel,
   Identity,
@@ -25,7 +25,7 @@ import { Members } from './membership/members.ts'
 import { noteRemoval } from './membership/removal.ts'
 import { Snapshots } from './recovery/snapshots.ts'
 import { Listeners } from '#shared/listeners.ts'
-import { nextTurn, type Clock } from '../clock.ts'
+import { nextTurn, type Clock } from '../base/clock.ts'
 import { ROUTES_AT_ONCE } from '../state-machine/state.ts'
 import { Applier, type ApplierHooks } from './applier.ts'
 import { keepBootstrapped } from './bootstrap.ts'
@@ -45,7 +45,7 @@ import { inSlices } from './slices.ts'
 const SNAPSHOT_CHECK_MS = 100
 
 /** A control-plane node. Combines consensus, state and storage, and implements the interface for the HTTP API. */
-export class Node implements ControlPlane, PeerHandler {
+export class Node implements ClusterNode, PeerHandler {
   readonly identity: Identity
   readonly self: NodeAddress
   readonly state: NodeState
@@ -100,6 +100,7 @@ export class Node implements ControlPlane, PeerHandler {
       gate: () => this.#members.gate,
       makeId: options.makeId,
       state: this.#applier.state,
+      extensionRules: options.extensionRules,
       propose: (payloads) => this.#raw.propose(payloads) === 'ok',
       isClosed: () => this.#leadership.isHandingOver,
       assertWritable: () => this.#leadership.assertWritable(),
@@ -158,16 +159,17 @@ export class Node implements ControlPlane, PeerHandler {
     return this.#leadership.waitForLeader(timeoutMs)
   }
 
+  /** See `ClusterNode.write`. */
   async write(request: WriteRequest): Promise<WriteResponse> {
     this.#assertRunning()
     await this.#leadership.untilWritable(4 * this.#options.electionMs)
     await this.#members.guard.admitWrite()
     const { action } = request
     if (request.isForwarded === true) this.#options.transport.expediteCommits?.()
-    if (action.type !== 'rollback') return this.#proposals.write(request, null)
+    if (action.type !== 'rollback') return this.#proposals.submit(request, null)
     const config = await this.state.configAt(action.revision)
     this.#leadership.assertLeading()
-    return this.#proposals.write(request, config)
+    return this.#proposals.submit(request, config)
   }
 
   async readBarrier(timeoutMs: number): Promise<void> {
@@ -220,7 +222,7 @@ export class Node implements ControlPlane, PeerHandler {
   }
 
   onMessage(message: Message): void {
-    // The API forwards writes to the leader, which plans them. So no node of this version sends proposals through Raft.
+    // The API forwards writes to the leader, which runs the rules on them. So no node of this version sends proposals through Raft.
     if (isLocalMessage(message.type) || message.type === 'prop' || message.to !== this.self.id)
       return
     const lost = lostEntries(message, this.#raw)
@@ -327,6 +329,7 @@ export class Node implements ControlPlane, PeerHandler {
       onWrite: (command, result) => this.#proposals.onApplied(command, result),
       onChange: (change) => {
         this.#members.digests.applied(change)
+        this.#options.files?.update(change)
         this.#changes.emit(change)
       },
       onMembership: (request) => this.#members.onApplied(request),
@@ -390,6 +393,7 @@ export class Node implements ControlPlane, PeerHandler {
     this.#revisions.reach(restored.revision)
     this.#applied.reach(restored.appliedIndex)
     this.#members.digests.reset()
+    this.#options.files?.reset(this.state)
     this.#resets.emit()
     this.#compiler.wake()
   }
@@ -412,6 +416,7 @@ export class Node implements ControlPlane, PeerHandler {
   }
 
   #begin(): void {
+    this.#options.files?.reset(this.state)
     this.#compiler.wake()
     this.#members.setPeers()
     this.#startTimers()
@@ -462,7 +467,7 @@ const GATHER_MS = 5_000
 const GATHERED_MAX = 4_096
 
 /**
- * Updates the routing table of a node that does not plan writes. Runs in the background, so that a large transaction
+ * Updates the routing table of a node that does not lead. Runs in the background, so that a large transaction
  * does not block the node. Readers of the table always get a complete one.
  */
 class TableCompiler {

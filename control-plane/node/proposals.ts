@@ -1,21 +1,17 @@
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
-import { UNCOMMITTED_BYTES_MAX } from '../limits.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { WriteResponse, WriteCommand, WriteRequest, WriteResult } from '../ports.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { inputText } from '#shared/definitions/text.ts'
 import { encodeCommand, encodeInSteps } from '../state-machine/command.ts'
 import { storageKey } from '../state-machine/idempotency.ts'
-import {
-  fingerprintInSteps,
-  computeFingerprint,
-  WritePlanner,
-  type Plan,
-  type PlanContext,
-} from '../state-machine/propose.ts'
+import { Proposer, type Proposal, type ProposalContext } from '../admission/proposer.ts'
 import type { ReplicatedState } from '../state-machine/state.ts'
 import type { FeatureGate } from './feature-gate.ts'
 import { inSlices, SMALL_WRITE_BYTES, SMALL_WRITE_OPERATIONS } from './slices.ts'
+import { fingerprintInSteps, computeFingerprint } from '../admission/fingerprint.ts'
+import type { AdmissionRule } from '../admission/rule.ts'
+import { UNCOMMITTED_BYTES_MAX } from './core-options.ts'
 
 /** Entries proposed at once. Larger batches would block the core for too long. */
 const PROPOSALS_PER_BATCH_MAX = 1_024
@@ -25,11 +21,11 @@ type PendingProposal = {
   readonly reject: (error: Error) => void
 }
 
-/** A plan, with its encoded command if that is known already. */
-type PreparedPlan = Plan & { readonly payload?: Uint8Array }
+/** A proposal, with its encoded command if that is known already. */
+type EncodedProposal = Proposal & { readonly payload?: Uint8Array }
 
 /**
- * Pending writes of the leader. Each write is planned against the state that earlier writes will leave, so every
+ * Pending writes of the leader. Each write is checked against the state that earlier writes will leave, so every
  * committed write is valid. Writes that arrive in one turn are proposed as one batch.
  */
 export class Proposals {
@@ -42,17 +38,18 @@ export class Proposals {
   readonly #gate: () => Pick<FeatureGate, 'assertAdmitted' | 'markProposed'>
   readonly #confirm: (revision: number) => Promise<void>
   readonly #whileBusy: <T>(work: () => Promise<T>) => Promise<T>
-  #planner: WritePlanner
-  /** Planned writes that the core does not have yet, in order. */
+  readonly #extensionRules: (() => readonly AdmissionRule[]) | undefined
+  #proposer: Proposer
+  /** Admitted writes that the core does not have yet, in order. */
   #gathered: { readonly command: WriteCommand; readonly payload: Uint8Array }[] = []
   readonly #pending = new Map<string, PendingProposal[]>()
   readonly #inFlight = new Map<WriteCommand['key'], number>()
   /** Commands by their encoded bytes, so that this node need not decode its own entries. */
   readonly #commands = new Map<Uint8Array, WriteCommand>()
   #bytes = 0
-  /** A large write is being planned. Others wait for it. */
-  #planning: Promise<void> | null = null
-  /** Incremented whenever all planned writes are invalidated. */
+  /** A large write is being prepared. Others wait for it. */
+  #preparing: Promise<void> | null = null
+  /** Incremented whenever all admitted writes are invalidated. */
   #abandoned = 0
 
   /**
@@ -60,12 +57,13 @@ export class Proposals {
    * state may lack acknowledged writes (NO_LEADER, NOT_LEADER). `propose` passes a batch to the core and returns
    * whether it was accepted. `isClosed` returns whether it would be refused now. `wake` requests a `flush` soon.
    * `confirm` resolves when a revision is applied on this node and a majority has since confirmed the leader. It
-   * rejects with TIMEOUT or NO_LEADER. `whileBusy` runs a large write, from its plan to its result.
+   * rejects with TIMEOUT or NO_LEADER. `whileBusy` runs a large write, from its admission to its result.
    */
   constructor(options: {
     readonly clock: Clock
     readonly makeId: () => string
     readonly state: ReplicatedState
+    readonly extensionRules?: (() => readonly AdmissionRule[]) | undefined
     readonly propose: (payloads: readonly Uint8Array[]) => boolean
     readonly isClosed: () => boolean
     readonly assertWritable: () => void
@@ -83,71 +81,75 @@ export class Proposals {
     this.#gate = options.gate
     this.#confirm = options.confirm
     this.#whileBusy = options.whileBusy
-    this.#planner = new WritePlanner(options.state)
+    this.#extensionRules = options.extensionRules
+    this.#proposer = new Proposer(options.state, this.#extensionRules)
   }
 
   /**
-   * Plans and proposes a write. Resolves when the write is applied on this node. Rejects with INVALID_DEFINITION,
+   * Runs the rules on a write, and queues it for the log. Resolves when the write is applied on this node. Rejects with INVALID_DEFINITION,
    * REVISION_CONFLICT, DEFINITION_NOT_FOUND, INVALID_REQUEST or OVERLOADED. Rejects with WRITE_UNCERTAIN if leadership
    * was lost after the proposal, and with NO_LEADER if it was lost before a refusal was certain. `configAtRollback` is
    * the target config of a rollback, and null for other writes.
    */
-  async write(
+  async submit(
     request: WriteRequest,
     configAtRollback: readonly Definition[] | null,
   ): Promise<WriteResponse> {
-    while (this.#planning !== null) await this.#planning
+    while (this.#preparing !== null) await this.#preparing
     const context = {
       atMs: this.#clock.now(),
       key: storageKey(request.key ?? this.#makeId(), request),
       configAtRollback,
     }
     // A node that has just become leader may have to compile its routing table first.
-    if (!isSmall(request) || this.#planner.uncompiledCount > SMALL_WRITE_OPERATIONS)
-      return this.#whileBusy(() => this.#writeInSlices(request, context))
-    // Small writes are planned synchronously, so that those that arrive together share a batch.
+    if (!isSmall(request) || this.#proposer.uncompiledCount > SMALL_WRITE_OPERATIONS)
+      return this.#whileBusy(() => this.#submitInSlices(request, context))
+    // Small writes are prepared synchronously, so that those that arrive together share a batch.
     const fingerprint = computeFingerprint(request)
-    const plan = orRefusal(() => this.#planner.plan(request, { ...context, fingerprint }))
-    return plan instanceof RaftwayError ? this.#refuse(plan) : this.#carryOut(request, plan)
+    const proposal = orRefusal(() => this.#proposer.prepare(request, { ...context, fingerprint }))
+    return proposal instanceof RaftwayError
+      ? this.#refuse(proposal)
+      : this.#enqueue(request, proposal)
   }
 
-  async #writeInSlices(
+  async #submitInSlices(
     request: WriteRequest,
-    context: Omit<PlanContext, 'fingerprint'>,
+    context: Omit<ProposalContext, 'fingerprint'>,
   ): Promise<WriteResponse> {
     const turn = Promise.withResolvers<void>()
-    this.#planning = turn.promise
+    this.#preparing = turn.promise
     let response: Promise<WriteResponse>
     try {
-      const plan = await inSlices(this.#clock, this.#prepare(request, context))
-      response = plan instanceof RaftwayError ? this.#refuse(plan) : this.#carryOut(request, plan)
+      const proposal = await inSlices(this.#clock, this.#prepare(request, context))
+      response =
+        proposal instanceof RaftwayError ? this.#refuse(proposal) : this.#enqueue(request, proposal)
     } finally {
-      this.#planning = null
+      this.#preparing = null
       turn.resolve()
     }
     return response
   }
 
-  /** Plans and encodes a write, or returns its refusal. Starts over if the plan is invalidated while it is encoded. */
+  /** Prepares and encodes a write, or returns its refusal. Starts over if the proposal is invalidated while it is encoded. */
   *#prepare(
     request: WriteRequest,
-    context: Omit<PlanContext, 'fingerprint'>,
-  ): Generator<undefined, PreparedPlan | RaftwayError> {
+    context: Omit<ProposalContext, 'fingerprint'>,
+  ): Generator<undefined, EncodedProposal | RaftwayError> {
     const fingerprint = yield* fingerprintInSteps(request)
     for (;;) {
-      const planner = this.#planner
-      let plan: Plan
+      const proposer = this.#proposer
+      let proposal: Proposal
       try {
-        plan = yield* planner.planInSteps(request, { ...context, fingerprint })
+        proposal = yield* proposer.prepareInSteps(request, { ...context, fingerprint })
       } catch (error) {
-        if (planner === this.#planner) return asRefusal(error)
+        if (proposer === this.#proposer) return asRefusal(error)
         continue
       }
-      const { epoch } = planner
-      const { command } = plan
+      const { epoch } = proposer
+      const { command } = proposal
       const isLogged = command !== null && !request.dryRun
-      const prepared = isLogged ? { ...plan, payload: yield* encodeInSteps(command) } : plan
-      if (planner === this.#planner && planner.epoch === epoch) return prepared
+      const prepared = isLogged ? { ...proposal, payload: yield* encodeInSteps(command) } : proposal
+      if (proposer === this.#proposer && proposer.epoch === epoch) return prepared
     }
   }
 
@@ -156,7 +158,7 @@ export class Proposals {
     while (this.#gathered.length > 0 && !this.#isClosed()) {
       const batch = this.#gathered.splice(0, PROPOSALS_PER_BATCH_MAX)
       if (this.#propose(batch.map(({ payload }) => payload))) continue
-      // The whole batch was refused, so everything planned after it is invalid too.
+      // The whole batch was refused, so everything admitted after it is invalid too.
       this.abandon(new RaftwayError('WRITE_UNCERTAIN', 'the write was not appended to the log'))
     }
   }
@@ -171,7 +173,7 @@ export class Proposals {
 
   /** A write was applied, whichever node proposed it. */
   onApplied(command: WriteCommand, result: WriteResult): void {
-    this.#planner.settled(command)
+    this.#proposer.settled(command)
     this.#bytes -= this.#inFlight.get(command.key) ?? 0
     this.#inFlight.delete(command.key)
     const waiting = this.#pending.get(command.key)
@@ -186,8 +188,8 @@ export class Proposals {
   /** Leadership was lost, or the state was replaced. Pending writes may or may not commit. */
   abandon(error: RaftwayError, state?: ReplicatedState): void {
     this.#abandoned++
-    if (state === undefined) this.#planner.reset()
-    else this.#planner = new WritePlanner(state)
+    if (state === undefined) this.#proposer.reset()
+    else this.#proposer = new Proposer(state, this.#extensionRules)
     this.#gathered = []
     this.#inFlight.clear()
     this.#commands.clear()
@@ -224,10 +226,10 @@ export class Proposals {
     for (const { reject } of waiting) reject(error)
   }
 
-  /** Must run in the same turn as the planning: the next write is planned on top of this one. */
-  #carryOut(
+  /** Must run in the same turn as the admission: the next write is checked on top of this one. */
+  #enqueue(
     request: WriteRequest,
-    { command, predicted, unchanged, warnings = [], payload: encoded }: PreparedPlan,
+    { command, predicted, unchanged, warnings = [], payload: encoded }: EncodedProposal,
   ): Promise<WriteResponse> {
     if (command !== null) this.#gate().assertAdmitted(command)
     if (request.dryRun) return Promise.resolve({ ...predicted, unchanged, warnings })
@@ -237,7 +239,7 @@ export class Proposals {
         unchanged,
         ...(warnings.length > 0 && { warnings }),
       })
-    // Leadership may have been lost and regained while a large write was planned. Then other writes came in between.
+    // Leadership may have been lost and regained while a large write was prepared. Then other writes came in between.
     this.#assertWritable()
     const payload = encoded ?? encodeCommand(command)
     if (this.#bytes + payload.length > UNCOMMITTED_BYTES_MAX / 2) {
@@ -246,7 +248,7 @@ export class Proposals {
     }
     this.#bytes += payload.length
     this.#inFlight.set(command.key, (this.#inFlight.get(command.key) ?? 0) + payload.length)
-    this.#planner.markProposed(command)
+    this.#proposer.markProposed(command)
     this.#gate().markProposed(command)
     this.#gathered.push({ command, payload })
     // Definitions from outside equal what decoding the log would give, field by field. The result of an edit may not,
@@ -275,7 +277,7 @@ export class Proposals {
   async #confirmResponse(): Promise<void> {
     const abandoned = this.#abandoned
     try {
-      await this.#confirm(this.#planner.revision)
+      await this.#confirm(this.#proposer.revision)
     } catch (error) {
       if (!isRaftwayError(error, 'TIMEOUT')) throw error
       throw new RaftwayError('NO_LEADER', 'no majority confirmed the response in time', {
@@ -298,10 +300,10 @@ export class Proposals {
   }
 }
 
-/** Returns the plan, or the RaftwayError that it throws. */
-function orRefusal<T>(plan: () => T): T | RaftwayError {
+/** Returns the result, or the RaftwayError that it throws. */
+function orRefusal<T>(prepare: () => T): T | RaftwayError {
   try {
-    return plan()
+    return prepare()
   } catch (error) {
     return asRefusal(error)
   }

@@ -1,5 +1,5 @@
 import { RaftwayError } from '#shared/errors.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { ReadState } from '../raft/raw-node.ts'
 
 type PendingIndexRead = {

@@ -1,4 +1,4 @@
-import { nextTurn, type Clock } from '../clock.ts'
+import { nextTurn, type Clock } from '../base/clock.ts'
 
 /** Longest work between two turns of the event loop. A fraction of a heartbeat, so that none is late. */
 const SLICE_MS = 8

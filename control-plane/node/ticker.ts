@@ -1,4 +1,4 @@
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { NodeId, Transport } from '../ports.ts'
 import { NO_NODE } from '../raft/messages.ts'
 import type { RawNode } from '../raft/raw-node.ts'

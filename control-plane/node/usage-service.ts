@@ -1,7 +1,7 @@
 import { RaftwayError } from '#shared/errors.ts'
 import { USAGE_COUNTS_MAX } from '#shared/limits.ts'
 import type { UsageResponse, UsageReport } from '#shared/protocols/usage-protocol.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type {
   Command,
   ConsumerUsage,

@@ -77,6 +77,4 @@ export type UsagePort = {
   adjust(adjustment: UsageAdjustment): Promise<UsageResponse>
   /** The applied usage of a Consumer, or of a shared quota (`calls:org=acme`). Null if there is none. */
   of(consumer: string): ConsumerUsage | null
-  /** Called on the leader for every total that grew. Returns a function that unregisters it. */
-  onGrown(listener: (steps: readonly UsageStep[]) => void): () => void
 }

@@ -4,11 +4,11 @@ import { UnreadInput } from '../base/stored-definition.ts'
 import { inputText } from '#shared/definitions/text.ts'
 import { describeError, RaftwayError } from '#shared/errors.ts'
 import { LEAST_LEVEL, OWN_RELEASE } from '#shared/features.ts'
-import { ENTRY_BYTES_MAX } from '../limits.ts'
 import { runToEnd } from '#shared/steps.ts'
 import type { Command, LoggedOperation } from '../ports.ts'
 import { levelOfCommand } from './feature-level.ts'
 import { detachBytes } from '#shared/detach.ts'
+import { ENTRY_BYTES_MAX } from '../base/framing.ts'
 
 /** First byte of every command. Each later format gets the next number. */
 const FORMAT_VERSION = 1

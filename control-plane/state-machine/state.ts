@@ -115,7 +115,7 @@ export class ReplicatedState {
     return this.#revision
   }
 
-  /** Only self-service revisions follow this one. Does not affect the state; the leader uses it for planning. */
+  /** Only self-service revisions follow this one. Does not affect the state; the leader uses it for admission. */
   get operatorRevision(): number {
     return this.#operatorRevision
   }
@@ -242,7 +242,7 @@ export class ReplicatedState {
 
   /**
    * Name of the Consumer with this credential digest (see `credentialsOf`), or null. Does not affect the state; the
-   * leader uses it for planning.
+   * leader uses it for admission.
    */
   ownerOf(digest: string): string | null {
     return this.#definitions.ownerOf(digest)

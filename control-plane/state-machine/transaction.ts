@@ -29,7 +29,7 @@ export type Transaction =
 
 /**
  * Runs a command on a view, all or nothing. Each operation sees the result of the earlier ones. The result depends only
- * on the view and the command, so planning and applying agree on all nodes. Yields after each operation.
+ * on the view and the command, so admission and applying agree on all nodes. Yields after each operation.
  */
 export function* runTransaction(
   view: TransactionView,

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { Alarms } from '#shared/alarms.ts'
 import { describeError, RaftwayError } from '#shared/errors.ts'
 import type { Logger } from '#shared/logger.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { FreeSpace, SpaceLevel } from '../ports.ts'
 import { Listeners } from '#shared/listeners.ts'
 

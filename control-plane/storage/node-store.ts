@@ -3,7 +3,7 @@ import type { Definition } from '#shared/definitions/kinds.ts'
 import type { RaftwayError } from '#shared/errors.ts'
 import { OWN_RELEASE, type Release } from '#shared/features.ts'
 import type { Logger } from '#shared/logger.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type {
   AppliedBatch,
   FreeSpace,

@@ -1,6 +1,6 @@
 import { describeError } from '#shared/errors.ts'
 import type { Logger } from '#shared/logger.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { ScrubReport } from '../ports.ts'
 import type { Pace } from './table-check.ts'
 

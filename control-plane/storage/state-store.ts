@@ -1,4 +1,4 @@
-import { sleep, nextTurn, type Clock } from '../clock.ts'
+import { sleep, nextTurn, type Clock } from '../base/clock.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import type { AppliedBatch, AppliedRecord, FreeSpace, RestoredState } from '../ports.ts'
 import type { ConfState } from '../raft/messages.ts'

@@ -2,7 +2,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ifExists } from '#shared/process/files.ts'
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
-import { sleep, type Clock } from '../clock.ts'
+import { sleep, type Clock } from '../base/clock.ts'
 import { liveTables } from './manifest.ts'
 import { readVarint, unsnappy } from './snappy.ts'
 

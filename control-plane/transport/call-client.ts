@@ -1,13 +1,13 @@
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import type { Frame } from '../base/framing.ts'
-import { PEER_CALLS_MAX } from '../limits.ts'
 import type { PeerIdentity, PeerNote, Transport } from '../ports.ts'
 import { malformed } from './bytes.ts'
 import type { Connection } from './connection.ts'
 import { type Adopt, dial } from './greeting.ts'
 import { decodeResponse, decodeError, encodeJson, FRAME, toRaftwayError } from './wire.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import { pinnedLinks } from './tls-links.ts'
+import { PEER_CALLS_MAX } from '../base/peer-bounds.ts'
 
 const PEER_CALL_IDLE_MS_MAX = 10_000
 

@@ -1,4 +1,4 @@
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { Message, NodeId } from '../raft/messages.ts'
 
 /** How long a new commit index is delayed so that it can be sent with entries. */

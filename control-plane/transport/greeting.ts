@@ -1,7 +1,6 @@
 import { describeError, isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { PEER_PORT_TEXT } from '#shared/protocols/wrong-port.ts'
 import type { Frame } from '../base/framing.ts'
-import { PEER_HELLO_MS_MAX } from '../limits.ts'
 import type { NodeId, PeerIdentity, Proof } from '../ports.ts'
 import { malformed } from './bytes.ts'
 import { Connection, unreachable, type ConnectionOwner } from './connection.ts'
@@ -19,6 +18,7 @@ import {
   type Protocols,
   type Purpose,
 } from './wire.ts'
+import { PEER_HELLO_MS_MAX } from '../base/peer-bounds.ts'
 
 /** Largest frame of a caller that has not proven that it belongs to the cluster. */
 export const PEER_UNVERIFIED_BYTES_MAX = 256 * 1024

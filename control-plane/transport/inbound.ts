@@ -1,6 +1,5 @@
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import type { Frame } from '../base/framing.ts'
-import { PEER_CALLS_MAX, PEER_CONNECTIONS_MAX, REFUSAL_LOG_MS } from '../limits.ts'
 import type { Logger } from '#shared/logger.ts'
 import type {
   Membership,
@@ -27,6 +26,7 @@ import {
   type Protocols,
   type Purpose,
 } from './wire.ts'
+import { PEER_CALLS_MAX, PEER_CONNECTIONS_MAX, REFUSAL_LOG_MS } from '../base/peer-bounds.ts'
 
 /** Concurrent incoming snapshots. */
 const PEER_SNAPSHOTS_MAX = 4

@@ -16,7 +16,7 @@ import type {
   PeerNote,
   Transport,
 } from '../ports.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import type { MessageOf } from '../raft/messages.ts'
 import { hostPortText } from '#shared/process/options.ts'
 import { TCP_LINKS, type Link, type LinkListener, type LinkPort } from './links.ts'

@@ -8,14 +8,8 @@ import {
   type CertificateIdentity,
 } from '#shared/callers/certificate.ts'
 import { describeError, RaftwayError } from '#shared/errors.ts'
-import {
-  LINK_SWEEP_MS,
-  PEER_CONNECTIONS_MAX,
-  PEER_HELLO_MS_MAX,
-  REFUSAL_LOG_MS,
-} from '../limits.ts'
 import type { Logger } from '#shared/logger.ts'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../base/clock.ts'
 import { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
 import { runInTurn } from '#shared/process/turns.ts'
 import {
@@ -28,6 +22,12 @@ import {
   type LinkPort,
 } from './links.ts'
 import type { Lookup, NodeCredentials, Proof, Revocations } from '../ports.ts'
+import {
+  LINK_SWEEP_MS,
+  PEER_CONNECTIONS_MAX,
+  PEER_HELLO_MS_MAX,
+  REFUSAL_LOG_MS,
+} from '../base/peer-bounds.ts'
 
 /** ALPN name of the peer protocol. It lets an API port refuse a connection that is meant for a peer port. */
 const PROTOCOL_NAME = 'raftway-peer'

@@ -123,7 +123,7 @@ export class Issuance {
     return { sealed: sealSecret(key, { kind, name, path }, String(value)) }
   }
 
-  /** Commits the record, and what follows from it for the Certificate. Writes nothing if both are unchanged. Rejects as `plane.write`. */
+  /** Commits the record, and what follows from it for the Certificate. Writes nothing if both are unchanged. Rejects as `plane.node.write`. */
   async save(
     message: string,
     { record: change, challenges = this.challenges, waiting }: Update = {},
@@ -256,7 +256,7 @@ export function openKey(
   )
 }
 
-/** Shows an error in the status of a Certificate, without changing its AcmeOrder. Rejects as `plane.write`. */
+/** Shows an error in the status of a Certificate, without changing its AcmeOrder. Rejects as `plane.node.write`. */
 export async function reportError(
   api: Api,
   certificate: Certificate,
@@ -291,7 +291,7 @@ export function accountName({ spec: { acme, groups = [DEFAULT_GROUP] } }: Certif
   return computeDigest([directory, groups.toSorted(), email, externalAccount, dns?.authorization])
 }
 
-/** Commits a write of this extension. Rejects as `plane.write`. */
+/** Commits a write of this extension. Rejects as `plane.node.write`. */
 export function write(
   { plane }: Pick<Api, 'plane'>,
   message: string,
@@ -301,7 +301,7 @@ export function write(
   const action = { type: 'operations', operations } as const
   // The rights of the Certificate's author were checked when it was written.
   const how = { key: null, mayWriteSecrets: true, ifConfigRevision: null, dryRun: false }
-  return plane.write({ author: 'raftway', message, action, managed, ...how })
+  return plane.node.write({ author: 'raftway', message, action, managed, ...how })
 }
 
 /** The spec of a stored AcmeOrder, with sealed keys. */

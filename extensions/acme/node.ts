@@ -4,7 +4,7 @@ import { rawCall, type Call } from '#control-plane/api/calls.ts'
 import { findShown } from '#control-plane/api/definitions/shown.ts'
 import { sealingFailed } from '#control-plane/api/definitions/sealing.ts'
 import type { NodeHost } from '#control-plane/api/extensions.ts'
-import { runWrite, type Planner } from '#control-plane/api/write.ts'
+import { runWrite, type WriteHandler } from '#control-plane/api/write.ts'
 import { definitionKey } from '#shared/changes.ts'
 import { toDefinitionInput } from '#shared/definitions/kinds.ts'
 import { managerOf } from '#shared/definitions/managed.ts'
@@ -19,7 +19,7 @@ import { Renewer } from './renewer.ts'
 /** The admin calls of this extension. */
 export const calls: readonly Call[] = [
   rawCall(ACME.renewCertificate, (call) =>
-    runWrite(call, planRenewal, definitionKey('Certificate', call.params.name)),
+    runWrite(call, renewCertificate, definitionKey('Certificate', call.params.name)),
   ),
 ]
 
@@ -42,23 +42,25 @@ export function addMetrics(registers: Registry[], api: ApiContext | null): void 
 
 /** What ACME adds to a node. */
 export function start({ api, services, guard }: NodeHost): AsyncDisposable {
-  services.provide('writeHook', (written) => {
-    const first = written.find(({ definition }) => managerOf(definition) === 'acme')
-    if (first === undefined || api.sealKeys.length > 0) return Promise.resolve([])
-    const message = 'needs a key that cannot be sealed: this node was started without --seal-key'
-    return Promise.reject(sealingFailed([{ path: `${first.path}.spec.acme`, message }], true))
+  services.provide('admissionRule', {
+    resolve(written) {
+      const first = written.find(({ definition }) => managerOf(definition) === 'acme')
+      if (first === undefined || api.sealKeys.length > 0) return Promise.resolve([])
+      const message = 'needs a key that cannot be sealed: this node was started without --seal-key'
+      return Promise.reject(sealingFailed([{ path: `${first.path}.spec.acme`, message }], true))
+    },
   })
   const renewer = new Renewer(api, guard)
   return { [Symbol.asyncDispose]: () => renewer.close() }
 }
 
 /** Ends the pause after a failure, but not one that the authority has asked for. */
-const planRenewal: Planner<typeof ACME.renewCertificate, unknown> = async ({
+const renewCertificate: WriteHandler<typeof ACME.renewCertificate, unknown> = async ({
   api,
   request,
   params: { name },
 }) => {
-  await api.plane.readBarrier(api.bounds.catchUpMs)
+  await api.plane.node.readBarrier(api.bounds.catchUpMs)
   const { spec } = findShown(api, request, { kind: 'Certificate', name })
   if (spec.acme === undefined)
     throw new RaftwayError(

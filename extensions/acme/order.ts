@@ -178,7 +178,7 @@ async function finalize(
 ): Promise<void> {
   const csr = await createRequest(pending.key, issuance.orderedHosts)
   // A leader that was cut off must not finalize at the same time as its successor.
-  await api.plane.readBarrier(api.bounds.catchUpMs)
+  await api.plane.node.readBarrier(api.bounds.catchUpMs)
   await client.post(order.finalize, { csr }, ORDER).catch((error: unknown) => {
     // The request of an earlier leader has arrived in the meantime.
     if (!(error instanceof AcmeError) || error.type !== 'orderNotReady') throw error

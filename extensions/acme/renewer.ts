@@ -154,7 +154,7 @@ export class Renewer {
     let dueAtMs: number
     try {
       // A new leader may not have applied the last steps of an order.
-      await api.plane.readBarrier(api.bounds.catchUpMs)
+      await api.plane.node.readBarrier(api.bounds.catchUpMs)
       const found = api.plane.state.get('Certificate', name)
       const acme = found?.kind === 'Certificate' ? found.spec.acme : undefined
       if (found?.kind !== 'Certificate' || acme === undefined) dueAtMs = await expire(api, name)

@@ -117,7 +117,7 @@ export async function awaitGateways(attempt: Attempt): Promise<string | null> {
   const { revision } = certificate
   const feeds = api.hub.groups
   await Promise.all([api.gateways.refresh(1_000), feeds.settled()])
-  const { applied, behind } = await api.rollouts.wait({
+  const { applied, behind } = await api.propagation.wait({
     revision,
     groups,
     definitions: new Set([definitionKey('Certificate', name)]),

@@ -2,7 +2,7 @@ import { describeError } from '#shared/errors.ts'
 import { CLOCK_SKEW_MS_MAX } from '#shared/limits.ts'
 import type { Logger } from '#shared/logger.ts'
 import { yieldToEventLoop } from '#shared/process/turns.ts'
-import type { Clock } from '#control-plane/clock.ts'
+import type { Clock } from '#control-plane/base/clock.ts'
 import type { BackupReport, ControlPlane, OutgoingBackup } from '#control-plane/ports.ts'
 import { unfinishedBackup } from '#control-plane/storage/backup/save-backup.ts'
 import type { BackupDestination } from './destination.ts'
@@ -20,7 +20,7 @@ const RETRY_MS = 60_000
 export type BackupScheduleOptions = {
   readonly plane: Pick<
     ControlPlane,
-    'identity' | 'self' | 'isLeader' | 'notReadyReason' | 'openBackup' | 'status'
+    'identity' | 'self' | 'isLeader' | 'notReadyReason' | 'node' | 'status'
   >
   readonly place: BackupDestination
   readonly everyMs: number
@@ -157,7 +157,7 @@ export class BackupSchedule {
 
   async #make(): Promise<void> {
     const { plane, place, clock, everyMs, logger } = this.#options
-    const backup = await plane.openBackup()
+    const backup = await plane.node.openBackup()
     const [atMs, beganMs] = [clock.now(), clock.monotonic()]
     const name = backupName(this.#owner, atMs, backup.revision)
     try {

@@ -1,7 +1,7 @@
 import { defineCommand } from '#shared/command/command.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import { printJson } from '#shared/command/output.ts'
-import { reportRollout, writeOnce, WRITE_OPTIONS } from '#cli/rollout.ts'
+import { reportPropagation, writeOnce, WRITE_OPTIONS } from '#cli/propagation.ts'
 import { CACHE } from './contracts.ts'
 
 /** `raftway cache purge`. */
@@ -41,7 +41,7 @@ export const CACHE_COMMANDS = [
       })
       if (args.output === 'json') printJson(terminal, done)
       else terminal.log(`purged at revision ${done.revision}`)
-      return reportRollout(done.rollout, terminal)
+      return reportPropagation(done.rollout, terminal)
     },
   }),
 ]

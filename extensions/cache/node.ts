@@ -5,7 +5,7 @@ import { isInScope, labelsText } from '#shared/definitions/token-scope.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { rawCall } from '#control-plane/api/calls.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
-import { type Planner, runWrite } from '#control-plane/api/write.ts'
+import { type WriteHandler, runWrite } from '#control-plane/api/write.ts'
 import { findShown } from '#control-plane/api/definitions/shown.ts'
 import { parseContractBody } from '#control-plane/api/input.ts'
 import { groupsText } from '#shared/groups.ts'
@@ -15,11 +15,11 @@ import { PURGE_NAME, withPurge } from './purge-list.ts'
 /** `POST /v1/cache/purge`. A caller who may write an API may purge it. */
 export const calls = [
   rawCall(CACHE.purgeCache, (call) =>
-    runWrite(call, planPurge, definitionKey('Purge', PURGE_NAME)),
+    runWrite(call, purgeCache, definitionKey('Purge', PURGE_NAME)),
   ),
 ]
 
-const planPurge: Planner<typeof CACHE.purgeCache, unknown> = async (
+const purgeCache: WriteHandler<typeof CACHE.purgeCache, unknown> = async (
   { api, contract, request },
   body,
 ) => {
@@ -61,7 +61,7 @@ async function assertMayPurge(
     throw new RaftwayError('FORBIDDEN', detail)
   }
   // An earlier leader may have created the API, and this one may not have applied that yet.
-  await api.plane.readBarrier(api.bounds.catchUpMs)
+  await api.plane.node.readBarrier(api.bounds.catchUpMs)
   const found = findShown(api, request, { kind: 'Api', name: selection.api })
   await api.hub.groups.settled()
   const receiving = api.hub.groups.index.groupsOf(definitionKey('Api', found.name))

@@ -45,9 +45,9 @@ async function signOut(call: IncomingCall<typeof CONSOLE.signOut>): Promise<void
   const { caller } = await identifyVisitor(api, request)
   if (caller?.session !== undefined) {
     const write = signOutWrite(caller.name, caller.session)
-    const answer = await runOnLeader(call, async () => void (await plane.write(write)))
+    const answer = await runOnLeader(call, async () => void (await plane.node.write(write)))
     if (answer.status >= 300) return sendResponse(response, answer)
-    await plane.waitForRevision(answer.revision, api.bounds.catchUpMs)
+    await plane.node.waitForRevision(answer.revision, api.bounds.catchUpMs)
   }
   response.setHeader('Set-Cookie', sessionCookies(plane.identity, null, isSecure(request)))
   sendResponse(response, { status: 204, revision: plane.state.revision, body: {} })

@@ -7,7 +7,7 @@ import type { Adoption } from '#plugins/auth/key-auth/adoption-protocol.ts'
 import { hasGroup } from '#shared/groups.ts'
 import { allowedGroups } from '#shared/routing/groups/credential-groups.ts'
 import { servingGroups } from '#shared/routing/groups/references.ts'
-import type { Clock } from '#control-plane/clock.ts'
+import type { Clock } from '#control-plane/base/clock.ts'
 import type { ControlPlane } from '#control-plane/ports.ts'
 import type { SnapshotView, StateReader } from '#control-plane/ports/state.ts'
 
@@ -42,7 +42,7 @@ export async function adoptKey(
     return hasKey(current, adoption) && hasGroup(valid, gateway.group) ? current.revision : null
   }
   try {
-    const { revision } = await plane.write({
+    const { revision } = await plane.node.write({
       key: null,
       author: `gateway ${gateway.name}`,
       message: `a key from ${new URL(adoption.url).host}`,

@@ -1,6 +1,6 @@
 import type { Listing } from '#cli/listings/listing.ts'
 import { renderTable } from '#cli/render/table.ts'
-import { reportRollout, writeOnce, WRITE_OPTIONS } from '#cli/rollout.ts'
+import { reportPropagation, writeOnce, WRITE_OPTIONS } from '#cli/propagation.ts'
 import { type Colours } from '#shared/command/colour.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { printJson } from '#shared/command/output.ts'
@@ -66,7 +66,7 @@ export const MESH_COMMANDS = [
         terminal.log(
           `rotated at revision ${done.revision}; the previous root is trusted until ${done.retiresAt}`,
         )
-      return reportRollout(done.rollout, terminal)
+      return reportPropagation(done.rollout, terminal)
     },
   }),
 ]

@@ -1,4 +1,4 @@
-import { reportWrite, WRITE_OPTIONS, writeOnce } from '#cli/rollout.ts'
+import { reportWrite, WRITE_OPTIONS, writeOnce } from '#cli/propagation.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { OAUTH_SERVER } from './contracts.ts'
 

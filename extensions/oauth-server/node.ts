@@ -2,7 +2,8 @@ import type { Call } from '#control-plane/api/calls.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import type { NodeHost } from '#control-plane/api/extensions.ts'
 import { writeCall } from '#control-plane/api/write.ts'
-import type { Deriver, Operation, WriteRequest } from '#control-plane/ports.ts'
+import type { ProposedWrite } from '#control-plane/admission/rule.ts'
+import type { Operation, WriteRequest } from '#control-plane/ports.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { sealSecret } from '#shared/definitions/secrets/seal.ts'
 import { RaftwayError, type ErrorCode } from '#shared/errors.ts'
@@ -35,22 +36,23 @@ export const calls: readonly Call[] = [
 
 /** Creates and deletes keys together with their API, and rotates them. */
 export function start({ api, services, repeatAsLeader }: NodeHost): void {
-  const derive: Deriver = (config, request) => {
-    const subjects = config.changes.filter(({ kind }) => kind === 'Api' || kind === 'SigningKeySet')
-    return [...new Set(subjects.map(({ name }) => name))].flatMap((name) =>
-      deriveKeys(api, name, config, request),
-    )
-  }
-  services.provide('deriver', derive)
+  services.provide('admissionRule', {
+    derive(write) {
+      const subjects = write.changes.filter(
+        ({ kind }) => kind === 'Api' || kind === 'SigningKeySet',
+      )
+      const names = new Set(subjects.map(({ name }) => name))
+      return [...names].flatMap((name) => deriveKeys(api, name, write))
+    },
+  })
   repeatAsLeader('signing keys', MAINTENANCE_MS, async () => {
     for (const { kind, name, spec } of api.plane.state.view('SigningKeySet')) {
       if (kind !== 'SigningKeySet' || maintainKeys(spec, createContext(api, name)) === spec)
         continue
-      await api.plane.write({
+      await api.plane.node.write({
         action: editKeys(api, { name, asked: {} }, maintainKeys),
         author: 'raftway',
         message: `Api ${name}: signing keys updated`,
-        derivers: [derive],
         key: null,
         ifConfigRevision: null,
         dryRun: false,
@@ -63,7 +65,7 @@ export function start({ api, services, repeatAsLeader }: NodeHost): void {
 function deriveKeys(
   api: ApiContext,
   name: string,
-  ...[config, request]: Parameters<Deriver>
+  { request, ...config }: ProposedWrite,
 ): readonly Operation[] {
   const stored = config.after('SigningKeySet', name)
   const before = stored?.kind === 'SigningKeySet' ? stored.spec : null

@@ -48,8 +48,8 @@ async function decideRenewal(
   assert(renewals !== null, 'extensions start before the API listens')
   if (call.type === 'claim' && renewals.find(call, clock.monotonic()) === null) {
     // A leader that was replaced without noticing must not grant anything.
-    await plane.readBarrier(api.leaderWaitMs)
-    const { ledForMs } = plane
+    await plane.node.readBarrier(api.leaderWaitMs)
+    const { ledForMs } = plane.node
     // The previous leader may have granted this renewal, and its table is lost.
     const isInDoubt = ledForMs < Math.min(call.dueForMs, RENEWAL_HANDOVER_MS)
     if (isInDoubt || !plane.isLeader) return { type: 'unknown' }

@@ -1,7 +1,7 @@
 import { callOnce, CONTROL_OPTION, withClient } from '#cli/client-options.ts'
 import type { ControlClient } from '#cli/client.ts'
 import { renderTable } from '#cli/render/table.ts'
-import { reportWrite, WRITE_OPTIONS, writeAndWait } from '#cli/rollout.ts'
+import { reportWrite, WRITE_OPTIONS, writeAndWait } from '#cli/propagation.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { CommandFailure, UsageError } from '#shared/command/failures.ts'

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { coversHost, hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
 import { Gauge, type Registry } from 'prom-client'
 import type { ApiContext } from '#control-plane/api/context.ts'
-import type { ManagedWrite, WriteHook } from '#control-plane/api/definitions/managed.ts'
+import type { AdmissionRule, ManagedWrite } from '#control-plane/admission/rule.ts'
 import { sealingFailed } from '#control-plane/api/definitions/sealing.ts'
 import type { NodeHost } from '#control-plane/api/extensions.ts'
 import { runAsLeader } from '#control-plane/base/leader-task.ts'
@@ -49,16 +49,20 @@ export function start({ api, services, options, alarms }: NodeHost): AsyncDispos
   const { stores, refreshMs } = options.secrets
   const sources = new Sources(stores, () => api.clock.monotonic())
   const copies = new LocalCopies(api.plane, alarms)
-  services.provide('writeHook', writeHook(api, sources, copies))
+  services.provide('admissionRule', { resolve: readNewSources(api, sources, copies) })
   const refresher = new Refresher(api, sources, copies, refreshMs)
   return { [Symbol.asyncDispose]: () => refresher.close() }
 }
 
 /** Reads each new source before the write, so that a mistake is refused, and gateways never get a definition without its contents. */
-function writeHook(api: ApiContext, sources: Sources, copies: LocalCopies): WriteHook {
+function readNewSources(
+  api: ApiContext,
+  sources: Sources,
+  copies: LocalCopies,
+): NonNullable<AdmissionRule['resolve']> {
   return async (written, caller) => {
     if (written.every(({ definition }) => definition.spec.from === undefined)) return []
-    await api.plane.readBarrier(api.bounds.catchUpMs)
+    await api.plane.node.readBarrier(api.bounds.catchUpMs)
     const changed = written.filter(
       ({ definition }) =>
         definition.spec.from !== undefined &&
@@ -212,7 +216,7 @@ class Refresher {
         plane.state.get(kind, name)?.revision === revision,
     )
     const isFailing = current.every(({ fields }) => fields.status !== undefined)
-    await plane.write({
+    await plane.node.write({
       key: null,
       author: 'raftway',
       message: isFailing

@@ -2,7 +2,10 @@ import { findNeedForNodes } from '#shared/plugins/plugin-uses.ts'
 import { compileLoaded } from '#cli/documents/load-definitions.ts'
 import { StoredDefinition } from '#control-plane/base/stored-definition.ts'
 import { findClashes } from '#control-plane/state-machine/credentials.ts'
-import { missingSecretIssues, secretRuleIssues } from '#control-plane/state-machine/secret-rules.ts'
+import {
+  missingSecretIssues,
+  secretRuleIssues,
+} from '#control-plane/admission/rules/secret-rules.ts'
 import { definitionKey } from '#shared/changes.ts'
 import { InvalidInput } from '#shared/command/failures.ts'
 import { pairFault } from '#shared/definitions/certificate-checks.ts'
@@ -21,8 +24,8 @@ import { openSecret, sealSecret, type SealKeys } from '#shared/definitions/secre
 import { isRedacted, isSealed, mapSecrets } from '#shared/definitions/secrets/secret-values.ts'
 import { placeIssues, type PlacedDefinition } from '#shared/documents/placed-definitions.ts'
 import { createsConsumers, findConsumerGrants } from '#shared/plugins/creates-consumers.ts'
-import { checkSecretDelivery } from '#control-plane/state-machine/delivery-rules.ts'
-import { proposeChanges } from '#control-plane/state-machine/proposed-config.ts'
+import { checkSecretDelivery } from '#control-plane/admission/rules/delivery-rules.ts'
+import { proposeChanges } from '#control-plane/admission/proposed-config.ts'
 import { GroupIndex, hashed } from '#shared/routing/groups/group-index.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import { runToEnd } from '#shared/steps.ts'

@@ -28,7 +28,7 @@ export const ifConfigRevisionSchema = revisionSchema
     'The write happens only if the config is still at this revision. Self-service revisions, such as sign-ups, do not count.',
   )
 
-const rolloutSchema = z.strictObject({
+const propagationSchema = z.strictObject({
   revision: revisionSchema,
   gateways: z.int(),
   applied: z.int(),
@@ -45,7 +45,7 @@ const rolloutSchema = z.strictObject({
 
 /** The response fields that every write may have. */
 export const WRITE_OUTCOME = {
-  rollout: rolloutSchema
+  rollout: propagationSchema
     .optional()
     .describe('With `wait=applied`: which gateways serve the write.'),
   warnings: z
@@ -76,8 +76,8 @@ export type DefinitionResponse<Spec = unknown> = Omit<
   'spec'
 > & { readonly spec: Spec }
 
-/** Which gateways serve a write. */
-export type Rollout = Frozen<z.output<typeof rolloutSchema>>
+/** Which gateways serve a write. Responses have it as `rollout`. */
+export type Propagation = Frozen<z.output<typeof propagationSchema>>
 
 const writtenSchema = z.strictObject({
   op: z.enum(['put', 'delete']),

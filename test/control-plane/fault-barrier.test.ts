@@ -16,7 +16,7 @@ const reasons = []
 const logger = { ...SILENT, error: ({ reason }) => reasons.push(reason) === 3 && failed.resolve() }
 const { plane, apiUrl, formed } = await startServer({ name: 'n1', dataDir: process.argv[1], api: local, peer: local, logger })
 await formed
-await plane.waitForLeader(60_000)
+await plane.node.waitForLeader(60_000)
 plane.onApplied(() => {
   setTimeout(() => { throw new Error('in a timer') })
   Promise.reject(new Error('in a promise'))

@@ -1,4 +1,4 @@
-import type { Clock } from '#control-plane/clock.ts'
+import type { Clock } from '#control-plane/base/clock.ts'
 
 /** Manual time for tests. Timers fire in the order of their time, then of their creation. */
 export class ManualClock implements Clock {

@@ -13,7 +13,7 @@ import { until } from '../kit/until.ts'
 async function removeSecond(cluster: Cluster): Promise<TestNode> {
   await cluster.found(2)
   const node = cluster.node(1)
-  await cluster.node(0).plane.membership.remove(node.name)
+  await cluster.node(0).plane.node.membership.remove(node.name)
   expect(await node.server.ended).toMatchObject({ code: 'MEMBER_REMOVED' })
   await node.stop()
   return node

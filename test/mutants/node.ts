@@ -114,8 +114,8 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     name: 'void-plan-proposed',
     fatal: 'a large write is committed that was checked without a write of another leader',
     file: 'control-plane/node/proposals.ts',
-    text: ` && planner.epoch === epoch) return prepared`,
-    replacement: ` && planner.epoch >= epoch) return prepared`,
+    text: ` && proposer.epoch === epoch) return prepared`,
+    replacement: ` && proposer.epoch >= epoch) return prepared`,
     suites: ['test/control-plane/node/large-writes.test.ts'],
   },
   {
@@ -200,9 +200,9 @@ export const NODE_MUTANTS: readonly Mutant[] = [
   {
     name: 'two-consumers-with-one-key',
     fatal: 'whoever shows a key passes for somebody else',
-    file: 'control-plane/state-machine/propose.ts',
-    text: `if (clashes.length > 0) throw compileError(clashes, expanded)`,
-    replacement: ``,
+    file: 'control-plane/admission/rule-list.ts',
+    text: `findClashes(changes, (digest) => stored.ownerOf(digest))`,
+    replacement: `findClashes(changes, () => null)`,
     suites: ['test/control-plane/state-machine/credentials.test.ts'],
   },
   {
@@ -216,7 +216,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
   {
     name: 'definition-of-another-team-taken-over',
     fatal: 'a team puts its label on what another team has, and has it',
-    file: 'control-plane/state-machine/scope-rules.ts',
+    file: 'control-plane/admission/rules/scope-rules.ts',
     text: `    if (isOfOthers(find(kind, name), scope)) return [issueOfOthers(scope)]`,
     replacement: `    if (wanted === null && isOfOthers(find(kind, name), scope)) return [issueOfOthers(scope)]`,
     suites: [TEAMS],
@@ -224,7 +224,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
   {
     name: 'everything-pruned-by-one-team',
     fatal: 'a team that applies its files deletes the definitions of all others',
-    file: 'control-plane/state-machine/expand.ts',
+    file: 'control-plane/admission/expand.ts',
     text: `|| !mayPrune(definition, scope)) continue`,
     replacement: `) continue`,
     suites: [TEAMS],
@@ -248,7 +248,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
   {
     name: 'secret-of-another-team-named',
     fatal: 'a team has the Secret of another one sent to a server of its own',
-    file: 'control-plane/state-machine/secret-rules.ts',
+    file: 'control-plane/admission/rules/secret-rules.ts',
     text: `return secret !== null && isInScope(caller.scope, secret)`,
     replacement: `return true`,
     suites: [TEAMS],
@@ -296,7 +296,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     file: 'control-plane/state-machine/transaction.ts',
     text: `if (operation.ifRevision === null || operation.ifRevision === current) return null`,
     replacement: `if (operation.ifRevision !== 0 || operation.ifRevision === current) return null`,
-    suites: [STATE, 'test/control-plane/state-machine/propose.test.ts'],
+    suites: [STATE, 'test/control-plane/admission/proposer.test.ts'],
   },
   {
     name: 'transaction-half-applied',

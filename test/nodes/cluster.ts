@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { makeFoundingToken } from '#control-plane/founding-token.ts'
+import { makeFoundingToken } from '#control-plane/cluster/founding-token.ts'
 import type { Server } from '#control-plane/main.ts'
 import { openStoreIn } from '#control-plane/storage/open-store.ts'
 import { OWN_RELEASE } from '#shared/features.ts'
@@ -107,7 +107,7 @@ export class Cluster {
       const leader = this.nodes.find(({ isLeader }) => isLeader)
       // A transfer fails if leadership changes meanwhile. The next round repeats it.
       if (leader?.name !== name)
-        await leader?.plane.membership.transferLeadership(name).catch(() => {})
+        await leader?.plane.node.membership.transferLeadership(name).catch(() => {})
       return witnesses.every(({ plane }) => plane.leader()?.name === name)
     }
     await until(`${name} to lead`, isDone)
@@ -115,7 +115,7 @@ export class Cluster {
 
   /** Waits until every node has applied all acknowledged writes. */
   async settled(): Promise<void> {
-    await Promise.all(this.nodes.map(({ plane }) => plane.readBarrier(20_000)))
+    await Promise.all(this.nodes.map(({ plane }) => plane.node.readBarrier(20_000)))
   }
 
   /** Registers something that must stay open until the nodes have stopped. */

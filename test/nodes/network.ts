@@ -51,7 +51,7 @@ export class Network {
 
   /** Makes a follower lag: it receives heartbeats, but no entries. It first applies all earlier writes. */
   async hold(at: number): Promise<void> {
-    if (!this.#held.has(at)) await this.cluster.node(at).plane.readBarrier(20_000)
+    if (!this.#held.has(at)) await this.cluster.node(at).plane.node.readBarrier(20_000)
     this.#held.add(at)
   }
 

@@ -114,7 +114,7 @@ export class WatchedNode {
       ifConfigRevision: null,
       dryRun: false,
     }
-    return (await this.real.plane.write({ ...write, action })).revision
+    return (await this.real.plane.node.write({ ...write, action })).revision
   }
 
   /** Makes gateways that connect from now on check all definitions themselves. */

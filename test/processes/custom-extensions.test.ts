@@ -76,6 +76,30 @@ test('an extension adds a kind, a service for its plugin, an admin call and a co
   expect((await call(`${node.url}/v1/downtime`)).body).toEqual({ items: [] })
 })
 
+test('an admission rule of an extension refuses a write, through any node', async () => {
+  const folder = temporaryFolder()
+  writeFileSync(join(folder, 'require-owner.ts'), GUIDE.get('require-owner.ts')!)
+  const fleet = createFleet()
+  await fleet.form(2, ['--plugins', folder])
+  const spec = { routes: [{ path: '/a/' }], upstream: { targets: [{ url: 'http://a.example' }] } }
+  const message = 'is required: add the name of your team'
+  for (const { url } of fleet.nodes) {
+    for (const query of ['', '?dryRun=true']) {
+      expect(await call(`${url}/v1/apis/a${query}`, 'PUT', { spec })).toMatchObject({
+        status: 422,
+        body: { issues: [{ path: 'labels.owner', message }] },
+      })
+    }
+  }
+  const { url } = fleet.nodes[0]!
+  const file = join(fleet.dir, 'a.yaml')
+  writeFileSync(file, `kind: Api\nname: a\nspec: ${JSON.stringify(spec)}\n`)
+  const refused = await raftway('apply', '-f', file, '--control', url)
+  expect(refused.said).toMatch(/a\.yaml:\d+.*labels\.owner/)
+  const owned = await call(`${url}/v1/apis/a`, 'PUT', { labels: { owner: 'shop' }, spec })
+  expect(owned).toMatchObject({ status: 201, body: { revision: 1 } })
+})
+
 test('raftway dev passes the extension to its nodes', async () => {
   const options = [
     '--nodes',

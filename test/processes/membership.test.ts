@@ -2,7 +2,7 @@
 // @module-tag processes
 import { rm } from 'node:fs/promises'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { makeFoundingToken } from '#control-plane/founding-token.ts'
+import { makeFoundingToken } from '#control-plane/cluster/founding-token.ts'
 import { formatToken, parseToken } from '#shared/callers/token-text.ts'
 import { freePort } from '../free-port.ts'
 import { eventually } from '../kit/until.ts'

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest'
 import { BOOKMARK_MS } from '#control-plane/api/bounds.ts'
 import {
+  HEARTBEAT_MS_DEFAULT,
+  TICK_MS_DEFAULT,
   ELECTION_MS_DEFAULT,
-  ENTRY_BYTES_MAX,
-  UNCOMMITTED_BYTES_MAX,
-} from '#control-plane/limits.ts'
-import { HEARTBEAT_MS_DEFAULT, TICK_MS_DEFAULT } from '#control-plane/options.ts'
+} from '#control-plane/options.ts'
 import { API_BODY_BYTES_MAX, DEFINITION_BYTES_MAX, NAME_CHARS_MAX } from '#shared/limits.ts'
 import { SERIES_NAME_BYTES_MAX } from '#gateway/base/metrics/series.ts'
 import { WATCH_SILENCE_MS_MAX } from '#gateway/config/watch-stream.ts'
-import { FRAME_BYTES_MAX } from '#control-plane/base/framing.ts'
+import { FRAME_BYTES_MAX, ENTRY_BYTES_MAX } from '#control-plane/base/framing.ts'
+import { UNCOMMITTED_BYTES_MAX } from '#control-plane/node/core-options.ts'
 
 test('a follower misses five heartbeats before it starts an election', () => {
   expect(ELECTION_MS_DEFAULT).toBeGreaterThanOrEqual(5 * HEARTBEAT_MS_DEFAULT)

@@ -1,4 +1,4 @@
-import type { Clock } from '#control-plane/clock.ts'
+import type { Clock } from '#control-plane/base/clock.ts'
 import type { Random } from '#shared/random.ts'
 import type { Timeline } from './timeline.ts'
 

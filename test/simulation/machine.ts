@@ -3,7 +3,7 @@ import { hash } from 'node:crypto'
 import type { ResponseContent } from '#control-plane/api/response.ts'
 import type { ForwardedRequest } from '#control-plane/api/cluster/forward.ts'
 import { formOrJoin, FormingResponder } from '#control-plane/cluster/forming.ts'
-import { ControlPlaneProxy } from '#control-plane/node/control-plane-proxy.ts'
+import { LocalControlPlane } from '#control-plane/node/local-control-plane.ts'
 import { Node } from '#control-plane/node/node.ts'
 import { PeerSwitch } from '#control-plane/node/membership/peer-switch.ts'
 import { assertNotRemoved } from '#control-plane/node/membership/removal.ts'
@@ -213,7 +213,7 @@ export class Machine {
   async #boot(life: Life): Promise<void> {
     const { network, random, witness, retention } = this.#world
     const logger = this.#logger(life)
-    const proxy = new ControlPlaneProxy(() => this.address)
+    const proxy = new LocalControlPlane(() => this.address)
     const api = new NodeApi({
       plane: proxy,
       life,
@@ -300,7 +300,7 @@ export class Machine {
     running.node = node
     witness.onStart(this, node)
     running.peers.deliverTo(node)
-    proxy.arrive(node)
+    proxy.attach(node)
   }
 
   async #findCluster(

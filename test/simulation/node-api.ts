@@ -1,5 +1,5 @@
 import type { ResponseContent } from '#control-plane/api/response.ts'
-import { carryOutWrite, manyWritten } from '#control-plane/api/write.ts'
+import { commitOnLeader, manyWritten } from '#control-plane/api/write.ts'
 import { DEFAULT_BOUNDS, type ApiBounds } from '#control-plane/api/bounds.ts'
 import {
   FORWARDED_HEADER,
@@ -12,7 +12,7 @@ import { toProblem } from '#control-plane/api/problem.ts'
 import { readPoint, watchStart } from '#control-plane/api/definitions/reads.ts'
 import { WatchHub } from '#control-plane/api/watch/watch-hub.ts'
 import type { WatchSink } from '#control-plane/api/watch/watcher.ts'
-import { nextTurn } from '#control-plane/clock.ts'
+import { nextTurn } from '#control-plane/base/clock.ts'
 import type { ControlPlane, Operation } from '#control-plane/ports.ts'
 import { assert, unreachable } from '#shared/assert.ts'
 import type { Kind } from '#shared/definitions/kinds.ts'
@@ -188,7 +188,7 @@ export class NodeApi {
       caller,
       isRepeatable: false,
       local: async () => {
-        const counted = await this.#plane.usage.count(JSON.parse(body.toString()))
+        const counted = await this.#plane.node.usage.count(JSON.parse(body.toString()))
         return { status: 200, revision: this.#plane.state.revision, body: counted }
       },
     })
@@ -204,7 +204,7 @@ export class NodeApi {
       { right: 'write' },
     )
     const { 'idempotency-key': key = '', ...headers } = request.headers
-    return carryOutWrite(
+    return commitOnLeader(
       { plane: this.#plane, forwarder: this.forwarder, bounds: this.#bounds, hub: this.hub },
       {
         method,
@@ -214,7 +214,7 @@ export class NodeApi {
         isForwarded: FORWARDED_HEADER in headers,
         caller,
         options: { key, author: 'client', dryRun: false },
-        async plan() {
+        async readIntent() {
           // Clients of the simulation send valid commands. The validation of bodies is tested elsewhere.
           const { operations, message } = JSON.parse(body.toString()) as WriteBody
           assert(caller.address === clientOf(message), 'a write is its client’s')

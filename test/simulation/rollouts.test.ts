@@ -11,6 +11,8 @@ import { Random } from '#shared/random.ts'
 import { BAD_CHANGES, ModelGateway, oneOf, STEADY } from '../checkers/traffic-model.ts'
 import { calmWorld, isolate, leaderOf, outcome, put, until } from './directed.ts'
 import type { World } from './world.ts'
+import { LocalControlPlane } from '#control-plane/node/local-control-plane.ts'
+import type { Node } from '#control-plane/node/node.ts'
 
 const TICK_MS = 100
 const SEEDS = Array.from({ length: 6 }, (_, at) => at + 1)
@@ -53,7 +55,13 @@ test.each(SEEDS)('a rollout survives crashes and partitions of leaders (seed %i)
       controlled.add(node)
       const gateways = { statuses: () => statuses }
       const groups = { settled: () => Promise.resolve(), index: new GroupIndex() }
-      void new RolloutController({ plane: node, clock: life, gateways, groups, logger: SILENT })
+      void new RolloutController({
+        plane: planeOf(node),
+        clock: life,
+        gateways,
+        groups,
+        logger: SILENT,
+      })
     }
     const { name: id, spec } = rollout
     statuses = fleet.map(({ name, model }) => {
@@ -116,7 +124,13 @@ test.each([
     if (node === null || life === null) throw new Error('the leader is down')
     const groups = { settled: () => Promise.resolve(), index: new GroupIndex() }
     const gateways = { statuses: () => statuses }
-    return new RolloutController({ plane: node, clock: life, gateways, groups, logger: SILENT })
+    return new RolloutController({
+      plane: planeOf(node),
+      clock: life,
+      gateways,
+      groups,
+      logger: SILENT,
+    })
   }
   const serve = async (isConnected: boolean): Promise<void> => {
     const step = rolloutIn(world)?.spec.step ?? 0
@@ -150,3 +164,9 @@ test.each([
   }
   expect(rolloutIn(world)?.spec.state).toBe(state)
 })
+
+function planeOf(node: Node): LocalControlPlane {
+  const plane = new LocalControlPlane(() => node.self)
+  plane.attach(node)
+  return plane
+}

@@ -11,7 +11,7 @@ import { KeyFile } from '../../consumers/import/key-file.ts'
 import { readRows, type Row, type RowIssue } from '../../consumers/import/rows.ts'
 import { sendRows } from '../../consumers/import/send.ts'
 import { counted, printJson } from '#shared/command/output.ts'
-import { reportRollout, WRITE_OPTIONS, type WaitArguments } from '../../rollout.ts'
+import { reportPropagation, WRITE_OPTIONS, type WaitArguments } from '../../propagation.ts'
 
 /** Rows of one Consumer import. @limit Command line */
 const IMPORT_ROWS_MAX = 1_000_000
@@ -157,7 +157,7 @@ async function importRows(
     terminal.out(`${rows.length} rows: ${counts}${refused}${isDry ? ' (dry run)' : ''}\n`)
   }
   terminal.log(`in ${((performance.now() - startMs) / 1_000).toFixed(1)} s`)
-  const rollout = reportRollout(sent.answer?.rollout, terminal)
+  const rollout = reportPropagation(sent.answer?.rollout, terminal)
   return sent.issues.length > 0 ? EXIT.invalid : rollout
 }
 

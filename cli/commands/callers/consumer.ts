@@ -13,7 +13,7 @@ import {
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { printJson, printYaml } from '#shared/command/output.ts'
 import { definitionTable } from '../../render/definition-table.ts'
-import { reportRollout, writeAndWait, WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
+import { reportPropagation, writeAndWait, WRITE_OPTIONS, reportWrite } from '../../propagation.ts'
 import { deleteByName, listAll, SHOW_OPTIONS } from '../../definitions.ts'
 import { IMPORT } from './consumer-import.ts'
 import { findKeyUses } from '../../consumers/key-uses.ts'
@@ -74,7 +74,7 @@ const CREATE = defineCommand({
       const made = await writeAndWait(context, CONSUMERS.createKey, { params: { name } }, args)
       if (args.output === 'json') printJson(terminal, { consumer, ...made })
       else printSecret(terminal, made.secret ?? '', `key ${made.key?.name} of ${name}`)
-      return reportRollout(made.rollout, terminal)
+      return reportPropagation(made.rollout, terminal)
     })
   },
 })

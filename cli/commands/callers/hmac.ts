@@ -2,7 +2,7 @@ import { CONSUMERS } from '#shared/api/consumers.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { printSecret } from '../../consumers/options.ts'
 import { printJson } from '#shared/command/output.ts'
-import { reportRollout, writeOnce, WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
+import { reportPropagation, writeOnce, WRITE_OPTIONS, reportWrite } from '../../propagation.ts'
 
 const CONSUMER = { consumer: { describe: 'the consumer that signs', required: true } } as const
 
@@ -29,7 +29,7 @@ const CREATE = defineCommand({
     const made = await writeOnce(args, terminal, CONSUMERS.createHmacSecret, input)
     if (args.output === 'json') printJson(terminal, made)
     else printSecret(terminal, made.secret ?? '', `secret for keyId ${made.hmac.keyId}`)
-    return reportRollout(made.rollout, terminal)
+    return reportPropagation(made.rollout, terminal)
   },
 })
 

@@ -7,7 +7,7 @@ import { findKeyUses } from '../../consumers/key-uses.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
 import { renderTable } from '../../render/table.ts'
-import { reportRollout, writeOnce, WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
+import { reportPropagation, writeOnce, WRITE_OPTIONS, reportWrite } from '../../propagation.ts'
 
 const CONSUMER = { consumer: { describe: 'whose key', required: true } } as const
 const KEY = { ...CONSUMER, key: { describe: 'its name', required: true } } as const
@@ -47,7 +47,7 @@ const CREATE = defineCommand({
     })
     if (args.output === 'json') printJson(terminal, made)
     else printSecret(terminal, made.secret ?? '', `key ${made.key?.name} of ${args.consumer}`)
-    return reportRollout(made.rollout, terminal)
+    return reportPropagation(made.rollout, terminal)
   },
 })
 
@@ -81,7 +81,7 @@ const ROTATE = defineCommand({
       printSecret(terminal, made.secret ?? '', `key ${made.key?.name} of ${args.consumer}`)
       terminal.log(`key ${args.key} ends ${made.previous?.expiresAt ?? 'by itself'}`)
     }
-    return reportRollout(made.rollout, terminal)
+    return reportPropagation(made.rollout, terminal)
   },
 })
 

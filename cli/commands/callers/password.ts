@@ -3,7 +3,7 @@ import { defineCommand, type Terminal } from '#shared/command/command.ts'
 import { printSecret } from '../../consumers/options.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import { printJson } from '#shared/command/output.ts'
-import { reportRollout, writeOnce, WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
+import { reportPropagation, writeOnce, WRITE_OPTIONS, reportWrite } from '../../propagation.ts'
 
 const CONSUMER = { consumer: { describe: 'whose password', required: true } } as const
 
@@ -35,7 +35,7 @@ const SET = defineCommand({
     if (args.output === 'json') printJson(terminal, made)
     else if (made.password === undefined) terminal.log(`password of ${username} set`)
     else printSecret(terminal, made.password, `password of ${username}`)
-    return reportRollout(made.rollout, terminal)
+    return reportPropagation(made.rollout, terminal)
   },
 })
 

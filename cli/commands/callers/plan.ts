@@ -10,7 +10,7 @@ import { createDefinition } from '../../consumers/edit.ts'
 import { GROUPS_OPTION, readGroups } from '../../consumers/options.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import { formatDuration } from '#shared/text/duration.ts'
-import { WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
+import { WRITE_OPTIONS, reportWrite } from '../../propagation.ts'
 import { readDuration } from '../../start/option-values.ts'
 
 const NAME = { name: { describe: 'the plan', required: true } } as const

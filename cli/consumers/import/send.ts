@@ -3,7 +3,7 @@ import type { WrittenMany } from '#shared/api/common.ts'
 import type { ControlClient } from '../../client.ts'
 import type { Terminal } from '#shared/command/command.ts'
 import { ApiProblem } from '#shared/command/failures.ts'
-import { writeAndWait, type WaitArguments } from '../../rollout.ts'
+import { writeAndWait, type WaitArguments } from '../../propagation.ts'
 import type { MergeResult } from './merge.ts'
 import type { Row, RowIssue } from './rows.ts'
 

@@ -4,11 +4,11 @@ import type { KindSpec } from '#shared/definitions/kind-spec.ts'
 import { KINDS } from '#shared/definitions/kinds.ts'
 import { yieldToEventLoop } from '#shared/process/turns.ts'
 import { RaftwayError } from '#shared/errors.ts'
-import { API_CALL_BODY_BYTES_MAX, API_LINGER_MS_MAX } from '../../limits.ts'
 import { isIdentified } from '../authenticator.ts'
 import type { IncomingBody } from './body-budget.ts'
 import type { BodySyntax } from './body-syntax.ts'
 import type { ApiContext } from '../context.ts'
+import { API_CALL_BODY_BYTES_MAX, API_LINGER_MS_MAX } from '../bounds.ts'
 
 const NOTHING: RawBody = { bytes: Buffer.alloc(0), syntax: 'json', [Symbol.dispose]() {} }
 /** Calls that write many definitions at once. */

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { describeError, RaftwayError } from '#shared/errors.ts'
 import type { Logger } from '#shared/logger.ts'
 import { pairFault } from '#shared/definitions/certificate-checks.ts'
-import type { Clock } from '../../clock.ts'
+import type { Clock } from '../../base/clock.ts'
 import type { PairSource } from '../../ports.ts'
 import { Listeners } from '#shared/listeners.ts'
 

@@ -3,9 +3,9 @@ import { parentPort } from 'node:worker_threads'
 import { LineCounter, parseDocument } from 'yaml'
 import { assert } from '#shared/assert.ts'
 import { describeError } from '#shared/errors.ts'
-import { API_CALL_BODY_BYTES_MAX } from '../../limits.ts'
 import { BODY_DEPTH_MAX } from '#shared/limits.ts'
 import { withoutSource, yamlFaults } from '#shared/text/yaml-message.ts'
+import { API_CALL_BODY_BYTES_MAX } from '../bounds.ts'
 
 export type ToYamlThread = {
   readonly text: string

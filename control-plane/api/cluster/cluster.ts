@@ -18,18 +18,18 @@ export const CLUSTER_CALLS: readonly Call[] = [
     return { ...status, time: new Date(api.clock.now()).toISOString(), members: shown }
   }),
   changeCall(CLUSTER.addMember, async ({ api }, { peer }) => ({
-    member: await api.plane.membership.add(peer),
+    member: await api.plane.node.membership.add(peer),
   })),
   changeCall(CLUSTER.removeMember, async ({ api, params: { name } }) => {
-    await api.plane.membership.remove(name)
+    await api.plane.node.membership.remove(name)
     return { name }
   }),
   changeCall(CLUSTER.promoteMember, async ({ api, params: { name } }) => {
-    await api.plane.membership.promote(name)
+    await api.plane.node.membership.promote(name)
     return { name }
   }),
   changeCall(CLUSTER.transferLeadership, async ({ api }, { name = null }) => ({
-    leader: await api.plane.membership.transferLeadership(name),
+    leader: await api.plane.node.membership.transferLeadership(name),
   })),
 ]
 

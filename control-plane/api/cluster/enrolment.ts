@@ -56,7 +56,8 @@ async function enrol(
   const transfers = isTransfer
     ? transfersOfName(api.plane.state.view('Token'), name, admitted.caller.name)
     : []
-  for (const write of transfers) await api.plane.write({ ...write, author: `enrolment of ${name}` })
+  for (const write of transfers)
+    await api.plane.node.write({ ...write, author: `enrolment of ${name}` })
   return enrolled
 }
 

@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http'
 import { backoffMs } from '#shared/backoff.ts'
 import { describeError, ERROR_CODES, isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import type { Logger } from '#shared/logger.ts'
-import { sleep, type Clock } from '../../clock.ts'
+import { sleep, type Clock } from '../../base/clock.ts'
 import { CALLER_HEADER, encodeCaller, type Caller } from '../../access/caller.ts'
 import type { ControlPlane, NodeAddress, NodeId } from '../../ports.ts'
 import type { ResponseContent } from '../response.ts'
@@ -166,7 +166,7 @@ export class Forwarder {
     if (leader === null) {
       const leftMs = deadline === null ? leaderWaitMs : Math.max(1, deadline - clock.monotonic())
       try {
-        leader = await plane.waitForLeader(leftMs)
+        leader = await plane.node.waitForLeader(leftMs)
       } catch (error) {
         if (!isRaftwayError(error, 'NO_LEADER', 'TIMEOUT')) throw error
         return { type: 'no-leader', reason: describeError(error) }

@@ -2,12 +2,12 @@ import { addAbortListener } from 'node:events'
 import { Agent, buildConnector } from 'undici'
 import { verifyCertificate, readCertificate } from '#shared/callers/certificate.ts'
 import { describeError, RaftwayError } from '#shared/errors.ts'
-import { FORWARD_MS_MAX } from '../../limits.ts'
 import type { ResponseContent } from '../response.ts'
-import type { Clock } from '../../clock.ts'
+import type { Clock } from '../../base/clock.ts'
 import { NOT_CONNECTED, type ForwardedRequest, type ForwardPort } from './forward.ts'
 import type { StateReader } from '../../ports.ts'
 import { NODE_SERVER_NAME, type ApiTls } from '../tls.ts'
+import { FORWARD_MS_MAX } from '../bounds.ts'
 
 /** Connections to the leader for forwarded calls. Further calls wait for a free one. */
 export const FORWARD_CONNECTIONS_MAX = 256

@@ -1,6 +1,5 @@
 import { Agent, type Dispatcher } from 'undici'
 import { ERROR_CODES, RaftwayError, type ErrorCode } from '#shared/errors.ts'
-import { FORWARD_MS_MAX } from '../../limits.ts'
 import { CALLER_HEADER, encodeCaller, type Caller } from '../../access/caller.ts'
 import type { ControlPlane, MemberStatus } from '../../ports.ts'
 import { FORWARDED_HEADER } from './forward.ts'
@@ -10,6 +9,7 @@ import {
   type LeaderClientOptions,
 } from './leader-client.ts'
 import { asObject, tryParseJson } from '#shared/text/json.ts'
+import { FORWARD_MS_MAX } from '../bounds.ts'
 
 /** Response timeout for a node from which this one receives no messages. */
 const SILENT_MS_MAX = 1_000

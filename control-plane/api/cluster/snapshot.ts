@@ -23,7 +23,7 @@ export function snapshotCall(): Call {
     await using stack = new AsyncDisposableStack()
     open++
     stack.defer(() => void open--)
-    const backup = await api.plane.openBackup()
+    const backup = await api.plane.node.openBackup()
     stack.defer(() => backup.close())
     stack.defer(
       api.authenticator.watchOver(request, (code, reason) => {

@@ -37,7 +37,7 @@ export function memberVouching(plane: ControlPlane, peer: Peer | null): string |
 
 async function afterCatchUp(plane: ControlPlane, nodeId: NodeId, name: string): Promise<string> {
   try {
-    await plane.readBarrier(TOKEN_CATCH_UP_MS_MAX)
+    await plane.node.readBarrier(TOKEN_CATCH_UP_MS_MAX)
   } catch (error) {
     if (!isRaftwayError(error)) throw error
     throw notLeaderError(plane, error)

@@ -20,7 +20,7 @@ import {
 import { localCall, type Call, type IncomingCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { Issues } from '../input.ts'
-import { writeCall, type WritePlan } from '../write.ts'
+import { writeCall, type WriteIntent } from '../write.ts'
 import { ARGON2_SALT_BYTES, argon2Call } from '#shared/callers/argon2-hash.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
@@ -60,29 +60,29 @@ export const CREDENTIAL_CALLS: readonly Call[] = [
     const consumer = findShown(api, request, { kind: 'Consumer', name })
     return { items: redactorFor(api, request)(consumer).spec.credentials?.keys ?? [] }
   }),
-  writeCall(CONSUMERS.createKey, planKey),
-  writeCall(CONSUMERS.rotateKey, planKeyRotation),
+  writeCall(CONSUMERS.createKey, createKey),
+  writeCall(CONSUMERS.rotateKey, rotateKey),
   writeCall(CONSUMERS.revokeKey, (call) => {
     const { key } = call.params
-    return planEdit(call, {
+    return changeCredentials(call, {
       asked: { call: 'key-revoke', key },
       change: (spec) => withoutKey(spec, key),
       responseMembers: () => ({ told: { key: { name: key } } }),
     })
   }),
-  writeCall(CONSUMERS.setPassword, planPassword),
+  writeCall(CONSUMERS.setPassword, setPassword),
   writeCall(CONSUMERS.revokePassword, (call) => {
     const { username } = call.params
-    return planEdit(call, {
+    return changeCredentials(call, {
       asked: { call: 'password-remove', username },
       change: (spec) => withoutPassword(spec, username),
       responseMembers: () => ({ told: { basic: { username } } }),
     })
   }),
-  writeCall(CONSUMERS.createHmacSecret, planSecret),
+  writeCall(CONSUMERS.createHmacSecret, createHmacSecret),
   writeCall(CONSUMERS.revokeHmacSecret, (call) => {
     const { name, keyId } = call.params
-    return planEdit(call, {
+    return changeCredentials(call, {
       asked: { call: 'hmac-remove', keyId },
       change: (spec) =>
         withoutHmac(spec, keyId, (each, path) => ({
@@ -96,11 +96,11 @@ export const CREDENTIAL_CALLS: readonly Call[] = [
 
 type Calls = typeof CONSUMERS
 
-function planKey(call: IncomingCall<Calls['createKey']>, body: BodyOf<Calls['createKey']>) {
+function createKey(call: IncomingCall<Calls['createKey']>, body: BodyOf<Calls['createKey']>) {
   const nowMs = call.api.clock.now()
   const made = makeKey(body, nowMs)
   let key: ConsumerKey | null = null
-  return planEdit(call, {
+  return changeCredentials(call, {
     asked: { call: 'key-create', ...made.asked },
     change(spec) {
       for (const name of body.apis ?? []) findShown(call.api, call.request, { kind: 'Api', name })
@@ -113,7 +113,7 @@ function planKey(call: IncomingCall<Calls['createKey']>, body: BodyOf<Calls['cre
   })
 }
 
-function planKeyRotation(call: IncomingCall<Calls['rotateKey']>, body: BodyOf<Calls['rotateKey']>) {
+function rotateKey(call: IncomingCall<Calls['rotateKey']>, body: BodyOf<Calls['rotateKey']>) {
   const nowMs = call.api.clock.now()
   const made = makeKey(body, nowMs)
   const { overlapSeconds } = body
@@ -122,7 +122,7 @@ function planKeyRotation(call: IncomingCall<Calls['rotateKey']>, body: BodyOf<Ca
   let reported: { readonly key: ConsumerKey | null; readonly previous?: ConsumerKey } = {
     key: null,
   }
-  return planEdit(call, {
+  return changeCredentials(call, {
     asked: { call: 'key-rotate', key: name, overlapSeconds, ...made.asked },
     change(spec) {
       const { key, previous, ...rotated } = withRotatedKey(spec, {
@@ -175,13 +175,13 @@ function holds(list: readonly ConsumerKey[] | undefined, hash: ConsumerKey['hash
   return list?.some((each) => each.hash === hash) === true
 }
 
-async function planPassword(
+async function setPassword(
   call: IncomingCall<Calls['setPassword']>,
   { username, password: given = null }: BodyOf<Calls['setPassword']>,
 ) {
   const password = given ?? randomBytes(PASSWORD_BYTES).toString('base64url')
   const hash = await hashPassword(password)
-  return planEdit(call, {
+  return changeCredentials(call, {
     asked: { call: 'password-set', username },
     change: (spec) => withPassword(spec, { username, hash }),
     stands: ({ credentials }) => credentials?.basic?.some((each) => each.hash === hash) === true,
@@ -192,7 +192,7 @@ async function planPassword(
   })
 }
 
-function planSecret(
+function createHmacSecret(
   call: IncomingCall<Calls['createHmacSecret']>,
   { keyId: askedId = null, secret: given = null }: BodyOf<Calls['createHmacSecret']>,
 ) {
@@ -202,7 +202,7 @@ function planSecret(
     api,
     params: { name },
   } = call
-  return planEdit(call, {
+  return changeCredentials(call, {
     asked: { call: 'hmac-add', keyId: askedId },
     change: (spec) => withHmac(spec, { keyId, secret }),
     stands: ({ credentials }) =>
@@ -276,7 +276,7 @@ type ConsumerEdit<Told> = {
  * Idempotency-Key created a different secret, that one is lost. Then the call fails with SECRET_SHOWN_ONCE, instead of
  * returning a secret that was never stored.
  */
-function planEdit<Told>(
+function changeCredentials<Told>(
   {
     api,
     params: { name },
@@ -287,7 +287,7 @@ function planEdit<Told>(
     readonly query: { readonly dryRun: boolean }
   },
   edit: ConsumerEdit<Told>,
-): WritePlan<
+): WriteIntent<
   { readonly kind: 'Consumer'; readonly name: string; readonly revision: number } & Told
 > {
   const { asked } = edit

@@ -18,7 +18,7 @@ import { mayHoldSecrets } from '../../access/seal-definition.ts'
 import { sendResponse } from '../response.ts'
 import { type Call, type IncomingCall, rawCall, sendLong } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import { type WritePlan, type Planner, runWrite } from '../write.ts'
+import { type WriteIntent, type WriteHandler, runWrite } from '../write.ts'
 import { patchDefinition } from './merge-patch.ts'
 import { sealAll } from './sealing.ts'
 import { findShown, redactorFor, seenBy } from './shown.ts'
@@ -39,7 +39,7 @@ export const DEFINITION_CALLS: readonly Call[] = KIND_NAMES.flatMap((kind) => {
     rawCall(contracts.patch, (call) =>
       runWrite(
         call,
-        (_call, body) => planPatch(kind, call, body),
+        (_call, body) => handlePatch(kind, call, body),
         definitionKey(kind, call.params.name),
       ),
     ),
@@ -68,16 +68,16 @@ function putDefinition(kind: Kind, call: CallOf<'put'>): Promise<void> {
     throw invalidParameter('If-Match', 'cannot be combined with If-None-Match')
   return runWrite(
     call,
-    (_call, body) => planPut(kind, call, body),
+    (_call, body) => handlePut(kind, call, body),
     definitionKey(kind, call.params.name),
   )
 }
 
-async function planPut(
+async function handlePut(
   kind: Kind,
   call: CallOf<'put'>,
   body: unknown,
-): Promise<WritePlan<DefinitionResponse>> {
+): Promise<WriteIntent<DefinitionResponse>> {
   const {
     api,
     params: { name },
@@ -102,27 +102,27 @@ async function planPut(
  * A PATCH is a GET and a PUT with a revision guard, so it has the rights and rules of both. If another write comes in between, it
  * starts again.
  */
-async function planPatch(
+async function handlePatch(
   kind: Kind,
   call: CallOf<'patch'>,
   patch: unknown,
   attempt = 1,
-): Promise<WritePlan<DefinitionResponse>> {
+): Promise<WriteIntent<DefinitionResponse>> {
   const {
     api,
     params: { name },
     query,
   } = call
   // A new leader may not have applied the latest version yet.
-  await api.plane.readBarrier(api.bounds.catchUpMs)
-  const replan = attempt < PATCH_ATTEMPTS_MAX && (() => planPatch(kind, call, patch, attempt + 1))
+  await api.plane.node.readBarrier(api.bounds.catchUpMs)
+  const retry = attempt < PATCH_ATTEMPTS_MAX && (() => handlePatch(kind, call, patch, attempt + 1))
   const findRevision = () => api.plane.state.find(kind, name)?.revision
   const ifRevision = findRevision() ?? 0
   const definition = await readPatched(kind, call, patch).catch((error: unknown) => {
     if (isRaftwayError(error)) return error
     throw error
   })
-  if (replan && (findRevision() ?? 0) !== ifRevision) return replan()
+  if (retry && (findRevision() ?? 0) !== ifRevision) return retry()
   // A patch that fails now may repeat one that succeeded. A write without operations finds that result.
   const isRefused = definition instanceof RaftwayError
   const operations = isRefused ? [] : ([{ op: 'put', definition, ifRevision }] as const)
@@ -130,7 +130,7 @@ async function planPatch(
   return {
     action: { type: 'operations', operations, skipsUnchanged: true, asked },
     hiddenPath: 'operations.0',
-    ...(replan && { replan }),
+    ...(retry && { retry }),
     async buildResponse({ revision, results: [result] }) {
       const stored = result && !query.dryRun ? await findWritten(api, result) : null
       if (stored !== null) return { ...showWritten(call, stored), status: 200, revision }
@@ -209,7 +209,7 @@ function deleteDefinition(kind: Kind, call: CallOf<'delete'>): Promise<void> {
   } = call
   if (request.headers['if-none-match'] !== undefined)
     throw invalidParameter('If-None-Match', 'is not allowed on a delete')
-  const plan: Planner<typeof call.contract, unknown> = async (_call, body) => {
+  const handler: WriteHandler<typeof call.contract, unknown> = async (_call, body) => {
     if (body !== undefined) {
       throw new RaftwayError('INVALID_REQUEST', 'A delete must not have a body.', {
         issues: [{ path: '', message: 'a delete must not have a body' }],
@@ -222,7 +222,7 @@ function deleteDefinition(kind: Kind, call: CallOf<'delete'>): Promise<void> {
       buildResponse: ({ revision }) => ({ status: 200, revision, body: { kind, name, revision } }),
     }
   }
-  return runWrite(call, plan, definitionKey(kind, name))
+  return runWrite(call, handler, definitionKey(kind, name))
 }
 
 function parseGuard(ifMatch: string | undefined): Guard {
@@ -320,7 +320,7 @@ async function resolveRevisionGuard(
   if (guard !== 'present') return guard
   if (api.plane.state.get(kind, name) !== undefined) return null
   // An earlier leader may have created it, and this one may not have applied that yet.
-  await api.plane.readBarrier(api.bounds.catchUpMs)
+  await api.plane.node.readBarrier(api.bounds.catchUpMs)
   if (api.plane.state.get(kind, name) !== undefined) return null
   throw new RaftwayError('REVISION_CONFLICT', `There is no ${kind} named ${name}.`, {
     extra: { currentRevision: 0 },

@@ -18,15 +18,7 @@ import { runInSlices } from '#shared/process/slices.ts'
 import { Issues } from '../input.ts'
 import { definitionKey } from '#shared/changes.ts'
 import { portOfUrl } from '#shared/routing/listeners.ts'
-
-type Replicas = NonNullable<RouteExplanation['call']>['replicas']
-
-declare module '#shared/extension.ts' {
-  interface Services {
-    /** In nodes: lists the gateways that accept calls for a group. Undefined: the viewer may not see the group. */
-    listReplicas: (group: string, sees: Sees) => Replicas
-  }
-}
+import type { Replicas } from '../gateways/replica-registry.ts'
 
 /** What an explanation may show to the caller. */
 type Viewer = {
@@ -52,10 +44,10 @@ export const EXPLAIN_CALL = localCall(CONFIG.explain, async ({ api, request, que
   const view = { ...readView(query), atMs: api.clock.now() }
   const table = await runInSlices(state.routingTable())
   const explained = await runInSlices(explainHops(table, view, query))
-  const listReplicas = isCurrent ? api.services.find('listReplicas') : null
+  const registry = isCurrent ? api.services.find('replicaRegistry') : null
   const viewer: Viewer = {
     sees: (name) => sees('Api', name),
-    listReplicas: (group) => listReplicas?.(group, seenBy(api, request)),
+    listReplicas: (group) => registry?.list(group, seenBy(api, request)),
   }
   return { revision, ...shownDecision(explained, viewer) }
 })

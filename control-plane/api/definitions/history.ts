@@ -8,14 +8,14 @@ import { rawCall, sendLong, type Call, type IncomingCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { sliced } from '#shared/process/slices.ts'
 import { invalidParameter } from '../input.ts'
-import { writeCall, type Planner } from '../write.ts'
+import { writeCall, type WriteHandler } from '../write.ts'
 import type { HistoryRecord, Origin, WriteResponse } from '../../ports.ts'
 import {
   lostCredentials,
   regainedCredentials,
 } from '#shared/definitions/consumers/consumer-access.ts'
 import { withOpenSecrets } from '../../access/seal-definition.ts'
-import { isSame, planRevert } from './revert.ts'
+import { isSame, handleRevert } from './revert.ts'
 import { seenBy, shownTo, type Sees } from './shown.ts'
 
 /** The response lists at most this many withheld credentials. */
@@ -25,7 +25,10 @@ const WITHHELD_NAMED_MAX = 1_000
  * `POST /v1/rollback`. With `access: true`, the response lists credentials that are valid again in `access`, and
  * removed ones in `shutOut`. Without it, no credential changes, and `withheld` lists those that would be valid again.
  */
-const planRollback: Planner<typeof CONFIG.rollBack> = async ({ api, query: { dryRun } }, body) => {
+const handleRollback: WriteHandler<typeof CONFIG.rollBack> = async (
+  { api, query: { dryRun } },
+  body,
+) => {
   const { revision, message, ifConfigRevision } = body
   const hasAccess = body.access === true
   // Computed before the write: afterwards, no error may hide that the write succeeded.
@@ -48,8 +51,8 @@ const planRollback: Planner<typeof CONFIG.rollBack> = async ({ api, query: { dry
 export const HISTORY_CALLS: readonly Call[] = [
   rawCall(CONFIG.getHistory, getHistory),
   rawCall(CONFIG.getDiff, getDiff),
-  writeCall(CONFIG.rollBack, planRollback),
-  writeCall(CONFIG.revert, planRevert),
+  writeCall(CONFIG.rollBack, handleRollback),
+  writeCall(CONFIG.revert, handleRevert),
 ]
 
 /** On a node that only this machine can reach, the origin carries no information. */
@@ -236,7 +239,7 @@ type Pair = { readonly before: Definition | null; readonly after: Definition | n
 /** The effect of a rollback on credentials, based on the latest state. */
 async function expectedBy(api: ApiContext, revision: number): Promise<AccessChange> {
   const { plane, bounds } = api
-  await plane.readBarrier(bounds.catchUpMs)
+  await plane.node.readBarrier(bounds.catchUpMs)
   const then = await plane.state.configAt(revision)
   const change: AccessChange = { access: [], shutOut: [] }
   const consumers = new Set<string>()

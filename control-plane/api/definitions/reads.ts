@@ -12,8 +12,8 @@ export async function readPoint(api: ReadContext, isStale: boolean): Promise<voi
   if (isStale) return
   const { plane, leaderWaitMs, bounds } = api
   // Without a leader, a read fails as quickly as a write.
-  if (plane.leader() === null) await plane.waitForLeader(leaderWaitMs)
-  await plane.readBarrier(bounds.catchUpMs)
+  if (plane.leader() === null) await plane.node.waitForLeader(leaderWaitMs)
+  await plane.node.readBarrier(bounds.catchUpMs)
 }
 
 /** How long a gateway's watch waits for the leader. Afterwards the gateway may try another node. */
@@ -26,7 +26,7 @@ const NEWEST_MS_MAX = 1_000
 export async function catchUpForGateway({ plane }: Pick<ReadContext, 'plane'>): Promise<void> {
   if (plane.leader() === null) return
   // Watchers are notified if this node is not following the cluster.
-  await plane.readBarrier(NEWEST_MS_MAX).catch(() => {})
+  await plane.node.readBarrier(NEWEST_MS_MAX).catch(() => {})
 }
 
 /**

@@ -14,7 +14,7 @@ export const RESEAL_CALL = writeCall(CONFIG.reseal, async ({ api }, { message })
   if (newest === undefined) {
     throw new RaftwayError('SEAL_KEY_MISSING', 'This node was started without --seal-key.')
   }
-  await api.plane.readBarrier(api.bounds.catchUpMs)
+  await api.plane.node.readBarrier(api.bounds.catchUpMs)
   const operations: Operation[] = []
   const managed = new Map<string, ManagedFields>()
   const issues: Issue[] = []

@@ -12,7 +12,7 @@ import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { underRollout } from '../../base/running-rollout.ts'
 import type { HistoryChange, Operation } from '../../ports.ts'
 import type { ApiContext } from '../context.ts'
-import { manyWritten, type Planner } from '../write.ts'
+import { manyWritten, type WriteHandler } from '../write.ts'
 import { seenBy, type Sees } from './shown.ts'
 import { withoutManaged } from '#shared/definitions/managed.ts'
 import { hasManager } from '#shared/definitions/managed-by.ts'
@@ -27,9 +27,9 @@ type RevertedChange = HistoryChange & { readonly revision: number }
  * Like a rollback, it never restores access: revoked keys stay revoked, deleted Consumers stay deleted, and Secrets stay as they are.
  * It skips definitions that another program manages.
  */
-export const planRevert: Planner<typeof CONFIG.revert> = async ({ api, request }, body) => {
+export const handleRevert: WriteHandler<typeof CONFIG.revert> = async ({ api, request }, body) => {
   // A new leader may not have applied them yet.
-  await api.plane.readBarrier(api.bounds.catchUpMs)
+  await api.plane.node.readBarrier(api.bounds.catchUpMs)
   const given = [body.revisions ?? body.revision ?? []].flat()
   const revisions = new Set([...given, ...(await findPromotions(api, given, seenBy(api, request)))])
   const all = await combinedChanges(api, revisions, seenBy(api, request))

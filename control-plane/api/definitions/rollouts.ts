@@ -7,15 +7,15 @@ import { decideProgress, type RolloutDefinition } from '../../fleet/rollouts/pro
 import type { WriteResponse } from '../../ports.ts'
 import { localCall, rawCall, type Call, type IncomingCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import { assertMayWriteKinds, runWrite, writeCall, type Planner } from '../write.ts'
+import { assertMayWriteKinds, runWrite, writeCall, type WriteHandler } from '../write.ts'
 import { seenBy } from './shown.ts'
-import { planTransaction } from './transactions.ts'
+import { readTransaction } from './transactions.ts'
 
 type EndRolloutContract = typeof ROLLOUTS.promoteRollout | typeof ROLLOUTS.abortRollout
 
 /** Calls for rollouts. */
 export const ROLLOUT_CALLS: readonly Call[] = [
-  rawCall(ROLLOUTS.startRollout, (call) => runWrite(call, planStart)),
+  rawCall(ROLLOUTS.startRollout, (call) => runWrite(call, startRollout)),
   localCall(ROLLOUTS.listRollouts, ({ api, request }) => ({
     items: [...api.plane.state.view('Rollout')]
       .filter(seenBy(api, request))
@@ -26,29 +26,29 @@ export const ROLLOUT_CALLS: readonly Call[] = [
   localCall(ROLLOUTS.getRollout, (call) =>
     buildStatus(call.api, findRollout(call, call.params.id)),
   ),
-  writeCall(ROLLOUTS.promoteRollout, (call) => planEnd(call, 'promoted')),
-  writeCall(ROLLOUTS.abortRollout, (call) => planEnd(call, 'aborted')),
+  writeCall(ROLLOUTS.promoteRollout, (call) => endRollout(call, 'promoted')),
+  writeCall(ROLLOUTS.abortRollout, (call) => endRollout(call, 'aborted')),
 ]
 
-async function planStart(call: IncomingCall, body: unknown = {}) {
-  const { plan, head } = await planTransaction(call, body, ROLLOUTS.startRollout.body)
+async function startRollout(call: IncomingCall, body: unknown = {}) {
+  const { intent, head } = await readTransaction(call, body, ROLLOUTS.startRollout.body)
   const { steps, bakeMs, expect, ifUnknown } = head
   return {
-    ...plan,
+    ...intent,
     rollout: { steps, bakeMs, expect, ifUnknown },
     buildResponse: (written: WriteResponse) =>
       buildResponse(call.api, written, String(written.revision)),
   }
 }
 
-async function planEnd(
+async function endRollout(
   call: IncomingCall<EndRolloutContract>,
   state: 'promoted' | 'aborted',
-): Promise<Awaited<ReturnType<Planner<EndRolloutContract>>>> {
+): Promise<Awaited<ReturnType<WriteHandler<EndRolloutContract>>>> {
   const { api, request } = call
   const { id } = call.params
   // An earlier leader may have started it.
-  await api.plane.readBarrier(api.bounds.catchUpMs)
+  await api.plane.node.readBarrier(api.bounds.catchUpMs)
   const rollout = findRollout(call, id)
   const { caller } = api.authenticator.admitted(request)
   const sees = seenBy(api, request)

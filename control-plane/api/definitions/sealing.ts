@@ -23,7 +23,7 @@ export async function sealAll(
 ): Promise<DefinitionInput[]> {
   // Redacted secrets must refer to the latest state, which a new leader may not have applied yet.
   if (definitions.some((each) => mayHoldSecrets(each) && holdsRedacted(each))) {
-    await api.plane.readBarrier(api.bounds.catchUpMs)
+    await api.plane.node.readBarrier(api.bounds.catchUpMs)
   }
   const issues: Issue[] = []
   const mark = createHashRedactor(api.plane.state.access)

@@ -8,7 +8,7 @@ import { mayHoldSecrets, withOpenSecrets } from '../../access/seal-definition.ts
 import { runInSlices, sliced } from '#shared/process/slices.ts'
 import { rawCall, sendLong, type Call, type IncomingCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import { manyWritten, runWrite, type WritePlan } from '../write.ts'
+import { manyWritten, runWrite, type WriteIntent } from '../write.ts'
 import { invalidParameter, Issues } from '../input.ts'
 import type { RequestedOperation } from '../../ports.ts'
 import { isObject } from '#shared/text/json.ts'
@@ -32,7 +32,7 @@ export const TRANSACTION_CALLS: readonly Call[] = [
   rawCall(CONFIG.transact, (call) =>
     runWrite(
       call,
-      async (_call, body = {}) => (await planTransaction(call, body, CONFIG.transact.body)).plan,
+      async (_call, body = {}) => (await readTransaction(call, body, CONFIG.transact.body)).intent,
     ),
   ),
   rawCall(CONFIG.getConfig, async (call) => {
@@ -48,15 +48,15 @@ export const TRANSACTION_CALLS: readonly Call[] = [
     )
     await sendLong(call, 'definitions', { ...head, definitions }, revision)
   }),
-  rawCall(CONFIG.replaceConfig, (call) => runWrite(call, planReplacement)),
+  rawCall(CONFIG.replaceConfig, (call) => runWrite(call, replaceConfig)),
 ]
 
 /** Plans the operations in a body. `head` has its other members. Throws INVALID_DEFINITION with all issues. */
-export async function planTransaction<Head extends z.output<typeof CONFIG.transact.body>>(
+export async function readTransaction<Head extends z.output<typeof CONFIG.transact.body>>(
   { api, request }: IncomingCall,
   body: unknown,
   schema: z.ZodType<Head>,
-): Promise<{ readonly plan: WritePlan<WrittenMany>; readonly head: Head }> {
+): Promise<{ readonly intent: WriteIntent<WrittenMany>; readonly head: Head }> {
   const { head, items } = await parseBatch(schema, body, 'operations', parseOperation)
   // Sealing also restores redacted hashes, so it comes first.
   const operations = await withSealed(api, items)
@@ -68,13 +68,13 @@ export async function planTransaction<Head extends z.output<typeof CONFIG.transa
   }
   const { message, ifConfigRevision } = head
   const action = { type: 'operations', operations } as const
-  return { plan: { action, message, ifConfigRevision, buildResponse: manyWritten }, head }
+  return { intent: { action, message, ifConfigRevision, buildResponse: manyWritten }, head }
 }
 
-async function planReplacement(
+async function replaceConfig(
   { api }: IncomingCall,
   body: unknown = {},
-): Promise<WritePlan<WrittenMany>> {
+): Promise<WriteIntent<WrittenMany>> {
   const { head, items } = await parseBatch(CONFIG.replaceConfig.body, body, 'definitions', parseOne)
   const definitions = await sealAll(api, items, (at) => `definitions.${at}`)
   const { message, ifConfigRevision } = head
@@ -239,7 +239,7 @@ async function changedConsumers(
     const { name, spec } = operation.definition
     if (spec.credentials === undefined) continue
     // A new leader may not have applied the revocation yet.
-    await (caughtUp ??= plane.readBarrier(bounds.catchUpMs))
+    await (caughtUp ??= plane.node.readBarrier(bounds.catchUpMs))
     const current = plane.state.get('Consumer', name)
     // A write to another team's Consumer is rejected later, and this check must not leak anything about it.
     if (current?.kind !== 'Consumer' || !sees(current)) continue

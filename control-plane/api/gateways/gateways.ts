@@ -88,7 +88,7 @@ async function forgetGateway(call: IncomingCall<typeof GATEWAYS.forgetGateway>):
   }
   const release = async () => {
     const author = callerName(api.authenticator.admitted(request).caller)
-    for (const write of releases) await plane.write({ ...write, author })
+    for (const write of releases) await plane.node.write({ ...write, author })
     return { name }
   }
   // The list alone needs no leader.
@@ -97,7 +97,7 @@ async function forgetGateway(call: IncomingCall<typeof GATEWAYS.forgetGateway>):
       ? { status: 200, revision: plane.state.revision, body: { name } }
       : await runOnLeader(call, release)
   if (answer.status < 300) {
-    await plane.waitForRevision(answer.revision, api.bounds.catchUpMs)
+    await plane.node.waitForRevision(answer.revision, api.bounds.catchUpMs)
     api.gateways.forget(name)
   }
   sendResponse(response, answer)

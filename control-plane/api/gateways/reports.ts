@@ -97,7 +97,7 @@ export async function enrolBearer(
       return { status: 200, revision: plane.state.revision, body: { gateway } }
     },
   })
-  await plane.waitForRevision(revision, bounds.catchUpMs)
+  await plane.node.waitForRevision(revision, bounds.catchUpMs)
   // The caller checks again whether the token is now bound to this gateway.
   if (status < 300 || status === 403) return
   const detail = `The leader could not record the first use of a token by ${gateway}: it responded with ${status}.`
@@ -105,7 +105,7 @@ export async function enrolBearer(
 }
 
 async function enrolHere(
-  plane: Pick<ControlPlane, 'state' | 'write'>,
+  plane: Pick<ControlPlane, 'state' | 'node'>,
   { via, name, role }: Caller,
   gateway: string,
 ): Promise<void> {
@@ -113,6 +113,6 @@ async function enrolHere(
   if (via === 'token' && role === 'gateway') {
     const token = parseTokenSpec(plane.state.get('Token', name))
     if (token === undefined) throw new RaftwayError('FORBIDDEN', 'the token no longer exists')
-    await plane.write(useOfToken(name, useOfBearer(gateway, token)))
+    await plane.node.write(useOfToken(name, useOfBearer(gateway, token)))
   }
 }

@@ -11,16 +11,9 @@ import { sliced } from '#shared/process/slices.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { worstFirst } from '#shared/target-standings.ts'
 import { localCall, type IncomingCall } from '../calls.ts'
-import { seenBy, seenByName, type Sees } from '../definitions/shown.ts'
+import { seenBy, seenByName } from '../definitions/shown.ts'
 
 type ReportedTarget = NonNullable<GatewayReport['targets']>[number] & { readonly gateway: string }
-
-declare module '#shared/extension.ts' {
-  interface Services {
-    /** In nodes: corrects and extends the targets that gateways report. `group`: the caller asks only for this one. */
-    reviseTargets: (targets: readonly FleetTarget[], sees: Sees, group?: string) => FleetTarget[]
-  }
-}
 
 /** `GET /v1/targets` */
 export const TARGETS_CALL = localCall(GATEWAYS.listTargets, (call) =>
@@ -64,7 +57,8 @@ export async function listTargets(
     .map(([, reports]) => merged(reports))
     .filter(isVisible)
   const items =
-    api.services.find('reviseTargets')?.(reported, seenBy(api, request), onlyGroup) ?? reported
+    api.services.find('replicaRegistry')?.mergeTargets(reported, seenBy(api, request), onlyGroup) ??
+    reported
   const discoveryFailures = [...failures.values()]
     .filter(isVisible)
     .sort((a, b) => (a.upstream < b.upstream ? -1 : 1))

@@ -6,7 +6,7 @@ import { getOrCreate } from '#shared/get-or-create.ts'
 import { GATEWAYS_MAX, USAGE_COUNTS_MAX } from '#shared/limits.ts'
 import type { UsageReport, UsageResponse } from '#shared/protocols/usage-protocol.ts'
 import { localCaller } from '../../access/caller.ts'
-import type { Clock } from '../../clock.ts'
+import type { Clock } from '../../base/clock.ts'
 import type { ControlPlane } from '../../ports.ts'
 import type { Forwarder } from '../cluster/forward.ts'
 import type { ResponseContent } from '../response.ts'
@@ -36,7 +36,7 @@ type Queue = {
 }
 
 type UsageRelayOptions = {
-  readonly plane: Pick<ControlPlane, 'state' | 'usage'>
+  readonly plane: Pick<ControlPlane, 'state' | 'node'>
   readonly clock: Pick<Clock, 'after'>
   readonly forwarder: Pick<Forwarder, 'carryOut'>
 }
@@ -132,7 +132,7 @@ export async function countBatch(
   plane: UsageRelayOptions['plane'],
   reports: readonly UsageReport[],
 ): Promise<{ readonly responses: readonly UsageResponse[] }> {
-  return { responses: await Promise.all(reports.map((report) => plane.usage.count(report))) }
+  return { responses: await Promise.all(reports.map((report) => plane.node.usage.count(report))) }
 }
 
 function buildResponses({ body }: ResponseContent): readonly UsageResponse[] {

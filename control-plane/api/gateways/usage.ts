@@ -45,7 +45,7 @@ async function adjust(
   const issue = findAmountIssue(amount ?? 0, count)
   if (issue !== null) throw new RaftwayError('INVALID_REQUEST', `The amount ${issue}.`)
   const parts = amount === null ? null : toParts(amount, count)
-  const [total] = (await api.plane.usage.adjust({ consumer, quota, amount: parts })).totals
+  const [total] = (await api.plane.node.usage.adjust({ consumer, quota, amount: parts })).totals
   if (total === undefined)
     throw new RaftwayError(
       'DEFINITION_NOT_FOUND',

@@ -48,7 +48,7 @@ export const PROBLEMS_CALL = localCall(PROBLEMS.listProblems, async ({ api, requ
 async function catchUp(api: ApiContext): Promise<readonly Finding[]> {
   const isCurrent =
     api.plane.status().leader !== null &&
-    (await api.plane.readBarrier(CATCH_UP_MS_MAX).then(
+    (await api.plane.node.readBarrier(CATCH_UP_MS_MAX).then(
       () => true,
       () => false,
     ))

@@ -28,7 +28,7 @@ import {
 } from './recent-changes.ts'
 import type { SnapshotSource } from './snapshot-text.ts'
 import type { GatewayStatus } from '../../ports.ts'
-import type { Clock } from '../../clock.ts'
+import type { Clock } from '../../base/clock.ts'
 import { GroupScopes } from '../../fleet/group-scopes.ts'
 
 /** Steps of the index between two turns of the event loop. They take a few milliseconds. */

@@ -1,6 +1,6 @@
 import { KIND_NAMES } from '#shared/definitions/kinds.ts'
 import { holdsSecrets } from '../../access/redact.ts'
-import type { Clock } from '../../clock.ts'
+import type { Clock } from '../../base/clock.ts'
 import type { StateReader } from '../../ports.ts'
 import { ReplayText, type ReplayBounds } from './replay-text.ts'
 import { SnapshotText, type WatchView, type SnapshotSource, markFor } from './snapshot-text.ts'

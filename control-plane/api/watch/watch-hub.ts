@@ -2,7 +2,7 @@ import { encodeLine } from '#shared/protocols/watch-protocol.ts'
 import type { ApiBounds } from '../bounds.ts'
 import { describeError, RaftwayError } from '#shared/errors.ts'
 import type { Logger } from '#shared/logger.ts'
-import type { Clock } from '../../clock.ts'
+import type { Clock } from '../../base/clock.ts'
 import type { ControlPlane, StateReader } from '../../ports.ts'
 import type { Metrics } from '../metrics.ts'
 import {

@@ -1,6 +1,6 @@
 import { encodeLine } from '#shared/protocols/watch-protocol.ts'
 import { isRaftwayError, type ErrorCode } from '#shared/errors.ts'
-import { nextTurn, type Clock } from '../../clock.ts'
+import { nextTurn, type Clock } from '../../base/clock.ts'
 import type { EncodedChange, RecentChanges, WatchStart } from './recent-changes.ts'
 import type { ReplayText } from './replay-text.ts'
 import type { SharedTexts } from './shared-texts.ts'

@@ -2,7 +2,7 @@ import { toDefinitionInput } from '#shared/definitions/kinds.ts'
 import { describeError, isRaftwayError } from '#shared/errors.ts'
 import type { Logger } from '#shared/logger.ts'
 import { reconnectSpreadMs } from '#shared/protocols/watch-format.ts'
-import type { Clock } from '../../clock.ts'
+import type { Clock } from '../../base/clock.ts'
 import type { ControlPlane, GatewayStatus, WriteRequest } from '../../ports.ts'
 import { authorFault } from '../../base/rollout-author.ts'
 import { rolloutMessage, runningRollout } from '../../base/running-rollout.ts'
@@ -15,7 +15,7 @@ const CANARY_ABSENT_MS_MAX = 10_000
 const FLEET_RETURN_MS_MAX = 120_000
 
 export type RolloutControllerOptions = {
-  readonly plane: Pick<ControlPlane, 'isLeader' | 'state' | 'write'>
+  readonly plane: Pick<ControlPlane, 'isLeader' | 'state' | 'node'>
   readonly gateways: { statuses(): readonly GatewayStatus[] }
   readonly groups: {
     settled(): Promise<void>
@@ -132,7 +132,7 @@ export class RolloutController {
   ): Promise<void> {
     const { groups, plane } = this.#options
     await groups.settled()
-    await plane.write({
+    await plane.node.write({
       key: null,
       author: spec.author,
       message,

@@ -1,11 +1,11 @@
 import { describeError } from '#shared/errors.ts'
-import { FORM_LOG_MS } from '../../limits.ts'
 import type { Logger } from '#shared/logger.ts'
-import type { Clock } from '../../clock.ts'
+import type { Clock } from '../../base/clock.ts'
 import type { NodeAddress, NodeId, Transport } from '../../ports.ts'
 import type { Applier } from '../applier.ts'
 import type { Leadership } from '../leadership.ts'
 import type { MembershipChanges } from './membership-changes.ts'
+import { FORM_LOG_MS } from '../../base/peer-bounds.ts'
 
 /** Longest interval between a leader's checks for dead members. */
 const DEAD_CHECK_MS_MAX = 1_000

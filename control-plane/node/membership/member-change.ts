@@ -1,8 +1,8 @@
 import { z } from 'zod'
 import { RaftwayError } from '#shared/errors.ts'
 import { isSameRelease, releaseSchema } from '#shared/features.ts'
-import { MEMBERS_MAX } from '../../limits.ts'
 import type { NodeAddress, NodeId } from '../../ports.ts'
+import { MEMBERS_MAX } from '../../base/peer-bounds.ts'
 
 const addressSchema = z.strictObject({
   id: z.int().min(1),

@@ -1,5 +1,4 @@
 import { RaftwayError } from '#shared/errors.ts'
-import { MEMBER_CALL_MS_MAX, TRANSFER_MS_MAX } from '../../limits.ts'
 import type { Logger } from '#shared/logger.ts'
 import type {
   Identity,
@@ -10,12 +9,13 @@ import type {
   Transport,
 } from '../../ports.ts'
 import type { ReplicatedState } from '../../state-machine/state.ts'
-import type { Admission } from '../../cluster/admission.ts'
+import type { JoinGuard } from '../../cluster/join-guard.ts'
 import type { FeatureGate } from '../feature-gate.ts'
 import type { GatewayExchange } from '../gateway-exchange.ts'
 import type { Leadership } from '../leadership.ts'
 import { parseJoin, type Join } from './member-change.ts'
 import type { MembershipChanges } from './membership-changes.ts'
+import { MEMBER_CALL_MS_MAX, TRANSFER_MS_MAX } from '../../base/peer-bounds.ts'
 
 export type MemberServiceOptions = {
   readonly identity: Identity
@@ -27,7 +27,7 @@ export type MemberServiceOptions = {
   readonly membership: MembershipChanges
   readonly gate: FeatureGate
   /** Omitted if any node may join. */
-  readonly admission?: Admission
+  readonly joinGuard?: JoinGuard
   readonly state: () => ReplicatedState
   /** The members with their latest known addresses. */
   readonly knownMembers: () => readonly NodeAddress[]
@@ -237,7 +237,7 @@ export class MemberService {
   #checkAdmission(from: PeerIdentity, { address, replaces }: Join): void {
     this.#options.gate.assertMayJoin(address)
     if (replaces === null) this.#options.membership.assertHasPlace(address)
-    this.#options.admission?.admit({ name: address.name, from, isReturning: replaces !== null })
+    this.#options.joinGuard?.admit({ name: address.name, from, isReturning: replaces !== null })
   }
 
   #invitation({ id }: NodeAddress, members: readonly NodeAddress[]): unknown {

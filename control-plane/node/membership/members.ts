@@ -1,5 +1,4 @@
 import type { RaftwayError } from '#shared/errors.ts'
-import { MEMBER_CALL_MS_MAX } from '../../limits.ts'
 import type { Auth, FleetCommand, FleetEventState, NodeAddress, NodeId } from '../../ports.ts'
 import type { RawNode } from '../../raft/raw-node.ts'
 import { encodeCommand } from '../../state-machine/command.ts'
@@ -15,6 +14,7 @@ import { MembershipChanges } from './membership-changes.ts'
 import type { NodeOptions } from '../node-options.ts'
 import { ConfigDigestGossip } from '../config-digest-gossip.ts'
 import { PeerDiscovery } from './peer-discovery.ts'
+import { MEMBER_CALL_MS_MAX } from '../../base/peer-bounds.ts'
 
 const LEARNER_CHECK_MS = 100
 const PROGRESS_NOTE_MS = 200

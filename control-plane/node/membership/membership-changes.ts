@@ -1,12 +1,12 @@
 import { levelOfFailure, RaftwayError } from '#shared/errors.ts'
-import { MEMBERS_MAX } from '../../limits.ts'
 import type { Logger } from '#shared/logger.ts'
-import type { Clock } from '../../clock.ts'
+import type { Clock } from '../../base/clock.ts'
 import type { NodeAddress, NodeId } from '../../ports.ts'
 import type { ConfChange, MemberChange, Outcome, RawNode } from '../../raft/raw-node.ts'
 import type { Applier } from '../applier.ts'
 import { encodeMemberContext, isSameAddress } from './member-change.ts'
 import { changeIssue } from '../quorum-check.ts'
+import { MEMBERS_MAX } from '../../base/peer-bounds.ts'
 
 /** A learner that lacks at most this many committed entries counts as caught up. */
 const CAUGHT_UP_ENTRIES = 64

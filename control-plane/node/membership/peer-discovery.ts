@@ -1,17 +1,17 @@
 import { describeError } from '#shared/errors.ts'
-import {
-  FORM_CALL_MS_MAX,
-  FORM_CONTACTS_MAX,
-  FORM_LOG_MS,
-  MEMBER_CALL_MS_MAX,
-} from '../../limits.ts'
 import type { Logger } from '#shared/logger.ts'
-import type { Clock } from '../../clock.ts'
+import type { Clock } from '../../base/clock.ts'
 import type { Identity, NodeAddress, NodeId, Transport } from '../../ports.ts'
 import type { ReplicatedState } from '../../state-machine/state.ts'
 import type { Leadership } from '../leadership.ts'
 import { isSameAddress, parseMembers } from './member-change.ts'
 import type { MembershipChanges } from './membership-changes.ts'
+import {
+  FORM_CALL_MS_MAX,
+  FORM_CONTACTS_MAX,
+  FORM_LOG_MS,
+  MEMBER_CALL_MS_MAX,
+} from '../../base/peer-bounds.ts'
 
 /** How often a node checks that the cluster knows its addresses, and that it knows the cluster's. */
 const PEER_DISCOVERY_MS = 500

@@ -1,4 +1,4 @@
-import type { Clock } from '../../clock.ts'
+import type { Clock } from '../../base/clock.ts'
 import { NO_NODE, type NodeId } from '../../raft/messages.ts'
 import type { RawNode } from '../../raft/raw-node.ts'
 

@@ -5,7 +5,7 @@ import type { Entry } from '../../raft/messages.ts'
 import type { NodeStore } from '../../storage/node-store.ts'
 import { openStoreIn } from '../../storage/open-store.ts'
 import type { RefoundPlan } from '../../storage/backup/refounding.ts'
-import type { Clock } from '../../clock.ts'
+import type { Clock } from '../../base/clock.ts'
 import { Applier } from '../applier.ts'
 
 /** The state of a node that lost its cluster, before the recovery. */

@@ -1,8 +1,7 @@
 import { z } from 'zod'
 import { describeError, RaftwayError } from '#shared/errors.ts'
-import { MEMBER_CALL_MS_MAX } from '../../limits.ts'
 import type { Logger } from '#shared/logger.ts'
-import { nextTurn, type Clock } from '../../clock.ts'
+import { nextTurn, type Clock } from '../../base/clock.ts'
 import type { NodeAddress, NodeId, RestoredState, Transport } from '../../ports.ts'
 import type { RawNode } from '../../raft/raw-node.ts'
 import type { NodeStore } from '../../storage/node-store.ts'
@@ -11,6 +10,7 @@ import type { ConsensusLoop } from '../consensus-loop.ts'
 import type { Leadership } from '../leadership.ts'
 import type { Snapshots } from './snapshots.ts'
 import type { ConfigDigestGossip } from '../config-digest-gossip.ts'
+import { MEMBER_CALL_MS_MAX } from '../../base/peer-bounds.ts'
 
 /** How long a copy of the state may take to arrive. Nothing is applied meanwhile. */
 const HEAL_MS_MAX = 60_000

@@ -1,5 +1,5 @@
 import type { Definition } from '#shared/definitions/kinds.ts'
-import { nextTurn, type Clock } from '../../clock.ts'
+import { nextTurn, type Clock } from '../../base/clock.ts'
 import type { HistoryRecord } from '../../ports.ts'
 import type { Disk } from '../disk.ts'
 import {

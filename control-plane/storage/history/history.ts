@@ -2,7 +2,6 @@ import { definitionKey, isSelfService } from '#shared/changes.ts'
 import type { Definition, Kind } from '#shared/definitions/kinds.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import type { HistoryChange, HistoryRecord } from '../../ports.ts'
-import { byKindAndName } from '../../state-machine/overlay.ts'
 import type { Disk, DiskSnapshot } from '../disk.ts'
 import {
   historyHead,
@@ -14,6 +13,7 @@ import {
 import { parseHistoryLocation, historyRange, keySuffix } from '../keys.ts'
 import type { HistoryCut } from './retention.ts'
 import { isWhole, unseal } from '../seal.ts'
+import { byKindAndName } from '../../state-machine/snapshot-view.ts'
 
 /**
  * Where to read history, in one generation of the state. Self-service revisions do not displace the others, so there are two ranges:

@@ -70,7 +70,7 @@ export const IMPACT_CALLS: readonly Call[] = [
   rawCall(ANALYTICS.listFindings, async (call) => {
     const { api, request, response } = call
     trafficOf(api).checkRequest(request)
-    await api.plane.waitForRevision(call.query.revision, api.bounds.catchUpMs)
+    await api.plane.node.waitForRevision(call.query.revision, api.bounds.catchUpMs)
     const { head, proposal } = await readProposal(call, ANALYTICS.listFindings.body)
     // Findings contain the limits of Plans, which such a caller may not see.
     if (isLimited(call) && api.authenticator.admitted(request).vouchedBy === null)

@@ -2,7 +2,7 @@ import { describeError } from '#shared/errors.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import type { Logger } from '#shared/logger.ts'
 import { localCaller } from '#control-plane/access/caller.ts'
-import type { Clock } from '#control-plane/clock.ts'
+import type { Clock } from '#control-plane/base/clock.ts'
 import type { NodeCalls } from '#control-plane/api/cluster/node-calls.ts'
 
 /** How long another node may take to delete records. */

@@ -5,7 +5,7 @@ import type { ApiContext } from '#control-plane/api/context.ts'
 import { seenBy } from '#control-plane/api/definitions/shown.ts'
 import type { NodeHost } from '#control-plane/api/extensions.ts'
 import { parseContractBody } from '#control-plane/api/input.ts'
-import { runWrite, type Planner } from '#control-plane/api/write.ts'
+import { runWrite, type WriteHandler } from '#control-plane/api/write.ts'
 import { assert } from '#shared/assert.ts'
 import { definitionKey } from '#shared/changes.ts'
 import { RaftwayError } from '#shared/errors.ts'
@@ -52,7 +52,7 @@ export const calls = [
     return meshOf(api).open().trust.issue(sender, publicKey)
   }),
   rawCall(MESH.rotateMeshRoot, (call) =>
-    runWrite(call, planRotation, definitionKey('MeshAuthority', 'default')),
+    runWrite(call, rotateRoot, definitionKey('MeshAuthority', 'default')),
   ),
 ]
 
@@ -81,23 +81,24 @@ export function start({ api, options, services }: NodeHost): AsyncDisposable {
   }
   const { certificateLifetimeMs } = options.mesh
   services.provide('mesh', { certificateLifetimeMs, isOpen: () => parts !== null, open })
-  services.provide('listReplicas', (group, sees) => {
-    const service = open()
-      .registry.list(sees)
-      .find(({ name }) => name === group)
-    return service?.replicas.map(({ gateway, address, ready }) => ({ gateway, address, ready }))
+  services.provide('replicaRegistry', {
+    list(group, sees) {
+      const service = open()
+        .registry.list(sees)
+        .find(({ name }) => name === group)
+      return service?.replicas.map(({ gateway, address, ready }) => ({ gateway, address, ready }))
+    },
+    mergeTargets: (targets, sees, group) =>
+      parts === null ? [...targets] : reviseTargets(targets, parts.registry, { api, sees, group }),
   })
   services.provide('problemCheck', (installation) =>
     checkServices(installation, () => open().registry),
-  )
-  services.provide('reviseTargets', (targets, sees, group) =>
-    parts === null ? [...targets] : reviseTargets(targets, parts.registry, { api, sees, group }),
   )
   stack.defer(api.gateways.onChange((_name, status) => status?.report?.extensions?.mesh && open()))
   return stack
 }
 
-const planRotation: Planner<typeof MESH.rotateMeshRoot, unknown> = ({ api, contract }, body) => {
+const rotateRoot: WriteHandler<typeof MESH.rotateMeshRoot, unknown> = ({ api, contract }, body) => {
   const { retireAfterMs } = parseContractBody(contract, body ?? {})
   const { certificateLifetimeMs: lifetimeMs } = meshOf(api)
   const nowMs = api.clock.now()

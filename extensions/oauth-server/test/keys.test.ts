@@ -68,7 +68,7 @@ test('the leader makes the changes that are due, and gateways get them', async (
     type: 'operations',
     operations: [{ op: 'put', definition, ifRevision: null }],
   } as const
-  await cluster.node(0).plane.write({
+  await cluster.node(0).plane.node.write({
     action,
     author: 'test',
     message: null,

@@ -5,7 +5,7 @@ import type { ApiContext } from '#control-plane/api/context.ts'
 import { findShown, seenBy } from '#control-plane/api/definitions/shown.ts'
 import type { NodeHost } from '#control-plane/api/extensions.ts'
 import type { Finding, Installation } from '#control-plane/api/problems/check.ts'
-import { writeCall, type WritePlan } from '#control-plane/api/write.ts'
+import { writeCall, type WriteIntent } from '#control-plane/api/write.ts'
 import { assert } from '#shared/assert.ts'
 import type { ResponseOf } from '#shared/api/contract.ts'
 import { definitionKey } from '#shared/changes.ts'
@@ -65,8 +65,8 @@ export const calls: readonly Call[] = [
     const items = await listRequests({ api, request })
     return { items: items.slice(0, PORTAL_REQUESTS_MAX), count: items.length }
   }),
-  writeCall(PORTAL.approvePortalRequest, (call, { plan }) => planDecision(call, 'approved', plan)),
-  writeCall(PORTAL.rejectPortalRequest, (call, { plan }) => planDecision(call, 'rejected', plan)),
+  writeCall(PORTAL.approvePortalRequest, (call, { plan }) => decideRequest(call, 'approved', plan)),
+  writeCall(PORTAL.rejectPortalRequest, (call, { plan }) => decideRequest(call, 'rejected', plan)),
 ]
 
 /** Registers the metrics of this extension. */
@@ -93,15 +93,15 @@ export function start({ api, services, guard, repeatAsLeader }: NodeHost): Dispo
   SERVICES.set(api, { mailer, visits })
   services.provide('revisionEvents', deriveEvents)
   services.provide('problemCheck', checkRequests)
-  services.provide('reviewer', reviewPublications)
+  services.provide('admissionRule', { warn: reviewPublications })
   let reviewedAtMs = -Infinity
   repeatAsLeader('review of portal accounts', 1_000, async () => {
     const nowMs = api.clock.monotonic()
-    if (nowMs - reviewedAtMs < Math.min(REVIEW_MS, api.plane.ledForMs)) return
+    if (nowMs - reviewedAtMs < Math.min(REVIEW_MS, api.plane.node.ledForMs)) return
     await reviewAccounts(api, mailer, visits.signUps)
     reviewedAtMs = nowMs
   })
-  const stop = api.plane.usage.onGrown((steps) =>
+  const stop = api.plane.onUsageGrown((steps) =>
     steps.forEach((step) => noticeQuota(api, mailer, step)),
   )
   return {
@@ -136,7 +136,7 @@ function toRequest(consumer: Consumer, renames: ReadonlyMap<string, string>) {
 }
 
 /** `expected` is the Plan that the operator saw in the queue. */
-async function planDecision(
+async function decideRequest(
   {
     api,
     request,
@@ -145,7 +145,7 @@ async function planDecision(
   }: Omit<IncomingCall<typeof PORTAL.approvePortalRequest>, 'contract'>,
   decision: 'approved' | 'rejected',
   expected: string | undefined,
-): Promise<WritePlan<ResponseOf<typeof PORTAL.approvePortalRequest>>> {
+): Promise<WriteIntent<ResponseOf<typeof PORTAL.approvePortalRequest>>> {
   await loadRenames(api.plane.state)
   const consumer = findShown(api, request, { kind: 'Consumer', name })
   /** Stays null if the call repeats an earlier one. */

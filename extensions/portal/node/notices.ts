@@ -49,7 +49,7 @@ export async function reviewAccounts(
   signUps: WindowCounts,
 ): Promise<void> {
   const { plane, clock } = api
-  await plane.readBarrier(api.bounds.catchUpMs)
+  await plane.node.readBarrier(api.bounds.catchUpMs)
   await loadRenames(plane.state)
   const recent = new Map<string, number>()
   const due: [Portal, Consumer][] = []

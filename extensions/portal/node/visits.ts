@@ -80,7 +80,7 @@ export class Visits {
     this.#sessions = new Sessions(api)
   }
 
-  /** Rejects with a Refusal, or as `ControlPlane.write`. */
+  /** Rejects with a Refusal, or as `ControlPlane.node.write`. */
   async handle(portal: Portal, client: string, action: Action): Promise<Result> {
     if (action.type === 'send-code' || action.type === 'send-form')
       return this.#sendCode(portal, client, action)
@@ -152,7 +152,7 @@ export class Visits {
 
   async #identifyVisitor(portal: Portal, client: string, mailbox: Mailbox): Promise<Visitor> {
     const { plane, bounds, clock } = this.#api
-    await plane.readBarrier(bounds.catchUpMs)
+    await plane.node.readBarrier(bounds.catchUpMs)
     const name = await findAccountName(plane.state, portal, mailbox)
     const stored = plane.state.get('Consumer', name)
     if (stored === undefined) return { portal, client, mailbox, name, consumer: null }

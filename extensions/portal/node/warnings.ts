@@ -1,16 +1,18 @@
-import type { Reviewer } from '#control-plane/ports.ts'
+import type { ProposedWrite, Warning } from '#control-plane/admission/rule.ts'
 import { optionsOf } from '#shared/plugins/sections.ts'
 import { selects } from '#shared/routing/groups/references.ts'
 import { listOffers } from '../settings.ts'
 import { findPortal } from './portals.ts'
 
-type Config = Parameters<Reviewer>[0]['after']
+type Config = Pick<ProposedWrite['stored'], 'get' | 'listOf'>
 
 /** The plugins that accept a developer's key, or a token for it. */
 const AUTHENTICATORS = ['key-auth', 'jwt']
 
 /** Warns about the Publications for which developers cannot get a key, if a write changes them or causes that. */
-export const reviewPublications: Reviewer = ({ written, before, after }) => {
+export function reviewPublications(write: ProposedWrite): readonly Warning[] {
+  const written = write.changes.filter((each) => each.after === null || write.isEdited(each))
+  const [before, after] = [write.stored, { get: write.after, listOf: write.listOf }]
   const isRelevant = written.some(({ kind, name }) =>
     kind === 'Api'
       ? findPortal(after, name) !== null || (needsKey(after, name) && !needsKey(before, name))
@@ -23,7 +25,7 @@ export const reviewPublications: Reviewer = ({ written, before, after }) => {
   return found.filter(({ subject, text }) => changed.has(subject.name) || !known.has(text))
 }
 
-function listUnreachable(config: Config): ReturnType<Reviewer> {
+function listUnreachable(config: Config): readonly Warning[] {
   const publications = config.listOf('Publication').filter((each) => each.kind === 'Publication')
   if (publications.length === 0) return []
   const portals = config.listOf('Api').flatMap(({ name }) => findPortal(config, name) ?? [])

@@ -29,7 +29,7 @@ export function buildEdit(
   }
 }
 
-/** Writes in the name of a portal, so that the history can tell it from the changes of operators. Rejects as `ControlPlane.write`. */
+/** Writes in the name of a portal, so that the history can tell it from the changes of operators. Rejects as `ControlPlane.node.write`. */
 export async function writeAsPortal(
   api: ApiContext,
   portal: Portal,
@@ -41,7 +41,7 @@ export async function writeAsPortal(
 ): Promise<void> {
   const author = `portal ${portal.name}`
   const origin = { caller: `portal:${portal.name}`, role: SELF_SERVICE_ROLE, address: client }
-  await api.plane.write({
+  await api.plane.node.write({
     key: null,
     author,
     origin,

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { FLEET_EVENTS } from '#shared/events.ts'
 import { runAsLeader } from '#control-plane/base/leader-task.ts'
-import type { Clock } from '#control-plane/clock.ts'
+import type { Clock } from '#control-plane/base/clock.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import type { ControlPlane, FleetEventState, GatewayStatus } from '#control-plane/ports.ts'
 import { FleetPoster, type PosterOptions } from './fleet-poster.ts'
@@ -62,7 +62,7 @@ export class FleetEvents {
       this.#observer = null
       this.#proposal = null
       this.#posters.clear()
-      if (plane.isLeader && plane.state.fleet !== null) plane.rememberFleet(null)
+      if (plane.isLeader && plane.state.fleet !== null) plane.node.rememberFleet(null)
       return
     }
     this.#observer ??= new FleetObserver(this.#options)
@@ -104,7 +104,7 @@ export class FleetEvents {
     }
     const next = nextMemory(before, view, (name) => delivered.get(name) ?? NOTHING)
     const version = before?.version ?? 0
-    if (isDeepStrictEqual(before, { ...next, version }) || !plane.rememberFleet(next)) return
+    if (isDeepStrictEqual(before, { ...next, version }) || !plane.node.rememberFleet(next)) return
     this.#proposal = { version: next.version, term, delivered }
   }
 

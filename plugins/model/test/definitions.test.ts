@@ -1,7 +1,7 @@
 /** Goal: definitions for models are refused with a path and a reason if they could not work, or would leak a key. */
 import { expect, test } from 'vitest'
 import { api, targets } from 'raftway/testing'
-import { secretRuleIssues } from '#control-plane/state-machine/secret-rules.ts'
+import { secretRuleIssues } from '#control-plane/admission/rules/secret-rules.ts'
 import { schema } from '../options.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { rateLimitsSchema } from '#shared/definitions/consumers/rate-limit.ts'

@@ -176,7 +176,7 @@ describe('a token', () => {
 
   test('a new token works immediately on every node, even on one that lags', async () => {
     await running.network.hold(1)
-    using barriers = vi.spyOn(running.node(1).plane, 'readBarrier')
+    using barriers = vi.spyOn(running.node(1).plane.node, 'readBarrier')
     const token = await addToken(running, 'fresh', { role: 'viewer' })
     const early = callAs(token, running.url(1), 'GET /v1/cluster')
     await until(() => barriers.mock.calls.length > 0)
@@ -328,7 +328,7 @@ describe('an open stream', () => {
       },
     }
     // A backup without an end, so that the revocation always comes first.
-    using _ = vi.spyOn(running.node(1).plane, 'openBackup').mockResolvedValue(backup)
+    using _ = vi.spyOn(running.node(1).plane.node, 'openBackup').mockResolvedValue(backup)
     const { body } = await request(`${base}/v1/snapshot`, {
       headers: { authorization: `Bearer ${token}` },
     })
@@ -466,7 +466,7 @@ describe('failed attempts', () => {
       expect(Number(last.headers['retry-after'])).toBeGreaterThan(0)
       expect((await callAs(own.adminToken, own.url(0), 'GET /v1/apis')).status).toBe(200)
       // A delayed attempt causes no read in the cluster.
-      using barriers = vi.spyOn(own.node(0).plane, 'readBarrier')
+      using barriers = vi.spyOn(own.node(0).plane.node, 'readBarrier')
       await callAs(wrong, own.url(0), 'GET /v1/apis')
       expect(barriers).not.toHaveBeenCalled()
     } finally {

@@ -14,7 +14,7 @@ let nodes: Station[] = []
 
 class Station {
   readonly gateways: GatewayRegistry
-  readonly rollouts: PropagationTracker
+  readonly propagation: PropagationTracker
   readonly node: LinkedExchange
   readonly errors: object[] = []
 
@@ -23,7 +23,7 @@ class Station {
     const logger = { ...SILENT, error: (fields: object) => this.errors.push(fields) }
     this.node = node
     this.gateways = new GatewayRegistry({ plane: node, logger, hashAt })
-    this.rollouts = new PropagationTracker({ gateways: this.gateways, hashAt })
+    this.propagation = new PropagationTracker({ gateways: this.gateways, hashAt })
   }
 }
 
@@ -42,8 +42,8 @@ beforeEach(() => {
 })
 
 afterEach(() => {
-  for (const { gateways, rollouts } of nodes) {
-    rollouts.close()
+  for (const { gateways, propagation } of nodes) {
+    propagation.close()
     gateways.close()
   }
   vi.useRealTimers()
@@ -60,7 +60,7 @@ function reportOf(revision: number, more: Partial<GatewayReport> = {}): GatewayR
 }
 
 function wait(at: number, revision: number, timeoutMs = 1_000): Promise<Propagation> {
-  return station(at).rollouts.wait({ revision, definitions: new Set(['Api/x']), timeoutMs })
+  return station(at).propagation.wait({ revision, definitions: new Set(['Api/x']), timeoutMs })
 }
 
 async function isSettled(promise: Promise<unknown>): Promise<boolean> {
@@ -247,8 +247,8 @@ test('a gateway that disappears without a report is named by every node, and no 
 })
 
 test('the time for which a lost gateway is named can be set', async () => {
-  const { node, rollouts, gateways: usual } = station(0)
-  rollouts.close()
+  const { node, propagation, gateways: usual } = station(0)
+  propagation.close()
   usual.close()
   const options = { plane: node, logger: SILENT, hashAt: () => null }
   const gateways = new GatewayRegistry({ ...options, forgetGatewaysAfterMs: 600_000 })
@@ -343,7 +343,7 @@ test('a restarted node learns from the others which gateways are lost and which 
   leave()
   await vi.advanceTimersByTimeAsync(100)
   const before = station(0)
-  before.rollouts.close()
+  before.propagation.close()
   before.gateways.close()
   nodes[0] = new Station(before.node)
   expect(station(0).gateways.list()).toEqual([])

@@ -19,7 +19,7 @@ async function signUp(
   description = '',
 ): Promise<number> {
   const definition = { kind: 'Consumer', name, labels, spec: { description } } as const
-  const { revision } = await plane.write({
+  const { revision } = await plane.node.write({
     key: null,
     author: 'forms',
     origin: { caller: 'forms', role: SELF_SERVICE_ROLE, address: '192.0.2.1' },

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { localCaller } from '#control-plane/access/caller.ts'
-import { carryOutWrite, type ArrivedWrite } from '#control-plane/api/write.ts'
+import { commitOnLeader, type ArrivedWrite } from '#control-plane/api/write.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { indexOf } from '../../shared/routing/group-indexes.ts'
 
@@ -12,7 +12,7 @@ const write: ArrivedWrite = {
   isForwarded: false,
   caller: localCaller('127.0.0.1'),
   options: { key: 'k', author: 'a', dryRun: false },
-  plan: () => Promise.reject(new Error('only the leader plans')),
+  readIntent: () => Promise.reject(new Error('only the leader reads the body')),
 }
 
 test.each(['TIMEOUT', 'STOPPING'] as const)(
@@ -21,14 +21,16 @@ test.each(['TIMEOUT', 'STOPPING'] as const)(
     const api = {
       plane: {
         state: { revision: 6 },
-        write: () => Promise.reject(new Error('this node does not lead')),
-        waitForRevision: () => Promise.reject(new RaftwayError(code, 'why it is not here')),
+        node: {
+          write: () => Promise.reject(new Error('this node does not lead')),
+          waitForRevision: () => Promise.reject(new RaftwayError(code, 'why it is not here')),
+        },
       },
       forwarder: { carryOut: () => Promise.resolve({ status: 200, revision: 7, body: {} }) },
       bounds: { catchUpMs: 100 },
       hub: { groups: { settled: () => Promise.resolve(), index: indexOf([]) } },
     }
-    await expect(carryOutWrite(api, write)).rejects.toMatchObject({
+    await expect(commitOnLeader(api, write)).rejects.toMatchObject({
       code: 'TIMEOUT',
       extra: { revision: 7 },
     })

@@ -4,7 +4,7 @@ import { SILENT } from '#shared/logger.ts'
 import { Random } from '#shared/random.ts'
 import { formOrJoin, FormingResponder } from '#control-plane/cluster/forming.ts'
 import type { Formation } from '#control-plane/cluster/formation-state.ts'
-import { SYSTEM_CLOCK } from '#control-plane/system-clock.ts'
+import { SYSTEM_CLOCK } from '#control-plane/base/system-clock.ts'
 import { TestNodes, type TestNode } from '../transport/nodes.ts'
 import { until } from '../../kit/until.ts'
 

@@ -1,7 +1,7 @@
 // Goal: names in a join list follow the current DNS records. Method: a DNS server of the test.
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { expandJoin } from '#control-plane/cluster/join-list.ts'
-import { systemLookup } from '#control-plane/system-lookup.ts'
+import { systemLookup } from '#control-plane/transport/system-lookup.ts'
 import { DnsServer } from './dns-server.ts'
 import { clusterForTest } from '../../nodes/support.ts'
 

@@ -6,7 +6,7 @@ import { Random } from '#shared/random.ts'
 import { formOrJoin, FormingResponder } from '#control-plane/cluster/forming.ts'
 import type { Notes } from '#control-plane/cluster/forming-responder.ts'
 import type { Formation } from '#control-plane/cluster/formation-state.ts'
-import type { Clock } from '#control-plane/clock.ts'
+import type { Clock } from '#control-plane/base/clock.ts'
 import type { NodeAddress, PeerIdentity, PeerNote, Transport } from '#control-plane/ports.ts'
 
 type Timer = { readonly atMs: number; readonly order: number; readonly action: () => void }

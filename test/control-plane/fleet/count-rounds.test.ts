@@ -2,7 +2,7 @@
 // exchange of one node without a cluster, on a manual clock.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { COUNTS_ROUND_MS_MAX, CountExchange } from '#control-plane/fleet/count-exchange.ts'
-import { ControlPlaneProxy } from '#control-plane/node/control-plane-proxy.ts'
+import { LocalControlPlane } from '#control-plane/node/local-control-plane.ts'
 import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '#shared/limits.ts'
 import { yieldToEventLoop } from '#shared/process/turns.ts'
 import { CountSum, type SharedCount } from '#shared/protocols/count-sum.ts'
@@ -13,7 +13,7 @@ let exchange: CountExchange
 
 beforeEach(() => {
   clock = new ManualClock()
-  const plane = new ControlPlaneProxy(() => ({ id: 1, name: 'n1', api: '', peer: '' }))
+  const plane = new LocalControlPlane(() => ({ id: 1, name: 'n1', api: '', peer: '' }))
   exchange = new CountExchange({
     plane,
     clock,

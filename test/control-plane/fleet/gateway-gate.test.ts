@@ -100,7 +100,7 @@ test('a late report counts in its own period', async () => {
   await start()
   const yesterday = { startMs: TODAY_MS - DAY_MS }
   for (const count of [yesterday, {}, yesterday]) await post('a-1', 'usage', usage(count))
-  expect(cluster.node(0).plane.usage.of('ada')?.quotas['calls']).toMatchObject({
+  expect(cluster.node(0).plane.node.usage.of('ada')?.quotas['calls']).toMatchObject({
     used: 1,
     previous: { used: 2 },
   })
@@ -152,7 +152,7 @@ test('a gateway or token beyond its budget is delayed without losing usage, and 
   while ((await statusOf(`a-${accepted + 1}`)) === 200) accepted++
   expect(await statusOf('b-1')).toBe(200)
   await until('the budget to recover', async () => (await statusOf('a-1', backlog)) === 200)
-  expect(cluster.node(0).plane.usage.of('ada')?.quotas['calls']?.used).toBe(accepted + 2)
+  expect(cluster.node(0).plane.node.usage.of('ada')?.quotas['calls']?.used).toBe(accepted + 2)
 })
 
 test('a flood of calls of one type delays neither the reports of that gateway nor other tokens', async () => {
@@ -213,7 +213,7 @@ test('a node starts from a log that holds an impossible period, and the quota st
   // This bypasses the gate.
   await cluster
     .node(0)
-    .plane.usage.count(Object(usage({ periodMs: 9e15, startMs: TODAY_MS + 5 * DAY_MS })))
+    .plane.node.usage.count(Object(usage({ periodMs: 9e15, startMs: TODAY_MS + 5 * DAY_MS })))
   await cluster.node(0).stop()
   await ready(await cluster.node(0).start({ auth: 'on' }))
   await post('a-1', 'usage', usage({ used: 3 }))

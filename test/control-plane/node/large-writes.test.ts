@@ -1,7 +1,7 @@
 // Goal: no turn of the event loop handles much of a large write. Time is counted in work: each read of a definition's
 // routes takes 0.1 ms.
 import { expect, test } from 'vitest'
-import type { Clock } from '#control-plane/clock.ts'
+import type { Clock } from '#control-plane/base/clock.ts'
 import { Applier } from '#control-plane/node/applier.ts'
 import { Proposals } from '#control-plane/node/proposals.ts'
 import type { WriteRequest } from '#control-plane/ports.ts'
@@ -9,7 +9,7 @@ import { makeEntry } from '#control-plane/raft/entry.ts'
 import { decodeCommand, encodeCommand } from '#control-plane/state-machine/command.ts'
 import { ReplicatedState } from '#control-plane/state-machine/state.ts'
 import { EMPTY_MARK } from '#control-plane/storage/state-records.ts'
-import { SYSTEM_CLOCK } from '#control-plane/system-clock.ts'
+import { SYSTEM_CLOCK } from '#control-plane/base/system-clock.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { SILENT } from '#shared/logger.ts'
 import { del, put, request, write } from '../state-machine/samples.ts'
@@ -107,7 +107,7 @@ test.each(Object.entries(ACTIONS))('%s is planned and encoded in slices', async 
   state.apply(write(apis(clock, 'old').map((each) => put(each))), 1)
   await new Promise<void>((resolve) => clock.defer(resolve))
   clock.workMax = 0
-  const written = await leaderOn(clock, state).write(request(actionOf(apis(clock, 'new'))), null)
+  const written = await leaderOn(clock, state).submit(request(actionOf(apis(clock, 'new'))), null)
   expect(written.revision).toBe(2)
   expect(state.get('Api', 'api-0')).toMatchObject({ spec: { routes: [{ path: '/new/0' }] } })
   expect(clock.workMax).toBeLessThan(READS_PER_TURN_MAX)
@@ -125,7 +125,7 @@ test('a write of another leader voids a large plan in every turn, also while it 
       if (clock.turns === turn) proposals.onApplied(foreign, state.apply(foreign, 1).result)
     }
     const action = { type: 'operations', operations: definitions.map((each) => put(each)) } as const
-    const outcome = await proposals.write(request(action), null).catch((error: unknown) => error)
+    const outcome = await proposals.submit(request(action), null).catch((error: unknown) => error)
     if (clock.turns < turn) break
     // Two APIs would have the same route.
     expect(outcome).toMatchObject({ code: 'INVALID_DEFINITION' })

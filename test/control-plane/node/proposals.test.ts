@@ -4,7 +4,7 @@ import type { WriteRequest } from '#control-plane/ports.ts'
 import { decodeCommand } from '#control-plane/state-machine/command.ts'
 import { ReplicatedState } from '#control-plane/state-machine/state.ts'
 import { RaftwayError } from '#shared/errors.ts'
-import { SYSTEM_CLOCK } from '#control-plane/system-clock.ts'
+import { SYSTEM_CLOCK } from '#control-plane/base/system-clock.ts'
 import { putApi } from './cluster.ts'
 
 type Asked = {
@@ -79,8 +79,8 @@ async function isSettled(promise: Promise<unknown>): Promise<boolean> {
 
 test('a guard that fails against a pending write is refused once that write is committed', async () => {
   const { proposals, asked, apply } = setUp()
-  const first = proposals.write(putApi('a'), null)
-  const second = proposals.write(guarded('a', 0), null)
+  const first = proposals.submit(putApi('a'), null)
+  const second = proposals.submit(guarded('a', 0), null)
   expect(await isSettled(second)).toBe(false)
   expect(asked.map(({ revision }) => revision)).toEqual([1])
   apply()
@@ -94,8 +94,8 @@ test('a guard that fails against a pending write is refused once that write is c
 
 test('a deposed leader does not refuse a guard, because the next leader decides', async () => {
   const { proposals, asked } = setUp()
-  const lost = proposals.write(putApi('a'), null)
-  const refused = proposals.write(guarded('a', 0), null)
+  const lost = proposals.submit(putApi('a'), null)
+  const refused = proposals.submit(guarded('a', 0), null)
   expect(await isSettled(refused)).toBe(false)
   proposals.abandon(new RaftwayError('WRITE_UNCERTAIN', 'deposed'))
   // The new leader confirmed this read index. That proves nothing about the state of the deposed one.
@@ -112,14 +112,14 @@ test('`unchanged` is reported only once it is certain', async () => {
     each.op === 'put' ? [each.definition] : [],
   )
   const replace: WriteRequest = { ...putApi('a'), action: { type: 'replace', definitions: wanted } }
-  const first = proposals.write(replace, null)
+  const first = proposals.submit(replace, null)
   const applied = (): number => {
     apply()
     return state.revision
   }
   await expect.poll(applied).toBe(1)
   expect((await first).revision).toBe(1)
-  const again = proposals.write(replace, null)
+  const again = proposals.submit(replace, null)
   await expect.poll(() => asked).toHaveLength(1)
   expect(await isSettled(again)).toBe(false)
   asked[0]!.resolve()
@@ -130,11 +130,11 @@ test('a write that waited during a change of leadership is not planned on the ol
   const { proposals, state, leadership, apply } = setUp()
   const many = Array.from({ length: 500 }, (_, at) => putApi(`many-${at}`).action)
   const operations = many.flatMap((each) => (each.type === 'operations' ? each.operations : []))
-  const large = proposals.write(
+  const large = proposals.submit(
     { ...putApi('a'), action: { type: 'operations', operations } },
     null,
   )
-  const behind = proposals.write(putApi('a'), null)
+  const behind = proposals.submit(putApi('a'), null)
   proposals.abandon(new RaftwayError('WRITE_UNCERTAIN', 'deposed'))
   leadership.refusal = new RaftwayError('NO_LEADER', 'what others wrote is not applied yet')
   await expect(large).rejects.toMatchObject({ code: 'NO_LEADER' })
@@ -150,17 +150,17 @@ function writeOf(caller: string, name: string): WriteRequest {
 test('the same key of another caller is another write, and a repeat of the same caller is not', async () => {
   const { proposals, state, asked, apply } = setUp()
   const inFlight = [
-    proposals.write(writeOf('token:a', 'a'), null),
-    proposals.write(writeOf('token:b', 'b'), null),
-    proposals.write(writeOf('token:a', 'a'), null),
+    proposals.submit(writeOf('token:a', 'a'), null),
+    proposals.submit(writeOf('token:b', 'b'), null),
+    proposals.submit(writeOf('token:a', 'a'), null),
   ]
   apply()
   const answers = await Promise.all(inFlight)
   expect(answers.map(({ revision }) => revision)).toEqual([1, 2, 1])
-  const repeat = await proposals.write(writeOf('token:b', 'b'), null)
+  const repeat = await proposals.submit(writeOf('token:b', 'b'), null)
   expect(repeat).toEqual(answers[1])
   expect(state.revision).toBe(2)
-  const reused = proposals.write(writeOf('token:b', 'c'), null)
+  const reused = proposals.submit(writeOf('token:b', 'c'), null)
   asked[0]!.resolve()
   await expect(reused).rejects.toMatchObject({
     code: 'IDEMPOTENCY_KEY_REUSED',

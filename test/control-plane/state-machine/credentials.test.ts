@@ -3,7 +3,7 @@
 import { hash } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listCredentials } from '#control-plane/state-machine/credentials.ts'
-import { WritePlanner } from '#control-plane/state-machine/propose.ts'
+import { Proposer } from '#control-plane/admission/proposer.ts'
 import { ReplicatedState } from '#control-plane/state-machine/state.ts'
 import type { Operation, WriteCommand, WriteRequest } from '#control-plane/ports.ts'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
@@ -28,31 +28,31 @@ function keyed(name: string, ...keys: readonly string[]): DefinitionInput {
 }
 
 let state: ReplicatedState
-let planner: WritePlanner
+let proposer: Proposer
 let index: number
 
 beforeEach(() => {
   state = new ReplicatedState()
-  planner = new WritePlanner(state)
+  proposer = new Proposer(state)
   index = 0
 })
 
 function take(asked: WriteRequest, at: readonly Definition[] | null = null): WriteCommand {
   const key = `k${++index}`
-  const { command } = planner.plan(asked, {
+  const { command } = proposer.prepare(asked, {
     atMs: 5,
     key,
     fingerprint: 'f',
     configAtRollback: at,
   })
   if (command === null) throw new Error('nothing to propose')
-  planner.markProposed(command)
+  proposer.markProposed(command)
   return command
 }
 
 function settle(command: WriteCommand): void {
   state.apply(command, ++index)
-  planner.settled(command)
+  proposer.settled(command)
 }
 
 function ops(...operations: readonly Operation[]): WriteRequest {
@@ -148,7 +148,7 @@ test('pending writes reserve their credentials, and free the ones that they remo
   expect(refused(ops(put(keyed('c', '1')))).issues[0]?.message).toContain('"b"')
   // Planned writes that are lost with leadership no longer count.
   take(ops(put(keyed('b', '3'))))
-  planner.reset()
+  proposer.reset()
   expect(refused(ops(put(keyed('c', '1')))).issues[0]?.message).toContain('"b"')
 })
 
@@ -189,7 +189,7 @@ test('an edit sees pending writes, adds its own guard, and writes nothing if not
   expect(seen).toEqual([1])
   settle(first)
   settle(second)
-  const { command, unchanged } = planner.plan(edit(keyed('a', '1', '2')), {
+  const { command, unchanged } = proposer.prepare(edit(keyed('a', '1', '2')), {
     atMs: 5,
     key: 'k',
     fingerprint: 'f',

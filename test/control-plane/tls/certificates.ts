@@ -4,7 +4,7 @@ import { openAuthority, type Authority } from '#control-plane/cluster/authority.
 import type { NodeCredentials, Revocations } from '#control-plane/ports.ts'
 import { tlsLinks } from '#control-plane/transport/tls-links.ts'
 import type { LinkPort } from '#control-plane/transport/links.ts'
-import { SYSTEM_CLOCK } from '#control-plane/system-clock.ts'
+import { SYSTEM_CLOCK } from '#control-plane/base/system-clock.ts'
 import type { CertificateIdentity, CertificateRole } from '#shared/callers/certificate.ts'
 import { SILENT, type Logger } from '#shared/logger.ts'
 

@@ -3,7 +3,7 @@
 import { readFile, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
-import { makeFoundingToken } from '#control-plane/founding-token.ts'
+import { makeFoundingToken } from '#control-plane/cluster/founding-token.ts'
 import { parseToken } from '#shared/callers/token-text.ts'
 import { freePort } from '../../free-port.ts'
 import { until } from '../../kit/until.ts'

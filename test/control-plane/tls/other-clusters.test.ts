@@ -2,7 +2,7 @@
 // @module-tag slow
 import { generateKeyPairSync } from 'node:crypto'
 import { expect, onTestFinished, test } from 'vitest'
-import { makeFoundingToken } from '#control-plane/founding-token.ts'
+import { makeFoundingToken } from '#control-plane/cluster/founding-token.ts'
 import { signEnrolment } from '#shared/protocols/enrolment.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { startRelayed } from '../../nodes/network.ts'

@@ -2,11 +2,11 @@
 // @module-tag slow
 import { connect } from 'node:net'
 import { afterAll, expect, test } from 'vitest'
-import { PEER_HELLO_MS_MAX } from '#control-plane/limits.ts'
 import { PEER_SILENT_MS_MAX } from '#control-plane/transport/connection.ts'
 import { PEER_PING_MS } from '#control-plane/transport/tcp-transport.ts'
 import { until } from '../../kit/until.ts'
 import { TestNodes } from './nodes.ts'
+import { PEER_HELLO_MS_MAX } from '#control-plane/base/peer-bounds.ts'
 
 const nodes = new TestNodes()
 afterAll(() => nodes.closeAll())

@@ -5,9 +5,9 @@ import { once } from 'node:events'
 import { afterEach, expect, test } from 'vitest'
 import type { LinkPort } from '#control-plane/transport/links.ts'
 import { TCP_LINKS } from '#control-plane/transport/links.ts'
-import { PEER_CONNECTIONS_MAX } from '#control-plane/limits.ts'
 import { anAuthority, aPair, linksOf, TestCredentials } from '../tls/certificates.ts'
 import { TestNodes, type TestNode } from './nodes.ts'
+import { PEER_CONNECTIONS_MAX } from '#control-plane/base/peer-bounds.ts'
 
 const nodes = new TestNodes()
 const sockets: Socket[] = []

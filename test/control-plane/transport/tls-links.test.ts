@@ -21,7 +21,7 @@ import { TestNodes, type TestNode } from './nodes.ts'
 import { CallClient } from '#control-plane/transport/call-client.ts'
 import { PEER_UNVERIFIED_BYTES_MAX, dial } from '#control-plane/transport/greeting.ts'
 import { pinnedLinks } from '#control-plane/transport/tls-links.ts'
-import { SYSTEM_CLOCK } from '#control-plane/system-clock.ts'
+import { SYSTEM_CLOCK } from '#control-plane/base/system-clock.ts'
 import { LineLogger } from '../../nodes/line-logger.ts'
 
 const nodes = new TestNodes()

@@ -69,7 +69,7 @@ async function replace(cluster: Cluster, old: TestNode, name: string): Promise<T
   const node = await cluster.start(name, { join: [old.peer] })
   await node.server.formed
   await cluster.lead(cluster.nodes.indexOf(node), [node])
-  await node.plane.membership.remove(old.name)
+  await node.plane.node.membership.remove(old.name)
   await old.stop()
   await ready(node)
   return node

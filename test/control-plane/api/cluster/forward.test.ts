@@ -8,7 +8,7 @@ import { localCaller } from '#control-plane/access/caller.ts'
 import { Forwarder } from '#control-plane/api/cluster/forward.ts'
 import { LeaderClient } from '#control-plane/api/cluster/leader-client.ts'
 import { toProblem } from '#control-plane/api/problem.ts'
-import { SYSTEM_CLOCK } from '#control-plane/system-clock.ts'
+import { SYSTEM_CLOCK } from '#control-plane/base/system-clock.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { SILENT } from '#shared/logger.ts'
 import { apiSpec, call } from '#test/conformance/api-client.ts'
@@ -87,8 +87,8 @@ test('without a leader a request is refused after the timeout, and may be retrie
 test('a request waits for a leader that is elected in time', async () => {
   await start()
   await loseLeader()
-  const waits = vi.spyOn(running.node(1).plane, 'waitForLeader')
-  const writes = vi.spyOn(running.node(2).plane, 'write')
+  const waits = vi.spyOn(running.node(1).plane.node, 'waitForLeader')
+  const writes = vi.spyOn(running.node(2).plane.node, 'write')
   const pending = tryPut(running.url(1), 'apis/a', apiSpec('a'))
   await until(() => waits.mock.calls.length > 0)
   network.mayCampaign = (from) => from === 2
@@ -123,7 +123,7 @@ test.each([
 
 test('a write that the leader refused because it lost leadership goes to the next leader', async () => {
   await start()
-  const writes = running.nodes.map(({ plane }) => vi.spyOn(plane, 'write'))
+  const writes = running.nodes.map(({ plane }) => vi.spyOn(plane.node, 'write'))
   // n3 is not notified of the transfer, so it forwards to the old leader.
   network.drops = (_, to) => to === 2
   await running.lead(1, running.nodes.slice(0, 2))
@@ -143,7 +143,7 @@ test('a write whose connection broke is retried with the same key', async () => 
     if (keys.length === 1) socket.destroy()
     else second.resolve(socket)
   })
-  const writes = vi.spyOn(running.node(2).plane, 'write')
+  const writes = vi.spyOn(running.node(2).plane.node, 'write')
   const pending = tryPut(running.url(1), 'apis/a', apiSpec('a'))
   const socket = await second.promise
   await running.lead(2)
@@ -220,7 +220,7 @@ test('a write of the leader that may have happened stays uncertain when the retr
 
 test('a failed guard on a missing definition is reported only after a read barrier', async () => {
   await start()
-  const barriers = vi.spyOn(running.node(0).plane, 'readBarrier')
+  const barriers = vi.spyOn(running.node(0).plane.node, 'readBarrier')
   const reply = await tryPut(running.url(0), 'apis/a', apiSpec('a'), {
     headers: { 'if-match': '*' },
   })
@@ -285,7 +285,7 @@ test('a membership change is retried only if it was certainly not carried out', 
   })
   // After a round trip to the leader, n3 has seen the end of its old connection and opens a new one.
   network.api(0).cut()
-  await running.node(2).plane.readBarrier(20_000)
+  await running.node(2).plane.node.readBarrier(20_000)
   const lost = await call(running.url(2), 'POST /v1/cluster/members', { json })
   expect(lost.body).toMatchObject({ status: 503, code: 'WRITE_UNCERTAIN' })
   expect(asked).toBe(1)
@@ -308,7 +308,7 @@ test('a node that has not applied its own acknowledged write reports TIMEOUT wit
 test('a committed write is not reported as failed by a node that stops before it applied the write', async () => {
   await start({ bounds: { catchUpMs: 60_000 } })
   await network.hold(1)
-  const waits = vi.spyOn(running.node(1).plane, 'waitForRevision')
+  const waits = vi.spyOn(running.node(1).plane.node, 'waitForRevision')
   const pending = tryPut(running.url(1), 'apis/a', apiSpec('a'))
   await until(() => waits.mock.calls.length > 0)
   // A member stops as soon as it learns of its removal.
@@ -318,7 +318,7 @@ test('a committed write is not reported as failed by a node that stops before it
 
 test('a stale read causes no read barrier', async () => {
   await start()
-  const barriers = vi.spyOn(running.node(1).plane, 'readBarrier')
+  const barriers = vi.spyOn(running.node(1).plane.node, 'readBarrier')
   await call(running.url(1), 'GET /v1/config?consistency=stale')
   expect(barriers).not.toHaveBeenCalled()
   await call(running.url(1), 'GET /v1/config')

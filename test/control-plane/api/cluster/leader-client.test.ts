@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import { FORWARD_CONNECTIONS_MAX, LeaderClient } from '#control-plane/api/cluster/leader-client.ts'
 import { NOT_CONNECTED, type ForwardedRequest } from '#control-plane/api/cluster/forward.ts'
-import { SYSTEM_CLOCK } from '#control-plane/system-clock.ts'
+import { SYSTEM_CLOCK } from '#control-plane/base/system-clock.ts'
 import { freePort } from '#test/free-port.ts'
 import { anAuthority, aPair, TestCredentials, TestRevocations } from '../../tls/certificates.ts'
 

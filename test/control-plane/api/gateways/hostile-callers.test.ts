@@ -103,13 +103,13 @@ afterAll(() => cluster.close())
 
 /** What belongs to the group `shop`. */
 async function victimState() {
-  const { state, usage } = cluster.node(0).plane
+  const { state, node } = cluster.node(0).plane
   const gateways: { group: string }[] = (await asAdmin('GET /v1/gateways')).body.items
   const strangers = gateways.map((each) => Object(each)).filter(({ group }) => group !== 'shop')
   return {
     definitions: [state.get('Api', 'shop'), state.get('Consumer', 'ada')],
-    quotas: usage.of('ada')?.quotas,
-    invented: ['invented', 'calls:org=acme'].map((holder) => usage.of(holder)),
+    quotas: node.usage.of('ada')?.quotas,
+    invented: ['invented', 'calls:org=acme'].map((holder) => node.usage.of(holder)),
     targets: (await asAdmin('GET /v1/targets')).body.items.filter(
       ({ upstream }: { upstream: string }) => /shop|pets/.test(upstream),
     ),

@@ -8,7 +8,7 @@ import {
   USAGE_REPORTS_PER_SECOND_MAX,
   UsageRelay,
 } from '#control-plane/api/gateways/usage-relay.ts'
-import { SYSTEM_CLOCK } from '#control-plane/system-clock.ts'
+import { SYSTEM_CLOCK } from '#control-plane/base/system-clock.ts'
 import { SILENT } from '#shared/logger.ts'
 import { call } from '#test/conformance/api-client.ts'
 import { ManualClock } from '../../manual-clock.ts'
@@ -59,7 +59,7 @@ test('a thousand requests for totals take two calls, and each gets its own total
 })
 
 test('reports with usage reach the log at a bounded rate, and requests for totals overtake them', async () => {
-  const usedOfAnn = () => running.node(0).plane.usage.of('ann')?.quotas['calls']?.used
+  const usedOfAnn = () => running.node(0).plane.node.usage.of('ann')?.quotas['calls']?.used
   const tenth = USAGE_REPORTS_PER_SECOND_MAX / 10
   const reports = Array.from({ length: 1 + 3 * tenth }, (_, at) => count(at, 'ann', 1))
   clock.pass(100)

@@ -1,6 +1,6 @@
 // @module-tag slow
 import { expect, test } from 'vitest'
-import { forceNewCluster } from '#control-plane/offline.ts'
+import { forceNewCluster } from '#control-plane/node/recovery/offline.ts'
 import type { Command } from '#control-plane/ports.ts'
 import { makeEntry } from '#control-plane/raft/entry.ts'
 import { encodeCommand } from '#control-plane/state-machine/command.ts'

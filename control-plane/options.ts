@@ -21,11 +21,9 @@ import {
 } from '#shared/process/options.ts'
 import type { ApiBounds } from './api/bounds.ts'
 import type { Retention } from './storage/history/retention.ts'
-import { MEMBERS_MAX } from './base/peer-bounds.ts'
+import { MEMBERS_MAX, GATEWAY_FORGOTTEN_MS } from './base/peer-bounds.ts'
 
 export const ELECTION_MS_DEFAULT = 300
-/** How long a disconnected gateway is remembered. `--forget-gateways-after` changes it. */
-export const GATEWAY_FORGOTTEN_MS = 3_600_000
 export const TICK_MS_DEFAULT = 20
 export const HEARTBEAT_MS_DEFAULT = 60
 

@@ -26,6 +26,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'shared/net/',
     'shared/routing/',
     'gateway/',
+    'control-plane/admission/',
     'control-plane/api/',
     'cli/',
   ],

@@ -1,4 +1,4 @@
-// Bounds on the members of a cluster, and on the links and calls between them.
+// Bounds on the peers of a node: the other members, the links and calls between them, and gateways.
 
 /** How long a peer may take to connect and send its hello, and how large the hello may be. */
 export const PEER_HELLO_MS_MAX = 3_000
@@ -20,3 +20,5 @@ export const FORM_LOG_MS = 5_000
 export const TRANSFER_MS_MAX = 2_000
 /** How long another node may take to respond to a membership call. */
 export const MEMBER_CALL_MS_MAX = 5_000
+/** How long a disconnected gateway is remembered. `--forget-gateways-after` changes it. */
+export const GATEWAY_FORGOTTEN_MS = 3_600_000

@@ -15,7 +15,7 @@ import type { Sender } from './rate-budget.ts'
 import { DEFAULT_GROUP } from '#shared/groups.ts'
 import { gatewayId, parseGatewayId } from './gateway-id.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
-import { GATEWAY_FORGOTTEN_MS } from '../options.ts'
+import { GATEWAY_FORGOTTEN_MS } from '../base/peer-bounds.ts'
 
 /** If a node publishes nothing for this long, its gateways count as disconnected. */
 const GATEWAYS_NODE_SILENT_MS = 15_000

@@ -327,14 +327,17 @@ export class Node implements ClusterNode, PeerHandler {
       applyConfChange: (change) => this.#raw.applyConfChange(change),
       consumeProposed: (data) => this.#proposals.consumeProposed(data),
       onWrite: (command, result) => this.#proposals.onApplied(command, result),
-      onChange: (change) => {
-        this.#members.digests.applied(change)
-        this.#options.files?.update(change)
-        this.#changes.emit(change)
-      },
+      onChange: (change) => this.#onChange(change),
       onMembership: (request) => this.#members.onApplied(request),
       onUsage: (id, applied) => this.usage.onApplied(id, applied),
     }
+  }
+
+  /** A revision was applied, on the leader or on a follower. */
+  #onChange(change: AppliedChange): void {
+    this.#members.digests.applied(change)
+    this.#options.files?.update(change)
+    this.#changes.emit(change)
   }
 
   #hooks(): LoopHooks {

@@ -18,7 +18,7 @@ import type {
 import { NO_CONF_STATE } from '../raft/entry.ts'
 import type { ConfState, NodeId } from '../raft/messages.ts'
 import { unreachable } from '#shared/assert.ts'
-import { loadDefinitions } from '../definition-files/definition-records.ts'
+import { loadDefinitions } from './definition-records.ts'
 import type { Disk, DiskSnapshot, Write } from './disk.ts'
 import { resolveForgottenRevision, readOperatorRevision } from './history/history.ts'
 import { historyTexts } from './history/history-values.ts'

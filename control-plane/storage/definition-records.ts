@@ -2,9 +2,9 @@ import { ConfigHash } from '#shared/config-hash.ts'
 import { KINDS, type Definition } from '#shared/definitions/kinds.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { Consumers } from '../state-machine/consumers.ts'
-import type { Disk } from '../storage/disk.ts'
-import { definitionSuffix, SECTION, sectionRange } from '../storage/keys.ts'
-import { recordPages } from '../storage/record-pages.ts'
+import type { Disk } from './disk.ts'
+import { definitionSuffix, SECTION, sectionRange } from './keys.ts'
+import { recordPages } from './record-pages.ts'
 
 /**
  * Reads all definitions of a state. `definitions` contains all but the Consumers. Rejects with STORAGE_CORRUPT if a record is

@@ -3,7 +3,6 @@ import type { SharedCount } from '#shared/protocols/count-sum.ts'
 import type { Definition, DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
 import type { ManagedFields } from '#shared/definitions/managed.ts'
 import type { TokenScope } from '#shared/definitions/token-scope.ts'
-import type { GroupCounter, GatewayReadings } from '#shared/protocols/reading-protocol.ts'
 import type { Progress } from '#shared/protocols/link-protocol.ts'
 import type { GatewayReport, WatchLine } from '#shared/protocols/watch-protocol.ts'
 import type { Operation, RequestedOperation, OperationResult, Origin } from './ports/commands.ts'
@@ -227,10 +226,6 @@ export type GatewayDelta = {
 /** A watch line for one gateway, which may watch any node. */
 export type RelayedLine = { readonly gateway: string; readonly line: WatchLine }
 
-export type ReadCounters = (
-  counters: readonly GroupCounter[],
-) => Promise<readonly GatewayReadings[]>
-
 /** Exchanges data about connected gateways between nodes. */
 export type GatewayChannel = {
   /** Sends the shared limit counts of this node's gateways to the other nodes. The data is never written to the log. */
@@ -247,13 +242,6 @@ export type GatewayChannel = {
   respondWith(read: () => ConnectedGateways): void
   /** Queries the other nodes for their connected gateways. Returns them by node, without nodes that do not respond. Never rejects. */
   query(timeoutMs: number): Promise<ReadonlyMap<string, ConnectedGateways>>
-  /** Sets the function that reads counters from the gateways of this node for other nodes. */
-  readCountersWith(read: ReadCounters): void
-  /** Reads counters from the gateways of the other nodes. Omits those that do not respond. Never rejects. */
-  readCounters(
-    counters: readonly GroupCounter[],
-    timeoutMs: number,
-  ): Promise<readonly GatewayReadings[]>
   /** Sets the function that passes a line from another node on to a gateway of this node. */
   relayWith(send: (relayed: RelayedLine) => void): void
   /** Asks the other nodes to pass a line on to a gateway. Never rejects. */

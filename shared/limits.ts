@@ -76,12 +76,6 @@ export const USAGE_COUNTS_MAX = 5_000
 export const COUNTS_MS = 100
 /** A gateway that does not request counts for this long stops receiving them. */
 export const COUNTS_FORGOTTEN_MS = 10_000
-/** Counters in one request to the gateways: those of one Consumer. */
-export const COUNTERS_READ_MAX = 1_000
-/**
- * How long a node waits for its gateways' readings, and how long for another node, which waits for its own gateways.
- */
-export const READINGS_MS_MAX = 1_000
 /** Length of an API key. Longer keys are rejected without a lookup. @limit Authentication */
 export const API_KEY_CHARS_MAX = 512
 /** Nodes or gateways that can enrol with one counted token. Its definition lists all of them. */

@@ -16,7 +16,6 @@ import type { GatewayBalance } from '../fleet/gateway-balance.ts'
 import type { GatewayRegistry } from '../fleet/gateway-registry.ts'
 import type { LeaderlessPeriod } from '../fleet/leaderless-period.ts'
 import type { Metrics } from './metrics.ts'
-import type { ReadingService } from '../fleet/readings.ts'
 import type { PropagationTracker } from '../fleet/propagation.ts'
 import type { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
 import type { UsageRelay } from './gateways/usage-relay.ts'
@@ -52,7 +51,6 @@ export type ApiContext = {
   readonly forwarder: Forwarder
   readonly counts: CountExchange
   readonly usage: UsageRelay
-  readonly readings: ReadingService
   /** Receivers of the results of pending test requests, by `GATEWAY ID`. */
   readonly testRequests: Map<string, (result: TestResult) => void>
   /** Receivers of the reports for pending comparisons, by `GATEWAY ID`. */

@@ -35,7 +35,6 @@ import { LeaderClient } from './cluster/leader-client.ts'
 import { Metrics, type DiskSource } from './metrics.ts'
 import { toProblem } from './problem.ts'
 import { QuotaAlerts } from '../fleet/quota-alerts.ts'
-import { ReadingService } from '../fleet/readings.ts'
 import { PropagationTracker } from '../fleet/propagation.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
@@ -301,7 +300,6 @@ function createFleet(
     balance: new GatewayBalance({ gateways, clock }),
     rollouts: new PropagationTracker({ gateways, hashAt }),
     counts: new CountExchange({ plane, clock, groups, metrics, markers }),
-    readings: new ReadingService({ plane, clock, gateways }),
     leaderless: new LeaderlessPeriod({ plane, clock, alarms, graceMs, leaderWaitMs, file }),
     testRequests: new Map(),
     comparisons: new Map(),

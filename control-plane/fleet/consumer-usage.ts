@@ -1,6 +1,5 @@
 import type { ConsumerUsage } from '#shared/api/consumers.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
-import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
 import { fromParts, toParts } from '#shared/callers/model-counts.ts'
 import { countOwner, readCounted, sharedName } from '#shared/callers/quota-count.ts'
@@ -8,43 +7,20 @@ import { calendarStart, isFuture, periodEnd } from '#shared/callers/quota-period
 import type { ControlPlane, PeriodUsage, QuotaUsage } from '../ports.ts'
 import { mergeEntitlements, type MergedEntitlements } from '#shared/callers/entitlements.ts'
 import { HeldLimits, type HeldLimit } from './held-limits.ts'
-import { COUNTERS_READ_MAX } from '#shared/limits.ts'
 import { EVERYWHERE } from '#shared/callers/merge-limits.ts'
-import type { GatewayReadings, GroupCounter } from '#shared/protocols/reading-protocol.ts'
 import { sliced } from '#shared/process/slices.ts'
-import type { GatewayRegistry } from './gateway-registry.ts'
-import type { ReadingService } from './readings.ts'
-import { definitionKey } from '#shared/changes.ts'
-import { commonGroups, DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
-import type { GroupIndex } from '#shared/routing/groups/group-index.ts'
 
 type Consumer = Extract<Definition, { kind: 'Consumer' }>
 
-type Limit = ConsumerUsage['limits'][number]
-type UsageItem = NonNullable<Limit['usage']>[number]
-type Dependencies = {
-  readonly plane: ControlPlane
-  readonly gateways: GatewayRegistry
-  readonly readings: ReadingService
-  readonly hub: {
-    readonly groups: { readonly index: Pick<GroupIndex, 'groupsOf' | 'groupsOfConsumer'> }
-  }
-}
-
-/** Returns the quotas and rate limits of a Consumer, and their usage. Omits APIs that the caller may not see. Rejects with OVERLOADED. */
+/** Returns the rate limits of a Consumer, and its quotas with their usage. Omits APIs that the caller may not see. */
 export async function consumerUsage(
-  api: Dependencies,
+  plane: ControlPlane,
   consumer: Consumer,
   sees: (definition: Definition) => boolean,
 ): Promise<ConsumerUsage> {
-  const limits = await limitUsage(
-    api,
-    consumer,
-    resolveEntitlements(api.plane.state, consumer),
-    sees,
-  )
-  const quotas = quotaUsage(api.plane, consumer)
-  return { consumer: consumer.name, plans: consumer.spec.plans ?? [], quotas, ...limits }
+  const limits = await listLimits(plane.state, consumer, sees)
+  const quotas = quotaUsage(plane, consumer)
+  return { consumer: consumer.name, plans: consumer.spec.plans ?? [], quotas, limits }
 }
 
 /** Returns the quotas of a Consumer and its Plans, with their usage. */
@@ -109,117 +85,23 @@ function timeText(ms: number | null): string | null {
   return ms === null ? null : new Date(ms).toJSON()
 }
 
-async function limitUsage(
-  api: Dependencies,
+async function listLimits(
+  state: ControlPlane['state'],
   consumer: Consumer,
-  entitled: MergedEntitlements,
   sees: (definition: Definition) => boolean,
-): Promise<Pick<ConsumerUsage, 'limits' | 'silent'>> {
-  const holding = new HeldLimits(consumer, entitled)
-  const found = api.plane.state.get('Defaults', 'default')
+): Promise<ConsumerUsage['limits']> {
+  const held = new HeldLimits(consumer, resolveEntitlements(state, consumer))
+  const found = state.get('Defaults', 'default')
   const defaults = found?.kind === 'Defaults' ? (found.spec.plugins ?? null) : null
-  for await (const definition of sliced(api.plane.state.view('Api'))) {
+  for await (const definition of sliced(state.view('Api'))) {
     if (definition.kind === 'Api' && sees(definition))
-      holding.addApi(definition.name, definition.spec, defaults)
+      held.addApi(definition.name, definition.spec, defaults)
   }
-  const held = holding.all()
-  const { index } = api.hub.groups
-  const valid = index.groupsOfConsumer(consumer.spec)
-  const counters = held
-    .flatMap(({ limit, bucket, counters: own, api: name }) => {
-      const groups =
-        name === undefined ? valid : commonGroups(valid, index.groupsOf(definitionKey('Api', name)))
-      return (own ?? []).map(({ key }) => ({ limit: toCountedLimit(limit), bucket, key, groups }))
-    })
-    .slice(0, COUNTERS_READ_MAX)
-  const responses = counters.length === 0 ? [] : await api.readings.read(counters)
-  const sorted = responses.toSorted((a, b) => (a.gateway < b.gateway ? -1 : 1))
-  let at = 0
-  const limits = held.map((each) => {
-    const from = at
-    at += each.counters?.length ?? 0
-    return limitItem(each, at > COUNTERS_READ_MAX ? null : computeUsage(each, from, sorted))
-  })
-  return {
-    limits,
-    silent: counters.length === 0 ? [] : findSilentGateways(api, counters, responses),
-  }
+  return held.all().map(limitItem)
 }
 
-/** The gateways need only these members. The others may be long. */
-function toCountedLimit({
-  name,
-  limit,
-  count,
-  window,
-  algorithm,
-  burst,
-  by,
-  scope,
-}: RateLimitSpec) {
-  return { name, limit, count, window, algorithm, burst, by, scope }
-}
-
-/** Null if the usage cannot be determined. `first`: index of the limit's first counter in the request. */
-function computeUsage(
-  { limit, counters }: HeldLimit,
-  first: number,
-  responses: readonly GatewayReadings[],
-): readonly UsageItem[] | null {
-  if (counters === null) return null
-  const { limit: rate = 0, burst = rate, algorithm, scope, count } = limit
-  const most = rate === 0 ? 0 : toParts(burst, count)
-  return counters.flatMap(({ credential }, at) => {
-    const items = responses.flatMap(({ gateway, readings }) =>
-      (readings[first + at] ?? []).map(({ left, resetMs }, worker): UsageItem => ({
-        ...(credential === null ? {} : { key: credential }),
-        gateway,
-        ...(scope === 'worker' ? { worker } : {}),
-        used: fromParts(Math.max(0, most - left), count),
-        left: fromParts(left, count),
-        resetSeconds: Math.min(Math.ceil(resetMs / 1_000), Number.MAX_SAFE_INTEGER),
-      })),
-    )
-    return scope === 'cluster' && algorithm !== 'concurrency' ? selectNewest(items) : items
-  })
-}
-
-/** Every gateway has the total count. The highest one is the most complete. */
-function selectNewest(items: readonly UsageItem[]): readonly UsageItem[] {
-  const [most] = items.toSorted((a, b) => b.used - a.used)
-  if (most === undefined) return []
-  const { gateway: _, ...item } = most
-  return [item]
-}
-
-function limitItem(
-  { limit, from, bucket, api }: HeldLimit,
-  usage: readonly UsageItem[] | null,
-): Limit {
+function limitItem({ limit, from, bucket, api }: HeldLimit): ConsumerUsage['limits'][number] {
   // Does not reveal which other Consumers are exempt from the limit.
   const { exempt: _, bucket: __, ...told } = limit
-  return { ...told, ...(bucket === EVERYWHERE ? {} : { bucket }), ...(api && { api }), from, usage }
-}
-
-/** Known gateways that may have one of the counters, and did not respond. */
-function findSilentGateways(
-  { gateways }: Dependencies,
-  counters: readonly GroupCounter[],
-  responses: readonly GatewayReadings[],
-) {
-  const answered = Map.groupBy(responses, ({ gateway }) => gateway)
-  // Each response stands for one of the gateways with its name, connected ones first.
-  return gateways
-    .list()
-    .toSorted((a, b) => Number(b.status.connected) - Number(a.status.connected))
-    .filter(({ status }) => answered.get(status.name)?.pop() === undefined)
-    .filter(({ status }) =>
-      counters.some(({ groups }) => hasGroup(groups, status.group ?? DEFAULT_GROUP)),
-    )
-    .map(({ status: { name, node, connected, report } }) => ({
-      gateway: name,
-      node,
-      connected,
-      version: report?.version ?? null,
-    }))
+  return { ...told, ...(bucket === EVERYWHERE ? {} : { bucket }), ...(api && { api }), from }
 }

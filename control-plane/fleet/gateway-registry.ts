@@ -149,18 +149,6 @@ export class GatewayRegistry {
     return () => watchers.delete(watcher)
   }
 
-  /** Sends the gateways that watch this node a line that is not a change, unless `lineOf` returns null. Returns those that got one. */
-  broadcast(lineOf: (group: string) => Buffer | null): { name: string; group: string }[] {
-    const reported = []
-    for (const { id, group, watchers } of this.#own.values()) {
-      const line = watchers.size > 0 ? lineOf(group) : null
-      if (line === null) continue
-      reported.push({ name: parseGatewayId(id).name, group })
-      for (const watcher of watchers) watcher.mark(line)
-    }
-    return reported
-  }
-
   /** Sends a line to one gateway, if it watches this node. Only one of its watches gets it, so that it acts once. */
   sendTo(id: string, line: Buffer): void {
     const watchers = [...(this.#own.get(id)?.watchers ?? [])]

@@ -4,7 +4,6 @@ import { optionsOf, listPluginRules } from '#shared/plugins/sections.ts'
 import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
 import { apiOfRoute, routeName } from '#shared/definitions/route-name.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
-import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import type { MergedEntitlements, Source } from '#shared/callers/entitlements.ts'
 import {
@@ -22,7 +21,6 @@ import { toMilliseconds } from '#shared/text/duration.ts'
 type Caller = {
   readonly name: string
   readonly labels?: Readonly<Record<string, string>> | undefined
-  readonly spec: ConsumerSpec
 }
 
 /** A rate limit that applies to a Consumer, in one bucket. */
@@ -33,27 +31,14 @@ export type HeldLimit = {
   readonly bucket: string
   /** The only API that counts in the bucket. */
   readonly api?: string
-  /**
-   * One counter, or one for each API key. Null if the key of the counter depends on the request, or nothing is counted.
-   */
-  readonly counters: readonly HeldCounter[] | null
 }
-
-type HeldCounter = {
-  /** Name of the API key. Null if keys are not counted separately. */
-  readonly credential: string | null
-  /** One string for each part of `by`, as gateways derive them from a request. */
-  readonly key: readonly string[]
-}
-
-type ApiKey = NonNullable<NonNullable<ConsumerSpec['credentials']>['keys']>[number]
 
 /** A route of an API, as access rules and counters identify it. */
 type RouteLocation = { readonly api: string; readonly path: string; readonly name: string }
 
 /**
  * Finds every rate limit that applies to a Consumer: its own, those of its Plans, and those of routes it may call that
- * count by Consumer, key or label. Merges them as gateways do, and returns each counter once.
+ * count by Consumer, key or label. Merges them as gateways do, and returns each limit once for each bucket.
  */
 export class HeldLimits {
   readonly #caller: Caller
@@ -73,19 +58,17 @@ export class HeldLimits {
     }
     const access = entitled.access?.map(({ rule }) => rule) ?? []
     const rules = [...access, ...limits.flatMap(({ only = [] }) => only)]
-    this.#distinguishesRoutes =
-      limits.some(countsByRoute) || rules.some(({ routes }) => routes !== undefined)
+    this.#distinguishesRoutes = rules.some(({ routes }) => routes !== undefined)
   }
 
   /** Adds the limits on the routes of an API. `defaults`: the plugins of Defaults. */
   addApi(api: string, spec: ApiSpec, defaults: PluginSet | null): void {
     const access = this.#entitled.access?.map(({ rule }) => rule)
     const ofApi = mergePlugins(defaults, spec.plugins)
-    const isReported = this.#distinguishesRoutes || listRateLimits(ofApi).some(countsByRoute)
     let isPlainDone = false
     for (const route of spec.routes) {
       // Most routes inherit everything from their API. We check one of them for all, because there may be a million.
-      const isPlain = route.plugins === undefined && !isReported
+      const isPlain = route.plugins === undefined && !this.#distinguishesRoutes
       if (isPlain && isPlainDone) continue
       isPlainDone ||= isPlain
       const place = { api, path: route.path, name: routeName(api, route) }
@@ -108,8 +91,7 @@ export class HeldLimits {
       if (this.#isExempt(limit)) return []
       const places = held.filter((each) => each.limit === limit)
       if (places.length > 0) return places
-      const counters = this.#findCounters(limit, null)
-      return [{ limit, from, bucket: limit.bucket ?? EVERYWHERE, counters }]
+      return [{ limit, from, bucket: limit.bucket ?? EVERYWHERE }]
     })
     return [...given, ...held.filter(({ from }) => from.type === 'api')]
   }
@@ -119,18 +101,17 @@ export class HeldLimits {
     if (limit.unlimited === true || !isNamed(limit.only, place) || this.#isExempt(limit)) return
     if (given === undefined && (!countsCallers(limit) || isTaken(takenBy, place))) return
     const bucket = limit.bucket ?? usual
-    const counters = this.#findCounters(limit, place)
     const id = JSON.stringify([
       bucket,
       limit.name,
       limit.limit,
       toMilliseconds(limit.window),
-      counters,
+      limit.by,
     ])
     if (this.#held.has(id)) return
     const from = given?.from ?? ({ type: 'api', name: place.api } as const)
     const isOwn = limit.bucket === undefined && apiOfRoute(bucket) === place.api
-    this.#held.set(id, { limit, from, bucket, counters, ...(isOwn && { api: place.api }) })
+    this.#held.set(id, { limit, from, bucket, ...(isOwn && { api: place.api }) })
   }
 
   /** Whether the limit never counts this Consumer. */
@@ -144,52 +125,16 @@ export class HeldLimits {
         Object.entries(exempt.labels ?? {}).some(([key, value]) => labels?.[key] === value))
     )
   }
-
-  #findCounters(limit: RateLimitSpec, place: RouteLocation | null): readonly HeldCounter[] | null {
-    if (limit.unlimited === true) return null
-    const parts = listParts(limit)
-    const { keys = [] } = this.#caller.spec.credentials ?? {}
-    const counters: HeldCounter[] = []
-    for (const apiKey of parts.includes('key') ? keys : [null]) {
-      const key = parts.flatMap((part) => this.#deriveKeyText(part, place, apiKey) ?? [])
-      if (key.length < parts.length) return null
-      counters.push({ credential: apiKey?.name ?? null, key })
-    }
-    return counters.length === 0 ? null : counters
-  }
-
-  /** Returns the text that gateways derive for the Consumer. Undefined if it depends on the request. */
-  #deriveKeyText(
-    part: Part,
-    place: RouteLocation | null,
-    apiKey: ApiKey | null,
-  ): string | undefined {
-    if (part === 'consumer') return this.#caller.name
-    if (part === 'key') return typeof apiKey?.hash === 'string' ? apiKey.hash : undefined
-    if (part === 'api') return place?.api
-    if (part === 'route') return place?.name
-    return typeof part === 'object' && 'label' in part
-      ? this.#caller.labels?.[part.label]
-      : undefined
-  }
-}
-
-type Part = Exclude<NonNullable<RateLimitSpec['by']>, readonly unknown[]>
-
-function listParts({ by = 'consumer' }: RateLimitSpec): readonly Part[] {
-  return [by].flat()
-}
-
-function countsByRoute(limit: RateLimitSpec): boolean {
-  return listParts(limit).includes('route')
 }
 
 /** Whether a route's limit counts Consumers separately. */
-function countsCallers(limit: RateLimitSpec): boolean {
-  return listParts(limit).some(
-    (part) =>
-      part === 'consumer' || part === 'key' || (typeof part === 'object' && 'label' in part),
-  )
+function countsCallers({ by = 'consumer' }: RateLimitSpec): boolean {
+  return [by]
+    .flat()
+    .some(
+      (part) =>
+        part === 'consumer' || part === 'key' || (typeof part === 'object' && 'label' in part),
+    )
 }
 
 /** Whether the rules cover any request to the route. */

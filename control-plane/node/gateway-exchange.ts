@@ -1,11 +1,6 @@
 import type { SharedCount } from '#shared/protocols/count-sum.ts'
 import { z } from 'zod'
 import { GATEWAYS_MAX } from '#shared/limits.ts'
-import {
-  gatewayReadingsSchema,
-  type GroupCounter,
-  type GatewayReadings,
-} from '#shared/protocols/reading-protocol.ts'
 import type {
   GatewayChannel,
   GatewayDelta,
@@ -13,7 +8,6 @@ import type {
   NodeAddress,
   NodeId,
   PeerNote,
-  ReadCounters,
   RelayedLine,
   Transport,
   ConnectedGateways,
@@ -40,7 +34,6 @@ export class GatewayExchange {
   /** Null until the node belongs to a cluster. */
   #options: GatewayExchangeOptions | null = null
   #read: () => ConnectedGateways = () => []
-  #readCounters: ReadCounters = () => Promise.resolve([])
   #relay: (relayed: RelayedLine) => void = () => {}
 
   /** `attempt` runs each listener. */
@@ -109,27 +102,6 @@ export class GatewayExchange {
       if (names.success) connected.set(node, names.data)
     }
     return connected
-  }
-
-  /** Sets the function that reads counters from the gateways of this node. */
-  readCountersWith(read: ReadCounters): void {
-    this.#readCounters = read
-  }
-
-  /** Responds to another node. Calls from members are trusted to contain what `readCounters` sent. */
-  onCountersRequest(body: unknown): Promise<readonly GatewayReadings[]> {
-    return this.#readCounters(body as readonly GroupCounter[])
-  }
-
-  /** Reads counters from the gateways of the other nodes. Omits late responses. Never rejects. */
-  async readCounters(
-    counters: readonly GroupCounter[],
-    timeoutMs: number,
-  ): Promise<readonly GatewayReadings[]> {
-    const responses = await this.#queryOthers({ type: 'read-counters', body: counters }, timeoutMs)
-    return [...responses.values()].flatMap(
-      (body) => gatewayReadingsSchema.safeParse(body).data ?? [],
-    )
   }
 
   /** Sets the function that passes a line from another node on to a gateway of this node. */

@@ -3,7 +3,6 @@ import { type SharedCount, CountSum, type CountSource } from '#shared/protocols/
 import { describeError } from '#shared/errors.ts'
 import { COUNTS_MS } from '#shared/limits.ts'
 import type { Logger } from '#shared/logger.ts'
-import type { CounterName, ReadingRequest, Readings } from '#shared/protocols/reading-protocol.ts'
 import type { ControlAccess } from '../control/control-access.ts'
 import { LinkedCounts } from '../control/linked-counts.ts'
 import type { NodeLink } from '../control/node-link.ts'
@@ -16,19 +15,14 @@ const COUNTS_RESPONSE_MS_MAX = 5_000
 const COUNTS_SEED_MS = 500
 const BOUNDS = { silenceMs: COUNTS_RESPONSE_MS_MAX, responseBytesMax: 4 * 1024 * 1024 }
 
-/** Reads this gateway's counters. Null if that takes too long. */
-type CounterReader = (counters: readonly CounterName[]) => Promise<readonly Readings[] | null>
-
 /**
  * Exchanges the counts of limits that all gateways share. Every COUNTS_MS, it sends the workers' counts to the watched
  * node and passes the counts of other gateways to the workers. It starts with the first such request. Counts that
- * cannot be sent are added up by key. It uses the link of the watch, and polls if there is none. Also sends nodes the
- * counters that they request.
+ * cannot be sent are added up by key. It uses the link of the watch, and polls if there is none.
  */
 export class CountReporter {
   readonly #node: NodeCalls
   readonly #onResponse: (response: CountsResponse) => void
-  readonly #read: CounterReader
   /** The position up to which the node knows the entries of each source. */
   readonly #sources = new Map<CountSource, number>()
   readonly #logger: Logger
@@ -44,12 +38,10 @@ export class CountReporter {
     readonly name: string
     readonly access: () => ControlAccess | null
     readonly onResponse: (response: CountsResponse) => void
-    readonly read: CounterReader
     readonly logger: Logger
   }) {
     this.#node = new NodeCalls(parts.name, parts.access)
     this.#onResponse = parts.onResponse
-    this.#read = parts.read
     this.#logger = parts.logger
   }
 
@@ -77,17 +69,6 @@ export class CountReporter {
     return (everyMs) => {
       this.#pollEvery(everyMs)
       this.#poll()
-    }
-  }
-
-  /** Sends a node the counters that it asked for. Sends nothing if they cannot be read in time. Never rejects. */
-  async respond({ ask, counters }: ReadingRequest): Promise<void> {
-    const readings = await this.#read(counters)
-    if (readings === null) return
-    try {
-      await this.#node.post('readings', { ask, readings }, BOUNDS)
-    } catch (error) {
-      this.#logger.debug({ reason: describeError(error) }, 'counter readings were not accepted')
     }
   }
 

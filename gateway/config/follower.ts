@@ -5,7 +5,6 @@ import { AWAY_MS_MAX } from '#shared/limits.ts'
 import type { Logger } from '#shared/logger.ts'
 import { VERSION } from '#shared/version.ts'
 import type { ComparisonReport } from '#shared/protocols/comparison-protocol.ts'
-import type { ReadingRequest } from '#shared/protocols/reading-protocol.ts'
 import type { TestRequestLine } from '#shared/protocols/test-request-protocol.ts'
 import { isOfCluster, readMemberUrls } from '#shared/protocols/watch-format.ts'
 import type { ExtensionLine, GatewayReport } from '#shared/protocols/watch-protocol.ts'
@@ -74,8 +73,6 @@ export type FollowerSink = {
   onAlone?(): void
   /** The cluster's session affinity key. Optional. */
   onAffinityKey?(key: string): void
-  /** The watched node asks for the values of counters. Optional. */
-  onRequest?(request: ReadingRequest): void
   /** The watched node passes on an operator's test request. Optional. */
   onTestRequest?(line: TestRequestLine): void
   /** An extension on the watched node has a message for its part in this gateway. Optional. */
@@ -451,9 +448,6 @@ export class ConfigFollower {
         if (result.stale === null && !this.#status.needsConfirmation) this.#age?.refresh()
         return true
       case 'nothing':
-        return true
-      case 'asked':
-        this.#sink.onRequest?.(result.request)
         return true
       case 'test-request':
         this.#sink.onTestRequest?.(result)

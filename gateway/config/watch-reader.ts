@@ -1,9 +1,7 @@
 import { DEFINITIONS_MAX } from '#shared/limits.ts'
-import type { ReadingRequest } from '#shared/protocols/reading-protocol.ts'
 import type { TestRequestLine } from '#shared/protocols/test-request-protocol.ts'
 import type { ExtensionLine, WatchLine } from '#shared/protocols/watch-protocol.ts'
 import type { Delta, ConfigReplica } from './config-replica.ts'
-import { readReadingRequest } from '../control/node-responses.ts'
 import { isObject, asObject, tryParseJson } from '#shared/text/json.ts'
 
 /** Result of one line of a watch. */
@@ -18,8 +16,6 @@ export type LineResult =
       readonly hasSkipped?: true
     }
   | { readonly type: 'nothing' }
-  /** The node requests counter values. */
-  | { readonly type: 'asked'; readonly request: ReadingRequest }
   | TestRequestLine
   | ExtensionLine
   /** The node has more than its share of gateways. */
@@ -86,10 +82,6 @@ export class WatchReader {
       case 'crowded':
         // Switching to another node would send the whole snapshot again.
         return this.#incoming === null ? { type: 'crowded' } : NOTHING
-      case 'read-counters': {
-        const request = readReadingRequest(line)
-        return request === null ? NOTHING : { type: 'asked', request }
-      }
       case 'duplicate':
       case 'members':
       case 'extension':

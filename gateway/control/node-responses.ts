@@ -1,11 +1,9 @@
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
 import { GATEWAYS_MAX } from '#shared/limits.ts'
-import { isCounted, SHARED_ALGORITHMS } from '#shared/protocols/count-sum.ts'
+import { isCounted } from '#shared/protocols/count-sum.ts'
 import type { LinkLine } from '#shared/protocols/link-protocol.ts'
-import type { CounterName, ReadingRequest } from '#shared/protocols/reading-protocol.ts'
 import type { UsageResponse, UsageTotal } from '#shared/protocols/usage-protocol.ts'
 import { asObject, tryParseJson } from '#shared/text/json.ts'
-import { parseDuration } from '#shared/text/duration.ts'
 
 // Validated by hand, because gateways do not load the schemas. Another program or a later release may respond at a
 // node's address.
@@ -55,40 +53,6 @@ export function refusalText(status: number, text: string): string {
 /** Whether the status means that the node refuses this gateway, not just this request. */
 export function isRefusedFor(status: number): boolean {
   return status === 401 || status === 403
-}
-
-/** Reads a node's request for counters. Null if it is invalid, or if this release does not know such counters. */
-export function readReadingRequest(line: unknown): ReadingRequest | null {
-  const { type, ask, counters } = asObject(line)
-  return type === 'read-counters' &&
-    typeof ask === 'string' &&
-    Array.isArray(counters) &&
-    counters.every(isCounterName)
-    ? { type, ask, counters }
-    : null
-}
-
-function isCounterName(value: unknown): value is CounterName {
-  const { limit, bucket, key } = asObject(value)
-  return (
-    isCountedLimit(limit) && typeof bucket === 'string' && Array.isArray(key) && key.every(isText)
-  )
-}
-
-const ALGORITHMS: readonly unknown[] = [undefined, ...SHARED_ALGORITHMS, 'concurrency']
-const SCOPES: readonly unknown[] = [undefined, 'worker', 'gateway', 'cluster']
-
-function isCountedLimit(value: unknown): value is CounterName['limit'] {
-  const { name, limit, window = '1ms', burst = 0, algorithm, scope } = asObject(value)
-  return (
-    isText(name) &&
-    isAtLeast(limit, 0) &&
-    isText(window) &&
-    isAtLeast(parseDuration(window), 1) &&
-    isAtLeast(burst, 0) &&
-    ALGORITHMS.includes(algorithm) &&
-    SCOPES.includes(scope)
-  )
 }
 
 function isText(value: unknown): value is string {

@@ -133,8 +133,6 @@ export class NodeSource implements ConfigSource {
       onAlone: this.#alone.resolve,
       // It handles its own failures.
       onAffinityKey: (key) => void affinityKey.adopt(key),
-      // It handles its own failures.
-      onRequest: (request) => void uplink.counts.respond(request),
       onTestRequest: (line) => tests.start(line),
       onExtensionLine: ({ name, body }) =>
         this.#parts.extensions.findHooks(name)?.onNodeMessage?.(body),

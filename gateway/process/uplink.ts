@@ -17,7 +17,7 @@ type UplinkParts = {
   readonly logger: Logger
   readonly deliveries: Pick<Deliveries, 'open' | 'follow'>
   /** Called only after `open`. */
-  readonly pool: () => Pick<WorkerPool, 'applyCounts' | 'readCounters'>
+  readonly pool: () => Pick<WorkerPool, 'applyCounts'>
 }
 
 /** What a gateway sends to the node that it watches: usage, counts, records and calls. Without nodes, it is never opened. */
@@ -36,7 +36,6 @@ export class Uplink {
     this.counts = new CountReporter({
       ...common,
       onResponse: (response) => pool().applyCounts(response),
-      read: (counters) => pool().readCounters(counters),
     })
   }
 

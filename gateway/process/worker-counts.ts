@@ -1,12 +1,9 @@
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
-import type { CounterName, Readings } from '#shared/protocols/reading-protocol.ts'
-import { countWorkers } from '../callers/limits/counter-memory.ts'
 import { Counters } from '../callers/limits/counters.ts'
 import type { LimitStore } from '../callers/limits/limit-store.ts'
 import { decodeRule, SharedCounts } from '../callers/limits/shared-counts.ts'
 import { UsageBook } from '../callers/quotas/usage-book.ts'
 import { packColumns } from '../callers/quotas/usage-columns.ts'
-import { readCounters } from '../request/limits/readings.ts'
 import { PLUGIN_SCOPE } from '../request/phases/plugin-scope.ts'
 import { RequestEvents } from '../request/request-events.ts'
 import type { Supervisor } from './supervisor-link.ts'
@@ -31,7 +28,6 @@ export class WorkerCounts {
   readonly usage: UsageBook
   readonly events: RequestEvents
   readonly #supervisor: Supervisor
-  readonly #workers: number
   readonly #steadyMs: () => number
   readonly #keepsCounts: boolean
   #isReportDue = false
@@ -42,7 +38,6 @@ export class WorkerCounts {
     this.#supervisor = supervisor
     this.#steadyMs = steadyMs
     this.#keepsCounts = keepsCounts
-    this.#workers = countWorkers(start.counters)
     this.counters = new Counters(start.counters, start.index)
     this.sharedCounts = new SharedCounts(this.counters.seed, reportSoon)
     this.limitStore = limitStore
@@ -69,19 +64,6 @@ export class WorkerCounts {
       const [a, b, , , , , cost] = counted
       this.counters.countElsewhere(decodeRule(counted), cost, { a, b }, this.#steadyMs())
     }
-  }
-
-  /** Reads the counters of rate limits, without charging them. */
-  read(names: readonly CounterName[]): Promise<readonly Readings[]> {
-    const { counters, limitStore } = this
-    const sharedSeed = this.sharedCounts.seed
-    return readCounters(names, {
-      counters,
-      limitStore,
-      sharedSeed,
-      steadyMs: this.#steadyMs,
-      workers: this.#workers,
-    })
   }
 
   #reportSoon(): void {

@@ -14,14 +14,12 @@ import { releaseWorker } from '../callers/limits/counters.ts'
 import type { MetricsMemory } from '../base/metrics/slots.ts'
 import { makeMetrics } from '../base/metrics/worker-metrics.ts'
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
-import type { CounterName, Readings } from '#shared/protocols/reading-protocol.ts'
 import type { CountReporter } from '../config/count-reporter.ts'
 import type { UsageReporter } from '../callers/quotas/usage-reporter.ts'
 import type { Deliveries } from '../observe/delivery/deliveries.ts'
 import type { RecordFile } from '../observe/record-file.ts'
 import { TicketKeyMaker } from '../downstream/tls/ticket-keys.ts'
 import { mergeReports, type UpstreamReport } from '../upstream/report.ts'
-import { READINGS_MS_MAX } from '#shared/limits.ts'
 import { moved } from '../base/rpc.ts'
 import { WorkerAlarms } from './worker-alarms.ts'
 import { WorkerLink, type LinkHandler, type WholePart } from './worker-link.ts'
@@ -211,12 +209,6 @@ export class WorkerPool {
   /** Tells the workers that the rollout has ended. */
   resume(end: RolloutEnd): void {
     for (const link of this.#links.values()) link.send('resume', end)
-  }
-
-  /** Reads counters through one worker, since all share them. Null if it does not respond in time. */
-  async readCounters(counters: readonly CounterName[]): Promise<readonly Readings[] | null> {
-    const link = [...this.#links.values()].find(({ isListening }) => isListening)
-    return link === undefined ? null : within(link.calls.readCounters(counters), READINGS_MS_MAX)
   }
 
   /** Starts the threads, which do not listen yet. Throws if a port is in use. */

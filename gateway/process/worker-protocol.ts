@@ -2,7 +2,6 @@ import type { MessagePort } from 'node:worker_threads'
 import type { DenyList } from '#shared/addresses/denied-targets.ts'
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
 import type { SharedCount } from '#shared/protocols/count-sum.ts'
-import type { CounterName, Readings } from '#shared/protocols/reading-protocol.ts'
 import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { UsageColumn } from '../callers/quotas/usage-columns.ts'
 import type { CurrentTable } from '../base/current-table.ts'
@@ -125,7 +124,6 @@ export type WorkerCalls = {
   /** Null before the first config. */
   saveEndpoints(): readonly SavedEndpoints[] | null
   saveHealth(): readonly SavedHealth[]
-  readCounters(counters: readonly CounterName[]): Promise<readonly Readings[]>
   /** A message for the service of a plugin. */
   serviceMessage(plugin: string, ...args: readonly unknown[]): void
 }

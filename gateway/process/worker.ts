@@ -280,7 +280,6 @@ function handleCalls(parts: Parts): WorkerCalls {
     reportTargets: () => reportUpstreams(parts.upstreams.all(), now()),
     saveEndpoints: () => (parts.progress.hasWholeConfig ? saveEndpoints(parts.upstreams) : null),
     saveHealth: () => saveHealth(parts.upstreams, now()),
-    readCounters: (names) => counts.read(names),
     serviceMessage: (plugin, ...args) => parts.services.onMessage(plugin, ...args),
   }
 }

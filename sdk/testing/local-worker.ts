@@ -108,7 +108,6 @@ export async function startLocalWorker(settings: GatewaySettings, given: LocalRe
     usage: parts.counts.usage,
     /** Request events. The worker collects all of them. */
     events: parts.counts.events,
-    readCounters: (...names: Parameters<typeof calls.readCounters>) => calls.readCounters(...names),
     /** Throws if the worker cannot use a definition. */
     adopt(...definitions: readonly DefinitionInput[]): void {
       const quarantined = supervisor.change(definitions, [])

@@ -83,15 +83,6 @@ const quotaUsageSchema = z.strictObject({
   previous: z.strictObject({ startedAt: timeSchema.nullable(), used: z.number() }).nullable(),
 })
 
-const limitUsageSchema = z.strictObject({
-  key: z.string().optional(),
-  gateway: z.string().optional().describe('Where it is counted. Omitted: across all gateways.'),
-  worker: z.int().optional(),
-  used: z.number(),
-  left: z.number(),
-  resetSeconds: z.int(),
-})
-
 const usageSchema = z.strictObject({
   consumer: z.string(),
   plans: z.array(z.string()),
@@ -106,19 +97,8 @@ const usageSchema = z.strictObject({
         .string()
         .optional()
         .describe('The API whose requests are counted. Omitted: several share the count.'),
-      usage: z.array(limitUsageSchema).nullable().describe('Null: it depends on the request.'),
     }),
   ),
-  silent: z
-    .array(
-      z.strictObject({
-        gateway: z.string(),
-        node: z.string(),
-        connected: z.boolean(),
-        version: z.string().nullable(),
-      }),
-    )
-    .describe('Gateways that did not respond in time.'),
 })
 
 const quotaStandSchema = z.strictObject({
@@ -209,7 +189,7 @@ export const CONSUMERS = defineContracts('Consumers', {
   getUsage: {
     route: 'GET /v1/consumers/{name}/usage',
     need: { right: 'read', kind: 'Consumer' },
-    summary: 'Get the limits and quotas of a Consumer, and what remains of them',
+    summary: 'Get the limits and quotas of a Consumer, and what remains of the quotas',
     response: usageSchema,
     errors: ['DEFINITION_NOT_FOUND'],
   },
@@ -235,5 +215,5 @@ export const CONSUMERS = defineContracts('Consumers', {
 /** An API key, without its secret. */
 export type ApiKey = Frozen<z.output<typeof keySchema>>
 
-/** The limits and quotas of a Consumer, and their usage. */
+/** The limits of a Consumer, and its quotas with their usage. */
 export type ConsumerUsage = ResponseOf<typeof CONSUMERS.getUsage>

@@ -1,6 +1,5 @@
 import { z } from 'zod'
 import { countsReportSchema } from '../protocols/count-protocol.ts'
-import { readingsResponseSchema } from '../protocols/reading-protocol.ts'
 import { usageReportSchema, usageResponseSchema } from '../protocols/usage-protocol.ts'
 import { alarmsSchema, gatewayReportSchema } from '../protocols/watch-protocol.ts'
 import { revisionSchema, timeSchema } from './common.ts'
@@ -188,13 +187,6 @@ export const GATEWAYS = defineContracts('Gateways', {
     summary: 'Exchange the counts of shared rate limits between gateways',
     body: countsReportSchema,
     response: countsSchema,
-  },
-  sendReadings: {
-    ...FROM_GATEWAY,
-    route: 'POST /v1/gateways/{name}/readings',
-    summary: 'Report the current values of a gateway’s rate limit counters',
-    body: readingsResponseSchema,
-    response: z.strictObject({}),
   },
 })
 

@@ -13,7 +13,6 @@ import { registered } from '../registry.ts'
 import { TARGET_STANDINGS } from '../target-standings.ts'
 import { ZONE_NAME } from '../zone.ts'
 import type { ComparisonRequest } from './comparison-protocol.ts'
-import type { ReadingRequest } from './reading-protocol.ts'
 import type { TestRequestLine } from './test-request-protocol.ts'
 import { COUNTS_LENGTH } from './rollout-protocol.ts'
 
@@ -57,7 +56,6 @@ export type WatchLine =
   /** An operator has confirmed that the gateway may replace its config with that of this node's cluster. */
   | { readonly type: 'confirmed' }
   | ComparisonRequest
-  | ReadingRequest
   | TestRequestLine
   | ExtensionLine
 

@@ -129,7 +129,6 @@ class WatchCheck {
       case 'duplicate':
       case 'members':
       case 'extension':
-      case 'read-counters':
       case 'test-request':
         return
     }

@@ -185,7 +185,6 @@ describe('plan and usage', () => {
     expect(out).toMatch(/^day +1000 +1d +plan silver$/m)
     expect(out).toMatch(/^own +consumer$/m)
     expect(out).toMatch(/^petstore +all +GET +plan gold$/m)
-    expect(out).toContain('no gateway is connected to report the remaining limits')
     expect(out).toContain('no quota of its own or of a plan')
     const only = [{ api: 'petstore', routes: ['/pets/'], methods: ['POST'] }, { api: 'cart' }]
     const spec = {

@@ -82,7 +82,6 @@ test('no snapshot, change, replay, call or file shows a gateway the definitions 
     { kind: 'Revocation', name: 'marker', spec: { token: 'marker' } },
   )
   await addToken(cluster, 'marker-token', { role: 'viewer' })
-  await admin('GET /v1/consumers/marker/usage')
   // The plain watch never reports, so this write must not wait for it.
   const { body } = await admin('PUT /v1/apis/mine', {
     spec: api('mine', ['a'], { hosts: ['127.0.0.1', 'last.test'] }).spec,
@@ -227,8 +226,10 @@ test('a watch ends when its token loses the group', async () => {
 })
 
 test('a limit of a Consumer counts across groups and nodes', async () => {
-  const { api, put, gateway, admin } = await startGroups(2)
-  const limits = [{ name: 'hour', limit: 5, window: '1h', scope: 'cluster' }]
+  const { api, put, gateway } = await startGroups(2)
+  // The second gateway alone would never reach the limit before the wait ends.
+  const cost = { header: 'x-cost', max: 10_000 }
+  const limits = [{ name: 'hour', limit: 50_000, window: '1h', scope: 'cluster', cost }]
   await put(api('shop', ['a'], WITH_KEYS), api('cart', ['b'], WITH_KEYS), api('open', ['c']), {
     ...ADA,
     spec: { ...ADA.spec, limits },
@@ -237,12 +238,8 @@ test('a limit of a Consumer counts across groups and nodes', async () => {
   await gateway('c')
   const key = { 'x-api-key': KEY }
   // The first requests may precede the seed of the shared counters.
-  await until('a refusal', async () => (await a.get(key)) === 429)
-  await a.stop()
-  const usage = async () => (await admin('GET /v1/consumers/ada/usage')).body
-  await until('the other group knows', async () => (await usage()).limits[0].usage[0]?.left === 0)
-  expect(await b.get(key)).toBe(429)
-  expect((await usage()).silent).toMatchObject([{ gateway: 'gw-a' }])
+  await until('a refusal', async () => (await a.get({ ...key, 'x-cost': '10000' })) === 429)
+  await until('the other group knows', async () => (await b.get(key)) === 429)
 })
 
 test('a gateway hears only the counts and quota totals that its group uses', async () => {

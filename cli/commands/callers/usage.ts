@@ -8,7 +8,6 @@ import { consumerSpec, readConsumer } from '../../consumers/edit.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
 import { ApiProblem } from '#shared/command/failures.ts'
 import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
-import { limitTable, silenceText } from '../../consumers/limit-table.ts'
 import { amountCell, fetchCurrency, onlyText, sourceText, unitText } from '../../consumers/words.ts'
 import { renderTable } from '../../render/table.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
@@ -23,7 +22,7 @@ export const USAGE_COMMANDS = [
     examples: [
       [
         'raftway consumer usage alice',
-        'Effective plans, limits, roles and access, with remaining limits and quotas',
+        'Effective plans, limits, roles and access, and what remains of the quotas',
       ],
     ],
     positionals: { consumer: { describe: 'the consumer', required: true } },
@@ -47,16 +46,16 @@ export const USAGE_COMMANDS = [
       )
       const enabled = found.enabled ?? true
       const expiresAt = found.expiresAt ?? null
-      const { limits, silent, quotas } = used
+      const { limits, quotas } = used
       if (args.output === 'json') {
         const sourced = limits.map((limit) => ({ ...limit, from: sourceText(limit.from) }))
-        const summary = { ...entitled, limits: sourced, silent, quotas }
+        const summary = { ...entitled, limits: sourced, quotas }
         printJson(terminal, { consumer: args.consumer, enabled, expiresAt, ...summary })
       } else {
         const state = enabled ? '' : ' (disabled)'
         terminal.out(`${args.consumer}${state}, expires ${expiresAt ?? 'never'}\n`)
         terminal.out(plansText(entitled))
-        terminal.out(`\n${limitTable(limits, currency)}${silenceText(limits, silent)}`)
+        terminal.out(`\n${limitsText(limits, currency)}`)
         terminal.out(accessText(entitled))
         terminal.out(`\n${quotasText(quotas, currency)}`)
       }
@@ -64,6 +63,22 @@ export const USAGE_COMMANDS = [
     },
   }),
 ]
+
+function limitsText(limits: ConsumerUsage['limits'], currency: string): string {
+  if (limits.length === 0)
+    return 'no limit of its own, of a plan, or of a route that counts by consumer\n'
+  return renderTable(
+    ['LIMIT', 'ALLOWED', 'WITHIN', 'BUCKET', 'ONLY', 'FROM'],
+    limits.map(({ name, limit, count, window = '', bucket = '', only, from }) => [
+      name,
+      limit === undefined ? 'unlimited' : amountCell(limit, unitText(count, currency)),
+      window,
+      bucket,
+      onlyText(only),
+      sourceText(from),
+    ]),
+  )
+}
 
 function quotasText(quotas: ConsumerUsage['quotas'], currency: string): string {
   if (quotas.length === 0) return 'no quota of its own or of a plan; routes may have some\n'

@@ -36,10 +36,6 @@ export const REPORT_CALLS: readonly Call[] = [
   localCall(GATEWAYS.exchangeCounters, ({ api, request, params }, { counts }) =>
     api.counts.exchange(resolveSender(api, request, params.name), counts),
   ),
-  localCall(GATEWAYS.sendReadings, ({ api, params }, { ask, readings }) => {
-    api.readings.recordResponse(ask, { gateway: params.name, readings })
-    return {}
-  }),
   leaderCall(GATEWAYS.enrolGateway, async ({ api, request, params }) => {
     await enrolHere(api.plane, api.authenticator.admitted(request).caller, params.name)
     return { gateway: params.name }

@@ -15,7 +15,11 @@ import { findShown, seenBy } from '../definitions/shown.ts'
 /** Calls that read and change the quota usage of Consumers. */
 export const USAGE_CALLS: readonly Call[] = [
   localCall(CONSUMERS.getUsage, ({ api, request, params: { name } }) =>
-    consumerUsage(api, findShown(api, request, { kind: 'Consumer', name }), seenBy(api, request)),
+    consumerUsage(
+      api.plane,
+      findShown(api, request, { kind: 'Consumer', name }),
+      seenBy(api, request),
+    ),
   ),
   leaderCall(CONSUMERS.resetQuota, (call) => adjust(call, null)),
   leaderCall(CONSUMERS.topUpQuota, (call, { amount }) => adjust(call, amount)),

@@ -32,7 +32,7 @@ export type MemberServiceOptions = {
   /** The members with their latest known addresses. */
   readonly knownMembers: () => readonly NodeAddress[]
   /** Responds to other members' requests about this node's gateways. */
-  readonly gateways: Pick<GatewayExchange, 'onRequest' | 'onCountersRequest' | 'onRelayed'>
+  readonly gateways: Pick<GatewayExchange, 'onRequest' | 'onRelayed'>
   readonly readBarrier: (timeoutMs: number) => Promise<void>
   /** The cluster has removed this node. */
   readonly onRemoved: () => void
@@ -132,9 +132,6 @@ export class MemberService {
       case 'gateways':
         await this.#assertMember(from)
         return this.#options.gateways.onRequest()
-      case 'read-counters':
-        await this.#assertMember(from)
-        return this.#options.gateways.onCountersRequest(call.body)
       case 'gateway-line':
         await this.#assertMember(from)
         return this.#options.gateways.onRelayed(call.body)

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import type { KeyParts } from '#shared/callers/key-hash.ts'
-import type { CountedLimit } from '#shared/protocols/reading-protocol.ts'
+import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 
 /** Characters of the digest in a key: 132 bits. */
 const DIGEST_CHARS = 22
@@ -47,7 +47,7 @@ export class StoreKey implements KeyParts {
 }
 
 /** Returns the position of the part of `by` that identifies the caller, or 0 if all callers share the counter. */
-export function findCallerPart({ by = 'consumer' }: Pick<CountedLimit, 'by'>): number {
+export function findCallerPart({ by = 'consumer' }: Pick<RateLimitSpec, 'by'>): number {
   const parts = [by].flat()
   if (parts.includes('consumer')) return parts.indexOf('consumer')
   return Math.max(

@@ -11,7 +11,6 @@ import {
 } from '#shared/callers/model-counts.ts'
 import type { CountedUnit } from '#shared/definitions/consumers/counted.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
-import type { CountedLimit, CounterName } from '#shared/protocols/reading-protocol.ts'
 import { getClaimText } from '#shared/callers/claims.ts'
 import { apiOfRoute } from '#shared/definitions/route-name.ts'
 import { findCharged, type RequestContext } from '../context.ts'
@@ -90,29 +89,13 @@ export function compileLimit(spec: RateLimitSpec, place: LimitNamespace): Compil
   }
 }
 
-/** Finds a counter by name, without a request. Returns its rule and the function that hashes its key. */
-export function namedCounter(
-  { limit, bucket, key }: CounterName,
-  place: Omit<LimitNamespace, 'bucket'>,
-): { readonly rule: CounterRule; readonly hashKey: (parts: KeyParts) => void } {
-  const rule = compileRule(limit)
-  const [a, b] = hashPrefix(limit, rule, { ...place, bucket })
-  return {
-    rule,
-    hashKey: (parts) => {
-      parts.start(a, b)
-      for (const text of key) parts.text(text)
-    },
-  }
-}
-
 function compileRule({
   algorithm = 'sliding-window',
   limit = 0,
   window = '1ms',
   burst = limit,
   count,
-}: CountedLimit): CounterRule {
+}: RateLimitSpec): CounterRule {
   // A limit of 0 never refills, so a burst would never be forgotten.
   return {
     algorithm,
@@ -203,7 +186,7 @@ function compileHasher(
 
 /** Returns the hash prefix that all counters of a limit share. */
 function hashPrefix(
-  spec: CountedLimit,
+  spec: RateLimitSpec,
   rule: CounterRule,
   place: LimitNamespace,
 ): readonly [number, number] {

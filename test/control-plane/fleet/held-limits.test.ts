@@ -1,11 +1,9 @@
 // Goal: a Consumer's overview has every rate limit that applies to it, once, in the right bucket.
-// test/gateway/request/limits/readings.test.ts shows that gateways count there.
 import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
-import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import { mergeEntitlements } from '#shared/callers/entitlements.ts'
 import { HeldLimits } from '#control-plane/fleet/held-limits.ts'
 
@@ -18,7 +16,7 @@ type Around = {
   readonly apis?: Readonly<Record<string, Partial<ApiSpec>>>
 }
 
-/** Formats each limit that applies to ada as `NAME=LIMIT BUCKET FROM KEYS`. */
+/** Formats each limit that applies to ada as `NAME=LIMIT BUCKET FROM`. */
 function held(spec: ConsumerSpec, { plan, labels = {}, apis = {} }: Around = {}): string[] {
   const plans = new Map(plan === undefined ? [] : [['gold', plan] as const])
   const caller = { name: 'ada', labels, spec: { plans: [...plans.keys()], ...spec } }
@@ -26,10 +24,9 @@ function held(spec: ConsumerSpec, { plan, labels = {}, apis = {} }: Around = {})
   for (const [name, api] of Object.entries(apis)) {
     limits.addApi(name, { routes: [{ path: '/' }], plugins: KNOWN, ...api }, null)
   }
-  return limits.all().map(({ limit, bucket, from, counters }) => {
+  return limits.all().map(({ limit, bucket, from }) => {
     const source = from.type === 'consumer' ? 'consumer' : from.name
-    const keys = counters?.map(({ key }) => key.join('+')).join(',') ?? 'unknown'
-    return `${limit.name}=${limit.limit} ${bucket} ${source} ${keys}`
+    return `${limit.name}=${limit.limit} ${bucket} ${source}`
   })
 }
 
@@ -40,7 +37,7 @@ const limited = (...limits: NonNullable<PlanSpec['limits']>): Partial<ApiSpec> =
 test('limits of the Consumer and its Plans count across all APIs, even without any API', () => {
   const plan = { limits: [MINUTE, { ...MINUTE, name: 'day', limit: 9 }] }
   const own = { limits: [{ ...MINUTE, limit: 5 }] }
-  const all = ['minute=5 * consumer ada', 'day=9 * gold ada']
+  const all = ['minute=5 * consumer', 'day=9 * gold']
   expect(held(own, { plan })).toEqual(all)
   expect(held(own, { plan, apis: { shop: {}, cart: {} } })).toEqual(all)
 })
@@ -55,19 +52,19 @@ test('a limit that replaces the one of a route counts in the bucket of the route
     free: { plugins: { 'test-limit': { limits: [MINUTE] } } },
   }
   expect(held({}, { apis })).toEqual([
-    'minute=60 shop shop ada',
-    'other=60 cart cart ada',
-    'minute=60 pets /a pets ada',
+    'minute=60 shop shop',
+    'other=60 cart cart',
+    'minute=60 pets /a pets',
   ])
   expect(held({ limits: [{ ...MINUTE, limit: 5 }] }, { apis })).toEqual([
-    'minute=5 shop consumer ada',
-    'minute=5 * consumer ada',
-    'minute=5 pets /a consumer ada',
-    'other=60 cart cart ada',
+    'minute=5 shop consumer',
+    'minute=5 * consumer',
+    'minute=5 pets /a consumer',
+    'other=60 cart cart',
   ])
   expect(held({ limits: [{ name: 'minute', unlimited: true }] }, { apis })).toEqual([
-    'minute=undefined * consumer unknown',
-    'other=60 cart cart ada',
+    'minute=undefined * consumer',
+    'other=60 cart cart',
   ])
 })
 
@@ -77,11 +74,11 @@ test('a limit for some requests leaves the one of the route to all others', () =
     limits: [{ ...MINUTE, limit: 5, only: [{ api: 'shop', ...(methods && { methods }) }] }],
   })
   expect(held(tight(['GET']), { apis })).toEqual([
-    'minute=5 * consumer ada',
-    'minute=60 shop shop ada',
-    'minute=60 cart cart ada',
+    'minute=5 * consumer',
+    'minute=60 shop shop',
+    'minute=60 cart cart',
   ])
-  expect(held(tight(), { apis })).toEqual(['minute=5 * consumer ada', 'minute=60 cart cart ada'])
+  expect(held(tight(), { apis })).toEqual(['minute=5 * consumer', 'minute=60 cart cart'])
 })
 
 test('limits that exempt the Consumer are omitted', () => {
@@ -100,34 +97,15 @@ test('limits that exempt the Consumer are omitted', () => {
     .filter((api) => api !== 'closed')
     .map((api) => ({ api }))
   expect(held({ roles: ['admin'] }, { plan: { access }, labels, apis })).toEqual([
-    'minute=60 open open ada',
+    'minute=60 open open',
   ])
 })
 
-test('keys, APIs, routes and labels are counted separately, and counters that depend on a request are unknown', () => {
-  const keys = ['a', 'b'].map((name) => ({ name, hash: `hash-${name}` }))
-  const by = (name: string, parts: RateLimitSpec['by']): RateLimitSpec => ({
-    ...MINUTE,
-    name,
-    by: parts,
-  })
-  const limits = [
-    by('key', 'key'),
-    by('api', ['consumer', 'api']),
-    by('org', { label: 'org' }),
-    by('team', { label: 'team' }),
-    by('ip', ['consumer', 'ip']),
+test('a limit that counts each API or route separately is listed once', () => {
+  const limits: ConsumerSpec['limits'] = [
+    { ...MINUTE, name: 'api', by: ['consumer', 'api'] },
+    { ...MINUTE, name: 'route', by: ['consumer', 'route'] },
   ]
   const apis = { shop: { routes: [{ path: '/' }, { path: '/a' }] }, cart: {} }
-  const labels = { org: 'acme' }
-  expect(held({ limits, credentials: { keys } }, { labels, apis })).toEqual([
-    'key=60 * consumer hash-a,hash-b',
-    'api=60 * consumer ada+shop',
-    'api=60 * consumer ada+cart',
-    'org=60 * consumer acme',
-    'team=60 * consumer unknown',
-    'ip=60 * consumer unknown',
-  ])
-  // Credentials other than API keys may be counted.
-  expect(held({ limits: limits.slice(0, 1) })).toEqual(['key=60 * consumer unknown'])
+  expect(held({ limits }, { apis })).toEqual(['api=60 * consumer', 'route=60 * consumer'])
 })

@@ -109,7 +109,7 @@ describe('a certificate whose holder never joined', () => {
     const pair = await enrolled(cluster, await joinToken(cluster), { name: 'n2', nodeId: 2 })
     const clusterId = await clusterOf(cluster)
     const peer = await peerWith(cluster, pair, clusterId)
-    for (const type of ['gateways', 'read-counters', 'authority', 'heal', 'moved']) {
+    for (const type of ['gateways', 'gateway-line', 'authority', 'heal', 'moved']) {
       await expect(ask(peer, cluster, type, { index: 0 })).rejects.toMatchObject({
         code: expect.stringMatching(/PEER_REFUSED|MEMBER/) as unknown,
       })

@@ -5,11 +5,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ControlAccess } from '#gateway/control/control-access.ts'
 import { CountReporter } from '#gateway/config/count-reporter.ts'
-import {
-  readCountsResponse,
-  readReadingRequest,
-  readUsageResponse,
-} from '#gateway/control/node-responses.ts'
+import { readCountsResponse, readUsageResponse } from '#gateway/control/node-responses.ts'
 import { packColumns, unpackTotals } from '#gateway/callers/quotas/usage-columns.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import { UsageReporter, type UsageReceiver } from '#gateway/callers/quotas/usage-reporter.ts'
@@ -49,26 +45,6 @@ test.each([
   { seed: [1, 2], counts: [COUNTED, COUNTED.with(6, 0.5)] },
 ])('%j is not a valid counts response', (answer) => {
   expect(readCountsResponse(answer)).toBeNull()
-})
-
-const COUNTER = { limit: { name: 'calls', limit: 5, window: '1s' }, bucket: '*', key: ['ada'] }
-const QUESTION = { type: 'read-counters', ask: 'a', counters: [COUNTER] }
-
-test('a counter query is accepted, unless this release does not support its counters', () => {
-  expect(readReadingRequest(QUESTION)).toEqual(QUESTION)
-  for (const limit of [
-    { algorithm: 'later' },
-    { scope: 'planet' },
-    { window: '0s' },
-    { limit: '5' },
-  ]) {
-    const counters = [COUNTER, { ...COUNTER, limit: { ...COUNTER.limit, ...limit } }]
-    expect(readReadingRequest({ ...QUESTION, counters })).toBeNull()
-  }
-  for (const wrong of [{ ask: 1 }, { counters: {} }, { counters: [null] }, { type: 'other' }]) {
-    expect(readReadingRequest({ ...QUESTION, ...wrong })).toBeNull()
-  }
-  expect(readReadingRequest({ ...QUESTION, counters: [{ ...COUNTER, key: [1] }] })).toBeNull()
 })
 
 let dir: string
@@ -114,7 +90,6 @@ test('counts of other gateways are accepted only from a node', async () => {
     name: 'gw',
     access: () => access,
     onResponse: (answer) => learnt.push(answer),
-    read: () => Promise.resolve(null),
     logger: SILENT,
   })
   reporter.follow(node.url)
@@ -135,7 +110,6 @@ test('the hash seed of shared limits is requested until the cluster has one', as
     name: 'gw',
     access: () => access,
     onResponse: ({ seed }) => learnt.push(seed),
-    read: async () => null,
     logger: SILENT,
   })
   reporter.follow(node.url)

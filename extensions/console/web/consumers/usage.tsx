@@ -1,7 +1,7 @@
 import type { ConsumerUsage } from '#shared/api/consumers.ts'
 import { Bar } from '../components/bar.tsx'
 import { formatAgo, formatSome } from '../components/format.ts'
-import { Notice, Unknown, Waiting } from '../components/notice.tsx'
+import { Waiting } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
 import { useApi } from '../shell/api.ts'
 import { href } from '../shell/router.ts'
@@ -15,7 +15,7 @@ type Row = {
   readonly name: string
   readonly allowed: string
   readonly limit: number
-  /** Null: it depends on the request, or the gateways that may have counted are not responding. */
+  /** Null for a rate limit, which only gateways count. */
   readonly used: number | null
   readonly usedText: string
   readonly from: ConsumerUsage['quotas'][number]['from']
@@ -24,7 +24,7 @@ type Row = {
 
 const WARNING_SHARE = 0.8
 
-/** The limits and quotas of a Consumer by API, and how much of each is used. `apis`: the only ones that it can call. */
+/** The limits and quotas of a Consumer by API, and how much of each quota is used. `apis`: the only ones that it can call. */
 export function Usage({
   consumer,
   apis,
@@ -43,12 +43,6 @@ export function Usage({
   return (
     <section class="group">
       <h2>Limits and quotas</h2>
-      {data === null || data.silent.length === 0 ? null : (
-        <Notice type="warning">
-          These gateways are not responding, so their counts are missing:{' '}
-          {formatSome(data.silent.map(({ gateway }) => gateway))}
-        </Notice>
-      )}
       {data === null ? (
         <Waiting error={error} />
       ) : (
@@ -65,23 +59,19 @@ export function Usage({
   )
 }
 
-function buildRows({ quotas, limits, silent }: ConsumerUsage, currency: string): readonly Row[] {
+function buildRows({ quotas, limits }: ConsumerUsage, currency: string): readonly Row[] {
   return [...quotas, ...limits]
     .map((each, id): Row => {
-      const { name, from, only, limit = 0, usage } = each
+      const { name, from, only, limit = 0 } = each
       const own =
         ('api' in each ? each.api : undefined) ?? (from.type === 'api' ? from.name : undefined)
       const apis = own === undefined ? only && [...new Set(only.map(({ api }) => api))] : [own]
-      // Keys and gateways count separately, and the highest count is rejected first.
-      const isUnknown = usage === null || (usage.length === 0 && silent.length > 0)
-      const used =
-        isUnknown || each.limit === undefined
-          ? null
-          : Math.max(0, ...usage.map((count) => count.used))
-      const [first] = usage ?? []
-      const resetsAt = first !== undefined && 'endsAt' in first ? first.endsAt : null
+      const usage = 'usage' in each ? each.usage : null
+      // Keys count separately, and the highest count is rejected first.
+      const used = usage === null ? null : Math.max(0, ...usage.map((count) => count.used))
+      const resetsAt = usage?.[0]?.endsAt
       const allowed = limitText(each, currency)
-      const usedText = used === null ? '–' : amountText(used, each.count, currency)
+      const usedText = used === null ? '' : amountText(used, each.count, currency)
       return { id, apis: apis ?? null, name, allowed, limit, used, usedText, from, resetsAt }
     })
     .sort((a, b) => (a.apis?.join() ?? '').localeCompare(b.apis?.join() ?? ''))
@@ -107,7 +97,7 @@ const COLUMNS: readonly Column<Row>[] = [
   {
     id: 'used',
     title: 'Used',
-    cell: ({ used, usedText }) => (used === null ? <Unknown /> : usedText),
+    cell: ({ usedText }) => usedText,
     sort: computeShare,
     isNumber: true,
   },

@@ -4,13 +4,12 @@ import '#test/kit/test-plugins.ts'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { periodEnd } from '#shared/callers/quota-period.ts'
 import { NAME_CHARS_MAX, USERNAME_CHARS_MAX } from '#shared/limits.ts'
-import { call, TestWatch } from '#test/conformance/api-client.ts'
+import { call } from '#test/conformance/api-client.ts'
 import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
 import { put } from '#test/kit/put.ts'
 import { putApi, putGuardedApi } from '#test/nodes/support.ts'
 
 let running: Cluster
-const watches: TestWatch[] = []
 
 beforeEach(async () => {
   running = await startCluster(2)
@@ -33,7 +32,6 @@ beforeEach(async () => {
 })
 
 afterEach(async () => {
-  for (const watch of watches.splice(0)) watch.close()
   await running.close()
 })
 
@@ -151,51 +149,9 @@ test('a quota needs exactly one period', async () => {
   }
 })
 
-/** A gateway that does not respond automatically. */
-async function gateway(name: string, at: number): Promise<TestWatch> {
-  const watch = await TestWatch.open(running.url(at), `?gateway=${name}`)
-  watches.push(watch)
-  await watch.nextOf('snapshot-end')
-  return watch
-}
-
-async function limit(name: string): Promise<void> {
-  const limits = [{ name: 'minute', limit: 60, window: '1m' }]
-  await call(running.url(0), `PUT /v1/consumers/${name}`, { json: { spec: { limits } } })
-}
-
-test('gateways of all nodes report the remainder of limits, and silent gateways are named', async () => {
-  await limit('eve')
-  const [one, two] = [await gateway('gw1', 0), await gateway('gw2', 1)]
-  const stranger = await TestWatch.open(running.url(0))
-  watches.push(stranger)
-  const asking = call(running.url(0), 'GET /v1/consumers/eve/usage')
-  const { ask, counters } = await one.nextOf('read-counters')
-  const counted = { name: 'minute', limit: 60, window: '1m' }
-  expect(counters).toEqual([{ limit: counted, bucket: '*', key: ['eve'] }])
-  const say = async (at: number, name: string, answered: string): Promise<void> => {
-    const json = { ask: answered, readings: [[{ left: 40, resetMs: 1_500 }]] }
-    const answer = await call(running.url(at), `POST /v1/gateways/${name}/readings`, { json })
-    expect(answer.status).toBe(200)
-  }
-  await say(0, 'gw1', ask)
-  // One response to the wrong limits, and one from the wrong gateway.
-  await say(1, 'gw2', ask)
-  await say(1, 'gw3', (await two.nextOf('read-counters')).ask)
-  const minute = { ...counted, from: { type: 'consumer' } }
-  const silent = [{ gateway: 'gw2', node: 'n2', connected: true, version: null }]
-  const gw1 = { gateway: 'gw1', used: 20, left: 40, resetSeconds: 2 }
-  const { body } = await asking
-  expect(body).toMatchObject({ limits: [{ ...minute, usage: [gw1] }], silent })
-  expect(stranger.lines.map(({ type }) => type)).not.toContain('read-counters')
-})
-
-test('a Consumer without limits causes no requests to gateways', async () => {
-  const watch = await gateway('gw1', 0)
-  const { body } = await call(running.url(0), 'GET /v1/consumers/ada/usage')
-  expect(body).toMatchObject({ limits: [], silent: [] })
-  // If the node had asked, the request would come before this change.
-  await limit('eve')
-  await watch.nextOf('change')
-  expect(watch.lines.map(({ type }) => type)).not.toContain('read-counters')
+test('the rate limits of a Consumer are listed with their source', async () => {
+  const minute = { name: 'minute', limit: 60, window: '1m' }
+  await call(running.url(0), 'PUT /v1/consumers/eve', { json: { spec: { limits: [minute] } } })
+  const { body } = await call(running.url(0), 'GET /v1/consumers/eve/usage')
+  expect(body.limits).toEqual([{ ...minute, from: { type: 'consumer' } }])
 })

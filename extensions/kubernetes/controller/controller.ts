@@ -11,7 +11,7 @@ import { Informer, type KubeObject } from '../../discovery/kubernetes/informer.t
 import type { Logger } from '#shared/logger.ts'
 import { areHeaders } from '../ingress/references.ts'
 import { resourcePath, RESOURCES, type DataObject, type Objects } from '../objects.ts'
-import { objectId, type Output } from '../translate/output.ts'
+import type { Output } from '../translate/output.ts'
 import { Translator } from '../translate/translator.ts'
 import { DataPlanes, DEPLOYMENTS, GROUP_LABEL, type Deployment } from './data-planes.ts'
 import { DefinitionWriter } from './definitions.ts'
@@ -47,8 +47,6 @@ export class Controller {
   readonly #translation = new Wakeup()
   readonly #planes = new Wakeup()
   readonly #statuses = new Wakeup()
-  /** By `objectId`, since the last full translation. Null if other objects have changed too. */
-  #changedRoutes: Set<string> | null = null
 
   constructor(options: ControllerOptions) {
     const { client, namespace, template, logger, leaseSeconds = 15 } = options
@@ -94,7 +92,7 @@ export class Controller {
     this.#done = whileLeading(
       { client, namespace, identity, leaseSeconds, logger },
       this.#stop.signal,
-      (signal) => this.#lead(signal).finally(() => (this.#changedRoutes = null)),
+      (signal) => this.#lead(signal),
     )
   }
 
@@ -119,39 +117,29 @@ export class Controller {
         { ...rest, status: undefined, apiVersion: undefined, kind: undefined },
       ])
     const object = after ?? before
-    if (before === undefined || after === undefined || inputOf(before) !== inputOf(after)) {
-      if (object && (kind === 'HTTPRoute' || kind === 'GRPCRoute'))
-        this.#changedRoutes?.add(objectId({ kind, object }))
-      else if (kind !== 'Service' || before !== undefined) this.#changedRoutes = null
+    if (before === undefined || after === undefined || inputOf(before) !== inputOf(after))
       this.#translation.wake()
-    } else this.#statuses.wake()
+    else this.#statuses.wake()
     if (kind === 'Service' && object?.metadata.labels?.[GROUP_LABEL] !== undefined)
       this.#planes.wake()
   }
 
   /** Returns a function that brings the nodes up to date, and returns the translation. It rejects as `DefinitionWriter`. */
   #definitionsStep(definitions: DefinitionWriter, signal: AbortSignal): () => Promise<Output> {
-    /** Null after a failure: the state of the nodes is then unknown. */
-    let known: { readonly output: Output; readonly readAtMs: number } | null = null
+    /** When the definitions were last read. Null after a failure: the state of the nodes is then unknown. */
+    let knownAtMs: number | null = null
     const translator = new Translator()
     return async () => {
-      const last = known
-      known = null
-      const early =
-        last &&
-        this.#changedRoutes &&
-        translator.translateChanged(this.#objects, last.output, this.#changedRoutes)
-      if (early) await definitions.write(early, signal)
-      const isFresh = last !== null && performance.now() - last.readAtMs < RESYNC_MS
-      if (!isFresh) {
+      let readAtMs = knownAtMs
+      knownAtMs = null
+      if (readAtMs === null || performance.now() - readAtMs >= RESYNC_MS) {
         await definitions.read()
         translator.retry()
+        readAtMs = performance.now()
       }
-      const readAtMs = isFresh ? last.readAtMs : performance.now()
-      this.#changedRoutes = new Set()
       const output = translator.translate(this.#objects)
       await definitions.write(output.definitions, signal)
-      known = { output, readAtMs }
+      knownAtMs = readAtMs
       return output
     }
   }

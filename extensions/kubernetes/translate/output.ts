@@ -115,8 +115,6 @@ export class Output {
   /** By `objectId`. */
   readonly statuses = new Map<string, Source & { readonly status: Status }>()
   readonly planes: DataPlane[] = []
-  /** The matches of all routes, by `GROUP PORT HOST`. */
-  readonly sites = new Map<string, readonly Candidate[]>()
   /** Warnings, which become Events. */
   readonly events: (Source & { readonly reason: string; readonly message: string })[] = []
 

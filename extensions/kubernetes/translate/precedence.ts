@@ -46,7 +46,6 @@ export function addApis(
     { readonly source: Source; readonly sites: Map<string, RouteMatch[]> }
   >()
   for (const [site, own] of Map.groupBy(candidates, ({ port, host }) => `${port} ${host}`)) {
-    output.sites.set(`${group} ${site}`, own)
     const lowestTier = own.reduce((least, { tier }) => Math.min(least, tier), Infinity)
     const higher = own.filter(({ tier }) => tier > lowestTier)
     const buckets = Map.groupBy(own, ({ match }) => `${match.match} ${barePath(match)}`)
@@ -82,14 +81,6 @@ export function addApis(
       })
   }
   return shadowed
-}
-
-/** Whether either of two candidates for the same port and host may change the routes of the other. */
-export function competes(a: Candidate, b: Candidate): boolean {
-  if (a.match.match === b.match.match && barePath(a.match) === barePath(b.match)) return true
-  return a.tier > b.tier
-    ? coversPath(a.match, b.match)
-    : a.tier < b.tier && coversPath(b.match, a.match)
 }
 
 /**

@@ -3,7 +3,6 @@ import { objectKey, type KubeObject } from '../../discovery/kubernetes/informer.
 import { translateIngresses } from '../ingress/ingresses.ts'
 import { PLUGINS_ANNOTATION } from '../ingress/plugins.ts'
 import { RESOURCES, type Ingress, type KindName, type Objects, type Route } from '../objects.ts'
-import { translateChangedRoutes } from './changed-routes.ts'
 import { translateGateways } from './gateways.ts'
 import { byAge, buildCondition, Fault, objectId, Output, type Source } from './output.ts'
 
@@ -34,15 +33,6 @@ export class Translator {
       const output = attempt(this.#usable(objects))
       if (output instanceof Output) return this.#withFailures(objects, output)
       this.#isolateOne(objects, output)
-    }
-  }
-
-  /** Like `translateChangedRoutes`. Also null if that throws. */
-  translateChanged(objects: Objects, previous: Output, changed: ReadonlySet<string>) {
-    try {
-      return translateChangedRoutes(this.#usable(objects), previous, changed)
-    } catch {
-      return null
     }
   }
 

@@ -39,7 +39,6 @@ async function startGateway(name: string, url: string) {
       seen.responses++
       for (const counted of response.counts) seen.heard += counted[6]
     },
-    read: () => Promise.resolve(null),
     logger,
   })
   const replica = new ConfigReplica()

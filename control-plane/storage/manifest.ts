@@ -1,5 +1,3 @@
-import { readVarint } from './snappy.ts'
-
 // LevelDB's MANIFEST file: a log of changes to the set of tables. LevelDB verifies its checksums when it opens the
 // database. Source: leveldb/doc/impl.md, doc/log_format.md, db/version_edit.cc.
 //
@@ -111,4 +109,18 @@ class EditReader {
     this.#at += bytes
     if (this.#at > this.#bytes.length) this.isBroken = true
   }
+}
+
+/** Reads a base-128 number, low groups first. Returns its value and end, or null if it is incomplete. */
+export function readVarint(
+  bytes: Buffer,
+  start: number,
+): { readonly value: number; readonly end: number } | null {
+  let value = 0
+  for (let i = 0; i < 8 && start + i < bytes.length; i++) {
+    const byte = bytes[start + i] ?? 0
+    value += (byte & 0x7f) * 2 ** (7 * i)
+    if (byte < 0x80) return { value, end: start + i + 1 }
+  }
+  return null
 }

@@ -1,10 +1,10 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { crc32c, snappyDecompress } from '@platformatic/wasm-utils/bundled'
 import { ifExists } from '#shared/process/files.ts'
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { sleep, type Clock } from '../clock.ts'
-import { liveTables } from './manifest.ts'
-import { readVarint, unsnappy } from './snappy.ts'
+import { liveTables, readVarint } from './manifest.ts'
 
 // LevelDB reads its tables without verifying checksums, and an invalid block ends the whole process by an assertion.
 // Its Node binding has no option for that. So the tables are checked before LevelDB opens them. Source of the format:
@@ -129,7 +129,11 @@ function isWhole(blocks: Buffer, { offset, bytes }: Handle): boolean {
 /** The decompressed contents of a block; null if they are invalid. */
 function decompressBlock(blocks: Buffer, { offset, bytes }: Handle): Buffer | null {
   const contents = blocks.subarray(offset, offset + bytes)
-  return blocks[offset + bytes] === 0 ? contents : unsnappy(contents)
+  try {
+    return blocks[offset + bytes] === 0 ? contents : snappyDecompress(contents)
+  } catch {
+    return null
+  }
 }
 
 /** The handles in an index block; null if it is invalid. */
@@ -160,46 +164,4 @@ function readHandle(
   const size = offset === null ? null : readVarint(bytes, offset.end)
   if (offset === null || size === null) return null
   return { handle: { offset: offset.value, bytes: size.value }, end: size.end }
-}
-
-/** The reflected polynomial of CRC-32C (Castagnoli), RFC 3720 B.4. */
-const POLYNOMIAL = 0x82f6_3b78
-
-/** Eight tables with 256 entries: the effect of a byte followed by 0 to 7 further bytes. */
-const TABLES = makeTables()
-
-/**
- * CRC-32C, as LevelDB uses it. `node:zlib` has only CRC-32. Processes eight bytes at a time ("slicing-by-8", Kounavis
- * and Berry 2005): about 1,200 MB/s, compared with 390 MB/s byte by byte.
- */
-function crc32c(bytes: Uint8Array): number {
-  let crc = -1
-  let at = 0
-  for (const end = bytes.length - (bytes.length % 8); at < end; at += 8) {
-    crc =
-      (TABLES[1792 + ((crc ^ (bytes[at] ?? 0)) & 0xff)] ?? 0) ^
-      (TABLES[1536 + (((crc >>> 8) ^ (bytes[at + 1] ?? 0)) & 0xff)] ?? 0) ^
-      (TABLES[1280 + (((crc >>> 16) ^ (bytes[at + 2] ?? 0)) & 0xff)] ?? 0) ^
-      (TABLES[1024 + ((crc >>> 24) ^ (bytes[at + 3] ?? 0))] ?? 0) ^
-      (TABLES[768 + (bytes[at + 4] ?? 0)] ?? 0) ^
-      (TABLES[512 + (bytes[at + 5] ?? 0)] ?? 0) ^
-      (TABLES[256 + (bytes[at + 6] ?? 0)] ?? 0) ^
-      (TABLES[bytes[at + 7] ?? 0] ?? 0)
-  }
-  for (; at < bytes.length; at++) crc = (crc >>> 8) ^ (TABLES[(crc ^ (bytes[at] ?? 0)) & 0xff] ?? 0)
-  return (crc ^ -1) >>> 0
-}
-
-function makeTables(): Int32Array {
-  const tables = new Int32Array(8 * 256)
-  for (let byte = 0; byte < 256; byte++) {
-    let crc = byte
-    for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1
-    tables[byte] = crc
-  }
-  for (let at = 256; at < tables.length; at++) {
-    const before = tables[at - 256] ?? 0
-    tables[at] = (before >>> 8) ^ (tables[before & 0xff] ?? 0)
-  }
-  return tables
 }

@@ -1,4 +1,5 @@
 // Sources: Apache's "Password Formats", and Ulrich Drepper, "Unix crypt using SHA-256 and SHA-512".
+// The packages unixcrypt and apache-md5 reject some correct passwords: see findings/htpasswd-libraries.sh.
 import { hash, timingSafeEqual } from 'node:crypto'
 import { compareSync } from 'bcryptjs'
 

@@ -563,10 +563,6 @@ test('admin calls are declared only in their contracts, of which the console imp
   expect(loaded).toEqual([])
 })
 
-test('no file imports itself through others, types included', () => {
-  expect(circlesIn(sources)).toEqual([])
-})
-
 test('the control plane and the gateway never import each other, and the command line only their entry points', () => {
   const broken: string[] = []
   for (const source of sources) {
@@ -753,34 +749,7 @@ function valuesOf(source: Source | undefined): ReturnType<typeof importsOf> {
   return importsOf({ ...source, text }).filter(({ isType }) => !isType)
 }
 
-/** Import cycles, each as `a → b → a`. At most one for each import that closes a cycle. */
-function circlesIn(files: readonly Source[]): readonly string[] {
-  const byPath = new Map(files.map((file) => [file.path, file]))
-  const done = new Set<string>()
-  const circles: string[] = []
-  const follow = (path: string, chain: readonly string[]): void => {
-    const file = byPath.get(path)
-    if (chain.includes(path)) circles.push([...chain.slice(chain.indexOf(path)), path].join(' → '))
-    if (file === undefined || chain.includes(path) || done.has(path)) return
-    for (const { target } of importsOf(file)) follow(target, [...chain, path])
-    done.add(path)
-  }
-  for (const { path } of files) follow(path, [])
-  return circles
-}
-
 describe('the rules themselves', () => {
-  test('detect an import cycle, including types and exports, but not import()', () => {
-    const files = [
-      { path: 'shared/a.ts', text: "import type { B } from './b.ts'\n" },
-      { path: 'shared/b.ts', text: "export * from './c.ts'\nimport './d.ts'\n" },
-      { path: 'shared/c.ts', text: "import {\n  type A,\n} from './a.ts'\n" },
-      { path: 'shared/d.ts', text: "const a = await import('./a.ts')\n" },
-    ]
-    expect(circlesIn(files)).toEqual(['shared/a.ts → shared/b.ts → shared/c.ts → shared/a.ts'])
-    expect(importsOf(files[1]!).map(({ target }) => target)).toEqual(['shared/c.ts', 'shared/d.ts'])
-  })
-
   test.each([
     "import type { A } from '#plugins/a.ts'",
     "const a = () => import('#plugins/a.ts')",

@@ -239,7 +239,8 @@ test('a limit of a Consumer counts across groups and nodes', async () => {
   const key = { 'x-api-key': KEY }
   // The first requests may precede the seed of the shared counters.
   await until('a refusal', async () => (await a.get({ ...key, 'x-cost': '10000' })) === 429)
-  await until('the other group knows', async () => (await b.get(key)) === 429)
+  await until('the other group knows', async () => (await b.get(key)) !== '/cart/ undefined')
+  expect(await b.get(key)).toBe(429)
 })
 
 test('a gateway hears only the counts and quota totals that its group uses', async () => {

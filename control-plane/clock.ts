@@ -12,13 +12,6 @@ export type Clock = {
   defer(action: () => void): void
 }
 
-/** Resolves after all input that is ready now was read. */
-export function nextTurn(clock: Pick<Clock, 'defer'>): Promise<void> {
-  return new Promise((resolve) => {
-    clock.defer(resolve)
-  })
-}
-
 /** Resolves after a time. */
 export function sleep(clock: Pick<Clock, 'after'>, ms: number): Promise<void> {
   return new Promise((resolve) => void clock.after(ms, resolve))

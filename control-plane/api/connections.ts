@@ -1,7 +1,7 @@
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { API_LINGER_MS_MAX } from '../limits.ts'
-import { runInTurn } from '#shared/process/turns.ts'
+import { runInTurn } from '#shared/process/slices.ts'
 
 /** Pipelined requests of one connection. A client that sends more is disconnected. */
 const API_PIPELINE_MAX = 32

@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http'
 import { RESPONSE_STALL_MS_MAX } from '../limits.ts'
-import { yieldToEventLoop } from '#shared/process/turns.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
 
 const JSON_TYPE = 'application/json; charset=utf-8'
 

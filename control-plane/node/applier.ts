@@ -3,7 +3,8 @@ import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { knownFeatureLevel } from '#shared/features.ts'
 import type { Logger } from '#shared/logger.ts'
 import { runToEnd } from '#shared/steps.ts'
-import { nextTurn, type Clock } from '../clock.ts'
+import { runInSlices, yieldToEventLoop } from '#shared/process/slices.ts'
+import type { Clock } from '../clock.ts'
 import type {
   AppliedBatch,
   AppliedChange,
@@ -24,8 +25,11 @@ import type { WindowBounds } from '../state-machine/idempotency.ts'
 import { ReplicatedState, type ApplyEffect } from '../state-machine/state.ts'
 import type { UsageApplied } from '../state-machine/usage.ts'
 import { decodeMemberContext } from './membership/member-change.ts'
-import { inSlices, SMALL_WRITE_BYTES, SMALL_WRITE_OPERATIONS } from './slices.ts'
 
+/** Writes with at most this many operations and routes are processed in one step, which takes a few milliseconds. */
+export const SMALL_WRITE_OPERATIONS = 128
+/** The same for the size of a write, and of the entries that are applied in one step. */
+export const SMALL_WRITE_BYTES = 256 * 1024
 /** A busy node may have this many committed entries that it has not applied yet. */
 const CAUGHT_UP_ENTRIES = 1_024
 
@@ -122,7 +126,7 @@ export class Applier {
     let bytes = 0
     for (const entry of entries) {
       if (bytes > SMALL_WRITE_BYTES) {
-        await nextTurn(this.#clock)
+        await yieldToEventLoop(this.#clock)
         bytes = 0
       }
       bytes += entry.data.length
@@ -150,7 +154,7 @@ export class Applier {
     if (proposed !== null) return this.#applyCommand(proposed, entry)
     const steps = this.#decode(entry)
     if (entry.data.length <= SMALL_WRITE_BYTES) return this.#applyCommand(runToEnd(steps), entry)
-    return inSlices(this.#clock, steps).then((command) => this.#applyCommand(command, entry))
+    return runInSlices(steps, this.#clock).then((command) => this.#applyCommand(command, entry))
   }
 
   #applyCommand(
@@ -216,7 +220,7 @@ export class Applier {
       return this.#notifyListeners(command, this.#state.apply(command, index), used)
     }
     const steps = this.#state.applyInSteps(command, index)
-    return inSlices(this.#clock, steps).then((applied) =>
+    return runInSlices(steps, this.#clock).then((applied) =>
       this.#notifyListeners(command, applied, used),
     )
   }

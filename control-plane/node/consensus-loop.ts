@@ -1,4 +1,5 @@
-import { nextTurn, type Clock } from '../clock.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
+import type { Clock } from '../clock.ts'
 import type { NodeStore } from '../storage/node-store.ts'
 import type { AppliedBatch, Transport } from '../ports.ts'
 import type { RawNode, ReadState, Ready, SoftState } from '../raft/raw-node.ts'
@@ -257,7 +258,7 @@ export class ConsensusLoop {
     try {
       // Encoding takes longer than answering the waiting callers. So they are answered first, and the next write can
       // arrive.
-      await nextTurn(this.#clock)
+      await yieldToEventLoop(this.#clock)
       while (this.#applied.length > 0) {
         const room = this.#hooks.untilRoom()
         if (room !== null) await room

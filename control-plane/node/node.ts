@@ -25,7 +25,8 @@ import { Members } from './membership/members.ts'
 import { noteRemoval } from './membership/removal.ts'
 import { Snapshots } from './recovery/snapshots.ts'
 import { Listeners } from '#shared/listeners.ts'
-import { nextTurn, type Clock } from '../clock.ts'
+import { runInSlices, yieldToEventLoop } from '#shared/process/slices.ts'
+import type { Clock } from '../clock.ts'
 import { ROUTES_AT_ONCE } from '../state-machine/state.ts'
 import { Applier, type ApplierHooks } from './applier.ts'
 import { keepBootstrapped } from './bootstrap.ts'
@@ -40,7 +41,6 @@ import { Reads } from './reads.ts'
 import { Ticker } from './ticker.ts'
 import { UsageService } from './usage-service.ts'
 import { Waiters } from './waiters.ts'
-import { inSlices } from './slices.ts'
 
 const SNAPSHOT_CHECK_MS = 100
 
@@ -494,8 +494,8 @@ class TableCompiler {
     this.#cancel = null
     this.#isRunning = true
     // The turn that applied a large write has already run long enough.
-    nextTurn(this.#clock)
-      .then(() => inSlices(this.#clock, this.#compile()))
+    yieldToEventLoop(this.#clock)
+      .then(() => runInSlices(this.#compile(), this.#clock))
       .catch(this.#onError)
       .finally(() => {
         this.#isRunning = false

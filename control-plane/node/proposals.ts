@@ -15,7 +15,8 @@ import {
 } from '../state-machine/propose.ts'
 import type { ReplicatedState } from '../state-machine/state.ts'
 import type { FeatureGate } from './feature-gate.ts'
-import { inSlices, SMALL_WRITE_BYTES, SMALL_WRITE_OPERATIONS } from './slices.ts'
+import { runInSlices } from '#shared/process/slices.ts'
+import { SMALL_WRITE_BYTES, SMALL_WRITE_OPERATIONS } from './applier.ts'
 
 /** Entries proposed at once. Larger batches would block the core for too long. */
 const PROPOSALS_PER_BATCH_MAX = 1_024
@@ -119,7 +120,7 @@ export class Proposals {
     this.#planning = turn.promise
     let response: Promise<WriteResponse>
     try {
-      const plan = await inSlices(this.#clock, this.#prepare(request, context))
+      const plan = await runInSlices(this.#prepare(request, context), this.#clock)
       response = plan instanceof RaftwayError ? this.#refuse(plan) : this.#carryOut(request, plan)
     } finally {
       this.#planning = null

@@ -1,4 +1,5 @@
-import { sleep, nextTurn, type Clock } from '../clock.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
+import { sleep, type Clock } from '../clock.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import type { AppliedBatch, AppliedRecord, FreeSpace, RestoredState } from '../ports.ts'
 import type { ConfState } from '../raft/messages.ts'
@@ -194,7 +195,7 @@ export class StateStore {
       writes.push(write)
       if (write.type === 'put') bytes += write.value.length
       if (++count < DEFINITIONS_AT_ONCE && bytes < BYTES_AT_ONCE) continue
-      await nextTurn(this.#clock)
+      await yieldToEventLoop(this.#clock)
       count = bytes = 0
     }
     await this.#untilRoom()
@@ -239,7 +240,7 @@ export class StateStore {
         writes.push(write)
         if (write.type === 'put') gathered.bytes += write.value.length
         if (gathered.bytes < turnAt) continue
-        await nextTurn(this.#clock)
+        await yieldToEventLoop(this.#clock)
         turnAt = gathered.bytes + BYTES_AT_ONCE
       }
     }

@@ -17,7 +17,7 @@ import {
 import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
-import { runInTurn } from '#shared/process/turns.ts'
+import { runInTurn } from '#shared/process/slices.ts'
 import {
   ignoreHere,
   listenOn,

@@ -1,7 +1,7 @@
 import { describeError } from '#shared/errors.ts'
 import { CLOCK_SKEW_MS_MAX } from '#shared/limits.ts'
 import type { Logger } from '#shared/logger.ts'
-import { yieldToEventLoop } from '#shared/process/turns.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
 import type { Clock } from '#control-plane/clock.ts'
 import type { BackupReport, ControlPlane, OutgoingBackup } from '#control-plane/ports.ts'
 import { unfinishedBackup } from '#control-plane/storage/backup/save-backup.ts'

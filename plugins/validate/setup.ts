@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises'
 import {
   bodyRules,
   parseContentEncoding,
@@ -19,7 +18,7 @@ import {
   type Setup,
   type WholeBody,
 } from 'raftway/plugin'
-import { getOrCreate, Preparation, whenReady } from 'raftway/util'
+import { getOrCreate, Preparation, whenReady, yieldToEventLoop } from 'raftway/util'
 import { ownError } from './error-messages.ts'
 import { PatternRunner, OutOfTime } from './json-schema/pattern-runner.ts'
 import { ValidationRun, SCHEMA_STEPS_MAX, TooMuchToCheck } from './json-schema/run.ts'
@@ -211,7 +210,7 @@ function validateInTurns(body: Buffer, check: BodyCheck): Awaitable<Reply | unde
     if (typeof outcome !== 'string') return outcome
     if (outcome === 'too many steps' || turns-- === 0) return tooSlow(SLOW_BODY, place)
     matching.nextTurn()
-    return setImmediate()
+    return yieldToEventLoop()
       .then(() => place.site.schedule(context, body.length, evaluate))
       .then(conclude)
   }

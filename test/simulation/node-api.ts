@@ -12,7 +12,7 @@ import { toProblem } from '#control-plane/api/problem.ts'
 import { readPoint, watchStart } from '#control-plane/api/definitions/reads.ts'
 import { WatchHub } from '#control-plane/api/watch/watch-hub.ts'
 import type { WatchSink } from '#control-plane/api/watch/watcher.ts'
-import { nextTurn } from '#control-plane/clock.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
 import type { ControlPlane, Operation } from '#control-plane/ports.ts'
 import { assert, unreachable } from '#shared/assert.ts'
 import type { Kind } from '#shared/definitions/kinds.ts'
@@ -82,7 +82,7 @@ export class NodeApi {
       bounds: this.#bounds,
       metrics,
       sealKeys: [],
-      yieldToEventLoop: () => nextTurn(life),
+      yieldToEventLoop: () => yieldToEventLoop(life),
     })
     this.#authenticator = new Authenticator(plane, life, OPEN_ACCESS)
     this.forwarder = new Forwarder({ plane, clock: life, port, metrics, logger, leaderWaitMs })

@@ -1,6 +1,6 @@
 import { CLUSTER } from '#shared/api/cluster.ts'
 import { describeError, RaftwayError } from '#shared/errors.ts'
-import { yieldToEventLoop } from '#shared/process/turns.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
 import { type Call, type IncomingCall, rawCall } from '../calls.ts'
 import { drained } from '../response.ts'
 import type { OutgoingBackup } from '../../ports.ts'

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { RaftwayError } from '#shared/errors.ts'
 import { LINK_LINE_BYTES_MAX } from '#shared/limits.ts'
-import { yieldToEventLoop, runInTurn } from '#shared/process/turns.ts'
+import { yieldToEventLoop, runInTurn } from '#shared/process/slices.ts'
 import { isCounted, type SharedCount } from '#shared/protocols/count-sum.ts'
 import { LineSplitter } from '#shared/protocols/line-splitter.ts'
 import type { LinkLine, Progress } from '#shared/protocols/link-protocol.ts'

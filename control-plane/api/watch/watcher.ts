@@ -1,6 +1,7 @@
 import { encodeLine } from '#shared/protocols/watch-protocol.ts'
 import { isRaftwayError, type ErrorCode } from '#shared/errors.ts'
-import { nextTurn, type Clock } from '../../clock.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
+import type { Clock } from '../../clock.ts'
 import type { EncodedChange, RecentChanges, WatchStart } from './recent-changes.ts'
 import type { ReplayText } from './replay-text.ts'
 import type { SharedTexts } from './shared-texts.ts'
@@ -187,7 +188,7 @@ export class Watcher {
       const lines = await replay.after(this.#at, recent.floor)
       if (this.#isOver || this.#mustReset) return
       // Changes are announced before they are on disk, so this replay is retried.
-      if (lines === null) return nextTurn(clock)
+      if (lines === null) return yieldToEventLoop(clock)
       this.#at = lines.until
       await this.#send(lines.text)
       await yieldToEventLoop()

@@ -2,7 +2,8 @@ import { z } from 'zod'
 import { describeError, RaftwayError } from '#shared/errors.ts'
 import { MEMBER_CALL_MS_MAX } from '../../limits.ts'
 import type { Logger } from '#shared/logger.ts'
-import { nextTurn, type Clock } from '../../clock.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
+import type { Clock } from '../../clock.ts'
 import type { NodeAddress, NodeId, RestoredState, Transport } from '../../ports.ts'
 import type { RawNode } from '../../raft/raw-node.ts'
 import type { NodeStore } from '../../storage/node-store.ts'
@@ -190,6 +191,6 @@ function changesMembership(log: NodeStore['log'], after: number, upTo: number): 
 
 function pause(clock: Clock): Promise<void> {
   return new Promise((resolve) => {
-    clock.after(10, () => void nextTurn(clock).then(resolve))
+    clock.after(10, () => void yieldToEventLoop(clock).then(resolve))
   })
 }

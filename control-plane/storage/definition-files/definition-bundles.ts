@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { yieldToEventLoop } from '#shared/process/turns.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
 import type { SnapshotView } from '../../ports.ts'
 
 // Many definitions per file, for kinds with more than DEFINITION_FILES_OF_A_KIND_MAX of them. File systems, backups and git handle a

@@ -1,7 +1,7 @@
 // Which files the folder `definitions` must have, and their texts. They are identical on all nodes.
 import type { DefinitionChange } from '#shared/changes.ts'
 import { KIND_NAMES, type Kind } from '#shared/definitions/kinds.ts'
-import { yieldToEventLoop } from '#shared/process/turns.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
 import { readableJson } from '#shared/text/canonical-json.ts'
 import type { StoredDefinition } from '../../base/stored-definition.ts'
 import type { SnapshotView } from '../../ports.ts'

@@ -1,5 +1,6 @@
 import type { Definition } from '#shared/definitions/kinds.ts'
-import { nextTurn, type Clock } from '../../clock.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
+import type { Clock } from '../../clock.ts'
 import type { HistoryRecord } from '../../ports.ts'
 import type { Disk } from '../disk.ts'
 import {
@@ -55,7 +56,8 @@ export class HistoryReader {
   async configAt(revision: number, current: Config): Promise<Definition[]> {
     const now = { revision: current.revision, definitions: [] as Definition[] }
     for (const definition of current.view()) {
-      if (now.definitions.push(definition) % DEFINITIONS_AT_ONCE === 0) await nextTurn(this.#clock)
+      if (now.definitions.push(definition) % DEFINITIONS_AT_ONCE === 0)
+        await yieldToEventLoop(this.#clock)
     }
     await this.#state.written(now.revision)
     return this.#inHistory((place) => readConfigAt(place, revision, now))

@@ -6,7 +6,7 @@ import { RaftwayError } from '#shared/errors.ts'
 import { ALL_GROUPS, DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
 import { Listeners } from '#shared/listeners.ts'
 import type { SettingsOf } from '#shared/process/options.ts'
-import { yieldToEventLoop } from '#shared/process/turns.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
 import type { MESH_NODE_OPTIONS } from '../options.ts'
 import type { Trust } from '../protocol.ts'
 import type { RootSpecs } from '../schemas.ts'
@@ -86,7 +86,9 @@ export class TrustKeeper {
       throw new RaftwayError('OVERLOADED', 'This node is issuing many certificates. Try again.')
     this.#waiting += 1
     // One at a time: after a rotation the whole fleet asks, and consensus must keep running.
-    const chain = this.#signing.then(yieldToEventLoop).then(() => this.#sign(sender, publicKey))
+    const chain = this.#signing
+      .then(() => yieldToEventLoop())
+      .then(() => this.#sign(sender, publicKey))
     this.#signing = chain.catch(() => {}).finally(() => (this.#waiting -= 1))
     return { chain: await chain, renewAfterMs: this.#options.certificateLifetimeMs * RENEWAL_SHARE }
   }

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { COUNTS_ROUND_MS_MAX, CountExchange } from '#control-plane/fleet/count-exchange.ts'
 import { ControlPlaneProxy } from '#control-plane/node/control-plane-proxy.ts'
 import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '#shared/limits.ts'
-import { yieldToEventLoop } from '#shared/process/turns.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
 import { CountSum, type SharedCount } from '#shared/protocols/count-sum.ts'
 import { ManualClock } from '../manual-clock.ts'
 

@@ -2,7 +2,8 @@
 import { performance } from 'node:perf_hooks'
 import { expect, test } from 'vitest'
 import { parseBody } from '#control-plane/api/bodies/body-syntax.ts'
-import { yieldToEventLoop, runInTurn } from '#shared/process/turns.ts'
+import { runInSlices, runInTurn, yieldToEventLoop } from '#shared/process/slices.ts'
+import { ManualClock } from '#test/control-plane/manual-clock.ts'
 
 const WORK_MS = 3
 /** Calls that fit into one event-loop turn, plus the one that begins just before its end. */
@@ -81,3 +82,51 @@ test.each([
     expect(turns).toBeGreaterThan(turnsMin)
   },
 )
+
+/** A computation of `steps` steps that each take `ms` of the clock. */
+function* work(clock: ManualClock, steps: number, ms: number): Generator<undefined, string> {
+  for (let i = 0; i < steps; i++) {
+    clock.pass(ms)
+    yield
+  }
+  return 'done'
+}
+
+test('a short computation ends without yielding to the event loop', async () => {
+  const clock = new ManualClock()
+  const result = runInSlices(work(clock, 4, 1), clock)
+  expect(clock.pending).toBe(0)
+  expect(await result).toBe('done')
+})
+
+test('a long computation yields to the event loop after each time slice', async () => {
+  const clock = new ManualClock()
+  let turns = 0
+  const result = runInSlices(work(clock, 30, 3), clock)
+  const over = Symbol('over')
+  for (;;) {
+    turns += clock.pending
+    clock.pass(0)
+    const turn = new Promise<symbol>((resolve) => {
+      setImmediate(() => resolve(over))
+    })
+    // An already resolved result wins the race.
+    if ((await Promise.race([result, turn])) !== over) break
+  }
+  expect(await result).toBe('done')
+  // 90 ms of work in slices of 5 ms. Each slice ends with the step that exceeds it.
+  expect(turns).toBe(15)
+})
+
+test('an error in the computation is thrown to the caller', async () => {
+  const clock = new ManualClock()
+  await expect(
+    runInSlices(
+      (function* fail(): Generator<undefined, string> {
+        yield
+        throw new Error('refused')
+      })(),
+      clock,
+    ),
+  ).rejects.toThrow('refused')
+})

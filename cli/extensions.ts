@@ -18,15 +18,3 @@ await startParts(
   registered().extensions.map(({ cli }) => cli),
   { services: SERVICES },
 )
-
-declare module '#shared/extension.ts' {
-  interface Services {
-    /** In commands: flags for the nodes of `raftway dev`, without their dashes. */
-    devNodeFlags: Readonly<Record<string, string>>
-    /** In commands: prepares the data directories of the nodes of `raftway dev`, before they start. */
-    devNodeSetup: (dev: {
-      readonly nodeDirs: readonly string[]
-      readonly isDemo: boolean
-    }) => Promise<void>
-  }
-}

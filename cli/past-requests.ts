@@ -32,20 +32,34 @@ export type PastRequest = Readonly<Record<string, unknown>> & { readonly time: s
     | 'durationMs'
   >
 
-/** Finds the newest HOPS_MAX records with a request id, in any order. */
-export type FindRecords = (client: ControlClient, id: string) => Promise<readonly PastRequest[]>
+/** What commands ask a store of access records. */
+export type RecordQueries = {
+  /** Finds the newest HOPS_MAX records with a request id, in any order. */
+  findRequest(client: ControlClient, id: string): Promise<readonly PastRequest[]>
+  /** Returns when each key of a Consumer was last used, by name, in ISO format. Null: that is not known. */
+  findKeyUses(client: ControlClient, consumer: string): Promise<ReadonlyMap<string, string> | null>
+}
 
 declare module '#shared/extension.ts' {
   interface Services {
-    /** In commands: searches stored access records, for `raftway explain --request`. */
-    findRecords: FindRecords
+    /** In commands: loads the queries of the extension that stores access records. */
+    recordQueries: () => Promise<RecordQueries>
   }
+}
+
+/** Like `findKeyUses` of the store. Also null if no extension stores access records. */
+export async function findKeyUses(
+  client: ControlClient,
+  consumer: string,
+): Promise<ReadonlyMap<string, string> | null> {
+  const queries = await SERVICES.find('recordQueries')?.()
+  return queries === undefined ? null : queries.findKeyUses(client, consumer)
 }
 
 /** Returns the records of a request, in the order of its hops. Throws UsageError if no extension stores access records. */
 export async function findHops(client: ControlClient, id: string): Promise<readonly PastRequest[]> {
-  const find = SERVICES.find('findRecords')
-  if (find !== null) return orderHops(await find(client, id))
+  const queries = await SERVICES.find('recordQueries')?.()
+  if (queries !== undefined) return orderHops(await queries.findRequest(client, id))
   throw new UsageError('this build stores no access records: use --revision with METHOD URL')
 }
 

@@ -45,6 +45,11 @@ declare module '#shared/extension.ts' {
   interface Services {
     /** In commands: adds to `raftway dev --demo`. `name` is the last segment of `ownUrl`. */
     demo: { readonly name: string; start(context: DemoContext): Promise<DemoPart> }
+    /** In commands: prepares the nodes of `raftway dev` before they start. Returns further flags for them, without their dashes. */
+    devNodes: (dev: {
+      readonly nodeDirs: readonly string[]
+      readonly isDemo: boolean
+    }) => Promise<Readonly<Record<string, string>>>
   }
 }
 

@@ -44,6 +44,8 @@ export class DevSession {
   readonly #startup: Startup
   /** File with the key that encrypts secrets. */
   readonly #sealKey: string
+  /** What extensions add to the flags of each node. */
+  readonly #nodeFlags: Record<string, string> = {}
   /** The values of `--files`, for every gateway. */
   readonly #files: readonly string[]
   readonly #children: DevChild[] = []
@@ -75,7 +77,8 @@ export class DevSession {
     await makeSealKey(this.#sealKey)
     await makeLocalCertificate(this.#dataDir)
     const nodeDirs = this.#plan.nodes.map(({ name }) => join(this.#dataDir, name))
-    for (const setUp of SERVICES.findAll('devNodeSetup')) await setUp({ nodeDirs, isDemo })
+    for (const prepare of SERVICES.findAll('devNodes'))
+      Object.assign(this.#nodeFlags, await prepare({ nodeDirs, isDemo }))
     const parts = isDemo ? await this.#demoParts() : []
     this.#target = await startSampleTarget(this.#plan.target, parts)
     const gateways = [
@@ -198,9 +201,7 @@ export class DevSession {
         peer: `127.0.0.1:${peer}`,
         'seal-key': this.#sealKey,
         'cluster-name': 'local',
-        ...Object.fromEntries(
-          SERVICES.findAll('devNodeFlags').flatMap((flags) => Object.entries(flags)),
-        ),
+        ...this.#nodeFlags,
         ...(hasToForm || at >= expect ? { join: founders.join(',') } : {}),
         ...(hasToForm ? { expect: String(expect) } : {}),
       }

@@ -1,10 +1,9 @@
 import { CONTROL_OPTION, withClient } from '#cli/client-options.ts'
 import type { DiffReport } from '#cli/diff-reports.ts'
-import type { KeyUses } from '#cli/consumers/key-uses.ts'
 import { renderTable } from '#cli/render/table.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
-import { ApiProblem, UsageError } from '#shared/command/failures.ts'
+import { UsageError } from '#shared/command/failures.ts'
 import { OUTPUT_OPTION, printable, printJson } from '#shared/command/output.ts'
 import { ANALYTICS, EFFECTS, UNUSED_MAX, type Impact } from '../contracts.ts'
 import { amount, describeEffect, describeImpact, describeOpened } from '../impact/wording.ts'
@@ -74,18 +73,6 @@ function impactText(impact: Impact): string {
     ...describeOpened(impact).map((line) => printable(line)),
   ]
   return [describeImpact(impact), ...lines, ...notes, ''].join('\n')
-}
-
-/** When the keys of a Consumer were last used. */
-export const KEY_USES: KeyUses = async (client, name) => {
-  try {
-    const { items, missing } = await client.call(ANALYTICS.listKeyUses, { params: { name } })
-    // A key that looks unused may be revoked, so partial data is worse than none.
-    return missing.length > 0 ? null : new Map(items.map((each) => [each.key, each.lastUsedAt]))
-  } catch (error) {
-    if (error instanceof ApiProblem) return null
-    throw error
-  }
 }
 
 /** `raftway traffic unused`. */

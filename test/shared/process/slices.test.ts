@@ -84,7 +84,7 @@ test.each([
 )
 
 /** A computation of `steps` steps that each take `ms` of the clock. */
-function* work(clock: ManualClock, steps: number, ms: number): Generator<undefined, string> {
+function* computation(clock: ManualClock, steps: number, ms: number): Generator<undefined, string> {
   for (let i = 0; i < steps; i++) {
     clock.pass(ms)
     yield
@@ -94,7 +94,7 @@ function* work(clock: ManualClock, steps: number, ms: number): Generator<undefin
 
 test('a short computation ends without yielding to the event loop', async () => {
   const clock = new ManualClock()
-  const result = runInSlices(work(clock, 4, 1), clock)
+  const result = runInSlices(computation(clock, 4, 1), clock)
   expect(clock.pending).toBe(0)
   expect(await result).toBe('done')
 })
@@ -102,7 +102,7 @@ test('a short computation ends without yielding to the event loop', async () => 
 test('a long computation yields to the event loop after each time slice', async () => {
   const clock = new ManualClock()
   let turns = 0
-  const result = runInSlices(work(clock, 30, 3), clock)
+  const result = runInSlices(computation(clock, 30, 3), clock)
   const over = Symbol('over')
   for (;;) {
     turns += clock.pending

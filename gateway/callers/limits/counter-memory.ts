@@ -49,11 +49,6 @@ export function makeCounterMemory(
   }
 }
 
-/** How many workers use this memory. */
-export function countWorkers({ holds }: CounterMemory): number {
-  return holds.byteLength / (4 * HOLDS_PER_WORKER_MAX)
-}
-
 /** The holds of one worker. */
 export function holdsOf({ holds }: CounterMemory, worker: number): Int32Array {
   return new Int32Array(holds, worker * HOLDS_PER_WORKER_MAX * 4, HOLDS_PER_WORKER_MAX)

@@ -11,7 +11,6 @@ import {
   NUMBERS_AT,
   NUMBERS_PER_PAGE,
   WORDS_PER_PAGE,
-  countWorkers,
   type CounterMemory,
 } from './counter-memory.ts'
 import type { KeyHash } from '#shared/callers/key-hash.ts'
@@ -66,8 +65,6 @@ export class Counters {
   readonly #words: Int32Array
   readonly #numbers: Float64Array
   readonly #locks: PageLocks
-  /** A single worker needs no locks. They cost a quarter of a decision. */
-  readonly #isAlone: boolean
   readonly #pages: number
   /** Index of the worker, at least 0. */
   readonly worker: number
@@ -91,7 +88,6 @@ export class Counters {
     this.worker = worker
     this.seed = memory.seed
     this.#locks = new PageLocks(this.#words, worker + 1, WORDS_PER_PAGE)
-    this.#isAlone = countWorkers(memory) === 1
     this.#holds = holdsOf(memory, worker)
     this.#charges = Array.from({ length: LIMITS_PER_REQUEST_MAX }, noCharge)
   }
@@ -344,7 +340,6 @@ export class Counters {
   }
 
   #lockAll(): boolean {
-    if (this.#isAlone) return true
     const pages = this.#pagesWanted
     let count = 0
     for (let i = 0; i < this.#count; i++) {

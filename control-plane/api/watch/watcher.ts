@@ -1,6 +1,5 @@
 import { encodeLine } from '#shared/protocols/watch-protocol.ts'
 import { isRaftwayError, type ErrorCode } from '#shared/errors.ts'
-import { yieldToEventLoop } from '#shared/process/slices.ts'
 import type { Clock } from '../../clock.ts'
 import type { EncodedChange, RecentChanges, WatchStart } from './recent-changes.ts'
 import type { ReplayText } from './replay-text.ts'
@@ -183,12 +182,12 @@ export class Watcher {
   }
 
   async #sendReplay(replay: ReplayText): Promise<void> {
-    const { recent, clock, yieldToEventLoop } = this.#source
+    const { recent, yieldToEventLoop } = this.#source
     while (this.#at < recent.floor.revision) {
       const lines = await replay.after(this.#at, recent.floor)
       if (this.#isOver || this.#mustReset) return
       // Changes are announced before they are on disk, so this replay is retried.
-      if (lines === null) return yieldToEventLoop(clock)
+      if (lines === null) return yieldToEventLoop()
       this.#at = lines.until
       await this.#send(lines.text)
       await yieldToEventLoop()

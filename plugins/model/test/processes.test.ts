@@ -65,8 +65,8 @@ test('a budget of a team counts at all gateways, alerts, survives a restart, and
     .toMatchObject([{ count: 'cost', limit: 0.000_04, used: 0.000_04 }])
   await expect.poll(() => ask(one, '/count_tokens')).toBe(429)
   await expect
-    .poll(usage)
-    .toMatchObject({ limits: [{ usage: [{ used: 0.000_04, left: 8_999_999.999_96 }] }] })
+    .poll(async () => (await call(`${one.traffic}/usage`, 'GET', undefined, key)).body)
+    .toMatchObject({ limits: [{ left: 8_999_999.999_96 }] })
 
   await restart(node)
   await expect.poll(usage).toMatchObject({ quotas: [{ usage: [{ used: 0.000_04, left: 0 }] }] })

@@ -1,6 +1,6 @@
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { runInTurn } from '#shared/process/turns.ts'
+import { runInTurn } from '#shared/process/slices.ts'
 import { API_LINGER_MS_MAX } from './bounds.ts'
 
 /** Pipelined requests of one connection. A client that sends more is disconnected. */

@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http'
-import { yieldToEventLoop } from '#shared/process/turns.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
 
 /** How long a response may stall before the client is disconnected. */
 const RESPONSE_STALL_MS_MAX = 60_000

@@ -8,10 +8,11 @@ import { storageKey } from '../state-machine/idempotency.ts'
 import { Proposer, type Proposal, type ProposalContext } from '../admission/proposer.ts'
 import type { ReplicatedState } from '../state-machine/state.ts'
 import type { FeatureGate } from './feature-gate.ts'
-import { inSlices, SMALL_WRITE_BYTES, SMALL_WRITE_OPERATIONS } from './slices.ts'
+import { SMALL_WRITE_BYTES, SMALL_WRITE_OPERATIONS } from './applier.ts'
 import { fingerprintInSteps, computeFingerprint } from '../admission/fingerprint.ts'
 import type { AdmissionRule } from '../admission/rule.ts'
 import { UNCOMMITTED_BYTES_MAX } from './core-options.ts'
+import { runInSlices } from '#shared/process/slices.ts'
 
 /** Entries proposed at once. Larger batches would block the core for too long. */
 const PROPOSALS_PER_BATCH_MAX = 1_024
@@ -120,7 +121,7 @@ export class Proposals {
     this.#preparing = turn.promise
     let response: Promise<WriteResponse>
     try {
-      const proposal = await inSlices(this.#clock, this.#prepare(request, context))
+      const proposal = await runInSlices(this.#prepare(request, context), this.#clock)
       response =
         proposal instanceof RaftwayError ? this.#refuse(proposal) : this.#enqueue(request, proposal)
     } finally {

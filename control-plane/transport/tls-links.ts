@@ -11,7 +11,7 @@ import { describeError, RaftwayError } from '#shared/errors.ts'
 import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../base/clock.ts'
 import { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
-import { runInTurn } from '#shared/process/turns.ts'
+import { runInTurn } from '#shared/process/slices.ts'
 import {
   ignoreHere,
   listenOn,

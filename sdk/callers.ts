@@ -29,7 +29,7 @@ export { API_KEY_CHARS_MAX } from '#shared/limits.ts'
 export type { ClientCertificateFacts } from '#gateway/http/exchange.ts'
 export { Authorities, parseClientCertificate } from '#gateway/downstream/tls/authorities.ts'
 export { parseArgon2Hash, type Argon2Hash } from '#shared/callers/argon2-hash.ts'
-export { getClaim, getClaimText, ID_TOKEN, KEY_OWNER, type Claims } from '#shared/callers/claims.ts'
+export { getClaim, getClaimText, KEY_OWNER, type Claims } from '#shared/callers/claims.ts'
 export { parseHtpasswd } from '#shared/callers/htpasswd.ts'
 
 // Tests of definitions

@@ -4,7 +4,6 @@
 export { CurrentTable } from '#gateway/base/current-table.ts'
 export type { CompiledRoute } from '#shared/routing/types.ts'
 export type { Definition } from '#shared/definitions/kinds.ts'
-export { listPluginRules } from '#shared/plugins/sections.ts'
 export { getPluginEffects } from '#gateway/request/context.ts'
 export { parseHost } from '#shared/routing/match/hosts.ts'
 export { matchesLeniently } from '#shared/routing/match/match.ts'
@@ -13,6 +12,7 @@ export { isAmbiguousPath, toLenientPath, normalPath } from '#shared/routing/matc
 // Upstreams
 export type { CompiledUpstream } from '#shared/routing/types.ts'
 export { findUpstream } from '#gateway/request/phases/plugin.ts'
+export { upstreamsOfPlugins } from '#shared/routing/compile/plugin-rules.ts'
 export { upstreamFor } from '#gateway/request/context.ts'
 export { definitionKey } from '#shared/changes.ts'
 export type {

@@ -21,8 +21,8 @@ export interface Extension {
   readonly commands?: Readonly<Record<string, () => Promise<readonly Command[]>>>
   /** The events that it derives from revisions, with the service `revisionEvents`. Add them to the interface `RevisionEvents`. */
   readonly events?: readonly string[]
-  /** Gateways remove the cookies with these prefixes from all requests. Each prefix starts with `raftway-`. */
-  readonly privateCookiePrefixes?: readonly string[]
+  /** Private cookies, as in a plugin. */
+  readonly cookies?: NonNullable<Plugin['cookies']>
   /** Gateways remove these headers from the requests of all clients. Each name is in lower case, with up to 31 characters. */
   readonly privateHeaders?: readonly string[]
   /** Access record fields that its ports set, by name. Add their types to the interface `ExtensionFields`. */

@@ -7,7 +7,7 @@ import { unreachable } from '#shared/assert.ts'
 import { writerOf, type DefinitionInput, type Kind } from '#shared/definitions/kinds.ts'
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { resolveAuthor, callerName, type Caller } from '../access/caller.ts'
-import { createsConsumers, findConsumerGrants } from '#shared/plugins/creates-consumers.ts'
+import { createsConsumers } from '#shared/plugins/creates-consumers.ts'
 import { missingRight } from '../access/rights.ts'
 import type {
   ControlPlane,
@@ -273,9 +273,7 @@ function collectKinds(action: WritePlan['action']): ReadonlySet<Kind> {
 /** An API whose plugins create Consumers chooses their Plans, so its author must be allowed to create them. */
 function kindsWrittenBy(definition: DefinitionInput): readonly Kind[] {
   const { kind } = definition
-  return findConsumerGrants(definition).length > 0 || createsConsumers(definition)
-    ? [kind, 'Consumer']
-    : [kind]
+  return createsConsumers(definition) ? [kind, 'Consumer'] : [kind]
 }
 
 /** Waits until this node has applied the write. Rejects with TIMEOUT if that takes too long or the node stops. */

@@ -1,6 +1,6 @@
 import { catalog } from '#shared/plugins/catalog.ts'
-import { listRateLimits } from '#shared/callers/plugin-limits.ts'
-import { optionsOf, listPluginRules } from '#shared/plugins/sections.ts'
+import { isExemptFromLimits, listRateLimits } from '#shared/callers/plugin-limits.ts'
+import { optionsOf } from '#shared/plugins/sections.ts'
 import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
 import { apiOfRoute, routeName } from '#shared/definitions/route-name.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
@@ -93,7 +93,7 @@ export class HeldLimits {
       const plugins = mergePlugins(ofApi, route.plugins)
       // Without authentication there is no Consumer.
       if (!catalog().authenticators.some((name) => optionsOf(plugins, name))) continue
-      if (listPluginRules(plugins).some(({ rules }) => rules.exemptsFromLimits)) continue
+      if (isExemptFromLimits(plugins)) continue
       const isOwn = optionsOf(route.plugins, catalog().limiter) !== undefined
       const own = isEnforced(optionsOf(plugins, catalog().limiter)) ? listRateLimits(plugins) : []
       for (const merged of mergeLimits(own, this.#given, isOwn ? place.name : api))

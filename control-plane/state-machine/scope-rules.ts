@@ -16,7 +16,7 @@ import { REQUEST_EVENTS } from '#shared/events.ts'
 import { ALL_GROUPS, DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
 import { servingGroups } from '#shared/routing/groups/references.ts'
 import { ISSUES_MAX } from '#shared/limits.ts'
-import { createsConsumers } from '#shared/plugins/creates-consumers.ts'
+import { makesLeaderCreateConsumers } from '#shared/plugins/creates-consumers.ts'
 import { placesOfCalls } from '#shared/routing/compile/api-calls.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange, WriteRequest, WriteScope } from '../ports.ts'
@@ -102,7 +102,7 @@ export function managedByIssues(changes: readonly StoredChange[]): readonly Comp
   return changes.flatMap(({ kind, name, before, after }) => {
     if (hasManager(before?.value) || hasManager(after?.value))
       return { kind, name, path: '', message }
-    return createsConsumers(after?.value)
+    return makesLeaderCreateConsumers(after?.value)
       ? { kind, name, path: '', message: CREATES_CONSUMERS }
       : []
   })

@@ -76,7 +76,8 @@ function* heldPlanIssues(
   for (const consumer of holders) {
     yield
     if (consumer.kind !== 'Consumer' || written.has(consumer.name)) continue
-    if (!catalog().rules.get(consumer.labels?.[MANAGED_BY_LABEL] ?? '')?.createsConsumers) continue
+    const manager = catalog().rules.get(consumer.labels?.[MANAGED_BY_LABEL] ?? '')
+    if (manager?.createsConsumers?.by !== 'leader') continue
     const held = opened.find(({ name }) => consumer.spec.plans?.includes(name))
     if (held === undefined) continue
     const message = `is required, because the Consumer "${consumer.name}" has this Plan and signed up in public, so its keys would open every API: ${REMEDY}, or first move such Consumers to another Plan`

@@ -9,5 +9,5 @@ export const webConsole = defineExtension({
   nodeOptions: async () => (await import('./options.ts')).CONSOLE_OPTIONS,
   node: () => import('./node.ts'),
   // Browsers send cookies to every port of a host, so a gateway gets this one if it shares a host name with a node.
-  privateCookiePrefixes: [COOKIE_PREFIX],
+  cookies: { [`${COOKIE_PREFIX}*`]: { description: 'The session of an operator.' } },
 })

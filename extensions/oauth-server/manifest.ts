@@ -34,7 +34,7 @@ export const plugin = definePlugin({
   },
   definition: {
     checkApi,
-    consumers: 'without-secrets',
+    references: () => ({ consumers: 'without-secrets' }),
     needsUpstream: () => false,
     notInDefaults: 'an issuer belongs to one API: set it there',
     needsNodes:

@@ -37,19 +37,20 @@ export const plugin = definePlugin({
     checkApi,
     needsUpstream: () => false,
     notInDefaults: 'a portal belongs to one API: set it there',
-    createsConsumers: true,
-    offeredPlans,
-    targets: ({ mail }) => [{ path: 'mail.url', url: mail?.url }],
-    needsIdToken: ({ openid }) => openid !== undefined,
+    createsConsumers: { by: 'leader' },
+    references: (options) => ({
+      plans: offeredPlans(options),
+      urls: [{ path: 'mail.url', url: options.mail?.url }],
+      secrets: [
+        {
+          path: 'mail.password',
+          secret: options.mail?.password?.secret,
+          isForNodes: true,
+          sentTo: { path: 'mail.url', url: options.mail?.url && formatSecretUrl(options.mail.url) },
+        },
+      ],
+    }),
     kinds: ['Plan', 'Publication'],
-    secrets: ({ mail }) => [
-      {
-        path: 'mail.password',
-        secret: mail?.password?.secret,
-        isForNodes: true as const,
-        sentTo: { path: 'mail.url', url: mail?.url && formatSecretUrl(mail.url) },
-      },
-    ],
   },
 })
 
@@ -69,6 +70,10 @@ export const portal = defineExtension({
   needs: ['oidc'],
   needsPlugins: ['authentication'],
   node: () => import('./node/node.ts'),
+  worker: () => ({
+    start: ({ services }) =>
+      services.provide('idTokenReader', ({ portal: options }) => options?.openid !== undefined),
+  }),
   commands: { consumer: async () => (await import('./commands.ts')).COMMANDS },
   events: EVENTS,
   cli: () => ({
@@ -84,7 +89,7 @@ export const portal = defineExtension({
       summary: 'An entry in the catalog of developer portals: an API and its OpenAPI document.',
       bytesMax: PUBLICATION_BYTES_MAX,
       belongsToApi: true,
-      documents: { openapi: async () => (await import('#sdk/openapi/document.ts')).syntaxIssues },
+      documents: { openapi: async () => (await import('./document-check.ts')).checkDocument },
       schema: async () => (await import('./publication.ts')).publicationSchema,
     },
   },
@@ -100,16 +105,16 @@ export function formatSecretUrl(url: string): string {
 
 /** Hidden Plans are left out, because only operators assign them. */
 function offeredPlans({
-  plans,
+  plans = [],
 }: {
-  readonly plans: readonly (
+  readonly plans?: readonly (
     | string
     | { readonly name: string; readonly access?: string | undefined }
   )[]
-}): readonly { readonly path: string; readonly plan: string }[] {
+}): readonly { readonly plan: string; readonly offeredAt: string }[] {
   return plans.flatMap((each, at) => {
     const { name, access } = typeof each === 'string' ? { name: each, access: 'open' } : each
-    return access === 'hidden' ? [] : [{ path: `plans.${at}`, plan: name }]
+    return access === 'hidden' ? [] : [{ plan: name, offeredAt: `plans.${at}` }]
   })
 }
 

@@ -20,7 +20,7 @@ import { withRevision } from '#shared/definitions/parse.ts'
 import { openSecret, sealSecret, type SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { isRedacted, isSealed, mapSecrets } from '#shared/definitions/secrets/secret-values.ts'
 import { placeIssues, type PlacedDefinition } from '#shared/documents/placed-definitions.ts'
-import { createsConsumers, findConsumerGrants } from '#shared/plugins/creates-consumers.ts'
+import { createsConsumers } from '#shared/plugins/creates-consumers.ts'
 import { checkSecretDelivery } from '#control-plane/state-machine/delivery-rules.ts'
 import { proposeChanges } from '#control-plane/state-machine/proposed-config.ts'
 import { GroupIndex, hashed } from '#shared/routing/groups/group-index.ts'
@@ -65,10 +65,10 @@ function checkWithoutNodes(definition: DefinitionInput, report: Report): boolean
       CERTIFICATE_ISSUERS.has(manager) ? `spec.${manager}` : 'spec.from',
       'needs nodes: provide the contents instead, as {file: PATH} or with --env',
     )
-  else if (createsConsumers(definition) || findConsumerGrants(definition).length > 0)
+  else if (createsConsumers(definition))
     report(
       'spec',
-      'has a portal or adopts keys, which needs nodes to store Consumers: remove that, and list the Consumers in files',
+      'has a plugin that creates Consumers, which only nodes can store: remove the plugin or its option for that, and list the Consumers in files',
     )
   else if (need !== null) report('spec', need)
   else return true

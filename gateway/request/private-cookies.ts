@@ -1,6 +1,5 @@
 import type { Fields } from '#shared/http1/fields.ts'
 import { declaredIn } from '#shared/plugins/sections.ts'
-import { registered } from '#shared/registry.ts'
 import { cookieValue, withoutCookies } from '#shared/text/cookies.ts'
 import type { RequestContext } from './context.ts'
 
@@ -9,15 +8,12 @@ const PREFIX = 'raftway-'
 
 let declared: readonly string[] | null = null
 
-/** Returns the names of the cookies that plugins declare. Throws PLUGIN_UNUSABLE for an invalid one. */
+/** Returns the names of the cookies that plugins and extensions declare. Throws PLUGIN_UNUSABLE for an invalid one. */
 export function listPrivateCookies(): readonly string[] {
   return (declared ??= declaredIn('cookies', ({ key }) =>
     key.startsWith(PREFIX) ? null : `the name must start with ${PREFIX}`,
   ).map(({ key }) => key))
 }
-const DECLARED_PREFIXES = registered().extensions.flatMap(
-  (each) => each.privateCookiePrefixes ?? [],
-)
 
 /**
  * Removes the cookies that plugins and extensions declare as private, before any route, plugin or target sees the request. Returns the
@@ -42,8 +38,7 @@ export function privateCookie(context: RequestContext, name: string): string | u
 }
 
 function isPrivate(name: string): boolean {
-  return (
-    DECLARED_PREFIXES.some((prefix) => name.startsWith(prefix)) ||
-    listPrivateCookies().includes(name)
+  return listPrivateCookies().some((each) =>
+    each.endsWith('*') ? name.startsWith(each.slice(0, -1)) : name === each,
   )
 }

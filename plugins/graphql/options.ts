@@ -164,7 +164,6 @@ export const example: z.input<typeof schema> = {
 
 /** What nodes and the command line do with the documents in the options. */
 export const documents: DocumentRules = {
-  documentOption: 'schema',
   selectFromDocument(text) {
     if (text.length <= SCHEMA_CHARS_KEPT_MAX) return null
     try {

@@ -52,6 +52,7 @@ export default definePlugin({
     },
   },
   definition: {
+    formats: { schema: 'text' },
     units: ['query-cost'],
     notInDefaults:
       'is for APIs and routes: in Defaults, it would reject the requests of all other APIs',

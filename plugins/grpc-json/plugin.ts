@@ -19,5 +19,5 @@ export default definePlugin({
     options: () => import('./options.ts'),
     setup: () => import('./setup.ts'),
   },
-  definition: { binaryOptions: ['descriptors'], impact: { protects: false } },
+  definition: { formats: { descriptors: 'base64' }, impact: { protects: false } },
 })

@@ -20,8 +20,8 @@ export default definePlugin({
       // The plugin must see whether the client has sent these.
       verified: namesWithIdentity(replace),
     }),
-    secrets: ({ request = {} }) =>
-      Object.entries(request).flatMap(([edit, templates]) =>
+    references: ({ request = {} }) => ({
+      secrets: Object.entries(request).flatMap(([edit, templates]) =>
         Object.entries(templates ?? {}).flatMap(([name, text]) =>
           secretsIn(text).map((secret) => ({
             path: `request.${edit}.${name}`,
@@ -30,6 +30,7 @@ export default definePlugin({
           })),
         ),
       ),
+    }),
   },
 })
 

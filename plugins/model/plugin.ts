@@ -1,4 +1,4 @@
-import { definePlugin, type NamedSecret } from 'raftway/define'
+import { definePlugin } from 'raftway/define'
 import type { ModelOptions } from './options.ts'
 
 export default definePlugin({
@@ -98,24 +98,22 @@ export default definePlugin({
     },
   },
   definition: {
-    upstreams: ({ providers = {} }) =>
-      Object.entries(providers).map(([name, { upstream }]) => ({
-        path: `providers.${name}.upstream`,
-        upstream,
-      })),
+    references({ key, providers = {} }) {
+      const named = Object.entries(providers).map(([name, { key: own, upstream }]) => ({
+        path: `providers.${name}.key`,
+        secret: own?.secret,
+        sentTo: { path: `providers.${name}.upstream`, upstream },
+      }))
+      return {
+        upstreams: named.map(({ sentTo }) => sentTo),
+        secrets: [{ path: 'key', secret: key?.secret, sentTo: 'targets' }, ...named],
+      }
+    },
     needsUpstream: ({ models }) =>
       models === undefined ||
       Object.values(models)
         .flat()
         .some(({ provider }) => provider === undefined),
-    secrets: ({ key, providers = {} }): readonly NamedSecret[] => [
-      { path: 'key', secret: key?.secret, sentTo: 'targets' },
-      ...Object.entries(providers).map(([name, { key: own, upstream }]) => ({
-        path: `providers.${name}.key`,
-        secret: own?.secret,
-        sentTo: { path: `providers.${name}.upstream`, upstream },
-      })),
-    ],
     warnings: aliasWarnings,
     units: ['input-tokens', 'output-tokens', 'cost'],
     notInDefaults:

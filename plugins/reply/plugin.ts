@@ -18,11 +18,12 @@ export default definePlugin({
   },
   definition: {
     impact: { isPredictable: true },
-    documentOptions: ['openapi'],
-    // The example that a mock chooses depends on the client's headers.
-    fixedResponse: ({ openapi, redirect, status }) =>
-      openapi === undefined ? { status: status ?? (redirect === undefined ? 200 : 307) } : {},
-    redirects: ({ redirect }) => redirect !== undefined,
+    formats: { openapi: 'json' },
+    fixedResponse({ openapi, redirect, status }) {
+      if (redirect !== undefined) return { status: status ?? 307, isRedirect: true }
+      // The example that a mock chooses depends on the client's headers.
+      return openapi === undefined ? { status: status ?? 200 } : {}
+    },
     needsUpstream: () => false,
   },
 })

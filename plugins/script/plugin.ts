@@ -17,10 +17,16 @@ export default definePlugin({
     SCRIPT_BUSY: { status: 503, message: 'too many requests are waiting for the plugin `script`' },
   },
   definition: {
-    upstreams: ({ source }: { readonly source: string }) =>
-      upstreamsInScript(source).map((upstream) => ({ path: 'source', upstream })),
-    optionalUpstreams: ({ source }: { readonly source: string }) => hostsInScript(source),
-    secrets: ({ source }: { readonly source: string }) =>
-      secretsInScript(source).map((secret) => ({ path: 'source', secret })),
+    references: ({ source }: { readonly source: string }) => ({
+      upstreams: [
+        ...upstreamsInScript(source).map((upstream) => ({ path: 'source', upstream })),
+        ...hostsInScript(source).map((upstream) => ({
+          path: 'source',
+          upstream,
+          isOptional: true as const,
+        })),
+      ],
+      secrets: secretsInScript(source).map((secret) => ({ path: 'source', secret })),
+    }),
   },
 })

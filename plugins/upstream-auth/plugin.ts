@@ -39,21 +39,29 @@ export default definePlugin({
     },
   },
   definition: {
-    targets: ({ oauth, upstreams = {} }) => [
-      { path: 'oauth.tokenUrl', url: oauth?.tokenUrl },
-      ...Object.entries(upstreams).map(([name, login]) => ({
-        path: `upstreams.${name}.oauth.tokenUrl`,
-        url: login.oauth?.tokenUrl,
-      })),
-    ],
-    upstreams: ({ upstreams = {} }) =>
-      Object.keys(upstreams).map((upstream) => ({ path: `upstreams.${upstream}`, upstream })),
-    secrets: (options): readonly NamedSecret[] => [
-      ...listSecrets(options, '', 'targets'),
-      ...Object.entries(options.upstreams ?? {}).flatMap(([upstream, login]) =>
-        listSecrets(login, `upstreams.${upstream}.`, { path: `upstreams.${upstream}`, upstream }),
-      ),
-    ],
+    references(options) {
+      const logins = Object.entries(options.upstreams ?? {}).map(([upstream, login]) => ({
+        path: `upstreams.${upstream}`,
+        upstream,
+        login,
+      }))
+      return {
+        upstreams: logins.map(({ path, upstream }) => ({ path, upstream })),
+        urls: [
+          { path: 'oauth.tokenUrl', url: options.oauth?.tokenUrl },
+          ...logins.map(({ path, login }) => ({
+            path: `${path}.oauth.tokenUrl`,
+            url: login.oauth?.tokenUrl,
+          })),
+        ],
+        secrets: [
+          ...listSecrets(options, '', 'targets'),
+          ...logins.flatMap(({ path, upstream, login }) =>
+            listSecrets(login, `${path}.`, { path, upstream }),
+          ),
+        ],
+      }
+    },
     identityHeaders: (options) => ({
       set: [options, ...Object.values(options.upstreams ?? {})].flatMap(({ jwt, oauth }) =>
         jwt === undefined ? (oauth?.header ?? []) : (jwt.header ?? 'Authorization'),

@@ -10,7 +10,7 @@ import {
   type Setup,
   type WholeBody,
 } from 'raftway/plugin'
-import { definitionKey, listPluginRules } from 'raftway/routing'
+import { definitionKey, upstreamsOfPlugins } from 'raftway/routing'
 import { awsLogin } from './aws.ts'
 import { jwtLogin } from './jwt.ts'
 import { failure, mapAwaitable, type Login } from './login.ts'
@@ -108,9 +108,7 @@ function createLogin({ oauth, aws, jwt }: LoginOptions, services: PluginServices
 
 /** The key of the Upstream that the route's plugins call, if there is only one, such as the only provider of `model`. */
 function findOnlyUpstream({ plugins }: PluginSite): string | undefined {
-  const called = listPluginRules(plugins).flatMap(
-    ({ rules, options }) => rules.upstreams?.(options) ?? [],
-  )
+  const called = upstreamsOfPlugins(plugins, '')
   const [only, second] = new Set(called.map(({ upstream }) => upstream))
   return only === undefined || second !== undefined ? undefined : definitionKey('Upstream', only)
 }

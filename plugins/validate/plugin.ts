@@ -11,7 +11,6 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
-    documentOptions: ['openapi'],
-    schemaOptions: ['body', 'query', 'headers'],
+    formats: { openapi: 'json', body: 'json-schema', query: 'json-schema', headers: 'json-schema' },
   },
 })

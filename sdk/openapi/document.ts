@@ -7,8 +7,6 @@ import { compilePath, type PathTemplate } from './path-template.ts'
 
 /** Arrays and objects in an OpenAPI document. @limit Request validation */
 const OPENAPI_LISTS_MAX = 100_000
-/** Arrays and objects in an OpenAPI document that is only shown. @limit Definitions */
-const SHOWN_OPENAPI_LISTS_MAX = 400_000
 /** Servers of an OpenAPI document. @limit Request validation */
 const OPENAPI_SERVERS_MAX = 2_000
 const OPENAPI_BASE_PATHS_MAX = 20
@@ -74,21 +72,8 @@ export function* readOpenApi(
   return yield* new DocumentReader({ root: read.root, version: read.version, hasAnchors }).read()
 }
 
-/** Checks only the syntax and the version of a document. That is enough for one that is shown to people, and routes no requests. */
-export function* syntaxIssues({
-  value,
-}: {
-  readonly value: unknown
-}): Generator<undefined, readonly Issue[]> {
-  if (typeof value !== 'string') return []
-  const bound = `${SHOWN_OPENAPI_LISTS_MAX} lists and objects (SHOWN_OPENAPI_LISTS_MAX)`
-  if (sizeOfJson(Buffer.from(value)).lists > SHOWN_OPENAPI_LISTS_MAX)
-    return [{ path: '', message: `has more than ${bound}` }]
-  const read = yield* readRoot(value)
-  return read.ok ? [] : read.issues
-}
-
-function* readRoot(
+/** Parses a document, and checks only its version. Yields often. */
+export function* readRoot(
   text: string,
 ): Generator<undefined, ReadFailure | ({ readonly ok: true } & Pick<OpenApi, 'root' | 'version'>)> {
   yield

@@ -1,14 +1,10 @@
 /** The claims of a token. */
 export type Claims = Readonly<Record<string, unknown>> & {
   readonly [KEY_OWNER]?: string
-  readonly [ID_TOKEN]?: string
 }
 
 /** Marks claims with the Consumer that owns the key of their token. A token cannot contain a symbol. */
 export const KEY_OWNER = Symbol('key owner')
-
-/** The signed ID token of a login, for plugins with `needsIdToken`. Templates, scripts and targets do not see it. */
-export const ID_TOKEN = Symbol('ID token')
 
 /**
  * Returns a claim by its exact name, or else by a path into nested objects. Undefined if there is none, or if the issuer marks the

@@ -1,5 +1,6 @@
 import { catalog } from '../plugins/catalog.ts'
 import { isCustomKind } from '../plugins/custom-kinds.ts'
+import { findReferences } from '../plugins/sections.ts'
 import { CERTIFICATE_ISSUERS } from './certificate-issuers.ts'
 import type { QuotaSpec } from './consumers/quota.ts'
 import { KIND_RULES, type DefinitionInput } from './kinds.ts'
@@ -86,18 +87,13 @@ function ofQuotas(quotas: readonly QuotaSpec[] | undefined, path: string): reado
 }
 
 function ofPlugins(plugins: object | undefined, at: string): readonly NamedTarget[] {
-  return Object.entries(plugins ?? {}).flatMap(([name, given]: [string, unknown]) => {
-    if (!given) return []
-    const options = given as never // The rules of each plugin accept its own options.
+  return Object.entries(plugins ?? {}).flatMap(([name, options]: [string, unknown]) => {
     const base = `${at}.${name}`
-    const { optionalUpstreams, targets, upstreams } = catalog().rules.get(name) ?? {}
+    const { urls, upstreams = [] } = findReferences(name, options)
     return [
-      ...(targets === undefined && catalog().custom.includes(name) ? urlsIn(options, base) : []),
-      ...(targets?.(options) ?? []).flatMap(({ path, url }) => ofUrl(url, `${base}.${path}`)),
-      ...(upstreams?.(options) ?? []).flatMap(({ path, upstream }) =>
-        ofUpstream(upstream, `${base}.${path}`),
-      ),
-      ...(optionalUpstreams?.(options) ?? []).flatMap((upstream) => ofUpstream(upstream, base)),
+      ...(urls === undefined && catalog().custom.includes(name) ? urlsIn(options, base) : []),
+      ...(urls ?? []).flatMap(({ path, url }) => ofUrl(url, `${base}.${path}`)),
+      ...upstreams.flatMap(({ path, upstream }) => ofUpstream(upstream, `${base}.${path}`)),
     ]
   })
 }

@@ -6,7 +6,7 @@ import { withJsonDocuments } from '../definitions/embedded/json-text.ts'
 import type { CheckResult } from '../definitions/issues.ts'
 import type { DefinitionInput } from '../definitions/kinds.ts'
 import type { Issue } from '../errors.ts'
-import { catalog } from '../plugins/catalog.ts'
+import { listOptionsByFormat } from '../plugins/sections.ts'
 import { getOwnMember } from '../text/json.ts'
 import type { AllowedFiles } from './allowed-files.ts'
 import { checkLeftovers, withVariableRemedy } from './leftovers.ts'
@@ -163,8 +163,7 @@ async function parseWithFiles<Parsed>(
 
 function isBinaryOption(path: readonly string[]): boolean {
   const [holder, plugin = '', option = ''] = path.slice(-3)
-  const binary = holder === 'plugins' ? catalog().rules.get(plugin)?.binaryOptions : undefined
-  return binary?.includes(option) === true
+  return holder === 'plugins' && listOptionsByFormat(plugin, 'base64').includes(option)
 }
 
 type FileReference = { readonly path: readonly string[]; readonly file: string }

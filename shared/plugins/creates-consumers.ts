@@ -1,13 +1,17 @@
 import { catalog } from './catalog.ts'
 import type { DefinitionInput } from '../definitions/kinds.ts'
-import { listPluginRules } from './sections.ts'
+import { findReferences, listPluginRules } from './sections.ts'
 
-/** Whether a definition is an API with a plugin that makes the leader write Consumers. */
-export function createsConsumers(definition: DefinitionInput | undefined): boolean {
+/** Whether a definition has a plugin that makes the leader or the gateways create Consumers. */
+export function createsConsumers(definition: DefinitionInput): boolean {
+  return makesLeaderCreateConsumers(definition) || findConsumerGrants(definition).length > 0
+}
+
+/** Whether a definition is an API with a plugin that makes the leader create Consumers. */
+export function makesLeaderCreateConsumers(definition: DefinitionInput | undefined): boolean {
   if (definition?.kind !== 'Api') return false
-  return [definition.spec, ...definition.spec.routes].some(
-    ({ plugins }) =>
-      plugins !== undefined && listPluginRules(plugins).some(({ rules }) => rules.createsConsumers),
+  return [definition.spec, ...definition.spec.routes].some(({ plugins }) =>
+    listPluginRules(plugins).some(({ rules }) => rules.createsConsumers?.by === 'leader'),
   )
 }
 
@@ -17,16 +21,16 @@ export function offeredPlans(
 ): readonly { readonly path: string; readonly plan: string }[] {
   if (definition.kind !== 'Api') return []
   return [definition.spec, ...definition.spec.routes].flatMap(({ plugins }, at) =>
-    listPluginRules(plugins).flatMap(({ name, rules, options }) =>
-      (rules.offeredPlans?.(options) ?? []).map(({ path, plan }) => ({
-        path: `spec.${at === 0 ? '' : `routes.${at - 1}.`}plugins.${name}.${path}`,
-        plan,
-      })),
-    ),
+    listPluginRules(plugins).flatMap(({ name, options }) => {
+      const base = `spec.${at === 0 ? '' : `routes.${at - 1}.`}plugins.${name}`
+      return (findReferences(name, options).plans ?? []).flatMap(({ plan, offeredAt }) =>
+        offeredAt === undefined ? [] : { path: `${base}.${offeredAt}`, plan },
+      )
+    }),
   )
 }
 
-/** What the plugins of an API or of Defaults grant to the Consumers that gateways create: see `gatewayConsumers` of a manifest. */
+/** What the plugins of an API or of Defaults grant to the Consumers that gateways create: see `createsConsumers` of a manifest. */
 export function findConsumerGrants({ kind, spec }: DefinitionInput): readonly {
   readonly plugin: string
   readonly grant: object
@@ -35,9 +39,10 @@ export function findConsumerGrants({ kind, spec }: DefinitionInput): readonly {
   if (kind !== 'Api' && kind !== 'Defaults') return []
   return (kind === 'Api' ? [spec, ...spec.routes] : [spec])
     .flatMap(({ plugins }) => (plugins === undefined ? [] : listPluginRules(plugins)))
-    .flatMap(({ name, rules: { gatewayConsumers: rule }, options }) => {
-      const grant = rule?.grant(options) ?? null
-      return rule && grant ? { plugin: name, grant, adminOnlyMessage: rule.adminOnlyMessage } : []
+    .flatMap(({ name, rules: { createsConsumers: rule }, options }) => {
+      if (rule?.by !== 'gateways') return []
+      const grant = rule.grant(options)
+      return grant ? { plugin: name, grant, adminOnlyMessage: rule.adminOnlyMessage } : []
     })
 }
 
@@ -46,6 +51,7 @@ export function isCreatedByGateway(consumer: string): boolean {
   return catalog()
     .rules.values()
     .some(
-      ({ gatewayConsumers: rule }) => rule !== undefined && consumer.startsWith(rule.namePrefix),
+      ({ createsConsumers: rule }) =>
+        rule?.by === 'gateways' && consumer.startsWith(rule.namePrefix),
     )
 }

@@ -87,7 +87,7 @@ export type PluginFacts = {
   readonly flags?: Readonly<Record<string, PluginFlag>>
   /**
    * Private cookies, by a name that starts with `raftway-`. Gateways remove them from the requests of all routes, so that no target,
-   * template or script sees them. `privateCookie(context, NAME)` returns the value.
+   * template or script sees them. `privateCookie(context, NAME)` returns the value. A final `*` matches any rest of a name.
    */
   readonly cookies?: Readonly<Record<string, { readonly description: string }>>
   /** For a built-in plugin without options. An Upstream selects it with `NAME: true`, and it then runs for all requests to that Upstream. */
@@ -117,73 +117,27 @@ export type UpstreamProtocol = {
 
 /** What a plugin's options mean for the rest of a definition. Each function gets the options, and paths are relative to them. */
 export type DefinitionRules<Options = never> = {
-  /** The Upstreams that the plugin calls. They must exist, and cannot be deleted while it references them. */
-  readonly upstreams?: (
-    options: Options,
-  ) => readonly { readonly path: string; readonly upstream: string }[]
-  /** Other names that the plugin may use as Upstreams. Gateways receive those that exist. */
-  readonly optionalUpstreams?: (options: Options) => readonly string[]
-  /**
-   * The URLs that the plugin connects to, other than through Upstreams. The `targets` of a token must allow them. Default: none for a
-   * built-in plugin, and every URL in the options for an operator's.
-   */
-  readonly targets?: (
-    options: Options,
-  ) => readonly { readonly path: string; readonly url: string | undefined }[]
-  /** Whether a route with the plugin needs an upstream. Default: it does. */
-  readonly needsUpstream?: (options: Options) => boolean
-  /** The Secrets that the plugin uses. Default: every `{secret: NAME}`, with no receiver. */
-  readonly secrets?: (options: Options) => readonly NamedSecret[]
-  /**
-   * It reads `services.consumers`, so the gateways of its APIs must receive the Consumers. `with-secrets`: it also needs their HMAC
-   * secrets. Plugins that authenticate clients get the Consumers anyway.
-   */
-  readonly consumers?: 'without-secrets' | 'with-secrets'
-  /** Whether it admits only Consumers, so writes warn about an API in a group that has none. */
-  readonly admitsOnlyConsumers?: (options: Options) => boolean
+  /** The definitions and servers that the options refer to. */
+  readonly references?: (options: Options) => References
   /** The gateways of its APIs receive all definitions of these kinds: the Plans that allow their group, or kinds of extensions. */
   readonly kinds?: readonly string[]
-  /** The Plans that it may add to those of a Consumer. Nodes accept the usage of their quotas from the gateways of its APIs. */
-  readonly assignsPlans?: (options: Options) => readonly string[]
-  /** The rate limits in its options, which are at the path `ownLimits`. */
-  readonly rateLimits?: (options: Options) => readonly RateLimitSpec[] | undefined
-  /** The same for quotas. */
-  readonly quotas?: (options: Options) => readonly QuotaSpec[] | undefined
-  /** Requests to its routes count against no limit or quota. */
-  readonly exemptsFromLimits?: true
+  /** Whether a route with the plugin needs an upstream. Default: it does. */
+  readonly needsUpstream?: (options: Options) => boolean
+  /** Whether it admits only Consumers, so writes warn about an API in a group that has none. */
+  readonly admitsOnlyConsumers?: (options: Options) => boolean
+  /** How the requests of its routes are counted. */
+  readonly limits?: (options: Options) => LimitRules
   /** For the role `authentication`: which credentials a request needs, and the Consumer of clients without any. */
   readonly login?: (options: Options) => LoginRules
-  /** What one request counts against quotas. Default 1. */
-  readonly requestCost?: (options: Options) => number | undefined
   readonly impact?: ImpactRules<Options>
   /** Whether it admits only clients from known networks, which protects a route as authentication does. */
   readonly restrictsNetworks?: (options: Options) => boolean
   /** It authenticates the gateway to targets, so a route without protection would lend that credential to anyone. */
   readonly addsCredential?: true
-  /** Whether it redirects every request. Such a route forwards nothing, so no other spelling of its path needs a check. */
-  readonly redirects?: (options: Options) => boolean
   /** What it charges with `context.charge`. Limits and quotas may count these units only on routes with such a plugin. */
   readonly units?: readonly Unit[]
-  /**
-   * It makes the leader write Consumers, so only a caller who may write all Consumers may use it. Their label `raftway.dev/managed-by`
-   * is the name of the plugin.
-   */
-  readonly createsConsumers?: true
-  /** It lets gateways create Consumers, with the labels and groups of their API, through a call of an extension. */
-  readonly gatewayConsumers?: {
-    /** The options that decide what such Consumers get, or null if it creates none. Only an admin may add or change them. */
-    readonly grant: (options: Options) => object | null
-    /** The names of such Consumers start with it. A token with a scope does not prune them. */
-    readonly namePrefix: string
-    /** The error message for other callers. */
-    readonly adminOnlyMessage: string
-  }
-  /** The Plans that strangers can get through it. Each must have `access`. */
-  readonly offeredPlans?: (
-    options: Options,
-  ) => readonly { readonly path: string; readonly plan: string }[]
-  /** Whether it reads `ID_TOKEN` of the client's claims, so that a login on its routes must keep the token. */
-  readonly needsIdToken?: (options: Options) => boolean
+  /** It creates Consumers, so it needs nodes, and only a caller who may write Consumers may use it. */
+  readonly createsConsumers?: ConsumerCreation<Options>
   /**
    * The request headers from which targets learn who calls. `set`: the plugin sets them. `verified`: clients send them, and the plugin
    * forwards them if they are valid. `schemes`: the same for schemes of Authorization. Every other route of the API removes them all from
@@ -210,12 +164,8 @@ export type DefinitionRules<Options = never> = {
   readonly regexes?: (
     options: Options,
   ) => readonly { readonly path: string; readonly regex: string }[]
-  /** The options that contain the text of a JSON document, such as an API description. YAML text is converted before it is stored. */
-  readonly documentOptions?: readonly string[]
-  /** The options that contain a JSON Schema. They may be written as YAML or JSON text. */
-  readonly schemaOptions?: readonly string[]
-  /** The options that contain base64. For them, `{file: PATH}` stands for the bytes of the file, and not for its text. */
-  readonly binaryOptions?: readonly string[]
+  /** The format of each option that contains a document or a file, by the name of the option. */
+  readonly formats?: Readonly<Record<string, OptionFormat>>
   /** Merges options with those inherited from Defaults or the Api. Default, or if it returns `own`: they replace them. */
   readonly merge?: (inherited: Options, own: Options) => unknown
   /** Options with a path that browsers return to. It must match a route of the same Api whose options are compatible. */
@@ -224,12 +174,75 @@ export type DefinitionRules<Options = never> = {
     readonly areCompatible: (a: Options, b: Options) => boolean
   }
   /**
-   * The response that the plugin sends to every client at a time, or at all times if `atMs` is undefined. Null: requests may pass.
+   * The response that the plugin sends to every client at a time, or at all times if `atMs` is undefined. Null: requests may pass. A
+   * route that always redirects forwards nothing, so no other spelling of its path needs a check.
    */
-  readonly fixedResponse?: (options: Options, atMs?: number) => { readonly status?: number } | null
+  readonly fixedResponse?: (
+    options: Options,
+    atMs?: number,
+  ) => { readonly status?: number; readonly isRedirect?: boolean } | null
   /** Returns a line for `raftway explain`, or null. Also called for routes without the plugin, with undefined options. */
   readonly explain?: (options: Options, request: RequestToExplain) => string | null
 }
+
+/**
+ * What the options of a plugin refer to. Nodes check it when a definition is written, and deliver it to the gateways of the API. Each
+ * omitted member has its own default, whatever the other members are.
+ */
+export type References = {
+  /** The Upstreams that it calls. Unless one is optional, it must exist, and cannot be deleted while the plugin refers to it. */
+  readonly upstreams?: readonly {
+    readonly path: string
+    readonly upstream: string
+    readonly isOptional?: true
+  }[]
+  /**
+   * The URLs that it connects to, other than through Upstreams. The `targets` of a token must allow them. Default: none for a built-in
+   * plugin, and every URL in the options for an operator's.
+   */
+  readonly urls?: readonly { readonly path: string; readonly url: string | undefined }[]
+  /** The Secrets that it uses. Default: every `{secret: NAME}`, with no receiver. */
+  readonly secrets?: readonly NamedSecret[]
+  /**
+   * The Plans that it gives to callers. With `offeredAt`, the path of its option, anyone can sign up for the Plan, so it must have
+   * `access`. The plugin adds any other Plan to those of a Consumer, so nodes accept the usage of its quotas from the gateways of the API.
+   */
+  readonly plans?: readonly { readonly plan: string; readonly offeredAt?: string }[]
+  /** It reads `services.consumers`. `with-secrets`: also their HMAC secrets. Authenticators get the Consumers anyway. */
+  readonly consumers?: 'without-secrets' | 'with-secrets'
+}
+
+/** How a plugin counts requests. Its rate limits or quotas are in the option `ownLimits`. */
+type LimitRules = {
+  readonly rateLimits?: readonly RateLimitSpec[] | undefined
+  readonly quotas?: readonly QuotaSpec[] | undefined
+  /** What one request counts against quotas. Default 1. */
+  readonly requestCost?: number | undefined
+  /** Requests to its routes count against no limit or quota. */
+  readonly isExempt?: true
+}
+
+/** Who creates the Consumers of a plugin. */
+type ConsumerCreation<Options> =
+  /** They belong to no team. Their label `raftway.dev/managed-by` is the name of the plugin. */
+  | { readonly by: 'leader' }
+  /** They get the labels and groups of their API. Gateways create them through a call of an extension. */
+  | {
+      readonly by: 'gateways'
+      /** The options that decide what such Consumers get, or null if it creates none. Only an admin may add or change them. */
+      readonly grant: (options: Options) => object | null
+      /** The names of such Consumers start with it. A token with a scope does not prune them. */
+      readonly namePrefix: string
+      /** The error message for other callers. */
+      readonly adminOnlyMessage: string
+    }
+
+/**
+ * `json`: the text of a JSON document, such as an API description. YAML text is converted before it is stored. `json-schema`: a JSON
+ * Schema, which may be written as YAML or JSON text. `text`: a document in another language. `base64`: `{file: PATH}` stands for the
+ * bytes of the file, and not for its text.
+ */
+export type OptionFormat = 'json' | 'json-schema' | 'text' | 'base64'
 
 /** How a route combines its authenticators. */
 export type LoginRules = {
@@ -241,7 +254,7 @@ export type LoginRules = {
 type ImpactRules<Options> = {
   /** It may refuse requests, but not to protect a route. So a route without it has lost no check. */
   readonly protects?: false
-  /** All its refusals follow from its `rateLimits`, `quotas` or `fixedResponse`. */
+  /** All its refusals follow from its `limits` or `fixedResponse`. */
   readonly isPredictable?: true
   /** Whether it admits a client, if that depends only on its address. `isWithin` tests the address. Null: nodes cannot tell. */
   readonly admitsAddress?: (
@@ -363,15 +376,13 @@ type PluginFlag = { readonly description: string } & (
 
 /** What nodes and the command line do with documents in the options of a plugin, such as the option `openapi`. */
 export type DocumentRules = {
-  /** Creates the check for the manifest's `documentOptions` and `schemaOptions`. Called once per definition. */
+  /** Creates the check for the options with the format `json` or `json-schema`. Called once per definition. */
   readonly createDocumentCheck?: () => DocumentCheck
   /** Removes what the plugin does not need from the JSON text of a document. Called if the definition is too large. May throw. */
   readonly shrinkDocument?: (text: string) => string
-  /** The option whose text `selectFromDocument` gets. Default: the first of the manifest's `documentOptions`. */
-  readonly documentOption?: string
   /**
-   * Like `shrinkDocument`, but always called, with the options as they were written. Returns the new text and a description of what
-   * it keeps, or null to leave the text as it is. It must not change its own result.
+   * Like `shrinkDocument`, but always called, for each option with the format `json` or `text`. It gets the options as they were written.
+   * Returns the new text and a description of what it keeps, or null to leave the text as it is. It must not change its own result.
    */
   readonly selectFromDocument?: (
     text: string,

@@ -1,7 +1,7 @@
 import { RaftwayError } from '../errors.ts'
 import { registered, type Plugins } from '../registry.ts'
 import { catalog } from './catalog.ts'
-import type { DefinitionRules, LoginRules, Plugin } from './definition.ts'
+import type { DefinitionRules, LoginRules, OptionFormat, Plugin, References } from './definition.ts'
 
 type Sections = 'errors' | 'fields' | 'metrics' | 'flags' | 'cookies'
 type Intersection<Union> = (Union extends unknown ? (each: Union) => void : never) extends (
@@ -62,6 +62,20 @@ export function listPluginRules(
     // The rules of each plugin accept its own options.
     return rules === undefined || !options ? [] : [{ name, rules, options: options as never }]
   })
+}
+
+/** Returns what the options of one plugin refer to. A disabled or unknown plugin declares nothing. */
+export function findReferences(plugin: string, options: unknown): References {
+  const references = options ? catalog().rules.get(plugin)?.references : undefined
+  return references?.(options as never) ?? NO_REFERENCES // The rules of each plugin accept its own options.
+}
+
+const NO_REFERENCES: References = {}
+
+/** Returns the names of the options of a plugin that have one of these formats. */
+export function listOptionsByFormat(plugin: string, ...wanted: readonly OptionFormat[]): string[] {
+  const formats = Object.entries(catalog().rules.get(plugin)?.formats ?? {})
+  return formats.flatMap(([name, format]) => (wanted.includes(format) ? name : []))
 }
 
 /** Returns how a set of plugins combines its authenticators. Null: it does not configure that. */

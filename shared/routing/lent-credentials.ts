@@ -3,7 +3,7 @@ import { catalog } from '../plugins/catalog.ts'
 import { definitionKey } from '../changes.ts'
 import type { ApiSpec, RouteSpec } from '../definitions/api.ts'
 import type { DefinitionInput } from '../definitions/kinds.ts'
-import { findSecretUses } from '../definitions/secrets/secret-uses.ts'
+import { findGatewaySecretUses } from '../definitions/secrets/secret-uses.ts'
 import { listUpstreamLocations } from '../definitions/upstreams/upstream-locations.ts'
 import type { UpstreamSpec } from '../definitions/upstreams/upstream.ts'
 import { isEnforced } from '../plugins/enforce.ts'
@@ -48,14 +48,12 @@ function lentCredentials(
   const isOpen = login.require === 'none' || login.anonymous !== undefined
   if (catalog().authenticators.some(has) && !isOpen) return []
   if (enforced.some(({ rules, options }) => rules.restrictsNetworks?.(options))) return []
-  // The Secrets of these plugins check callers, or serve the leader.
+  // The Secrets of authenticators only check callers.
   const acting = Object.entries(plugins).filter(
-    ([name]) =>
-      !catalog().authenticators.some((each) => each === name) &&
-      !catalog().rules.get(name)?.createsConsumers,
+    ([name]) => !catalog().authenticators.includes(name),
   )
   const spec = { plugins: Object.fromEntries(acting) }
-  const secrets = findSecretUses({ kind: 'Defaults', name: 'default', spec })
+  const secrets = findGatewaySecretUses({ kind: 'Defaults', name: 'default', spec })
   const inheritsUpstream = route.upstream === undefined && route.split === undefined
   const upstreams = [
     ...(inheritsUpstream && api.upstream !== undefined ? [api.upstream] : []),

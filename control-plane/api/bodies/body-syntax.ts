@@ -1,4 +1,5 @@
 import { catalog } from '#shared/plugins/catalog.ts'
+import { listOptionsByFormat } from '#shared/plugins/sections.ts'
 import { isUtf8 } from 'node:buffer'
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
@@ -9,17 +10,6 @@ import { KIND_DOCUMENTS } from '#shared/definitions/embedded/documents.ts'
 import { foreignDocumentsIn, withPart } from '#shared/definitions/embedded/foreign-documents.ts'
 import { entryFile } from '#shared/process/entry-file.ts'
 import type { FromYamlThread, ToYamlThread } from './yaml-thread.ts'
-
-/** Few bodies contain documents or schemas, and only those are searched. The text of every body that does contains one of these names. */
-const DOCUMENT_NAMES = [
-  ...KIND_DOCUMENTS.keys(),
-  ...catalog()
-    .rules.entries()
-    .flatMap(([plugin, { documentOptions = [], schemaOptions }]) =>
-      schemaOptions === undefined ? documentOptions : [plugin],
-    ),
-]
-const DOCUMENTS = new RegExp(`"(${DOCUMENT_NAMES.map((name) => RegExp.escape(name)).join('|')})"`)
 
 export type BodySyntax = 'json' | 'yaml'
 
@@ -35,12 +25,28 @@ export async function parseBody(bytes: Buffer, syntax: BodySyntax): Promise<unkn
   const json = syntax === 'json' ? text : await convertToJson(text)
   try {
     const value = await runInSlices(parseJsonInSteps(json))
-    return DOCUMENTS.test(json) ? await withJsonDocuments(value) : value
+    return mayContainDocuments(json) ? await withJsonDocuments(value) : value
   } catch (error) {
     if (!(error instanceof BadJson)) throw error
     const { at, message } = error
     throw at === null ? refused(message) : malformed([{ ...placeIn(json, at), message }])
   }
+}
+
+let documentNames: RegExp | null = null
+
+/** Few bodies contain documents or schemas, and only those are searched. The text of each has the name of such an option or its plugin. */
+function mayContainDocuments(json: string): boolean {
+  if (documentNames === null) {
+    const ofPlugins = [...catalog().rules.keys()].flatMap((plugin) =>
+      listOptionsByFormat(plugin, 'json-schema').length > 0
+        ? plugin
+        : listOptionsByFormat(plugin, 'json'),
+    )
+    const names = [...KIND_DOCUMENTS.keys(), ...ofPlugins].map((name) => RegExp.escape(name))
+    documentNames = new RegExp(`"(${names.join('|')})"`)
+  }
+  return documentNames.test(json)
 }
 
 async function convertToJson(yaml: string): Promise<string> {

@@ -77,7 +77,9 @@ function buildDetail(
   const isRecounted =
     isMoved || given !== null || !sameJson(countingInputs(was), countingInputs(now))
   const isCounted =
-    isRecounted && (limits.length > 0 || listPluginRules(now).some(({ rules }) => rules.quotas))
+    isRecounted &&
+    (limits.length > 0 ||
+      listPluginRules(now).some(({ rules, options }) => rules.limits?.(options).quotas))
   // Clients without credentials are counted by address.
   const hasStrangers = limits.length > 0 && (!hasLogin(now) || findLoginRules(now) !== null)
   const hasLists = [was, now].some((set) => BY_ADDRESS.some((name) => optionsOf(set, name)))

@@ -1,4 +1,4 @@
-import { listQuotas, listRateLimits } from '#shared/callers/plugin-limits.ts'
+import { isExemptFromLimits, listQuotas, listRateLimits } from '#shared/callers/plugin-limits.ts'
 import { catalog } from '#shared/plugins/catalog.ts'
 import { optionsOf, listPluginRules } from '#shared/plugins/sections.ts'
 import { isAmong } from '#gateway/callers/consumers/grants.ts'
@@ -46,7 +46,7 @@ export type Burst = { requests: number; firstMs: number; lastMs: number }
 
 /** Returns the limits and quotas that apply to a sender. */
 export function listCharges(visit: Visit, sender: Sender): readonly Charge[] {
-  if (listPluginRules(visit.plugins).some(({ rules }) => rules.exemptsFromLimits)) return []
+  if (isExemptFromLimits(visit.plugins)) return []
   return [...listLimitCharges(visit, sender), ...listQuotaCharges(visit, sender)]
 }
 
@@ -137,7 +137,7 @@ function listQuotaCharges(visit: Visit, sender: Sender): readonly Charge[] {
   const { route, plugins, consumer, entitled } = visit
   const quotas = listQuotas(plugins)
   const [cost = 1] = listPluginRules(plugins).flatMap(
-    ({ rules, options }) => rules.requestCost?.(options) ?? [],
+    ({ rules, options }) => rules.limits?.(options).requestCost ?? [],
   )
   if (consumer === undefined || cost === 0) return []
   const given = entitled.quotas.map(({ quota }) => quota).filter((q) => isFor(q, visit, sender))

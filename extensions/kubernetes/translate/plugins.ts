@@ -2,7 +2,7 @@ import { parseDefinition } from '#shared/definitions/parse.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { referencedKeys } from '#shared/routing/groups/references.ts'
-import { createsConsumers, findConsumerGrants } from '#shared/plugins/creates-consumers.ts'
+import { createsConsumers } from '#shared/plugins/creates-consumers.ts'
 import type { Objects, RoutePlugins } from '../objects.ts'
 import { Fault, uniqueName, type Output } from './output.ts'
 import { readSecretValue } from './references.ts'
@@ -67,8 +67,7 @@ export function resolvePlugins(
   )
   if (foreign !== undefined)
     return invalid(`it refers to ${foreign}, which is outside its namespace`)
-  if (findConsumerGrants(api).length > 0 || createsConsumers(api))
-    return invalid('it would create Consumers')
+  if (createsConsumers(api)) return invalid('it would create Consumers')
   const { aws } = api.spec.plugins?.['upstream-auth'] || {}
   if (aws !== undefined && aws.accessKeyId === undefined)
     return invalid(

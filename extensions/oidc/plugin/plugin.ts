@@ -23,8 +23,18 @@ export default definePlugin({
   },
   definition: {
     impact: { credentials: 'claims' },
-    targets: ({ issuer }) => [{ path: 'issuer', url: issuer }],
-    assignsPlans: plansOfScopes,
+    references: ({ clientSecret, issuer, sessionSecret, scopes }: Partial<OidcOptions>) => ({
+      urls: [{ path: 'issuer', url: issuer }],
+      plans: plansOfScopes({ scopes }),
+      secrets: [
+        {
+          path: 'clientSecret',
+          secret: clientSecret?.secret,
+          sentTo: { path: 'issuer', url: issuer },
+        },
+        { path: 'sessionSecret', secret: sessionSecret?.secret, signsLogins: true },
+      ],
+    }),
     returnPaths: {
       options: ['callbackPath', 'logoutPath'],
       // Such routes can open each other's sessions, even if they use them differently.
@@ -34,13 +44,5 @@ export default definePlugin({
         a.cookie === b.cookie &&
         a.sessionSecret.secret === b.sessionSecret.secret,
     },
-    secrets: ({ clientSecret, issuer, sessionSecret }: Partial<OidcOptions>) => [
-      {
-        path: 'clientSecret',
-        secret: clientSecret?.secret,
-        sentTo: { path: 'issuer', url: issuer },
-      },
-      { path: 'sessionSecret', secret: sessionSecret?.secret, signsLogins: true },
-    ],
   },
 })

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { ID_TOKEN, type Claims } from 'raftway/callers'
+import type { Claims } from 'raftway/callers'
 import { isClientChosen } from 'raftway/counters'
 import { toSeconds } from 'raftway/plugin'
 import type { EndedSession } from './ended-sessions.ts'
@@ -16,7 +16,7 @@ export type Session = {
   readonly claims: Claims
   /** Further claims, from the UserInfo endpoint. */
   readonly userInfo: Claims
-  /** For the logout at the provider, and for plugins with `needsIdToken`. Null if the cookies have no space for it. */
+  /** For the logout at the provider, and for the service `idTokenReader`. Null if the cookies have no space for it. */
   readonly idToken: string | null
   /** The login that created the session, for a browser that repeats its callback. */
   readonly login: { readonly state: string; readonly path: string | null }
@@ -62,6 +62,9 @@ const NOT_KEPT: ReadonlySet<string> = new Set([
 
 /** Claims that say whether another claim was verified. Both must come from the same source. */
 const VERIFIED = { email: 'email_verified', phone_number: 'phone_number_verified' }
+
+/** The key of the signed ID token among the claims of a session. Templates, scripts and targets do not see it. */
+export const ID_TOKEN = Symbol('ID token')
 
 /** Returns all claims of a session. */
 export function collectClaims({ claims, userInfo, idToken }: Session): Claims {

@@ -16,7 +16,6 @@ import {
   type RequestContext,
   type Setup,
 } from 'raftway/plugin'
-import { listPluginRules } from 'raftway/routing'
 import { BoundedMap } from 'raftway/util'
 import { ownError } from './error-messages.ts'
 import { TOKEN_REPLIES } from '#plugins/auth/tokens/bearer.ts'
@@ -83,8 +82,7 @@ export const setup: Setup<typeof plugin> = (options, host) => {
   const { require, anonymous } = plugins.authentication ?? {}
   const isNeeded = require !== 'none' && anonymous === undefined
   const keepsIdToken =
-    options.logoutPath !== undefined ||
-    listPluginRules(plugins).some((each) => each.rules.needsIdToken?.(each.options))
+    options.logoutPath !== undefined || host.findService('idTokenReader')?.(plugins) === true
   const dependencies = { ...host, ...host.service(service) }
   return { authenticator: oidc({ ...options, keepsIdToken }, dependencies, { isNeeded }) }
 }

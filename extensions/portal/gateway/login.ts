@@ -1,7 +1,7 @@
 // Logging in and signing up, which are the same steps: with a code from a mail, or with OpenID.
 import { addSessionCookies } from 'raftway/http'
 import { withHeaders, type Reply } from 'raftway/plugin'
-import { ID_TOKEN, type Claims } from '#shared/callers/claims.ts'
+import { ID_TOKEN } from '#extensions/oidc/plugin/session.ts'
 import type { Result } from '../contracts.ts'
 import { CODE_MINUTES } from '../settings.ts'
 import { keyPage } from './account-pages.ts'
@@ -87,7 +87,7 @@ export const confirmCode = withForm(async (visit, form) => {
 export const logInWithOpenId: Handler = async (visit) => {
   const { api, context, options, plugins, services } = visit
   if (options.openid === undefined) return notFound(visit)
-  const claims: Claims = context.identity?.claims ?? {}
+  const claims: { readonly [ID_TOKEN]?: string } = context.identity?.claims ?? {}
   const idToken = claims[ID_TOKEN]
   addSessionCookies(context, withoutOidcSession(visit))
   if (idToken === undefined) {

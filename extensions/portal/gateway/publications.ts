@@ -4,21 +4,21 @@ import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
 import { selects } from '#shared/routing/groups/references.ts'
 import type { PublicationSpec } from '../publication.ts'
 import type { Site } from './page.ts'
+import { service } from './service.ts'
 
 /** An entry of the catalog. */
 export type Publication = { readonly name: string; readonly spec: PublicationSpec }
 
 /** The Publications that a portal shows, by title. */
 export function listPublications({ services, options }: Site): readonly Publication[] {
-  return [...services.definitionsOf('Publication').values()]
+  return [...services.service(service).publications.values()]
     .filter((each) => selects(options.catalog ?? {}, each))
-    .map(({ name, spec }) => ({ name, spec: spec as PublicationSpec })) // Its kind says so.
     .toSorted((a, b) => a.spec.title.localeCompare(b.spec.title, 'en'))
 }
 
 /** Undefined: the Plan does not exist, or the group of this gateway does not receive it. */
 export function findPlan({ services }: Site, name: string): PlanSpec | undefined {
-  return services.definitionsOf('Plan').get(name)?.spec as PlanSpec | undefined // Its kind says so.
+  return services.service(service).plans.get(name)?.spec
 }
 
 /** The rules with which a Plan allows calls to an API. Null: the Plan is unknown. */

@@ -1,4 +1,6 @@
 import { defineService, type SupervisorHost } from 'raftway/plugin'
+import type { Config } from '#shared/definitions/config-watch.ts'
+import type { Definition, Kind } from '#shared/definitions/kinds.ts'
 import { describeError } from '#shared/errors.ts'
 import type { Action, Result } from '../contracts.ts'
 import { WindowCounts } from '../window-counts.ts'
@@ -27,11 +29,23 @@ const UNCERTAIN = refusal(
 /** Passes the actions of visitors to the leader. `clients` counts the recent requests of clients in one worker. */
 export const service = defineService({
   inSupervisor: (host) => ({ calls: { visit: createRelay(host) } }),
-  inWorker: (_services, { call }) => ({
+  inWorker: (_services, { call, config }) => ({
     visit: (each: Call) => call('visit', each),
     clients: new WindowCounts(60_000),
+    plans: watchKind(config, 'Plan'),
+    publications: watchKind(config, 'Publication'),
   }),
 })
+
+/** Returns a map that always has the current definitions of a kind, by name. */
+function watchKind<K extends Kind>(config: Config, kind: K) {
+  const byName = new Map<string, Extract<Definition, { readonly kind: K }>>()
+  config.watch([kind], ({ puts, deletes }) => {
+    for (const { name } of deletes) byName.delete(name)
+    for (const each of puts) byName.set(each.name, each)
+  })
+  return byName
+}
 
 /** The result never rejects. */
 function createRelay({

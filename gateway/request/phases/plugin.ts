@@ -20,7 +20,7 @@ import type { AffinityMemory } from '../../base/affinity-key.ts'
 import type { Calls, ServiceLink, SupervisorHost, SupervisorPart, WorkerEvents } from './service.ts'
 import type { ClientCertificateFacts, Exchange } from '../../http/exchange.ts'
 import type { SendInner } from '../forward/inner-request.ts'
-import type { CompiledRoute, CompiledUpstream, Definition } from '#shared/routing/types.ts'
+import type { CompiledRoute, CompiledUpstream } from '#shared/routing/types.ts'
 import { definitionKey } from '#shared/changes.ts'
 import { upstreamOf } from '#shared/routing/table.ts'
 
@@ -62,8 +62,6 @@ export type PluginServices = Omit<SharedServices, 'metrics'> & {
   readonly service: <Part>(definition: { readonly inWorker: (...args: never[]) => Part }) => Part
   /** Returns the service with this name that an extension provides in this worker. Null: none does. */
   readonly findService: ServiceRegistry['find']
-  /** Returns the current definitions of a kind in `kinds` of the plugin's manifest, by name. */
-  readonly definitionsOf: (kind: string) => ReadonlyMap<string, Definition>
   readonly consumers: Consumers
   readonly secrets: Secrets
   /** A key that all gateways of a cluster share. It signs which target a client's session belongs to. */

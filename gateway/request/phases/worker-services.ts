@@ -1,6 +1,3 @@
-import { catalog } from '#shared/plugins/catalog.ts'
-import { KIND_NAMES } from '#shared/definitions/kinds.ts'
-import type { Definition } from '#shared/routing/types.ts'
 import type { Config } from '#shared/definitions/config-watch.ts'
 import { sharedScope } from './plugin-scope.ts'
 import type { PluginService, PluginServices } from './plugin.ts'
@@ -27,28 +24,15 @@ export class WorkerServices {
   /** The services that plugins are compiled with. */
   readonly services: PluginServices
   readonly #byPlugin = new Map<string, RunningPart>()
-  readonly #byKind = new Map(
-    catalog()
-      .rules.values()
-      .flatMap(({ kinds = [] }) =>
-        kinds.map((kind) => [kind, new Map<string, Definition>()] as const),
-      ),
-  )
 
   constructor(
     definitions: ReadonlyMap<string, PluginService>,
-    common: Omit<PluginServices, 'service' | 'definitionsOf'>,
+    common: Omit<PluginServices, 'service'>,
     { worker, config, shared, call }: SupervisorLink,
   ) {
-    const kept = KIND_NAMES.filter((kind) => this.#byKind.has(kind))
-    config.watch(kept, ({ puts, deletes }) => {
-      for (const { kind, name } of deletes) this.#byKind.get(kind)?.delete(name)
-      for (const each of puts) this.#byKind.get(each.kind)?.set(each.name, each)
-    })
     const parts = new Map<unknown, unknown>()
     this.services = {
       ...common,
-      definitionsOf: (kind) => this.#byKind.get(kind) ?? new Map(),
       service: (definition) => {
         if (!parts.has(definition)) throw new Error('the service of this plugin has not started')
         return parts.get(definition) as never // Each definition has the part that it has created.

@@ -32,7 +32,7 @@ export default definePlugin({
       credentials: 'claims',
       identifies: ({ identityHeader }) => identityHeader !== undefined,
     },
-    targets: ({ url }) => [{ path: 'url', url }],
+    references: ({ url }) => ({ urls: [{ path: 'url', url }] }),
     identityHeaders: ({
       copyHeaders = [],
       identityHeader,

@@ -13,7 +13,7 @@ export default definePlugin({
     service: () => import('./service.ts'),
   },
   definition: {
-    consumers: 'with-secrets',
+    references: () => ({ consumers: 'with-secrets' }),
     admitsOnlyConsumers: () => true,
     identityHeaders: ({ keep }) =>
       keep === true ? { verified: ['signature', 'signature-input'], schemes: ['signature'] } : {},

@@ -1,5 +1,6 @@
 import { definePlugin, keptHeaders, type NamedSecret } from 'raftway/define'
 import { plansOfScopes } from '../tokens/scope-plans.ts'
+import type { JwtOptions } from './options.ts'
 
 export default definePlugin({
   name: 'jwt',
@@ -22,34 +23,35 @@ export default definePlugin({
   },
   definition: {
     impact: { credentials: 'claims' },
-    targets: ({ keys, issuers = [] }) =>
-      keys?.flatMap((key, at) => {
-        if ('pem' in key || 'jwk' in key || 'secret' in key) return []
-        const field = key.jwks === undefined ? 'issuer' : 'jwks'
-        return { path: `keys.${at}.${field}`, url: key[field] }
-      }) ?? issuers.map((url, at) => ({ path: `issuers.${at}`, url })),
+    references: (options) => ({
+      urls: listKeyUrls(options),
+      secrets: listSecrets(options),
+      plans: plansOfScopes(options),
+    }),
     identityHeaders: keptHeaders,
-    assignsPlans: plansOfScopes,
-    secrets: ({ keys = [] }): readonly NamedSecret[] => {
-      const all: readonly (Partial<Record<'secret' | 'jwks' | 'issuer', string | undefined>> & {
-        token?: { secret: string } | undefined
-      })[] = keys
-      return [
-        ...all.map(({ issuer, jwks, token }, at) => ({
-          path: `keys.${at}.token`,
-          secret: token?.secret,
-          signsLogins: true as const,
-          sentTo: {
-            path: `keys.${at}.${jwks === undefined ? 'issuer' : 'jwks'}`,
-            url: jwks ?? issuer,
-          },
-        })),
-        ...all.map(({ secret }, at) => ({
-          path: `keys.${at}`,
-          secret,
-          signsLogins: true as const,
-        })),
-      ]
-    },
   },
 })
+
+function listKeyUrls({ keys, issuers = [] }: JwtOptions) {
+  if (keys === undefined) return issuers.map((url, at) => ({ path: `issuers.${at}`, url }))
+  return keys.flatMap((key, at) => {
+    if ('pem' in key || 'jwk' in key || 'secret' in key) return []
+    const field = key.jwks === undefined ? 'issuer' : 'jwks'
+    return { path: `keys.${at}.${field}`, url: key[field] }
+  })
+}
+
+function listSecrets({ keys = [] }: JwtOptions): readonly NamedSecret[] {
+  const all: readonly (Partial<Record<'secret' | 'jwks' | 'issuer', string | undefined>> & {
+    token?: { secret: string } | undefined
+  })[] = keys
+  return [
+    ...all.map(({ issuer, jwks, token }, at) => ({
+      path: `keys.${at}.token`,
+      secret: token?.secret,
+      signsLogins: true as const,
+      sentTo: { path: `keys.${at}.${jwks === undefined ? 'issuer' : 'jwks'}`, url: jwks ?? issuer },
+    })),
+    ...all.map(({ secret }, at) => ({ path: `keys.${at}`, secret, signsLogins: true as const })),
+  ]
+}

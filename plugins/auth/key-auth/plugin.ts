@@ -38,7 +38,8 @@ export default definePlugin({
   definition: {
     impact: { credentials: 'keys' },
     admitsOnlyConsumers: () => true,
-    gatewayConsumers: {
+    createsConsumers: {
+      by: 'gateways',
       grant: ({ adopt, emailVerified }: KeyAuthOptions) =>
         adopt === undefined ? null : { adopt, emailVerified },
       namePrefix: ADOPTED_PREFIX,

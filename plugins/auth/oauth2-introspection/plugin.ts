@@ -22,11 +22,13 @@ export default definePlugin({
   },
   definition: {
     impact: { credentials: 'claims' },
-    targets: ({ url }) => [{ path: 'url', url }],
+    references: ({ clientSecret, url, scopes }) => ({
+      urls: [{ path: 'url', url }],
+      secrets: [
+        { path: 'clientSecret', secret: clientSecret?.secret, sentTo: { path: 'url', url } },
+      ],
+      plans: plansOfScopes({ scopes }),
+    }),
     identityHeaders: keptHeaders,
-    assignsPlans: plansOfScopes,
-    secrets: ({ clientSecret, url }) => [
-      { path: 'clientSecret', secret: clientSecret?.secret, sentTo: { path: 'url', url } },
-    ],
   },
 })

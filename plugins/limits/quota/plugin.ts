@@ -12,8 +12,7 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
-    requestCost: ({ cost }) => cost,
     impact: { protects: false, isPredictable: true },
-    quotas: ({ quotas }) => quotas,
+    limits: ({ quotas = [], cost }) => ({ quotas, requestCost: cost }),
   },
 })

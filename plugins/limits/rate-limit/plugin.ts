@@ -14,6 +14,6 @@ export default definePlugin({
   },
   definition: {
     impact: { protects: false, isPredictable: true },
-    rateLimits: ({ limits }) => limits,
+    limits: ({ limits }) => ({ rateLimits: limits }),
   },
 })

@@ -10,5 +10,5 @@ export default definePlugin({
     options: () => import('./options.ts'),
     setup: () => import('./setup.ts'),
   },
-  definition: { exemptsFromLimits: true },
+  definition: { limits: () => ({ isExempt: true }) },
 })

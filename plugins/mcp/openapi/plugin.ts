@@ -14,7 +14,7 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
-    documentOptions: ['openapi'],
+    formats: { openapi: 'json' },
     notInDefaults: 'its tools belong to one API: set it on a route of that API',
     needsUpstream: () => false,
     fixedResponse: () => ({}),

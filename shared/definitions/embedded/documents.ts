@@ -1,4 +1,4 @@
-import { catalog } from '../../plugins/catalog.ts'
+import { listOptionsByFormat } from '../../plugins/sections.ts'
 import { getOwnMember } from '../../text/json.ts'
 import { EXTENSION_KINDS } from '../kinds.ts'
 
@@ -45,10 +45,10 @@ export function pluginsIn(spec: unknown, path: readonly string[] = ['spec']): re
 
 function listDocuments({ value, path }: Part): readonly GivenDocument[] {
   const plugin = path.at(-1) ?? ''
-  const { documentOptions = [], schemaOptions = [] } = catalog().rules.get(plugin) ?? {}
-  return [...documentOptions, ...schemaOptions].flatMap((name) => {
+  const schemas = listOptionsByFormat(plugin, 'json-schema')
+  return [...listOptionsByFormat(plugin, 'json'), ...schemas].flatMap((name) => {
     const given = getOwnMember(value, name)
-    const isSchema = schemaOptions.includes(name)
+    const isSchema = schemas.includes(name)
     return given === undefined
       ? []
       : [{ path: [...path, name], plugin, value: given, options: value, isSchema }]

@@ -1,4 +1,3 @@
-import { catalog } from '../../plugins/catalog.ts'
 import { LineCounter, parseDocument } from 'yaml'
 import { describeError, type Issue } from '../../errors.ts'
 import { BODY_DEPTH_MAX, DEFINITION_BYTES_MAX } from '../../limits.ts'
@@ -6,6 +5,7 @@ import { boundsIssue } from '../bounds.ts'
 import { documentsIn, pluginsIn } from './documents.ts'
 import { getOwnMember } from '../../text/json.ts'
 import { DECLARATIONS } from '../../plugins/declared.ts'
+import { listOptionsByFormat } from '../../plugins/sections.ts'
 import { foreignDocumentsIn, withPart } from './foreign-documents.ts'
 import { withoutSource, yamlFaults } from '../../text/yaml-message.ts'
 
@@ -45,17 +45,14 @@ function withSelections(definition: unknown): ReducedValue {
   const notes: Issue[] = []
   for (const { path: at, value: options } of pluginsIn(getOwnMember(definition, 'spec'))) {
     const plugin = at.at(-1) ?? ''
-    const {
-      selectFromDocument: select,
-      documentOption = catalog().rules.get(plugin)?.documentOptions?.[0],
-    } = DECLARATIONS.get(plugin) ?? {}
-    if (select === undefined || documentOption === undefined) continue
-    const [path, text] = [[...at, documentOption], getOwnMember(options, documentOption)]
-    if (typeof text !== 'string') continue
-    const selection = select(text, options)
-    if (selection === null || selection.text === text) continue
-    value = withPart(value, path, selection.text)
-    notes.push({ path: path.join('.'), message: `keeps only ${selection.kept}` })
+    const select = DECLARATIONS.get(plugin)?.selectFromDocument
+    for (const option of listOptionsByFormat(plugin, 'json', 'text')) {
+      const [path, text] = [[...at, option], getOwnMember(options, option)]
+      const selection = typeof text === 'string' ? select?.(text, options) : null
+      if (!selection || selection.text === text) continue
+      value = withPart(value, path, selection.text)
+      notes.push({ path: path.join('.'), message: `keeps only ${selection.kept}` })
+    }
   }
   return { value, notes }
 }

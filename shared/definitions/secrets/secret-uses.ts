@@ -1,8 +1,7 @@
-import { catalog } from '../../plugins/catalog.ts'
 import { CERTIFICATE_ISSUERS } from '../certificate-issuers.ts'
 import { KIND_RULES, type Definition, type DefinitionInput } from '../kinds.ts'
 import type { NamedSecret } from '../../plugins/definition.ts'
-import { listPluginRules } from '../../plugins/sections.ts'
+import { findReferences, listPluginRules } from '../../plugins/sections.ts'
 import { findMember, type FoundMember, type SpecMember } from '../spec-member.ts'
 import { DISCOVERY_PROVIDERS } from '../upstreams/discovery-providers.ts'
 import { listUpstreamLocations, placesOfStream } from '../upstreams/upstream-locations.ts'
@@ -139,11 +138,7 @@ function collectPlugins(
 ): void {
   for (const [name, value] of Object.entries(plugins ?? {})) {
     const at = `${path}.${name}`
-    const named = value
-      ? catalog()
-          .rules.get(name)
-          ?.secrets?.(value as never)
-      : undefined
+    const named = findReferences(name, value).secrets
     if (named === undefined) collectAll({ value, path: at }, uses)
     for (const { path: inner, secret, sentTo, ...traits } of named ?? []) {
       if (secret === undefined) continue

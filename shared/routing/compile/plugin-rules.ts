@@ -5,7 +5,7 @@ import type { ApiSpec } from '../../definitions/api.ts'
 import type { CountedUnit } from '../../definitions/consumers/counted.ts'
 import type { RequestToExplain } from '../../plugins/definition.ts'
 import type { ExplainedResponse, Report } from '../types.ts'
-import { optionsOf, listPluginRules } from '../../plugins/sections.ts'
+import { findReferences, optionsOf, listPluginRules } from '../../plugins/sections.ts'
 
 /** Limits and quotas that count only on routes with a plugin that measures their unit. */
 const METERS = [
@@ -35,9 +35,10 @@ export function findFixedResponse(
     const options = optionsOf(plugins, plugin) as never
     const fixed = options ? rules.fixedResponse?.(options, atMs) : null
     if (!fixed) continue
+    const found = fixed.status === undefined ? { plugin } : { plugin, status: fixed.status }
     // A refusal comes before the response of a plugin that replaces the upstream.
-    if (rules.needsUpstream?.(options) !== false) return { plugin, ...fixed }
-    if (response?.status === undefined) response = { plugin, ...fixed }
+    if (rules.needsUpstream?.(options) !== false) return found
+    if (response?.status === undefined) response = found
   }
   return response
 }
@@ -54,16 +55,15 @@ export function notesByPlugins(
   return [...new Set(notes)].filter((note) => typeof note === 'string')
 }
 
-/** Lists the Upstreams that some plugins call. `at` is the path of the plugins. */
+/** Lists the Upstreams that some plugins call, without the optional ones. `at` is the path of the plugins. */
 export function upstreamsOfPlugins(
   plugins: PluginsOrOff | undefined,
   at: string,
 ): readonly { readonly path: string; readonly upstream: string }[] {
-  return listPluginRules(plugins).flatMap(({ name, rules, options }) =>
-    (rules.upstreams?.(options) ?? []).map(({ path, upstream }) => ({
-      path: `${at}.${name}.${path}`,
-      upstream,
-    })),
+  return listPluginRules(plugins).flatMap(({ name, options }) =>
+    (findReferences(name, options).upstreams ?? []).flatMap(({ path, upstream, isOptional }) =>
+      isOptional ? [] : { path: `${at}.${name}.${path}`, upstream },
+    ),
   )
 }
 
@@ -96,7 +96,8 @@ function checkMeteredLimits(
   }
   const check = (own: PluginsOrOff, path: string, isServed: () => boolean): void => {
     for (const { name, rules, options } of listPluginRules(own)) {
-      const at = (rules.rateLimits ?? rules.quotas)?.(options)?.findIndex(isMeant) ?? -1
+      const limits = rules.limits?.(options)
+      const at = (limits?.rateLimits ?? limits?.quotas)?.findIndex(isMeant) ?? -1
       if (at < 0 || isServed()) continue
       const message = `is for ${purpose}, and would never count: add the plugin \`${listMeters().join('` or `')}\``
       report(`${path}.${name}.${catalog().plugins.get(name)?.ownLimits}.${at}`, message)

@@ -5,11 +5,10 @@ import type { ApiSpec, RouteSpec } from '../../definitions/api.ts'
 import { KIND_RULES, subscriptionOf, type DefinitionInput } from '../../definitions/kinds.ts'
 import { findGatewaySecretUses } from '../../definitions/secrets/secret-uses.ts'
 import { FLEET_EVENTS, QUOTA_EVENT } from '../../events.ts'
-import { listPluginRules } from '../../plugins/sections.ts'
+import { findReferences, listPluginRules } from '../../plugins/sections.ts'
 import { placesOfCalls } from '../compile/api-calls.ts'
 import { listUpstreamReferences } from '../compile/compile-api.ts'
 import { inheritedPlugins, mergePlugins } from '../compile/compile-plugins.ts'
-import { upstreamsOfPlugins } from '../compile/plugin-rules.ts'
 import { DEFAULT_GROUP } from '../../groups.ts'
 import { APP } from '../../definitions/upstreams/application.ts'
 import { placesOfStream } from '../../definitions/upstreams/upstream-locations.ts'
@@ -70,10 +69,9 @@ export function calledKeys({ kind, spec }: DefinitionInput): string[] {
     for (const { upstream } of placesOfStream(spec))
       if (typeof upstream === 'string') add([{ upstream }])
   }
-  if (kind === 'Defaults') add(upstreamsOfPlugins(spec.plugins, ''))
-  if (kind === 'Defaults') add(listOptionalUpstreams(spec))
+  if (kind === 'Defaults') add(listPluginUpstreams(spec))
   if (kind !== 'Api') return keys
-  for (const each of [spec, ...spec.routes]) add(listOptionalUpstreams(each))
+  for (const each of [spec, ...spec.routes]) add(listPluginUpstreams(each))
   add(listUpstreamReferences(spec))
   for (const { api } of placesOfCalls(spec)) keys.push(definitionKey('Api', api))
   return keys
@@ -96,22 +94,26 @@ export function isolateRoute(
   return { kind: 'Api', name, spec: isolated }
 }
 
-function listOptionalUpstreams({ plugins }: Pick<ApiSpec, 'plugins'>) {
-  return listPluginRules(plugins)
-    .flatMap(({ rules, options }) => rules.optionalUpstreams?.(options) ?? [])
-    .map((upstream) => ({ upstream }))
+/** Includes the optional ones. */
+function listPluginUpstreams({ plugins }: Pick<ApiSpec, 'plugins'>) {
+  return listPluginRules(plugins).flatMap(
+    ({ name, options }) => findReferences(name, options).upstreams ?? [],
+  )
 }
 
 /** Returns the keys of what the plugins of an API use, including inherited plugins: Consumers, whole kinds, and named buckets of limits. */
 export function keysOfPlugins(spec: ApiSpec, defaults: ApiSpec['plugins']): string[] {
   const inherited = { ...(spec.internal === true ? {} : defaults), ...spec.plugins }
   const keys: string[] = []
+  // Many routes inherit the same options, and a plugin may search a long text for its references.
+  const lastOptions = new Map<string, unknown>()
   for (const own of new Set(spec.routes.map(({ plugins }) => plugins))) {
     const plugins = { ...inherited, ...own }
     for (const [name, options] of Object.entries(plugins)) {
-      if (!options) continue
-      const { consumers, kinds = [] } = catalog().rules.get(name) ?? {}
-      keys.push(...kinds.map(kindKey))
+      if (!options || lastOptions.get(name) === options) continue
+      lastOptions.set(name, options)
+      keys.push(...(catalog().rules.get(name)?.kinds ?? []).map(kindKey))
+      const { consumers } = findReferences(name, options)
       if (consumers !== undefined || catalog().authenticators.some((each) => each === name))
         keys.push(CONSUMERS)
       if (consumers === 'with-secrets') keys.push(CONSUMER_SECRETS)
@@ -151,5 +153,6 @@ export function plansAssignedBy({ kind, spec }: DefinitionInput): readonly strin
   const places = kind === 'Api' ? [spec, ...spec.routes] : kind === 'Defaults' ? [spec] : []
   return places
     .flatMap(({ plugins }) => listPluginRules(plugins))
-    .flatMap(({ rules, options }) => rules.assignsPlans?.(options) ?? [])
+    .flatMap(({ name, options }) => findReferences(name, options).plans ?? [])
+    .flatMap(({ plan, offeredAt }) => (offeredAt === undefined ? plan : []))
 }

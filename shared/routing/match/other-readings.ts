@@ -98,7 +98,8 @@ export function isStricter(
   const { defaults } = table
   const own = effectivePlugins(defaults, chosen)
   // A redirect forwards no request, so `/admin` may redirect to a protected `/admin/`.
-  if (listPluginRules(own).some(({ rules, options }) => rules.redirects?.(options))) return false
+  if (listPluginRules(own).some(({ rules, options }) => rules.fixedResponse?.(options)?.isRedirect))
+    return false
   if (isNarrower(other.traits.accessList, chosen.traits.accessList)) return true
   if (other.traits.isHttpsOnly && !chosen.traits.isHttpsOnly) return true
   if (

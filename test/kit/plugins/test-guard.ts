@@ -12,7 +12,9 @@ export default definePlugin({
   errors: { TEST_GONE: { status: 410, message: 'this API is gone' } },
   definition: {
     regexes: ({ regex }) => (regex === undefined ? [] : [{ path: 'regex', regex }]),
-    upstreams: ({ upstream }) => (upstream === undefined ? [] : [{ path: 'upstream', upstream }]),
+    references: ({ upstream }) => ({
+      upstreams: upstream === undefined ? [] : [{ path: 'upstream', upstream }],
+    }),
   },
   setup: ({ role = '', gone, holdsQuery, bytesMax }, { refuse }) => ({
     requestBody: () => (bytesMax === undefined ? null : { bytesMax, whole: (body) => body }),

@@ -13,14 +13,15 @@ export default definePlugin({
   },
   definition: {
     merge: (inherited, own) => ({ ...inherited, ...own }),
-    secrets: ({ request }) =>
-      Object.entries(request?.set ?? {}).flatMap(([name, text]) =>
+    references: ({ request }) => ({
+      secrets: Object.entries(request?.set ?? {}).flatMap(([name, text]) =>
         secretsIn(text).map((secret) => ({
           path: `request.set.${name}`,
           secret,
           sentTo: 'targets' as const,
         })),
       ),
+    }),
   },
   setup({ request, response }, host) {
     /** Returns false if a Secret is unusable. */

@@ -8,7 +8,8 @@ export default definePlugin({
   load: { options: async () => ({ schema: (await import('../plugin-options.ts')).SCHEMAS.key }) },
   definition: {
     admitsOnlyConsumers: () => true,
-    gatewayConsumers: {
+    createsConsumers: {
+      by: 'gateways',
       grant: ({ adopt }) => adopt ?? null,
       namePrefix: 'test-adopted-',
       adminOnlyMessage: 'adopts keys, and only an admin may allow that',

@@ -9,6 +9,6 @@ export default definePlugin({
   replacesBuiltIn: true,
   ownLimits: 'limits',
   load: { options: async () => ({ schema: (await import('../plugin-options.ts')).SCHEMAS.limit }) },
-  definition: { rateLimits: ({ limits }) => limits },
+  definition: { limits: ({ limits }) => ({ rateLimits: limits }) },
   setup: (options, host) => ({ request: rateLimit({ ...options, bucket: host.bucket }, host) }),
 })

@@ -5,7 +5,7 @@ export default definePlugin({
   name: 'test-quota',
   stage: 'processing',
   load: { options: async () => ({ schema: (await import('../plugin-options.ts')).SCHEMAS.quota }) },
-  definition: { quotas: ({ quotas }) => quotas },
+  definition: { limits: ({ quotas = [] }) => ({ quotas }) },
   setup: () => ({
     request: ({ identity }) =>
       identity?.consumer?.spec.quotas?.some(({ limit }) => limit === 0)

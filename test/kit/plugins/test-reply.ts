@@ -9,11 +9,11 @@ export default definePlugin({
   load: { options: async () => ({ schema: (await import('../plugin-options.ts')).SCHEMAS.reply }) },
   definition: {
     needsUpstream: () => false,
-    redirects: ({ redirect }) => redirect !== undefined,
     fixedResponse: ({ status = 200, redirect }) => ({
       status: redirect === undefined ? status : 307,
+      isRedirect: redirect !== undefined,
     }),
-    exemptsFromLimits: true,
+    limits: () => ({ isExempt: true }),
   },
   setup: ({ status = 200, body = '', redirect }, host) => ({
     respond(context) {

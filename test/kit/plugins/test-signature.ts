@@ -4,7 +4,7 @@ import { definePlugin, errorReply } from 'raftway/plugin'
 export default definePlugin({
   name: 'test-signature',
   role: 'authenticator',
-  definition: { consumers: 'with-secrets' },
+  definition: { references: () => ({ consumers: 'with-secrets' }) },
   setup: () => ({
     authenticator: {
       fields: [],

@@ -6,15 +6,21 @@ export default definePlugin({
   role: 'authenticator',
   load: { options: async () => ({ schema: (await import('../plugin-options.ts')).SCHEMAS.token }) },
   definition: {
-    assignsPlans: ({ plans = [] }) => plans,
+    references: ({ plans = [], keys = [], clientSecret, url }) => ({
+      plans: plans.map((plan) => ({ plan })),
+      secrets: [
+        ...keys.map(({ secret }, at) => ({
+          path: `keys.${at}`,
+          secret,
+          signsLogins: true as const,
+        })),
+        { path: 'clientSecret', secret: clientSecret?.secret, sentTo: { path: 'url', url } },
+      ],
+    }),
     returnPaths: {
       options: ['callbackPath', 'logoutPath'],
       areCompatible: (a, b) => a.clientId === b.clientId,
     },
-    secrets: ({ keys = [], clientSecret, url }) => [
-      ...keys.map(({ secret }, at) => ({ path: `keys.${at}`, secret, signsLogins: true as const })),
-      { path: 'clientSecret', secret: clientSecret?.secret, sentTo: { path: 'url', url } },
-    ],
   },
   setup: () => ({
     authenticator: { fields: [], missing: errorReply('TOKEN_MISSING'), authenticate: () => null },

@@ -12,7 +12,7 @@ export default definePlugin({
   options: z.strictObject({ upstream: z.string(), fault: z.enum(['throws', 'loops']).optional() }),
   errors: { TEAPOT: { status: 502, message: 'the target is a teapot' } },
   definition: {
-    upstreams: ({ upstream }) => [{ path: 'upstream', upstream }],
+    references: ({ upstream }) => ({ upstreams: [{ path: 'upstream', upstream }] }),
   },
   service,
   setup: ({ fault, upstream }, host) => {

@@ -1,11 +1,8 @@
+// @internal For built-in plugins. It may change in any release.
 // Identifies callers, and decides what they may do. For plugins that authenticate.
 
 // Authenticators
-export type {
-  AuthenticationResult,
-  Authenticator,
-  Lockout,
-} from '#gateway/request/phases/plugin.ts'
+export type { AuthenticationResult, Lockout } from '#gateway/request/phases/plugin.ts'
 export { removeForgedHeaders } from '#gateway/request/identity-fields.ts'
 export { IDENTITY_FIELDS } from '#gateway/request/forward/rewrite-request.ts'
 export { basicCredentials } from './callers/basic-credentials.ts'
@@ -20,7 +17,7 @@ export {
   type ApiKeyCredential,
 } from '#gateway/callers/consumers/consumers.ts'
 export type { Entitlements } from '#gateway/callers/consumers/grants.ts'
-export { Identity, consumerValidUntil, type Validity } from '#gateway/callers/consumers/identity.ts'
+export { consumerValidUntil, type Validity } from '#gateway/callers/consumers/identity.ts'
 export { Referers } from '#gateway/callers/consumers/referers.ts'
 export { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 export { API_KEY_CHARS_MAX } from '#shared/limits.ts'
@@ -31,9 +28,6 @@ export { Authorities, parseClientCertificate } from '#gateway/downstream/tls/aut
 export { parseArgon2Hash, type Argon2Hash } from '#shared/callers/argon2-hash.ts'
 export { getClaim, getClaimText, KEY_OWNER, type Claims } from '#shared/callers/claims.ts'
 export { parseHtpasswd } from '#shared/callers/htpasswd.ts'
-
-// Tests of definitions
-export type { TestCaller, TestCredentials, TestRequest } from './callers/test-credentials.ts'
 
 // Secrets
 export { RequestSecrets, getRequestSecrets } from '#gateway/callers/secrets/request-secrets.ts'

@@ -1,3 +1,4 @@
+// @internal For built-in plugins. It may change in any release.
 // Reads and produces content: JSON, compressed and multipart bodies, templates and regular expressions.
 
 // JSON

@@ -1,3 +1,4 @@
+// @internal For built-in plugins. It may change in any release.
 // Counts requests and usage across workers and gateways. For plugins that limit.
 
 // Rate limits
@@ -14,7 +15,7 @@ export { compileQuotas, Quota } from './counters/quotas.ts'
 export { formatAmount, fromParts, toParts } from '#shared/callers/model-counts.ts'
 
 // Limits for models
-export { isLimitedBy, type CalledModel } from '#gateway/request/context.ts'
+export type { CalledModel } from '#gateway/request/context.ts'
 export { MODEL_NAME_CHARS_MAX } from '#shared/limits.ts'
 
 // Counters in shared memory

@@ -1,3 +1,4 @@
+// @internal For built-in plugins. It may change in any release.
 // What the file with `definePlugin` needs if it loads the rest on demand. It is small, because every process loads that file.
 
 // Defining a plugin

@@ -1,3 +1,4 @@
+// @internal For built-in plugins. It may change in any release.
 // Parses the values of headers and URLs, and calls other servers.
 
 // Headers
@@ -10,7 +11,6 @@ export { VIA } from '#gateway/http/hop-by-hop.ts'
 export { httpDate } from '#gateway/http/http-date.ts'
 export { retryAfterHeaders } from '#gateway/request/limits/retry-after.ts'
 export { replaceReceivedHeaders } from '#gateway/request/phases/header-edits.ts'
-export { privateCookie } from '#gateway/request/private-cookies.ts'
 export { parseAcceptEncoding, type Coding } from './http/accept-encoding.ts'
 export {
   meetsPreconditions,

@@ -1,3 +1,4 @@
+// @internal For built-in plugins. It may change in any release.
 // Reads OpenAPI documents, and finds the operation of a request.
 
 export {

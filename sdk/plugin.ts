@@ -32,6 +32,12 @@ export {
 export type { Exchange } from '#gateway/http/exchange.ts'
 export { assignRequestId } from '#gateway/request/request-id.ts'
 export { dropCookies, dropParameter } from '#gateway/request/phases/header-edits.ts'
+export { privateCookie } from '#gateway/request/private-cookies.ts'
+
+// Callers
+export { Identity } from '#gateway/callers/consumers/identity.ts'
+export type { Authenticator } from '#gateway/request/phases/plugin.ts'
+export { isLimitedBy } from '#gateway/request/context.ts'
 
 // Replies and errors
 export {
@@ -49,6 +55,7 @@ export { pluginErrorReply } from '#gateway/request/phases/plugin-error.ts'
 export { withRetryAfter } from '#gateway/request/limits/retry-after.ts'
 export { recordError, type ResponseError } from '#gateway/request/context.ts'
 export { reportResponseError } from '#gateway/request/outcome.ts'
+export { recordRefusal } from '#gateway/request/forward/filtered-response.ts'
 
 // Bodies and tunnels
 export type {
@@ -60,7 +67,8 @@ export type {
 export type { TunnelFilter, TunnelWriter } from '#gateway/request/phases/tunnel-filter.ts'
 export { boundedBody } from '#gateway/request/phases/body-filters.ts'
 
-// Inner requests
+// Upstreams and inner requests
+export { findUpstream } from '#gateway/request/phases/plugin.ts'
 export { Envelope } from '#gateway/request/forward/envelope.ts'
 export type { InnerFailure, InnerResponse } from '#gateway/request/forward/inner-message.ts'
 export type { InnerRequest } from '#gateway/request/forward/inner-request.ts'

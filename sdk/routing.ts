@@ -1,3 +1,4 @@
+// @internal For built-in plugins. It may change in any release.
 // Routes, upstreams and forwarding. For plugins that choose the target of a request, or respond in its place.
 
 // Routes
@@ -11,7 +12,6 @@ export { isAmbiguousPath, toLenientPath, normalPath } from '#shared/routing/matc
 
 // Upstreams
 export type { CompiledUpstream } from '#shared/routing/types.ts'
-export { findUpstream } from '#gateway/request/phases/plugin.ts'
 export { upstreamsOfPlugins } from '#shared/routing/compile/plugin-rules.ts'
 export { upstreamFor } from '#gateway/request/context.ts'
 export { definitionKey } from '#shared/changes.ts'
@@ -33,6 +33,5 @@ export { effectiveStatus } from '#gateway/request/outcome.ts'
 export { attachGuarded } from '#gateway/request/phases/guarded-plugin.ts'
 export type { CutOff, ExchangeHandler } from '#gateway/http/exchange.ts'
 export type { FetchedHead, FetchHandler } from '#gateway/request/fetch-handler.ts'
-export { recordRefusal } from '#gateway/request/forward/filtered-response.ts'
 export { containsAddresses } from '#gateway/request/forward/translate-addresses.ts'
 export { upstreamErrorReply } from '#gateway/request/forward/upstream-replies.ts'

@@ -29,3 +29,6 @@ export {
   withKey,
   withPassword,
 } from './testing/definitions.ts'
+
+// Authenticators in `raftway test`
+export type { TestCaller, TestCredentials, TestRequest } from './callers/test-credentials.ts'

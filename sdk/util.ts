@@ -1,3 +1,4 @@
+// @internal For built-in plugins. It may change in any release.
 // General helpers: bounded collections, errors, threads, and work that must not block other requests.
 
 // Collections

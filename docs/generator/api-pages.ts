@@ -1,14 +1,13 @@
 import { block, code, page, prose, table } from './markdown.ts'
 import { readEntries, type Entry, type PublicName } from './public-api.ts'
 
-/** Returns the pages of the plugin API: an overview, and one for each entry. */
+/** Returns the pages of the plugin API: an overview, and one for each public entry. */
 export function apiPages(): readonly (readonly [path: string, text: string])[] {
-  const entries = readEntries()
+  const entries = readEntries().filter(({ isInternal }) => !isInternal)
   const overview = page(
     '# Plugin API',
-    'Built-in plugins and [custom plugins](../guides/custom-plugins.md) import the same modules. Most plugins need only ' +
-      '`raftway/plugin`, and `zod` for their options. Raftway provides both, wherever the plugin is. To change a built-in plugin, copy ' +
-      'its folder, and give it another name. [Custom extensions](../guides/custom-extensions.md) also import `raftway/extension`. ' +
+    'Most [custom plugins](../guides/custom-plugins.md) need only `raftway/plugin`, and `zod` for their options. Raftway provides ' +
+      'both, wherever the plugin is. [Custom extensions](../guides/custom-extensions.md) also import `raftway/extension`. ' +
       '`raftway/client` is for [your own programs](../guides/typescript-client.md).',
     table(
       ['module', 'purpose'],
@@ -17,6 +16,8 @@ export function apiPages(): readonly (readonly [path: string, text: string])[] {
         purpose.split(/(?<=\.)\s/)[0] ?? '',
       ]),
     ),
+    'The other modules of the package are internal, and may change in any release. Built-in plugins import them. To change a ' +
+      'built-in plugin, copy its folder and give it another name, and test the copy again before each upgrade.',
   )
   return [
     ['plugin-api.md', overview],

@@ -11,6 +11,8 @@ export type Entry = {
   readonly name: string
   /** The comment at the top of its file. */
   readonly purpose: string
+  /** That comment starts with `@internal`. Neither the reference nor the snapshot has such an entry. */
+  readonly isInternal: boolean
   readonly names: readonly PublicName[]
 }
 
@@ -45,9 +47,11 @@ export function readEntries(): readonly Entry[] {
     if (file.endsWith('.ts') && !listed.includes(file.slice(0, -3)))
       throw new Error(`sdk/${file} is not in "exports" of package.json`)
   }
-  const isPublic = new Set(listed.flatMap((entry) => listExports(entry).map(({ name }) => name)))
+  const promised = listed.filter((entry) => !read(`sdk/${entry}.ts`).startsWith('// @internal'))
+  const isPublic = new Set(promised.flatMap((entry) => listExports(entry).map(({ name }) => name)))
   return listed.map((entry) => ({
     name: entry,
+    isInternal: !promised.includes(entry),
     purpose: (/^(\/\/.*\n)+/.exec(read(`sdk/${entry}.ts`))?.[0] ?? '')
       .replaceAll(/^\/\/ ?/gm, '')
       .trim(),
@@ -67,12 +71,14 @@ export function readEntries(): readonly Entry[] {
 
 /** Returns the text of `sdk/api.txt`: all public names with their signatures, and without comments. */
 export function formatSnapshot(entries: readonly Entry[]): string {
-  const parts = entries.map(({ name, names }) => {
-    const signatures = names
-      .toSorted((a, b) => (a.name < b.name ? -1 : 1))
-      .map(({ signature }) => signature.replaceAll(/^ *(\/\*\*[^]*?\*\/|\/\/.*)\n|^\n/gm, ''))
-    return `## raftway/${name}\n\n${signatures.join('\n')}\n`
-  })
+  const parts = entries
+    .filter(({ isInternal }) => !isInternal)
+    .map(({ name, names }) => {
+      const signatures = names
+        .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+        .map(({ signature }) => signature.replaceAll(/^ *(\/\*\*[^]*?\*\/|\/\/.*)\n|^\n/gm, ''))
+      return `## raftway/${name}\n\n${signatures.join('\n')}\n`
+    })
   return ['# The public API. `npm run docs` writes this file.\n', ...parts].join('\n')
 }
 

@@ -1,4 +1,4 @@
-import type { TestCredentials } from 'raftway/callers'
+import type { TestCredentials } from 'raftway/testing'
 import { addTestKey } from '#plugins/auth/tokens/test-tokens.ts'
 import type { OAuthServerOptions } from './options.ts'
 

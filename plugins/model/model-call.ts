@@ -1,5 +1,6 @@
 import { parseContentEncoding } from 'raftway/content'
-import { isLimitedBy, MODEL_NAME_CHARS_MAX, type CalledModel } from 'raftway/counters'
+import { MODEL_NAME_CHARS_MAX, type CalledModel } from 'raftway/counters'
+import { isLimitedBy } from 'raftway/plugin'
 import {
   HttpHeaders,
   NO_HEADERS,

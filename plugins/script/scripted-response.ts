@@ -1,11 +1,12 @@
 import {
   HttpHeaders,
   NO_HEADERS,
+  recordRefusal,
   type ReadonlyHeaders,
   type Reply,
   type RequestContext,
 } from 'raftway/plugin'
-import { recordRefusal, type ResponseHandler, type ResponseWriter } from 'raftway/routing'
+import type { ResponseHandler, ResponseWriter } from 'raftway/routing'
 import { editHeaders } from './edits.ts'
 import { toPairs, plainBody } from './message.ts'
 import { isAbandoned, type RouteScript } from './route-script.ts'

@@ -1,6 +1,5 @@
 import { RequestSecrets } from 'raftway/callers'
-import { defineService, errorReply, type PluginServices } from 'raftway/plugin'
-import { findUpstream } from 'raftway/routing'
+import { defineService, errorReply, findUpstream, type PluginServices } from 'raftway/plugin'
 import {
   SCRIPT_CALLS_MAX,
   SCRIPT_LOG_LINES_MAX,

@@ -1,5 +1,6 @@
 // Goal: the public entries are documented, and change only on purpose. Method: read their declarations from the sources.
-import { readFileSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { formatSnapshot, readEntries } from '#docs/generator/public-api.ts'
 
@@ -9,6 +10,19 @@ const names = entries.flatMap((entry) => entry.names)
 test('the snapshot has every name and signature; `npm run docs` updates it', () => {
   const committed = readFileSync(new URL('../../sdk/api.txt', import.meta.url), 'utf8')
   expect(formatSnapshot(entries)).toBe(committed)
+})
+
+test('only six entries are public', () => {
+  const promised = entries.filter(({ isInternal }) => !isInternal).map(({ name }) => name)
+  expect(promised).toEqual(['plugin', 'schemas', 'extension', 'config', 'client', 'testing'])
+})
+
+test('guides, examples and the templates of commands mention no internal entry', () => {
+  const internal = entries.filter(({ isInternal }) => isInternal).map(({ name }) => name)
+  const mention = new RegExp(`raftway/(${internal.join('|')})['"\`]`)
+  const cwd = join(import.meta.dirname, '../..')
+  const files = globSync('{cli,docs/guides,docs/reference,examples}/**/*.{md,ts}', { cwd })
+  expect(files.filter((file) => mention.test(readFileSync(join(cwd, file), 'utf8')))).toEqual([])
 })
 
 test('every entry states its purpose, and every public name has a docstring', () => {

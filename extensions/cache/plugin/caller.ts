@@ -1,4 +1,4 @@
-import type { Identity } from 'raftway/callers'
+import type { Identity } from 'raftway/plugin'
 import type { Effects, RequestContext } from 'raftway/plugin'
 import { getPluginEffects } from 'raftway/routing'
 import { digest } from './policy/variant.ts'

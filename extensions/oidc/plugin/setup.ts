@@ -1,16 +1,17 @@
 import { createHash } from 'node:crypto'
-import type { Authenticator, Identity } from 'raftway/callers'
 import { addSessionCookies, cookieValue, queryValues } from 'raftway/http'
 import {
-  encodeHeaderValue,
   dropCookies,
+  encodeHeaderValue,
   errorReply,
   HttpHeaders,
   reply,
   withHeaders,
   withReason,
+  type Authenticator,
   type Exchange,
   type HeadersInput,
+  type Identity,
   type PluginServices,
   type Reply,
   type RequestContext,

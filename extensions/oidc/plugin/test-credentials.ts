@@ -1,4 +1,4 @@
-import type { TestCredentials } from 'raftway/callers'
+import type { TestCredentials } from 'raftway/testing'
 import { addTestSubject, createTestClaims } from '#plugins/auth/tokens/test-tokens.ts'
 import { CookieSeal, describeCookie, setCookies } from './cookies.ts'
 import type { OidcOptions } from './options.ts'

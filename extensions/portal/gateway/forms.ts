@@ -1,5 +1,5 @@
 // What the login and the account pages have in common: forms, the session cookie and the protection against other sites.
-import { privateCookie } from 'raftway/http'
+import { privateCookie } from 'raftway/plugin'
 import { encodeHeaderValue, type Reply } from 'raftway/plugin'
 import { SESSION_COOKIE } from '../manifest.ts'
 import { SESSION_SECONDS } from '../settings.ts'

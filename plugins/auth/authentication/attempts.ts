@@ -1,4 +1,4 @@
-import type { Identity } from 'raftway/callers'
+import type { Identity } from 'raftway/plugin'
 import { AddressThrottle, KeyHash, type Counters } from 'raftway/counters'
 
 /** Valid credentials that a worker remembers, with their client address. */

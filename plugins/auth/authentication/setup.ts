@@ -1,12 +1,10 @@
 import {
   authorize,
   getClaimText,
-  Identity,
   IDENTITY_FIELDS,
   removeForgedHeaders,
   consumerValidUntil,
   type AuthenticationResult,
-  type Authenticator,
   type Claims,
   type Consumer,
   type Entitlements,
@@ -18,10 +16,13 @@ import {
   encodeHeaderValue,
   errorReply,
   HttpHeaders,
+  Identity,
   markAsPersonal,
   RequestState,
+  toMilliseconds,
   withHeaders,
   withRetryAfter,
+  type Authenticator,
   type Check,
   type Exchange,
   type PluginServices,
@@ -31,7 +32,6 @@ import {
   type RequestContext,
   type Setup,
   type StageResult,
-  toMilliseconds,
 } from 'raftway/plugin'
 import type { CurrentTable } from 'raftway/routing'
 import { ownError } from './error-messages.ts'

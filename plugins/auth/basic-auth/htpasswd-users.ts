@@ -1,5 +1,6 @@
 import type { Worker } from 'node:worker_threads'
-import { Identity, parseHtpasswd } from 'raftway/callers'
+import { parseHtpasswd } from 'raftway/callers'
+import { Identity } from 'raftway/plugin'
 import type { PluginServices } from 'raftway/plugin'
 import { getOrCreate, startThread } from 'raftway/util'
 import { PASSWORDS_WAITING_MAX } from './passwords.ts'

@@ -3,9 +3,9 @@ import {
   keepCredential,
   unverifiedRemover,
   type AuthenticationResult,
-  type Authenticator,
   type Lockout,
 } from 'raftway/callers'
+import type { Authenticator } from 'raftway/plugin'
 import {
   encodeHeaderValue,
   withHeaders,

@@ -1,5 +1,5 @@
 import { argon2Sync } from 'node:crypto'
-import type { TestCredentials } from 'raftway/callers'
+import type { TestCredentials } from 'raftway/testing'
 import type { BasicAuthOptions } from './options.ts'
 
 /** The cheapest parameters of argon2id: the password is random, and the hash is never stored. */

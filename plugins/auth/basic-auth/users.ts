@@ -1,4 +1,5 @@
-import { parseArgon2Hash, type Identity } from 'raftway/callers'
+import { parseArgon2Hash } from 'raftway/callers'
+import type { Identity } from 'raftway/plugin'
 import type { PluginServices } from 'raftway/plugin'
 import { Passwords } from './passwords.ts'
 

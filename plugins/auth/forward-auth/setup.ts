@@ -1,4 +1,3 @@
-import { Identity, type Authenticator } from 'raftway/callers'
 import { parseValueTemplate, sameJson, variableValue, type TemplateVariable } from 'raftway/content'
 import {
   addSessionCookies,
@@ -8,21 +7,23 @@ import {
   VIA,
 } from 'raftway/http'
 import {
-  encodeHeaderValue,
   assignRequestId,
+  encodeHeaderValue,
   errorReply,
   HttpHeaders,
+  Identity,
   markAsPersonal,
   reply,
   RequestState,
+  toMilliseconds,
   withReason,
+  type Authenticator,
   type CompiledPlugin,
   type PluginServices,
   type Reply,
   type RequestContext,
   type Setup,
   type StageResult,
-  toMilliseconds,
 } from 'raftway/plugin'
 import { isLoop } from 'raftway/routing'
 import { withoutSecrets } from '../tokens/remote-document.ts'

@@ -1,4 +1,4 @@
-import type { TestCredentials } from 'raftway/callers'
+import type { TestCredentials } from 'raftway/testing'
 import { withoutSecrets } from '../tokens/remote-document.ts'
 import { addTestSubject, createTestClaims } from '../tokens/test-tokens.ts'
 import type { ForwardAuthOptions } from './options.ts'

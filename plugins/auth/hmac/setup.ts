@@ -1,23 +1,23 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import {
-  Identity,
   keepCredential,
   unverifiedRemover,
   type AuthenticationResult,
-  type Authenticator,
   type HmacSecret,
 } from 'raftway/callers'
 import { sameJson } from 'raftway/content'
 import {
+  Identity,
   RequestState,
+  toSeconds,
   withHeaders,
   withReason,
+  type Authenticator,
   type PluginServices,
   type Reply,
   type RequestContext,
   type Setup,
   type StreamedBody,
-  toSeconds,
 } from 'raftway/plugin'
 import { ownError } from './error-messages.ts'
 import { SIGNED_COMPONENTS_MAX } from '../limits.ts'

@@ -1,5 +1,5 @@
 import { createHmac, hash, randomUUID } from 'node:crypto'
-import type { TestCredentials } from 'raftway/callers'
+import type { TestCredentials } from 'raftway/testing'
 import type { HmacOptions } from './options.ts'
 import { readRfc9421 } from './rfc9421.ts'
 

@@ -1,4 +1,5 @@
-import { Identity, type Claims, type Consumer } from 'raftway/callers'
+import type { Claims, Consumer } from 'raftway/callers'
+import { Identity } from 'raftway/plugin'
 import { withReason, type PluginServices, type Reply } from 'raftway/plugin'
 import { insufficientScope, TOKEN_REPLIES } from '../tokens/bearer.ts'
 import { splitClaim } from '../tokens/claim-values.ts'

@@ -1,4 +1,5 @@
-import { Identity, type Authenticator, type Claims } from 'raftway/callers'
+import type { Claims } from 'raftway/callers'
+import { Identity, type Authenticator } from 'raftway/plugin'
 import {
   withReason,
   type PluginSite,

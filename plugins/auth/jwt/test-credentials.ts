@@ -1,5 +1,5 @@
 import { generateKeyPairSync, sign } from 'node:crypto'
-import type { TestCredentials } from 'raftway/callers'
+import type { TestCredentials } from 'raftway/testing'
 import { createTokenSigner } from '../tokens/own-tokens.ts'
 import { addTestKey, addTestSubject, createTestClaims } from '../tokens/test-tokens.ts'
 import type { JwtOptions } from './options.ts'

@@ -6,7 +6,6 @@ import {
   unverifiedRemover,
   type ApiKeyCredential,
   type AuthenticationResult,
-  type Authenticator,
   type Consumers,
   type Lockout,
 } from 'raftway/callers'
@@ -19,6 +18,7 @@ import {
   HttpHeaders,
   withHeaders,
   withReason,
+  type Authenticator,
   type Exchange,
   type PluginServices,
   type Reply,

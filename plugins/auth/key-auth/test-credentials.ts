@@ -1,4 +1,5 @@
-import { hashApiKey, type TestCredentials } from 'raftway/callers'
+import { hashApiKey } from 'raftway/callers'
+import type { TestCredentials } from 'raftway/testing'
 import type { KeyAuthOptions } from './options.ts'
 
 /** Sends a copy of the Consumer's first key that is enabled, with its `apis` and its expiry. A Consumer without keys gets one. */

@@ -1,18 +1,18 @@
 import {
   Authorities,
   consumerValidUntil,
-  Identity,
   keepCredential,
   unverifiedRemover,
   type AuthenticationResult,
-  type Authenticator,
   type ClientCertificateFacts,
   type Validity,
 } from 'raftway/callers'
 import { compileRegex } from 'raftway/content'
 import { Networks } from 'raftway/http'
 import {
+  Identity,
   withReason,
+  type Authenticator,
   type PluginServices,
   type Reply,
   type RequestContext,

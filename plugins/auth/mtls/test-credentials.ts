@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import type { TestCredentials } from 'raftway/callers'
+import type { TestCredentials } from 'raftway/testing'
 import { Networks } from 'raftway/http'
 import type { MtlsOptions } from './options.ts'
 

@@ -1,4 +1,4 @@
-import { Identity, type Authenticator, type Claims } from 'raftway/callers'
+import type { Claims } from 'raftway/callers'
 import {
   clientAuthentication,
   describeConnectionFailure,
@@ -6,12 +6,14 @@ import {
   type SendToUrl,
 } from 'raftway/http'
 import {
+  Identity,
+  toMilliseconds,
+  toSeconds,
   withReason,
+  type Authenticator,
   type Reply,
   type RequestContext,
   type Setup,
-  toMilliseconds,
-  toSeconds,
 } from 'raftway/plugin'
 import { BoundedMap } from 'raftway/util'
 import { createTransport, withJson } from '../tokens/discovery.ts'

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import type { TestCredentials } from 'raftway/callers'
+import type { TestCredentials } from 'raftway/testing'
 import { addTestSubject, createTestClaims } from '../tokens/test-tokens.ts'
 import type { Oauth2IntrospectionOptions } from './options.ts'
 

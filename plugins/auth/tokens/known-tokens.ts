@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
-import type { Claims, Consumers, Identity } from 'raftway/callers'
+import type { Claims, Consumers } from 'raftway/callers'
+import type { Identity } from 'raftway/plugin'
 import type { Reply } from 'raftway/plugin'
 import { BoundedMap } from 'raftway/util'
 import type { Identify } from './token-identity.ts'

@@ -1,10 +1,5 @@
-import {
-  hashApiKey,
-  type ApiKeyCredential,
-  type Claims,
-  type TestCaller,
-  type TestRequest,
-} from 'raftway/callers'
+import { hashApiKey, type ApiKeyCredential, type Claims } from 'raftway/callers'
+import type { TestCaller, TestRequest } from 'raftway/testing'
 import type { ClaimUseOptions } from './options.ts'
 
 const LIFETIME_SECONDS = 60

@@ -1,6 +1,5 @@
 import {
   getClaim,
-  Identity,
   KEY_OWNER,
   consumerValidUntil,
   type Claims,
@@ -9,7 +8,7 @@ import {
   type Validity,
 } from 'raftway/callers'
 import type { SendToUrl } from 'raftway/http'
-import { withReason, type PluginServices, type Reply } from 'raftway/plugin'
+import { Identity, withReason, type PluginServices, type Reply } from 'raftway/plugin'
 import type { ClaimUseOptions } from './options.ts'
 import { insufficientScope, TOKEN_REPLIES } from './bearer.ts'
 import { fitsClaim, verifiedClaimAt, splitClaim } from './claim-values.ts'

@@ -1,11 +1,11 @@
 import {
   authorize,
   consumerValidUntil,
-  Identity,
   IDENTITY_FIELDS,
   removeForgedHeaders,
   type AuthenticationResult,
 } from 'raftway/callers'
+import { Identity } from 'raftway/plugin'
 import { definePlugin, errorReply, type Reply, type RequestContext } from 'raftway/plugin'
 
 /** Runs the first authenticator of a route, and tells the target who calls. Callers without credentials are `anonymous`. */

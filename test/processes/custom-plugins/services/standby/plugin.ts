@@ -1,5 +1,4 @@
-import { definePlugin, reply, RequestState } from 'raftway/plugin'
-import { findUpstream } from 'raftway/routing'
+import { definePlugin, findUpstream, reply, RequestState } from 'raftway/plugin'
 import { z } from 'zod'
 import { service } from './service.ts'
 

@@ -1,5 +1,6 @@
+import { lazy } from '#shared/lazy.ts'
 import { API_BODY_BYTES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '#shared/limits.ts'
-import { KIND_NAMES, type Kind } from '#shared/definitions/kinds.ts'
+import { kindNames, type Kind } from '#shared/definitions/kinds.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import { definitionKey } from '#shared/changes.ts'
 import { compileLoaded } from './documents/load-definitions.ts'
@@ -22,7 +23,10 @@ const BATCH_OPERATIONS_MAX = 2_000
 
 /** Kinds that others refer to come first. */
 const FIRST: readonly Kind[] = ['Secret', 'Certificate', 'Plan', 'Upstream', 'Consumer']
-const ORDER: readonly string[] = [...FIRST, ...KIND_NAMES.filter((kind) => !FIRST.includes(kind))]
+const kindOrder = lazy((): readonly string[] => [
+  ...FIRST,
+  ...kindNames().filter((kind) => !FIRST.includes(kind)),
+])
 
 /**
  * Splits operations into as few transactions as possible. Nearly always that is one, in the given order. Otherwise definitions that
@@ -38,7 +42,7 @@ export function splitIntoBatches(
   const whole = split(operations, OPERATIONS_PER_TRANSACTION_MAX)
   if (whole.length <= 1) return whole
   const place = ({ op, kind }: WrittenOperation): number =>
-    op === 'put' ? ORDER.indexOf(kind) : 2 * ORDER.length - ORDER.indexOf(kind)
+    op === 'put' ? kindOrder().indexOf(kind) : 2 * kindOrder().length - kindOrder().indexOf(kind)
   const sorted = operations.toSorted((a, b) => place(a) - place(b))
   const isMoving = ({ op, kind }: WrittenOperation): boolean =>
     op === 'put' && (kind === 'Defaults' || kind === 'Api')

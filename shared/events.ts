@@ -1,3 +1,4 @@
+import { lazy } from './lazy.ts'
 import { registered } from './registry.ts'
 import type { ErrorCode } from './errors.ts'
 
@@ -38,31 +39,37 @@ export const QUOTA_EVENT = 'quota'
 export interface RevisionEvents {}
 
 /** Fleet events that are read from the history of definitions. */
-export const HISTORY_EVENTS = [
-  'definition-changed',
-  'rollout-changed',
-  'certificate-renewed',
-  'certificate-failed',
-  'secret-rotated',
-  'secret-failed',
-  ...(registered().extensions.flatMap(({ events = [] }) => events) as (keyof RevisionEvents)[]),
-] as const
+export const historyEvents = lazy(
+  () =>
+    [
+      'definition-changed',
+      'rollout-changed',
+      'certificate-renewed',
+      'certificate-failed',
+      'secret-rotated',
+      'secret-failed',
+      ...(registered().extensions.flatMap(({ events = [] }) => events) as (keyof RevisionEvents)[]),
+    ] as const,
+)
 
 /** Fleet events. The leader sends them at least once, each with a stable `id`. */
-export const FLEET_EVENTS = [
-  'leader-changed',
-  'member-lost',
-  'member-back',
-  'gateway-behind',
-  'gateway-gone',
-  'gateway-back',
-  ...HISTORY_EVENTS,
-  'backup-failed',
-] as const
+export const fleetEvents = lazy(
+  () =>
+    [
+      'leader-changed',
+      'member-lost',
+      'member-back',
+      'gateway-behind',
+      'gateway-gone',
+      'gateway-back',
+      ...historyEvents(),
+      'backup-failed',
+    ] as const,
+)
 
 export type RequestEventName = keyof typeof REQUEST_EVENTS
 export type TargetEventName = (typeof TARGET_EVENTS)[number]
-export type FleetEventName = (typeof FLEET_EVENTS)[number]
+export type FleetEventName = ReturnType<typeof fleetEvents>[number]
 
 /** The name of any event. */
 export type EventName =
@@ -74,11 +81,11 @@ export type EventName =
   | FleetEventName
 
 /** Every event that a definition can subscribe to. */
-export const EVENT_NAMES: readonly EventName[] = [
+export const eventNames = lazy((): readonly EventName[] => [
   ...(Object.keys(REQUEST_EVENTS) as RequestEventName[]), // The keys of a constant object are its names.
   ...TARGET_EVENTS,
   CERTIFICATE_EVENT,
   QUOTA_EVENT,
   COUNTERS_EVENT,
-  ...FLEET_EVENTS,
-]
+  ...fleetEvents(),
+])

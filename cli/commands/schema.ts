@@ -1,10 +1,10 @@
 import { catalog } from '#shared/plugins/catalog.ts'
 import { stringify } from 'yaml'
 import { kindSchema } from '#shared/definitions/spec-schemas.ts'
-import { parseKind, KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { parseKind, kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { EXIT } from '#shared/command/exit-codes.ts'
-import { readKind, WRITABLE_KINDS } from '../parse/kind-argument.ts'
+import { readKind, writableKinds } from '../parse/kind-argument.ts'
 import { printJson } from '#shared/command/output.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
 import { collectFields, renderFields, schemaAt, type Schema } from '../render/schema-fields.ts'
@@ -27,7 +27,7 @@ export const SCHEMA_COMMANDS = [
       kind: {
         describe: 'api, upstream …, or a plugin; without it, all kinds',
         completes: async () => [
-          ...WRITABLE_KINDS.map((kind) => kind.toLowerCase()),
+          ...writableKinds().map((kind) => kind.toLowerCase()),
           ...catalog().names,
         ],
       },
@@ -58,12 +58,16 @@ export const SCHEMA_COMMANDS = [
           terminal.out(stringify(schema, { aliasDuplicateObjects: false }))
         else printJson(terminal, schema)
       } else if (place === null) {
-        const rows = WRITABLE_KINDS.map((name) => [name, KINDS[name].plural, KINDS[name].summary])
+        const rows = writableKinds().map((name) => [
+          name,
+          kindSpecs()[name].plural,
+          kindSpecs()[name].summary,
+        ])
         terminal.out(renderTable(['KIND', 'PLURAL', 'DESCRIPTION'], rows))
       } else {
         const { kind, path } = place
         const fields = renderFields(schemaAt(kindSchema(kind) as Schema, path || 'spec'))
-        if (path === '') terminal.out(`${kind}: ${KINDS[kind].summary}\nspec: `)
+        if (path === '') terminal.out(`${kind}: ${kindSpecs()[kind].summary}\nspec: `)
         else if (parseKind(word ?? '') === null) terminal.out(`${path} of an ${kind}\n`)
         terminal.out(fields)
         if (path === '')

@@ -1,11 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Command, Completes, Terminal } from '#shared/command/command.ts'
-import { parseKind, KINDS } from '#shared/definitions/kinds.ts'
+import { parseKind, kindSpecs } from '#shared/definitions/kinds.ts'
 import { withClient, type ClientArguments } from '../client-options.ts'
 import { allContexts, readContexts } from '../contexts/context-file.ts'
 import { withoutOverruled } from '../contexts/precedence.ts'
 import { listSubcommands } from './command-tree.ts'
-import { WRITABLE_KINDS } from './kind-argument.ts'
+import { writableKinds } from './kind-argument.ts'
 
 /** The shell is blocked while a node is asked for names. */
 const NAMES_MS_MAX = 2_000
@@ -87,7 +87,7 @@ function usualCompletion(
 ): Completes | undefined {
   if (name === 'kind') return completeKind
   if (name === 'kinds')
-    return async ({ current }) => WRITABLE_KINDS.map((kind) => current.replace(/[^,]*$/, kind))
+    return async ({ current }) => writableKinds().map((kind) => current.replace(/[^,]*$/, kind))
   // `server start --api` is an address.
   if (!('context' in command.options)) return undefined
   if (name !== 'name' && name !== 'names') return BY_NAME[name]
@@ -104,8 +104,8 @@ export async function completeKind({
 }: Parameters<Exclude<Completes, string>>[0]): Promise<readonly string[]> {
   const [word = '', name] = current.split('/')
   if (name !== undefined) return (await namesOf(word)).map((each) => `${word}/${each}`)
-  return WRITABLE_KINDS.map((kind) =>
-    kind.toLowerCase().startsWith(current) ? kind.toLowerCase() : KINDS[kind].plural,
+  return writableKinds().map((kind) =>
+    kind.toLowerCase().startsWith(current) ? kind.toLowerCase() : kindSpecs()[kind].plural,
   )
 }
 

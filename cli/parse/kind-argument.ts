@@ -1,9 +1,10 @@
-import { KIND_NAMES, parseKind, KINDS, writerOf, type Kind } from '#shared/definitions/kinds.ts'
+import { lazy } from '#shared/lazy.ts'
+import { kindNames, parseKind, kindSpecs, writerOf, type Kind } from '#shared/definitions/kinds.ts'
 import { suggest } from '#shared/text/suggest.ts'
 import { UsageError } from '#shared/command/failures.ts'
 
 /** The kinds that users write. Help, suggestions and completion leave the others out. */
-export const WRITABLE_KINDS = KIND_NAMES.filter((kind) => writerOf(kind) === null)
+export const writableKinds = lazy(() => kindNames().filter((kind) => writerOf(kind) === null))
 
 /** A definition that a command line refers to. */
 export type Reference = { readonly kind: Kind; readonly name: string }
@@ -15,11 +16,11 @@ export type Reference = { readonly kind: Kind; readonly name: string }
 export function readKind(text: string, others: readonly string[] = []): Kind {
   const kind = parseKind(text)
   if (kind !== null) return kind
-  const known = WRITABLE_KINDS.flatMap((name) => [name.toLowerCase(), KINDS[name].plural])
+  const known = writableKinds().flatMap((name) => [name.toLowerCase(), kindSpecs()[name].plural])
   const meant = suggest(text, [...known, ...others])
   const hint =
     meant === null
-      ? `expected one of ${[...WRITABLE_KINDS, ...others].join(', ')}`
+      ? `expected one of ${[...writableKinds(), ...others].join(', ')}`
       : `did you mean "${meant}"?`
   throw new UsageError(`unknown kind "${text}", ${hint}`)
 }

@@ -5,7 +5,7 @@ import { hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
 import { unitText } from '../consumers/words.ts'
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import { ACCESS_LISTS, findAccessList, mergeAccessLists } from '#shared/definitions/access-lists.ts'
-import { KIND_RULES, type Kind } from '#shared/definitions/kinds.ts'
+import { kindRules, type Kind } from '#shared/definitions/kinds.ts'
 import {
   findProviderDefaults,
   formatDiscovery,
@@ -179,7 +179,7 @@ export function definitionTable(
 }
 
 function selectColumns(kind: Kind): readonly Column[] {
-  const declared = KIND_RULES.get(kind)?.columns
+  const declared = kindRules().get(kind)?.columns
   if (declared === undefined) return COLUMNS[kind] ?? LABELS
   return Object.entries(declared).map(([head, format]) => ({
     head,

@@ -1,4 +1,4 @@
-import { KIND_NAMES, type Kind } from '#shared/definitions/kinds.ts'
+import { kindNames, type Kind } from '#shared/definitions/kinds.ts'
 import { kindSchema } from '#shared/definitions/spec-schemas.ts'
 
 type Node = Readonly<Record<string, unknown>>
@@ -36,7 +36,7 @@ export function editorSchema(kind: Kind): Node {
 
 /** Returns the same for a definition of any kind. */
 export function editorSchemaOfAllKinds(): Node {
-  const oneOf = KIND_NAMES.map((kind) => {
+  const oneOf = kindNames().map((kind) => {
     const { $schema: _same, ...schema } = editorSchema(kind)
     return schema
   })

@@ -44,7 +44,7 @@ export class Overlay {
     return this.find(kind, name)?.value
   }
 
-  /** The definitions at this moment, in the order of KINDS, then by name. They are read on demand. */
+  /** The definitions at this moment, in the order of `kindNames`, then by name. They are read on demand. */
   view(): Iterable<Definition> {
     const applied = this.#state.view()
     return this.#layers.size === 0 ? applied : merged(applied, new Map(this.#layers))

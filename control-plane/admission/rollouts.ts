@@ -4,7 +4,7 @@ import { hash } from 'node:crypto'
 import { definitionKey, type DefinitionChange } from '#shared/changes.ts'
 import {
   isLeftAlone,
-  KIND_NAMES,
+  kindNames,
   type Definition,
   type DefinitionInput,
   type Kind,
@@ -361,9 +361,9 @@ function* movedBy(
   config: Config,
 ): Generator<undefined, ReadonlyMap<string, MovedKey>> {
   const index = new GroupIndex()
-  const stable = KIND_NAMES.filter((kind) => kind !== 'Consumer' && kind !== 'Rollout').flatMap(
-    (kind) => config.listOf(kind).flatMap(({ name }) => config.find(kind, name) ?? []),
-  )
+  const stable = kindNames()
+    .filter((kind) => kind !== 'Consumer' && kind !== 'Rollout')
+    .flatMap((kind) => config.listOf(kind).flatMap(({ name }) => config.find(kind, name) ?? []))
   yield* index.apply(stable.map((definition) => ({ op: 'put', definition })))
   const moved = yield* index.apply(
     changes.map(({ kind, name, after }) =>

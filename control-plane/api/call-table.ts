@@ -1,5 +1,5 @@
 import { CUSTOM_TAG } from '#shared/api/contract.ts'
-import { EXTENSION_KINDS } from '#shared/definitions/kinds.ts'
+import { extensionKinds } from '#shared/definitions/kinds.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { listCustomKinds } from '#shared/registry.ts'
 import { CERTIFICATE_STATUS_CALL, SECRET_STATUS_CALL } from './definitions/certificate-status.ts'
@@ -66,7 +66,7 @@ function checkCustomRoutes(calls: readonly Call[]): void {
   const others = calls
     .filter((call) => !DEFINITION_CALLS.includes(call))
     .map(({ contract }) => contract)
-  for (const [kind, { plural }] of EXTENSION_KINDS.filter(([name]) =>
+  for (const [kind, { plural }] of extensionKinds().filter(([name]) =>
     listCustomKinds().includes(name),
   )) {
     const taken = others.find(({ route }) => `${route}/`.includes(` /v1/${plural}/`))

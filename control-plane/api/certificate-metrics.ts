@@ -1,3 +1,4 @@
+import { lazy } from '#shared/lazy.ts'
 import {
   findCertificates,
   readEarliestExpiry,
@@ -5,14 +6,16 @@ import {
   type CertificateField,
   type CertificateSeries,
 } from '#shared/definitions/certificate-expiry.ts'
-import { KIND_NAMES, writerOf, type Definition } from '#shared/definitions/kinds.ts'
+import { kindNames, writerOf, type Definition } from '#shared/definitions/kinds.ts'
 import { decryptSecret } from '#shared/definitions/secrets/opened-secret.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import { sliced } from '#shared/process/slices.ts'
 import type { ApiContext } from './context.ts'
 
 /** Consumers contain no certificates, and there may be a million. */
-const SEARCHED_KINDS = KIND_NAMES.filter((kind) => kind !== 'Consumer' && writerOf(kind) === null)
+const searchedKinds = lazy(() =>
+  kindNames().filter((kind) => kind !== 'Consumer' && writerOf(kind) === null),
+)
 
 const FOUND = new WeakMap<Definition, readonly CertificateField[]>()
 
@@ -31,7 +34,7 @@ export async function listCertificates(
     if (value !== null)
       fields.push({ labels: { kind: 'node', name: plane.status().node, use }, value })
   }
-  for (const kind of SEARCHED_KINDS) {
+  for (const kind of searchedKinds()) {
     for await (const definition of sliced(plane.state.view(kind)))
       fields.push(...getOrCreate(FOUND, definition, () => findCertificates(definition)))
   }

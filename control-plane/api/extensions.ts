@@ -6,7 +6,7 @@ import { startParts, type ExtensionPart, type ServiceRegistry } from '#shared/ex
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { registered } from '#shared/registry.ts'
 import type { Config } from '#shared/definitions/config-watch.ts'
-import { KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { kindNames } from '#shared/definitions/kinds.ts'
 import { findRuleIssues, isCustomKind } from '#shared/plugins/custom-kinds.ts'
 import type { Logger } from '#shared/logger.ts'
 import { runAsLeader } from '../base/leader-task.ts'
@@ -85,7 +85,7 @@ export async function startExtensions(
 
 /** Another version of an extension may have accepted a definition for which the rules of this one fail. */
 function logFailingRules({ api, config, logger }: NodeHost): void {
-  const kinds = KIND_NAMES.filter(isCustomKind)
+  const kinds = kindNames().filter(isCustomKind)
   if (kinds.length === 0) return
   config.watch(kinds, ({ puts }) => {
     for (const { kind, name } of puts) {

@@ -4,7 +4,7 @@ import { basename, dirname, join, posix } from 'node:path'
 import { promisify } from 'node:util'
 import { crc32 } from 'node:zlib'
 import { hasCode } from '#shared/process/files.ts'
-import { FOLDERS, README_FILE, REVISION_FILE, type Files } from './file-contents.ts'
+import { kindFolders, README_FILE, REVISION_FILE, type Files } from './file-contents.ts'
 
 /** Files that are read or written in parallel. Each one occupies one of the few threads that the log's syncs need too. */
 const CONCURRENCY = 2
@@ -84,7 +84,7 @@ export class DefinitionDirectory {
     for (const path of paths) this.#touched.delete(path)
     await inParallel(paths, async (path) => {
       if (path === '.') this.#foreign.add(path)
-      else if (FOLDERS.includes(path)) await this.#inspectFolder(path)
+      else if (kindFolders().includes(path)) await this.#inspectFolder(path)
       else if (this.#checksums.has(path)) await this.#readAndNote(path)
       else if ((await this.#find(path)) !== null) this.#foreign.add(path)
     })
@@ -132,7 +132,7 @@ export class DefinitionDirectory {
     await this.#open('.')
     for (const entry of await readdir(this.#root, { withFileTypes: true })) {
       const { name } = entry
-      if (entry.isDirectory() && FOLDERS.includes(name)) {
+      if (entry.isDirectory() && kindFolders().includes(name)) {
         await this.#open(name)
         paths.push(...(await this.#list(name)))
         await this.#removeIfEmpty(name)

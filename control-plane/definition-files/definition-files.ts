@@ -1,6 +1,6 @@
 import { backoffMs } from '#shared/backoff.ts'
 import { definitionKey, type DefinitionChange } from '#shared/changes.ts'
-import { KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { kindNames } from '#shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import { Alarms } from '#shared/alarms.ts'
 import { describeError, RaftwayError } from '#shared/errors.ts'
@@ -210,12 +210,12 @@ export class DefinitionFiles {
     // State and revision are read in the same turn, and include all pending changes.
     const { revision } = state
     const pending = this.#pending
-    const shared = KIND_NAMES.filter((kind) => state.countOf(kind) > this.#bounds.ownFilesMax)
+    const shared = kindNames().filter((kind) => state.countOf(kind) > this.#bounds.ownFilesMax)
     const isWhole = this.#mustCompare || shared.join() !== this.#shared
     this.#pending = new Map()
     this.#mustCompare = false
     assertRoom(this.#space)
-    const views = isWhole && new Map(KIND_NAMES.map((kind) => [kind, state.view(kind)]))
+    const views = isWhole && new Map(kindNames().map((kind) => [kind, state.view(kind)]))
     const changes = views
       ? await this.#directory.compare(await listAllFiles(views, shared), this.#rest)
       : await listChangedFiles(pending.values(), shared, this.#directory.readOwn)

@@ -1,5 +1,5 @@
 import { ConfigHash } from '#shared/config-hash.ts'
-import { KINDS, type Definition } from '#shared/definitions/kinds.ts'
+import { kindSpecs, type Definition } from '#shared/definitions/kinds.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { Consumers } from '../state-machine/consumers.ts'
 import type { Disk } from '../storage/disk.ts'
@@ -28,7 +28,7 @@ export async function loadDefinitions(
       else definitions.push(JSON.parse(payload.toString()) as Definition)
     }
   }
-  const unknown = definitions.find(({ kind }) => !Object.hasOwn(KINDS, kind))
+  const unknown = definitions.find(({ kind }) => !Object.hasOwn(kindSpecs(), kind))
   if (unknown !== undefined) {
     const detail = `${disk.path} contains ${unknown.kind}/${unknown.name}, but this build of raftway does not know that kind: start the one that wrote it, with the same --plugins`
     throw new RaftwayError('VERSION_TOO_OLD', detail)

@@ -1,6 +1,7 @@
 // Which files the folder `definitions` must have, and their texts. They are identical on all nodes.
+import { lazy } from '#shared/lazy.ts'
 import type { DefinitionChange } from '#shared/changes.ts'
-import { KIND_NAMES, type Kind } from '#shared/definitions/kinds.ts'
+import { kindNames, type Kind } from '#shared/definitions/kinds.ts'
 import { yieldToEventLoop } from '#shared/process/turns.ts'
 import { readableJson } from '#shared/text/canonical-json.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
@@ -19,7 +20,7 @@ export const CHANGES_A_TURN = 2_048
 export const REVISION_FILE = 'REVISION'
 export const README_FILE = 'README.md'
 /** One for each kind. */
-export const FOLDERS: readonly string[] = KIND_NAMES.map(folderName)
+export const kindFolders = lazy((): readonly string[] => kindNames().map(folderName))
 
 const README = `# The definitions of this cluster
 

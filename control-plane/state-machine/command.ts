@@ -1,5 +1,5 @@
 import { assert } from '#shared/assert.ts'
-import { KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
 import { UnreadInput } from '../base/stored-definition.ts'
 import { inputText } from '#shared/definitions/text.ts'
 import { describeError, RaftwayError } from '#shared/errors.ts'
@@ -121,7 +121,7 @@ function findUnsupportedPart(command: unknown): string | null {
   if (!isCommand(command) || command.type !== 'write') return null
   for (const operation of command.operations) {
     const { kind } = operation.op === 'put' ? operation.definition : operation
-    if (!Object.hasOwn(KINDS, kind)) return `kind ${kind as string}`
+    if (!Object.hasOwn(kindSpecs(), kind)) return `kind ${kind as string}`
   }
   // Definitions are not parsed here, so the level shows whether they need a later version. The state on disk contains
   // the level too, but a killed node may not have written it.

@@ -1,5 +1,5 @@
 import { assert } from '#shared/assert.ts'
-import { KIND_NAMES, type Definition, type Kind } from '#shared/definitions/kinds.ts'
+import { kindNames, type Definition, type Kind } from '#shared/definitions/kinds.ts'
 import { StoredDefinition } from '../base/stored-definition.ts'
 import type { StoredChange, RestoredConsumers } from '../ports.ts'
 import { Consumers, type PreparedConsumer } from './consumers.ts'
@@ -9,7 +9,7 @@ import { viewOfList, KindsView, type KindView } from './snapshot-view.ts'
 export class DefinitionMap {
   readonly #consumers: Consumers
   readonly #byKind = new Map<Kind, Map<string, StoredDefinition>>(
-    KIND_NAMES.map((kind) => [kind, new Map()]),
+    kindNames().map((kind) => [kind, new Map()]),
   )
   /** Sorted names. Created on demand, and dropped when a name is added or removed. */
   readonly #sorted = new Map<Kind, readonly string[]>()
@@ -72,10 +72,10 @@ export class DefinitionMap {
     return this.#byKind.get(kind)?.values() ?? []
   }
 
-  /** The definitions of a kind, or of all kinds in the order of KINDS. Sorted by name in code units. */
+  /** The definitions of a kind, or of all kinds in the order of `kindNames`. Sorted by name in code units. */
   view(kind?: Kind): KindsView {
     return new KindsView(
-      (kind === undefined ? KIND_NAMES : [kind]).map((each) => this.#buildView(each)),
+      (kind === undefined ? kindNames() : [kind]).map((each) => this.#buildView(each)),
     )
   }
 

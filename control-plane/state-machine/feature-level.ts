@@ -6,7 +6,7 @@ import type { Command, LoggedOperation, WriteCommand } from '../ports.ts'
 import { DECLARATIONS } from '#shared/plugins/declared.ts'
 import { listUsedPlugins } from '#shared/plugins/plugin-uses.ts'
 import type { KindSpec } from '#shared/definitions/kind-spec.ts'
-import { KINDS, type DefinitionInput } from '#shared/definitions/kinds.ts'
+import { kindSpecs, type DefinitionInput } from '#shared/definitions/kinds.ts'
 
 /** The feature level that a node needs to apply a command. */
 export function levelOfCommand(command: Command): number {
@@ -50,7 +50,7 @@ export function* withOperations(
  * A release that adds a field to an existing kind or plugin must check for that field here.
  */
 function levelOfDefinition(definition: DefinitionInput): number {
-  const { since = 'base' }: KindSpec = KINDS[definition.kind]
+  const { since = 'base' }: KindSpec = kindSpecs()[definition.kind]
   return listUsedPlugins(definition).reduce<number>(
     (level, name) => Math.max(level, FEATURES[DECLARATIONS.get(name)?.since ?? 'base']),
     FEATURES[since],

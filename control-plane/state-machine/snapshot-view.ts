@@ -1,4 +1,4 @@
-import { type Definition, KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { type Definition, kindNames } from '#shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import type { SnapshotView } from '../ports.ts'
 
@@ -78,8 +78,8 @@ export class KindsView implements SnapshotView {
   }
 }
 
-/** The order of a config: by kind as in KINDS, then by name in code units. */
+/** The order of a config: by kind as in `kindNames`, then by name in code units. */
 export function byKindAndName(a: Definition, b: Definition): number {
-  if (a.kind !== b.kind) return KIND_NAMES.indexOf(a.kind) - KIND_NAMES.indexOf(b.kind)
+  if (a.kind !== b.kind) return kindNames().indexOf(a.kind) - kindNames().indexOf(b.kind)
   return a.name < b.name ? -1 : a.name > b.name ? 1 : 0
 }

@@ -2,7 +2,7 @@ import type { Ancestor } from '#shared/protocols/watch-format.ts'
 import { assert } from '#shared/assert.ts'
 import { definitionKey, isSelfService, type DefinitionChange } from '#shared/changes.ts'
 import { ConfigHash } from '#shared/config-hash.ts'
-import { KIND_NAMES, type Definition, type Kind } from '#shared/definitions/kinds.ts'
+import { kindNames, type Definition, type Kind } from '#shared/definitions/kinds.ts'
 import { readChange, type StoredDefinition } from '../base/stored-definition.ts'
 import { LEAST_LEVEL } from '#shared/features.ts'
 import { adoptInSteps, EMPTY_TABLE, type RoutingTable } from '#shared/routing/table.ts'
@@ -97,7 +97,7 @@ export class ReplicatedState {
     this.#featureLevel = stored?.featureLevel ?? LEAST_LEVEL
     this.#table = EMPTY_TABLE
     const restored: AppliedStep[] = []
-    for (const kind of KIND_NAMES) {
+    for (const kind of kindNames()) {
       if (kind === 'Consumer') continue
       for (const definition of this.#definitions.ofKind(kind))
         restored.push({ op: 'put', definition })
@@ -230,7 +230,7 @@ export class ReplicatedState {
     return this.#definitions.find(kind, name)
   }
 
-  /** The definitions of a kind, or of all kinds in the order of KINDS, sorted by name. The caller owns the array. */
+  /** The definitions of a kind, or of all kinds in the order of `kindNames`, sorted by name. The caller owns the array. */
   list(kind?: Kind): Definition[] {
     return [...this.#definitions.view(kind)]
   }

@@ -3,7 +3,7 @@ import { usualNeed } from '#control-plane/api/openapi/document.ts'
 import { WRITE_OUTCOME } from '#shared/api/common.ts'
 import { methodAndPath, repetitionOf, successStatus } from '#shared/api/contract.ts'
 import { definitionContracts } from '#shared/api/definitions.ts'
-import { KIND_NAMES, KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { kindNames, kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
 import { ERROR_CODES } from '#shared/errors.ts'
 import { anchor } from '#shared/text/markdown.ts'
 import { ADMIN_CALLS, type AdminCall, type ApiSchema, findComponent } from './admin-calls.ts'
@@ -30,7 +30,8 @@ const RETRIES = {
 
 /** The calls that differ from those of `Api` only in their kind. One table lists them. */
 const LIKE_API: ReadonlySet<string> = new Set(
-  KIND_NAMES.filter((kind) => kind !== 'Api')
+  kindNames()
+    .filter((kind) => kind !== 'Api')
     .flatMap((kind) => callsOfKind(kind).map(({ contract }) => contract.id))
     // It has filters of its own.
     .filter((id) => id !== 'listConsumers'),
@@ -95,21 +96,23 @@ function callsOfKind(kind: Kind): readonly AdminCall[] {
 }
 
 function kindSection(): string {
-  const rows = KIND_NAMES.filter((kind) => callsOfKind(kind).length > 0).map((kind) => {
-    const calls = callsOfKind(kind)
-    const roles = (method: string): string =>
-      calls
-        .find(({ contract }) => contract.route.startsWith(method))
-        ?.description.replaceAll(/^For tokens of role |\.$/g, '') ?? 'none'
-    const methods = calls.map(({ contract }) => code(contract.id)).join(', ')
-    return [
-      linkToKind(kind),
-      code(`/v1/${KINDS[kind].plural}`),
-      methods,
-      roles('GET'),
-      roles('PUT'),
-    ]
-  })
+  const rows = kindNames()
+    .filter((kind) => callsOfKind(kind).length > 0)
+    .map((kind) => {
+      const calls = callsOfKind(kind)
+      const roles = (method: string): string =>
+        calls
+          .find(({ contract }) => contract.route.startsWith(method))
+          ?.description.replaceAll(/^For tokens of role |\.$/g, '') ?? 'none'
+      const methods = calls.map(({ contract }) => code(contract.id)).join(', ')
+      return [
+        linkToKind(kind),
+        code(`/v1/${kindSpecs()[kind].plural}`),
+        methods,
+        roles('GET'),
+        roles('PUT'),
+      ]
+    })
   return page(
     '## Calls by kind',
     'These calls work like [listApis](#listapis), [getApi](#getapi), [putApi](#putapi), [patchApi](#patchapi) and [deleteApi](#deleteapi), with the path and the ' +
@@ -232,7 +235,7 @@ function listForms(schema: ApiSchema, seen: readonly string[]): readonly ApiSche
 /** The link to the description of a component. Null: it has none. */
 function linkTo(ref: string): string | null {
   const [name] = findComponent(ref)
-  const kind = KIND_NAMES.find((each) => name === `${each}Spec`)
+  const kind = kindNames().find((each) => name === `${each}Spec`)
   return kind === undefined ? (SHARED[name] ?? null) : linkToKind(kind)
 }
 

@@ -1,6 +1,6 @@
 // Writes the types of `raftway/config` from the JSON Schema for editors. Types that zod infers would lack the descriptions.
 import { editorSchema } from '#cli/render/editor-schema.ts'
-import { KIND_NAMES, KINDS, writerOf, type Kind } from '#shared/definitions/kinds.ts'
+import { kindNames, kindSpecs, writerOf, type Kind } from '#shared/definitions/kinds.ts'
 import type { ApiSchema as Schema } from './admin-calls.ts'
 import { braces, comment, formatMember, pascalCase, Types } from './schema-types.ts'
 
@@ -12,9 +12,9 @@ const TEXT_IMPORT = "import type { TextOrFile } from '../text.ts'\n"
 /** Returns the text of each file in sdk/config/generated/, by name. */
 export function configTypes(): ReadonlyMap<string, string> {
   const specOf = (kind: Kind): Schema => (editorSchema(kind) as Schema).properties?.['spec'] ?? {}
-  const specs = KIND_NAMES.filter((kind) => writerOf(kind) === null).map(
-    (kind) => [kind, { ...specOf(kind), description: KINDS[kind].summary }] as const,
-  )
+  const specs = kindNames()
+    .filter((kind) => writerOf(kind) === null)
+    .map((kind) => [kind, { ...specOf(kind), description: kindSpecs()[kind].summary }] as const)
   const plugins = specOf('Defaults').properties?.['plugins']?.properties ?? {}
   const pluginImport = "import type { PluginSettings } from '../plugins.ts'\n"
   return new Map([

@@ -1,6 +1,6 @@
 import { NODE_PARTS } from '#control-plane/api/extensions.ts'
 import { Metrics, type MetricsSource } from '#control-plane/api/metrics.ts'
-import { MetricHandle, PLUGIN_METRICS } from '#gateway/base/metrics/plugin-metrics.ts'
+import { MetricHandle, pluginMetrics } from '#gateway/base/metrics/plugin-metrics.ts'
 import { prometheusText } from '#gateway/base/metrics/prometheus.ts'
 import { StreamMetrics } from '#gateway/base/metrics/stream-metrics.ts'
 import { deliveryText } from '#gateway/observe/delivery/deliveries.ts'
@@ -63,7 +63,7 @@ function familiesIn(text: string): ReadonlyMap<string, Family> {
 function gatewayText(): string {
   const memory = makeMetrics(1, 'full')
   const worker = new WorkerMetrics(memory, 0)
-  for (const metric of PLUGIN_METRICS) {
+  for (const metric of pluginMetrics()) {
     const handle = new MetricHandle(metric, memory, 0)
     const labels = Object.fromEntries(metric.listed.map(([label, [value = '']]) => [label, value]))
     if (metric.type === 'counter') handle.add(1, labels)

@@ -1,10 +1,10 @@
 import { registered } from '#shared/registry.ts'
 import { stringify } from 'yaml'
 import { z } from 'zod'
-import { RECORD_FIELDS } from '#shared/records/access-record.ts'
+import { recordFields } from '#shared/records/access-record.ts'
 import { kindSchema } from '#shared/definitions/spec-schemas.ts'
 import type { KindSpec } from '#shared/definitions/kind-spec.ts'
-import { KIND_RULES, KIND_NAMES, KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { kindRules, kindNames, kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
 import {
   collectFields,
   listAlternatives,
@@ -73,9 +73,9 @@ function indexPage(): string {
 
 /** The fields in the order in which gateways write them. */
 function recordsPage(): string {
-  const rows = RECORD_FIELDS.filter(({ name }) => name !== 'stream').map(
-    ({ name, description }) => [code(name), description],
-  )
+  const rows = recordFields()
+    .filter(({ name }) => name !== 'stream')
+    .map(({ name, description }) => [code(name), description])
   return page(
     '# Access records',
     'A gateway writes one JSON object per line. Every record has all fields, in this order. [Metrics, logs and traces](../guides/observability.md#access-records) explains how to enable them.',
@@ -90,14 +90,14 @@ const LABELS = '`labels`: up to 64 pairs of text, to select definitions by (`-l 
 
 /** A page for each kind of definition, by file name. */
 function definitionPages(): ReadonlyMap<string, string> {
-  return new Map(KIND_NAMES.map((kind) => [`definitions/${pageFile(kind)}`, kindPage(kind)]))
+  return new Map(kindNames().map((kind) => [`definitions/${pageFile(kind)}`, kindPage(kind)]))
 }
 
 /** The list of kinds, as the index has it. */
 function kindTable(): string {
-  const rows = KIND_NAMES.map((kind) => [
+  const rows = kindNames().map((kind) => [
     `[${kind}](definitions/${pageFile(kind)})`,
-    KINDS[kind].summary,
+    kindSpecs()[kind].summary,
   ])
   return table(['kind', 'description'], rows)
 }
@@ -107,7 +107,7 @@ function pageFile(kind: Kind): string {
 }
 
 function kindPage(kind: Kind): string {
-  const { summary, plural, onlyName }: KindSpec = KINDS[kind]
+  const { summary, plural, onlyName }: KindSpec = kindSpecs()[kind]
   const definition: object = kindSchema(kind)
   const spec = schemaAt(definition, 'spec')
   const example = EXAMPLES[kind]
@@ -278,7 +278,7 @@ export const EXAMPLES: Readonly<Partial<Record<Kind, Example>>> = {
     spec: { hosts: ['api.example.com'], certificate: 'PEM', key: 'PEM' },
   },
   ...Object.fromEntries(
-    [...KIND_RULES].flatMap(([kind, { example }]) => (example ? [[kind, example]] : [])),
+    [...kindRules()].flatMap(([kind, { example }]) => (example ? [[kind, example]] : [])),
   ),
   Token: {
     name: 'ci',

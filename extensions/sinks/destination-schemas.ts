@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { HOST_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
-import { RECORD_FIELDS } from '#shared/records/access-record.ts'
+import { recordFields } from '#shared/records/access-record.ts'
 import { headerNameSchema } from '#shared/definitions/key-source.ts'
 import { remoteUrlSchema, secretNameSchema } from '#shared/definitions/common.ts'
 import { clientTlsSchema } from '#shared/definitions/upstreams/upstream-tls.ts'
@@ -12,7 +12,7 @@ const SINK_NAME_CHARS_MAX = 255
 // The destinations that can receive access records. One schema each, in the order of the reference page.
 
 /** The fields that a Sink can refer to. */
-export const RECORD_FIELD_NAMES = RECORD_FIELDS.map(({ name }) => name)
+export const RECORD_FIELD_NAMES = recordFields().map(({ name }) => name)
 
 const nameSchema = z.string().min(1).max(SINK_NAME_CHARS_MAX)
 

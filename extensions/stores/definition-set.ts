@@ -17,7 +17,7 @@ import {
   type Definition,
   type DefinitionInput,
 } from '#shared/definitions/kinds.ts'
-import { CERTIFICATE_ISSUERS } from '#shared/definitions/certificate-issuers.ts'
+import { certificateIssuers } from '#shared/definitions/certificate-issuers.ts'
 import { managerOf } from '#shared/definitions/managed.ts'
 import { withRevision } from '#shared/definitions/parse.ts'
 import { openSecret, sealSecret, type SealKeys } from '#shared/definitions/secrets/seal.ts'
@@ -65,7 +65,7 @@ function checkWithoutNodes(definition: DefinitionInput, report: Report): boolean
     report('kind', `${definition.kind} needs nodes: remove the definition`)
   else if (manager !== null)
     report(
-      CERTIFICATE_ISSUERS.has(manager) ? `spec.${manager}` : 'spec.from',
+      certificateIssuers().has(manager) ? `spec.${manager}` : 'spec.from',
       'needs nodes: provide the contents instead, as {file: PATH} or with --env',
     )
   else if (createsConsumers(definition))

@@ -2,7 +2,7 @@ import { withPart } from '#shared/definitions/embedded/foreign-documents.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { findGatewaySecretUses } from '#shared/definitions/secrets/secret-uses.ts'
 import { findMember } from '#shared/definitions/spec-member.ts'
-import { DISCOVERY_PROVIDERS } from '#shared/definitions/upstreams/discovery-providers.ts'
+import { discoveryProviders } from '#shared/definitions/upstreams/discovery-providers.ts'
 import { listUpstreamLocations } from '#shared/definitions/upstreams/upstream-locations.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 
@@ -54,7 +54,7 @@ function toOfflineDefinition(definition: DefinitionInput): DefinitionInput {
 function toOfflineUpstream(spec: UpstreamSpec, owner: string): UpstreamSpec {
   const { discover, health, tls, proxyProtocol: _, ...rest } = spec
   if (rest.api !== undefined) return spec
-  const provider = findMember(DISCOVERY_PROVIDERS, discover)
+  const provider = findMember(discoveryProviders(), discover)
   const host = provider?.member.host?.(provider.options)?.name ?? owner
   const url = `${discover?.scheme ?? 'http'}://${host}${discover?.port === undefined ? '' : `:${discover.port}`}`
   const listed = rest.targets ?? []

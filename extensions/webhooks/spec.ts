@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { DESCRIPTION_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
-import { EVENT_NAMES } from '#shared/events.ts'
+import { eventNames } from '#shared/events.ts'
 import { secretNameSchema, nameSchema } from '#shared/definitions/common.ts'
 
 /** APIs that one Webhook can select. @limit Definitions */
@@ -16,9 +16,9 @@ export const webhookSpecSchema = z.strictObject({
     .optional()
     .describe('A Secret with the whole Authorization header, such as `Bearer …`. Omitted: none.'),
   events: z
-    .array(z.enum(EVENT_NAMES))
+    .array(z.enum(eventNames()))
     .min(1)
-    .max(EVENT_NAMES.length)
+    .max(eventNames().length)
     .describe(
       'Events to report. target-…, breaker-…, certificate-expires and counters-full come from gateways; ' +
         'auth-failed, key-expired, access-denied and over-… from requests; the others from the cluster.',

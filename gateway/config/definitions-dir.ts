@@ -8,7 +8,7 @@ import { findDefinitionFiles, holdsNothing } from '#shared/documents/read-files.
 import { readVariables, type VariableSources } from '#shared/documents/variables.ts'
 import type { CheckResult } from '#shared/definitions/issues.ts'
 import { ConfigHash } from '#shared/config-hash.ts'
-import { CERTIFICATE_ISSUERS } from '#shared/definitions/certificate-issuers.ts'
+import { certificateIssuers } from '#shared/definitions/certificate-issuers.ts'
 import { formatMembers } from '#shared/definitions/spec-member.ts'
 import { managedFieldsOf, managerOf, withManaged } from '#shared/definitions/managed.ts'
 import { asObject } from '#shared/text/json.ts'
@@ -283,7 +283,7 @@ function parseWithContents(value: unknown): ReturnType<typeof parseDefinition> {
   const fields = managedFieldsOf({ kind: parsed.value.kind, spec })
   if (revision !== undefined)
     return { ok: true, value: withManaged(parsed.value, { ...fields, status: undefined }) }
-  const members = formatMembers([...CERTIFICATE_ISSUERS.keys(), 'from'], 'or')
+  const members = formatMembers([...certificateIssuers().keys(), 'from'], 'or')
   const message = `has ${members}, which need a cluster: write the value, or the certificate and its key, into the file`
   return { ok: false, issues: [{ path: 'spec', message }] }
 }

@@ -1,5 +1,5 @@
 import type { ErrorCode } from '#shared/errors.ts'
-import { EVENT_NAMES, REQUEST_EVENTS, type RequestEventName } from '#shared/events.ts'
+import { eventNames, REQUEST_EVENTS, type RequestEventName } from '#shared/events.ts'
 import type { Exchange } from '../http/exchange.ts'
 import type { RequestContext } from './context.ts'
 
@@ -25,13 +25,13 @@ export type RequestEvent = {
 /** Events since the last call, and how many were dropped because the buffer was full. */
 export type GatheredEvents = { readonly events: readonly RequestEvent[]; readonly dropped: number }
 
-/** The events that a subscriber needs, in memory that all workers read. One bit each, in the order of EVENT_NAMES. */
+/** The events that a subscriber needs, in memory that all workers read. One bit each, in the order of `eventNames`. */
 export function makeWantedEvents(): Int32Array {
   return new Int32Array(new SharedArrayBuffer(4))
 }
 
-export function eventBit(event: (typeof EVENT_NAMES)[number]): number {
-  return 1 << EVENT_NAMES.indexOf(event)
+export function eventBit(event: ReturnType<typeof eventNames>[number]): number {
+  return 1 << eventNames().indexOf(event)
 }
 
 /** The parts of a request that are used here. */

@@ -1,10 +1,10 @@
 import { z } from 'zod'
-import { CERTIFICATE_ISSUERS } from '../definitions/certificate-issuers.ts'
+import { certificateIssuers } from '../definitions/certificate-issuers.ts'
 import { formatMembers } from '../definitions/spec-member.ts'
 import { READ_QUERY, timeSchema } from './common.ts'
 import { type ResponseOf, defineContracts } from './contract.ts'
 
-const SOURCES = [...CERTIFICATE_ISSUERS.keys(), 'vault', 'file', 'env']
+const SOURCES = [...certificateIssuers().keys(), 'vault', 'file', 'env']
 
 const MANAGED = {
   source: z.string().describe(`Where the contents come from: ${formatMembers(SOURCES, 'or')}.`),

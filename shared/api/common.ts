@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { KIND_NAMES, type Kind } from '../definitions/kinds.ts'
+import { kindNames, type Kind } from '../definitions/kinds.ts'
 import { type Contract, type Frozen, documentedAs } from './contract.ts'
 import { PAGE_ITEMS_MAX, WAIT_APPLIED_MS_MAX } from '../limits.ts'
 
@@ -12,7 +12,7 @@ export const AUTHOR_CHARS_MAX = 128
 /** A config revision. */
 export const revisionSchema = z.int().min(0)
 /** The name of a kind. */
-export const kindSchema = z.enum(KIND_NAMES as [Kind, ...Kind[]])
+export const kindSchema = z.enum(kindNames() as [Kind, ...Kind[]])
 /** A time in a response. */
 export const timeSchema = z.string().describe('A time in UTC: 2026-01-31T12:00:00.000Z')
 /** The message of a write. Empty means none. */

@@ -1,7 +1,7 @@
 import type { PluginForm } from '../plugins/form.ts'
 import { z } from 'zod'
 import { nameSchema, groupSchema } from '../definitions/common.ts'
-import { KIND_NAMES, parseKind } from '../definitions/kinds.ts'
+import { kindNames, parseKind } from '../definitions/kinds.ts'
 import { NAME_CHARS_MAX, OPERATIONS_PER_TRANSACTION_MAX, TARGET_LINE_BYTES_MAX } from '../limits.ts'
 import {
   anyDefinitionSchema,
@@ -324,7 +324,7 @@ export const CONFIG = defineContracts('Config', {
     query: {
       kind: z
         .string()
-        .refine((text) => parseKind(text) !== null, `must be one of ${KIND_NAMES.join(', ')}`)
+        .refine((text) => parseKind(text) !== null, `must be one of ${kindNames().join(', ')}`)
         .optional()
         .describe('Only changes of this kind: Api, api or apis.'),
       name: z

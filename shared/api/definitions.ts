@@ -8,7 +8,7 @@ import {
   definitionSchema,
   limitSchema,
 } from './common.ts'
-import { KINDS, type Kind } from '../definitions/kinds.ts'
+import { kindSpecs, type Kind } from '../definitions/kinds.ts'
 import { NAME_CHARS_MAX } from '../limits.ts'
 
 const LABEL_FILTERS_MAX = 16
@@ -55,7 +55,7 @@ const CONSUMER_FILTERS = {
 
 /** The calls for the definitions of one kind. Nodes serve `put`, `patch` and `delete` unless the kind has a `writtenBy` call. */
 export function definitionContracts(kind: Kind) {
-  const collection = `/v1/${KINDS[kind].plural}` as const
+  const collection = `/v1/${kindSpecs()[kind].plural}` as const
   const definition = documentedAs(kind, definitionSchema)
   const filters: Partial<typeof CONSUMER_FILTERS> = kind === 'Consumer' ? CONSUMER_FILTERS : {}
   const one = { tag: 'Definitions' } as const
@@ -102,7 +102,7 @@ export function definitionContracts(kind: Kind) {
 }
 
 function writeContracts(kind: Kind, definition: typeof definitionSchema) {
-  const collection = `/v1/${KINDS[kind].plural}` as const
+  const collection = `/v1/${kindSpecs()[kind].plural}` as const
   const one = { tag: 'Definitions' } as const
   return {
     put: {

@@ -1,3 +1,4 @@
+import { lazy } from '../lazy.ts'
 import type { Issue } from '../errors.ts'
 import { registered } from '../registry.ts'
 import type { SecretPath } from './secrets/secret-values.ts'
@@ -30,18 +31,23 @@ declare module '../extension.ts' {
 }
 
 /** The issuers of all extensions, by name. */
-export const CERTIFICATE_ISSUERS: ReadonlyMap<string, CertificateIssuer<unknown>> = new Map(
-  registered().extensions.flatMap(({ certificateIssuers = {} }) =>
-    Object.entries<CertificateIssuer<unknown>>(certificateIssuers),
-  ),
+export const certificateIssuers = lazy(
+  (): ReadonlyMap<string, CertificateIssuer<unknown>> =>
+    new Map(
+      registered().extensions.flatMap((each) =>
+        Object.entries<CertificateIssuer<unknown>>(each.certificateIssuers ?? {}),
+      ),
+    ),
 )
 
 /** Paths of the secrets that issuers keep in the spec of a Certificate. */
-export const ISSUER_SECRETS: readonly SecretPath[] = [...CERTIFICATE_ISSUERS.values()].flatMap(
-  ({ statusSecrets = [] }) => statusSecrets.map((path) => ['status', ...path]),
+export const issuerSecrets = lazy((): readonly SecretPath[] =>
+  [...certificateIssuers().values()].flatMap(({ statusSecrets = [] }) =>
+    statusSecrets.map((path) => ['status', ...path]),
+  ),
 )
 
 /** Whether the spec of a Certificate names an issuer. Its certificate may then lack some of its `hosts`. */
 export function hasIssuer(spec: Readonly<Record<string, unknown>>): boolean {
-  return findMember(CERTIFICATE_ISSUERS, spec) !== null
+  return findMember(certificateIssuers(), spec) !== null
 }

@@ -1,7 +1,7 @@
 import { parseAddress } from '../addresses/ip-address.ts'
 import { z } from 'zod'
 import type { Issue } from '../errors.ts'
-import { CERTIFICATE_ISSUERS, type CertificateIssuers } from './certificate-issuers.ts'
+import { certificateIssuers, type CertificateIssuers } from './certificate-issuers.ts'
 import { formatMembers, loadMemberSchemas } from './spec-member.ts'
 import type { ManagedStatus } from './managed-status.ts'
 import { certificateSourceSchema } from './secrets/source.ts'
@@ -18,12 +18,12 @@ const LABEL = '[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?'
 const NAME = new RegExp(`^(\\*\\.)?${LABEL}(\\.${LABEL})*$`)
 
 /** The members that replace `certificate` and `key`. */
-const MANAGERS = [...CERTIFICATE_ISSUERS.keys(), 'from']
+const MANAGERS = [...certificateIssuers().keys(), 'from']
 
 const VALIDATORS = new Map(
   await Promise.all(
     Array.from(
-      CERTIFICATE_ISSUERS,
+      certificateIssuers(),
       async ([name, { validator }]) => [name, await validator()] as const,
     ),
   ),
@@ -56,7 +56,7 @@ const fieldsSchema = z.strictObject({
   key: secretSchema
     .describe('Its private key as PEM. Sealed before it is stored, never shown.')
     .optional(),
-  ...(await loadMemberSchemas<CertificateIssuers>(CERTIFICATE_ISSUERS)),
+  ...(await loadMemberSchemas<CertificateIssuers>(certificateIssuers())),
   from: certificateSourceSchema
     .optional()
     .describe(

@@ -1,11 +1,11 @@
 import type { Issue } from '../errors.ts'
-import { documentsIn, KIND_DOCUMENTS } from './embedded/documents.ts'
+import { documentsIn, kindDocuments } from './embedded/documents.ts'
 import type { DocumentCheck } from '../plugins/definition.ts'
 import { DECLARATIONS } from '../plugins/declared.ts'
 
 const KIND_CHECKS = new Map(
   await Promise.all(
-    Array.from(KIND_DOCUMENTS, async ([name, load]) => [name, await load()] as const),
+    Array.from(kindDocuments(), async ([name, load]) => [name, await load()] as const),
   ),
 )
 

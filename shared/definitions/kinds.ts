@@ -1,7 +1,8 @@
+import { lazy } from '../lazy.ts'
 import { withParsedSpec } from '../plugins/custom-kinds.ts'
 import { listExtensionKinds } from '../registry.ts'
 import { APP } from './upstreams/application.ts'
-import { ISSUER_SECRETS } from './certificate-issuers.ts'
+import { issuerSecrets } from './certificate-issuers.ts'
 import type { KindRules, KindSpec, Specs, Subscription } from './kind-spec.ts'
 import type { RevocationSpec, TokenSpec } from './consumers/access.ts'
 import type { ApiSpec } from './api.ts'
@@ -20,10 +21,16 @@ import type { UpstreamSpec } from './upstreams/upstream.ts'
 export const BOOTSTRAP_NAME = 'bootstrap'
 
 /** The kinds that extensions add. */
-export const EXTENSION_KINDS = listExtensionKinds()
+export const extensionKinds = lazy(listExtensionKinds)
 
 /** The rules of each kind of an extension. */
-export const KIND_RULES: ReadonlyMap<string, KindRules> = new Map(EXTENSION_KINDS)
+export const kindRules = lazy((): ReadonlyMap<string, KindRules> => new Map(extensionKinds()))
+
+const certificateSecrets = lazy((): readonly SecretPath[] => [
+  ['key'],
+  ...issuerSecrets(),
+  ['status', 'previous', 'key'],
+])
 
 /** The kinds that exist without extensions. */
 export const CORE_KINDS = {
@@ -71,7 +78,9 @@ export const CORE_KINDS = {
     plural: 'certificates',
     summary:
       'A TLS certificate for the https port of gateways, and its client certificate requirements.',
-    secrets: [['key'], ...ISSUER_SECRETS, ['status', 'previous', 'key']],
+    get secrets(): readonly SecretPath[] {
+      return certificateSecrets()
+    },
   },
   Token: {
     plural: 'tokens',
@@ -93,11 +102,9 @@ export const CORE_KINDS = {
     plural: 'stagedchanges',
     summary: 'One operation of a running rollout, which only its canaries apply.',
     writtenBy: 'POST /v1/rollouts',
-    secrets: [
-      ['definition', 'spec', 'key'],
-      ...ISSUER_SECRETS.map((path) => ['definition', 'spec', ...path]),
-      ['definition', 'spec', 'status', 'previous', 'key'],
-    ],
+    get secrets(): readonly SecretPath[] {
+      return certificateSecrets().map((path) => ['definition', 'spec', ...path])
+    },
   },
 } as const satisfies Record<string, KindSpec>
 
@@ -105,19 +112,20 @@ export const CORE_KINDS = {
  * Every kind, in the order of exports. The schemas are in `spec-schemas.ts`: loading them takes a tenth of a second,
  * and most commands validate nothing.
  */
-export const KINDS: typeof CORE_KINDS & Readonly<Record<keyof Specs, KindSpec>> = {
+export const kindSpecs = lazy((): typeof CORE_KINDS & Readonly<Record<keyof Specs, KindSpec>> => ({
   ...CORE_KINDS,
-  ...(Object.fromEntries<KindSpec>(EXTENSION_KINDS) as Record<keyof Specs, KindSpec>),
-}
+  ...(Object.fromEntries<KindSpec>(extensionKinds()) as Record<keyof Specs, KindSpec>),
+}))
 
 /** The name of a kind. It refers to `Specs`, so that the declarations of the package include the kinds of operators. */
 export type Kind = keyof typeof CORE_KINDS | keyof Specs
 
-export const KIND_NAMES = Object.keys(KINDS) as readonly Kind[] // The keys of a constant object are its names.
+/** The names of all kinds, in that order. */
+export const kindNames = lazy(() => Object.keys(kindSpecs()) as readonly Kind[]) // The keys of a constant object are its names.
 
 /** The kinds whose definitions receive access records or events. */
-export const SUBSCRIBER_KINDS: readonly Kind[] = KIND_NAMES.filter(
-  (kind) => KIND_RULES.get(kind)?.subscription,
+export const subscriberKinds = lazy((): readonly Kind[] =>
+  kindNames().filter((kind) => kindRules().get(kind)?.subscription),
 )
 
 type NamedDefinition<K extends Kind, Spec> = {
@@ -157,7 +165,7 @@ export type Definition = DefinitionInput & {
 
 /** Gateways and commands also get kinds that they lack, from a newer node or from an operator's extension. */
 function findSpec(kind: Kind): Partial<KindSpec> {
-  return KINDS[kind] ?? {}
+  return kindSpecs()[kind] ?? {}
 }
 
 /** Whether definitions of the kind grant or revoke rights. */
@@ -189,7 +197,11 @@ export function owningApiOf(definition: DefinitionInput): string | null {
 
 /** The access records or events that a definition receives. Null if its kind has no `subscription`. */
 export function subscriptionOf({ kind, spec }: DefinitionInput): Subscription | null {
-  return KIND_RULES.get(kind)?.subscription?.(spec as never) ?? null // The rules of a kind accept its spec.
+  return (
+    kindRules()
+      .get(kind)
+      ?.subscription?.(spec as never) ?? null
+  ) // The rules of a kind accept its spec.
 }
 
 /** Paths of the secrets in the `spec` of a kind. */
@@ -208,8 +220,9 @@ const NO_PATHS: readonly SecretPath[] = []
 export function parseKind(text: string): Kind | null {
   const wanted = text.toLowerCase()
   return (
-    KIND_NAMES.find((kind) => kind.toLowerCase() === wanted || KINDS[kind].plural === wanted) ??
-    null
+    kindNames().find(
+      (kind) => kind.toLowerCase() === wanted || kindSpecs()[kind].plural === wanted,
+    ) ?? null
   )
 }
 

@@ -3,7 +3,7 @@
 // No schemas here, so that gateways can load this file.
 import { canonical } from '../text/canonical-json.ts'
 import { DEFAULT_GROUP, hasGroup } from '../groups.ts'
-import { CERTIFICATE_ISSUERS, hasIssuer } from './certificate-issuers.ts'
+import { certificateIssuers, hasIssuer } from './certificate-issuers.ts'
 import { findMember } from './spec-member.ts'
 import type { DefinitionInput } from './kinds.ts'
 import type { ManagedStatus } from './managed-status.ts'
@@ -24,7 +24,7 @@ export function managerOf({ kind, spec }: Subject): string | null {
   if (kind !== 'Secret' && kind !== 'Certificate') return null
   const members = (spec ?? {}) as Spec // Only the presence of members is read.
   return (
-    findMember(CERTIFICATE_ISSUERS, members)?.name ?? Object.keys(members.from ?? {})[0] ?? null
+    findMember(certificateIssuers(), members)?.name ?? Object.keys(members.from ?? {})[0] ?? null
   )
 }
 
@@ -66,7 +66,7 @@ export function withStoredContents(
   if (sharesSource(definition, current)) return withManaged(definition, { ...contents, status })
   return withManaged(
     definition,
-    CERTIFICATE_ISSUERS.has(manager) ? contents : { ...contents, status: { isUnread: true } },
+    certificateIssuers().has(manager) ? contents : { ...contents, status: { isUnread: true } },
   )
 }
 

@@ -1,11 +1,11 @@
 import { catalog } from '../plugins/catalog.ts'
 import { isCustomKind } from '../plugins/custom-kinds.ts'
 import { findReferences } from '../plugins/sections.ts'
-import { CERTIFICATE_ISSUERS } from './certificate-issuers.ts'
+import { certificateIssuers } from './certificate-issuers.ts'
 import type { QuotaSpec } from './consumers/quota.ts'
-import { KIND_RULES, type DefinitionInput } from './kinds.ts'
+import { kindRules, type DefinitionInput } from './kinds.ts'
 import { findMember } from './spec-member.ts'
-import { DISCOVERY_PROVIDERS } from './upstreams/discovery-providers.ts'
+import { discoveryProviders } from './upstreams/discovery-providers.ts'
 import { listUpstreamLocations, placesOfStream } from './upstreams/upstream-locations.ts'
 import type { UpstreamSpec } from './upstreams/upstream.ts'
 
@@ -29,12 +29,14 @@ export function namedTargets({ kind, spec }: DefinitionInput): readonly NamedTar
   if (kind === 'Defaults') return ofPlugins(spec.plugins, 'spec.plugins')
   if (kind === 'Plan' || kind === 'Consumer') return ofQuotas(spec.quotas, 'spec')
   if (kind === 'Certificate') {
-    const issuer = findMember(CERTIFICATE_ISSUERS, spec)
+    const issuer = findMember(certificateIssuers(), spec)
     const urls = issuer?.member.urls(issuer.options) ?? []
     return urls.flatMap(({ url, path }) => ofUrl(url, `spec.${issuer?.name}.${path}`))
   }
   if (kind !== 'Api') {
-    const targets = KIND_RULES.get(kind)?.targets?.(spec as never) // The rules of a kind accept its spec.
+    const targets = kindRules()
+      .get(kind)
+      ?.targets?.(spec as never) // The rules of a kind accept its spec.
     if (targets === undefined && isCustomKind(kind)) return urlsIn(spec, 'spec')
     return (targets ?? []).flatMap(({ url, path }) => ofUrl(url, path))
   }
@@ -64,7 +66,7 @@ function ofUpstream(
   const peers: NamedTarget[] = []
   if (discover !== undefined) {
     const { port, scheme = 'http' } = discover
-    const found = findMember(DISCOVERY_PROVIDERS, discover)
+    const found = findMember(discoveryProviders(), discover)
     const host = found?.member.host?.(found.options)
     if (!found || !host) return [{ type: 'discovered', path: `${path}.discover` }]
     const url = `${scheme}://${host.name}:${port ?? ''}`

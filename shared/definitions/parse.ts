@@ -14,7 +14,7 @@ import { findSecretUses } from './secrets/secret-uses.ts'
 import { isSealed } from './secrets/secret-values.ts'
 import { check, type CheckResult } from './issues.ts'
 import type { KindSpec } from './kind-spec.ts'
-import { KIND_NAMES, KINDS, type Definition, type DefinitionInput, type Kind } from './kinds.ts'
+import { kindNames, kindSpecs, type Definition, type DefinitionInput, type Kind } from './kinds.ts'
 import { SPEC_SCHEMAS } from './spec-schemas.ts'
 import { documentIssues } from './document-issues.ts'
 import { rememberInput } from './text.ts'
@@ -82,7 +82,7 @@ function* parseBounded(
     if (issues.length === 0) issues.push(...findRuleIssues(kind, spec, join(at, 'spec')))
     const found = yield* documentIssues(spec, join(at, 'spec'))
     issues.push(...found.slice(0, ISSUES_MAX - issues.length))
-    const { reservedNames, onlyName }: KindSpec = KINDS[kind]
+    const { reservedNames, onlyName }: KindSpec = kindSpecs()[kind]
     if (reservedNames?.includes(String(given['name'])) === true) {
       const use = kind === 'Upstream' ? ' for the application of a sidecar' : ''
       issues.push({ path: join(at, 'name'), message: `is reserved${use}: choose another name` })
@@ -103,7 +103,7 @@ function* parseBounded(
     spec: canonical(spec),
   } as DefinitionInput
   const text = JSON.stringify(value)
-  const { bytesMax = DEFINITION_BYTES_MAX }: KindSpec = KINDS[value.kind]
+  const { bytesMax = DEFINITION_BYTES_MAX }: KindSpec = kindSpecs()[value.kind]
   // A StagedChange contains a whole definition.
   if (text.length > bytesMax && kind !== 'StagedChange') {
     const bound =
@@ -162,14 +162,14 @@ function nearName(name: string): string {
 }
 
 function parseKind(kind: unknown, at: string, issues: Issue[]): Kind | null {
-  const known = KIND_NAMES.find((name) => name === kind)
+  const known = kindNames().find((name) => name === kind)
   if (known !== undefined) return known
-  const list = KIND_NAMES.join(', ')
+  const list = kindNames().join(', ')
   if (kind === undefined) {
     issues.push({ path: join(at, 'kind'), message: `is required: one of ${list}` })
     return null
   }
-  const meant = typeof kind === 'string' ? suggest(kind, KIND_NAMES) : null
+  const meant = typeof kind === 'string' ? suggest(kind, kindNames()) : null
   const hint = meant === null ? '' : `; did you mean "${meant}"?`
   issues.push({ path: join(at, 'kind'), message: `must be one of ${list}${hint}` })
   return null

@@ -11,7 +11,7 @@ import { streamSpecSchema } from './stream.ts'
 import { namedUpstreamSchema } from './upstreams/upstream.ts'
 import { labelsSchema, nameSchema } from './common.ts'
 import type { KindSpec } from './kind-spec.ts'
-import { EXTENSION_KINDS, KINDS, type Kind } from './kinds.ts'
+import { extensionKinds, kindSpecs, type Kind } from './kinds.ts'
 import { rolloutSpecSchema, stagedChangeSpecSchema } from './rollout.ts'
 
 /** The schema of `spec`, by kind. */
@@ -30,13 +30,13 @@ export const SPEC_SCHEMAS: Readonly<Record<Kind, z.ZodType>> = {
   Rollout: rolloutSpecSchema,
   StagedChange: stagedChangeSpecSchema,
   ...Object.fromEntries(
-    await Promise.all(EXTENSION_KINDS.map(async ([kind, { schema }]) => [kind, await schema()])),
+    await Promise.all(extensionKinds().map(async ([kind, { schema }]) => [kind, await schema()])),
   ),
 }
 
 /** What users may write in a definition of this kind, as JSON Schema (draft 2020-12). */
 export function kindSchema(kind: Kind): z.core.JSONSchema.BaseSchema {
-  const { onlyName }: KindSpec = KINDS[kind]
+  const { onlyName }: KindSpec = kindSpecs()[kind]
   const definition = z
     .strictObject({
       kind: z.literal(kind),
@@ -44,6 +44,6 @@ export function kindSchema(kind: Kind): z.core.JSONSchema.BaseSchema {
       labels: labelsSchema.optional(),
       spec: SPEC_SCHEMAS[kind],
     })
-    .meta({ title: kind, description: KINDS[kind].summary })
+    .meta({ title: kind, description: kindSpecs()[kind].summary })
   return z.toJSONSchema(definition, { io: 'input', unrepresentable: 'any' })
 }

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { STREAM_CONNECTIONS_MAX, TARGET_WEIGHT_MAX } from '../limits.ts'
 import { hostSchema, portSchema, servingGroupsSchema } from './common.ts'
 import { findMember } from './spec-member.ts'
-import { DISCOVERY_PROVIDERS } from './upstreams/discovery-providers.ts'
+import { discoveryProviders } from './upstreams/discovery-providers.ts'
 import { SPLIT_BRANCHES_MAX } from './upstreams/split.ts'
 import { hasOwnTargets, ONLY_IN_APIS, PROXY_HEADERS, upstreamSchema } from './upstreams/upstream.ts'
 import { timeoutSchema } from './duration-schema.ts'
@@ -12,7 +12,7 @@ const HOSTS_PER_STREAM_MAX = 256
 
 const tcpUpstreamSchema = upstreamSchema.superRefine((upstream, context) => {
   const provider =
-    typeof upstream === 'object' ? findMember(DISCOVERY_PROVIDERS, upstream.discover) : null
+    typeof upstream === 'object' ? findMember(discoveryProviders(), upstream.discover) : null
   if (provider?.member.lendsIdentity !== true) return
   const message = 'carries only HTTP: use an API, or list the targets of the Stream'
   context.addIssue({ code: 'custom', path: ['discover', provider.name], message })

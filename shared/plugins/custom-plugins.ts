@@ -2,7 +2,9 @@ import { existsSync, readdirSync, statSync } from 'node:fs'
 import * as nodeModule from 'node:module'
 import { join, parse, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { CORE_KINDS } from '../definitions/kinds.ts'
 import { describeError, RaftwayError } from '../errors.ts'
+import { recordFields } from '../records/access-record.ts'
 import { addCustomExtensions, registered } from '../registry.ts'
 import { isObject } from '../text/json.ts'
 import { addCustomPlugins, hasPlugin, listBuiltInPlugins } from './catalog.ts'
@@ -51,13 +53,13 @@ export async function loadCustomPlugins(): Promise<void> {
   }
   const added = plugins.filter((plugin) => !hasPlugin(plugin))
   if (added.length > 0) addCustomPlugins(added)
+  // An invalid field must stop the start, and not fail the first record.
+  if (added.some(({ fields = {} }) => Object.keys(fields).length > 0)) recordFields()
   if (extensions.size === 0) return
   const all = [...extensions.values()]
   for (const [file, extension] of extensions)
     await checkFile(file, () => checkNeeds(extension, all, [...listBuiltInPlugins(), ...plugins]))
   addCustomExtensions(all)
-  // This module derives its tables from the extensions, so it cannot load earlier.
-  const { CORE_KINDS } = await import('../definitions/kinds.ts')
   for (const [file, extension] of extensions) {
     await checkFile(file, () => checkKindsAreFree(extension, CORE_KINDS))
     await checkFile(file, () => loadKindSchemas(extension.kinds ?? {}))

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { ALARM_CHARS_MAX, ALARMS_MAX } from '../alarms.ts'
 import type { DefinitionChange } from '../changes.ts'
-import { KIND_NAMES, type Definition, type Kind } from '../definitions/kinds.ts'
+import { kindNames, type Definition, type Kind } from '../definitions/kinds.ts'
 import {
   FAILING_TARGETS_MAX,
   PLUGIN_LOADS_MAX,
@@ -197,7 +197,7 @@ export const gatewayReportSchema = z.strictObject({
   quarantined: z
     .array(
       z.strictObject({
-        kind: z.enum(KIND_NAMES as [Kind, ...Kind[]]),
+        kind: z.enum(kindNames() as [Kind, ...Kind[]]),
         name: z.string().max(64),
         reason: z.string().max(4_096),
       }),

@@ -1,3 +1,4 @@
+import { lazy } from '../lazy.ts'
 import type { PluginField } from '../plugins/definition.ts'
 import { declaredIn, isText, type BuiltIn, type SectionEntry } from '../plugins/sections.ts'
 
@@ -237,15 +238,16 @@ const RESERVED =
   sent received p50Ms p95Ms p99Ms`.split(/\s+/)
 
 /** All fields, in the order of JSON lines. Encoders, exports, analytics and the reference page derive from this table. */
-export const RECORD_FIELDS: readonly RecordField[] = [
+export const recordFields = lazy((): readonly RecordField[] => [
   ...Object.entries(CORE_FIELDS).map(([name, spec]) => buildField(name, spec, null)),
   ...declaredIn('fields', findFault).map(({ key, spec, plugin }) => buildField(key, spec, plugin)),
   buildField('stream', STREAM_FIELD.stream, null),
-]
+])
 
 /** The same fields by name. */
-export const FIELDS_BY_NAME: ReadonlyMap<string, RecordField> = new Map(
-  RECORD_FIELDS.map((field) => [field.name, field]),
+export const fieldsByName = lazy(
+  (): ReadonlyMap<string, RecordField> =>
+    new Map(recordFields().map((field) => [field.name, field])),
 )
 
 function buildField(name: string, spec: FieldSpec, plugin: string | null): RecordField {

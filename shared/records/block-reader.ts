@@ -1,6 +1,6 @@
 import { RaftwayError } from '../errors.ts'
 import { RECORD_TEXT_CHARS_MAX } from '../limits.ts'
-import { FIELDS_BY_NAME, type FieldValue } from './access-record.ts'
+import { fieldsByName, type FieldValue } from './access-record.ts'
 import {
   AMOUNT_PARTS,
   BLOCK_HEAD_BYTES,
@@ -55,7 +55,7 @@ export function readBlock(
   }
   if (reader.at !== end) throw damaged('a block has more bytes than records')
   for (const [name, column] of missing) {
-    const unset = FIELDS_BY_NAME.get(name)?.unset ?? null
+    const unset = fieldsByName().get(name)?.unset ?? null
     for (let row = 0; row < rows; row++) column.push(unset)
   }
   return { rows, end }
@@ -69,7 +69,7 @@ function readFields(reader: ByteReader, missing: Map<string, Column>): readonly 
   for (let at = 0; at < count; at++) {
     const wireKind = reader.whole()
     const name = reader.text(reader.whole())
-    const field = FIELDS_BY_NAME.get(name)
+    const field = fieldsByName().get(name)
     const isKnown = field !== undefined && WIRE_KINDS[field.type] === wireKind
     // The gateway may run another version of a plugin. Its other fields are still useful.
     if (!isKnown && field?.plugin === null) throw damaged(`the field ${name} has another type`)

@@ -1,7 +1,7 @@
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { RaftwayError } from '../errors.ts'
 import { RECORDS_PER_BATCH_MAX } from '../limits.ts'
-import { RECORD_FIELDS, type AccessRecord, type FieldValues } from './access-record.ts'
+import { recordFields, type AccessRecord, type FieldValues } from './access-record.ts'
 import { readBlock } from './block-reader.ts'
 import { RecordWriter } from './record-writer.ts'
 
@@ -36,7 +36,7 @@ export function decodeRecords(batch: Uint8Array): RecordColumns {
 /** The same for blocks that are not compressed. */
 export function decodeBlocks(bytes: Uint8Array): RecordColumns {
   const columns = Object.fromEntries(
-    RECORD_FIELDS.map(({ name }) => [name, []]),
+    recordFields().map(({ name }) => [name, []]),
   ) as unknown as Columns
   let count = 0
   for (let at = 0; at < bytes.length;) {

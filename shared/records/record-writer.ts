@@ -1,5 +1,6 @@
+import { lazy } from '../lazy.ts'
 import { RECORD_TEXT_CHARS_MAX } from '../limits.ts'
-import { RECORD_FIELDS, type FieldType, type FieldValues } from './access-record.ts'
+import { recordFields, type FieldType, type FieldValues } from './access-record.ts'
 
 // A block of records. Numbers are varints: seven bits per byte, the lowest first.
 //
@@ -35,14 +36,11 @@ export const FIRST_KNOWN = 3
 /** Strings per field that a block deduplicates. More would keep the strings of many requests in memory. */
 export const TEXTS_KNOWN_MAX = 1_000
 
-/** Maximum size of all numbers in a row. */
-const ROW_NUMBERS_BYTES = 10 * RECORD_FIELDS.length
 const BYTES_A_CHAR = 3
 const FIRST_BYTES = 64 * 1_024
 const SMALL_MAX = 0x7fff_ffff
 
 const encoder = new TextEncoder()
-const FIELD_TABLE = fieldTable()
 
 /** The texts of one field in the current block. */
 class KnownTexts {
@@ -58,7 +56,10 @@ export class RecordWriter {
   #at = 0
   #rows = 0
   #lastTime = 0
-  readonly #columns = RECORD_FIELDS.map(({ name, type, cardinality, unset }) => ({
+  readonly #fieldTable = fieldTable()
+  /** Maximum size of all numbers in a row. */
+  readonly #rowNumbersBytes = 10 * recordFields().length
+  readonly #columns = recordFields().map(({ name, type, cardinality, unset }) => ({
     name,
     type,
     /** Added to a count, so that 0 is free for null. */
@@ -98,10 +99,10 @@ export class RecordWriter {
 
   /** Appends a record. */
   add(record: FieldValues): void {
-    this.#makeRoom(FIELD_TABLE.length + BLOCK_HEAD_BYTES + ROW_NUMBERS_BYTES)
+    this.#makeRoom(this.#fieldTable.length + BLOCK_HEAD_BYTES + this.#rowNumbersBytes)
     if (this.#at === 0) {
-      this.#bytes.set(FIELD_TABLE, BLOCK_HEAD_BYTES)
-      this.#at = BLOCK_HEAD_BYTES + FIELD_TABLE.length
+      this.#bytes.set(this.#fieldTable, BLOCK_HEAD_BYTES)
+      this.#at = BLOCK_HEAD_BYTES + this.#fieldTable.length
     }
     for (const { name, type, offset, known } of this.#columns) {
       const value = record[name] ?? null
@@ -166,7 +167,7 @@ export class RecordWriter {
     const text =
       whole.length > RECORD_TEXT_CHARS_MAX ? whole.slice(0, RECORD_TEXT_CHARS_MAX) : whole
     const { length } = text
-    this.#makeRoom(BYTES_A_CHAR * length + ROW_NUMBERS_BYTES)
+    this.#makeRoom(BYTES_A_CHAR * length + this.#rowNumbersBytes)
     const from = this.#at
     this.#whole(mark)
     this.#whole(length)
@@ -200,9 +201,9 @@ export class RecordWriter {
   }
 }
 
-function fieldTable(): Uint8Array {
-  const named = RECORD_FIELDS.map(({ name, type }) =>
+const fieldTable = lazy((): Uint8Array => {
+  const named = recordFields().map(({ name, type }) =>
     Buffer.from([WIRE_KINDS[type], name.length, ...Buffer.from(name)]),
   )
   return Buffer.concat([Buffer.from([named.length]), ...named])
-}
+})

@@ -4,7 +4,7 @@ import { describeGroups, loadCommands, type CommandTree } from '#cli/parse/comma
 import { completeWords } from '#cli/parse/complete.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import { parseArguments } from '#cli/parse/parser.ts'
-import { WRITABLE_KINDS } from '#cli/parse/kind-argument.ts'
+import { writableKinds } from '#cli/parse/kind-argument.ts'
 import { raftway } from './terminal.ts'
 
 const commands = await loadCommands(undefined)
@@ -98,7 +98,7 @@ describe('wrong command lines', () => {
     ['get apsi', 'unknown kind "apsi", did you mean "api"?'],
     [
       'get unicorns',
-      `unknown kind "unicorns", expected one of ${WRITABLE_KINDS.join(', ')}, all, gateways, targets, services\n`,
+      `unknown kind "unicorns", expected one of ${writableKinds().join(', ')}, all, gateways, targets, services\n`,
     ],
     ['cluster', 'specify a subcommand of "cluster": status, members, leader, add, remove, promote'],
     ['apply -m one -m two -f x', '--message is given more than once'],
@@ -315,7 +315,7 @@ describe('completion', () => {
     [
       'get ',
       [
-        ...WRITABLE_KINDS.map((kind) => kind.toLowerCase()),
+        ...writableKinds().map((kind) => kind.toLowerCase()),
         'all',
         'gateways',
         'targets',

@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { MATCHES } from '#shared/definitions/api.ts'
-import { KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { kindNames } from '#shared/definitions/kinds.ts'
 import { ROUTES_PER_API_MAX } from '#shared/limits.ts'
 import { raftway } from './terminal.ts'
 
@@ -150,6 +150,6 @@ describe('schema', () => {
   test('of all kinds is one schema', async () => {
     const { out } = await raftway(['schema', '-o', 'json'])
     const schema = JSON.parse(out) as { oneOf: { title: string }[] }
-    expect(schema.oneOf.map(({ title }) => title)).toEqual(KIND_NAMES)
+    expect(schema.oneOf.map(({ title }) => title)).toEqual(kindNames())
   })
 })

@@ -1,6 +1,6 @@
 // @module-tag slow
 import { describe, expect, test } from 'vitest'
-import { KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { kindNames } from '#shared/definitions/kinds.ts'
 import { raftway } from './terminal.ts'
 
 // Mistakes of first-time users. Each gets one line with the location, the reason and a suggested fix.
@@ -186,12 +186,12 @@ describe('definitions', () => {
     [
       'a kind in lower case',
       flat('kind: consumer', 'name: a', 'spec: {}'),
-      `1:1: kind: must be one of ${KIND_NAMES.join(', ')}; did you mean "Consumer"?`,
+      `1:1: kind: must be one of ${kindNames().join(', ')}; did you mean "Consumer"?`,
     ],
     [
       'no kind',
       flat('name: a', 'spec: {}'),
-      `1:1: kind: is required: one of ${KIND_NAMES.join(', ')}`,
+      `1:1: kind: is required: one of ${kindNames().join(', ')}`,
     ],
     [
       'a name with capitals',

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { FRAME, PROTOCOLS } from '#control-plane/transport/wire.ts'
 import type { KindSpec } from '#shared/definitions/kind-spec.ts'
-import { KIND_NAMES, KINDS } from '#shared/definitions/kinds.ts'
+import { kindNames, kindSpecs } from '#shared/definitions/kinds.ts'
 import { kindSchema } from '#shared/definitions/spec-schemas.ts'
 import { FEATURES, type Feature } from '#shared/features.ts'
 import { DECLARATIONS } from '#shared/plugins/declared.ts'
@@ -43,7 +43,7 @@ export type Formats = Readonly<Record<string, string>>
 /** The formats of this build. */
 export function currentFormats(): Formats {
   const texts = [
-    ...KIND_NAMES.map((kind) => [`kind ${kind}`, schemaText(kindSchema(kind))] as const),
+    ...kindNames().map((kind) => [`kind ${kind}`, schemaText(kindSchema(kind))] as const),
     ...[...DECLARATIONS].map(([name, { options }]) => {
       const schema = z.toJSONSchema(options, { io: 'input', unrepresentable: 'any' })
       return [`plugin ${name}`, schemaText(schema)] as const
@@ -59,7 +59,7 @@ export function currentFormats(): Formats {
 export function declaredLevels(): ReadonlyMap<string, number> {
   const levelOf = ({ since = 'base' }: { readonly since?: Feature }) => FEATURES[since]
   return new Map([
-    ...KIND_NAMES.map((kind) => [`kind ${kind}`, levelOf(KINDS[kind] as KindSpec)] as const),
+    ...kindNames().map((kind) => [`kind ${kind}`, levelOf(kindSpecs()[kind] as KindSpec)] as const),
     ...[...DECLARATIONS].map(([name, each]) => [`plugin ${name}`, levelOf(each)] as const),
   ])
 }

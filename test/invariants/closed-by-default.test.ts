@@ -19,7 +19,7 @@ import { startCluster, type Cluster } from '../nodes/cluster.ts'
 import { addToken, callAs } from '../nodes/tokens.ts'
 import { SEAL_KEYS } from '../nodes/watched-node.ts'
 import { kindSchema } from '#shared/definitions/spec-schemas.ts'
-import { KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { kindNames } from '#shared/definitions/kinds.ts'
 import { ADDRESS_FIELDS, DIALLERS, type Written } from './diallers.ts'
 
 const TEAM = { team: 'a' }
@@ -104,7 +104,7 @@ test('every field that looks like an address is known, so that a new one gets a 
       visit(each, name === 'spec' ? parent : name)
     }
   }
-  for (const kind of KIND_NAMES) visit(kindSchema(kind), kind)
+  for (const kind of kindNames()) visit(kindSchema(kind), kind)
   expect(found.difference(new Set(Object.values(ADDRESS_FIELDS).flat()))).toEqual(new Set())
 })
 

@@ -7,7 +7,7 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { checkText } from '#gateway/config/check-text.ts'
-import { KIND_NAMES, writerOf, type DefinitionInput } from '#shared/definitions/kinds.ts'
+import { kindNames, writerOf, type DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
 import { SPEC_SCHEMAS } from '#shared/definitions/spec-schemas.ts'
 import { describeError } from '#shared/errors.ts'
@@ -90,7 +90,7 @@ function subject(path: string, schema: z.ZodType, sample: unknown, wrap: Change)
 }
 
 const FIELDS: readonly Field[] = [
-  ...KIND_NAMES.flatMap((kind) =>
+  ...kindNames().flatMap((kind) =>
     subject(kind, SPEC_SCHEMAS[kind], SPECS[kind], (spec) => ({ kind, name: 'default', spec })),
   ),
   ...[...DECLARATIONS].flatMap(([name, { options, example }]) =>
@@ -173,7 +173,7 @@ test('every duration has its unit in the value, and a number gets an error that 
     const parsed = parseDefinition(input)
     return parsed.ok ? '' : parsed.issues.map(({ message }) => message).join()
   }
-  const system = new Set<string>(KIND_NAMES.filter((kind) => writerOf(kind) !== null))
+  const system = new Set<string>(kindNames().filter((kind) => writerOf(kind) !== null))
   const written = FIELDS.filter(({ path }) => !system.has(path.split('.')[0] ?? ''))
   // An offset from UTC and a point in time are not durations.
   const withUnit = /(?<!utcOffset|until)(Ms|[sS]econds|Minutes|Hours|Days)(Max|Min)?$/

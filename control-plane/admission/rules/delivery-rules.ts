@@ -1,7 +1,7 @@
 // A definition that needs a Secret in a group that may not receive it is refused. The owner of the Secret is never refused: a write
 // that withdraws a Secret gets warnings instead. `GroupIndex` enforces the groups at delivery, whatever these rules let pass.
 import { definitionKey } from '#shared/changes.ts'
-import { SUBSCRIBER_KINDS, type DefinitionInput } from '#shared/definitions/kinds.ts'
+import { subscriberKinds, type DefinitionInput } from '#shared/definitions/kinds.ts'
 import { withoutManaged } from '#shared/definitions/managed.ts'
 import { findSecretUses } from '#shared/definitions/secrets/secret-uses.ts'
 import { shareGroup, unionOfGroups } from '#shared/groups.ts'
@@ -42,7 +42,7 @@ export function* checkSecretDelivery(
   const mayAffectAll =
     changesAudiences(config) || (yield* filterInSteps(written, mayBeShared)).length > 0
   const all = mayAffectAll ? [...config.listOf('Api'), ...config.listOf('Stream')] : written
-  const observers = all.length === 0 ? [] : SUBSCRIBER_KINDS.flatMap((kind) => config.listOf(kind))
+  const observers = all.length === 0 ? [] : subscriberKinds().flatMap((kind) => config.listOf(kind))
   for (const served of all) {
     yield
     for (const withheld of findWithheldSecrets(served, config.after, observers)) {
@@ -123,7 +123,7 @@ function mayBeShared(definition: DefinitionInput): boolean {
 }
 
 function isObserver({ kind }: DefinitionInput): boolean {
-  return SUBSCRIBER_KINDS.includes(kind)
+  return subscriberKinds().includes(kind)
 }
 
 /** The written definition that is refused for a withheld Secret. Null if the write has not added the need. */

@@ -2,7 +2,7 @@ import { definitionKey } from '#shared/changes.ts'
 import {
   owningApiOf,
   splitterOf,
-  SUBSCRIBER_KINDS,
+  subscriberKinds,
   subscriptionOf,
   type Definition,
   type Kind,
@@ -54,7 +54,7 @@ export function* groupRuleIssues(
   const rules: Rules = {
     ...groups,
     config,
-    selecting: SUBSCRIBER_KINDS.flatMap((kind) => stored.listOf(kind)),
+    selecting: subscriberKinds().flatMap((kind) => stored.listOf(kind)),
     find(key) {
       const [kind, name = ''] = key.split('/')
       return config.after(kind as Kind, name) // References contain valid kinds.

@@ -1,11 +1,14 @@
+import { lazy } from '#shared/lazy.ts'
 import { definitionKey } from '#shared/changes.ts'
-import { EXTENSION_KINDS, owningApiOf, type Kind } from '#shared/definitions/kinds.ts'
+import { extensionKinds, owningApiOf, type Kind } from '#shared/definitions/kinds.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange } from '../../ports/state.ts'
 import type { Overlay } from '../overlay.ts'
 
-const OWNED_KINDS = EXTENSION_KINDS.flatMap(([kind, { belongsToApi }]) =>
-  belongsToApi === true ? [kind as Kind] : [],
+const ownedKinds = lazy(() =>
+  extensionKinds().flatMap(([kind, { belongsToApi }]) =>
+    belongsToApi === true ? [kind as Kind] : [],
+  ),
 )
 
 /**
@@ -22,7 +25,7 @@ export function ownerIssues(
   const issues: CompileIssue[] = []
   const written = new Set<string>()
   for (const { kind, name, after } of changes) {
-    if (!OWNED_KINDS.includes(kind)) continue
+    if (!ownedKinds().includes(kind)) continue
     written.add(definitionKey(kind, name))
     const api = after === null ? null : owningApiOf(after.value)
     if (api === null || (apis.has(api) ? apis.get(api) : config.get('Api', api))) continue
@@ -30,7 +33,7 @@ export function ownerIssues(
     issues.push({ kind, name, path: 'spec.api', message })
   }
   if (!apis.values().some((after) => after === null)) return issues
-  for (const each of OWNED_KINDS.flatMap((kind) => config.listOf(kind))) {
+  for (const each of ownedKinds().flatMap((kind) => config.listOf(kind))) {
     const api = owningApiOf(each) ?? ''
     if (apis.get(api) !== null || written.has(definitionKey(each.kind, each.name))) continue
     const message = `is still referenced by ${each.kind} "${each.name}": delete that first, or in the same request`

@@ -4,7 +4,7 @@ import { findAccessList } from '#shared/definitions/access-lists.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import {
   owningApiOf,
-  SUBSCRIBER_KINDS,
+  subscriberKinds,
   subscriptionOf,
   type Definition,
   type DefinitionInput,
@@ -84,7 +84,7 @@ export function orphanedNameIssues(
   if (deleted.size === 0) return []
   // `refuseOutOfScope` has checked those that are written now.
   const written = new Set(changes.map(({ kind, name }) => definitionKey(kind, name)))
-  const subscribers = SUBSCRIBER_KINDS.flatMap((kind) => config.listOf(kind))
+  const subscribers = subscriberKinds().flatMap((kind) => config.listOf(kind))
   return [...subscribers, ...config.listStaged()].flatMap((each) => {
     if (!isInScope(scope, each) || written.has(definitionKey(each.kind, each.name))) return []
     const message = `is still referenced by ${each.kind} "${each.name}": remove the reference first, or in the same request`

@@ -1,6 +1,6 @@
 import { definitionKey } from '#shared/changes.ts'
 import {
-  KIND_RULES,
+  kindRules,
   subscriptionOf,
   type Definition,
   type DefinitionInput,
@@ -111,7 +111,7 @@ export function missingSecretIssues(
     written.has(name) ? written.get(name) !== null : find('Secret', name) !== undefined
   return changes.flatMap(({ kind, name, after }) => {
     const mustExist =
-      kind === 'Certificate' || KIND_RULES.get(kind)?.referencesSecrets === 'existing'
+      kind === 'Certificate' || kindRules().get(kind)?.referencesSecrets === 'existing'
     if (!mustExist || after === null) return []
     const places = new Map(findSecretUses(after.value).map(({ path, secret }) => [path, secret]))
     return [...places].flatMap(([path, secret]) => {

@@ -1,12 +1,13 @@
 import { catalog } from '#shared/plugins/catalog.ts'
 import { listOptionsByFormat } from '#shared/plugins/sections.ts'
+import { lazy } from '#shared/lazy.ts'
 import { isUtf8 } from 'node:buffer'
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { RaftwayError, type Issue } from '#shared/errors.ts'
 import { runInSlices } from '#shared/process/slices.ts'
 import { BadJson, parseJsonInSteps } from '#shared/text/json-in-steps.ts'
-import { KIND_DOCUMENTS } from '#shared/definitions/embedded/documents.ts'
+import { kindDocuments } from '#shared/definitions/embedded/documents.ts'
 import { foreignDocumentsIn, withPart } from '#shared/definitions/embedded/foreign-documents.ts'
 import { entryFile } from '#shared/process/entry-file.ts'
 import type { FromYamlThread, ToYamlThread } from './yaml-thread.ts'
@@ -25,7 +26,7 @@ export async function parseBody(bytes: Buffer, syntax: BodySyntax): Promise<unkn
   const json = syntax === 'json' ? text : await convertToJson(text)
   try {
     const value = await runInSlices(parseJsonInSteps(json))
-    return mayContainDocuments(json) ? await withJsonDocuments(value) : value
+    return documentNames().test(json) ? await withJsonDocuments(value) : value
   } catch (error) {
     if (!(error instanceof BadJson)) throw error
     const { at, message } = error
@@ -33,21 +34,16 @@ export async function parseBody(bytes: Buffer, syntax: BodySyntax): Promise<unkn
   }
 }
 
-let documentNames: RegExp | null = null
-
 /** Few bodies contain documents or schemas, and only those are searched. The text of each has the name of such an option or its plugin. */
-function mayContainDocuments(json: string): boolean {
-  if (documentNames === null) {
-    const ofPlugins = [...catalog().rules.keys()].flatMap((plugin) =>
-      listOptionsByFormat(plugin, 'json-schema').length > 0
-        ? plugin
-        : listOptionsByFormat(plugin, 'json'),
-    )
-    const names = [...KIND_DOCUMENTS.keys(), ...ofPlugins].map((name) => RegExp.escape(name))
-    documentNames = new RegExp(`"(${names.join('|')})"`)
-  }
-  return documentNames.test(json)
-}
+const documentNames = lazy(() => {
+  const ofPlugins = [...catalog().rules.keys()].flatMap((plugin) =>
+    listOptionsByFormat(plugin, 'json-schema').length > 0
+      ? plugin
+      : listOptionsByFormat(plugin, 'json'),
+  )
+  const names = [...kindDocuments().keys(), ...ofPlugins].map((name) => RegExp.escape(name))
+  return new RegExp(`"(${names.join('|')})"`)
+})
 
 async function convertToJson(yaml: string): Promise<string> {
   const read = await readYaml(yaml, 'short')

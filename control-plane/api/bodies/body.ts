@@ -1,7 +1,8 @@
+import { lazy } from '#shared/lazy.ts'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Request } from 'express'
 import type { KindSpec } from '#shared/definitions/kind-spec.ts'
-import { KINDS } from '#shared/definitions/kinds.ts'
+import { kindSpecs } from '#shared/definitions/kinds.ts'
 import { yieldToEventLoop } from '#shared/process/turns.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { isIdentified } from '../authenticator.ts'
@@ -14,8 +15,10 @@ const NOTHING: RawBody = { bytes: Buffer.alloc(0), syntax: 'json', [Symbol.dispo
 /** Calls that write many definitions at once. */
 const CALLS_WITH_LONG_BODIES = new Set(['/v1/config', '/v1/transactions'])
 /** The collections of kinds with their own size limit. */
-const LARGE_KINDS = Object.values<KindSpec>(KINDS).flatMap(({ plural, bytesMax }) =>
-  bytesMax === undefined ? [] : `/v1/${plural}/`,
+const largeKinds = lazy(() =>
+  Object.values<KindSpec>(kindSpecs()).flatMap(({ plural, bytesMax }) =>
+    bytesMax === undefined ? [] : `/v1/${plural}/`,
+  ),
 )
 
 /** Callers that are not authenticated may send this much, and only JSON. */
@@ -71,7 +74,7 @@ export async function readBytes(
 
 function bodyBytesMax({ bounds }: ApiContext, path: string): number {
   if (CALLS_WITH_LONG_BODIES.has(path)) return bounds.bodyBytesMax
-  if (LARGE_KINDS.some((collection) => path.startsWith(collection))) return bounds.bodyBytesMax
+  if (largeKinds().some((collection) => path.startsWith(collection))) return bounds.bodyBytesMax
   return Math.min(bounds.bodyBytesMax, API_CALL_BODY_BYTES_MAX)
 }
 

@@ -2,7 +2,7 @@ import { type DefinitionContracts, definitionContracts } from '#shared/api/defin
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import { definitionKey } from '#shared/changes.ts'
 import {
-  KIND_NAMES,
+  kindNames,
   toDefinitionInput,
   writerOf,
   type Definition,
@@ -30,7 +30,7 @@ import type { OperationResult } from '../../ports.ts'
 const PATCH_ATTEMPTS_MAX = 100
 
 /** The calls for the definitions of every kind, such as `/v1/apis` and `/v1/apis/{name}`. */
-export const DEFINITION_CALLS: readonly Call[] = KIND_NAMES.flatMap((kind) => {
+export const DEFINITION_CALLS: readonly Call[] = kindNames().flatMap((kind) => {
   // `rollouts.ts` serves this path.
   if (kind === 'Rollout') return []
   const contracts = definitionContracts(kind)

@@ -11,7 +11,7 @@ import { deletedSchema, operationSchema, routeExplanationSchema } from '#shared/
 import { mergePatchSchema } from '#shared/api/definitions.ts'
 import { ROLES, tokenSpecSchema } from '#shared/definitions/consumers/access.ts'
 import { defaultsSpecSchema } from '#shared/definitions/defaults.ts'
-import { KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { kindNames } from '#shared/definitions/kinds.ts'
 import { SPEC_SCHEMAS } from '#shared/definitions/spec-schemas.ts'
 import { ERROR_CODES, type ErrorCode } from '#shared/errors.ts'
 import { VERSION } from '#shared/version.ts'
@@ -113,7 +113,7 @@ class Components {
       this.#registry.add(schema, { id })
       return schema
     }
-    const kinds = KIND_NAMES.map((kind) => {
+    const kinds = kindNames().map((kind) => {
       const spec = named(`${kind}Spec`, SPEC_SCHEMAS[kind])
       const own = { kind: z.literal(kind), name: nameSchema, labels: labelsSchema.optional(), spec }
       // A response may be written back as it is.

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { DEFAULTS_KEY, definitionKey, type DefinitionChange } from '#shared/changes.ts'
 import { ConfigHash } from '#shared/config-hash.ts'
-import { KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { kindNames } from '#shared/definitions/kinds.ts'
 import { deriveSealKey, type SealKey, type SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import { ALL_GROUPS, hasGroup, DEFAULT_GROUP, unionOfGroups } from '#shared/groups.ts'
@@ -204,7 +204,7 @@ export class GroupFeeds {
   /** Reads all definitions again, because the state was replaced. */
   reload(): void {
     const { state } = this.#options.plane
-    const kinds = KIND_NAMES.filter((kind) => kind !== 'Consumer')
+    const kinds = kindNames().filter((kind) => kind !== 'Consumer')
     const changes = kinds.flatMap((kind) => {
       const view = state.view(kind)
       return Array.from(

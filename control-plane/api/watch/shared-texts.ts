@@ -1,4 +1,5 @@
-import { KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { lazy } from '#shared/lazy.ts'
+import { kindNames } from '#shared/definitions/kinds.ts'
 import { holdsSecrets } from '../../access/redact.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { StateReader } from '../../ports.ts'
@@ -12,7 +13,7 @@ const SNAPSHOT_TEXT_BYTES_MAX = 64 * 1024 * 1024
  */
 const TEXT_KEPT_MS = 1_000
 
-const SECRET_KINDS = KIND_NAMES.filter((kind) => holdsSecrets({ kind }))
+const secretKinds = lazy(() => kindNames().filter((kind) => holdsSecrets({ kind })))
 
 /** A shared text. The caller must release it. */
 export type TextLease<T> = { readonly text: T; release(): void }
@@ -58,7 +59,7 @@ export class SharedTexts {
   ): TextLease<SnapshotText> {
     const { state } = this.#plane
     // Without secrets, all views are identical.
-    const view = SECRET_KINDS.some((kind) => state.view(kind).count > 0) ? wanted : 'sealed'
+    const view = secretKinds().some((kind) => state.view(kind).count > 0) ? wanted : 'sealed'
     const known = this.#snapshots.get(source)
     if (known !== undefined && known.text.revision >= oldest && known.text.view === view) {
       return this.#acquire(known)

@@ -43,7 +43,7 @@ export const ANALYTICS_CALLS: readonly Call[] = [
     )
   }),
   rawCall(ANALYTICS.listRequests, showRecords),
-  localCall(ANALYTICS.listRecordFields, ({ api }) => recordFields(readCurrency(api.plane))),
+  localCall(ANALYTICS.listRecordFields, ({ api }) => describeFields(readCurrency(api.plane))),
   localCall(
     ANALYTICS.forgetConsumer,
     async ({ api, request, params: { name: consumer }, query }) => {
@@ -119,7 +119,7 @@ async function showRecords(call: RecordsCall): Promise<void> {
 }
 
 /** Of the gateway's own fields, only those with a title are offered. A duration's total is its median. */
-function recordFields(currency: string): RecordFields {
+function describeFields(currency: string): RecordFields {
   const groups = STORED_FIELDS.filter(
     ({ name, title, plugin }) => GROUP_FIELDS.includes(name) && (title ?? plugin) !== null,
   )

@@ -1,4 +1,4 @@
-import { FIELDS_BY_NAME, type RecordField } from '#shared/records/access-record.ts'
+import { fieldsByName, type RecordField } from '#shared/records/access-record.ts'
 import { TOTAL_FIELDS, type Filter, type Selection } from './traffic-query.ts'
 
 /** Values by name. A condition refers to them as `$name`. */
@@ -19,7 +19,7 @@ export const FORMULA_PATTERN = String.raw`(^|[;\t\r\n])([ "]*[=+@-])`
 
 /** The records that the total of a plugin's field covers. */
 export function coveredSql({ name, totalWhere = name }: RecordField): string {
-  return `"${totalWhere}" ${FIELDS_BY_NAME.get(totalWhere)?.unset === 0 ? '> 0' : 'IS NOT NULL'}`
+  return `"${totalWhere}" ${fieldsByName().get(totalWhere)?.unset === 0 ? '> 0' : 'IS NOT NULL'}`
 }
 
 /** The records that any such total covers. */

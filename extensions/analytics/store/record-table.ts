@@ -7,7 +7,7 @@ import {
   type DuckDBType,
   type DuckDBValue,
 } from '@duckdb/node-api'
-import { FIELDS_BY_NAME, type FieldType } from '#shared/records/access-record.ts'
+import { fieldsByName, type FieldType } from '#shared/records/access-record.ts'
 import { durationToBucket } from './histogram.ts'
 import { shortenedText, type StoredColumns } from './record-filter.ts'
 import { STORED_FIELDS } from './traffic-query.ts'
@@ -41,7 +41,7 @@ export const RECORD_COLUMNS: Readonly<Record<string, string>> = Object.fromEntri
 
 /** The SQL value of a column in rows that were stored before it existed. It matches records from an older gateway. */
 export function sqlDefault(column: string): string {
-  const unset = FIELDS_BY_NAME.get(column)?.unset ?? null
+  const unset = fieldsByName().get(column)?.unset ?? null
   if (unset === null) return 'NULL'
   return unset === '' ? "''" : '0'
 }

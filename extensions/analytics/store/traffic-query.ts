@@ -1,6 +1,6 @@
 import { ACCESS_LISTS } from '#shared/definitions/access-lists.ts'
 import {
-  RECORD_FIELDS,
+  recordFields,
   type CoreRecord,
   type FieldValue,
   type RecordField,
@@ -23,7 +23,7 @@ const COUNTRY: RecordField = {
 }
 
 /** The fields of stored records, in the order in which they are shown. */
-export const STORED_FIELDS: readonly RecordField[] = [...RECORD_FIELDS, COUNTRY]
+export const STORED_FIELDS: readonly RecordField[] = [...recordFields(), COUNTRY]
 
 /** The fields by which records can be grouped. */
 export const GROUP_FIELDS: readonly string[] = STORED_FIELDS.filter(
@@ -40,7 +40,7 @@ export const CALLEE_FIELDS = Array.from(ACCESS_LISTS.values(), ({ calleeField })
 export const RESULT_FIELDS = ['status', 'grpcStatus', 'outcome', 'code', 'hop'] as const
 
 /** The numbers of plugins. Rows of totals contain the sum of a count or an amount, and percentiles of a duration. */
-export const TOTAL_FIELDS = RECORD_FIELDS.filter(
+export const TOTAL_FIELDS = recordFields().filter(
   ({ plugin, type }) => plugin !== null && type !== 'text',
 )
 

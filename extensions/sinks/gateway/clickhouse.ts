@@ -1,6 +1,6 @@
 import type { ClickhouseDestination } from '../destination-schemas.ts'
 import { describeError } from '#shared/errors.ts'
-import { RECORD_FIELDS, type FieldType } from '#shared/records/access-record.ts'
+import { recordFields, type FieldType } from '#shared/records/access-record.ts'
 import { compressed } from './http.ts'
 import { SinkClient } from './http-client.ts'
 import type { DriverDependencies } from './open-sink.ts'
@@ -95,7 +95,7 @@ const TYPES: Readonly<Record<FieldType, string>> = {
 
 /** SQL column definitions by name. */
 const COLUMNS: ReadonlyMap<string, string> = new Map(
-  RECORD_FIELDS.map(({ name, type, unset, cardinality = 'low' }) => {
+  recordFields().map(({ name, type, unset, cardinality = 'low' }) => {
     const plain = unset === null ? `Nullable(${TYPES[type]})` : TYPES[type]
     const hasDictionary = type === 'text' && cardinality === 'low'
     return [name, `"${name}" ${hasDictionary ? `LowCardinality(${plain})` : plain}`]

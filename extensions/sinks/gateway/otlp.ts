@@ -1,5 +1,5 @@
 import type { OtlpDestination } from '../destination-schemas.ts'
-import { FIELDS_BY_NAME } from '#shared/records/access-record.ts'
+import { fieldsByName } from '#shared/records/access-record.ts'
 import { VERSION } from '#shared/version.ts'
 import { compressed } from './http.ts'
 import { SinkClient } from './http-client.ts'
@@ -69,7 +69,7 @@ function toLogRecord({ time, traceId, ...fields }: Fields): object {
     ...(outcome === 'failed' ? ERROR : INFO),
     body: { stringValue: what },
     attributes: Object.entries(fields).flatMap(([name, value]) => {
-      const { otlp = `raftway.${name}`, plugin = null } = FIELDS_BY_NAME.get(name) ?? {}
+      const { otlp = `raftway.${name}`, plugin = null } = fieldsByName().get(name) ?? {}
       const isUnset = value === '' || (value === 0 && plugin !== null)
       return value === null || value === undefined || isUnset ? [] : [toAttribute(otlp, value)]
     }),

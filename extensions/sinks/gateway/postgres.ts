@@ -2,7 +2,7 @@ import { Socket } from 'node:net'
 import { Client, DatabaseError } from 'pg'
 import type { PostgresDestination } from '../destination-schemas.ts'
 import { describeError } from '#shared/errors.ts'
-import { RECORD_FIELDS, type FieldType } from '#shared/records/access-record.ts'
+import { recordFields, type FieldType } from '#shared/records/access-record.ts'
 import { guardSocket } from './guarded-socket.ts'
 import { SINK_CONNECT_MS_MAX, SINK_RESPONSE_MS_MAX, createTlsSource } from './http-client.ts'
 import type { DriverDependencies } from './open-sink.ts'
@@ -24,7 +24,7 @@ const TYPES: Readonly<Record<FieldType, string>> = {
 /** The field and the type of each column, by name. */
 const COLUMNS: ReadonlyMap<string, { readonly field: string; readonly type: string }> = new Map([
   ['id', { field: 'id', type: 'text' }],
-  ...RECORD_FIELDS.map(
+  ...recordFields().map(
     ({ name, type }) => [toColumnName(name), { field: name, type: TYPES[type] }] as const,
   ),
 ])

@@ -7,7 +7,7 @@ import { PutObjectCommand, S3Client } from '@aws-sdk/client-s3'
 import { DuckDBInstance } from '@duckdb/node-api'
 import type { S3Destination } from '../destination-schemas.ts'
 import { confinementSql } from '#extensions/analytics/store/confinement-sql.ts'
-import { RECORD_FIELDS, type FieldType } from '#shared/records/access-record.ts'
+import { recordFields, type FieldType } from '#shared/records/access-record.ts'
 import { SINK_CONNECT_MS_MAX, SINK_RESPONSE_MS_MAX, createTlsSource } from './http-client.ts'
 import { extractTime } from './opensearch.ts'
 import type { DriverDependencies } from './open-sink.ts'
@@ -119,7 +119,7 @@ const TYPES: Readonly<Record<FieldType, string>> = {
   millis: 'DOUBLE',
 }
 
-const COLUMNS = RECORD_FIELDS.map(({ name, type }) => `"${name}": '${TYPES[type]}'`)
+const COLUMNS = recordFields().map(({ name, type }) => `"${name}": '${TYPES[type]}'`)
 
 /** Converts JSON lines to a Parquet file in a temporary folder. Returns the bytes of the file. */
 async function convertToParquet(lines: string): Promise<Uint8Array> {

@@ -6,7 +6,7 @@
 import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import { SLOT } from '#gateway/base/metrics/slots.ts'
+import { counterSlots } from '#gateway/base/metrics/slots.ts'
 import type { OtlpSpan } from '../otlp-tracer.ts'
 import { readTraceParent } from '#gateway/request/trace-parent.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
@@ -173,7 +173,7 @@ test('an unsampled trace is forwarded, but not exported', async () => {
   await fetch(gateway.url, { headers: { traceparent: `00-${TRACE}-00f067aa0ba902b7-00` } })
   await fetch(gateway.url, { headers: { traceparent: PARENT } })
   await until('the spans of one', () => taker.spans().length === 2)
-  expect(gateway.slots[SLOT.spans]).toBe(2)
+  expect(gateway.slots[counterSlots().spans]).toBe(2)
   const flags = behind.requests.map(
     ({ headers }) => readTraceParent(String(headers['traceparent']))?.isSampled,
   )
@@ -198,8 +198,8 @@ test('a failing collector loses its spans, but affects no request', async () => 
   const behind = await target()
   const gateway = await traced(taker.url, 1, api('shop', '/', targets(behind.url)))
   expect((await fetch(gateway.url)).status).toBe(200)
-  await until('the loss', () => gateway.slots[SLOT.spansDropped] === 2)
+  await until('the loss', () => gateway.slots[counterSlots().spansDropped] === 2)
   const away = await traced(await deadUrl(), 1, api('shop', '/', targets(behind.url)))
   expect((await fetch(away.url)).status).toBe(200)
-  await until('the loss', () => away.slots[SLOT.spansDropped] === 2)
+  await until('the loss', () => away.slots[counterSlots().spansDropped] === 2)
 })

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { FLEET_EVENTS } from '#shared/events.ts'
+import { fleetEvents } from '#shared/events.ts'
 import { runAsLeader } from '#control-plane/base/leader-task.ts'
 import type { Clock } from '#control-plane/base/clock.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
@@ -135,7 +135,7 @@ function* listSubscribers(definitions: Iterable<Definition>): Generator<Webhook>
   for (const definition of definitions) {
     if (definition.kind !== 'Webhook') continue
     const { events } = definition.spec
-    if (FLEET_EVENTS.some((event) => events.includes(event))) yield definition
+    if (fleetEvents().some((event) => events.includes(event))) yield definition
   }
 }
 

@@ -1,4 +1,4 @@
-import { HISTORY_EVENTS, type FleetEventName } from '#shared/events.ts'
+import { historyEvents, type FleetEventName } from '#shared/events.ts'
 import type { FleetEventState, MemberStatus } from '#control-plane/ports.ts'
 import type { FleetCondition } from './fleet-state.ts'
 
@@ -84,7 +84,7 @@ export function nextMemory(
     const known = before?.webhooks[name]
     const delivered = deliveredTo(name)
     const dropped = (known?.dropped ?? 0) - delivered.dropped + (lost.get(name) ?? 0)
-    const revision = HISTORY_EVENTS.some((event) => events.includes(event))
+    const revision = historyEvents().some((event) => events.includes(event))
       ? Math.max(known?.revision ?? asked, delivered.revision)
       : null
     return [name, { revision, dropped }] as const

@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, type TestContext } from 'vitest'
 import type { Server } from '#control-plane/main.ts'
-import { FLEET_EVENTS } from '#shared/events.ts'
+import { fleetEvents } from '#shared/events.ts'
 import { call } from '#test/conformance/api-client.ts'
 
 type Told = { readonly id: string; readonly event: string; readonly [field: string]: unknown }
@@ -36,6 +36,6 @@ export async function receiver({ onTestFinished }: TestContext) {
 
 /** Adds a Webhook for all events of the fleet. */
 export async function subscribe(server: Server, url: string): Promise<void> {
-  const json = { spec: { url, events: FLEET_EVENTS } }
+  const json = { spec: { url, events: fleetEvents() } }
   expect((await call(server.apiUrl, 'PUT /v1/webhooks/on-call', { json })).status).toBe(201)
 }

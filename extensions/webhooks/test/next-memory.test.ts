@@ -8,7 +8,7 @@ import {
   type FleetView,
 } from '../node/next-memory.ts'
 import type { FleetEventState } from '#control-plane/ports.ts'
-import { FLEET_EVENTS } from '#shared/events.ts'
+import { fleetEvents } from '#shared/events.ts'
 
 const AT = Date.parse('2026-12-24T18:00:00.000Z')
 const SINCE = '2026-12-24T17:59:50.000Z'
@@ -21,7 +21,7 @@ const QUIET: FleetView = {
   membership: [],
   gateways: [],
   backups: [],
-  webhooks: [{ name: 'on-call', revision: 5, events: FLEET_EVENTS }],
+  webhooks: [{ name: 'on-call', revision: 5, events: fleetEvents() }],
 }
 const NOTHING = (): RecentDeliveries => ({ ids: new Set(), revision: 0, dropped: 0 })
 const BASE = nextMemory(null, QUIET, NOTHING)

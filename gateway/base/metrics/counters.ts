@@ -1,3 +1,4 @@
+import { lazy } from '#shared/lazy.ts'
 import { registered } from '#shared/registry.ts'
 
 type CounterSpec = readonly [name: string, help: string]
@@ -12,12 +13,8 @@ declare module '#shared/extension.ts' {
   }
 }
 
-const EXTENSION_COUNTERS = Object.fromEntries(
-  registered().extensions.flatMap(({ gatewayCounters = {} }) => Object.entries(gatewayCounters)),
-) as Record<keyof ExtensionCounters, CounterSpec> // Each extension has declared its own.
-
 /**
- * The name and help text of every unlabeled counter in `GET /metrics`. Workers count with `metrics.count('retries')`. The memory
+ * The name and help text of the core's unlabeled counters in `GET /metrics`. Workers count with `metrics.count('retries')`. The memory
  * layout and the output are derived from this table.
  */
 export const COUNTERS = {
@@ -80,13 +77,18 @@ export const COUNTERS = {
     'limits_uncounted_total',
     'Rate limits not counted, because the table was full or the store failed.',
   ],
-  ...EXTENSION_COUNTERS,
 } as const satisfies Readonly<Record<string, CounterSpec>>
 
-export type Counter = keyof typeof COUNTERS
+export type Counter = keyof typeof COUNTERS | keyof ExtensionCounters
 
 /** Adds to the counters of a worker. */
 export type CounterSink = { count(counter: Counter, by?: number): void }
 
-/** In output order. */
-export const COUNTER_NAMES = Object.keys(COUNTERS) as readonly Counter[] // Safe: the object is constant.
+/** The counters of the core, and then those of extensions, in output order. */
+export const allCounters = lazy(() => {
+  const added = registered().extensions.flatMap(({ gatewayCounters = {} }) =>
+    Object.entries(gatewayCounters),
+  )
+  // Each extension has declared its own keys.
+  return new Map([...Object.entries(COUNTERS), ...added]) as ReadonlyMap<Counter, CounterSpec>
+})

@@ -1,6 +1,7 @@
+import { lazy } from '#shared/lazy.ts'
 import type { PluginFacts, PluginMetric } from '#shared/plugins/definition.ts'
 import { declaredIn, isText, type SectionEntry } from '#shared/plugins/sections.ts'
-import { COUNTERS } from './counters.ts'
+import { allCounters } from './counters.ts'
 import { routeLabels, type Lines } from './lines.ts'
 import { OTHER, SERIES_NAME_BYTES_MAX, SeriesTable, sumSeries, type SeriesShape } from './series.ts'
 import { add, bucketOffset, HISTOGRAM, type MetricsMemory } from './slots.ts'
@@ -14,7 +15,7 @@ const PLUGIN_SERIES_MAX = 500
 /** Combinations of the listed label values of a plugin's metric. @limit Access records and metrics */
 const PLUGIN_LABEL_COMBINATIONS_MAX = 256
 
-/** The names of the gateway's own metrics, besides those in COUNTERS. A test compares this with the reference page. */
+/** The names of the gateway's own metrics, besides those in `allCounters`. A test compares this with the reference page. */
 export const RESERVED_NAMES =
   /^((upstream|route|stream|target|config|worker|plugin|mirrors)_|(requests|request_duration|counters_full|(un)?delivered_records|unrecorded_requests)_(total|seconds)$)/
 
@@ -45,8 +46,8 @@ type Layout = PluginMetric & {
 }
 
 /** The metrics of all plugins. */
-export const PLUGIN_METRICS: readonly Layout[] = declaredIn('metrics', findFault).map(({ spec }) =>
-  computeLayout(spec),
+export const pluginMetrics = lazy((): readonly Layout[] =>
+  declaredIn('metrics', findFault).map(({ spec }) => computeLayout(spec)),
 )
 
 /** Line breaks separate the values of open labels in the name of a series. Except for routes, the values are printable ASCII. */
@@ -112,7 +113,7 @@ export class MetricHandle {
 
 /** Adds the metrics of all plugins. Omits series with open labels that have counted nothing. */
 export function pluginLines(memory: MetricsMemory, lines: Lines): void {
-  for (const { name, type, help, labels, open, listed, width, shape } of PLUGIN_METRICS) {
+  for (const { name, type, help, labels, open, listed, width, shape } of pluginMetrics()) {
     const buffer = memory.plugins[name]
     if (buffer === undefined || (open.length > 0 && memory.level !== 'full')) continue
     lines.family(name, type, help)
@@ -161,7 +162,12 @@ function findFault(
   if (!isText(name, new RegExp(`^[a-z][a-z0-9_]*${suffix}$`))) {
     return `name must be in snake_case, and end in ${suffix}`
   }
-  if (RESERVED_NAMES.test(name) || Object.values(COUNTERS).some(([each]) => each === name)) {
+  if (
+    RESERVED_NAMES.test(name) ||
+    allCounters()
+      .values()
+      .some(([each]) => each === name)
+  ) {
     return `Raftway reserves the name ${name}; start it with the name of the plugin`
   }
   const other = earlier.find((each) => each.spec.name === name)

@@ -1,5 +1,5 @@
 import { GRPC_STATUSES } from '#shared/records/grpc-status.ts'
-import { COUNTER_NAMES, COUNTERS, type Counter } from './counters.ts'
+import { allCounters, type Counter } from './counters.ts'
 import { Lines, routeLabels } from './lines.ts'
 import { pluginTimes } from './plugin-load.ts'
 import { pluginLines } from './plugin-metrics.ts'
@@ -7,6 +7,7 @@ import { streamLines } from './stream-metrics.ts'
 import {
   COUNTER_TABLES,
   ROUTE_SERIES,
+  counterSlots,
   ROUTE_SLOT,
   SLOT,
   sumSlots,
@@ -60,9 +61,8 @@ export function prometheusText(memory: MetricsMemory, gauges: GatewayGauges): st
     lines.value('counters_full_total', { table }, at(SLOT.noRoom + i))
   })
   const lost: Partial<Record<Counter, number>> = { recordsDropped: gauges.recordsLost }
-  for (const counter of COUNTER_NAMES) {
-    const [name, help] = COUNTERS[counter]
-    lines.single(name, 'counter', help, at(SLOT[counter]) + (lost[counter] ?? 0))
+  for (const [counter, [name, help]] of allCounters()) {
+    lines.single(name, 'counter', help, at(counterSlots()[counter]) + (lost[counter] ?? 0))
   }
   lines.single('config_swaps_total', 'counter', 'Routing tables put into use.', gauges.swaps)
   const restarts = 'Workers that died and were replaced.'

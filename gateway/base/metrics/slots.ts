@@ -1,7 +1,8 @@
 import type { ErrorCode } from '#shared/errors.ts'
 import { GRPC_STATUSES } from '#shared/records/grpc-status.ts'
 import { classifyOutcome } from '#shared/records/outcome.ts'
-import { COUNTER_NAMES, type Counter } from './counters.ts'
+import { lazy } from '#shared/lazy.ts'
+import { allCounters, COUNTERS, type Counter } from './counters.ts'
 import type { SeriesShape } from './series.ts'
 
 /** Routes that have their own metrics in one worker. Further routes share one series. @limit Access records and metrics */
@@ -40,11 +41,15 @@ export const HISTOGRAM = 1 + BUCKETS
 /** The slots after the histograms, one for each unlabeled counter. */
 const COUNTERS_AT = 15 + 2 * HISTOGRAM
 
-const COUNTER_SLOTS = Object.fromEntries(
-  COUNTER_NAMES.map((counter, i) => [counter, COUNTERS_AT + i]),
-) as Readonly<Record<Counter, number>> // Built from all names.
+/** Offset of each unlabeled counter, including those of extensions. */
+export const counterSlots = lazy(() => assignSlots([...allCounters().keys()]))
 
-/** Offset of each counter in a worker's slots. */
+function assignSlots<Name extends Counter>(counters: readonly Name[]) {
+  const slots = counters.map((counter, i) => [counter, COUNTERS_AT + i])
+  return Object.fromEntries(slots) as Readonly<Record<Name, number>> // Built from all names.
+}
+
+/** Offset of each counter of the core in a worker's slots. */
 export const SLOT = {
   /** Requests by `classifyStatus` their effective status. */
   statusClass: 0,
@@ -58,7 +63,7 @@ export const SLOT = {
   duration: 15,
   /** Histogram: from the request to a target to the head of its response. */
   firstByte: 15 + HISTOGRAM,
-  ...COUNTER_SLOTS,
+  ...assignSlots(Object.keys(COUNTERS) as (keyof typeof COUNTERS)[]), // The object is constant.
 } as const
 
 /** Offset of each counter in a route's series. */
@@ -118,7 +123,9 @@ export const STREAM_SERIES: SeriesShape = {
 }
 
 /** Slots of one worker: one writer, read by the supervisor at any moment. */
-export const SLOTS_PER_WORKER = COUNTERS_AT + COUNTER_NAMES.length
+export function slotsPerWorker(): number {
+  return COUNTERS_AT + allCounters().size
+}
 
 /** What is counted: everything, totals only (no series per route or upstream), or nothing. */
 export type MetricsLevel = 'full' | 'totals' | 'off'
@@ -138,16 +145,16 @@ export type MetricsMemory = {
 
 /** The part of one worker, 0 ≤ worker. */
 export function slotsOf({ slots }: MetricsMemory, worker: number): Float64Array {
-  const bytes = SLOTS_PER_WORKER * Float64Array.BYTES_PER_ELEMENT
-  return new Float64Array(slots, worker * bytes, SLOTS_PER_WORKER)
+  const bytes = slotsPerWorker() * Float64Array.BYTES_PER_ELEMENT
+  return new Float64Array(slots, worker * bytes, slotsPerWorker())
 }
 
 /** The counters of all workers, slot by slot. */
 export function sumSlots({ slots }: MetricsMemory): Float64Array {
-  const sum = new Float64Array(SLOTS_PER_WORKER)
+  const sum = new Float64Array(slotsPerWorker())
   const all = new Float64Array(slots)
   for (let at = 0; at < all.length; at++) {
-    const slot = at % SLOTS_PER_WORKER
+    const slot = at % sum.length
     sum[slot] = (sum[slot] ?? 0) + (all[at] ?? 0)
   }
   return sum

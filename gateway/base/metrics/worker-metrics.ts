@@ -2,14 +2,15 @@ import type { ErrorCode } from '#shared/errors.ts'
 import { SERIES_FORGET_MS } from '../limits.ts'
 import type { PluginFacts } from '#shared/plugins/definition.ts'
 import type { Counter } from './counters.ts'
-import { MetricHandle, PLUGIN_METRICS, type MetricHandles } from './plugin-metrics.ts'
+import { MetricHandle, pluginMetrics, type MetricHandles } from './plugin-metrics.ts'
 import { makeSeries, SeriesTable } from './series.ts'
 import {
   COUNTER_TABLES,
   add,
   bucketOffset,
   classifyStatus,
-  SLOTS_PER_WORKER,
+  counterSlots,
+  slotsPerWorker,
   STREAM_SERIES,
   type MetricsLevel,
   PLUGIN_TIME_SERIES,
@@ -57,6 +58,7 @@ export class WorkerMetrics {
   readonly #pluginTimes: SeriesTable | null
   /** By the name of the metric. */
   readonly #handles: ReadonlyMap<string, MetricHandle>
+  readonly #counterSlots = counterSlots()
   readonly #ofPlugins = new WeakMap<object, object>()
   #forgotAtMs = Number.NEGATIVE_INFINITY
 
@@ -71,7 +73,7 @@ export class WorkerMetrics {
       ? new SeriesTable(memory.pluginTimes, worker, PLUGIN_TIME_SERIES)
       : null
     this.#handles = new Map(
-      PLUGIN_METRICS.map((metric) => [metric.name, new MetricHandle(metric, memory, worker)]),
+      pluginMetrics().map((metric) => [metric.name, new MetricHandle(metric, memory, worker)]),
     )
     this.#slots[SLOT.active] = 0
   }
@@ -150,7 +152,7 @@ export class WorkerMetrics {
 
   /** Adds to a counter without labels. Every metrics level counts these. */
   count(counter: Counter, by = 1): void {
-    add(this.#slots, SLOT[counter], by)
+    add(this.#slots, this.#counterSlots[counter], by)
   }
 
   /** Counts a path that a target could interpret as belonging to this stricter route. */
@@ -191,7 +193,7 @@ function createRouteFilter(names: Names): (name: string) => boolean {
 
 /** Allocates zeroed counters for the given number of workers. */
 export function makeMetrics(workers: number, level: MetricsLevel): MetricsMemory {
-  const bytes = SLOTS_PER_WORKER * Float64Array.BYTES_PER_ELEMENT
+  const bytes = slotsPerWorker() * Float64Array.BYTES_PER_ELEMENT
   return {
     workers,
     level,
@@ -199,7 +201,7 @@ export function makeMetrics(workers: number, level: MetricsLevel): MetricsMemory
     routes: makeSeries(level === 'full' ? workers : 0, ROUTE_SERIES),
     upstreams: makeSeries(level === 'full' ? workers : 0, UPSTREAM_SERIES),
     plugins: Object.fromEntries(
-      PLUGIN_METRICS.map(({ name, shape }) => [name, makeSeries(workers, shape)]),
+      pluginMetrics().map(({ name, shape }) => [name, makeSeries(workers, shape)]),
     ),
     pluginTimes: makeSeries(level === 'full' ? workers : 0, PLUGIN_TIME_SERIES),
     streams: makeSeries(level === 'full' ? workers : 0, STREAM_SERIES),

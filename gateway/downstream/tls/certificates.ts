@@ -15,7 +15,7 @@ import type { CertificateSpec } from '#shared/definitions/certificate.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { describeError } from '#shared/errors.ts'
 import { coversHost, hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
-import { hasIssuer, ISSUER_SECRETS } from '#shared/definitions/certificate-issuers.ts'
+import { hasIssuer, issuerSecrets } from '#shared/definitions/certificate-issuers.ts'
 import { mapSecrets } from '#shared/definitions/secrets/secret-values.ts'
 import { pairFault } from '#shared/definitions/certificate-checks.ts'
 import type { QuarantinedDefinition } from '#shared/routing/types.ts'
@@ -246,7 +246,7 @@ export class Certificates {
   #entryWithPrevious(name: string, spec: CertificateSpec): Entry {
     const { status, ...rest } = spec
     // Throws for a secret that the issuer cannot open here, so that operators see the reason.
-    mapSecrets(spec, ISSUER_SECRETS, (value, path) =>
+    mapSecrets(spec, issuerSecrets(), (value, path) =>
       decryptSecret(this.#keys, { kind: 'Certificate', name, path }, value),
     )
     if (status?.previous === undefined) return this.#buildEntry(name, spec)

@@ -1,3 +1,4 @@
+import { lazy } from '#shared/lazy.ts'
 import { describeError, RaftwayError } from '#shared/errors.ts'
 import { catalog } from '#shared/plugins/catalog.ts'
 import type { Plugin } from '#shared/plugins/definition.ts'
@@ -8,21 +9,24 @@ import type { PluginService, SetupFunction } from './plugin.ts'
 /** The `setup` functions of the plugins that are loaded, by name. */
 export type PluginCode = ReadonlyMap<string, SetupFunction>
 
-const { authentication, authenticators, charging, plugins, withCallers } = catalog()
 /** A key or a value that is the name of a plugin, or starts with it like the header `Mcp-Session-Id`. */
-const MENTION = new RegExp(
-  `"(?:${[...plugins.keys()].toSorted((a, b) => b.length - a.length).join('|')})(?=["-])`,
-  'gi',
+const mention = lazy(
+  () =>
+    new RegExp(
+      `"(?:${[...catalog().plugins.keys()].toSorted((a, b) => b.length - a.length).join('|')})(?=["-])`,
+      'gi',
+    ),
 )
 
 /** Returns the plugins that definitions may use, and perhaps some more. All of them would add half to the time of a start. */
 export function mentionedPlugins(texts: readonly string[]): ReadonlySet<string> {
   const names = new Set<string>()
   for (const text of texts) {
-    for (const found of text.match(MENTION) ?? []) names.add(found.slice(1).toLowerCase())
+    for (const found of text.match(mention()) ?? []) names.add(found.slice(1).toLowerCase())
   }
   // Without plugins, the pattern matches the empty name.
   names.delete('')
+  const { authentication, authenticators, charging, withCallers } = catalog()
   const hasCallers = [authentication, ...authenticators, ...charging].some((name) =>
     names.has(name),
   )
@@ -31,10 +35,10 @@ export function mentionedPlugins(texts: readonly string[]): ReadonlySet<string> 
 
 /** Loads the code of plugins, by default of all. Throws PLUGIN_UNUSABLE if that fails. */
 export async function loadPluginCode(
-  names: Iterable<string> = plugins.keys(),
+  names: Iterable<string> = catalog().plugins.keys(),
 ): Promise<PluginCode> {
   const all = [...names].map(async (name) => {
-    const plugin: Plugin = plugins.get(name) ?? { name }
+    const plugin: Plugin = catalog().plugins.get(name) ?? { name }
     const loaded = await loadMember(plugin, 'setup')
     if (typeof loaded === 'function') {
       const setup = loaded as SetupFunction // `definePlugin` has checked its type.
@@ -48,7 +52,7 @@ export async function loadPluginCode(
 
 /** Loads the services of the plugins that have one, by the name of the plugin. Throws like `loadPluginCode`. */
 export async function loadPluginServices(): Promise<ReadonlyMap<string, PluginService>> {
-  const all = [...plugins].map(async ([name, plugin]) => {
+  const all = [...catalog().plugins].map(async ([name, plugin]) => {
     if (plugin.service === undefined && plugin.load?.service === undefined) return []
     const service = await loadMember(plugin, 'service')
     if (typeof getOwnMember(service, 'inWorker') === 'function')

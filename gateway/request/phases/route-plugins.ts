@@ -1,3 +1,4 @@
+import { lazy } from '#shared/lazy.ts'
 import type { PluginCode } from './code.ts'
 import { catalog, enforcedRest } from '#shared/plugins/catalog.ts'
 import { assert } from '#shared/assert.ts'
@@ -47,13 +48,13 @@ type Guards = Parameters<typeof guarded>[2]
 /** A site without what differs between its plugins. */
 type SharedSite = Omit<PluginSite, keyof PluginWork>
 
-const ORDER = [...catalog().plugins.keys()]
-const FIRST_TO_COUNT = [...catalog().plugins.values()].filter(
-  ({ stage = 'access' }) => stage === 'access',
-).length
+const pluginOrder = lazy(() => [...catalog().plugins.keys()])
 
 /** These plugins authenticate callers, or configure authentication. */
-const OF_CALLERS: readonly string[] = [catalog().authentication, ...catalog().authenticators]
+const callerPlugins = lazy((): readonly string[] => [
+  catalog().authentication,
+  ...catalog().authenticators,
+])
 
 /** Compiles the plugins of routes. Routes with the same set of options share the result. */
 export class Plugins {
@@ -201,7 +202,7 @@ export class Plugins {
     const given: Readonly<Record<string, unknown>> = plugins
     const compiled = new Map<string, CompiledPlugin>()
     const compileAll = (isWanted: (name: string) => boolean, site: SharedSite): void => {
-      for (const name of ORDER) {
+      for (const name of pluginOrder()) {
         if (!isWanted(name)) continue
         const old = catalog().authenticators.some((each) => each === name)
           ? kept?.get(name)
@@ -263,7 +264,7 @@ export class Plugins {
 
 function haveSameCallers(a: PluginSet | null, b: PluginSet): boolean {
   const [before, after]: Readonly<Record<string, unknown>>[] = [a ?? {}, b]
-  return OF_CALLERS.every((name) => before?.[name] === after?.[name])
+  return callerPlugins().every((name) => before?.[name] === after?.[name])
 }
 
 function byPhase(
@@ -271,7 +272,7 @@ function byPhase(
   admission: readonly Check[],
   remover: Check | null,
 ): Omit<RoutePlugins, 'load'> {
-  const plugins = ORDER.flatMap((name) => compiled.get(name) ?? [])
+  const plugins = pluginOrder().flatMap((name) => compiled.get(name) ?? [])
   const phase = <Name extends keyof PluginPhases>(name: Name) => {
     const all = plugins.flatMap((plugin) => plugin[name] ?? [])
     return all.length === 0 ? null : all
@@ -323,9 +324,13 @@ function inOrder(
   compiled: ReadonlyMap<string, CompiledPlugin>,
   admission: readonly Check[],
 ): readonly Check[] {
-  const run = ORDER.map((name): Check | readonly Check[] => checks.get(name) ?? [])
+  const firstToCount = [...catalog().plugins.values()].filter(
+    ({ stage = 'access' }) => stage === 'access',
+  ).length
+  const run = pluginOrder()
+    .map((name): Check | readonly Check[] => checks.get(name) ?? [])
     // After authentication, which determines the priority and the caller, and before limits count the request.
-    .toSpliced(FIRST_TO_COUNT, 0, admission)
+    .toSpliced(firstToCount, 0, admission)
     .flat()
   return compiled.has(catalog().authentication) ? run : [dropForged, ...run]
 }

@@ -1,5 +1,6 @@
+import { lazy } from '#shared/lazy.ts'
 import { RECORD_TEXT_CHARS_MAX } from '#shared/limits.ts'
-import { RECORD_FIELDS, type FieldType, type FieldValue } from '#shared/records/access-record.ts'
+import { recordFields, type FieldType, type FieldValue } from '#shared/records/access-record.ts'
 import { suggest } from '#shared/text/suggest.ts'
 import { encodePart, type Part, type RecordLines } from './record-lines.ts'
 import {
@@ -31,22 +32,22 @@ type Piece = {
 type Headers = Pick<RecordedRequest['exchange'], 'header'>
 
 /** The fields of a request. docs/reference/access-records.md lists them. */
-const FIELDS = RECORD_FIELDS.filter(({ name }) => name !== 'stream')
+const requestFields = lazy(() => recordFields().filter(({ name }) => name !== 'stream'))
 
 /** What a template can contain, besides headers. */
-const PLACEHOLDERS: readonly Omit<Piece, 'text'>[] = [
-  ...FIELDS,
+const placeholders = lazy((): readonly Omit<Piece, 'text'>[] => [
+  ...requestFields(),
   { name: 'clfTime', type: 'clfTime', unset: null },
   { name: 'requestLine', type: 'requestLine', unset: null },
-]
+])
 
 /** One object per line, always with the same fields. The first one is the time, which needs its quotes here. */
-const JSON_PIECES: readonly Piece[] = [
-  ...FIELDS.map((field, at) =>
+const jsonPieces = lazy((): readonly Piece[] => [
+  ...requestFields().map((field, at) =>
     encodePiece(at === 0 ? `{"${field.name}":"` : `${at === 1 ? '"' : ''},"${field.name}":`, field),
   ),
   encodeEnd('}'),
-]
+])
 
 const NOTHING = encodePart('-')
 const UTC = encodePart('Z')
@@ -60,7 +61,7 @@ export class LogFormat {
   /** `format` is `json`, another named format, or a valid template. */
   constructor(format: string) {
     this.isJson = format === 'json'
-    const read = this.isJson ? JSON_PIECES : readTemplate(NAMED.get(format) ?? format)
+    const read = this.isJson ? jsonPieces() : readTemplate(NAMED.get(format) ?? format)
     this.#pieces = typeof read === 'string' ? [] : read
   }
 
@@ -137,12 +138,12 @@ function readTemplate(template: string): readonly Piece[] | string {
     const header = /^header\.([!#$%&'*+.^_`|~0-9A-Za-z-]+)$/.exec(name)?.[1]?.toLowerCase()
     const value =
       header === undefined
-        ? PLACEHOLDERS.find((each) => each.name === name)
+        ? placeholders().find((each) => each.name === name)
         : ({ type: 'header', name: header, unset: null } as const)
     if (value === undefined) {
       const meant = suggest(
         name,
-        PLACEHOLDERS.map((each) => each.name),
+        placeholders().map((each) => each.name),
       )
       return `has no field {${name}}${meant === null ? '' : `, did you mean {${meant}}?`}`
     }

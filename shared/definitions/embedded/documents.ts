@@ -1,10 +1,11 @@
+import { lazy } from '../../lazy.ts'
 import { listOptionsByFormat } from '../../plugins/sections.ts'
 import { getOwnMember } from '../../text/json.ts'
-import { EXTENSION_KINDS } from '../kinds.ts'
+import { extensionKinds } from '../kinds.ts'
 
 /** The loaders of the checks in `documents` of all kinds, by the name of the member. */
-export const KIND_DOCUMENTS = new Map(
-  EXTENSION_KINDS.flatMap(([, { documents = {} }]) => Object.entries(documents)),
+export const kindDocuments = lazy(
+  () => new Map(extensionKinds().flatMap(([, { documents = {} }]) => Object.entries(documents))),
 )
 
 /** A JSON document or a JSON Schema in a definition. */
@@ -25,7 +26,7 @@ export function documentsIn(
   path: readonly string[] = ['spec'],
 ): readonly GivenDocument[] {
   const ofPlugins = pluginsIn(spec, path).flatMap(listDocuments)
-  const ofKind = [...KIND_DOCUMENTS.keys()].flatMap((name) => {
+  const ofKind = [...kindDocuments().keys()].flatMap((name) => {
     const value = getOwnMember(spec, name)
     return value === undefined
       ? []

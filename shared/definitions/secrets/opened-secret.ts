@@ -7,7 +7,7 @@ import {
   sealSecret,
 } from './seal.ts'
 import { isSealed, type SealedSecret, mapSecrets } from './secret-values.ts'
-import { KIND_NAMES, secretPathsOf } from '../kinds.ts'
+import { kindNames, secretPathsOf } from '../kinds.ts'
 import { asObject, tryParseJson } from '../../text/json.ts'
 
 /**
@@ -71,7 +71,7 @@ function mapSealed(
   change: (value: SealedSecret, place: SecretLocation) => SealedSecret,
 ): string {
   const definition = text.includes(SEALED_MARK) ? asObject(tryParseJson(text)) : {}
-  const kind = KIND_NAMES.find((each) => each === definition['kind'])
+  const kind = kindNames().find((each) => each === definition['kind'])
   if (kind === undefined) return text
   const name = String(definition['name'])
   const spec = mapSecrets(definition['spec'], secretPathsOf(kind), (value, path) =>

@@ -1,9 +1,9 @@
-import { CERTIFICATE_ISSUERS } from '../certificate-issuers.ts'
-import { KIND_RULES, type Definition, type DefinitionInput } from '../kinds.ts'
+import { certificateIssuers } from '../certificate-issuers.ts'
+import { kindRules, type Definition, type DefinitionInput } from '../kinds.ts'
 import type { NamedSecret } from '../../plugins/definition.ts'
 import { findReferences, listPluginRules } from '../../plugins/sections.ts'
 import { findMember, type FoundMember, type SpecMember } from '../spec-member.ts'
-import { DISCOVERY_PROVIDERS } from '../upstreams/discovery-providers.ts'
+import { discoveryProviders } from '../upstreams/discovery-providers.ts'
 import { listUpstreamLocations, placesOfStream } from '../upstreams/upstream-locations.ts'
 
 // No schemas here, so that gateways can load this file.
@@ -34,8 +34,8 @@ type SentTo = { readonly url: string; readonly path: string }
 export function findSecretUses(definition: Definition | DefinitionInput): readonly SecretUse[] {
   const uses: SecretUse[] = []
   const { kind, spec } = definition
-  if (kind === 'Certificate') return usesOfMember(findMember(CERTIFICATE_ISSUERS, spec), 'spec')
-  const rules = KIND_RULES.get(kind)
+  if (kind === 'Certificate') return usesOfMember(findMember(certificateIssuers(), spec), 'spec')
+  const rules = kindRules().get(kind)
   if (rules?.referencesSecrets !== undefined) {
     const found: SecretUse[] = []
     collectAll({ value: spec, path: 'spec' }, found)
@@ -76,7 +76,7 @@ function collectUpstream(upstream: ApiPart['upstream'], path: string, uses: Secr
   if (typeof upstream !== 'object') return
   if (upstream.discover !== undefined)
     uses.push(
-      ...usesOfMember(findMember(DISCOVERY_PROVIDERS, upstream.discover), `${path}.discover`),
+      ...usesOfMember(findMember(discoveryProviders(), upstream.discover), `${path}.discover`),
     )
   const certificate = upstream.tls?.clientCertificate
   if (certificate === undefined || !('secret' in certificate)) return

@@ -1,3 +1,4 @@
+import { lazy } from '../../lazy.ts'
 import { registered } from '../../registry.ts'
 import { findMember, type SpecMember } from '../spec-member.ts'
 import type { HealthSpec } from './health.ts'
@@ -48,22 +49,25 @@ declare module '../../extension.ts' {
 }
 
 /** The providers of all extensions, by name. */
-export const DISCOVERY_PROVIDERS: ReadonlyMap<string, DiscoveryProvider<unknown>> = new Map(
-  registered().extensions.flatMap(({ discoveryProviders = {} }) =>
-    Object.entries<DiscoveryProvider<unknown>>(discoveryProviders),
-  ),
+export const discoveryProviders = lazy(
+  (): ReadonlyMap<string, DiscoveryProvider<unknown>> =>
+    new Map(
+      registered().extensions.flatMap((each) =>
+        Object.entries<DiscoveryProvider<unknown>>(each.discoveryProviders ?? {}),
+      ),
+    ),
 )
 
 /** Returns what the provider of `discover` changes about the defaults of an upstream. */
 export function findProviderDefaults(
   discover: Readonly<Record<string, unknown>> | undefined,
 ): NonNullable<DiscoveryProvider<unknown>['defaults']> {
-  return findMember(DISCOVERY_PROVIDERS, discover)?.member.defaults ?? {}
+  return findMember(discoveryProviders(), discover)?.member.defaults ?? {}
 }
 
 /** Describes `discover` in a few words: the provider with its value, if that is a single name. */
 export function formatDiscovery(discover: Readonly<Record<string, unknown>> | undefined): string {
-  const found = findMember(DISCOVERY_PROVIDERS, discover)
+  const found = findMember(discoveryProviders(), discover)
   return typeof found?.options === 'string'
     ? `${found.name} ${found.options}`
     : 'discovered targets'

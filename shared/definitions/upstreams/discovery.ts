@@ -1,8 +1,8 @@
 import { z } from 'zod'
 import { formatMembers, loadMemberSchemas } from '../spec-member.ts'
-import { DISCOVERY_PROVIDERS, type DiscoveryProviders } from './discovery-providers.ts'
+import { discoveryProviders, type DiscoveryProviders } from './discovery-providers.ts'
 
-const NAMES = [...DISCOVERY_PROVIDERS.keys()]
+const NAMES = [...discoveryProviders().keys()]
 const NOT_ONE =
   NAMES.length === 0
     ? 'needs a provider, and no extension of this build has one: use `targets`'
@@ -23,10 +23,10 @@ export const discoverSchema = z
       .describe(
         'The port of targets that were found without one. Default: the port of the scheme.',
       ),
-    ...(await loadMemberSchemas<DiscoveryProviders>(DISCOVERY_PROVIDERS)),
+    ...(await loadMemberSchemas<DiscoveryProviders>(discoveryProviders())),
   })
   .superRefine((spec: Readonly<Record<string, unknown>>, context) => {
-    const given = [...DISCOVERY_PROVIDERS].filter(([name]) => spec[name] !== undefined)
+    const given = [...discoveryProviders()].filter(([name]) => spec[name] !== undefined)
     if (given.length !== 1) context.addIssue({ code: 'custom', message: NOT_ONE })
     for (const [, { portFault: message }] of given)
       if (message !== undefined && spec['port'] !== undefined)

@@ -1,5 +1,5 @@
 import { findMember } from '../spec-member.ts'
-import { DISCOVERY_PROVIDERS } from './discovery-providers.ts'
+import { discoveryProviders } from './discovery-providers.ts'
 import { ZONE_FORM, ZONE_NAME } from '../../zone.ts'
 import { catalog } from '../../plugins/catalog.ts'
 import { z } from 'zod'
@@ -286,7 +286,7 @@ export const upstreamSpecSchema = z
     }
   })
   .superRefine(({ discover, proxyProtocol, tls }, context) => {
-    const provider = findMember(DISCOVERY_PROVIDERS, discover)
+    const provider = findMember(discoveryProviders(), discover)
     if (provider?.member.lendsIdentity !== true) return
     const message = `does not apply to \`discover.${provider.name}\`, which always uses mutual TLS with the identity of the gateway: remove it`
     const given = {

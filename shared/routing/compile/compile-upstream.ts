@@ -1,5 +1,5 @@
 import { findMember } from '../../definitions/spec-member.ts'
-import { DISCOVERY_PROVIDERS } from '../../definitions/upstreams/discovery-providers.ts'
+import { discoveryProviders } from '../../definitions/upstreams/discovery-providers.ts'
 import { catalog } from '../../plugins/catalog.ts'
 import { getOwnMember } from '../../text/json.ts'
 import { parseSocketPath } from '../../addresses/socket-url.ts'
@@ -35,7 +35,7 @@ const RETRIES_DEFAULT = 1
 
 /** Compiles an upstream. Cannot fail, because the schema has checked every URL. */
 export function compileUpstream(key: string, given: UpstreamSpec): CompiledUpstream {
-  const ofProvider = findMember(DISCOVERY_PROVIDERS, given.discover)?.member.defaults
+  const ofProvider = findMember(discoveryProviders(), given.discover)?.member.defaults
   const spec: UpstreamSpec = ofProvider === undefined ? given : { ...ofProvider, ...given }
   const selected = [...catalog().protocols].find(([name]) => getOwnMember(spec, name) === true)
   const defaults = selected?.[1].defaults

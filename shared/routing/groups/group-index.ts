@@ -66,12 +66,6 @@ type Entry = {
 /** The definitions that are placed in one group, or in `*`. */
 type Members = { readonly all: Set<HashedDefinition>; readonly sum: ConfigHash }
 
-const WHOLE_KINDS = [
-  'Plan',
-  ...catalog()
-    .rules.values()
-    .flatMap(({ kinds = [] }) => kinds),
-]
 const NONE: readonly string[] = []
 const EVERY_GROUP: readonly string[] = [ALL_GROUPS]
 const NOWHERE: Placement = { definition: null, groups: NONE }
@@ -92,7 +86,14 @@ export class GroupIndex {
   readonly #selectors = new Map<string, ApiSelector>()
   readonly #apis = new Set<Entry>()
   /** The keys of the kinds that a group may need as a whole. */
-  readonly #keysByKind = new Map(WHOLE_KINDS.map((kind) => [kind, new Set<string>()]))
+  readonly #keysByKind = new Map(
+    [
+      'Plan',
+      ...catalog()
+        .rules.values()
+        .flatMap(({ kinds = [] }) => kinds),
+    ].map((kind) => [kind, new Set<string>()]),
+  )
   readonly #dirty = new Set<Entry>()
   /** The keys of the parts of divided definitions, by kind. */
   readonly #partKeys = new Map<Kind, readonly string[]>()

@@ -1,10 +1,11 @@
+import { lazy } from '../../lazy.ts'
 import { catalog } from '../../plugins/catalog.ts'
 import { listRateLimits } from '../../callers/plugin-limits.ts'
 import { definitionKey } from '../../changes.ts'
 import type { ApiSpec, RouteSpec } from '../../definitions/api.ts'
-import { KIND_RULES, subscriptionOf, type DefinitionInput } from '../../definitions/kinds.ts'
+import { kindRules, subscriptionOf, type DefinitionInput } from '../../definitions/kinds.ts'
 import { findGatewaySecretUses } from '../../definitions/secrets/secret-uses.ts'
-import { FLEET_EVENTS, QUOTA_EVENT } from '../../events.ts'
+import { fleetEvents, QUOTA_EVENT } from '../../events.ts'
 import { findReferences, listPluginRules } from '../../plugins/sections.ts'
 import { placesOfCalls } from '../compile/api-calls.ts'
 import { listUpstreamReferences } from '../compile/compile-api.ts'
@@ -45,7 +46,11 @@ export function servingGroups({ kind, spec }: DefinitionInput): readonly string[
   if (kind === 'StagedChange' || (kind === 'Rollout' && spec.state === 'running'))
     return spec.groups
   if (kind !== 'Api' && kind !== 'Listener' && kind !== 'Stream' && kind !== 'Certificate')
-    return KIND_RULES.get(kind)?.groups?.(spec as never) ?? null // The rules of a kind accept its spec.
+    return (
+      kindRules()
+        .get(kind)
+        ?.groups?.(spec as never) ?? null
+    ) // The rules of a kind accept its spec.
   if (kind === 'Api' && spec.internal === true) return spec.groups ?? null
   return spec.groups ?? [DEFAULT_GROUP]
 }
@@ -129,7 +134,7 @@ export function bucketKey(bucket: string): string {
   return definitionKey('bucket', bucket)
 }
 
-const NODE_EVENTS: readonly string[] = [...FLEET_EVENTS, QUOTA_EVENT]
+const nodeEvents = lazy((): readonly string[] => [...fleetEvents(), QUOTA_EVENT])
 
 /**
  * Returns the APIs whose gateways need a definition, although they do not refer to it. `all`: every gateway needs it. Null: only
@@ -144,7 +149,7 @@ export function apiSelector(definition: DefinitionInput): ApiSelector | 'all' | 
     const { labels } = subscription
     return apis === undefined && labels === undefined ? 'all' : { apis, labels }
   }
-  if (subscription.events.every((event) => NODE_EVENTS.includes(event))) return null
+  if (subscription.events.every((event) => nodeEvents().includes(event))) return null
   return apis === undefined ? 'all' : { apis }
 }
 

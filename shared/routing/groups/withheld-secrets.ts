@@ -1,5 +1,5 @@
 import { definitionKey } from '../../changes.ts'
-import { SUBSCRIBER_KINDS, type DefinitionInput, type Kind } from '../../definitions/kinds.ts'
+import { subscriberKinds, type DefinitionInput, type Kind } from '../../definitions/kinds.ts'
 import { findGatewaySecretUses } from '../../definitions/secrets/secret-uses.ts'
 import { getOrCreate } from '../../get-or-create.ts'
 import { groupsOutside, groupsText, unionOfGroups } from '../../groups.ts'
@@ -66,7 +66,7 @@ export function findGroupsNeedingSecrets(
   // A Secret that allows no group is withheld from all that need it.
   const find: FindDefinition = (kind, name) =>
     kind === 'Secret' ? { kind, name, spec: { groups: [] } } : byKey.get(definitionKey(kind, name))
-  const observers = definitions.filter(({ kind }) => SUBSCRIBER_KINDS.includes(kind))
+  const observers = definitions.filter(({ kind }) => subscriberKinds().includes(kind))
   const needing = new Map<string, readonly string[]>()
   for (const served of definitions)
     for (const { secret, missing } of findWithheldSecrets(served, find, observers))

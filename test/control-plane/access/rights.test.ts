@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { mayRead, missingRight } from '#control-plane/access/rights.ts'
 import type { RequiredRight, Right } from '#shared/api/contract.ts'
 import { ROLES, type Role } from '#shared/definitions/consumers/access.ts'
-import { KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { kindNames } from '#shared/definitions/kinds.ts'
 
 /** The table of rights, written a second time by hand. */
 const TABLE: Readonly<Record<Right, readonly Role[]>> = {
@@ -39,7 +39,7 @@ test('each role has exactly the rights in the table', () => {
 })
 
 test('only an admin writes tokens and revocations', () => {
-  for (const kind of KIND_NAMES) {
+  for (const kind of kindNames()) {
     const isAccess = kind === 'Token' || kind === 'Revocation'
     const need = { right: 'write', kind } as const
     if (

@@ -3,7 +3,7 @@ import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { apiCalls } from '#control-plane/api/call-table.ts'
 import { ROLES } from '#shared/definitions/consumers/access.ts'
-import { KIND_NAMES, KINDS } from '#shared/definitions/kinds.ts'
+import { kindNames, kindSpecs } from '#shared/definitions/kinds.ts'
 import { NOBODY_ELSE, READERS, WRITERS, type Rights } from './rights.ts'
 
 export const EVERYBODY = ROLES
@@ -23,8 +23,8 @@ const READ_ONLY = EXTENSIONS.flatMap(({ readOnlyKinds = [] }) => readOnlyKinds)
 /** The right that each call needs. */
 export const MAY: Rights = {
   ...Object.fromEntries(
-    KIND_NAMES.flatMap((kind) => {
-      const { plural } = KINDS[kind]
+    kindNames().flatMap((kind) => {
+      const { plural } = kindSpecs()[kind]
       const writers = kind === 'Token' || kind === 'Revocation' ? NOBODY_ELSE : WRITERS
       const reading = [
         [`GET /v1/${plural}`, READERS],

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { IdempotencyRecord } from '#control-plane/ports.ts'
 import { IdempotencyWindow } from '#control-plane/state-machine/idempotency.ts'
 import { hash } from 'node:crypto'
-import { KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { kindNames } from '#shared/definitions/kinds.ts'
 import { NAME_CHARS_MAX } from '#shared/limits.ts'
 import { Random } from '#shared/random.ts'
 
@@ -14,7 +14,7 @@ function made(random: Random, at: number): IdempotencyRecord {
   const revision = at + 2 ** 40
   const results = Array.from({ length: random.below(9) }, () => ({
     op: random.below(2) === 0 ? ('put' as const) : ('delete' as const),
-    kind: KIND_NAMES[random.below(KIND_NAMES.length)] ?? 'Api',
+    kind: kindNames()[random.below(kindNames().length)] ?? 'Api',
     name: 'n'.repeat(1 + random.below(NAME_CHARS_MAX)),
     revision,
     created: random.below(2) === 0,

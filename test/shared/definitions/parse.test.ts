@@ -2,7 +2,7 @@
 import '../../kit/test-plugins.ts'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { KIND_NAMES, parseKind, KINDS } from '#shared/definitions/kinds.ts'
+import { kindNames, parseKind, kindSpecs } from '#shared/definitions/kinds.ts'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
 import { DEFINITION_BYTES_MAX, HOSTS_PER_API_MAX, ROUTES_PER_API_MAX } from '#shared/limits.ts'
 
@@ -89,7 +89,7 @@ test.each<[string, unknown, string[]]>([
   [
     'an unknown kind',
     { kind: 'api', name: 'a', spec: {} },
-    [`kind: must be one of ${KIND_NAMES.join(', ')}; did you mean "Api"?`],
+    [`kind: must be one of ${kindNames().join(', ')}; did you mean "Api"?`],
   ],
   [
     'a misspelt member',
@@ -233,10 +233,10 @@ test('values at a limit pass, and values one beyond it fail', () => {
 })
 
 test('a kind is found by its name in any case, and by its plural', () => {
-  for (const kind of KIND_NAMES) {
+  for (const kind of kindNames()) {
     expect(parseKind(kind)).toBe(kind)
     expect(parseKind(kind.toUpperCase())).toBe(kind)
-    expect(parseKind(KINDS[kind].plural)).toBe(kind)
+    expect(parseKind(kindSpecs()[kind].plural)).toBe(kind)
   }
   expect(parseKind('apiss')).toBeNull()
 })

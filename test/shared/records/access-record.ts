@@ -1,11 +1,11 @@
-import { RECORD_FIELDS, type AccessRecord } from '#shared/records/access-record.ts'
+import { recordFields, type AccessRecord } from '#shared/records/access-record.ts'
 import { classifyOutcome } from '#shared/records/outcome.ts'
 
 /** Some fields of a record. Those of a plugin need no type, so that tests compile without the plugin. */
 export type WithFields<Fields> = Partial<Fields> & Readonly<Record<string, unknown>>
 
 /** The fields that plugins declare. */
-export const PLUGIN_FIELDS = RECORD_FIELDS.filter(({ plugin }) => plugin !== null)
+export const PLUGIN_FIELDS = recordFields().filter(({ plugin }) => plugin !== null)
 
 /** Their values in a record that sets none. */
 export const UNSET_PLUGIN_FIELDS = Object.fromEntries(

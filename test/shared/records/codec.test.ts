@@ -4,7 +4,7 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { isRaftwayError } from '#shared/errors.ts'
 import { RECORD_TEXT_CHARS_MAX } from '#shared/limits.ts'
-import { RECORD_FIELDS, type AccessRecord } from '#shared/records/access-record.ts'
+import { recordFields, type AccessRecord } from '#shared/records/access-record.ts'
 import { decodeRecords, encodeRecords, columnsToRecords } from '#shared/records/codec.ts'
 import {
   BLOCK_HEAD_BYTES,
@@ -28,7 +28,7 @@ const ARBITRARY = {
 
 const records: fc.Arbitrary<AccessRecord> = fc.record(
   Object.fromEntries(
-    RECORD_FIELDS.map(({ name, type, unset }) => [
+    recordFields().map(({ name, type, unset }) => [
       name,
       unset === null ? fc.option<unknown>(ARBITRARY[type]) : ARBITRARY[type],
     ]),

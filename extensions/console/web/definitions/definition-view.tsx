@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact'
-import { KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
 import { Waiting } from '../components/notice.tsx'
 import { Tabs } from '../components/tabs.tsx'
 import { LazyEditor } from '../editor/lazy-editor.tsx'
@@ -22,7 +22,7 @@ type DefinitionViewProps<T> = {
 /** The page of one definition. */
 export function DefinitionView<T extends Labelled>(props: DefinitionViewProps<T>) {
   const { kind, name, parts, part, actions, children } = props
-  const { plural } = KINDS[kind]
+  const { plural } = kindSpecs()[kind]
   const title = kind === 'Api' ? 'API' : kind
   const { data, error } = useApi<T>(`v1/${plural}/${encodeURIComponent(name)}`, { on: [kind] })
   const isGone = error?.status === 404

@@ -1,5 +1,5 @@
 import type { DefinitionResponse } from '#shared/api/common.ts'
-import { KIND_NAMES, KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { kindNames, kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
 import { Problem } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
 import { Tabs } from '../components/tabs.tsx'
@@ -26,20 +26,20 @@ const ELSEWHERE: readonly Kind[] = [
   'Revocation',
 ]
 
-const SHOWN = KIND_NAMES.filter(
-  (kind) => !ELSEWHERE.includes(kind) && !('writtenBy' in KINDS[kind]),
+const SHOWN = kindNames().filter(
+  (kind) => !ELSEWHERE.includes(kind) && !('writtenBy' in kindSpecs()[kind]),
 )
 
 /** `#/definitions/KINDS/NAME`: the kinds without a page of their own. */
 export function DefinitionsPage({ path: [plural, name] }: PageProps) {
-  const kind = SHOWN.find((each) => KINDS[each].plural === plural) ?? 'Defaults'
+  const kind = SHOWN.find((each) => kindSpecs()[each].plural === plural) ?? 'Defaults'
   return name === undefined ? <KindList kind={kind} /> : <OneDefinition kind={kind} name={name} />
 }
 
 function KindList({ kind }: { readonly kind: Kind }) {
   const { items, isComplete, error } = useDefinitions(kind)
-  const { plural, summary } = KINDS[kind]
-  const [only] = 'onlyName' in KINDS[kind] ? items : []
+  const { plural, summary } = kindSpecs()[kind]
+  const [only] = 'onlyName' in kindSpecs()[kind] ? items : []
   const mayAdd = useMay('write') && only === undefined
   return (
     <>
@@ -55,7 +55,7 @@ function KindList({ kind }: { readonly kind: Kind }) {
         label="Kinds"
         tabs={SHOWN.map((each) => ({
           title: formatTitle(each),
-          href: href(['definitions', KINDS[each].plural]),
+          href: href(['definitions', kindSpecs()[each].plural]),
           isCurrent: each === kind,
         }))}
       />
@@ -76,7 +76,9 @@ const COLUMNS: readonly Column<DefinitionResponse>[] = [
   {
     id: 'name',
     title: 'Name',
-    cell: ({ kind, name }) => <a href={href(['definitions', KINDS[kind].plural, name])}>{name}</a>,
+    cell: ({ kind, name }) => (
+      <a href={href(['definitions', kindSpecs()[kind].plural, name])}>{name}</a>
+    ),
     sort: ({ name }) => name,
   },
   {
@@ -97,7 +99,7 @@ const COLUMNS: readonly Column<DefinitionResponse>[] = [
 ]
 
 function OneDefinition({ kind, name }: { readonly kind: Kind; readonly name: string }) {
-  const { plural } = KINDS[kind]
+  const { plural } = kindSpecs()[kind]
   const isNew = name === ADD
   const path = isNew ? null : `v1/${plural}/${encodeURIComponent(name)}`
   const { data, error } = useApi<DefinitionResponse>(path, { on: [kind] })
@@ -128,6 +130,6 @@ function OneDefinition({ kind, name }: { readonly kind: Kind; readonly name: str
 }
 
 function formatTitle(kind: Kind): string {
-  const { plural } = KINDS[kind]
+  const { plural } = kindSpecs()[kind]
   return plural.charAt(0).toUpperCase() + plural.slice(1)
 }

@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import type { ResponseOf } from '#shared/api/contract.ts'
 import type { DefinitionContracts } from '#shared/api/definitions.ts'
-import { KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
 import { Confirm } from '../components/dialog.tsx'
 import { toast } from '../components/toast.tsx'
 import { call } from '../shell/api.ts'
@@ -23,7 +23,7 @@ export function DeleteButton({ kind, name, children, onDeleted }: DeleteButtonPr
   const [isOpen, setOpen] = useState(false)
   if (!mayWrite) return null
   const remove = async (): Promise<void> => {
-    const path = `v1/${KINDS[kind].plural}/${encodeURIComponent(name)}`
+    const path = `v1/${kindSpecs()[kind].plural}/${encodeURIComponent(name)}`
     const { revision } = await call<ResponseOf<DefinitionContracts['delete']>>(`DELETE ${path}`)
     announce({ revision, changes: [{ kind, name }] })
     toast(`${name} was deleted. You can restore it from the history.`)

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import type { DefinitionResponse } from '#shared/api/common.ts'
-import { KINDS } from '#shared/definitions/kinds.ts'
+import { kindSpecs } from '#shared/definitions/kinds.ts'
 import { Problem } from '../components/notice.tsx'
 import type { Column } from '../components/table.tsx'
 import { LazyEditor } from '../editor/lazy-editor.tsx'
@@ -50,7 +50,7 @@ export function KindPage<Spec>({
   starters: own = [],
   children,
 }: KindPageProps<Spec>) {
-  const { plural } = KINDS[kind]
+  const { plural } = kindSpecs()[kind]
   if (name === undefined) return <>{list}</>
   const leave = (): void => go([plural])
   if (name === ADD) {
@@ -123,7 +123,7 @@ export function KindList<Row extends { readonly name: string }>(props: KindListP
     traffic = NO_TRAFFIC,
     docs,
   } = props
-  const { plural, summary } = KINDS[kind]
+  const { plural, summary } = kindSpecs()[kind]
   const name: Column<Row> = {
     id: 'name',
     title: 'Name',

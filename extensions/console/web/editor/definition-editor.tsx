@@ -1,7 +1,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { WrittenMany } from '#shared/api/common.ts'
 import { isSame, userPart, type Comparable } from '#shared/text/comparable.ts'
-import { KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
 import { DEFINITION_BYTES_MAX } from '#shared/limits.ts'
 import { Notice, Problem, Waiting } from '../components/notice.tsx'
 import { formatCounted } from '../components/format.ts'
@@ -49,7 +49,7 @@ export type DefinitionEditorProps = {
 /** Edits a definition of any kind, as a form or as YAML. */
 export function DefinitionEditor(props: DefinitionEditorProps) {
   const { kind, name } = props
-  const path = name === null ? null : `v1/${KINDS[kind].plural}/${name}`
+  const path = name === null ? null : `v1/${kindSpecs()[kind].plural}/${name}`
   const { data, error } = useApi<StoredDefinition>(path, { on: [kind] })
   const { data: schemas, error: schemaError } = useLoaded(loadSchemas)
   const isReady = name === null || data !== null

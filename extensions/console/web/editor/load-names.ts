@@ -1,5 +1,5 @@
 import type { DefinitionPage } from '#shared/api/definitions.ts'
-import { KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
 import { call } from '../shell/api.ts'
 
 /** Maximum number of suggested names. With more, users type a prefix. */
@@ -15,7 +15,7 @@ const loaded = new Map<Kind, CachedNames>()
 export function loadNames(kind: Kind): Promise<readonly string[]> {
   const known = loaded.get(kind)
   if (known !== undefined && performance.now() - known.atMs < FRESH_MS) return known.names
-  const names = call<DefinitionPage>(`GET v1/${KINDS[kind].plural}?limit=${NAMES_MAX}`).then(
+  const names = call<DefinitionPage>(`GET v1/${kindSpecs()[kind].plural}?limit=${NAMES_MAX}`).then(
     ({ items }) => items.map(({ name }) => name),
     () => [],
   )

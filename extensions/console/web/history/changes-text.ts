@@ -1,4 +1,4 @@
-import { KINDS, parseKind } from '#shared/definitions/kinds.ts'
+import { kindSpecs, parseKind } from '#shared/definitions/kinds.ts'
 
 /** A change in a revision or a rollout. */
 export type ListedChange = Readonly<Record<'op' | 'kind' | 'name', string>> & {
@@ -12,7 +12,9 @@ export function kindTitle(kind: string): string {
 
 /** Omits the definitions that Raftway writes for itself, such as the steps of a rollout, unless there are no others. */
 export function mainChanges<T extends ListedChange>(changes: readonly T[]): readonly T[] {
-  const written = changes.filter(({ kind }) => !('writtenBy' in KINDS[parseKind(kind) ?? 'Api']))
+  const written = changes.filter(
+    ({ kind }) => !('writtenBy' in kindSpecs()[parseKind(kind) ?? 'Api']),
+  )
   if (written.length > 0) return written
   const steps = changes.filter(({ kind }) => kind === 'Rollout')
   return steps.length > 0 ? steps : changes

@@ -8,7 +8,7 @@ import { href, setQuery } from '../shell/router.ts'
 import { useMay } from '../shell/session.tsx'
 import { formatTime } from '../components/format.ts'
 import { Fact } from '../definitions/definition-view.tsx'
-import { KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { kindNames } from '#shared/definitions/kinds.ts'
 import { Table, type Column } from '../components/table.tsx'
 import { Ago } from '../components/time.tsx'
 import './history.css'
@@ -213,7 +213,7 @@ function Filters({
         }
       >
         <option value="">All kinds</option>
-        {KIND_NAMES.map((each) => (
+        {kindNames().map((each) => (
           <option key={each} value={each}>
             {kindTitle(each)}
           </option>

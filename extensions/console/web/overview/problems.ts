@@ -1,6 +1,6 @@
 import type { Problem as ListedProblem } from '#shared/api/problems.ts'
 import { splitKey } from '#shared/changes.ts'
-import { KINDS, parseKind } from '#shared/definitions/kinds.ts'
+import { kindSpecs, parseKind } from '#shared/definitions/kinds.ts'
 import { formatSentence } from '../components/format.ts'
 import { upstreamHref } from '../definitions/targets.ts'
 import { listExtensions, type Problem } from '../shell/extensions.tsx'
@@ -38,7 +38,7 @@ function findHref({ code, subject }: ListedProblem): string {
   if (code === 'PLAN_MISSING') return href(['plans'])
   const kind = parseKind(word)
   if (kind === null) return href(['cluster'])
-  const { plural } = KINDS[kind]
+  const { plural } = kindSpecs()[kind]
   return href(PAGES.includes(plural) ? [plural, name] : ['definitions', plural, name])
 }
 

@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { DefinitionPage } from '#shared/api/definitions.ts'
 import type { DefinitionResponse } from '#shared/api/common.ts'
-import { KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
 import { ApiError, call } from './api.ts'
 import { onChange } from './live.ts'
 
@@ -49,7 +49,7 @@ class Collection<Spec> {
   #load = 0
 
   constructor(kind: Kind, show: (list: DefinitionList<Spec>) => void) {
-    this.#path = `v1/${KINDS[kind].plural}`
+    this.#path = `v1/${kindSpecs()[kind].plural}`
     this.#show = show
   }
 

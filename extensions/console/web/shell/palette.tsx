@@ -1,6 +1,6 @@
 import { Plus, Search, type LucideIcon } from 'lucide-preact'
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
 import { PAGES } from '../pages.ts'
 import { useDefinitions } from './definitions.ts'
 import { href } from './router.ts'
@@ -116,7 +116,7 @@ function useFound(text: string): readonly Command[] {
 function useNamed(kind: Kind): readonly Command[] {
   const { items } = useDefinitions(kind)
   return useMemo(() => {
-    const { plural } = KINDS[kind]
+    const { plural } = kindSpecs()[kind]
     const icon = PAGES.find(({ path }) => path === plural)?.icon ?? Search
     const type = kind === 'Api' ? 'API' : kind
     return items.map(({ name }) => ({ title: name, type, icon, href: href([plural, name]) }))

@@ -1,12 +1,14 @@
 import { expect, test } from 'vitest'
 import { metricFamilies } from '#docs/generator/metrics.ts'
-import { COUNTERS } from '#gateway/base/metrics/counters.ts'
-import { PLUGIN_METRICS, RESERVED_NAMES } from '#gateway/base/metrics/plugin-metrics.ts'
+import { allCounters } from '#gateway/base/metrics/counters.ts'
+import { pluginMetrics, RESERVED_NAMES } from '#gateway/base/metrics/plugin-metrics.ts'
 
 test("a plugin cannot use the name of any of the gateway's own metrics", async () => {
   const declared = new Set([
-    ...PLUGIN_METRICS.map(({ name }) => name),
-    ...Object.values(COUNTERS).map(([name]) => name),
+    ...pluginMetrics().map(({ name }) => name),
+    ...allCounters()
+      .values()
+      .map(([name]) => name),
   ])
   const others = [...(await metricFamilies()).keys()]
     .flatMap((name) => /^raftway_gateway_(.*_(?:total|seconds))$/.exec(name)?.[1] ?? [])

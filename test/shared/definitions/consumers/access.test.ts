@@ -1,7 +1,7 @@
 // Failing table rows are named, which the lint rule does not recognize.
 /* oxlint-disable vitest/valid-expect */
 import { expect, test } from 'vitest'
-import { isAccessKind, KIND_NAMES, secretPathsOf } from '#shared/definitions/kinds.ts'
+import { isAccessKind, kindNames, secretPathsOf } from '#shared/definitions/kinds.ts'
 import { registered } from '#shared/registry.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import {
@@ -108,9 +108,9 @@ test('a fingerprint distinguishes sealed values', () => {
 })
 
 test('kinds declare whether they grant access, and where their secrets are', () => {
-  expect(KIND_NAMES.filter(isAccessKind)).toEqual(['Token', 'Revocation'])
+  expect(kindNames().filter(isAccessKind)).toEqual(['Token', 'Revocation'])
   const ofExtensions = registered().extensions.flatMap(({ kinds = {} }) => Object.keys(kinds))
-  const ofCore = KIND_NAMES.filter((kind) => !ofExtensions.includes(kind))
+  const ofCore = kindNames().filter((kind) => !ofExtensions.includes(kind))
   expect(ofCore.filter((kind) => secretPathsOf(kind).length > 0)).toEqual([
     'Consumer',
     'Secret',

@@ -6,7 +6,7 @@ import '#test/kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import {
-  KIND_NAMES,
+  kindNames,
   parseKind,
   writerOf,
   type DefinitionInput,
@@ -60,9 +60,11 @@ function namingAt(kind: Kind, path: readonly string[]): DefinitionInput {
   return { kind, name: 'x', spec: { routes: [], ...spec } } as unknown as DefinitionInput
 }
 
-const FIELDS = KIND_NAMES.filter((kind) => writerOf(kind) === null).flatMap((kind) =>
-  [...fieldsOf(SPEC_SCHEMAS[kind], ['spec'])].map((field) => ({ kind, ...field })),
-)
+const FIELDS = kindNames()
+  .filter((kind) => writerOf(kind) === null)
+  .flatMap((kind) =>
+    [...fieldsOf(SPEC_SCHEMAS[kind], ['spec'])].map((field) => ({ kind, ...field })),
+  )
 
 function placeOf({ kind, path }: { kind: Kind; path: readonly string[] }): string {
   return `${kind} ${path.join('.')}`

@@ -6,7 +6,7 @@ import {
   firstValue,
   classifyShape,
 } from '#extensions/console/web/editor/schema/shape.ts'
-import { KIND_NAMES, writerOf } from '#shared/definitions/kinds.ts'
+import { kindNames, writerOf } from '#shared/definitions/kinds.ts'
 import { SPEC_SCHEMAS } from '#shared/definitions/spec-schemas.ts'
 import { SCHEMAS } from './schemas.ts'
 
@@ -26,7 +26,7 @@ function walk(schema: Schema, path: string, look: (schema: Schema, path: string)
 test('only values without a schema are edited as YAML, and all forms of a value can be told apart', () => {
   const raw = new Set<string>()
   const alike: string[] = []
-  for (const kind of KIND_NAMES.filter((each) => writerOf(each) === null)) {
+  for (const kind of kindNames().filter((each) => writerOf(each) === null)) {
     walk(SCHEMAS[`${kind}Spec`] ?? {}, kind, (schema, path) => {
       const forms = listAlternatives(SCHEMAS, schema)
       if (forms.some((form) => classifyShape(form).type === 'anything'))
@@ -54,7 +54,7 @@ test('a plugin that is added from the list is valid immediately', () => {
 
 test('an OpenAPI document gets an input with several lines, so that pasted YAML stays valid', () => {
   const shapes = new Set<string>()
-  for (const kind of KIND_NAMES) {
+  for (const kind of kindNames()) {
     walk(SCHEMAS[`${kind}Spec`] ?? {}, kind, (schema, path) => {
       if (!path.endsWith('.openapi')) return
       for (const form of listAlternatives(SCHEMAS, schema))

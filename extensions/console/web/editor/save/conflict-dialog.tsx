@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { History } from '#shared/api/config.ts'
 import { userPart, type Comparable } from '#shared/text/comparable.ts'
-import { KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
 import { DefinitionDiff } from '../../components/diff.tsx'
 import { Dialog } from '../../components/dialog.tsx'
 import { Waiting } from '../../components/notice.tsx'
@@ -20,7 +20,7 @@ export type ConflictDialogProps = {
 
 /** Shows another user's concurrent changes next to yours, and merges them. */
 export function ConflictDialog({ kind, stored, mine, onMerged, onClose }: ConflictDialogProps) {
-  const path = `v1/${KINDS[kind].plural}/${mine.name}`
+  const path = `v1/${kindSpecs()[kind].plural}/${mine.name}`
   const { data, error } = useApi<StoredDefinition>(path, { on: [kind] })
   const isGone = error?.status === 404
   const history = useApi<History>(`v1/history?kind=${kind}&name=${mine.name}&limit=1`, {

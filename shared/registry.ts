@@ -1,5 +1,5 @@
-// The plugins and extensions of this build. The core imports none of them: the entry points in `bin/` register them, and then load the
-// core, whose tables and schemas are derived from them.
+// The plugins and extensions of this build. The core imports none of them: the entry points in `bin/` register them. Tables are derived
+// from them on first use (`lazy`). Only the modules that build schemas, options and calls read them while they load.
 import { assert } from './assert.ts'
 import type { Extension } from './extension.ts'
 import type { Plugin } from './plugins/definition.ts'
@@ -34,7 +34,7 @@ let modules: Modules | null = null
 let custom: readonly Extension[] = []
 let areKindsInUse = false
 
-/** Call it once in each thread, before any other module of the core loads. Throws if an extension needs an extension or a plugin that is missing. */
+/** Call it once in each thread, before the first use, and before a module with schemas or options loads. Throws if an extension needs an extension or a plugin that is missing. */
 export function register(given: Modules): void {
   assert(modules === null, 'modules are registered once')
   for (const { name, needsPlugins = [] } of given.extensions) {
@@ -49,13 +49,16 @@ export function register(given: Modules): void {
 
 /** Returns the modules of this build. Each extension comes after those that it needs. */
 export function registered(): Modules {
-  assert(modules !== null, 'bin/modules.ts is imported before the core')
+  assert(
+    modules !== null,
+    'bin/modules.ts is imported before the first use of plugins and extensions',
+  )
   return modules
 }
 
 /** Adds an operator's extensions, after the built-in ones. Call it once, before the kinds are in use. */
 export function addCustomExtensions(extensions: readonly Extension[]): void {
-  assert(!areKindsInUse, "operators' extensions are added before the table of kinds loads")
+  assert(!areKindsInUse, "operators' extensions are added before the first use of the kinds")
   custom = extensions
   modules = { ...registered(), extensions: sortByNeeds([...registered().extensions, ...custom]) }
 }

@@ -71,7 +71,7 @@ function checkWithoutNodes(definition: DefinitionInput, report: Report): boolean
   else if (createsConsumers(definition))
     report(
       'spec',
-      'has a plugin that creates Consumers, which only nodes can store: remove the plugin or its option for that, and list the Consumers in files',
+      'has a plugin that creates Consumers, which needs nodes to store them: remove the plugin or that option, and list the Consumers in files',
     )
   else if (need !== null) report('spec', need)
   else return true

@@ -4,7 +4,7 @@ import { findAccessList } from '#shared/definitions/access-lists.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import {
   owningApiOf,
-  SUBSCRIBER_KINDS,
+  subscriberKinds,
   subscriptionOf,
   type Definition,
   type DefinitionInput,
@@ -16,7 +16,7 @@ import { REQUEST_EVENTS } from '#shared/events.ts'
 import { ALL_GROUPS, DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
 import { servingGroups } from '#shared/routing/groups/references.ts'
 import { ISSUES_MAX } from '#shared/limits.ts'
-import { createsConsumers } from '#shared/plugins/creates-consumers.ts'
+import { makesLeaderCreateConsumers } from '#shared/plugins/creates-consumers.ts'
 import { placesOfCalls } from '#shared/routing/compile/api-calls.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange, WriteRequest, WriteScope } from '../../ports.ts'
@@ -84,7 +84,7 @@ export function orphanedNameIssues(
   if (deleted.size === 0) return []
   // `refuseOutOfScope` has checked those that are written now.
   const written = new Set(changes.map(({ kind, name }) => definitionKey(kind, name)))
-  const subscribers = SUBSCRIBER_KINDS.flatMap((kind) => config.listOf(kind))
+  const subscribers = subscriberKinds().flatMap((kind) => config.listOf(kind))
   return [...subscribers, ...config.listStaged()].flatMap((each) => {
     if (!isInScope(scope, each) || written.has(definitionKey(each.kind, each.name))) return []
     const message = `is still referenced by ${each.kind} "${each.name}": remove the reference first, or in the same request`
@@ -102,7 +102,7 @@ export function managedByIssues(changes: readonly StoredChange[]): readonly Comp
   return changes.flatMap(({ kind, name, before, after }) => {
     if (hasManager(before?.value) || hasManager(after?.value))
       return { kind, name, path: '', message }
-    return createsConsumers(after?.value)
+    return makesLeaderCreateConsumers(after?.value)
       ? { kind, name, path: '', message: CREATES_CONSUMERS }
       : []
   })

@@ -1,25 +1,16 @@
 import { catalog } from '#shared/plugins/catalog.ts'
+import { listOptionsByFormat } from '#shared/plugins/sections.ts'
+import { lazy } from '#shared/lazy.ts'
 import { isUtf8 } from 'node:buffer'
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { RaftwayError, type Issue } from '#shared/errors.ts'
 import { runInSlices } from '#shared/process/slices.ts'
 import { BadJson, parseJsonInSteps } from '#shared/text/json-in-steps.ts'
-import { KIND_DOCUMENTS } from '#shared/definitions/embedded/documents.ts'
+import { kindDocuments } from '#shared/definitions/embedded/documents.ts'
 import { foreignDocumentsIn, withPart } from '#shared/definitions/embedded/foreign-documents.ts'
 import { entryFile } from '#shared/process/entry-file.ts'
 import type { FromYamlThread, ToYamlThread } from './yaml-thread.ts'
-
-/** Few bodies contain documents or schemas, and only those are searched. The text of every body that does contains one of these names. */
-const DOCUMENT_NAMES = [
-  ...KIND_DOCUMENTS.keys(),
-  ...catalog()
-    .rules.entries()
-    .flatMap(([plugin, { documentOptions = [], schemaOptions }]) =>
-      schemaOptions === undefined ? documentOptions : [plugin],
-    ),
-]
-const DOCUMENTS = new RegExp(`"(${DOCUMENT_NAMES.map((name) => RegExp.escape(name)).join('|')})"`)
 
 export type BodySyntax = 'json' | 'yaml'
 
@@ -35,13 +26,24 @@ export async function parseBody(bytes: Buffer, syntax: BodySyntax): Promise<unkn
   const json = syntax === 'json' ? text : await convertToJson(text)
   try {
     const value = await runInSlices(parseJsonInSteps(json))
-    return DOCUMENTS.test(json) ? await withJsonDocuments(value) : value
+    return documentNames().test(json) ? await withJsonDocuments(value) : value
   } catch (error) {
     if (!(error instanceof BadJson)) throw error
     const { at, message } = error
     throw at === null ? refused(message) : malformed([{ ...placeIn(json, at), message }])
   }
 }
+
+/** Few bodies contain documents or schemas, and only those are searched. The text of each has the name of such an option or its plugin. */
+const documentNames = lazy(() => {
+  const ofPlugins = [...catalog().rules.keys()].flatMap((plugin) =>
+    listOptionsByFormat(plugin, 'json-schema').length > 0
+      ? plugin
+      : listOptionsByFormat(plugin, 'json'),
+  )
+  const names = [...kindDocuments().keys(), ...ofPlugins].map((name) => RegExp.escape(name))
+  return new RegExp(`"(${names.join('|')})"`)
+})
 
 async function convertToJson(yaml: string): Promise<string> {
   const read = await readYaml(yaml, 'short')

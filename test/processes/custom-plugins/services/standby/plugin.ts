@@ -1,5 +1,4 @@
-import { definePlugin, reply, RequestState } from 'raftway/plugin'
-import { findUpstream } from 'raftway/routing'
+import { definePlugin, findUpstream, reply, RequestState } from 'raftway/plugin'
 import { z } from 'zod'
 import { service } from './service.ts'
 
@@ -12,7 +11,7 @@ export default definePlugin({
   options: z.strictObject({ upstream: z.string(), fault: z.enum(['throws', 'loops']).optional() }),
   errors: { TEAPOT: { status: 502, message: 'the target is a teapot' } },
   definition: {
-    upstreams: ({ upstream }) => [{ path: 'upstream', upstream }],
+    references: ({ upstream }) => ({ upstreams: [{ path: 'upstream', upstream }] }),
   },
   service,
   setup: ({ fault, upstream }, host) => {

@@ -5,7 +5,7 @@ import type {
   CreateSource,
   DefinitionSource,
   SourceHost,
-} from '#gateway/config/definition-source.ts'
+} from '#gateway/config/sources/store-source.ts'
 import { ConfigHash } from '#shared/config-hash.ts'
 import { describeError } from '#shared/errors.ts'
 import { hasGroup } from '#shared/groups.ts'

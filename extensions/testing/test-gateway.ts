@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
-import { textsOfGroup } from '#gateway/config/definitions-dir.ts'
+import { textsOfGroup } from '#gateway/config/sources/definitions-dir.ts'
 import type { GatewaySettings } from '#gateway/process/options.ts'
 import type { AssembledWorker } from '#gateway/process/worker.ts'
 import { loadPluginCode, mentionedPlugins } from '#gateway/request/phases/code.ts'

@@ -11,8 +11,8 @@ import {
   parseChange,
   type DefinitionName,
 } from '../base/definition-text.ts'
-import type { WorkerChange } from './served-config.ts'
-import type { CheckText } from './served-consumers.ts'
+import type { WorkerChange } from './change-queue.ts'
+import type { CheckText } from './consumer-quarantine.ts'
 import { formatInstance } from '#shared/protocols/link-protocol.ts'
 
 type Rollout = { readonly name: string; readonly spec: RolloutSpec }

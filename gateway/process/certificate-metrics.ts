@@ -12,11 +12,11 @@ import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { configKey, parseChange } from '../base/definition-text.ts'
 import { Lines } from '../base/metrics/lines.ts'
-import type { ServedConfig } from '../config/served-config.ts'
+import type { ConfigPipeline } from '../config/pipeline.ts'
 import { readSmallFile } from '../upstream/connections/target-tls.ts'
 
 type Parts = {
-  readonly served: Pick<ServedConfig, 'replica' | 'textOf'>
+  readonly pipeline: Pick<ConfigPipeline, 'quarantine' | 'replica'>
   readonly guard: TargetGuard
   readonly sealKeys: SealKeys
 }
@@ -33,11 +33,11 @@ export class ServedCertificates {
 
   /** Reads files and Secrets on each call, because they are renewed without a change of the definition. */
   list(): CertificateSeries[] {
-    const { served } = this.#parts
+    const { quarantine, replica } = this.#parts.pipeline
     const before = this.#fields
     this.#fields = new Map()
-    for (const key of served.replica.texts.keys()) {
-      const text = served.textOf(key) ?? ''
+    for (const key of replica.texts.keys()) {
+      const text = quarantine.textOf(key) ?? ''
       const definitions = () => (CERTIFICATE_MENTION.test(text) ? parseChange([text]).puts : [])
       this.#fields.set(text, before.get(text) ?? definitions().flatMap(findCertificates))
     }
@@ -45,10 +45,10 @@ export class ServedCertificates {
   }
 
   #read(reference: CertificateReference): string | null {
-    const { served, guard, sealKeys } = this.#parts
+    const { pipeline, guard, sealKeys } = this.#parts
     if ('certFile' in reference) return readSmallFile(guard.filePath(reference.certFile)).toString()
     const place = { kind: 'Secret', name: reference.secret, path: 'spec.value' } as const
-    const [secret] = parseChange([served.textOf(configKey(place)) ?? '']).puts
+    const [secret] = parseChange([pipeline.quarantine.textOf(configKey(place)) ?? '']).puts
     return secret?.kind === 'Secret' ? decryptSecret(sealKeys, place, secret.spec.value) : null
   }
 }

@@ -9,13 +9,13 @@ import { PluginLoadMeter } from '../base/metrics/plugin-load.ts'
 import { FullCounters } from '../observe/events/full-counters.ts'
 import type { GatewayEvents } from '../observe/events/gateway-events.ts'
 import { FailingTargetWatch } from '../upstream/failing-targets.ts'
-import type { ConfigPipeline } from './config-pipeline.ts'
-import type { ConfigSource } from './config-source.ts'
+import type { ConfigPipeline } from '../config/pipeline.ts'
+import type { ConfigSource } from '../config/sources/config-source.ts'
 import { checkDisk } from './disk-alarm.ts'
 import type { GatewayExtensions } from './extensions.ts'
 import type { GatewaySettings } from './options.ts'
 import type { WorkerPool } from './worker-pool.ts'
-import type { AppliedConfig } from './worker-protocol.ts'
+import type { AppliedConfig } from '../config/change-queue.ts'
 
 type MonitorParts = {
   readonly settings: GatewaySettings
@@ -100,7 +100,7 @@ export class GatewayMonitor {
       instance: pipeline.canary.instance,
       ...(pipeline.rollout.report && { rollout: pipeline.rollout.report }),
       ...(extensions.length > 0 && { extensions: Object.fromEntries(extensions) }),
-      quarantined: pipeline.quarantined.slice(0, QUARANTINED_MAX),
+      quarantined: pipeline.quarantine.quarantined.slice(0, QUARANTINED_MAX),
     }
   }
 }

@@ -15,8 +15,8 @@ import type { RecordFile } from '../observe/record-file.ts'
 import { targetSeries } from '../observe/target-series.ts'
 import { summarize } from '../upstream/report.ts'
 import { certificateLines, type ServedCertificates } from './certificate-metrics.ts'
-import type { ConfigPipeline } from './config-pipeline.ts'
-import type { ConfigSource } from './config-source.ts'
+import type { ConfigPipeline } from '../config/pipeline.ts'
+import type { ConfigSource } from '../config/sources/config-source.ts'
 import type { GatewayExtensions, SupervisorHost } from './extensions.ts'
 import { GATEWAY_OPTIONS, type GatewaySettings } from './options.ts'
 import type { StatusSource } from './status-server.ts'
@@ -79,7 +79,7 @@ async function describeStatus(parts: StatusParts): Promise<object> {
     },
     workers: pool.listening,
     routes: pool.details.routes,
-    quarantined: pipeline.quarantined.slice(0, QUARANTINED_MAX),
+    quarantined: pipeline.quarantine.quarantined.slice(0, QUARANTINED_MAX),
     alarms: alarms.list,
     targets: summarize(upstreams),
     labels: settings.labels,
@@ -99,7 +99,7 @@ async function formatMetrics(parts: StatusParts): Promise<string> {
     workers: pool.listening,
     workerRestarts: pool.restarts,
     routes: pool.details.routes,
-    quarantined: pipeline.quarantined.length,
+    quarantined: pipeline.quarantine.quarantined.length,
     alarms: alarms.list.length,
     isConnected: source.status?.isConnected ?? false,
     recordsLost: records?.dropped ?? 0,

@@ -15,22 +15,19 @@ import type { SupervisorServices } from './supervisor-services.ts'
 import type { InheritedTargets, TargetStore } from './target-store.ts'
 import type { WorkerPool, WorkerSocket } from './worker-pool.ts'
 import type { Ports } from './worker-protocol.ts'
+import type { InheritedState } from '../config/sources/config-source.ts'
 
 /** The folder in the data directory where each replaced process keeps its undelivered usage and records, under its process id. */
 const DRAINING = 'draining'
 
 /** What a gateway passes to the process that replaces it. The next release reads it, so fields may only be added. */
-export type Inheritance = {
+export type Inheritance = InheritedState & {
   readonly ports: Ports
   readonly status: { readonly port: number; readonly fd: number }
   readonly sockets: readonly WorkerSocket[]
   /** If so, the new process must not serve without a config. */
   readonly hasConfig: boolean
-  /** The end of `--stored-config-max-age`, in milliseconds since 1970. Null if the config does not expire. */
-  readonly configExpiresAtMs: number | null
   readonly targets: InheritedTargets
-  /** See `Installation`. Only a gateway that follows nodes has one. */
-  readonly installationId?: string | undefined
   /** See `listFixedOptions`. */
   readonly fixedOptions: Readonly<Record<string, string>>
 }

@@ -28,7 +28,7 @@ import {
   type OptionTable,
   type SettingsOf,
 } from '#shared/process/options.ts'
-import { parseScheme } from '../config/definition-source.ts'
+import { parseScheme } from '../config/sources/config-source.ts'
 import { CLIENT_OPTIONS } from '../downstream/client-bounds.ts'
 import { NETWORK_OPTIONS } from '../downstream/network-options.ts'
 import { faultOfFormat } from '../request/records/log-format.ts'

@@ -5,29 +5,35 @@ import { TargetGuard, TARGET_DENIED } from '#shared/net/target-guard.ts'
 import { makeOwnDirectory } from '#shared/process/own-directory.ts'
 import { AffinityKey } from '../base/affinity-key.ts'
 import { Warnings } from '../base/warnings.ts'
-import { parseScheme } from '../config/definition-source.ts'
+import { ConfigReplica } from '../config/config-replica.ts'
+import { LabelCache } from '../config/label-cache.ts'
 import type { LocalSecrets } from '../config/local-secrets.ts'
-import { ServedConfig } from '../config/served-config.ts'
+import { ConfigPipeline } from '../config/pipeline.ts'
+import {
+  parseScheme,
+  type ConfigSource,
+  type SourceParts,
+} from '../config/sources/config-source.ts'
+import { createDirectorySource } from '../config/sources/directory-source.ts'
+import { NodeSource } from '../config/sources/node-source.ts'
+import { createStoreSource } from '../config/sources/store-source.ts'
 import { Deliveries } from '../observe/delivery/deliveries.ts'
 import { GatewayEvents } from '../observe/events/gateway-events.ts'
 import { RecordFile } from '../observe/record-file.ts'
 import { loadPluginServices } from '../request/phases/code.ts'
 import { applicationCheck } from './application-check.ts'
 import { ServedCertificates } from './certificate-metrics.ts'
-import { ConfigPipeline } from './config-pipeline.ts'
-import { createDirectorySource, createStoreSource, type ConfigSource } from './config-source.ts'
 import { drainTimesAfterReload, computeDrainTimes, type EndlessStreams } from './drain.ts'
 import { LocalPorts } from '../base/local-ports.ts'
 import { GatewayExtensions, listLocalPorts } from './extensions.ts'
 import { GatewayMonitor } from './gateway-monitor.ts'
 import { createStatusSource } from './gateway-status.ts'
 import { checkFixedOptions, Handover, type Inheritance } from './handover.ts'
-import { NodeSource } from './node-source.ts'
 import type { GatewaySettings } from './options.ts'
 import { StatusServer, type StatusSource } from './status-server.ts'
 import { SupervisorServices } from './supervisor-services.ts'
 import { TargetStore } from './target-store.ts'
-import type { GatewayPorts } from './test-requests.ts'
+import { TestRequests, type GatewayPorts } from './test-requests.ts'
 import { Uplink } from './uplink.ts'
 import { WorkerPool } from './worker-pool.ts'
 
@@ -97,7 +103,8 @@ export class Supervisor {
       // Until now the previous process has responded, because this one was not ready.
       if (inherited !== undefined) await this.#status.listen({ fd: inherited.status.fd })
       const ports = { httpPort: httpPort ?? 0, httpsPort, statusPort }
-      source.listening?.(ports)
+      this.#parts.tests.ports = ports
+      source.listening?.()
       logger.info({ ...ports, httpPort, ...otherPorts, workers: pool.listening }, 'gateway is up')
       return { ...ports, otherPorts }
     } catch (error) {
@@ -170,7 +177,8 @@ function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSe
   const guard = new TargetGuard(denied, (denial) => logger.warn(denial, TARGET_DENIED))
   const affinityKey = new AffinityKey(settings.dataDir, logger)
   const extensions = new GatewayExtensions(warn)
-  const served = new ServedConfig(settings.sealKeys, secrets)
+  const replica = new ConfigReplica(secrets)
+  const labels = new LabelCache((key): string | undefined => pipeline.canary.textOf(key))
   const services = new SupervisorServices(settings.workers)
   const records = settings.records && new RecordFile(settings.records.destination, logger, alarms)
   const deliveries: Deliveries = new Deliveries({
@@ -190,12 +198,11 @@ function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSe
     deliveries,
     events: new GatewayEvents(),
     targets: new TargetStore(settings.dataDir, logger, (): WorkerPool => pool),
-    certificates: new ServedCertificates({ served, guard, sealKeys: settings.sealKeys }),
   }
   const uplink: Uplink = new Uplink({ ...common, pool: () => pool })
   const pool: WorkerPool = new WorkerPool({
     ...common,
-    consumerStore: served.replica.consumerStore.memory,
+    consumerStore: replica.consumerStore.memory,
     usage: uplink.usage,
     counts: uplink.counts,
     affinityKey: affinityKey.memory,
@@ -208,9 +215,11 @@ function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSe
   const report = (when?: 'later'): void => monitor.report(when)
   const pipeline: ConfigPipeline = new ConfigPipeline({
     ...common,
-    served,
-    pool,
+    sourceType: sourceTypeOf(settings),
+    replica,
+    workers: pool,
     onChange(puts, deletes) {
+      labels.forget(deletes)
       extensions.config.parseAndNotify(puts, deletes)
       deliveries.onConfigured()
     },
@@ -218,25 +227,57 @@ function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSe
     onProgress: report,
   })
   const parts = { ...common, ownPorts, guard, affinityKey, extensions, uplink, pool, pipeline }
-  const source = createSource({ ...parts, services: extensions.services, onCluster: report })
+  const tests = new TestRequests(settings, uplink.createCalls())
+  const source = createSource({ ...parts, tests }, report)
+  const certificates = new ServedCertificates({ pipeline, guard, sealKeys: settings.sealKeys })
   const monitor: GatewayMonitor = new GatewayMonitor({ ...parts, source })
   const { readyCheck } = settings
   const checkApplication =
     readyCheck === null ? null : applicationCheck(readyCheck, () => pool.queryTargets())
-  return { ...parts, source, monitor, checkApplication }
+  return { ...parts, certificates, checkApplication, labels, monitor, source, tests }
 }
 
-function createSource(parts: ConstructorParameters<typeof NodeSource>[0]): ConfigSource {
-  const { definitionSource: location } = parts.settings
-  if (location === null) return new NodeSource(parts)
-  return (parseScheme(location) === null ? createDirectorySource : createStoreSource)(
-    location,
-    parts,
-  )
+type SourceWiring = SourceParts & {
+  readonly settings: GatewaySettings
+  readonly affinityKey: AffinityKey
+  readonly deliveries: Deliveries
+  readonly extensions: GatewayExtensions
+  readonly pool: WorkerPool
+  readonly tests: TestRequests
+  readonly uplink: Uplink
+}
+
+function sourceTypeOf({ definitionSource }: GatewaySettings): 'nodes' | 'directory' | 'store' {
+  if (definitionSource === null) return 'nodes'
+  return parseScheme(definitionSource) === null ? 'directory' : 'store'
+}
+
+function createSource(parts: SourceWiring, onCluster: () => void): ConfigSource {
+  const { settings, affinityKey, extensions, pool, tests, uplink } = parts
+  const { definitionSource: location } = settings
+  if (location !== null) {
+    return sourceTypeOf(settings) === 'directory'
+      ? createDirectorySource(location, parts)
+      : createStoreSource(location, { ...parts, services: extensions.services })
+  }
+  return new NodeSource({
+    ...parts,
+    onCluster,
+    handlers: {
+      onHold: (isHeld) => pool.hold(isHeld),
+      onExpired: (isExpired) => pool.expire(isExpired),
+      // It handles its own failures.
+      onAffinityKey: (key) => void affinityKey.adopt(key),
+      // It handles its own failures.
+      onRequest: (request) => void uplink.counts.respond(request),
+      onTestRequest: (line) => tests.start(line),
+      onExtensionLine: ({ name, body }) => extensions.findHooks(name)?.onNodeMessage?.(body),
+    },
+  })
 }
 
 function startExtensions(parts: Parts, handover: Handover): Promise<void> {
-  const { settings, logger, alarms, guard, deliveries, events, pool, pipeline } = parts
+  const { settings, logger, alarms, guard, deliveries, events, labels, pool } = parts
   return parts.extensions.start('supervisor', {
     options: settings,
     logger,
@@ -245,7 +286,7 @@ function startExtensions(parts: Parts, handover: Handover): Promise<void> {
     deliveries,
     events,
     readTargets: () => pool.queryAllTargets(),
-    findLabels: (name) => pipeline.findLabels(name),
+    findLabels: (name) => labels.find(name),
     node: settings.definitionSource === null ? parts.uplink.createCalls() : null,
     sendReport: (when) => parts.monitor.report(when),
     checkApplication: parts.checkApplication,

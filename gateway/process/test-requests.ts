@@ -15,15 +15,14 @@ export type GatewayPorts = {
 
 /** Sends the test requests of operators to this gateway's own listeners, and reports the results to the node. */
 export class TestRequests {
+  /** Null until the gateway listens. */
+  ports: GatewayPorts | null = null
   readonly #calls: NodeCalls
   readonly #settings: GatewaySettings
-  readonly #ports: () => GatewayPorts | null
 
-  /** `ports` returns null until the gateway listens. */
-  constructor(settings: GatewaySettings, calls: NodeCalls, ports: () => GatewayPorts | null) {
+  constructor(settings: GatewaySettings, calls: NodeCalls) {
     this.#calls = calls
     this.#settings = settings
-    this.#ports = ports
   }
 
   /** Ignores the nodes of a cluster that no operator has confirmed. */
@@ -33,7 +32,7 @@ export class TestRequests {
   }
 
   async #run(line: TestRequestLine): Promise<void> {
-    const ports = this.#ports()
+    const { ports } = this
     if (ports === null) return
     const { sendTestRequest } = await import('../control/test-request.ts')
     const host = (line.isTls ? this.#settings.https : this.#settings.http)?.host

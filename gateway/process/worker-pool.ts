@@ -6,7 +6,12 @@ import type { DenyList } from '#shared/addresses/denied-targets.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import type { Alarms } from '#shared/alarms.ts'
 import type { Logger } from '#shared/logger.ts'
-import type { WorkerChange } from '../config/served-config.ts'
+import type {
+  AppliedConfig,
+  WholePart,
+  WorkerChange,
+  WorkerDetails,
+} from '../config/change-queue.ts'
 import type { ConsumerMemory } from '../callers/consumers/consumer-memory.ts'
 import type { GatewayEvents } from '../observe/events/gateway-events.ts'
 import { makeCounterMemory, type CounterMemory } from '../callers/limits/counter-memory.ts'
@@ -15,7 +20,7 @@ import type { MetricsMemory } from '../base/metrics/slots.ts'
 import { makeMetrics } from '../base/metrics/worker-metrics.ts'
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
 import type { CounterName, Readings } from '#shared/protocols/reading-protocol.ts'
-import type { CountReporter } from '../config/count-reporter.ts'
+import type { CountReporter } from '../callers/limits/count-reporter.ts'
 import type { UsageReporter } from '../callers/quotas/usage-reporter.ts'
 import type { Deliveries } from '../observe/delivery/deliveries.ts'
 import type { RecordFile } from '../observe/record-file.ts'
@@ -24,8 +29,8 @@ import { mergeReports, type UpstreamReport } from '../upstream/report.ts'
 import { READINGS_MS_MAX } from '#shared/limits.ts'
 import { moved } from '../base/rpc.ts'
 import { WorkerAlarms } from './worker-alarms.ts'
-import { WorkerLink, type LinkHandler, type WholePart } from './worker-link.ts'
-import type { AppliedConfig, Ports, SupervisorCalls, WorkerDetails } from './worker-protocol.ts'
+import { WorkerLink, type LinkHandler } from './worker-link.ts'
+import type { Ports, SupervisorCalls } from './worker-protocol.ts'
 import type { TargetStore } from './target-store.ts'
 import type { SupervisorServices } from './supervisor-services.ts'
 import type { Address, GatewaySettings } from './options.ts'
@@ -147,7 +152,7 @@ export class WorkerPool {
 
   /** The oldest step that any worker may still serve. */
   get oldestStep(): number {
-    return Math.min(...[...this.#links.values()].map(({ oldestStep }) => oldestStep))
+    return Math.min(...[...this.#links.values()].map(({ changes }) => changes.oldestStep))
   }
 
   get ports(): Ports {
@@ -271,13 +276,13 @@ export class WorkerPool {
 
   /** Sends the complete config to workers without one. */
   sendConfig(parts: readonly WholePart[], to: AppliedConfig): void {
-    for (const link of this.#links.values()) link.sendConfig(parts, to)
+    for (const link of this.#links.values()) link.changes.sendConfig(parts, to)
     this.#onConfig()
   }
 
   /** Sends the changes of one step. */
   sendChange(change: WorkerChange, to: AppliedConfig): void {
-    for (const link of this.#links.values()) link.sendChange(change, to)
+    for (const link of this.#links.values()) link.changes.sendChange(change, to)
     this.#onConfig()
   }
 
@@ -392,9 +397,9 @@ export class WorkerPool {
     if (isNewStep) {
       this.#failures = 0
       this.#settle()
-    } else if (isFirst && link.applied?.step === this.#appliedStep) {
+    } else if (isFirst && link.changes.applied?.step === this.#appliedStep) {
       // Otherwise a later step includes these details.
-      this.#parts.onApplied(link.applied, details)
+      this.#parts.onApplied(link.changes.applied, details)
     }
   }
 
@@ -513,7 +518,7 @@ export class WorkerPool {
   #replace(index: number): void {
     const link = this.#spawn(index)
     const whole = this.#parts.whole()
-    if (whole !== null) link.sendConfig(whole.parts, whole.to)
+    if (whole !== null) link.changes.sendConfig(whole.parts, whole.to)
     if (this.#isWaitingForConfig) return
     if (this.#hasPorts || this.#links.size === 1) void this.#listen(link)
   }
@@ -522,7 +527,8 @@ export class WorkerPool {
   #settle(): void {
     if (this.#whenListening !== null) return
     let least: AppliedConfig | null = null
-    for (const { isListening, applied } of this.#links.values()) {
+    for (const { isListening, changes } of this.#links.values()) {
+      const { applied } = changes
       if (!isListening) continue
       if (applied === null) return
       if (least === null || applied.step < least.step) least = applied

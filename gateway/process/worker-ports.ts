@@ -8,11 +8,12 @@ import { StreamMetrics } from '../base/metrics/stream-metrics.ts'
 import { buildTrustedProxies } from '../downstream/network-options.ts'
 import type { Recorder } from '../request/records/recorder.ts'
 import type { LiveUpstreams } from '../upstream/live-upstreams.ts'
-import type { AppliedConfig, Ports, WorkerStart, SupervisorCalls } from './worker-protocol.ts'
+import type { Ports, WorkerStart, SupervisorCalls } from './worker-protocol.ts'
 import { splitStreams, StreamPorts } from '../downstream/streams/stream-ports.ts'
 import type { DrainTimes } from '../downstream/http1.ts'
 import { ListenerPorts, type ListenerPortsDependencies } from '../downstream/listener-ports.ts'
 import { computeDrainTimes } from './drain.ts'
+import type { AppliedConfig } from '../config/change-queue.ts'
 
 /** The dependencies of a worker's Listeners and Streams. */
 export type WorkerPortsDependencies = {

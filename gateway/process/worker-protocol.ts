@@ -3,13 +3,9 @@ import type { DenyList } from '#shared/addresses/denied-targets.ts'
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
 import type { SharedCount } from '#shared/protocols/count-sum.ts'
 import type { CounterName, Readings } from '#shared/protocols/reading-protocol.ts'
-import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { UsageColumn } from '../callers/quotas/usage-columns.ts'
-import type { CurrentTable } from '../base/current-table.ts'
 import type { AffinityMemory } from '../base/affinity-key.ts'
-import type { DefinitionName } from '../base/definition-text.ts'
 import type { ConsumerMemory } from '../callers/consumers/consumer-memory.ts'
-import type { ConsumerSlots } from '../callers/consumers/consumer-index.ts'
 import type { GatheredEvents } from '../request/request-events.ts'
 import type { CounterMemory } from '../callers/limits/counter-memory.ts'
 import type { MetricsMemory } from '../base/metrics/slots.ts'
@@ -23,6 +19,7 @@ import type { UpstreamReport } from '../upstream/report.ts'
 import type { RecordBlock } from '../request/records/recorder.ts'
 import type { MeasuredTraffic } from '#shared/protocols/rollout-protocol.ts'
 import type { MeasuredStep, RolloutEnd } from '../base/metrics/recent-traffic.ts'
+import type { AppliedConfig, Change, WorkerDetails } from '../config/change-queue.ts'
 
 /** Start data of a worker. */
 export type WorkerStart = {
@@ -62,33 +59,6 @@ export type Ports = {
   readonly http: number | null
   readonly https: number | null
   readonly others?: Readonly<Record<string, number>>
-}
-
-/** The config that a worker serves. `step` counts the supervisor's changes and only grows. */
-export type AppliedConfig = {
-  readonly step: number
-  readonly revision: number
-  readonly hash: string
-  /** The rollout whose staged change it includes. */
-  readonly rollout?: CurrentTable['rollout']
-}
-
-/** One step of the config, or a part of it. */
-export type Change = {
-  readonly to: AppliedConfig
-  /** Canonical texts. Many texts are sent as UTF-8 lines in shared memory. */
-  readonly puts: readonly string[] | Uint8Array
-  readonly deletes: readonly DefinitionName[]
-  /** The index of the consumer store from this step on. Null if no Consumer changed. */
-  readonly consumers: ConsumerSlots | null
-  /** More parts of this step follow, so the worker does not confirm it yet. */
-  readonly isPartial: boolean
-}
-
-/** A worker's report on the config that it serves. */
-export type WorkerDetails = {
-  readonly routes: number
-  readonly quarantined: readonly QuarantinedDefinition[]
 }
 
 /** The functions of a worker, which the supervisor calls. */
@@ -158,11 +128,4 @@ export type SupervisorCalls = {
   /** Passes one end of a channel to the part of an extension in the supervisor. */
   openChannel(extension: string, port: MessagePort): void
   callService(plugin: string, name: string, ...args: readonly unknown[]): Promise<unknown>
-}
-
-/** Copies bytes into memory that all workers can read. */
-export function sharedCopy(bytes: Uint8Array): Uint8Array {
-  const copy = new Uint8Array(new SharedArrayBuffer(bytes.length))
-  copy.set(bytes)
-  return copy
 }

@@ -11,7 +11,6 @@ import { Random } from '#shared/random.ts'
 import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import { CurrentTable } from '../base/current-table.ts'
 import { Deadlines } from '../base/deadlines.ts'
-import { changesRoutes, parseChange } from '../base/definition-text.ts'
 import { alignedInterval } from '../base/metrics/aligned-interval.ts'
 import { RecentTraffic } from '../base/metrics/recent-traffic.ts'
 import { WorkerMetrics } from '../base/metrics/worker-metrics.ts'
@@ -20,19 +19,15 @@ import type { LimitStore } from '../callers/limits/limit-store.ts'
 import type { LoadShedder } from '../callers/limits/load-shedder.ts'
 import { unpackTotals } from '../callers/quotas/usage-columns.ts'
 import { Secrets } from '../callers/secrets/secrets.ts'
-import { splitLines } from '../config/last-good/last-good-format.ts'
+import type { Change } from '../config/change-queue.ts'
+import { applyChange, swap } from '../config/swap.ts'
 import { TableAdopter } from '../config/table-adopter.ts'
 import type { DrainTimes } from '../downstream/http1.ts'
 import { listOpenSockets } from '../downstream/listening-port.ts'
 import { withInheritedSockets } from '../downstream/listening-sockets.ts'
 import { innerSender } from '../request/forward/inner-request.ts'
 import { Tunnels } from '../request/forward/tunnels.ts'
-import {
-  loadPluginCode,
-  loadPluginServices,
-  mentionedPlugins,
-  type PluginCode,
-} from '../request/phases/code.ts'
+import { loadPluginCode, loadPluginServices, type PluginCode } from '../request/phases/code.ts'
 import type { PluginService } from '../request/phases/plugin.ts'
 import { Plugins } from '../request/phases/route-plugins.ts'
 import { WorkerServices } from '../request/phases/worker-services.ts'
@@ -43,7 +38,7 @@ import { RevocationCheck } from '../request/revocation-check.ts'
 import { RouteDrain } from '../request/route-drain.ts'
 import { openUpstreams } from '../upstream/open-upstreams.ts'
 import { reportUpstreams } from '../upstream/report.ts'
-import { restoreTargets, saveEndpoints, saveHealth } from '../upstream/saved-targets.ts'
+import { saveEndpoints, saveHealth } from '../upstream/saved-targets.ts'
 import { drainPorts, drainTraffic, type EndlessStreams } from './drain.ts'
 import { GatewayExtensions, listLocalPorts } from './extensions.ts'
 import { startShedding } from './lateness.ts'
@@ -51,7 +46,7 @@ import { SupervisorLink, type Supervisor } from './supervisor-link.ts'
 import { WorkerCounts } from './worker-counts.ts'
 import { WorkerListeners } from './worker-listeners.ts'
 import { WorkerPorts } from './worker-ports.ts'
-import type { Addresses, Change, WorkerCalls, WorkerStart } from './worker-protocol.ts'
+import type { Addresses, WorkerCalls, WorkerStart } from './worker-protocol.ts'
 import { connectRecorder } from './worker-records.ts'
 
 /** How often workers check for series of removed names, and for how many consecutive checks a name must be missing. */
@@ -111,7 +106,7 @@ export async function assembleWorker(
   replacements: Replacements = {},
 ): Promise<AssembledWorker> {
   const parts = createParts(await loadModules(start, supervisor, replacements), replacements)
-  return { parts, calls: handleCalls(parts), changeNow: (step) => change(parts, step, step.puts) }
+  return { parts, calls: handleCalls(parts), changeNow: (step) => swap(step, parts) }
 }
 
 /** Starts what loads code on demand: operators' plugins, extensions and TLS. */
@@ -241,7 +236,7 @@ type Parts = ReturnType<typeof createParts>
 
 /** Starts the timers of a worker, and returns the functions with which the supervisor controls it. */
 function handleCalls(parts: Parts): WorkerCalls {
-  const { counts, now, pluginCode: code } = parts
+  const { counts, now } = parts
   // A change may wait for the code of plugins. Calls that rely on it wait too.
   let changed = Promise.resolve()
   let drained: Promise<void> | null = null
@@ -257,13 +252,7 @@ function handleCalls(parts: Parts): WorkerCalls {
   return {
     change(step) {
       // A rejection ends the worker, like any other bug.
-      changed = changed.then(async () => {
-        const puts =
-          step.puts instanceof Uint8Array ? splitLines(new Uint8Array(step.puts)) : step.puts
-        const missing = [...mentionedPlugins(puts).difference(code)]
-        for (const [name, compile] of await loadPluginCode(missing)) code.set(name, compile)
-        return void change(parts, step, puts)
-      })
+      changed = changed.then(() => applyChange(step, parts))
     },
     listen: (addresses, isShared, inherited) =>
       changed.then(() => withInheritedSockets(inherited, () => listen(parts, addresses, isShared))),
@@ -283,39 +272,6 @@ function handleCalls(parts: Parts): WorkerCalls {
     readCounters: (names) => counts.read(names),
     serviceMessage: (plugin, ...args) => parts.services.onMessage(plugin, ...args),
   }
-}
-
-function change(
-  parts: Parts,
-  message: Change,
-  texts: readonly string[],
-): readonly QuarantinedDefinition[] {
-  const { adopter, consumers, current, routeDrain, metrics, now, secrets, ports, tls } = parts
-  if (message.consumers !== null) consumers.adopt(message.to.step, message.consumers)
-  const parsed = parseChange(texts, message.deletes)
-  const closed = secrets.adopt(parsed)
-  parts.extensions.config.notify(parsed)
-  const unusable = tls?.certificates.adopt(parsed) ?? []
-  const refused = adopter.adopt(parsed)
-  const quarantined = [
-    ...refused,
-    ...unusable,
-    ...secrets.withoutUnusedDefaults(closed, current.table),
-  ]
-  current.revision = message.to.revision
-  current.rollout = message.to.rollout ?? null
-  metrics.configChanged(now(), current)
-  const written = parsed.puts.map(({ kind }) => kind)
-  if (changesRoutes(written, parsed.deletes)) parts.traffic.routesChanged(now())
-  routeDrain.sweep()
-  ports.adopt()
-  if (message.isPartial) return quarantined
-  const { savedTargets } = parts.start
-  if (savedTargets && !parts.progress.hasWholeConfig)
-    restoreTargets(parts.upstreams, savedTargets, now())
-  parts.progress.hasWholeConfig = true
-  ports.applied(message.to, quarantined)
-  return quarantined
 }
 
 async function listen(

@@ -9,7 +9,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { request } from 'undici'
-import { ConfigFollower } from '#gateway/config/follower.ts'
+import { ConfigFollower } from '#gateway/config/sources/follower.ts'
 import { ConfigReplica } from '#gateway/config/config-replica.ts'
 import type { Delta } from '#gateway/config/config-replica.ts'
 import { definitionKey, type DefinitionChange } from '#shared/changes.ts'

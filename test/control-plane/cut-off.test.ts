@@ -2,7 +2,7 @@
 // between them, and the follower that gateways use.
 // @module-tag slow
 import { expect, onTestFinished, test } from 'vitest'
-import { ConfigFollower } from '#gateway/config/follower.ts'
+import { ConfigFollower } from '#gateway/config/sources/follower.ts'
 import { ConfigReplica } from '#gateway/config/config-replica.ts'
 import { SILENT } from '#shared/logger.ts'
 import { raftway } from '../cli/terminal.ts'

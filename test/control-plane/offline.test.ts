@@ -5,7 +5,7 @@
 import { readFile, readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { ConfigFollower } from '#gateway/config/follower.ts'
+import { ConfigFollower } from '#gateway/config/sources/follower.ts'
 import { ConfigReplica } from '#gateway/config/config-replica.ts'
 import { REVISION_BUMP } from '#shared/limits.ts'
 import { SILENT } from '#shared/logger.ts'

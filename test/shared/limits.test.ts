@@ -8,7 +8,7 @@ import {
 import { HEARTBEAT_MS_DEFAULT, TICK_MS_DEFAULT } from '#control-plane/options.ts'
 import { API_BODY_BYTES_MAX, DEFINITION_BYTES_MAX, NAME_CHARS_MAX } from '#shared/limits.ts'
 import { SERIES_NAME_BYTES_MAX } from '#gateway/base/metrics/series.ts'
-import { WATCH_SILENCE_MS_MAX } from '#gateway/config/watch-stream.ts'
+import { WATCH_SILENCE_MS_MAX } from '#gateway/config/sources/watch-stream.ts'
 import { FRAME_BYTES_MAX } from '#control-plane/base/framing.ts'
 
 test('a follower misses five heartbeats before it starts an election', () => {

@@ -2,6 +2,8 @@ import { hash } from 'node:crypto'
 import type { DefinitionName } from '../../base/definition-text.ts'
 import { asObject, tryParseJson } from '#shared/text/json.ts'
 import { detachText } from '#shared/detach.ts'
+import type { ConsumerStore } from '../../callers/consumers/consumer-store.ts'
+import type { Delta } from '../config-replica.ts'
 
 /**
  * The last-good file, one line each:
@@ -111,4 +113,26 @@ export function readHeader(line: string): LastGoodHeader | null {
     typeof inForce === 'number'
   // The checksum covers the other fields.
   return isSane ? (header as LastGoodHeader) : null
+}
+
+/** With more changed Consumers in one step, the last-good file is rewritten. */
+const CHANGED_MAX = 2_000
+
+/** Returns a step of the replica as a change of the file. Null if it is too large: then rewrite the file. */
+export function toLastGoodChange(
+  { consumers, ...delta }: Delta,
+  consumerStore: ConsumerStore,
+): LastGoodChange | null {
+  const { added, removed } = consumers
+  if (added.length + removed.length > CHANGED_MAX) return null
+  const names = new Set(removed.map((id) => consumerStore.nameOf(id)))
+  for (const id of added) names.delete(consumerStore.nameOf(id))
+  const gone = Array.from(names, (name) => ({ kind: 'Consumer', name }) as const)
+  const { revision, hash } = delta
+  return {
+    revision,
+    hash,
+    puts: [...delta.puts, ...added.map((id) => consumerStore.text(id))],
+    deletes: [...delta.deletes, ...gone],
+  }
 }

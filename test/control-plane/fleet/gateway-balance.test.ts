@@ -2,7 +2,7 @@
 // gateways use.
 // @module-tag slow
 import { afterEach, expect, onTestFinished, test } from 'vitest'
-import { ConfigFollower } from '#gateway/config/follower.ts'
+import { ConfigFollower } from '#gateway/config/sources/follower.ts'
 import { ConfigReplica } from '#gateway/config/config-replica.ts'
 import { SILENT } from '#shared/logger.ts'
 import { TestWatch } from '../../conformance/api-client.ts'

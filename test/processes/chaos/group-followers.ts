@@ -1,6 +1,6 @@
 // The config followers of real gateways, one in each group, without workers.
 import { ConfigReplica } from '#gateway/config/config-replica.ts'
-import { ConfigFollower } from '#gateway/config/follower.ts'
+import { ConfigFollower } from '#gateway/config/sources/follower.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { SILENT } from '#shared/logger.ts'
 import { groupView, hashOfView, PLACED_GROUPS } from '../../checkers/group-view.ts'

@@ -12,7 +12,7 @@ import {
   DefinitionFiles,
   type DefinitionFeed,
 } from '#control-plane/storage/definition-files/definition-files.ts'
-import { DefinitionsDirectory } from '#gateway/config/definitions-dir.ts'
+import { DefinitionsDirectory } from '#gateway/config/sources/definitions-dir.ts'
 import { SILENT } from '#shared/logger.ts'
 import { TestDiskSpace } from '../../rooms.ts'
 import { put, upstream, write } from '../../state-machine/samples.ts'

@@ -7,9 +7,9 @@ import {
 } from '#shared/protocols/comparison-protocol.ts'
 import { asObject, tryParseJson } from '#shared/text/json.ts'
 import { committedText } from '#shared/definitions/secrets/opened-secret.ts'
-import { configKey, nameOfKey } from '../base/definition-text.ts'
-import type { ConfigReplica } from './config-replica.ts'
-import { isConsumerKey } from './served-consumers.ts'
+import { configKey, nameOfKey } from '../../base/definition-text.ts'
+import type { ConfigReplica } from '../config-replica.ts'
+import { isConsumerKey } from '../consumer-quarantine.ts'
 import { parseLine, type LineResult } from './watch-reader.ts'
 
 /** A page ends when its specs reach this length. */

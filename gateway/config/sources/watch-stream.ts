@@ -18,9 +18,9 @@ import {
   parseAncestors,
   type Ancestor,
 } from '#shared/protocols/watch-format.ts'
-import { controlRequest } from '../control/control-request.ts'
-import { NodeLink } from '../control/node-link.ts'
-import { isRefusedFor, refusalText } from '../control/node-responses.ts'
+import { controlRequest } from '../../control/control-request.ts'
+import { NodeLink } from '../../control/node-link.ts'
+import { isRefusedFor, refusalText } from '../../control/node-responses.ts'
 
 /** How long a gateway waits for a first response to its upgrade. Then it asks for a plain watch. */
 const LINK_UPGRADE_MS_MAX = 5_000

@@ -7,11 +7,17 @@ import { getOrCreate } from '#shared/get-or-create.ts'
 import type { Logger } from '#shared/logger.ts'
 import { Invalid } from '#shared/process/options.ts'
 import { isJson } from '#shared/text/json.ts'
-import { configKey, kindOfText, nameOfText } from '../base/definition-text.ts'
+import { configKey, kindOfText, nameOfText } from '../../base/definition-text.ts'
 import { STORE_ORIGIN } from './cluster-guard.ts'
-import type { ConfigReplica, Delta } from './config-replica.ts'
-import type { ConnectionStatus } from './follower.ts'
-import type { CheckText } from './served-consumers.ts'
+import {
+  parseScheme,
+  type ConfigSource,
+  type SourceParts,
+  type SourceStatus,
+} from './config-source.ts'
+import type { ConfigPipeline } from '../pipeline.ts'
+import type { Reasons } from '../validator.ts'
+import type { CheckText } from '../consumer-quarantine.ts'
 
 /** The complete config of one gateway group. */
 type SourcedConfig = {
@@ -41,8 +47,7 @@ export type SourceHost = {
 
 /** A source of definitions that replaces the nodes. */
 export type DefinitionSource = {
-  /** For the status port. Its `url` has no password. */
-  readonly status: Pick<ConnectionStatus, 'isConnected' | 'url' | 'lastConnectedAtMs' | 'reason'>
+  readonly status: SourceStatus
   /** Follows the source until `stop`. Resolves after the first attempt to read it, even a failed one. */
   start(): Promise<void>
   stop(): Promise<void>
@@ -58,43 +63,43 @@ declare module '#shared/extension.ts' {
   }
 }
 
-/** Returns the scheme of a value of `--definitions`. Null for a path. */
-export function parseScheme(location: string | null): string | null {
-  return /^([a-z][a-z0-9+.-]*):\/\//i.exec(location ?? '')?.[1] ?? null
+type StoreSourceParts = SourceParts & {
+  readonly settings: Pick<SourceHost, 'dataDir' | 'group' | 'sealKeys'>
+  readonly services: ServiceRegistry
 }
 
-/** Why definitions cannot be used, by key. */
-type Reasons = ReadonlyMap<string, string>
-
-/** The part of a gateway that a source writes to. */
-type Receiver = {
-  readonly replica: ConfigReplica
-  readonly loadCheck: () => Promise<CheckText>
-  /** Called after each change of the replica. */
-  readonly onDelta: (delta: Delta, reasons: Reasons) => void
+/** Follows a URL through the extension that knows its scheme. */
+export function createStoreSource(url: string, parts: StoreSourceParts): ConfigSource {
+  const { settings, logger, alarms, services, pipeline } = parts
+  let store: DefinitionSource | null = null
+  return {
+    get status() {
+      return store?.status ?? null
+    },
+    async open() {
+      await pipeline.restore()
+      const { dataDir, group, sealKeys } = settings
+      const adopt = (config: SourcedConfig): Promise<void> => replaceConfig(pipeline, config)
+      store = await openStore({ url, dataDir, group, sealKeys, logger, alarms, adopt }, services)
+      // Even with a last good config, which may still accept a revoked key.
+      await pipeline.waitForFirstStep(store.start())
+    },
+    stop: async () => store?.stop(),
+  }
 }
 
-/**
- * Creates the source for a URL. Throws INVALID_REQUEST if no
- * extension accepts the URL.
- */
-export async function openSource(
-  host: Omit<SourceHost, 'adopt'>,
-  receiver: Receiver,
-  services: ServiceRegistry,
-): Promise<DefinitionSource> {
+/** Throws INVALID_REQUEST if no extension accepts the URL. */
+async function openStore(host: SourceHost, services: ServiceRegistry): Promise<DefinitionSource> {
   const sources = services.findAll('definitionSource')
   const create = sources.find(({ schemes }) =>
     schemes.includes(parseScheme(host.url) ?? ''),
   )?.create
-  const adopt = (config: SourcedConfig): Promise<void> => replaceConfig(receiver, config)
   const known = [
     'a file',
     'a folder',
     ...sources.flatMap(({ schemes }) => schemes).map((scheme) => `${scheme}://`),
   ]
-  const source =
-    (await create?.({ ...host, adopt })) ?? new Invalid(`must be one of: ${known.join(', ')}`)
+  const source = (await create?.(host)) ?? new Invalid(`must be one of: ${known.join(', ')}`)
   if (!(source instanceof Invalid)) return source
   const issues = [{ path: 'definitionSource', message: source.reason }]
   throw new RaftwayError('INVALID_REQUEST', `definitions: ${source.reason}`, { issues })
@@ -117,13 +122,11 @@ function checkPart(part: Buffer, check: CheckText): Reasons {
 }
 
 /** Validates before the replica changes, because new workers and the last good config read the replica at any time. */
-async function replaceConfig(
-  { replica, loadCheck, onDelta }: Receiver,
-  config: SourcedConfig,
-): Promise<void> {
+async function replaceConfig(pipeline: ConfigPipeline, config: SourcedConfig): Promise<void> {
+  const { replica, validator } = pipeline
   const reasons = new Map<string, string>()
   for (const part of config.isTrusted ? [] : config.parts) {
-    const check = await loadCheck()
+    const check = await validator.loadCheck()
     await nextTurn()
     for (const each of getOrCreate(CHECKED, part, () => checkPart(part, check)))
       reasons.set(...each)
@@ -140,5 +143,6 @@ async function replaceConfig(
   }
   const stepped = replica.end(config, STORE_ORIGIN)
   if (!stepped.ok) throw new Error(stepped.reason)
-  onDelta(stepped.delta, reasons)
+  pipeline.source = 'definitions'
+  pipeline.receive(stepped.delta, reasons)
 }

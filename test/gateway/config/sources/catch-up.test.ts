@@ -1,7 +1,7 @@
 // @module-tag isolated
 // @module-tag slow
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { CatchUp } from '#gateway/config/catch-up.ts'
+import { CatchUp } from '#gateway/config/sources/catch-up.ts'
 import { SILENT } from '#shared/logger.ts'
 
 let isHeld: boolean

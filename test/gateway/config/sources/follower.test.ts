@@ -5,15 +5,15 @@
  */
 import { createServer, type AddressInfo } from 'node:net'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { ConfigFollower, type ConnectionStatus } from '#gateway/config/follower.ts'
+import { ConfigFollower, type ConnectionStatus } from '#gateway/config/sources/follower.ts'
 import { ConfigReplica, type Delta } from '#gateway/config/config-replica.ts'
 import { SILENT, type Logger } from '#shared/logger.ts'
 import { VERSION } from '#shared/version.ts'
-import { api, targets } from '../support/definitions.ts'
-import { WatchedNode } from '../../nodes/watched-node.ts'
-import type { NodeOptions } from '../../nodes/node.ts'
+import { api, targets } from '../../support/definitions.ts'
+import { WatchedNode } from '#test/nodes/watched-node.ts'
+import type { NodeOptions } from '#test/nodes/node.ts'
 import { CLUSTER_ID_HEADER, GATEWAY_ROOM_HEADER } from '#shared/protocols/watch-format.ts'
-import { until } from '../../kit/until.ts'
+import { until } from '#test/kit/until.ts'
 
 let node: WatchedNode
 const closing: (() => void | Promise<void>)[] = []

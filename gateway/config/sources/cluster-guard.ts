@@ -3,8 +3,8 @@ import type { Alarms } from '#shared/alarms.ts'
 import type { Logger } from '#shared/logger.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import { OTHER_CLUSTER_ALARM } from '#shared/protocols/watch-format.ts'
-import type { ConfigReplica } from './config-replica.ts'
-import type { NodeCluster } from '../control/ready-node-search.ts'
+import type { ConfigReplica } from '../config-replica.ts'
+import type { NodeCluster } from '../../control/ready-node-search.ts'
 
 /** Ids of refused clusters that a gateway remembers. */
 const REFUSED_MAX = 16

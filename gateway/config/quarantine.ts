@@ -1,21 +1,11 @@
 import { DEFAULTS_KEY } from '#shared/changes.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { QuarantinedDefinition } from '#shared/routing/types.ts'
-import { configKey, nameOfKey, nameOfText, type DefinitionName } from '../base/definition-text.ts'
+import { configKey, nameOfKey, nameOfText } from '../base/definition-text.ts'
 import type { LoadedConfig, SavedConfig } from './last-good/last-good-file.ts'
-import type { ConsumerSlots } from '../callers/consumers/consumer-index.ts'
-import type { LastGoodChange } from './last-good/last-good-format.ts'
-import { EMPTY_HASH, ConfigReplica, type Delta } from './config-replica.ts'
-import { isConsumerKey, ServedConsumers, type CheckText } from './served-consumers.ts'
-import type { LocalSecrets } from './local-secrets.ts'
-
-/** A config step for workers: definitions to adopt, and names to delete. Consumers are in the consumer store. */
-export type WorkerChange = {
-  readonly puts: readonly string[]
-  readonly deletes: readonly DefinitionName[]
-  /** The index of the consumer store from this step on. Null if no Consumer changed. */
-  readonly consumers: ConsumerSlots | null
-}
+import type { WorkerChange } from './change-queue.ts'
+import type { ConfigReplica, Delta } from './config-replica.ts'
+import { isConsumerKey, ConsumerQuarantine, type CheckText } from './consumer-quarantine.ts'
 
 /**
  * Stands in for Defaults that the schemas refuse. Workers cannot use it either, so they accept no new versions of APIs, which may rely
@@ -27,16 +17,13 @@ const UNUSABLE_DEFAULTS = JSON.stringify({
   spec: { plugins: { 'of-another-version': {} } },
 })
 
-/** With more changed Consumers in one step, the last-good file is rewritten. */
-const CHANGED_MAX = 2_000
-
 /**
- * The config that the gateway serves: the replica, except for definitions that cannot be used here. Either this
- * version's schemas refuse them, or the workers could not compile them. Their last good version stays in use.
+ * The definitions of the replica that cannot be used here, and their last good versions, which stay in use. Either this version's
+ * schemas refuse them, or the workers could not compile them. It is usually empty.
  */
-export class ServedConfig {
-  readonly replica: ConfigReplica
-  readonly #consumers: ServedConsumers
+export class Quarantine {
+  readonly #replica: ConfigReplica
+  readonly #consumers: ConsumerQuarantine
   /** Key → why the schemas refuse it. */
   readonly #refused = new Map<string, string>()
   /** Key → last good text of an unusable definition. */
@@ -47,9 +34,9 @@ export class ServedConfig {
   #uncompiledKeys: ReadonlySet<string> = new Set()
 
   /** `sealKeys` decrypt the secrets in definitions. */
-  constructor(sealKeys: SealKeys, secrets: LocalSecrets | null = null) {
-    this.replica = new ConfigReplica(secrets)
-    this.#consumers = new ServedConsumers(this.replica.consumerStore, sealKeys)
+  constructor(replica: ConfigReplica, sealKeys: SealKeys) {
+    this.#replica = replica
+    this.#consumers = new ConsumerQuarantine(this.#replica.consumerStore, sealKeys)
   }
 
   /** Everything that cannot be used as it is, with the reason. */
@@ -69,8 +56,8 @@ export class ServedConfig {
   restore(loaded: LoadedConfig, check: CheckText | null): void {
     const texts = loaded.readTexts()
     const { clusterId, revision, hash } = loaded
-    this.replica.restore({ clusterId, revision, hash, texts })
-    const { secrets } = this.replica
+    this.#replica.restore({ clusterId, revision, hash, texts })
+    const { secrets } = this.#replica
     if (secrets !== null) secrets.isComplete = loaded.keyId === secrets.keyId
     for (const [key, text] of loaded.inForce) {
       if (!isConsumerKey(key)) this.#inForce.set(key, text)
@@ -116,7 +103,7 @@ export class ServedConfig {
     }
     const { added, removed } = delta.consumers
     const areSame = added.length + removed.length === 0
-    const consumers = areSame ? null : this.replica.consumerStore.slots
+    const consumers = areSame ? null : this.#replica.consumerStore.slots
     return { puts, deletes: delta.deletes, consumers }
   }
 
@@ -147,7 +134,7 @@ export class ServedConfig {
   /** The version of a definition that is in use, except for Consumers. */
   textOf(key: string): string | undefined {
     return (
-      this.#inForce.get(key) ?? (this.#refused.has(key) ? undefined : this.replica.texts.get(key))
+      this.#inForce.get(key) ?? (this.#refused.has(key) ? undefined : this.#replica.texts.get(key))
     )
   }
 
@@ -155,7 +142,7 @@ export class ServedConfig {
   whole(): readonly WorkerChange[] {
     const puts: string[] = []
     const heldBack: string[] = []
-    for (const [key, text] of this.replica.texts) {
+    for (const [key, text] of this.#replica.texts) {
       if (this.#refused.has(key)) continue
       if (this.#uncompiledKeys.has(key)) heldBack.push(text)
       else puts.push(text)
@@ -166,40 +153,17 @@ export class ServedConfig {
       const list = this.#inForce.has(DEFAULTS_KEY) ? heldBack : puts
       list.push(UNUSABLE_DEFAULTS)
     }
-    const gone = [...this.#inForce.keys()].filter((key) => !this.replica.texts.has(key))
-    const consumers = this.replica.consumerStore.slots
+    const gone = [...this.#inForce.keys()].filter((key) => !this.#replica.texts.has(key))
+    const consumers = this.#replica.consumerStore.slots
     const first = { puts, deletes: [], consumers }
     const deletes = gone.map(nameOfKey)
     if (heldBack.length + deletes.length === 0) return [first]
     return [first, { puts: heldBack, deletes, consumers: null }]
   }
 
-  /** Returns all changed texts of a step, including Consumers. A generator, because there may be a million. */
-  *listChangedTexts({ puts, consumers }: Delta): Generator<string> {
-    yield* puts
-    for (const id of consumers.added) yield this.replica.consumerStore.text(id)
-  }
-
-  /** Returns a step for the last-good file. Null if it is too large: then rewrite the file. */
-  toLastGoodChange({ consumers, ...delta }: Delta): LastGoodChange | null {
-    const { added, removed } = consumers
-    if (added.length + removed.length > CHANGED_MAX) return null
-    const { consumerStore } = this.replica
-    const names = new Set(removed.map((id) => consumerStore.nameOf(id)))
-    for (const id of added) names.delete(consumerStore.nameOf(id))
-    const gone = Array.from(names, (name) => ({ kind: 'Consumer', name }) as const)
-    const { revision, hash } = delta
-    return {
-      revision,
-      hash,
-      puts: [...delta.puts, ...added.map((id) => consumerStore.text(id))],
-      deletes: [...delta.deletes, ...gone],
-    }
-  }
-
   /** Returns the config for the last-good file, or null without one. The maps are shared: read them immediately, or copy them. */
   saved(): SavedConfig | null {
-    const { clusterId, revision, hash, texts, consumerStore } = this.replica
+    const { clusterId, revision, hash, texts, consumerStore } = this.#replica
     if (revision === null) return null
     const inForce = new Map([...this.#inForce, ...this.#consumers.inForce()])
     const refused = new Map([...this.#refused, ...this.#consumers.refused])
@@ -207,20 +171,12 @@ export class ServedConfig {
       clusterId,
       revision,
       hash,
-      keyId: this.replica.secrets?.keyId,
+      keyId: this.#replica.secrets?.keyId,
       texts,
       consumerStore,
       inForce,
       refused,
     }
-  }
-
-  get revision(): number {
-    return this.replica.revision ?? 0
-  }
-
-  get hash(): string {
-    return this.replica.revision === null ? EMPTY_HASH : this.replica.hash
   }
 
   /** Remembers the version before a step, until the workers confirm the new one. */

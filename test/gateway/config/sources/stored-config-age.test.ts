@@ -1,16 +1,16 @@
 // Goal: a stopped gateway cannot bring back a revoked key unnoticed, or for longer than its operator allows. Method: a whole gateway
 // that restarts without a way to its node.
 // @module-tag slow
-import '../../kit/test-plugins.ts'
+import '#test/kit/test-plugins.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
 import { SILENT } from '#shared/logger.ts'
-import { raftway } from '../../cli/terminal.ts'
-import { call } from '../../conformance/api-client.ts'
-import { temporaryFolder } from '../../kit/folders.ts'
-import { put } from '../../kit/put.ts'
-import { startCluster } from '../../nodes/cluster.ts'
-import { Relay } from '../../nodes/relay.ts'
+import { raftway } from '#test/cli/terminal.ts'
+import { call } from '#test/conformance/api-client.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
+import { put } from '#test/kit/put.ts'
+import { startCluster } from '#test/nodes/cluster.ts'
+import { Relay } from '#test/nodes/relay.ts'
 
 const DAY_MS = 86_400_000
 

@@ -2,8 +2,8 @@ import { DEFINITIONS_MAX } from '#shared/limits.ts'
 import type { ReadingRequest } from '#shared/protocols/reading-protocol.ts'
 import type { TestRequestLine } from '#shared/protocols/test-request-protocol.ts'
 import type { ExtensionLine, WatchLine } from '#shared/protocols/watch-protocol.ts'
-import type { Delta, ConfigReplica } from './config-replica.ts'
-import { readReadingRequest } from '../control/node-responses.ts'
+import type { Delta, ConfigReplica } from '../config-replica.ts'
+import { readReadingRequest } from '../../control/node-responses.ts'
 import { isObject, asObject, tryParseJson } from '#shared/text/json.ts'
 
 /** Result of one line of a watch. */

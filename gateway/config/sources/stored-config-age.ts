@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import type { Alarms } from '#shared/alarms.ts'
 import type { Logger } from '#shared/logger.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
-import type { ConfigReplica } from './config-replica.ts'
+import type { ConfigReplica } from '../config-replica.ts'
 
 const ALARM = 'stored-config'
 /** Shortest time between two writes. After a crash, the config seems older by that much. */

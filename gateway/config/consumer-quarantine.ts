@@ -13,7 +13,7 @@ export type CheckText = (text: string) => string | null
  * Decides which version of each Consumer workers see. Usually that is the one in the config. If this version's schemas
  * refuse it, the previous one stays.
  */
-export class ServedConsumers {
+export class ConsumerQuarantine {
   readonly #store: ConsumerStore
   /** Key → why the schemas refuse it. */
   readonly #refused = new Map<string, string>()

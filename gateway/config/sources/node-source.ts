@@ -1,29 +1,33 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Validity } from '#shared/definitions/certificate-expiry.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
-import type { AffinityKey } from '../base/affinity-key.ts'
-import { ClusterGuard } from '../config/cluster-guard.ts'
-import { ConfigFollower, type FollowerSink } from '../config/follower.ts'
-import { ControlAccess } from '../control/control-access.ts'
-import { Installation } from '../control/installation.ts'
-import { KnownMembers } from '../control/known-members.ts'
-import type { Deliveries } from '../observe/delivery/deliveries.ts'
-import type { ConfigSource, SourceParts } from './config-source.ts'
-import type { GatewayExtensions } from './extensions.ts'
-import type { Inheritance } from './handover.ts'
-import { TestRequests, type GatewayPorts } from './test-requests.ts'
-import type { Uplink } from './uplink.ts'
-import type { WorkerPool } from './worker-pool.ts'
+import { ControlAccess, type AccessDependencies } from '../../control/control-access.ts'
+import { Installation } from '../../control/installation.ts'
+import { KnownMembers } from '../../control/known-members.ts'
+import type { NodeLink } from '../../control/node-link.ts'
+import type { Deliveries } from '../../observe/delivery/deliveries.ts'
+import { ALL_VALID } from '../validator.ts'
+import { ClusterGuard } from './cluster-guard.ts'
+import type { ConfigSource, InheritedState, SourceParts } from './config-source.ts'
+import { ConfigFollower, type FollowerOptions, type FollowerSink } from './follower.ts'
 
 /** How long a gateway that never had a config waits to learn whether the nodes store analytics. */
 const FIRST_QUERY_MS_MAX = 1_000
 
 type NodeSourceParts = SourceParts & {
-  readonly uplink: Uplink
-  readonly extensions: Pick<GatewayExtensions, 'findHooks'>
-  readonly pool: Pick<WorkerPool, 'hold' | 'expire'>
+  readonly settings: Omit<AccessDependencies, 'logger'> &
+    Required<Pick<FollowerOptions, 'controlUrls' | 'localControlUrls' | 'labels'>> & {
+      readonly learnMembers: 'on' | 'off'
+      readonly storedConfigAgeMaxMs: number | null
+    }
+  /** Everything else that the gateway sends to the watched node. */
+  readonly uplink: {
+    open(access: ControlAccess): Promise<void>
+    follow(node: string | null, link: NodeLink | null): void
+  }
   readonly deliveries: Pick<Deliveries, 'whenProbed'>
-  readonly affinityKey: Pick<AffinityKey, 'adopt'>
+  /** The handlers for what the watch reports besides the config. */
+  readonly handlers: Omit<FollowerSink, 'onDelta' | 'onSkipped' | 'onConnection' | 'onAlone'>
   /** The watched node belongs to another cluster than the last one. */
   readonly onCluster: () => void
 }
@@ -36,7 +40,6 @@ export class NodeSource implements ConfigSource {
   #installation: Installation | null = null
   #access: ControlAccess | null = null
   #follower: ConfigFollower | null = null
-  #ports: GatewayPorts | null = null
   #clusterId: string | null = null
 
   constructor(parts: NodeSourceParts) {
@@ -59,7 +62,7 @@ export class NodeSource implements ConfigSource {
     return this.#installation?.id
   }
 
-  async open(inherited?: Inheritance): Promise<void> {
+  async open(inherited?: InheritedState): Promise<void> {
     const { settings, logger, alarms, pipeline, uplink } = this.#parts
     const { name, dataDir, storedConfigAgeMaxMs: ageMaxMs } = settings
     const { replica } = pipeline
@@ -91,8 +94,7 @@ export class NodeSource implements ConfigSource {
     await Promise.race([deliveries.whenProbed(), sleep(FIRST_QUERY_MS_MAX, null, { ref: false })])
   }
 
-  listening(ports: GatewayPorts): void {
-    this.#ports = ports
+  listening(): void {
     this.#follower?.listening()
   }
 
@@ -113,10 +115,10 @@ export class NodeSource implements ConfigSource {
   }
 
   #createHandlers(): FollowerSink {
-    const { settings, pipeline, uplink, pool, affinityKey, onCluster } = this.#parts
-    const tests = new TestRequests(settings, uplink.createCalls(), () => this.#ports)
+    const { handlers, pipeline, uplink, onCluster } = this.#parts
     return {
-      onDelta: (delta, isTrusted) => pipeline.receive({ delta, isTrusted }),
+      ...handlers,
+      onDelta: (delta, isTrusted) => pipeline.receive(delta, isTrusted ? ALL_VALID : null),
       onSkipped: () => pipeline.onSkipped(),
       onConnection: ({ isConnected, clusterId, needsConfirmation, url }, link) => {
         // An unconfirmed cluster gets no usage, counts, keys or records: they belong to the config that is served.
@@ -128,16 +130,7 @@ export class NodeSource implements ConfigSource {
         this.#clusterId = clusterId
         onCluster()
       },
-      onHold: (isHeld) => pool.hold(isHeld),
-      onExpired: (isExpired) => pool.expire(isExpired),
       onAlone: this.#alone.resolve,
-      // It handles its own failures.
-      onAffinityKey: (key) => void affinityKey.adopt(key),
-      // It handles its own failures.
-      onRequest: (request) => void uplink.counts.respond(request),
-      onTestRequest: (line) => tests.start(line),
-      onExtensionLine: ({ name, body }) =>
-        this.#parts.extensions.findHooks(name)?.onNodeMessage?.(body),
     }
   }
 }

@@ -1,8 +1,9 @@
+import type { MeasuredTraffic } from '#shared/protocols/rollout-protocol.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { configKey } from '../base/definition-text.ts'
-import type { Canary } from '../config/canary.ts'
-import type { WorkerPool } from './worker-pool.ts'
-import type { RolloutEnd } from '../base/metrics/recent-traffic.ts'
+import type { Canary } from './canary.ts'
+import type { WorkerDetails } from './change-queue.ts'
+import type { MeasuredStep, RolloutEnd } from '../base/metrics/recent-traffic.ts'
 
 /** How long a canary keeps the change while no node can tell it to withdraw it. @limit Rollouts */
 const CANARY_ALONE_MS_MAX = 15_000
@@ -12,9 +13,19 @@ const MEASURE_MS_MIN = 200
 const MEASURE_MS_MAX = 1_000
 const FAULT_CHARS_MAX = 1_000
 
+/** What a rollout needs from all workers of a gateway. */
+export type MeasuredWorkers = {
+  /** How often a worker has crashed. */
+  readonly restarts: number
+  readonly details: WorkerDetails
+  /** Starts the step if it is new. Null if a worker does not respond in time. */
+  measure(step: MeasuredStep): Promise<MeasuredTraffic | null>
+  resume(end: RolloutEnd): void
+}
+
 type Dependencies = {
   readonly canary: Canary
-  readonly pool: Pick<WorkerPool, 'measure' | 'resume' | 'restarts' | 'details'>
+  readonly workers: MeasuredWorkers
   /** `report` has changed. */
   readonly onReport: () => void
   /** `Canary.isSuspended` has changed. */
@@ -38,7 +49,7 @@ export class RolloutReporter {
 
   /** Runs `proceed`, which sends a step to the workers. The traffic of the old and the new config stays apart. `end` applies if the step ends a rollout. */
   around(proceed: () => void, end: RolloutEnd = 'withdrawn'): void {
-    const { canary, pool } = this.#dependencies
+    const { canary, workers } = this.#dependencies
     const [before, { rollout }] = [this.#rollout, canary]
     this.#rollout = rollout
     if (rollout === before) return proceed()
@@ -46,7 +57,7 @@ export class RolloutReporter {
     if (rollout === null) {
       proceed()
       this.report = undefined
-      return pool.resume(end)
+      return workers.resume(end)
     }
     const { name: id, spec } = rollout
     const currentStep = () => ({ id, step: spec.step, attempt: this.#attempt, apis: spec.apis })
@@ -54,16 +65,16 @@ export class RolloutReporter {
       id !== before?.name ||
       !before.spec.canaries.some(({ instance }) => instance === canary.instance)
     )
-      this.#restartsBefore = pool.restarts
+      this.#restartsBefore = workers.restarts
     // Starts the step. It never rejects.
-    void pool.measure(currentStep())
+    void workers.measure(currentStep())
     proceed()
     // All reports of a large fleet reach every node.
     const usualMs = Math.min(spec.bakeMs / 4, MEASURE_MS_MAX)
     const everyMs = Math.max(MEASURE_MS_MIN, usualMs, spec.gateways)
     const measure = async (): Promise<void> => {
       const step = currentStep()
-      const measured = await pool.measure(step)
+      const measured = await workers.measure(step)
       if (this.#rollout !== rollout || step.attempt !== this.#attempt || measured === null) return
       // The requests of a suspended canary say nothing about the change.
       if (!canary.isSuspended)
@@ -96,10 +107,10 @@ export class RolloutReporter {
   }
 
   #fault(): string | null {
-    const { canary, pool } = this.#dependencies
-    const refused = pool.details.quarantined.find((each) => canary.has(each))
+    const { canary, workers } = this.#dependencies
+    const refused = workers.details.quarantined.find((each) => canary.has(each))
     const fault = refused ? `quarantined ${configKey(refused)}: ${refused.reason}` : canary.refusal
     if (fault !== null) return fault.slice(0, FAULT_CHARS_MAX)
-    return pool.restarts > this.#restartsBefore ? 'lost a worker in a crash' : null
+    return workers.restarts > this.#restartsBefore ? 'lost a worker in a crash' : null
   }
 }

@@ -1,20 +1,20 @@
 // Goal: a gateway never replaces its config with that of an unrelated cluster, unless an operator confirms it. Method: a whole
 // gateway, and real clusters that take turns at its addresses.
 // @module-tag slow
-import '../../kit/test-plugins.ts'
+import '#test/kit/test-plugins.ts'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { forceNewCluster } from '#control-plane/offline.ts'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
 import { SILENT } from '#shared/logger.ts'
-import { raftway, type Ran } from '../../cli/terminal.ts'
-import { call } from '../../conformance/api-client.ts'
-import { startCluster, type Cluster } from '../../nodes/cluster.ts'
-import { ready, type TestNode } from '../../nodes/node.ts'
-import { Relay } from '../../nodes/relay.ts'
-import { temporaryFolder } from '../../kit/folders.ts'
-import { put } from '../../kit/put.ts'
+import { raftway, type Ran } from '#test/cli/terminal.ts'
+import { call } from '#test/conformance/api-client.ts'
+import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
+import { ready, type TestNode } from '#test/nodes/node.ts'
+import { Relay } from '#test/nodes/relay.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
+import { put } from '#test/kit/put.ts'
 
 let dataDir: string
 let gateway: RunningGateway | null = null

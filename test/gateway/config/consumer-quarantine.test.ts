@@ -3,8 +3,10 @@
  * changes.
  */
 import { expect, test } from 'vitest'
-import { ServedConfig } from '#gateway/config/served-config.ts'
-import type { CheckText } from '#gateway/config/served-consumers.ts'
+import { ConfigReplica } from '#gateway/config/config-replica.ts'
+import { toLastGoodChange } from '#gateway/config/last-good/last-good-format.ts'
+import { Quarantine } from '#gateway/config/quarantine.ts'
+import type { CheckText } from '#gateway/config/consumer-quarantine.ts'
 import { Consumers } from '#gateway/callers/consumers/consumers.ts'
 import { readSealKeys, type SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { ConfigHash } from '#shared/config-hash.ts'
@@ -12,13 +14,14 @@ import { consumerText, hashOf } from '../callers/consumers/consumer-texts.ts'
 
 /** A gateway's config, and one worker that follows immediately. */
 class Served {
-  readonly config: ServedConfig
+  readonly replica = new ConfigReplica()
+  readonly config: Quarantine
   readonly consumers: Consumers
   #step = 0
 
   constructor(sealKeys: SealKeys = []) {
-    this.config = new ServedConfig(sealKeys)
-    this.consumers = new Consumers(this.config.replica.consumerStore.memory)
+    this.config = new Quarantine(this.replica, sealKeys)
+    this.consumers = new Consumers(this.replica.consumerStore.memory)
   }
 
   /** Switches to a config of these texts. Some of them are refused. */
@@ -27,7 +30,7 @@ class Served {
     for (const text of texts) hash.add(text)
     this.#step += 1
     const whole = { revision: this.#step, hash: hash.toHex(), texts }
-    const stepped = this.config.replica.snapshot(whole)
+    const stepped = this.replica.snapshot(whole)
     if (!stepped.ok) throw new Error(stepped.reason)
     const reasons = new Map(refused.map((name) => [`Consumer/${name}`, 'too new']))
     this.follow(this.config.step(this.#step, stepped.delta, reasons).consumers)
@@ -36,7 +39,7 @@ class Served {
   /** Loads what another config would save, as from a file. */
   restore(saved: Served, check: CheckText | null = null): void {
     const config = saved.config.saved()
-    const { consumerStore } = this.config.replica
+    const { consumerStore } = this.replica
     if (config === null) throw new Error('nothing to save')
     for (const id of config.consumerStore?.allStanding() ?? []) {
       const bytes = Buffer.from(config.consumerStore?.text(id) ?? '')
@@ -50,9 +53,9 @@ class Served {
     this.follow(this.config.whole()[0]?.consumers ?? null)
   }
 
-  follow(slots: ReturnType<ServedConfig['step']>['consumers']): void {
+  follow(slots: ReturnType<Quarantine['step']>['consumers']): void {
     if (slots !== null) this.consumers.adopt(this.#step, slots)
-    this.config.replica.consumerStore.release(this.#step)
+    this.replica.consumerStore.release(this.#step)
   }
 
   /** Which of these keys are valid. */
@@ -112,7 +115,7 @@ test('after a restart the same Consumers are served', () => {
   const served = new Served()
   served.restore(before)
   expect(served.good('1', '2', 'b')).toEqual(['1', 'b'])
-  expect(served.config.replica.consumerStore.size).toBe(2)
+  expect(served.replica.consumerStore.size).toBe(2)
   served.move([a('3'), B])
   expect(served.good('1', '2', '3', 'b')).toEqual(['3', 'b'])
 })
@@ -129,7 +132,7 @@ test('definitions from another version are validated before use', () => {
 test('a saved step names each Consumer once', () => {
   const served = new Served()
   served.move([a('1'), B])
-  const { replica } = served.config
+  const { replica } = served
   const hash = ConfigHash.fromHex(replica.hash)
   hash.remove(a('1'))
   hash.remove(B)
@@ -143,7 +146,7 @@ test('a saved step names each Consumer once', () => {
     ],
   })
   if (stepped?.ok !== true) throw new Error('refused')
-  expect(served.config.toLastGoodChange(stepped.delta)).toEqual({
+  expect(toLastGoodChange(stepped.delta, served.replica.consumerStore)).toEqual({
     revision: 9,
     hash: hash.toHex(),
     puts: [a('2')],

@@ -2,11 +2,14 @@
 import { mkdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { DefinitionsDirectory, type DirectoryConfig } from '#gateway/config/definitions-dir.ts'
+import {
+  DefinitionsDirectory,
+  type DirectoryConfig,
+} from '#gateway/config/sources/definitions-dir.ts'
 import { readableJson } from '#shared/text/canonical-json.ts'
 import { SILENT, type Logger } from '#shared/logger.ts'
-import { until } from '../../kit/until.ts'
-import { temporaryFolder } from '../../kit/folders.ts'
+import { until } from '#test/kit/until.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 let directory: string
 let reader: DefinitionsDirectory | null = null

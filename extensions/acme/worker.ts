@@ -1,4 +1,3 @@
-import { TLS_HANDSHAKE_MS_MAX } from '#gateway/base/limits.ts'
 import type { Server } from 'node:tls'
 import { reply, type Reply } from '#gateway/http/reply.ts'
 import type { WorkerHost } from '#gateway/process/extensions.ts'
@@ -8,6 +7,7 @@ import { detachBytes } from '#shared/detach.ts'
 import { describeError } from '#shared/errors.ts'
 import type { ConfigChange } from '#shared/definitions/config-watch.ts'
 import type { Challenge } from './challenge.ts'
+import { TLS_HANDSHAKE_MS_MAX } from '#gateway/downstream/client-bounds.ts'
 
 const PREFIX = '/.well-known/acme-challenge/'
 const HEADERS = { 'Content-Type': 'application/octet-stream', 'Cache-Control': 'no-store' }

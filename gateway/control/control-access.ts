@@ -7,7 +7,6 @@ import { Alarms } from '#shared/alarms.ts'
 import { fetchAuthority } from '#shared/net/pinned-authority.ts'
 import { signEnrolment } from '#shared/protocols/enrolment.ts'
 import { describeError, RaftwayError } from '#shared/errors.ts'
-import { REPORT_RESPONSE_MS_MAX } from '../base/limits.ts'
 import { CERTIFICATE_BACKDATE_MS, CERTIFICATE_CHECK_MS } from '#shared/limits.ts'
 import { DEFAULT_GROUP } from '#shared/groups.ts'
 import type { Logger } from '#shared/logger.ts'
@@ -15,7 +14,7 @@ import { hashOfSecret, parseToken, type TokenText } from '#shared/callers/token-
 import { http } from '../base/node-http.ts'
 import { readIdentity, readCertificate, type TokenMark } from '#shared/callers/certificate.ts'
 import { replaceFile } from '#shared/process/files.ts'
-import { postJson } from './post-json.ts'
+import { REPORT_RESPONSE_MS_MAX, postJson } from './post-json.ts'
 
 /** The gateway's private key and its certificate from the cluster, in PEM. */
 type ClientPair = {

@@ -44,11 +44,8 @@ export class Installation {
   }
 
   async open(): Promise<void> {
-    const [machine, path] = await Promise.all([
-      readFile('/etc/machine-id', 'utf8').catch(() => ''),
-      realpath(this.#dataDir).catch(() => resolve(this.#dataDir)),
-    ])
-    this.#place = hash('sha256', [hostname(), machine, path].join('\n')).slice(0, 16)
+    const path = await realpath(this.#dataDir).catch(() => resolve(this.#dataDir))
+    this.#place = (await hashPlace(path)).slice(0, 16)
     this.#id ||= await this.#findUnusedId()
     await this.claim()
   }
@@ -80,4 +77,10 @@ export class Installation {
   async #readClaims(): Promise<readonly Claim[]> {
     return (await this.#file.read()).filter(({ place }) => place === this.#place)
   }
+}
+
+/** Returns a hash of this machine and an absolute path on it, in hex. It stays the same across restarts. Never rejects. */
+export async function hashPlace(path: string): Promise<string> {
+  const machine = await readFile('/etc/machine-id', 'utf8').catch(() => '')
+  return hash('sha256', [hostname(), machine, path].join('\n'))
 }

@@ -4,6 +4,9 @@ import { controlRequest } from './control-request.ts'
 import { isRefusedFor, refusalText } from './node-responses.ts'
 import { tryParseJson } from '#shared/text/json.ts'
 
+/** How long a node may take to respond to a report, or to a request for a certificate. */
+export const REPORT_RESPONSE_MS_MAX = 5_000
+
 /**
  * Sends JSON to a node and returns its JSON response. Rejects with the node's error or the connection's. Rejects with
  * PEER_REFUSED if the node refuses this gateway.

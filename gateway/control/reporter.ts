@@ -1,6 +1,5 @@
 import type { Agent, IncomingMessage } from 'node:http'
 import { describeError, isRaftwayError } from '#shared/errors.ts'
-import { REPORT_RESPONSE_MS_MAX } from '../base/limits.ts'
 import { REPORT_MS } from '#shared/limits.ts'
 import { isSameButProgress } from '#shared/protocols/link-protocol.ts'
 import { FLEET_SIZE_HEADER } from '#shared/protocols/watch-format.ts'
@@ -10,6 +9,7 @@ import { controlRequest } from './control-request.ts'
 import type { LinkResponse, NodeLink } from './node-link.ts'
 import { readFleetSize, refusalText } from './node-responses.ts'
 import { asObject } from '#shared/text/json.ts'
+import { REPORT_RESPONSE_MS_MAX } from './post-json.ts'
 
 /** Bytes of an error response to keep for the log. */
 const REFUSAL_BYTES_MAX = 4_096

@@ -6,6 +6,10 @@ import {
 } from '#shared/limits.ts'
 import type { OptionTable, SettingsOf } from '#shared/process/options.ts'
 
+/** Unread request body that we drain after an early response, so that the connection can be reused. */
+export const CLIENT_DROPPED_BYTES_MAX = 256 * 1024
+/** Time to complete a TLS handshake. @limit Clients */
+export const TLS_HANDSHAKE_MS_MAX = 10_000
 /** Default time that a client has to send a request head. @limit Clients */
 const CLIENT_HEAD_MS_MAX = 30_000
 /** Default time that a client may stall while it sends or receives. @limit Clients */

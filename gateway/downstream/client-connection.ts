@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net'
-import { CLIENT_DROPPED_BYTES_MAX } from '../base/limits.ts'
 import { errorMessage } from '#shared/traffic-messages.ts'
 import { breakOff } from '../http/break-off.ts'
 import type { Deadline } from '../base/deadlines.ts'
@@ -23,6 +22,7 @@ import { HostCache } from './host-cache.ts'
 import { free, FREED_BYTES_MIN } from './read-memory.ts'
 import { readTargetFor, type Scheme } from './request-target.ts'
 import type { TrustedProxies } from './trusted-proxies.ts'
+import { CLIENT_DROPPED_BYTES_MAX } from './client-bounds.ts'
 
 /** How long a client may wait after closing its sending side. We cannot distinguish it from a disconnected client. */
 const CLIENT_HALF_CLOSED_MS = 3_000

@@ -3,7 +3,6 @@ import type { Abuse } from '../http/http2/abuse-budget.ts'
 import type { EngineEvents, Http2Engine } from '../http/http2/connection.ts'
 import { ERROR, type RawFields } from '../http/http2/frames.ts'
 import type { Http2Stream } from '../http/http2/stream.ts'
-import { CLIENT_LINGER_MS, HTTP2_HEAD_BYTES_MAX } from '../base/limits.ts'
 import { FrameSocket } from '../http/http2/frame-socket.ts'
 import { UNREAD } from '../http/http2/unread.ts'
 import type { Deadline, Deadlines } from '../base/deadlines.ts'
@@ -23,6 +22,8 @@ import {
 } from './http2-request.ts'
 import { addLines } from '../http/http2/outgoing-fields.ts'
 import { free, FREED_BYTES_MIN } from './read-memory.ts'
+import { CLIENT_LINGER_MS } from './lingering-close.ts'
+import { HTTP2_HEAD_BYTES_MAX } from '../http/http2/settings.ts'
 
 /** Response bytes that wait for one HTTP/2 client. Beyond this, its new streams are refused, and it may retry them. */
 export const HTTP2_UNSENT_BYTES_MAX = 32 * 1024 * 1024

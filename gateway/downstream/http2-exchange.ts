@@ -1,7 +1,6 @@
 import { assert } from '#shared/assert.ts'
 import { ERROR, PAYLOAD_BYTES_MAX, type RawFields } from '../http/http2/frames.ts'
 import type { CloseCause, Http2Stream, StreamHandler } from '../http/http2/stream.ts'
-import { CLIENT_DROPPED_BYTES_MAX, CLIENT_LINGER_MS } from '../base/limits.ts'
 import { toDuplex } from '../http/http2/stream-duplex.ts'
 import type { Deadline, Deadlines } from '../base/deadlines.ts'
 import { HttpExchange, type ByteStream, type ExchangeHandler } from '../http/exchange.ts'
@@ -10,6 +9,8 @@ import { describeClient, type ConnectionFacts } from './client-facts.ts'
 import { refusalOfFields, type Http2Refusal, type Http2Request } from './http2-request.ts'
 import { addLines } from '../http/http2/outgoing-fields.ts'
 import { isRefused, readTrailers } from '../http/http2/raw-fields.ts'
+import { CLIENT_DROPPED_BYTES_MAX } from './client-bounds.ts'
+import { CLIENT_LINGER_MS } from './lingering-close.ts'
 
 /** The field of a 101 response that has no meaning on HTTP/2 (RFC 8441 5). */
 const NO_ACCEPT = 'sec-websocket-accept'

@@ -1,10 +1,11 @@
 import type { Socket } from 'node:net'
-import { CLIENT_LINGER_MS } from '../base/limits.ts'
 import { breakOff } from '../http/break-off.ts'
 import type { Deadline, Deadlines } from '../base/deadlines.ts'
 import type { ClientBounds } from './client-bounds.ts'
 import { free } from './read-memory.ts'
 
+/** How long we keep reading from a refused connection. Otherwise a reset could destroy the last response. */
+export const CLIENT_LINGER_MS = 1_000
 /** How long a client that is still sending may continue. Many clients read only after they have sent everything. */
 export const CLIENT_LINGER_MS_MAX = 30_000
 

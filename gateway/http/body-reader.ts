@@ -1,10 +1,12 @@
-import { TRAILER_BYTES_MAX } from '../base/limits.ts'
 import { errorMessage } from '#shared/traffic-messages.ts'
 import { CR, FIELD_TEXT, LF, TOKEN } from '#shared/http1/bytes.ts'
 import { HeadReader, MORE, REFUSED, type HeadSink } from '#shared/http1/head-reader.ts'
 import { TOO_LARGE, USUAL_BOUNDS, type Refusal } from '#shared/http1/head-bounds.ts'
 import { Fields } from '#shared/http1/fields.ts'
 import { unreachable } from '#shared/assert.ts'
+
+/** Size of the trailer fields of a chunked body. @limit Clients */
+export const TRAILER_BYTES_MAX = 8 * 1024
 
 /** Position of the parser within the extensions of a chunk. */
 type ExtensionState =

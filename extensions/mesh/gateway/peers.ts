@@ -8,7 +8,6 @@ import {
   type Server,
   type TLSSocket,
 } from 'node:tls'
-import { TLS_HANDSHAKE_MS_MAX } from '#gateway/base/limits.ts'
 import type { WorkerHost } from '#gateway/process/extensions.ts'
 import type { TargetTransport } from '#gateway/upstream/connections/transport.ts'
 import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
@@ -24,6 +23,7 @@ import { MESH_SUFFIX, ROUTED_HEADER } from '../manifest.ts'
 import type { Trust } from '../protocol.ts'
 import { RELAYED_FAILURES, takeProxyStatus } from './errors.ts'
 import type { Credential } from './messages.ts'
+import { TLS_HANDSHAKE_MS_MAX } from '#gateway/downstream/client-bounds.ts'
 
 type OnSecure = (socket: TLSSocket, peer: MeshIdentity) => void
 

@@ -1,10 +1,10 @@
-import { hash } from 'node:crypto'
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { hostname, tmpdir } from 'node:os'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { runGateway, START_OPTIONS, START_SECTIONS, START_TUNING } from '#cli/commands/gateway.ts'
 import { isGatewayRunning } from '#cli/start/reload-socket.ts'
 import { hasPredecessor } from '#cli/start/successor.ts'
+import { hashPlace } from '#gateway/control/installation.ts'
 import { GATEWAY_OPTIONS } from '#gateway/process/options.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
@@ -170,8 +170,7 @@ async function chooseDataDir(
 
 /** The name stays while the machine and the data directory do. It starts with the service, so tokens can allow `SERVICE-*`. */
 async function deriveName(service: string, dataDir: string): Promise<string> {
-  const machine = await readFile('/etc/machine-id', 'utf8').catch(() => '')
-  const id = hash('sha256', [hostname(), machine, resolve(dataDir)].join('\n')).slice(0, 6)
+  const id = (await hashPlace(resolve(dataDir))).slice(0, 6)
   // The name of a pod often starts with its service.
   const host = nameOfHost()
   return `${host.startsWith(`${service}-`) ? '' : `${service}-`}${host}-${id}`

@@ -1,3 +1,5 @@
+/** Shortest time between two clean-ups of series, when all are used up. */
+export const SERIES_FORGET_MS = 1_000
 /** Space for the name of a route or the key of an upstream, in UTF-8. A multiple of 8. */
 export const SERIES_NAME_BYTES_MAX = 240
 export const SERIES_GONE_CHECKS = 5

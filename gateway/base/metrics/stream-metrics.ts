@@ -1,7 +1,6 @@
 import type { ErrorCode } from '#shared/errors.ts'
-import { SERIES_FORGET_MS } from '../limits.ts'
 import type { Lines } from './lines.ts'
-import { SeriesTable, sumSeries } from './series.ts'
+import { SERIES_FORGET_MS, SeriesTable, sumSeries } from './series.ts'
 import { STREAM_ERRORS, STREAM_SERIES, STREAM_SLOT, type MetricsMemory } from './slots.ts'
 
 /** For connections without a Stream. Prometheus treats an empty label as missing. */

@@ -1,9 +1,8 @@
 import type { ErrorCode } from '#shared/errors.ts'
-import { SERIES_FORGET_MS } from '../limits.ts'
 import type { PluginFacts } from '#shared/plugins/definition.ts'
 import type { Counter } from './counters.ts'
 import { MetricHandle, PLUGIN_METRICS, type MetricHandles } from './plugin-metrics.ts'
-import { makeSeries, SeriesTable } from './series.ts'
+import { SERIES_FORGET_MS, makeSeries, SeriesTable } from './series.ts'
 import {
   COUNTER_TABLES,
   add,

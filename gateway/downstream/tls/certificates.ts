@@ -1,4 +1,3 @@
-import { TLS_HANDSHAKE_MS_MAX } from '../../base/limits.ts'
 import { createHash, X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { createServer, type Server, type TLSSocket } from 'node:tls'
@@ -25,6 +24,7 @@ import { decryptSecret } from '#shared/definitions/secrets/opened-secret.ts'
 import { Authorities } from './authorities.ts'
 import type { TicketKeys } from './ticket-keys.ts'
 import { detachBytes } from '#shared/detach.ts'
+import { TLS_HANDSHAKE_MS_MAX } from '../client-bounds.ts'
 
 /** The certificates for a handshake: up to one per key type. Open connections keep theirs. */
 export type ShownCertificate = {

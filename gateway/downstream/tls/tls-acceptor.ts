@@ -9,10 +9,10 @@ import { listPatterns } from '#shared/routing/streams.ts'
 import type { CompiledRoute } from '#shared/routing/types.ts'
 import type { Exchange, TlsFacts } from '../../http/exchange.ts'
 import { parseClientCertificate } from './authorities.ts'
-import { TLS_HANDSHAKE_MS_MAX } from '../../base/limits.ts'
 import { Certificates, type ShownCertificate } from './certificates.ts'
 import { readClientHello } from './client-hello.ts'
 import { TicketKeys, type TicketMemory } from './ticket-keys.ts'
+import { TLS_HANDSHAKE_MS_MAX } from '../client-bounds.ts'
 
 /** Called when the TLS handshake of a connection is complete. */
 type OnSecure = (socket: Socket, facts: TlsFacts) => void

@@ -1,4 +1,3 @@
-import { TRAILER_BYTES_MAX } from '../../base/limits.ts'
 import { errorMessage } from '#shared/traffic-messages.ts'
 import { FIELD_TEXT, TOKEN } from '#shared/http1/bytes.ts'
 import { FIELD, fieldIdOfName, type FieldId } from '#shared/http1/field-names.ts'
@@ -9,6 +8,7 @@ import {
   type HeadBounds,
   type Refusal,
 } from '#shared/http1/head-bounds.ts'
+import { TRAILER_BYTES_MAX } from '../body-reader.ts'
 
 /** HTTP/2 fields as a flat list: name, value, name, value, … */
 export type RawFields = readonly string[]

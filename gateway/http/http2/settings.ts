@@ -6,6 +6,12 @@ import {
   type Role,
 } from './frames.ts'
 
+/**
+ * Largest HTTP/2 head in HPACK's measure. A larger one resets its stream. It is above HEAD_BYTES_MAX, so that a slightly
+ * oversized head still gets a 431.
+ */
+export const HTTP2_HEAD_BYTES_MAX = 64 * 1024
+
 /** Identifiers of settings (RFC 9113 6.5.2, RFC 8441 3, RFC 9218 2.1). */
 export const SETTING = {
   HEADER_TABLE_SIZE: 0x1,

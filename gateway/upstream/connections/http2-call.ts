@@ -1,4 +1,3 @@
-import { CONTINUE_MS, INTERIM_RESPONSES_MAX } from '../../base/limits.ts'
 import type { Deadline } from '../../base/deadlines.ts'
 import { NO_FIELDS, type Fields } from '#shared/http1/fields.ts'
 import { ERROR, type RawFields } from '../../http/http2/frames.ts'
@@ -14,6 +13,8 @@ import { KeptBody } from './kept-body.ts'
 import { isIdempotent } from '../retry-policy.ts'
 import type { TargetSession } from './target-session.ts'
 import {
+  INTERIM_RESPONSES_MAX,
+  CONTINUE_MS,
   TIMED_OUT,
   type UpstreamCall,
   type UpstreamFailure,

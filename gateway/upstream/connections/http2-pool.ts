@@ -1,16 +1,16 @@
-import { CALLS_WAITING_PER_TARGET_MAX, REPLAYS_MAX } from '../../base/limits.ts'
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import { toFailure } from './dial.ts'
 import { PoolSettings, type PoolDependencies } from './pool-settings.ts'
 import { Http2Call } from './http2-call.ts'
 import { TargetSession } from './target-session.ts'
-import type {
-  UpstreamCall,
-  UpstreamFailure,
-  UpstreamHandler,
-  UpstreamRequest,
+import {
+  REPLAYS_MAX,
+  type UpstreamCall,
+  type UpstreamFailure,
+  type UpstreamHandler,
+  type UpstreamRequest,
 } from './upstream-connection.ts'
-import { WaitQueue } from './wait-queue.ts'
+import { CALLS_WAITING_PER_TARGET_MAX, WaitQueue } from './wait-queue.ts'
 
 /**
  * This thread's HTTP/2 connections to one target. Another connection opens only when all open ones carry as many calls

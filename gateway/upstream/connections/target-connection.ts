@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net'
-import { CONTINUE_MS, INTERIM_RESPONSES_MAX } from '../../base/limits.ts'
 import type { ErrorCode } from '#shared/errors.ts'
 import type { Deadline } from '../../base/deadlines.ts'
 import { BODY, BodyReader } from '../../http/body-reader.ts'
@@ -11,7 +10,12 @@ import { STALE_CLOSE_MS_MAX, type PoolSettings } from './pool-settings.ts'
 import type { Http1Call } from './http1-call.ts'
 import { isIdempotent } from '../retry-policy.ts'
 import { RequestWriter } from './request-writer.ts'
-import { TIMED_OUT, type UpstreamFailure } from './upstream-connection.ts'
+import {
+  INTERIM_RESPONSES_MAX,
+  CONTINUE_MS,
+  TIMED_OUT,
+  type UpstreamFailure,
+} from './upstream-connection.ts'
 
 /** Size of one read from a target. A response that needs a second read waits for a turn of the event loop. */
 const TARGET_READ_BYTES = 128 * 1024

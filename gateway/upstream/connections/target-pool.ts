@@ -1,16 +1,16 @@
-import { CALLS_WAITING_PER_TARGET_MAX, REPLAYS_MAX } from '../../base/limits.ts'
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import { toFailure } from './dial.ts'
 import { PoolSettings, type PoolDependencies } from './pool-settings.ts'
 import { Http1Call } from './http1-call.ts'
 import { TargetConnection } from './target-connection.ts'
-import type {
-  UpstreamCall,
-  UpstreamFailure,
-  UpstreamHandler,
-  UpstreamRequest,
+import {
+  REPLAYS_MAX,
+  type UpstreamCall,
+  type UpstreamFailure,
+  type UpstreamHandler,
+  type UpstreamRequest,
 } from './upstream-connection.ts'
-import { WaitQueue } from './wait-queue.ts'
+import { CALLS_WAITING_PER_TARGET_MAX, WaitQueue } from './wait-queue.ts'
 
 /**
  * This thread's HTTP/1.1 connections to one target, as many as the upstream allows. The most recently used connection

@@ -3,6 +3,13 @@ import type { ErrorCode } from '#shared/errors.ts'
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import type { Fields } from '#shared/http1/fields.ts'
 
+/** How long we wait for a target's `100 Continue` before we send one to the client ourselves. */
+export const CONTINUE_MS = 100
+/** Interim responses (1xx) that a target may send before the final one. @limit Upstreams */
+export const INTERIM_RESPONSES_MAX = 32
+/** How often a request is sent again because the reused connection was already closed. */
+export const REPLAYS_MAX = 2
+
 /** One request for a target. */
 export type UpstreamRequest = {
   readonly method: string

@@ -1,6 +1,11 @@
 import type { Deadline, Deadlines } from '../../base/deadlines.ts'
 import type { UpstreamFailure } from './upstream-connection.ts'
 
+/**
+ * Requests of one worker that wait for a connection to a target, or for its discovery. Further requests get 503 UPSTREAM_BUSY.
+ * @limit Upstreams
+ */
+export const CALLS_WAITING_PER_TARGET_MAX = 1_024
 /** Time that a request waits for a connection to its target before it gets 503 UPSTREAM_BUSY. @limit Upstreams */
 export const CALL_WAIT_MS_MAX = 10_000
 

@@ -1,9 +1,9 @@
-import { CALLS_WAITING_PER_TARGET_MAX } from '../../base/limits.ts'
 import { describeError } from '#shared/errors.ts'
 import type { DiscoveryOptions } from '#shared/routing/types.ts'
 import type { Reply } from '../../http/reply.ts'
 import { KnownEndpoints, type Endpoint, type LookupResult } from './known-endpoints.ts'
 import type { CreateSource, PolledSource, TargetSources, WatchedSource } from './target-source.ts'
+import { CALLS_WAITING_PER_TARGET_MAX } from '../connections/wait-queue.ts'
 
 /** After a restart, how long requests wait for the first lookup before they use the stored addresses, which may be old. */
 const FIRST_LOOKUP_MS = 250

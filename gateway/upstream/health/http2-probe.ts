@@ -1,12 +1,12 @@
 import type { Socket } from 'node:net'
 import type { RawFields } from '../../http/http2/frames.ts'
 import type { StreamHandler } from '../../http/http2/stream.ts'
-import { HTTP2_HEAD_BYTES_MAX } from '../../base/limits.ts'
 import { FrameSocket } from '../../http/http2/frame-socket.ts'
 import { UNREAD } from '../../http/http2/unread.ts'
 import { parseStatus } from '../connections/http2-status.ts'
 import { USER_AGENT, type CheckRequest } from './probe-session.ts'
 import { RELAY_MARK } from '#shared/net/relay-mark.ts'
+import { HTTP2_HEAD_BYTES_MAX } from '../../http/http2/settings.ts'
 
 /** Bytes that a health check reads of a response body before it ends the check. */
 export const CHECK_RESPONSE_BYTES_MAX = 64 * 1024

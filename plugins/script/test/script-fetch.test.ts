@@ -5,12 +5,12 @@ import { afterEach, expect, test } from 'vitest'
 import { testPlugin } from 'raftway/testing'
 import script from '../plugin.ts'
 import { SCRIPT_FETCHES_MAX } from '../sandbox/bounds.ts'
-import { CALLS_WAITING_PER_TARGET_MAX } from '#gateway/base/limits.ts'
 import { reportUpstreams } from '#gateway/upstream/report.ts'
 import { workerOf } from '#sdk/testing/gateway.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { startTarget } from '#test/gateway/support/target.ts'
 import { shareEngine } from './shared-engine.ts'
+import { CALLS_WAITING_PER_TARGET_MAX } from '#gateway/upstream/connections/wait-queue.ts'
 
 await shareEngine()
 

@@ -4,13 +4,13 @@
 import type { Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { CLIENT_DROPPED_BYTES_MAX } from '#gateway/base/limits.ts'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
 import { api, targets } from '../support/definitions.ts'
 import { startImpatientWorker, startOneWorker, type OneWorker } from '../support/one-worker.ts'
 import { openRaw, readToEnd, readUntil, sendRaw } from '../support/raw-client.ts'
 import { startRawTarget, type TestTarget } from '../support/target.ts'
 import { until } from '../../kit/until.ts'
+import { CLIENT_DROPPED_BYTES_MAX } from '#gateway/downstream/client-bounds.ts'
 
 const closing: (() => Promise<void>)[] = []
 

@@ -12,12 +12,12 @@ import { createHttp2Dependencies } from '#gateway/downstream/http2-dependencies.
 import { ClientCount } from '#gateway/base/metrics/client-count.ts'
 import { makeMetrics } from '#gateway/base/metrics/worker-metrics.ts'
 import { ERROR } from '#gateway/http/http2/frames.ts'
-import { CLIENT_LINGER_MS } from '#gateway/base/limits.ts'
 import { HTTP2_UNSENT_BYTES_MAX } from '#gateway/downstream/http2-connection.ts'
 import { END_HEADERS, END_STREAM, FRAME, frame, FrameClient, literals } from '../support/frames.ts'
 import { responseOf, connectHttp2 } from '../support/http2-client.ts'
 import { readToEnd } from '../support/raw-client.ts'
 import { until } from '../../kit/until.ts'
+import { CLIENT_LINGER_MS } from '#gateway/downstream/lingering-close.ts'
 
 const closing: (() => void | Promise<void>)[] = []
 

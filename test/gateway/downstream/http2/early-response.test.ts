@@ -1,6 +1,5 @@
 // Goal: a client reads an early response before its upload is reset. curl 7.88 drops a response that comes with the reset.
 import { expect, onTestFinished, test } from 'vitest'
-import { CLIENT_LINGER_MS } from '#gateway/base/limits.ts'
 import { api, targets } from '../../support/definitions.ts'
 import {
   END_HEADERS,
@@ -12,6 +11,7 @@ import {
 } from '../../support/frames.ts'
 import { startOneWorker } from '../../support/one-worker.ts'
 import { startTarget } from '../../support/target.ts'
+import { CLIENT_LINGER_MS } from '#gateway/downstream/lingering-close.ts'
 
 /** DATA frames of 16 KiB each. */
 function data(count: number): Buffer {

@@ -1,6 +1,5 @@
 import { SERVICES } from './extensions.ts'
 import { UsageError } from '#shared/command/failures.ts'
-import { ACCESS_LISTS } from '#shared/definitions/access-lists.ts'
 import type { CoreRecord } from '#shared/records/access-record.ts'
 import { isCallerHop } from '#shared/records/hop.ts'
 import type { ControlClient } from './client.ts'
@@ -64,10 +63,10 @@ export function orderHops(records: readonly PastRequest[]): readonly PastRequest
 }
 
 function findCauses(record: PastRequest, all: readonly PastRequest[]): readonly PastRequest[] {
-  const caller = readService(record, 'callerField')
+  const caller = readService(record, 'callerService')
   if (caller === undefined) return all.filter((outer) => encloses(outer, record))
   const ofCaller = all.filter((other) => other !== record && other.group === caller)
-  const outgoing = ofCaller.filter((other) => readService(other, 'calleeField') === record.group)
+  const outgoing = ofCaller.filter((other) => readService(other, 'calledService') === record.group)
   // Without an outgoing call of the application, a route has called the service.
   return outgoing.length > 0 ? outgoing : ofCaller
 }
@@ -81,10 +80,10 @@ function encloses(outer: PastRequest, inner: PastRequest): boolean {
 /** Returns the caller of an incoming call, or the service of an outgoing call without a route. Undefined: it is not such a call. */
 export function readService(
   record: PastRequest,
-  role: 'callerField' | 'calleeField',
+  role: 'callerService' | 'calledService',
 ): string | undefined {
   const isOutgoing = isCallerHop(record['hop'])
-  if (role === 'callerField' ? isOutgoing : !isOutgoing || record.api !== null) return undefined
-  const values = Array.from(ACCESS_LISTS.values(), (list) => record[list[role]])
-  return values.find((value) => typeof value === 'string')
+  if (role === 'callerService' ? isOutgoing : !isOutgoing || record.api !== null) return undefined
+  const service = record[role]
+  return typeof service === 'string' ? service : undefined
 }

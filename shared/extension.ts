@@ -23,10 +23,6 @@ export interface Extension {
   readonly events?: readonly string[]
   /** Gateways remove the cookies with these prefixes from all requests. Each prefix starts with `raftway-`. */
   readonly privateCookiePrefixes?: readonly string[]
-  /** Gateways remove these headers from the requests of all clients. Each name is in lower case, with up to 31 characters. */
-  readonly privateHeaders?: readonly string[]
-  /** Access record fields that its ports set, by name. Add their types to the interface `ExtensionFields`. */
-  readonly fields?: NonNullable<Plugin['fields']>
   /** The errors that its ports respond with, by code. */
   readonly errors?: NonNullable<Plugin['errors']>
   /** Files of libraries that it reads, such as scripts for browsers. The bundle gets them in its folder `files`. */

@@ -164,7 +164,7 @@ async function explainRecorded(
 /** Whether a request was routed by its host or its caller. The decision in an internal API is part of the previous hop. */
 function isRouted(record: PastRequest): boolean {
   const { api, attempts, code, host, path, revision } = record
-  if (readService(record, 'calleeField') !== undefined) return false
+  if (readService(record, 'calledService') !== undefined) return false
   // A request that is malformed, or that arrives before any config, is never routed.
   if (host === '' || !path.startsWith('/') || revision === 0 || isInternalHost(host)) return false
   // The port of an extension may forward or refuse a request without routing it.
@@ -180,7 +180,7 @@ function decideRecorded(
 ): Promise<RouteExplanation> {
   const { host, method } = record
   const { group = record.group, revision = record.revision } = args
-  const { caller = readService(record, 'callerField') } = args
+  const { caller = readService(record, 'callerService') } = args
   const rollout = (args.revision === undefined && record.rollout) || undefined
   // Records do not contain the port. With the host in a header, the ports of APIs are ignored.
   const request = readRequest(method, formatUrl({ ...record, host: '' }), args.header ?? [])
@@ -195,7 +195,7 @@ function formatUrl({ host, path, query, scheme }: PastRequest): string {
 
 function renderRecord(record: PastRequest): string {
   const { code, gateway, reason, revision, rollout, route, status, target, time } = record
-  const called = readService(record, 'calleeField')
+  const called = readService(record, 'calledService')
   const lines = [
     `${time} on ${gateway}, revision ${revision}: ${status}${code === null ? '' : ` ${code}`}`,
     ...(rollout === null ? [] : [`  served by a canary of rollout ${rollout}`]),
@@ -374,11 +374,11 @@ function decision(explanation: RouteExplanation, colours: Colours): readonly str
     const verb = call === undefined ? 'matches' : 'decides'
     lines.push(red(`an API ${verb} that this token may not see`))
   } else if (restricted !== undefined) {
-    const { api, accessList } = restricted
+    const { api } = restricted
     lines.push(
       red('no route matches on the public ports: a gateway responds with 404 NOT_FOUND'),
       printable(
-        `  Api/${api} matches, but it has ${accessList}, so only services can call it: add --caller GROUP`,
+        `  Api/${api} matches, but it has callers, so only services can call it: add --caller GROUP`,
       ),
     )
   } else if (matched === null) {

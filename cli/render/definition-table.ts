@@ -4,7 +4,8 @@ import { counted } from '#shared/command/output.ts'
 import { hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
 import { unitText } from '../consumers/words.ts'
 import type { DefinitionResponse } from '#shared/api/common.ts'
-import { ACCESS_LISTS, findAccessList, mergeAccessLists } from '#shared/definitions/access-lists.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import { mergeCallers } from '#shared/definitions/service-identity.ts'
 import { KIND_RULES, type Kind } from '#shared/definitions/kinds.ts'
 import {
   findProviderDefaults,
@@ -155,10 +156,14 @@ export function definitionTable(
     : []
   const hasGroups =
     kind !== 'Token' && definitions.some(({ spec }) => listAt(spec, 'groups').length > 0)
-  const lists = [...(kind === 'Api' ? ACCESS_LISTS.keys() : [])]
-    .filter((name) => definitions.some(({ spec }) => memberAt(spec, name) !== undefined))
-    .map(accessListColumn)
-  const usual = [...(hasGroups ? [GROUPS] : []), ...managed, ...selectColumns(kind), ...lists]
+  const hasCallers =
+    kind === 'Api' && definitions.some(({ spec }) => memberAt(spec, 'callers') !== undefined)
+  const usual = [
+    ...(hasGroups ? [GROUPS] : []),
+    ...managed,
+    ...selectColumns(kind),
+    ...(hasCallers ? [CALLERS] : []),
+  ]
   const columns = [...new Set([...usual, ...(isWide ? LABELS : [])])]
   const table = renderTable(
     ['NAME', ...columns.map(({ head }) => head), 'REVISION'],
@@ -187,15 +192,12 @@ function selectColumns(kind: Kind): readonly Column[] {
   }))
 }
 
-function accessListColumn(name: string): Column {
-  return {
-    head: name.toUpperCase(),
-    cell({ spec }) {
-      const routes = listAt(spec, 'routes').map(asObject)
-      const list = mergeAccessLists({ ...asObject(spec), routes })
-      return list?.name === name ? few(list.entries) || 'none' : ''
-    },
-  }
+const CALLERS: Column = {
+  head: 'CALLERS',
+  cell({ spec }) {
+    const callers = mergeCallers(spec as ApiSpec) // Only APIs have this column.
+    return callers === null ? '' : few(callers) || 'none'
+  },
 }
 
 const SHOWN = 3
@@ -234,9 +236,9 @@ function expiryText(time: string | undefined): string {
   return `${end.toISOString().slice(0, 10)} (${days < 0 ? 'expired' : left})`
 }
 
-/** Clients reach neither an internal API nor one with an access list, under any host. */
+/** Clients reach neither an internal API nor one with `callers`, under any host. */
 function formatHosts(spec: unknown): string {
-  if (memberAt(spec, 'internal') === true || findAccessList(asObject(spec)) !== null) return 'none'
+  if (memberAt(spec, 'internal') === true || memberAt(spec, 'callers') !== undefined) return 'none'
   return few(listAt(spec, 'hosts').map(String)) || 'any'
 }
 

@@ -1,6 +1,5 @@
 import { unreachable } from '#shared/assert.ts'
 import { definitionKey } from '#shared/changes.ts'
-import { findAccessList } from '#shared/definitions/access-lists.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import {
   owningApiOf,
@@ -181,15 +180,15 @@ export function accessListIssues(
 ): readonly CompileIssue[] {
   if (scope === undefined || scope.hosts !== undefined || groups !== undefined) return []
   return changes.flatMap(({ after, kind, name }) => {
-    const list = after?.value.kind === 'Api' ? findAccessList(after.value.spec) : null
+    const hasCallers = after?.value.kind === 'Api' && after.value.spec.callers !== undefined
     const message =
       "would serve the calls to a group, but this token has no --groups: have an admin add the team's groups to it"
-    return list === null ? [] : [{ kind, name, path: `spec.${list.name}`, message }]
+    return hasCallers ? [{ kind, name, path: 'spec.callers', message }] : []
   })
 }
 
 /**
- * A definition in the group of a service runs on its sidecars, where it can reach the application without the checks of the access list.
+ * A definition in the group of a service runs on its sidecars, where it can reach the application without the check of `callers`.
  * So a token without `groups` may not use the groups in which other teams have such a list.
  */
 export function serviceGroupIssues(
@@ -284,7 +283,7 @@ export function newServiceWarnings(
   ]
 }
 
-/** A group that gets its first access lists from `apis`. `members` are all definitions that list the group. */
+/** A group that gets its first `callers` from `apis`. `members` are all definitions that list the group. */
 type NewService = {
   readonly group: string
   readonly apis: readonly Definition[]
@@ -332,7 +331,7 @@ function indexByGroup(
 
 /** The groups that a definition turns into services. The default group belongs to everyone. */
 function servicesOf(definition: Definition | undefined): readonly string[] {
-  if (definition?.kind !== 'Api' || findAccessList(definition.spec) === null) return []
+  if (definition?.kind !== 'Api' || definition.spec.callers === undefined) return []
   const groups = servingGroups(definition) ?? []
   return groups.filter((group) => group !== DEFAULT_GROUP && group !== ALL_GROUPS)
 }

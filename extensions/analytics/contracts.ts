@@ -227,8 +227,6 @@ export const ANALYTICS = defineContracts('Analytics', {
           currency: z.string().optional().describe('The unit of an amount of money.'),
         }),
       ),
-      callers: z.array(z.string()).describe('The fields that contain the calling service.'),
-      callees: z.array(z.string()).describe('The fields that contain the called service.'),
     }),
   },
   exportRequests: {
@@ -259,7 +257,7 @@ export const ANALYTICS = defineContracts('Analytics', {
     response: z.strictObject({
       ...examined,
       opened: z
-        .array(z.strictObject({ api: z.string(), accessList: z.string() }))
+        .array(z.strictObject({ api: z.string() }))
         .optional()
         .describe(
           'APIs that only listed services can call now, and that would be served on the public ports.',

@@ -2,7 +2,7 @@ import { request, type IncomingMessage, type ServerResponse } from 'node:http'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { DemoContext, DemoPart } from '#cli/dev/demo-parts.ts'
 import { findFreePorts } from '#cli/dev/plan.ts'
-import { CALLER_HEADER } from './manifest.ts'
+import { CALLER_HEADER } from '#shared/definitions/service-identity.ts'
 
 /** Who may call each service. `ms` is the usual time that its application needs. */
 const SERVICES = {

@@ -8,6 +8,7 @@ import {
   type HostPort,
   type OptionTable,
 } from '#shared/process/options.ts'
+import { DEFAULT_TRUST_DOMAIN } from '#shared/definitions/service-identity.ts'
 
 const section = 'Service mesh'
 
@@ -65,7 +66,7 @@ export const MESH_NODE_OPTIONS = {
     flag: 'mesh-domain',
     section,
     type: 'text',
-    default: 'raftway.internal',
+    default: DEFAULT_TRUST_DOMAIN,
     parse: mustBe('a DNS name in lower case, such as prod.example.com', (text) =>
       /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/.test(text),
     ),

@@ -1,22 +1,11 @@
 import { z } from 'zod'
-import { audienceSchema, groupSchema, momentSchema } from '#shared/definitions/common.ts'
+import { groupSchema, momentSchema } from '#shared/definitions/common.ts'
 import { ZONE_NAME } from '#shared/zone.ts'
 import { parseReachable } from './options.ts'
 import { COUNTED_PAIRS_MAX, LATENCY_BUCKET_MAX } from './protocol.ts'
 
 /** Roots that are trusted at the same time. Each adds a certificate to every handshake. @limit Service mesh */
 export const ROOTS_MAX = 4
-
-/** `callers` of an API. */
-export const apiCallersSchema = audienceSchema.describe(
-  'The services that may call this API, by their gateway groups. ["*"]: every service. []: none. The API is then served on the mesh ' +
-    'port of its gateways, and on no other port.',
-)
-
-/** `callers` of a route. */
-export const routeCallersSchema = audienceSchema.describe(
-  'Replaces the `callers` of the API for this route. The API must have `callers` too.',
-)
 
 /** `discover.group` of an upstream. */
 export const discoveredGroupSchema = groupSchema.describe(
@@ -85,12 +74,6 @@ export const reportSchema = z.object({
 
 /** See `reportSchema`. */
 export type MeshReport = z.infer<typeof reportSchema>
-
-declare module '#shared/definitions/access-lists.ts' {
-  interface AccessLists {
-    callers: string[]
-  }
-}
 
 declare module '#shared/definitions/upstreams/discovery-providers.ts' {
   interface DiscoveryProviders {

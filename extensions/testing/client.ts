@@ -2,11 +2,13 @@ import { Agent, request as httpRequest, type IncomingMessage } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import { brotliDecompressSync, unzipSync, zstdDecompressSync } from 'node:zlib'
 import type { Http1Listener } from '#gateway/downstream/http1.ts'
-import type { WorkerListeners } from '#gateway/process/worker-listeners.ts'
+import type { PortOptions, WorkerListeners } from '#gateway/process/worker-listeners.ts'
 import type { TestRequest } from '#sdk/callers/test-credentials.ts'
-import { assert } from '#shared/assert.ts'
+import { CallingService } from '#gateway/request/mesh/calling-service.ts'
+import { createMeshRules } from '#gateway/request/mesh/mesh-port.ts'
+import { DEFAULT_TRUST_DOMAIN } from '#shared/definitions/service-identity.ts'
+import { MESH_HOST } from '#shared/routing/match/hosts.ts'
 import { describeError } from '#shared/errors.ts'
-import { registered } from '#shared/registry.ts'
 import { portOfUrl } from '#shared/routing/listeners.ts'
 import type { LocalSockets } from './local-sockets.ts'
 import { toLatin1 } from './stand-ins.ts'
@@ -100,7 +102,7 @@ export class TestClient implements Disposable {
     const key = `client ${from} ${service} ${origin}`
     const known = this.#paths.get(key)
     if (known !== undefined) return known
-    const listener = await this.#createListener(origin, service)
+    const listener = this.#createListener(origin, service)
     const path = this.#sockets.listen(key, () => (socket) => {
       const facts = {
         remoteAddress: from,
@@ -117,18 +119,27 @@ export class TestClient implements Disposable {
     return path
   }
 
-  async #createListener(origin: string, service: string | undefined): Promise<Http1Listener> {
-    if (service !== undefined) {
-      const create = registered().extensions.find((each) => each.createTestPort)?.createTestPort
-      assert(create !== undefined, 'a suite with `service` is valid only with such an extension')
-      return this.#listeners.createOther(await create({ from: service, to: this.#group }))
-    }
+  #createListener(origin: string, service: string | undefined): Http1Listener {
+    if (service !== undefined)
+      return this.#listeners.createOther(createMeshPort(service, this.#group))
     const { protocol, hostname } = new URL(origin)
     if (protocol === 'http:') return this.#listeners.http
     const facts = { certificate: 'test', serverName: hostname, client: null }
     return this.#listeners.create('https', {
       accept: (socket, { onSecure }) => onSecure(socket, facts),
     })
+  }
+}
+
+/** Returns a mesh port on which every client is the service `from`, without a certificate. */
+function createMeshPort(from: string, to: string): PortOptions {
+  const uri = `spiffe://${DEFAULT_TRUST_DOMAIN}/${from}`
+  const caller = new CallingService({ uri, group: from, validToMs: Infinity })
+  return {
+    name: 'mesh',
+    fixedHost: MESH_HOST,
+    tls: { accept: (socket, { onSecure }) => onSecure(socket, caller) },
+    createRules: (services) => createMeshRules({ group: to, calls: null }, services),
   }
 }
 

@@ -16,7 +16,6 @@ import { findLeftovers } from '#shared/documents/leftovers.ts'
 import { Substitution, type Variables } from '#shared/documents/variables.ts'
 import type { Issue } from '#shared/errors.ts'
 import { hasGroup } from '#shared/groups.ts'
-import { registered } from '#shared/registry.ts'
 import { servingGroups } from '#shared/routing/groups/references.ts'
 import { suiteSchema, type Suite, type TestCase } from './suite.ts'
 
@@ -181,15 +180,10 @@ function findCaseIssues(
   const { headers, ...others } = response
   if (target === undefined && Object.keys({ ...headers, ...others }).length === 0)
     issues.push({ path: '', message: 'expects nothing: add `response` or `target`' })
-  const { consumer, service } = send.as ?? {}
+  const { consumer } = send.as ?? {}
   if (consumer !== undefined && !consumers.has(consumer)) {
     const message = `there is no Consumer "${consumer}": define it in the files of -f, or under \`fixtures\` in this file`
     issues.push({ path: '.send.as.consumer', message })
   }
-  if (service !== undefined && !registered().extensions.some((each) => each.createTestPort))
-    issues.push({
-      path: '.send.as.service',
-      message: 'needs the service mesh, which this build lacks',
-    })
   return issues
 }

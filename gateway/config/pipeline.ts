@@ -1,4 +1,4 @@
-// The way of a config change, from its source to the workers. It continues in `swap.ts`, in each worker.
+// The path of a config change, from its source to the workers. It continues in `swap.ts`, in each worker.
 //
 // A gateway has three copies of its config:
 // - The replica (`config-replica.ts`) has the texts exactly as the source sent them, so that its hash can be compared with the source's.

@@ -1,4 +1,4 @@
-// The way of a config change in a worker. It begins in `pipeline.ts`, in the supervisor.
+// The path of a config change in a worker. It begins in `pipeline.ts`, in the supervisor.
 import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { ConfigWatchers } from '../base/config-watchers.ts'
 import type { CurrentTable } from '../base/current-table.ts'

@@ -57,7 +57,7 @@ function isPort(authority: string, at: number): boolean {
   return true
 }
 
-/** Returns the host in a request, as `readHost` does. For an internal API, or one with an access list, `host` only selects the routes. */
+/** Returns the host in a request, as `readHost` does. For an internal API, or one with `callers`, `host` only selects the routes. */
 export function requestedHost({ authority, host }: Pick<Exchange, 'authority' | 'host'>): string {
   return isInternalHost(host) ? (readHost(authority) ?? '') : host
 }

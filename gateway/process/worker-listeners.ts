@@ -30,13 +30,6 @@ declare module '#shared/extension.ts' {
     /** In workers. */
     port: PortOptions
   }
-  interface Extension {
-    /** For tests of definitions: returns the port for its access list, on which every client is the service `from`. Gateways never call it. */
-    readonly createTestPort?: (call: {
-      readonly from: string
-      readonly to: string
-    }) => Promise<PortOptions>
-  }
 }
 
 /** The listeners of a worker for `--http`, `--https` and extensions. Those of Listener definitions share their limits and their count of clients. */

@@ -288,14 +288,11 @@ type RequestWatcher = { requestOver(): void }
 export type PortRules = {
   /** Replaces `matchStage`, which it may call. It may also set `upstream` without a route. A promise delays the request. Calls to internal APIs skip it. */
   route(context: RequestContext): StageResult
-  /** The clients are gateways, so retries are left to them. gRPC calls use HTTP/2, unless the upstream has a `protocol`. */
-  readonly isBehindGateway?: true
-  /** Whether a long request must end, now that its route has changed to this one. */
-  isRevoked?(context: RequestContext, route: CompiledRoute): boolean
-  /** Removes headers that a target may not send. */
-  filterResponse?(fields: Fields): void
-  /** Changes an error of the gateway, after all plugins. */
-  ownError?(context: RequestContext, reply: Reply): Reply
+  /**
+   * The mesh port. Its clients are gateways, so retries are left to them. gRPC calls use HTTP/2, unless the upstream has a
+   * `protocol`.
+   */
+  readonly isMesh?: true
   /** The request has ended with this effective status. */
   done?(context: RequestContext, status: number, durationMs: number): void
 }

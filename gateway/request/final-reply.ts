@@ -11,6 +11,7 @@ import { recordError, type RequestContext } from './context.ts'
 import type { SharedServices } from './phases/plugin.ts'
 import { encodeHeaderValue, findValue, fromLines, toLines } from '../http/headers.ts'
 import { editResponse } from './phases/header-edits.ts'
+import { markForCaller } from './mesh/hop-headers.ts'
 
 /**
  * Prepares a reply for its client: errors in the format that it asked for, and the response headers of plugins. Stores status,
@@ -31,7 +32,8 @@ export function finalReply(context: RequestContext, given: Reply, services: Shar
   const changes =
     context.internal.plugins?.[reply.code === null ? 'ownResponse' : 'ownError'] ?? null
   if (changes !== null) for (const change of changes) sent = change(context, sent)
-  if (reply.code !== null) sent = context.internal.port?.ownError?.(context, sent) ?? sent
+  if (reply.code !== null && context.internal.port?.isMesh === true)
+    sent = markForCaller(context, sent)
   context.response.status = sent.status
   context.internal.sentLines = sent.headers.serialize()
   // An API may have replaced the message with a text that explains less.

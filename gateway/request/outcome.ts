@@ -1,7 +1,6 @@
 // The one place that decides how a request went. An error that a protocol sends with status 200 is given the HTTP status with the same
 // meaning. Records, metrics, rollouts, health checks, the circuit breaker and failover all use that status.
 import { ERROR_CODES } from '#shared/errors.ts'
-import type { Fields } from '#shared/http1/fields.ts'
 import { GRPC_STATUSES } from '#shared/records/grpc-status.ts'
 import { CLIENT_GONE, classifyOutcome } from '#shared/records/outcome.ts'
 import type { GrpcError } from '../http/grpc.ts'
@@ -78,13 +77,6 @@ export function reportResponseError(context: RequestContext, error: ResponseErro
   const { forwarding } = context.internal
   // Connections to targets outlive the call, so they are opened outside the plugin's scope.
   return forwarding !== null && PLUGIN_SCOPE.exit(() => forwarding.onResponseError(error))
-}
-
-/** Reads the status of a gRPC call from the head or the trailers of its response. Null: they contain none. */
-export function readGrpcStatus(fields: Fields | null): GrpcError | null {
-  const status = fields?.get('grpc-status')
-  if (status === undefined) return null
-  return { status: Number(status || NaN), message: fields?.get('grpc-message') ?? '' }
 }
 
 /** Notes the status with which a target has ended a gRPC call. Null: it has sent none. */

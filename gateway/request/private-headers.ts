@@ -1,10 +1,8 @@
+import { CALLER_HEADER } from '#shared/definitions/service-identity.ts'
 import type { Fields } from '#shared/http1/fields.ts'
-import { registered } from '#shared/registry.ts'
 
-/** The lower-case names of the request headers that only extensions may set. */
-export const PRIVATE_HEADERS: readonly string[] = registered().extensions.flatMap(
-  ({ privateHeaders = [] }) => privateHeaders,
-)
+/** The lower-case names of the request headers that only gateways may set. */
+export const PRIVATE_HEADERS: readonly string[] = [CALLER_HEADER.toLowerCase()]
 
 const SIZES = PRIVATE_HEADERS.reduce((sizes, name) => sizes | (1 << name.length), 0)
 

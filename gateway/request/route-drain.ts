@@ -5,6 +5,7 @@ import type { Deadline, Deadlines } from '../base/deadlines.ts'
 import type { CutOff } from '../http/exchange.ts'
 import type { Caller, RevocationCheck } from './revocation-check.ts'
 import { hasBorrowedRoute, type RequestContext } from './context.ts'
+import { isCallerRevoked } from './mesh/calling-service.ts'
 
 /** How often long requests check whether their route still exists, if the config has changed. */
 export const ROUTE_CHECK_MS = 250
@@ -139,7 +140,7 @@ export class RouteDrain {
     } else if (hold.endsAtMs === Number.POSITIVE_INFINITY) {
       hold.endsAtMs = nowMs + this.#drainMs
     }
-    return route !== null && context.internal.port?.isRevoked?.(context, route) === true
+    return route !== null && isCallerRevoked(context, route)
   }
 
   /** Returns the key under which a route has the upstream of a request. A rename or an edit of the route may have changed it. */

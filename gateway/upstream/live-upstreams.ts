@@ -22,7 +22,7 @@ import {
   newTargetState,
   type TargetState,
 } from './target-state.ts'
-import type { DialedTarget, TargetTransport } from './connections/transport.ts'
+import type { DialedTarget, MeshTransport } from './connections/transport.ts'
 import {
   TIMED_OUT,
   type UpstreamConnection,
@@ -34,7 +34,7 @@ import {
 export type LiveTarget = HealthCandidate & {
   readonly target: CompiledTarget
   readonly connection: UpstreamConnection
-  readonly transport: TargetTransport | null
+  readonly transport: MeshTransport | null
   fullWeight: number
 }
 

@@ -246,7 +246,7 @@ const decisionSchema = z.strictObject({
       'The request is a call between services, and this is the decision in the called one.',
     ),
   restricted: z
-    .strictObject({ api: z.string(), accessList: z.string() })
+    .strictObject({ api: z.string() })
     .optional()
     .describe('An API that would match, but that only other services can call: see `caller`.'),
   candidates: z.array(z.strictObject(candidate)),

@@ -9,9 +9,9 @@ import {
   ROUTES_PER_API_MAX,
 } from '../limits.ts'
 import { pluginsOrOffSchema } from '../plugins/schema.ts'
-import { ACCESS_LISTS, findAccessList, type AccessLists } from './access-lists.ts'
 import { apiErrorsSchema } from './api-errors.ts'
 import {
+  audienceSchema,
   hostSchema,
   methodSchema,
   methodsSchema,
@@ -20,7 +20,6 @@ import {
 } from './common.ts'
 import { headerNameSchema } from './key-source.ts'
 import { patternSchema } from './pattern.ts'
-import { loadMemberSchemas } from './spec-member.ts'
 import { PREDICATES_PER_ROUTE_MAX, mirrorSchema, splitSchema } from './upstreams/split.ts'
 import { upstreamSchema } from './upstreams/upstream.ts'
 import { timeoutSchema } from './duration-schema.ts'
@@ -34,7 +33,7 @@ export const MATCHES = ['prefix', 'text-prefix', 'exact', 'template', 'regex'] a
 /** What to do with a request whose path a target could read as that of a stricter route. */
 const AMBIGUOUS_PATHS = ['refuse', 'count', 'allow'] as const
 
-/** Fields that select the clients of an API without an access list. */
+/** Fields that select the clients of an API without `callers`. */
 const FOR_OTHER_PORTS = ['internal', 'hosts', 'ports', 'https'] as const
 
 const recordsSchema = z.strictObject({
@@ -127,10 +126,6 @@ const rewriteSchema = z
     message: 'must begin with "/": the host comes from `upstream`',
   })
 
-const ROUTE_ACCESS_LISTS = new Map(
-  Array.from(ACCESS_LISTS, ([name, list]) => [name, { schema: list.routeSchema }]),
-)
-
 const routeSchema = z
   .strictObject({
     path: z
@@ -176,7 +171,11 @@ const routeSchema = z
       .max(PRIORITY_MAX)
       .optional()
       .describe('If two routes are equally specific, the higher priority wins. Default 0.'),
-    ...(await loadMemberSchemas<AccessLists>(ROUTE_ACCESS_LISTS)),
+    callers: audienceSchema
+      .optional()
+      .describe(
+        'Replaces the `callers` of the API for this route. The API must have `callers` too.',
+      ),
     rewrite: rewriteSchema
       .optional()
       .describe('Changes the address and the method for the target. Omitted: both are unchanged.'),
@@ -258,7 +257,12 @@ const versionSchema = z
 export const apiSpecSchema = z
   .strictObject({
     groups: servingGroupsSchema,
-    ...(await loadMemberSchemas<AccessLists>(ACCESS_LISTS)),
+    callers: audienceSchema
+      .optional()
+      .describe(
+        'The services that may call this API, by their gateway groups. ["*"]: every service. []: none. The API is then served on the mesh ' +
+          'port of its gateways, and on no other port.',
+      ),
     internal: z
       .boolean()
       .optional()
@@ -331,21 +335,19 @@ export const apiSpecSchema = z
     message: 'is for APIs that clients reach, but this one is `internal`',
   })
   .superRefine((spec, context) => {
-    const own = findAccessList(spec)?.name
     const report = (path: (string | number)[], message: string): void =>
       context.addIssue({ code: 'custom', path, message })
-    for (const field of own === undefined ? [] : FOR_OTHER_PORTS)
+    for (const field of spec.callers === undefined ? [] : FOR_OTHER_PORTS)
       if (spec[field] !== undefined)
         report(
           [field],
-          `cannot be combined with \`${own}\`, which takes the API off all other ports: remove it, or write a second API`,
+          'cannot be combined with `callers`, which takes the API off all other ports: remove it, or write a second API',
         )
     for (const [at, route] of spec.routes.entries()) {
-      const name = findAccessList(route)?.name
-      if (name !== undefined && name !== own)
+      if (route.callers !== undefined && spec.callers === undefined)
         report(
-          ['routes', at, name],
-          `needs \`${name}\` of the API: add \`${name}: []\` to its spec, or move this route to another API`,
+          ['routes', at, 'callers'],
+          'needs `callers` of the API: add `callers: []` to its spec, or move this route to another API',
         )
     }
   })

@@ -7,6 +7,7 @@ import { findMember } from './spec-member.ts'
 import { DISCOVERY_PROVIDERS } from './upstreams/discovery-providers.ts'
 import { listUpstreamLocations, placesOfStream } from './upstreams/upstream-locations.ts'
 import type { UpstreamSpec } from './upstreams/upstream.ts'
+import { SERVICE_PROVIDER } from './service-identity.ts'
 
 /** A place where a definition makes a gateway or a node connect to something. */
 export type NamedTarget = { readonly path: string } & (
@@ -68,7 +69,7 @@ function ofUpstream(
     if (!found || !host) return [{ type: 'discovered', path: `${path}.discover` }]
     const url = `${scheme}://${host.name}:${port ?? ''}`
     const place = `${path}.discover.${found.name}${host.path && `.${host.path}`}`
-    if (found.member.lendsIdentity === true) peers.push({ type: 'peer', url, path: place })
+    if (found.name === SERVICE_PROVIDER) peers.push({ type: 'peer', url, path: place })
     else urls.push({ url, path: place })
   }
   const port = health?.active?.port

@@ -6,6 +6,7 @@ import { DISCOVERY_PROVIDERS } from './upstreams/discovery-providers.ts'
 import { SPLIT_BRANCHES_MAX } from './upstreams/split.ts'
 import { hasOwnTargets, ONLY_IN_APIS, PROXY_HEADERS, upstreamSchema } from './upstreams/upstream.ts'
 import { timeoutSchema } from './duration-schema.ts'
+import { SERVICE_PROVIDER } from './service-identity.ts'
 
 /** Hosts of one Stream. @limit Definitions */
 const HOSTS_PER_STREAM_MAX = 256
@@ -13,7 +14,7 @@ const HOSTS_PER_STREAM_MAX = 256
 const tcpUpstreamSchema = upstreamSchema.superRefine((upstream, context) => {
   const provider =
     typeof upstream === 'object' ? findMember(DISCOVERY_PROVIDERS, upstream.discover) : null
-  if (provider?.member.lendsIdentity !== true) return
+  if (provider?.name !== SERVICE_PROVIDER) return
   const message = 'carries only HTTP: use an API, or list the targets of the Stream'
   context.addIssue({ code: 'custom', path: ['discover', provider.name], message })
 })

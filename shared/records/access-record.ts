@@ -1,5 +1,6 @@
 import type { PluginField } from '../plugins/definition.ts'
 import { declaredIn, isText, type BuiltIn, type SectionEntry } from '../plugins/sections.ts'
+import { catalog } from '../plugins/catalog.ts'
 
 /** Record fields that all plugins together may declare. @limit Access records and metrics */
 const PLUGIN_FIELDS_MAX = 64
@@ -189,6 +190,21 @@ const CORE_FIELDS = {
   },
 } as const satisfies Readonly<Record<string, FieldSpec>>
 
+/** The fields of a call between services. `hop` tells which side has written the record. */
+export const SERVICE_FIELDS = {
+  callerService: {
+    type: 'text',
+    title: 'Calling service',
+    cardinality: 'low',
+    description: 'the service that has made a call, on the mesh port by its certificate; else null',
+  },
+  calledService: {
+    type: 'text',
+    title: 'Called service',
+    description: 'the service that was called; else null',
+  },
+} as const satisfies Readonly<Record<string, FieldSpec>>
+
 /** The last field. JSON lines of requests omit it. */
 const STREAM_FIELD = {
   stream: { type: 'text', description: 'the Stream of a TCP connection; null for a request' },
@@ -202,9 +218,6 @@ type ValueOf<Spec> = Spec extends { type: 'count' | 'amount' }
 
 type Values<Specs> = { readonly [Name in keyof Specs]: ValueOf<Specs[Name]> }
 
-/** The values of the `fields` of extensions. Each extension adds its own with `declare module`. */
-export interface ExtensionFields {}
-
 /** The value of any field. */
 export type FieldValue = string | number | null
 
@@ -215,7 +228,7 @@ export type CoreRecord = Values<typeof CORE_FIELDS & typeof STREAM_FIELD>
  * One finished request, or one finished connection of a Stream. A connection has the protocol `TCP`, the status 0, and `stream`
  * instead of `api`. The fields of operators' plugins have no static types.
  */
-export type AccessRecord = CoreRecord & Values<BuiltIn<'fields'>> & Readonly<ExtensionFields>
+export type AccessRecord = CoreRecord & Values<BuiltIn<'fields'>> & Values<typeof SERVICE_FIELDS>
 
 /** Values by field name. A missing field has its `unset` value. */
 export type FieldValues = {
@@ -225,7 +238,7 @@ export type FieldValues = {
 /** A row of the table of fields. */
 export type RecordField = FieldSpec & {
   readonly name: string
-  /** The plugin or extension that declares the field. Null: the gateway sets it. */
+  /** The plugin that declares the field. Null: the gateway sets it. */
   readonly plugin: string | null
   /** The value in records that do not set the field. */
   readonly unset: FieldValue
@@ -236,10 +249,16 @@ const RESERVED =
   `clfTime requestLine header id country bucket buckets batch file slot count counts total requests errors
   sent received p50Ms p95Ms p99Ms`.split(/\s+/)
 
+const PLUGIN_FIELDS = declaredIn('fields', findFault).map(({ key, spec, plugin }) =>
+  buildField(key, spec, plugin),
+)
+
 /** All fields, in the order of JSON lines. Encoders, exports, analytics and the reference page derive from this table. */
 export const RECORD_FIELDS: readonly RecordField[] = [
   ...Object.entries(CORE_FIELDS).map(([name, spec]) => buildField(name, spec, null)),
-  ...declaredIn('fields', findFault).map(({ key, spec, plugin }) => buildField(key, spec, plugin)),
+  ...PLUGIN_FIELDS.filter((field) => !isOfOperator(field)),
+  ...Object.entries(SERVICE_FIELDS).map(([name, spec]) => buildField(name, spec, null)),
+  ...PLUGIN_FIELDS.filter(isOfOperator),
   buildField('stream', STREAM_FIELD.stream, null),
 ]
 
@@ -247,6 +266,10 @@ export const RECORD_FIELDS: readonly RecordField[] = [
 export const FIELDS_BY_NAME: ReadonlyMap<string, RecordField> = new Map(
   RECORD_FIELDS.map((field) => [field.name, field]),
 )
+
+function isOfOperator({ plugin }: RecordField): boolean {
+  return catalog().custom.includes(plugin ?? '')
+}
 
 function buildField(name: string, spec: FieldSpec, plugin: string | null): RecordField {
   const { type, isRequired = false } = spec
@@ -263,7 +286,10 @@ function findFault(
   }
   // SQL ignores the case of column names.
   const isSame = (name: string): boolean => name.toLowerCase() === key.toLowerCase()
-  if (key in {} || [...Object.keys(CORE_FIELDS), 'stream', ...RESERVED].some(isSame)) {
+  if (
+    key in {} ||
+    [...Object.keys({ ...CORE_FIELDS, ...SERVICE_FIELDS }), 'stream', ...RESERVED].some(isSame)
+  ) {
     return 'Raftway uses this name; choose another one'
   }
   const other = earlier.find((each) => isSame(each.key))

@@ -1,4 +1,3 @@
-import { findAccessList } from '../definitions/access-lists.ts'
 import { catalog } from '../plugins/catalog.ts'
 import { definitionKey } from '../changes.ts'
 import type { ApiSpec, RouteSpec } from '../definitions/api.ts'
@@ -22,7 +21,7 @@ type Config = ReadonlyMap<string, DefinitionInput>
 /** Describes an API that uses a credential of the gateway for anonymous callers on every port. `config` is by `KIND/NAME`. */
 export function describeLending(api: DefinitionInput, config: Config): string | null {
   if (api.kind !== 'Api' || api.spec.internal === true || api.spec.ports !== undefined) return null
-  if (findAccessList(api.spec) !== null) return null
+  if (api.spec.callers !== undefined) return null
   for (const route of api.spec.routes) {
     const [credential] = lentCredentials(api.spec, route, config, 0)
     if (credential !== undefined)

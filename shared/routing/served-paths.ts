@@ -1,4 +1,3 @@
-import { findAccessList } from '../definitions/access-lists.ts'
 import { DEFAULT_GROUP } from '../groups.ts'
 import type { ApiSpec } from '../definitions/api.ts'
 import { hostsOfCertificate } from '../definitions/certificate-hosts.ts'
@@ -68,7 +67,7 @@ function outsideOfApi(spec: ApiSpec, served: ServedPaths): readonly Issue[] {
   const { groups = [DEFAULT_GROUP], hosts, internal, routes } = spec
   if (internal === true) return []
   // Its callers use the name of a group as the host.
-  if (findAccessList(spec) !== null)
+  if (spec.callers !== undefined)
     return groups
       .flatMap((group, at) => wholeHost(`spec.groups.${at}`, group, served))
       .map(({ path, message }) => ({

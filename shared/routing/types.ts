@@ -246,8 +246,8 @@ export type RouteSettings = {
   readonly match: Match
   /** The ports of a gateway on which the route is served. Null: all. */
   readonly ports: readonly number[] | null
-  /** Who may call the route, on the port of an extension. Null: it is served on the other ports. */
-  readonly accessList: readonly string[] | null
+  /** The services that may call the route, on the mesh port. Null: it is served on the other ports. */
+  readonly callers: readonly string[] | null
   /** Null: all requests go to `upstreamKey`. Otherwise `upstreamKey` is one of several. */
   readonly split: CompiledSplit | null
   readonly mirrors: readonly CompiledMirror[] | null
@@ -368,17 +368,17 @@ export type Explanation = {
   readonly candidates: readonly ExplainedCandidate[]
   /** Set if the decision is that of a called service. */
   readonly call?: ExplainedCall
-  /** An API that would match, but is not served on the public ports because of its access list. */
-  readonly restricted?: { readonly api: string; readonly accessList: string }
+  /** An API that would match, but is not served on the public ports because it has `callers`. */
+  readonly restricted?: { readonly api: string }
 }
 
-/** A call from one gateway group to the APIs with an access list of another. */
+/** A call from one gateway group to the APIs with `callers` of another. */
 export type ExplainedCall = {
   readonly from: string
   readonly to: string
   /** Why the call is refused. Omitted: it is allowed. */
   readonly refusal?: string
-  /** The APIs whose access lists the result depends on. */
+  /** The APIs whose `callers` the result depends on. */
   readonly apis: readonly string[]
 }
 

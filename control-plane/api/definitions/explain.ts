@@ -90,7 +90,7 @@ function pastConfig(definitions: readonly Definition[], isSeen: Sees) {
   return { state, sees }
 }
 
-/** Whether a call is allowed reveals an access list, so the caller must see the APIs that decide it. */
+/** Whether a call is allowed reveals `callers`, so the caller must see the APIs that decide it. */
 function shownDecision(explanation: Explanation, viewer: Viewer): RouteExplanation {
   const { call, restricted } = explanation
   const shown = shownRoutes(explanation, viewer)

@@ -1,8 +1,6 @@
 import { mergeRecords } from '../store/merge-records.ts'
 import { mergeTotals } from '../store/merge-totals.ts'
 import {
-  CALLEE_FIELDS,
-  CALLER_FIELDS,
   GROUP_FIELDS,
   percentileName,
   STORED_FIELDS,
@@ -132,8 +130,6 @@ function recordFields(currency: string): RecordFields {
         ? { name, title, type, ...(isMoney === true && { currency }) }
         : { name: percentileName(name, 50), title, type: 'millis' },
     ),
-    callers: CALLER_FIELDS,
-    callees: CALLEE_FIELDS,
   }
 }
 

@@ -4,14 +4,7 @@ import { parseDuration } from '#shared/text/duration.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { suggest } from '#shared/text/suggest.ts'
 import type { Hop } from '#shared/records/hop.ts'
-import {
-  CALLEE_FIELDS,
-  CALLER_FIELDS,
-  GROUP_FIELDS,
-  STORED_FIELDS,
-  type Filter,
-  type Selection,
-} from '../store/traffic-query.ts'
+import { GROUP_FIELDS, STORED_FIELDS, type Filter, type Selection } from '../store/traffic-query.ts'
 
 const FILTER_FIELDS = STORED_FIELDS.map(({ name }) => name).filter((name) => name !== 'time')
 const FILTER_CHARS_MAX = 2_048
@@ -75,8 +68,8 @@ export function buildSelection(
 /** The fields that describe a call as a whole. The others, such as `api` or `cost`, may have a value in only one of its records. */
 const CALL_FIELDS = new Set([
   ...'method path status grpcStatus outcome durationMs client country userAgent'.split(' '),
-  ...CALLER_FIELDS,
-  ...CALLEE_FIELDS,
+  'callerService',
+  'calledService',
 ])
 
 /** With a filter for one of these, the record that counts a call may not match. Then its other records must not be left out. */

@@ -15,8 +15,6 @@ import { followRequests, type ListedRecord } from './follow.ts'
 import { missingNote, SELECTION_OPTIONS, selectionQuery } from './selection.ts'
 import { describeSample, SAMPLE_GATEWAY } from '../sample/label.ts'
 import { ANALYTICS } from '../contracts.ts'
-import { findServices } from '../find-services.ts'
-import { CALLEE_FIELDS, CALLER_FIELDS } from '../store/traffic-query.ts'
 
 /** How long nodes may prepare an export. */
 const EXPORT_MS_MAX = 15 * 60_000
@@ -150,10 +148,8 @@ function codeText(code: unknown, wouldRefuse: unknown): string | null {
   return codes.filter((each) => typeof each === 'string').join(', ') || null
 }
 
-const SERVICE_FIELDS = { callers: CALLER_FIELDS, callees: CALLEE_FIELDS }
-
 function listColumns(items: readonly ListedRecord[]): readonly string[] {
-  const hasCalls = items.some((item) => findServices(item, SERVICE_FIELDS).some(Boolean))
+  const hasCalls = items.some((item) => item['callerService'] || item['calledService'])
   const services = hasCalls ? ['CALLER', 'SERVICE'] : []
   return [
     'TIME',
@@ -180,7 +176,7 @@ function formatRow(
   const status = formatStatus(item)
   const shown = outcome === 'failed' ? red(status) : outcome === 'refused' ? yellow(status) : status
   const codes = codeText(code, item['wouldRefuse'])
-  const services = head.includes('SERVICE') ? findServices(item, SERVICE_FIELDS) : []
+  const services = head.includes('SERVICE') ? [item['callerService'], item['calledService']] : []
   const request = [time, shown, method, path, durationMs, ...services]
   return [...request, api, consumer, codes, requestId, reason].map((cell) => cell ?? '-')
 }

@@ -1,4 +1,3 @@
-import { findServices } from '../find-services.ts'
 import { formatStatus } from '../format-status.ts'
 import { useState } from 'preact/hooks'
 import type { RouteExplanation } from '#shared/api/config.ts'
@@ -137,9 +136,8 @@ function Value({ name, text }: ShownField) {
 }
 
 function Explanation({ record }: { readonly record: ListedRecord }) {
-  const { data: fields, error } = useApi<RecordFields>('v1/analytics/fields')
-  if (fields === null) return <Waiting error={error} />
-  const [caller, called] = findServices(record, fields)
+  const { callerService, calledService: called } = record
+  const caller = typeof callerService === 'string' ? callerService : undefined
   if (!isCallerHop(record['hop'])) return <Routing record={record} caller={caller} />
   if (record['api']) return <Routing record={record} caller={undefined} />
   return <p class="muted">This is an outgoing call. The gateways of {called} route it.</p>

@@ -10,7 +10,6 @@ import { call, download, useApi } from '#extensions/console/web/shell/api.ts'
 import type { PageProps } from '#extensions/console/web/shell/extensions.tsx'
 import { go, href, setQuery, useRoute } from '#extensions/console/web/shell/router.ts'
 import type { RecordFields } from '../contracts.ts'
-import { findServices } from '../find-services.ts'
 import { SAMPLE_GATEWAY } from '../sample/label.ts'
 import { AnalyticsOff, Missing } from './charts.tsx'
 import { Filters } from './filters.tsx'
@@ -87,7 +86,7 @@ function Requests({ filters }: Pick<View, 'filters'>) {
           </button>
         </div>
       </div>
-      <RequestTable selection={selection} isLive={isLive} fields={shown.fields} />
+      <RequestTable selection={selection} isLive={isLive} />
       {isExporting ? <Export selection={selection} onClose={() => setExporting(false)} /> : null}
     </>
   )
@@ -96,11 +95,9 @@ function Requests({ filters }: Pick<View, 'filters'>) {
 function RequestTable({
   selection,
   isLive,
-  fields,
 }: {
   readonly selection: string
   readonly isLive: boolean
-  readonly fields: RecordFields
 }) {
   const path = `v1/analytics/requests?${selection}&limit=${PAGE_ITEMS}`
   const { data, error } = useApi<RecordPage>(path, isLive ? { everyMs: LIVE_MS } : {})
@@ -118,7 +115,7 @@ function RequestTable({
       <Table
         label="Requests"
         rows={[...data.items, ...(older?.items ?? [])]}
-        columns={listColumns(fields)}
+        columns={COLUMNS}
         hasTallRows
         keyOf={({ time, requestId, api, gateway }) => `${time} ${requestId} ${api} ${gateway}`}
         empty="No requests match this period and these filters."
@@ -135,7 +132,7 @@ function RequestTable({
   )
 }
 
-const listColumns = (fields: RecordFields): readonly Column<ListedRecord>[] => [
+const COLUMNS: readonly Column<ListedRecord>[] = [
   {
     id: 'time',
     title: 'Time',
@@ -172,13 +169,15 @@ const listColumns = (fields: RecordFields): readonly Column<ListedRecord>[] => [
     ),
     isText: true,
   },
-  ...['Caller', 'Service'].map((title, at): Column<ListedRecord> => ({
-    id: title,
-    title,
-    cell: (record) => findServices(record, fields)[at],
-    isWide: true,
-    hideIf: 'empty',
-  })),
+  ...Object.entries({ Caller: 'callerService', Service: 'calledService' }).map(
+    ([title, field]): Column<ListedRecord> => ({
+      id: title,
+      title,
+      cell: (record) => record[field] ?? undefined,
+      isWide: true,
+      hideIf: 'empty',
+    }),
+  ),
   { id: 'api', title: 'API', cell: ({ api }) => api, isWide: true },
   { id: 'consumer', title: 'Consumer', cell: ({ consumer }) => consumer, isWide: true },
   {

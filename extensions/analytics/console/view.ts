@@ -52,7 +52,7 @@ export function parseView(
     everySeconds: STEPS.find((step) => seconds / step <= POINTS_MAX) ?? 86_400,
     filters: parseFilters(query),
     by: (fields?.groups.some(({ name }) => name === by) ?? by !== '') ? by : 'api',
-    fields: fields ?? { groups: [], totals: [], callers: [], callees: [] },
+    fields: fields ?? { groups: [], totals: [] },
   }
 }
 

@@ -15,7 +15,7 @@ import { sameJson } from '#shared/routing/same-json.ts'
 import { effectivePlugins } from '#shared/routing/table.ts'
 import type { Effect } from '../contracts.ts'
 import type { Consumer, Proposal, ConfigSide } from './proposal.ts'
-import type { CallingService, Move } from './request-classes.ts'
+import type { Move } from './request-classes.ts'
 
 /** What would happen to some requests. `detail` continues the sentence "17 requests …". */
 export type Verdict = Pick<Effect, 'effect' | 'detail'>
@@ -25,7 +25,7 @@ export type Sender = {
   readonly method: string
   readonly consumer: string | null
   readonly credential: string | null
-  readonly service: CallingService | null
+  readonly service: string | null
   readonly scheme: string
   readonly client: string | null
   /** Whether the gateway responded with 401 or 403. */
@@ -121,27 +121,25 @@ export function resolveVisits(
     const consumer = side.consumer((isIdentified ? name : findLoginRules(plugins)?.anonymous) ?? '')
     const entitled = mergeEntitlements(consumer?.spec ?? null, side.table.plans)
     const isReplaced = isIdentified || findLoginRules(plugins)?.anonymous !== undefined
-    const service = isReplaced ? null : (calling?.name ?? null)
+    const service = isReplaced ? null : calling
     return { route, plugins, isIdentified, service, consumer, entitled }
   }
   return [visit(proposal.before, from), visit(proposal.after, to)]
 }
 
-/** Returns what the access lists would do to a service. Null: both configs admit it. */
-export function judgeService(
-  { from, to }: Move,
-  service: CallingService,
-): readonly Verdict[] | null {
-  const { name, list, refusal } = service
+/** Returns what `callers` would do to a service. Null: both configs admit it. */
+export function judgeService({ from, to }: Move, service: string): readonly Verdict[] | null {
   const admits = (route: RouteEntry | null): boolean =>
-    hasGroup(route?.traits.accessList ?? [], name)
+    hasGroup(route?.traits.callers ?? [], service)
   if (!admits(from))
     return admits(to)
-      ? [{ effect: 'unprotected', detail: `would no longer be refused by ${list}` }]
+      ? [{ effect: 'unprotected', detail: 'would no longer be refused by callers' }]
       : []
   if (to === null)
-    return [{ effect: 'unrouted', detail: `would be cut off: no route with ${list} would match` }]
-  return admits(to) ? null : [{ effect: 'refused', detail: `would be cut off with ${refusal}` }]
+    return [{ effect: 'unrouted', detail: 'would be cut off: no route with callers would match' }]
+  return admits(to)
+    ? null
+    : [{ effect: 'refused', detail: 'would be cut off with 403 CALLER_NOT_ALLOWED' }]
 }
 
 /** Returns the checks that a route has and its successor lacks. */

@@ -235,7 +235,7 @@ class Evaluator {
       const key = `${index} ${consumer} ${credential} ${scheme} ${wasRefused} ${client} ${isSized && [bytesMin, bytesMax].join()}`
       const judgement = this.#verdict.get(key) ?? this.#evaluate(ofClass, sender)
       this.#verdict.set(key, judgement)
-      const subject = { api, group, consumer, service: service?.name ?? null, pattern, examples }
+      const subject = { api, group, consumer, service: service, pattern, examples }
       for (const verdict of judgement.verdicts)
         found.push({ type: 'effect', requests, verdict, subject })
       for (const { title, counting, isNew, isPerGateway, key: counter } of judgement.charges) {
@@ -271,10 +271,11 @@ class Evaluator {
     const proposal = this.#proposal
     const { from, to } = move
     if (!isShown(proposal, proposal.before, from)) return { verdicts: [], charges: [] }
-    // The result would reveal the access list of another team's API.
+    // The result would reveal the `callers` of another team's API.
     const isHidden = to !== null && !isShown(proposal, proposal.after, to)
-    const byList = sender.service === null || isHidden ? null : judgeService(move, sender.service)
-    if (byList !== null) return { verdicts: byList, charges: [] }
+    const byCallers =
+      sender.service === null || isHidden ? null : judgeService(move, sender.service)
+    if (byCallers !== null) return { verdicts: byCallers, charges: [] }
     const destination = newDestination(proposal, move)
     const moved = destination === null ? [] : [destination]
     if (to === null || isHidden) return { verdicts: moved, charges: [] }

@@ -2,7 +2,6 @@ import type { Sees } from '#control-plane/api/definitions/shown.ts'
 import { Issues } from '#control-plane/api/input.ts'
 import type { RequestedOperation, StateReader } from '#control-plane/ports.ts'
 import { definitionKey, type DefinitionChange } from '#shared/changes.ts'
-import { findAccessList } from '#shared/definitions/access-lists.ts'
 import { withStoredAccess } from '#shared/definitions/consumers/consumer-access.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { RaftwayError } from '#shared/errors.ts'
@@ -30,7 +29,7 @@ export type Proposal = {
   readonly changesCallers: boolean
   /** Whether an API uses a Secret that is written. Values are never compared, because that would let a caller guess them. */
   readonly hasNewSecret: (api: string) => boolean
-  /** The APIs that lose their access list, and move to the public ports. */
+  /** The APIs that lose their `callers`, and move to the public ports. */
   readonly opened: NonNullable<Impact['opened']>
   readonly nowMs: number
   readonly sees: Sees
@@ -93,9 +92,9 @@ function findOpened(state: StateReader, change: DefinitionChange): Proposal['ope
   if (change.op !== 'put' || change.definition.kind !== 'Api') return []
   const { name, spec } = change.definition
   const current = state.get('Api', name)
-  const lost = current?.kind === 'Api' ? findAccessList(current.spec) : null
-  const isPublic = spec.internal !== true && findAccessList(spec) === null
-  return lost !== null && isPublic ? [{ api: name, accessList: lost.name }] : []
+  const hadCallers = current?.kind === 'Api' && current.spec.callers !== undefined
+  const isPublic = spec.internal !== true && spec.callers === undefined
+  return hadCallers && isPublic ? [{ api: name }] : []
 }
 
 function toChange(state: StateReader, operation: RequestedOperation, sees: Sees): DefinitionChange {

@@ -1,8 +1,7 @@
-import { ACCESS_LISTS } from '#shared/definitions/access-lists.ts'
 import { isCallerHop } from '#shared/records/hop.ts'
 import { tableOfGroup } from '#shared/routing/groups/group-table.ts'
 import { possibleRoutes } from '#shared/routing/match/explain.ts'
-import { accessListHost } from '#shared/routing/match/hosts.ts'
+import { MESH_HOST } from '#shared/routing/match/hosts.ts'
 import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
 import { isStricter, matchRoute, otherRoutes, type RoutingTable } from '#shared/routing/table.ts'
 import type { RequestView } from '#shared/routing/types.ts'
@@ -26,22 +25,14 @@ export type Move = {
   readonly isRewritten: boolean
 }
 
-/** A service that has called an API with an access list. */
-export type CallingService = {
-  readonly name: string
-  /** The name of the list, and the error for a service that it does not contain. */
-  readonly list: string
-  readonly refusal: string
-}
-
 /** Requests that both configs route in the same way. */
 export type RequestClass = {
   readonly index: number
   readonly group: string
   readonly api: string | null
   readonly method: string
-  /** Null: the requests arrived on a public port. */
-  readonly service: CallingService | null
+  /** The calling service. Null: the requests arrived on a public port. */
+  readonly service: string | null
   /** Several: it depends on a header or on the query. */
   readonly moves: readonly Move[]
   /** What the records lack to route these requests, or null. */
@@ -95,7 +86,7 @@ export class RequestClasses {
     const doubt = isLost ? NOT_STORED : findDoubt(request, moves, before, after)
     const pattern = `${method} ${formatPattern(request.path, first)}`
     const api = first?.from.api ?? recorded
-    let key = `${group} ${api} ${service?.list}/${service?.name} ${doubt} ${pattern}`
+    let key = `${group} ${api} ${service ?? ''} ${doubt} ${pattern}`
     for (const { from, to, isRewritten } of moves)
       key += ` ${from.api}/${from.at} ${to?.api}/${to?.at} ${isRewritten}`
     let found = this.#byKey.get(key)
@@ -116,19 +107,13 @@ export class RequestClasses {
 export function buildRequestView(row: ScanRows['paths']): RequestView {
   const [, , , recordedHost, method, path] = row
   const service = findCallingService(row)
-  const host = service === null ? (recordedHost ?? '') : accessListHost(service.list)
+  const host = service === null ? (recordedHost ?? '') : MESH_HOST
   return { method, host, path: path ?? '', query: '', header: () => undefined }
 }
 
-function findCallingService(row: ScanRows['paths']): CallingService | null {
-  const [, , , , , , hop, ...services] = row
-  if (isCallerHop(hop)) return null
-  let at = 0
-  for (const [list, { refusal }] of ACCESS_LISTS) {
-    const name = services[at++]
-    if (typeof name === 'string') return { name, list, refusal }
-  }
-  return null
+function findCallingService(row: ScanRows['paths']): string | null {
+  const [, , , , , , hop, service] = row
+  return isCallerHop(hop) ? null : service
 }
 
 /** Returns the routes that a request may match, in order. More than one: a header or the query decides. */

@@ -47,8 +47,8 @@ export function describeImpact({ requests, effects, more }: Impact): string {
 export function describeOpened({ opened = [], unprotectedRoutes = [] }: Impact): string[] {
   return [
     ...opened.map(
-      ({ api, accessList }) =>
-        `Without ${accessList}, the API ${api} would be open on the public ports of its gateways.`,
+      ({ api }) =>
+        `Without callers, the API ${api} would be open on the public ports of its gateways.`,
     ),
     ...unprotectedRoutes.map(
       ({ api, check, routes }) =>

@@ -2,7 +2,7 @@ import type { DuckDBConnection } from '@duckdb/node-api'
 import type { SqlValues } from './conditions.ts'
 import { selectSources } from './select-totals.ts'
 import { quoted, type Sources } from './sources.ts'
-import { CALLER_FIELDS, type Selection } from './traffic-query.ts'
+import type { Selection } from './traffic-query.ts'
 
 /** Rows in one message. The node decodes it in about 2 ms. */
 export const PAGE_ROWS = 2_000
@@ -22,8 +22,7 @@ export type ScanRows = {
     method: string,
     path: string | null,
     hop: string | null,
-    /** The values of CALLER_FIELDS. */
-    ...services: (string | null)[],
+    callerService: string | null,
   ]
   /** Who sent the requests of each class, and what became of them. */
   readonly callers: readonly [
@@ -66,7 +65,7 @@ export type Scan = Selection &
 export type ScanSummary = { readonly id: number; readonly rows: number; readonly requests: number }
 
 /** The columns by which a scan of `paths` tells requests apart. */
-export const ROUTED_BY = ['group', 'api', 'host', 'method', 'path', 'hop', ...CALLER_FIELDS]
+export const ROUTED_BY = ['group', 'api', 'host', 'method', 'path', 'hop', 'callerService']
   .map((field) => `"${field}"`)
   .join(', ')
 /** Leaves out connections of Streams, outgoing calls of applications, and requests that were rejected before routing. */

@@ -1,4 +1,3 @@
-import { ACCESS_LISTS } from '#shared/definitions/access-lists.ts'
 import {
   RECORD_FIELDS,
   type CoreRecord,
@@ -29,12 +28,6 @@ export const STORED_FIELDS: readonly RecordField[] = [...RECORD_FIELDS, COUNTRY]
 export const GROUP_FIELDS: readonly string[] = STORED_FIELDS.filter(
   ({ type, cardinality, isGroup }) => isGroup ?? (type === 'text' && cardinality !== 'unique'),
 ).map(({ name }) => name)
-
-/** The fields that contain the calling service, one for each access list. */
-export const CALLER_FIELDS = Array.from(ACCESS_LISTS.values(), ({ callerField }) => callerField)
-
-/** The fields that contain the called service. */
-export const CALLEE_FIELDS = Array.from(ACCESS_LISTS.values(), ({ calleeField }) => calleeField)
 
 /** How a request ended, and whether another record repeats it. Every rollup has these fields, which together add few rows. */
 export const RESULT_FIELDS = ['status', 'grpcStatus', 'outcome', 'code', 'hop'] as const

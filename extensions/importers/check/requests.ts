@@ -1,4 +1,3 @@
-import { findAccessList } from '#shared/definitions/access-lists.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { PatternSpec } from '#shared/definitions/pattern.ts'
@@ -49,9 +48,8 @@ export function requestsFor(
       ]
     }
     if (definition.kind !== 'Api' || definition.spec.internal === true) return []
-    const list = findAccessList(definition.spec)
-    if (list !== null) {
-      const why = `it has ${list.name}, so only services can call it`
+    if (definition.spec.callers !== undefined) {
+      const why = 'it has callers, so only services can call it'
       return [{ requests: [], uncompared: [{ what: definition.name, why }] }]
     }
     if (!hasGroup(definition.spec.groups, group)) {

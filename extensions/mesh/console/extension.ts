@@ -18,5 +18,5 @@ export const extension: ConsoleExtension = {
       load: async () => (await import('./services-page.tsx')).ServicesPage,
     },
   ],
-  panels: { 'access-list': async () => (await import('./call-panel.tsx')).CallPanel },
+  panels: { callers: async () => (await import('./call-panel.tsx')).CallPanel },
 }

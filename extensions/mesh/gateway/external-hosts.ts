@@ -15,7 +15,7 @@ import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { compileUpstream } from '#shared/routing/compile/compile-upstream.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
 import { formatDuration } from '#shared/text/duration.ts'
-import { MESH_SUFFIX } from '../manifest.ts'
+import { MESH_SUFFIX } from '#shared/definitions/service-identity.ts'
 
 /** Hosts whose connections one worker keeps. With one more, it closes those that are idle. */
 const UPSTREAMS_MAX = 256

@@ -1,13 +1,13 @@
 import type { MessagePort } from 'node:worker_threads'
 import type { WorkerHost } from '#gateway/process/extensions.ts'
+import { callerNotAllowed } from '#gateway/request/mesh/calling-service.ts'
 import type { LookupResult } from '#gateway/upstream/discovery/known-endpoints.ts'
 import type { WatchedSource } from '#gateway/upstream/discovery/target-source.ts'
 import { Listeners } from '#shared/listeners.ts'
 import { parseHostPort } from '#shared/process/options.ts'
-import { MESH_SUFFIX } from '../manifest.ts'
+import { MESH_SUFFIX } from '#shared/definitions/service-identity.ts'
 import type { ServiceView } from '../protocol.ts'
 import { CallCounter } from './call-counts.ts'
-import { callerNotAllowed } from './errors.ts'
 import type { SupervisorMessage } from './messages.ts'
 import { Peers } from './peers.ts'
 
@@ -63,16 +63,19 @@ export class MeshWorker {
     }
     return {
       type: 'watch',
-      recordFields: { callerService: this.group, calledService: service, hop: 'caller' },
       watch: (onResult) => {
         report(onResult)
         return this.onChange(
           (changed) => (changed === 'all' || changed.has(service)) && report(onResult),
         )
       },
-      onFailedRequest: (status) => {
-        if (this.find(service) === 'forbidden') this.calls.deny(this.group, service)
-        else this.calls.add(this.group, service, status, null)
+      meshCall: {
+        from: this.group,
+        to: service,
+        onFailed: (status) => {
+          if (this.find(service) === 'forbidden') this.calls.deny(this.group, service)
+          else this.calls.add(this.group, service, status, null)
+        },
       },
     }
   }

@@ -9,7 +9,7 @@ import {
   type TLSSocket,
 } from 'node:tls'
 import type { WorkerHost } from '#gateway/process/extensions.ts'
-import type { TargetTransport } from '#gateway/upstream/connections/transport.ts'
+import type { MeshTransport } from '#gateway/upstream/connections/transport.ts'
 import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
 import { closedOnError } from '#shared/net/closed-on-error.ts'
 import {
@@ -19,11 +19,10 @@ import {
   type MeshIdentity,
   type RevocationList,
 } from '../identity.ts'
-import { MESH_SUFFIX, ROUTED_HEADER } from '../manifest.ts'
 import type { Trust } from '../protocol.ts'
-import { RELAYED_FAILURES, takeProxyStatus } from './errors.ts'
 import type { Credential } from './messages.ts'
 import { TLS_HANDSHAKE_MS_MAX } from '#gateway/downstream/client-bounds.ts'
+import { MESH_SUFFIX } from '#shared/definitions/service-identity.ts'
 
 type OnSecure = (socket: TLSSocket, peer: MeshIdentity) => void
 
@@ -82,10 +81,10 @@ export class Peers {
   }
 
   /** Returns the transport for calls to a service. It accepts only sidecars of that service. */
-  createTransport(service: string): TargetTransport {
+  createTransport(service: string): MeshTransport {
     const version = (): number => this.#version
     return {
-      name: `mesh ${service}`,
+      service,
       get version() {
         return version()
       },
@@ -97,12 +96,6 @@ export class Peers {
           this.#checkReplica(new X509Certificate(raw), service),
       }),
       onSocket: (socket) => socket.once('secureConnect', () => this.#track(socket as TLSSocket)), // It uses TLS.
-      findFailure: (fields) => RELAYED_FAILURES.get(fields.get('proxy-status') ?? '') ?? null,
-      countedLine: `${ROUTED_HEADER}: 1\r\n`,
-      takeReason(fields) {
-        const details = takeProxyStatus(fields)
-        return details === null ? null : `${service} responded with ${details}`
-      },
     }
   }
 

@@ -1,7 +1,7 @@
 import { createPrivateKey, createPublicKey, hash, randomBytes, type KeyObject } from 'node:crypto'
 import * as x509 from '#shared/net/x509.ts'
+import { MESH_SUFFIX } from '#shared/definitions/service-identity.ts'
 import type { MeshIdentity } from '../identity.ts'
-import { MESH_SUFFIX } from '../manifest.ts'
 
 /** Certificates are valid from this long before they are issued, for machines whose clocks are behind. */
 const BACKDATE_MS = 3_600_000

@@ -9,9 +9,9 @@ import { until } from '#test/kit/until.ts'
 import { addToken } from '#test/nodes/tokens.ts'
 import { accessRecord } from '#test/shared/records/access-record.ts'
 import { ANALYTICS } from '#extensions/analytics/test/store/store-options.ts'
-import { ROUTED_HEADER } from '../manifest.ts'
 import { callThrough } from './applications.ts'
 import { TestMesh, type Sidecar } from './test-mesh.ts'
+import { ROUTED_HEADER } from '#gateway/request/mesh/hop-headers.ts'
 
 let mesh: TestMesh
 let orders: Sidecar
@@ -141,7 +141,7 @@ test.for([
 test('removing callers cuts off the services, and opens the API to the public', async () => {
   const open = payments({ callers: undefined, hosts: ['payments'] })
   expect(await preview(open)).toMatchObject({
-    opened: [{ api: 'payments', accessList: 'callers' }],
+    opened: [{ api: 'payments' }],
     effects: [{ effect: 'unrouted', services: BOTH }],
   })
   expect((await run('diff -f - --impact', { stdin: JSON.stringify(open) })).out).toContain(

@@ -1,6 +1,5 @@
 // What the public sees of a Publication: its address, where the key goes, and its document.
 import { basePath, METHODS } from '#sdk/openapi/document.ts'
-import { findAccessList } from '#shared/definitions/access-lists.ts'
 import { listParts } from '#shared/definitions/embedded/documents.ts'
 import { findApi, effectivePlugins } from '#shared/routing/table.ts'
 import { isObject, getOwnMember, asObject } from '#shared/text/json.ts'
@@ -26,7 +25,7 @@ export function resolveAccess({ services, options }: Site, spec: PublicationSpec
   const { table } = services.current
   const found = findApi(table, spec.api)
   const served = found?.definition.spec
-  const isPublic = served && served.internal !== true && findAccessList(served) === null
+  const isPublic = served && served.internal !== true && served.callers === undefined
   const api = isPublic ? found : undefined
   const routes = api?.routes ?? []
   const keyAuth = routes

@@ -5,7 +5,6 @@ import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
-import { ACCESS_LISTS } from '#shared/definitions/access-lists.ts'
 import { SILENT } from '#shared/logger.ts'
 import { raftway } from '#test/cli/terminal.ts'
 import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
@@ -195,8 +194,8 @@ test('a portal lists the API of another group without serving it, and that group
   expect(saved).not.toContain('Publication')
 })
 
-test.for([...ACCESS_LISTS.keys()])('an API with %s has no public address', async (list) => {
-  const spec = { [list]: ['orders'], routes: [{ path: '/' }], upstream: TARGET }
+test('an API with callers has no public address', async () => {
+  const spec = { callers: ['orders'], routes: [{ path: '/' }], upstream: TARGET }
   const openapi = JSON.stringify(petstore('Only for services.'))
   await put({ kind: 'Api', name: 'stock', spec }, publication('stock', { api: 'stock', openapi }))
   expect(await (await get('apis/stock/openapi.json')).json()).toMatchObject({ servers: [] })

@@ -1,3 +1,4 @@
+import type { FieldValue } from '#shared/records/access-record.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
 import { BreakerPass } from '../../upstream/breaker-pass.ts'
 import type { UpstreamFailure } from '../../upstream/connections/upstream-connection.ts'
@@ -221,16 +222,19 @@ export class Attempts {
 
   /** The client gets this error in place of a response. */
   noteError({ status }: Reply): void {
-    if (this.#context.attempt.upstreamMs === null) this.#live.discovery?.onFailedRequest(status)
+    if (this.#context.attempt.upstreamMs === null) this.#live.discovery?.meshCall?.onFailed(status)
     this.#recordService()
   }
 
   /** Other ports describe their calls themselves, and a fetch has no record. */
   #recordService(): void {
     const { internal } = this.#context
-    const fields = this.#live.discovery?.recordFields
-    if (fields !== undefined && internal.port === null && internal.fetch === null)
-      Object.assign((internal.fields ??= {}), fields)
+    const call = this.#live.discovery?.meshCall
+    if (call === undefined || internal.port !== null || internal.fetch !== null) return
+    const fields: Record<string, FieldValue> = (internal.fields ??= {})
+    fields['callerService'] = call.from
+    fields['calledService'] = call.to
+    fields['hop'] = 'caller'
   }
 
   /** Leaves a target that failed. Returns the milliseconds to wait before the next attempt. */
@@ -271,7 +275,7 @@ export class Attempts {
   }
 
   get #left(): number {
-    if (this.#context.internal.port?.isBehindGateway === true) return 0
+    if (this.#context.internal.port?.isMesh === true) return 0
     return this.#compiled.retries - this.#failed.length
   }
 

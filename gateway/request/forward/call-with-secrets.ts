@@ -1,4 +1,5 @@
 import { toSecretHost } from '#shared/definitions/secrets/secret-hosts.ts'
+import type { Fields } from '#shared/http1/fields.ts'
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import type {
   UpstreamCall,
@@ -191,4 +192,9 @@ function withBody(call: UpstreamCall, open: (body: Buffer) => Buffer): UpstreamC
     resume: () => call.resume(),
     abort: () => call.abort(),
   }
+}
+
+/** Returns the head of a response without the Secrets that were sent in the URL of its request. */
+export function redactSecrets({ outgoing }: RequestContext, fields: Fields): Fields {
+  return outgoing.secrets?.redact(fields) ?? fields
 }

@@ -9,18 +9,24 @@ const ENDPOINT = /^(event: ?endpoint\r?\ndata: ?)(.*)(?=\r?\n)/
 const HELD_BYTES_MAX = 4_096
 
 /** Whether a response is an event stream that its client can open again. The response to a POST, such as a completion, is not. */
-export function isEventSource({ exchange }: RequestContext, fields: Fields): boolean {
+export function isEventSource(
+  { exchange }: RequestContext,
+  fields: Fields,
+  length: number | null,
+): boolean {
   return (
-    exchange.method === 'GET' && /^text\/event-stream\b/i.test(fields.get('content-type') ?? '')
+    length === null &&
+    exchange.method === 'GET' &&
+    /^text\/event-stream\b/i.test(fields.get('content-type') ?? '')
   )
 }
 
 /**
  * Returns a filter for an event stream that may use the SSE transport of MCP (2024-11-05). Its first event, `endpoint`, has the URL
- * for the client's messages, and is translated like Location. Null: the stream is compressed.
+ * for the client's messages, and is translated like Location. Null: the stream is compressed, or it is not for a client.
  */
 export function endpointFilter(context: RequestContext, fields: Fields): StreamedBody | null {
-  if (fields.get('content-encoding') !== undefined) return null
+  if (context.internal.fetch !== null || fields.get('content-encoding') !== undefined) return null
   /** The incomplete first event. Null: it has passed. */
   let held: string | null = ''
   return {

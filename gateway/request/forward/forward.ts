@@ -1,7 +1,7 @@
 import { assert } from '#shared/assert.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
 import type { ByteStream, CutOff, ExchangeHandler, LineWriter } from '../../http/exchange.ts'
-import { grpcLines, grpcTimeoutMs, isGrpcType, isPastDeadline } from '../../http/grpc.ts'
+import { grpcLines, grpcTimeoutMs, isPastDeadline } from '../../http/grpc.ts'
 import type { RouteHolder } from '../route-drain.ts'
 import type { Fields } from '#shared/http1/fields.ts'
 import { finalReply } from '../final-reply.ts'
@@ -11,7 +11,6 @@ import {
   recordError,
   type RequestContext,
   type ResponseError,
-  type RoutePhases,
   type TargetCredential,
 } from '../context.ts'
 import type { RequestServices } from '../services.ts'
@@ -20,12 +19,24 @@ import type {
   UpstreamFailure,
   UpstreamHandler,
 } from '../../upstream/connections/upstream-connection.ts'
-import type { RelayedFailure } from '../../upstream/connections/transport.ts'
-import { noteGrpcStatus, readGrpcStatus } from '../outcome.ts'
-import { RpcEndReader } from '../../http/rpc-end.ts'
+import {
+  findRelayedFailure,
+  noteSidecarError,
+  takeSidecarError,
+  type RelayedFailure,
+} from '../mesh/hop-headers.ts'
+import type { RpcEndReader } from '../../http/rpc-end.ts'
 import { record } from '../record.ts'
 import { httpDate } from '../../http/http-date.ts'
 import { Attempts } from './attempts.ts'
+import { redactSecrets } from './call-with-secrets.ts'
+import {
+  createEndReader,
+  lacksGrpcType,
+  notGrpcReply,
+  readHeadStatus,
+  readLastStatus,
+} from './grpc-response.ts'
 import { endpointFilter, isEventSource } from './endpoint-event.ts'
 import { Mirror } from './mirror.ts'
 import { responseTrailers } from './pass-trailers.ts'
@@ -35,8 +46,8 @@ import { inspectHead, responseHead } from './response-head.ts'
 import { openTunnel } from './tunnels.ts'
 import { responseWriter, startResponse, whenDecided } from './filtered-response.ts'
 import type { LiveTarget } from '../../upstream/live-upstreams.ts'
-import { callTarget, credentialFor } from './upstream-request.ts'
-import { isTargetsFault, notGrpcReply, upstreamErrorReply } from './upstream-replies.ts'
+import { callTarget, credentialFor, isCredentialRejected } from './upstream-request.ts'
+import { isTargetsFault, upstreamErrorReply } from './upstream-replies.ts'
 import { rewriteResponse } from './rewrite-response.ts'
 import { fromFields } from '../plugin-response.ts'
 
@@ -144,62 +155,28 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
     passInterim(this.#context, this.#compiled, { status, fields })
   }
 
+  /** The head of the response has arrived. It is read first, and then reaches the client unless one of the checks replaces it. */
   onStart(status: number, given: Fields, length: number | null): void {
-    const transport = this.#attempts.target?.transport
-    const relayed = transport?.findFailure(given) ?? null
+    const context = this.#context
+    const { target } = this.#attempts
+    const relayed = findRelayedFailure(target, given)
     if (relayed !== null) return this.#onRelayedFailure(relayed)
-    const reason = transport?.takeReason(given) ?? null
-    if (this.#compiled.spec.api === undefined) this.#context.internal.port?.filterResponse?.(given)
     this.#body?.discardCopy()
-    const fields = this.#context.outgoing.secrets?.redact(given) ?? given
-    const { metrics, now } = this.#services
-    const firstByteMs = now() - this.#context.attempt.startedAtMs
-    this.#context.attempt.upstreamMs = firstByteMs
-    const effective = this.#readStatus(status, fields)
-    if (reason !== null && effective >= 400)
-      this.#context.internal.responseError = { status: effective, reason }
-    metrics.upstreamResponded(this.#compiled.key, effective, firstByteMs)
-    this.#attempts.recordLatency(effective, firstByteMs)
-    if (effective >= 400 && this.#attempts.mayRetryStatus(effective, this.#isBodyGone)) {
-      this.#call?.abort()
-      this.#attempts.reportStatus(effective)
-      this.#retry()
-      return
-    }
-    if (
-      this.#credential?.shouldReplay?.({ status, headers: fromFields(fields) }) === true &&
-      this.#replay()
-    )
-      return
-    const { plugins } = this.#context.internal
-    if (plugins !== null && this.#isDeclined(plugins, { status, effective }, fields)) return
-    if (this.#context.isGrpc && !isGrpcType(fields.get('content-type'))) {
-      this.#call?.abort()
-      this.#attempts.reportStatus(effective)
-      this.#fail(notGrpcReply(status))
-      return
-    }
-    this.#timers?.stopWaiting()
-    this.#phase = 'responding'
-    this.#context.response.status = status
-    this.#context.internal.forwarding = this
-    this.#reportHead(effective)
-    const lines = responseHead(this.#context, fields, this.#compiled.sticky, this.#attempts.target)
-    // Event streams have no length.
-    this.#isEndless = length === null && isEventSource(this.#context, fields)
-    const filter =
-      this.#isEndless && this.#context.internal.fetch === null
-        ? endpointFilter(this.#context, fields)
-        : null
-    if (filter !== null || this.#context.internal.plugins?.changesResponse) {
-      this.#response = responseWriter(this.#context, this, filter)
-    }
-    // Some clients mistake the length of a 304 for that of a body, and wait for it.
-    startResponse(this.#context, this.#response, {
-      status,
-      lines,
-      length: status === 304 ? null : length,
-    })
+
+    const sidecarError = takeSidecarError(context, this.#compiled, target, given)
+    const fields = redactSecrets(context, given)
+    const effective = readHeadStatus(context, status, fields)
+    this.#rpcEnd = createEndReader(context, status, fields)
+    noteSidecarError(context, effective, sidecarError)
+    this.#recordLatency(effective)
+
+    if (this.#retryStatus(effective)) return
+    if (isCredentialRejected(this.#credential, status, fields) && this.#replay()) return
+    if (this.#isDeclined(status, effective, fields)) return
+    if (lacksGrpcType(context, fields)) return this.#refuse(effective, notGrpcReply(status))
+
+    this.#acceptHead(status, effective)
+    this.#sendHead(status, fields, length)
   }
 
   onData(bytes: Buffer, from: number, to: number): boolean {
@@ -214,7 +191,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
   }
 
   onEnd(trailers: Fields | null): void {
-    if (this.#context.isGrpc || this.#rpcEnd !== null) this.#readLastStatus(trailers)
+    readLastStatus(this.#context, this.#rpcEnd, trailers)
     const lines = trailers === null ? '' : responseTrailers(this.#context, trailers)
     if (this.#body?.mustContinue === true) {
       this.#phase = 'uploading'
@@ -324,27 +301,56 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
     this.#finish()
   }
 
-  /** Returns the effective status of a response, as far as its head shows it. */
-  #readStatus(status: number, fields: Fields): number {
-    const { internal, outgoing } = this.#context
-    if (outgoing.method !== 'POST') return status
-    const type = fields.get('content-type') ?? ''
-    const given = type.startsWith('application/grpc') ? readGrpcStatus(fields) : null
-    this.#rpcEnd = given === null && status === 200 ? RpcEndReader.for(type) : null
-    if (given === null) return status
-    noteGrpcStatus(this.#context, given)
-    return internal.responseError?.status ?? status
+  #recordLatency(status: number): void {
+    const { metrics, now } = this.#services
+    const firstByteMs = now() - this.#context.attempt.startedAtMs
+    this.#context.attempt.upstreamMs = firstByteMs
+    metrics.upstreamResponded(this.#compiled.key, status, firstByteMs)
+    this.#attempts.recordLatency(status, firstByteMs)
   }
 
-  #readLastStatus(trailers: Fields | null): void {
-    const {
-      internal,
-      isGrpc,
-      response: { status },
-    } = this.#context
-    const given = this.#rpcEnd?.status ?? readGrpcStatus(trailers)
-    const isMissing = isGrpc && status === 200 && internal.grpcStatus === null
-    if (given !== null || isMissing) noteGrpcStatus(this.#context, given)
+  /** Tries another target if the upstream retries this effective status. False: it does not. */
+  #retryStatus(status: number): boolean {
+    if (status < 400 || !this.#attempts.mayRetryStatus(status, this.#isBodyGone)) return false
+    this.#dropResponse(status)
+    this.#retry()
+    return true
+  }
+
+  /** Replaces a response that has this effective status. */
+  #refuse(status: number, reply: Reply): void {
+    this.#dropResponse(status)
+    this.#fail(reply)
+  }
+
+  #dropResponse(status: number): void {
+    this.#call?.abort()
+    this.#attempts.reportStatus(status)
+  }
+
+  /** This response is the one for the client. */
+  #acceptHead(status: number, effective: number): void {
+    this.#timers?.stopWaiting()
+    this.#phase = 'responding'
+    this.#context.response.status = status
+    this.#context.internal.forwarding = this
+    this.#reportHead(effective)
+  }
+
+  /** Edits the head, puts the body filters in front of the client, and starts the response. */
+  #sendHead(status: number, fields: Fields, length: number | null): void {
+    const context = this.#context
+    const lines = responseHead(context, fields, this.#compiled.sticky, this.#attempts.target)
+    this.#isEndless = isEventSource(context, fields, length)
+    const filter = this.#isEndless ? endpointFilter(context, fields) : null
+    if (filter !== null || context.internal.plugins?.changesResponse)
+      this.#response = responseWriter(context, this, filter)
+    // Some clients mistake the length of a 304 for that of a body, and wait for it.
+    startResponse(context, this.#response, {
+      status,
+      lines,
+      length: status === 304 ? null : length,
+    })
   }
 
   #reportHead(status: number): void {
@@ -493,11 +499,10 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
   }
 
   /** Whether a plugin withholds this response from the client. The request has then ended, or has gone to another upstream. */
-  #isDeclined(
-    { attemptFailed, upstreamHead }: RoutePhases,
-    { status, effective }: { readonly status: number; readonly effective: number },
-    fields: Fields,
-  ): boolean {
+  #isDeclined(status: number, effective: number, fields: Fields): boolean {
+    const { plugins } = this.#context.internal
+    if (plugins === null) return false
+    const { attemptFailed, upstreamHead } = plugins
     if (upstreamHead === null && attemptFailed === null) return false
     const refusal =
       upstreamHead === null
@@ -506,8 +511,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
     const isFailure = refusal === null && warrantsFailover(effective)
     const next = isFailure ? this.#nextUpstream({ status: effective, code: null }) : null
     if (refusal === null && next === null) return false
-    this.#call?.abort()
-    this.#attempts.reportStatus(effective)
+    this.#dropResponse(effective)
     if (next !== null) this.#failOver(next)
     else if (refusal !== null) this.#fail(refusal)
     return true

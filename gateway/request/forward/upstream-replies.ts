@@ -1,4 +1,3 @@
-import { toGrpcStatus } from '../../http/grpc.ts'
 import { errorReply, GATEWAY_STOPPING, withReason, type Reply } from '../../http/reply.ts'
 import type { LiveUpstream } from '../../upstream/live-upstreams.ts'
 import type { UpstreamFailure } from '../../upstream/connections/upstream-connection.ts'
@@ -36,12 +35,6 @@ export function upstreamErrorReply({
 }: Pick<UpstreamFailure, 'code'> & Partial<UpstreamFailure>): Reply {
   const reply = REPLIES[code] ?? INTERNAL
   return detail === '' ? reply : withReason(reply, detail)
-}
-
-/** The reply to a gRPC call whose target sent something else, such as a web page. */
-export function notGrpcReply(status: number): Reply {
-  const reply = errorReply('UPSTREAM_BAD_RESPONSE.no-grpc', { status })
-  return { ...reply, grpcStatus: toGrpcStatus(status) }
 }
 
 /** The reply when no target is available: all have weight 0, or none is healthy. */

@@ -1,4 +1,5 @@
 import { hostNamed } from '#shared/definitions/upstreams/host-header.ts'
+import type { Fields } from '#shared/http1/fields.ts'
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import {
   attemptTarget,
@@ -18,6 +19,8 @@ import type {
   UpstreamCall,
   UpstreamHandler,
 } from '../../upstream/connections/upstream-connection.ts'
+import { routedLine } from '../mesh/hop-headers.ts'
+import { fromFields } from '../plugin-response.ts'
 
 const VIA_FIELD = ['via']
 /** Lets the deadline of a gRPC call expire before the timeouts that it replaces. Those would count against the target. */
@@ -49,8 +52,7 @@ export function callTarget(
     credential === null
       ? hostFor(target, upstream, exchange)
       : signedHost(target, upstream, exchange)
-  const counted = context.internal.fields?.hop === 'caller' ? live.transport?.countedLine : ''
-  const given = (context.internal.requestLines ?? '') + (counted ?? '')
+  const given = (context.internal.requestLines ?? '') + routedLine(context, live)
   context.internal.isRequestFinal = true
   const lines =
     method === 'MOVE' || method === 'COPY'
@@ -108,6 +110,15 @@ export function credentialFor(
     if (credential !== null) return credential
   }
   return null
+}
+
+/** Whether the plugin of a credential wants to replay the request with another one, after this response. */
+export function isCredentialRejected(
+  credential: TargetCredential | null,
+  status: number,
+  fields: Fields,
+): boolean {
+  return credential?.shouldReplay?.({ status, headers: fromFields(fields) }) === true
 }
 
 /** Behind a shared address, a client could send the credential to a server of its own by choosing the Host. */

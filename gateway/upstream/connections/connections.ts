@@ -49,7 +49,7 @@ export class Connections implements UpstreamConnections {
     const { origin, serverName } = target
     const responses = Object.values(upstream.responses).join(' ')
     const tls =
-      target.transport?.name ?? (upstream.tls === null ? '' : JSON.stringify(upstream.tls))
+      target.transport?.service ?? (upstream.tls === null ? '' : JSON.stringify(upstream.tls))
     const key = `${protocol} ${proxyProtocol} ${origin} ${serverName} ${connectMs} ${connectionsMax} ${keepAliveMs} ${connectionAgeMs} ${upstream.retries > 0} ${responses} ${tls}`
     const shared = this.#pools.get(key) ?? this.#makePool(key, target, upstream)
     shared.users += 1
@@ -60,7 +60,7 @@ export class Connections implements UpstreamConnections {
       protocol === 'http1' &&
       upstream.spec.protocol === undefined &&
       proxyProtocol === 'none' &&
-      (target.transport !== undefined || context?.internal.port?.isBehindGateway === true)
+      (target.transport !== undefined || context?.internal.port?.isMesh === true)
     return {
       get denied() {
         return guard.denialOf(target.socketPath ?? `${target.host}:${target.port}`)

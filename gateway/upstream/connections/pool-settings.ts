@@ -7,7 +7,7 @@ import type { Deadlines } from '../../base/deadlines.ts'
 import { dial, type DialOptions } from './dial.ts'
 import { IdleTimeout } from './idle-timeout.ts'
 import { NO_SECRETS, readSecretPair, TlsSource, type TlsSecrets } from './target-tls.ts'
-import type { DialedTarget, TargetTransport } from './transport.ts'
+import type { DialedTarget, MeshTransport } from './transport.ts'
 
 const AGE_STEPS = 16
 /** A close that crossed a request arrives within one round trip. After this time, the target was working on the request. */
@@ -92,7 +92,7 @@ export class PoolSettings {
   }
 }
 
-function toTlsSource(transport: TargetTransport): PoolSettings['tls'] {
+function toTlsSource(transport: MeshTransport): PoolSettings['tls'] {
   return {
     get: () => transport.tlsOptions(),
     refresh: () => {},

@@ -41,7 +41,7 @@ export type UpstreamRequest = {
     readonly exchange: Exchange
     readonly internal: {
       readonly exchange: HttpExchange
-      readonly port?: { readonly isBehindGateway?: true } | null
+      readonly port?: { readonly isMesh?: true } | null
     }
   } | null
 }

@@ -100,13 +100,8 @@ export class Discovery {
   }
 
   /** See `WatchedSource`. */
-  get recordFields(): WatchedSource['recordFields'] {
-    return this.#watched?.recordFields
-  }
-
-  /** See `WatchedSource`. */
-  onFailedRequest(status: number): void {
-    this.#watched?.onFailedRequest?.(status)
+  get meshCall(): WatchedSource['meshCall'] {
+    return this.#watched?.meshCall
   }
 
   /** Calls `run` after the next result. Returns a function that cancels this. */

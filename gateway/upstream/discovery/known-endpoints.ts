@@ -1,6 +1,6 @@
 import { backoffMs } from '#shared/backoff.ts'
 import type { Reply } from '../../http/reply.ts'
-import type { TargetTransport } from '../connections/transport.ts'
+import type { MeshTransport } from '../connections/transport.ts'
 
 /** Delay after a failed discovery: the first one, and the longest. */
 const DISCOVERY_RETRY_MS_MIN = 250
@@ -20,8 +20,8 @@ export type Endpoint = {
   readonly zone?: string | undefined
   /** It gets requests only when the others fail. */
   readonly isBackup?: boolean | undefined
-  /** For a provider with `lendsIdentity`. */
-  readonly transport?: TargetTransport
+  /** For the sidecars of a service. */
+  readonly transport?: MeshTransport
 }
 
 /** Result of one lookup. */

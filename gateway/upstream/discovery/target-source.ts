@@ -1,4 +1,3 @@
-import type { FieldValues } from '#shared/records/access-record.ts'
 import type { DiscoveryProviders } from '#shared/definitions/upstreams/discovery-providers.ts'
 import type { LookupResult } from './known-endpoints.ts'
 
@@ -18,10 +17,13 @@ export type WatchedSource = {
   readonly type: 'watch'
   /** Returns a function that stops the reports. */
   watch(onFinding: (finding: LookupResult) => void): () => void
-  /** For the access record of a request that a route of a public port sends to these targets. */
-  readonly recordFields?: FieldValues
-  /** A request has ended with this error of the gateway, because no target has responded. */
-  onFailedRequest?(status: number): void
+  /** Set if the targets are the sidecars of the service `to`. `from` is the service of this gateway. */
+  readonly meshCall?: {
+    readonly from: string
+    readonly to: string
+    /** A request has ended with this error of the gateway, because no sidecar has responded. */
+    onFailed(status: number): void
+  }
 }
 
 /** Where the targets of one upstream come from. */

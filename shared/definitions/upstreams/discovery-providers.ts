@@ -24,11 +24,6 @@ type DiscoveryProvider<Options> = SpecMember<Options> & {
   readonly timingOptions?: readonly string[]
   /** Why `discover.port` does not apply to it. Omitted: it does. */
   readonly portFault?: string
-  /**
-   * The gateway authenticates to its targets as itself, with the `transport` of their endpoints. So upstreams cannot configure TLS, and
-   * every limited token needs the `host` among its `targets`.
-   */
-  readonly lendsIdentity?: true
   /** Replace the usual defaults of an upstream. */
   readonly defaults?: {
     readonly balance?: 'latency'

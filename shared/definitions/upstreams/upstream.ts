@@ -20,6 +20,7 @@ import { upstreamTlsSchema } from './upstream-tls.ts'
 import type { ProtocolName } from '../../registry.ts'
 import { getOwnMember } from '../../text/json.ts'
 import { timeoutSchema } from '../duration-schema.ts'
+import { SERVICE_PROVIDER } from '../service-identity.ts'
 
 /** The options that select the plugin for a protocol. */
 const PROTOCOL_OPTIONS = Object.fromEntries(
@@ -287,7 +288,7 @@ export const upstreamSpecSchema = z
   })
   .superRefine(({ discover, proxyProtocol, tls }, context) => {
     const provider = findMember(DISCOVERY_PROVIDERS, discover)
-    if (provider?.member.lendsIdentity !== true) return
+    if (provider?.name !== SERVICE_PROVIDER) return
     const message = `does not apply to \`discover.${provider.name}\`, which always uses mutual TLS with the identity of the gateway: remove it`
     const given = {
       tls,

@@ -1,4 +1,3 @@
-import { findAccessList } from '../../definitions/access-lists.ts'
 import type { ApiErrors } from '../../definitions/api-errors.ts'
 import type { ApiSpec, RouteSpec } from '../../definitions/api.ts'
 import type { UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
@@ -9,13 +8,7 @@ import { checkByPlugins, needsUpstream, upstreamsOfPlugins } from './plugin-rule
 import { checkPlugins, ownPluginsOfApi, ownPluginsOfRoute } from './compile-plugins.ts'
 import { compileRoute, type ApiSettings, type RouteContext } from './compile-route.ts'
 import type { CompiledUpstream, CompileIssue, OwnPlugins, Report } from '../types.ts'
-import {
-  accessListHost,
-  ANY_HOST,
-  internalHost,
-  parseHost,
-  type HostPattern,
-} from '../match/hosts.ts'
+import { ANY_HOST, internalHost, MESH_HOST, parseHost, type HostPattern } from '../match/hosts.ts'
 import { sizeOfRegex, sizeOfRegexesIn } from './regex-size.ts'
 import type { RouteEntry } from '../match/route-entry.ts'
 import { routeName } from '../../definitions/route-name.ts'
@@ -60,10 +53,9 @@ export type InlineUpstream = {
 
 /** Returns the hosts of an API. Never empty. Duplicates are possible only if the API has an issue. */
 export function hostsServed({ name, spec }: ApiDefinition): readonly HostPattern[] {
-  const { hosts, internal } = spec
-  const list = findAccessList(spec)
-  if (internal === true || list !== null) {
-    const host = list === null ? internalHost(name) : accessListHost(list.name)
+  const { callers, hosts, internal } = spec
+  if (internal === true || callers !== undefined) {
+    const host = callers === undefined ? internalHost(name) : MESH_HOST
     return [{ type: 'exact', name: host, text: host }]
   }
   return hosts === undefined ? ANY_HOSTS : hosts.map(parseHost)
@@ -208,9 +200,9 @@ const ANY_HOSTS: readonly HostPattern[] = [ANY_HOST]
 function compileSettings(definition: ApiDefinition, before: CompiledApi | undefined): ApiSettings {
   const { name, spec } = definition
   const { ambiguousPaths, errors, https, ports, records, upstream, version } = spec
-  const accessList = findAccessList(spec)?.entries ?? null
+  const callers = spec.callers ?? null
   const isPlain =
-    accessList === null &&
+    callers === null &&
     ambiguousPaths === undefined &&
     errors === undefined &&
     https === undefined &&
@@ -226,7 +218,7 @@ function compileSettings(definition: ApiDefinition, before: CompiledApi | undefi
           ? null
           : definitionKey('Api', name),
     ports: ports ?? null,
-    accessList,
+    callers,
     recordSample: records?.sample ?? null,
     isHttpsOnly: https === 'redirect',
     ambiguousPaths: ambiguousPaths ?? 'refuse',
@@ -254,7 +246,7 @@ function reused(
     old.traits.isHttpsOnly === api.isHttpsOnly &&
     old.traits.ambiguousPaths === (route.ambiguousPaths ?? api.ambiguousPaths) &&
     sameJson(old.traits.ports, api.ports) &&
-    sameJson(old.traits.accessList, findAccessList(route)?.entries ?? api.accessList) &&
+    sameJson(old.traits.callers, route.callers ?? api.callers) &&
     old.ownPlugins === ownPlugins &&
     old.traits.ownErrors === api.ownErrors &&
     sameJson(before.definition.spec.version, api.version) &&

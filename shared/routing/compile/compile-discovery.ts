@@ -2,12 +2,13 @@ import type { DiscoverSpec } from '../../definitions/upstreams/discovery.ts'
 import { findMember } from '../../definitions/spec-member.ts'
 import { DISCOVERY_PROVIDERS } from '../../definitions/upstreams/discovery-providers.ts'
 import type { CompiledTarget, DiscoveryOptions } from '../types.ts'
+import { SERVICE_PROVIDER } from '../../definitions/service-identity.ts'
 
 /** Returns discovery options with their defaults, or null for an upstream with fixed targets. */
 export function compileDiscovery(spec: DiscoverSpec | undefined): DiscoveryOptions | null {
   if (spec === undefined) return null
   const found = findMember(DISCOVERY_PROVIDERS, spec)
-  const isTls = spec.scheme === 'https' || found?.member.lendsIdentity === true
+  const isTls = spec.scheme === 'https' || found?.name === SERVICE_PROVIDER
   const portDefault = spec.port ?? (isTls ? 443 : 80)
   const timing = found?.member.timingOptions ?? []
   const source = JSON.stringify([found?.name, found?.options, portDefault], (name, value) =>

@@ -1,4 +1,3 @@
-import { findAccessList } from '../../definitions/access-lists.ts'
 import type { ApiErrors } from '../../definitions/api-errors.ts'
 import type { AmbiguousPaths, ApiVersion, Match, RouteSpec } from '../../definitions/api.ts'
 import { compilePredicates, type Predicate } from '../match/predicates.ts'
@@ -23,7 +22,7 @@ export type ApiSettings = {
   /** Null: the API has no upstream. */
   readonly upstreamKey: string | null
   readonly ports: readonly number[] | null
-  readonly accessList: readonly string[] | null
+  readonly callers: readonly string[] | null
   readonly recordSample: number | null
   readonly isHttpsOnly: boolean
   readonly ambiguousPaths: AmbiguousPaths
@@ -104,7 +103,7 @@ function compileTraits(
   return {
     match: spec.match ?? 'prefix',
     ports: api.ports,
-    accessList: findAccessList(spec)?.entries ?? api.accessList,
+    callers: spec.callers ?? api.callers,
     end: compiledPath.end,
     regex: compiledPath.regex,
     methods: compileMethods(spec),

@@ -1,4 +1,3 @@
-import { findAccessList } from '../../definitions/access-lists.ts'
 import { definitionKey, splitKey } from '../../changes.ts'
 import type { ApiSpec } from '../../definitions/api.ts'
 import type { PlanSpec } from '../../definitions/consumers/plan.ts'
@@ -364,7 +363,7 @@ export class TableDraft {
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
 
 function haveSameHosts(a: ApiSpec, b: ApiSpec): boolean {
-  if (findAccessList(a)?.name !== findAccessList(b)?.name) return false
+  if ((a.callers === undefined) !== (b.callers === undefined)) return false
   return (a.internal === true) === (b.internal === true) && sameJson(a.hosts, b.hosts)
 }
 

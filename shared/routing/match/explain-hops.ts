@@ -1,11 +1,11 @@
-import { ACCESS_LISTS, findAccessList, type AccessList } from '../../definitions/access-lists.ts'
+import { CALLER_HEADER, MESH_SUFFIX, SERVICE_PROVIDER } from '../../definitions/service-identity.ts'
 import { DEFAULT_GROUP, GROUP_NAME, hasGroup } from '../../groups.ts'
 import { findApi, upstreamAt, type RoutingTable } from '../compile/draft.ts'
 import { tableOfGroup } from '../groups/group-table.ts'
 import { iterateValues } from '../hash-map.ts'
 import type { ExplainedCall, ExplainedRequest, Explanation } from '../types.ts'
 import { explainInSteps, toNextRequest } from './explain.ts'
-import { accessListHost, ANY_HOST } from './hosts.ts'
+import { ANY_HOST, MESH_HOST } from './hosts.ts'
 
 /** Services that an explanation follows a request through. Their routes may form a loop. */
 const CALLS_MAX = 8
@@ -19,11 +19,7 @@ export type Arrival = {
   readonly hops: 'all' | 'first'
 }
 
-/** A call to the APIs with the access list `name`. */
-type Call = Pick<ExplainedCall, 'from' | 'to'> & {
-  readonly name: string
-  readonly list: AccessList
-}
+type Call = Pick<ExplainedCall, 'from' | 'to'>
 
 /** `all` is the table of all groups. */
 type Trip = { readonly all: RoutingTable; readonly callsLeft: number }
@@ -38,11 +34,7 @@ export function* explainHops(
   { group, caller, hops }: Arrival,
 ): Generator<undefined, Explanation> {
   const trip = { all, callsLeft: hops === 'all' ? CALLS_MAX : 0 }
-  if (caller !== undefined) {
-    const calls = listCalls(caller, group)
-    const call = calls.find((each) => isService(all, each)) ?? calls[0]
-    if (call !== undefined) return yield* explainCall(trip, request, call)
-  }
+  if (caller !== undefined) return yield* explainCall(trip, request, { from: caller, to: group })
   const table = yield* tableOfGroup(all, group)
   const own = yield* explainInSteps(table, request)
   const isOwnHost = own.matched !== null && own.matched.host !== ANY_HOST.text
@@ -51,40 +43,25 @@ export function* explainHops(
   const call = mayBeCall ? findCallByHost(all, group, request.host) : undefined
   if (call !== undefined) return yield* explainCall(trip, request, call)
   if (own.matched !== null) return yield* follow(trip, request, group, own)
-  for (const accessList of ACCESS_LISTS.keys()) {
-    const { matched } = yield* explainInSteps(table, {
-      ...request,
-      host: accessListHost(accessList),
-    })
-    if (matched !== null) return { ...own, restricted: { api: matched.api, accessList } }
-  }
-  return own
-}
-
-/** One call for each access list. */
-function listCalls(from: string, to: string): readonly Call[] {
-  return Array.from(ACCESS_LISTS, ([name, list]) => ({ from, to, name, list }))
+  const { matched } = yield* explainInSteps(table, { ...request, host: MESH_HOST })
+  return matched === null ? own : { ...own, restricted: { api: matched.api } }
 }
 
 function findCallByHost(all: RoutingTable, from: string, host: string): Call | undefined {
-  for (const call of listCalls(from, host)) {
-    const { hostSuffix } = call.list
-    if (host.endsWith(hostSuffix)) return { ...call, to: host.slice(0, -hostSuffix.length) }
-    if (GROUP_NAME.test(host) && isService(all, call)) return call
-  }
-  return undefined
+  if (host.endsWith(MESH_SUFFIX)) return { from, to: host.slice(0, -MESH_SUFFIX.length) }
+  return GROUP_NAME.test(host) && isService(all, host) ? { from, to: host } : undefined
 }
 
 /** An API for all groups does not turn every host into a service. */
-function isService(all: RoutingTable, call: Call): boolean {
-  return listApis(all, call).some(({ definition: { spec } }) =>
-    (spec.groups ?? [DEFAULT_GROUP]).includes(call.to),
+function isService(all: RoutingTable, group: string): boolean {
+  return listApis(all, group).some(({ definition: { spec } }) =>
+    (spec.groups ?? [DEFAULT_GROUP]).includes(group),
   )
 }
 
-function listApis(all: RoutingTable, { name, to }: Call) {
+function listApis(all: RoutingTable, group: string) {
   return [...iterateValues(all.apis)].filter(
-    ({ definition: { spec } }) => findAccessList(spec)?.name === name && hasGroup(spec.groups, to),
+    ({ definition: { spec } }) => spec.callers !== undefined && hasGroup(spec.groups, group),
   )
 }
 
@@ -93,11 +70,11 @@ function* explainCall(
   request: ExplainedRequest,
   call: Call,
 ): Generator<undefined, Explanation> {
-  const { from, to, name, list } = call
+  const { from, to } = call
   const received: ExplainedRequest = {
     ...request,
-    host: accessListHost(name),
-    header: (header) => (header === list.callerHeader ? from : request.header(header)),
+    host: MESH_HOST,
+    header: (header) => (header === CALLER_HEADER.toLowerCase() ? from : request.header(header)),
   }
   const decision = yield* explainInSteps(yield* tableOfGroup(trip.all, to), received)
   const verdict = judgeCall(trip.all, call, decision)
@@ -112,18 +89,21 @@ function judgeCall(
   call: Call,
   { matched }: Explanation,
 ): Pick<ExplainedCall, 'apis' | 'refusal'> {
-  const { from, to, name, list } = call
-  const served = listApis(all, call)
-  if (served.length === 0) return { apis: [], refusal: `no API of the group ${to} has ${name}` }
+  const { from, to } = call
+  const served = listApis(all, to)
+  if (served.length === 0) return { apis: [], refusal: `no API of the group ${to} has callers` }
   const routes =
     matched === null
       ? served.flatMap((api) => api.routes)
       : (findApi(all, matched.api)?.routes ?? []).filter(({ at }) => at === matched.route)
   const apis = [...new Set(routes.map(({ api }) => api))]
-  if (routes.some(({ traits }) => hasGroup(traits.accessList ?? [], from))) return { apis }
+  if (routes.some(({ traits }) => hasGroup(traits.callers ?? [], from))) return { apis }
   const place =
     matched === null ? `any route of ${to}` : `Api/${matched.api} route ${matched.route}`
-  return { apis, refusal: `${list.refusal}, because ${from} is not among the ${name} of ${place}` }
+  return {
+    apis,
+    refusal: `403 CALLER_NOT_ALLOWED, because ${from} is not among the callers of ${place}`,
+  }
 }
 
 /** Adds the decision of the service that a route calls, also from within an internal API. */
@@ -141,11 +121,9 @@ function* follow(
     return { ...decision, matched: { ...matched, next } }
   }
   const discovery = upstreamAt(trip.all, matched.upstream)?.discovery
-  if (typeof discovery?.options !== 'string') return decision
-  const call = listCalls(group, discovery.options).find(
-    ({ list }) => list.provider === discovery.provider,
-  )
-  if (call === undefined) return decision
+  if (discovery?.provider !== SERVICE_PROVIDER || typeof discovery.options !== 'string')
+    return decision
+  const call = { from: group, to: discovery.options }
   const next = yield* explainCall({ ...trip, callsLeft: trip.callsLeft - 1 }, sent, call)
   return { ...decision, matched: { ...matched, next } }
 }

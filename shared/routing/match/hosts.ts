@@ -17,17 +17,15 @@ export function internalHost(api: string): string {
   return `${INTERNAL}${api}`
 }
 
-/** The host of all APIs with an access list of this name. No API has a name with `*`. */
-export function accessListHost(list: string): string {
-  return internalHost(`*${list}`)
-}
-
-/** Whether a host is that of an internal API, or of those with an access list. */
+/** Whether a host is that of an internal API, or of those with `callers`. */
 export function isInternalHost(host: string): boolean {
   return host.startsWith(INTERNAL)
 }
 
 const INTERNAL = 'Api/'
+
+/** The host of all APIs with `callers` in the table. No API has a name with `*`. */
+export const MESH_HOST = `${INTERNAL}*callers`
 
 /** Parses a host that the schema has accepted. */
 export function parseHost(host: string): HostPattern {

@@ -99,7 +99,7 @@ export function isStricter(
   const own = effectivePlugins(defaults, chosen)
   // A redirect forwards no request, so `/admin` may redirect to a protected `/admin/`.
   if (listPluginRules(own).some(({ rules, options }) => rules.redirects?.(options))) return false
-  if (isNarrower(other.traits.accessList, chosen.traits.accessList)) return true
+  if (isNarrower(other.traits.callers, chosen.traits.callers)) return true
   if (other.traits.isHttpsOnly && !chosen.traits.isHttpsOnly) return true
   if (
     other.traits.bodyBytesMax !== null &&
@@ -121,7 +121,7 @@ export function isStricter(
   })
 }
 
-/** Whether an access list lacks an entry of another one. */
+/** Whether a list of `callers` lacks an entry of another one. */
 function isNarrower(list: readonly string[] | null, than: readonly string[] | null): boolean {
   return list !== null && !list.includes('*') && than?.every((each) => list.includes(each)) !== true
 }

@@ -1,11 +1,13 @@
-import { RECORD_FIELDS, type AccessRecord } from '#shared/records/access-record.ts'
+import { RECORD_FIELDS, SERVICE_FIELDS, type AccessRecord } from '#shared/records/access-record.ts'
 import { classifyOutcome } from '#shared/records/outcome.ts'
 
 /** Some fields of a record. Those of a plugin need no type, so that tests compile without the plugin. */
 export type WithFields<Fields> = Partial<Fields> & Readonly<Record<string, unknown>>
 
-/** The fields that plugins declare. */
-export const PLUGIN_FIELDS = RECORD_FIELDS.filter(({ plugin }) => plugin !== null)
+/** The fields that a record has only if they are set: those of plugins, and those of calls between services. */
+export const PLUGIN_FIELDS = RECORD_FIELDS.filter(
+  ({ name, plugin }) => plugin !== null || name in SERVICE_FIELDS,
+)
 
 /** Their values in a record that sets none. */
 export const UNSET_PLUGIN_FIELDS = Object.fromEntries(

@@ -12,7 +12,6 @@ import type { StoreOptions } from '../../store/protocol.ts'
 import type { Scan } from '../../store/scans.ts'
 import { StoreClient } from '../../store/store-client.ts'
 import {
-  CALLER_FIELDS,
   STORED_FIELDS,
   type Filter,
   type RecordsQuery,
@@ -410,7 +409,7 @@ describe.for(['DuckDB', 'ClickHouse'])('%s', (name) => {
       'GET',
       '/lost',
       null,
-      ...CALLER_FIELDS.map(() => null),
+      null,
     ])
     const classes = Int32Array.from(paths.rows, (row) =>
       row[5] === '/lost' ? -1 : row[5] === '/pets/0' ? 7 : 3,

@@ -2,7 +2,6 @@ import { usePlugins } from '../shell/plugins.ts'
 import { useState } from 'preact/hooks'
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import type { History } from '#shared/api/config.ts'
-import { findAccessList } from '#shared/definitions/access-lists.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import { Table, type Column } from '../components/table.tsx'
 import { Ago } from '../components/time.tsx'
@@ -23,7 +22,7 @@ import { Notice } from '../components/notice.tsx'
 import { AccessBadge } from './api-list.tsx'
 import {
   summarizeAccess,
-  accessListText,
+  callersText,
   groupsText,
   isForClients,
   otherTargetText,
@@ -98,8 +97,7 @@ export function ApiOverview({ api }: { readonly api: DefinitionResponse<ApiSpec>
 
 function HowToCall({ api: { name, spec } }: { readonly api: DefinitionResponse<ApiSpec> }) {
   if (isForClients(spec)) return <CurlLine spec={spec} />
-  const list = findAccessList(spec)
-  if (list === null) {
+  if (spec.callers === undefined) {
     return (
       <p>
         Clients cannot call this API. Other APIs reach it with{' '}
@@ -110,10 +108,10 @@ function HowToCall({ api: { name, spec } }: { readonly api: DefinitionResponse<A
   return (
     <div class="group">
       <p>
-        Only its <code>{list.name}</code> can call this API. Gateways do not serve it on their HTTP
-        and HTTPS ports.
+        Only its <code>callers</code> can call this API. Gateways do not serve it on their HTTP and
+        HTTPS ports.
       </p>
-      <Panels slot="access-list" name={name} />
+      <Panels slot="callers" name={name} />
     </div>
   )
 }
@@ -122,7 +120,7 @@ type RouteRow = {
   readonly at: number
   readonly route: RouteSpec
   readonly target: string
-  /** Empty without an access list. */
+  /** Empty without `callers`. */
   readonly access: string
   readonly traffic: Traffic | null
 }
@@ -134,11 +132,11 @@ function Routes({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
     const upstream = route.split === undefined ? (route.upstream ?? spec.upstream) : undefined
     const traffic = find(routeName(name, route))
     const target = upstream === undefined ? otherTargetText([route]) : upstreamText(upstream)
-    const list = findAccessList(route) ?? findAccessList(spec)
-    const access = list === null ? '' : accessListText(list)
+    const callers = route.callers ?? spec.callers
+    const access = callers === undefined ? '' : callersText(callers)
     return { at, route, target, access, traffic }
   })
-  const columns = findAccessList(spec) === null ? ROUTE_COLUMNS : [...ROUTE_COLUMNS, ROUTE_ACCESS]
+  const columns = spec.callers === undefined ? ROUTE_COLUMNS : [...ROUTE_COLUMNS, ROUTE_ACCESS]
   return (
     <section class="group">
       <h2>Routes</h2>

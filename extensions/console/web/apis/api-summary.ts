@@ -1,14 +1,14 @@
 import { splitKey } from '#shared/changes.ts'
 import type { PluginInfo } from '#shared/api/config.ts'
-import { findAccessList, mergeAccessLists } from '#shared/definitions/access-lists.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
+import { mergeCallers } from '#shared/definitions/service-identity.ts'
 import { formatDiscovery } from '#shared/definitions/upstreams/discovery-providers.ts'
 import { ALL_GROUPS, DEFAULT_GROUP } from '#shared/groups.ts'
 import { formatSome } from '../components/format.ts'
 
 type Plugins = Readonly<Partial<Record<string, unknown>>>
 
-/** Who may call an API. `partly`: some routes are open. `internal`: only other APIs. `by`: its plugins and its access list. */
+/** Who may call an API. `partly`: some routes are open. `internal`: only other APIs. `by`: its plugins and its `callers`. */
 export type Access =
   | { readonly type: 'open' }
   | { readonly type: 'internal' }
@@ -26,23 +26,20 @@ export function summarizeAccess(
     return authenticators.filter((name) => plugins[name] !== undefined && plugins[name] !== false)
   })
   const by = [...new Set(ways.flat())]
-  const list = mergeAccessLists(spec)
-  if (list !== null) return { type: 'protected', by: [...by, accessListText(list)] }
+  const callers = mergeCallers(spec)
+  if (callers !== null) return { type: 'protected', by: [...by, callersText(callers)] }
   if (by.length === 0) return { type: spec.internal === true ? 'internal' : 'open' }
   return { type: ways.every((way) => way.length > 0) ? 'protected' : 'partly', by }
 }
 
-/** An access list in a few words: `NAME: orders, shop`. */
-export function accessListText({
-  name,
-  entries,
-}: NonNullable<ReturnType<typeof findAccessList>>): string {
-  return `${name}: ${entries.includes(ALL_GROUPS) ? 'all' : formatSome(entries) || 'none'}`
+/** `callers` in a few words: `callers: orders, shop`. */
+export function callersText(callers: readonly string[]): string {
+  return `callers: ${callers.includes(ALL_GROUPS) ? 'all' : formatSome(callers) || 'none'}`
 }
 
 /** Whether clients reach an API on the HTTP ports of its gateways. */
 export function isForClients(spec: Readonly<Record<string, unknown>>): boolean {
-  return spec['internal'] !== true && findAccessList(spec) === null
+  return spec['internal'] !== true && spec['callers'] === undefined
 }
 
 /** Where requests go, in a few words: the name of an Upstream, or the first address. */
@@ -73,8 +70,7 @@ export function upstreamText(upstream: NonNullable<RouteSpec['upstream']>): stri
 export function addressText(spec: ApiSpec): string {
   const { hosts = [], internal, routes } = spec
   if (internal === true) return 'from other APIs'
-  const list = findAccessList(spec)
-  if (list !== null) return `from its ${list.name}`
+  if (spec.callers !== undefined) return 'from its callers'
   const [first] = routes
   const count = Math.max(1, hosts.length) * routes.length
   const address = `${hosts[0] ?? ''}${first?.path ?? ''}`
@@ -96,7 +92,7 @@ export function searchText(
   const paths = spec.routes.map(({ path }) => path)
   const tags = Object.entries(labels).map(([label, value]) => `${label}:${value}`)
   const groups = (spec.groups ?? []).map((group) => `group:${group}`)
-  const allowed = mergeAccessLists(spec)?.entries ?? []
+  const allowed = mergeCallers(spec) ?? []
   return [name, ...(spec.hosts ?? []), ...paths, ...tags, ...groups, ...allowed, targetText(spec)]
     .join(' ')
     .toLowerCase()

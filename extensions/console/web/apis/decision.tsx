@@ -50,7 +50,7 @@ function describeMiss({ hidden, restricted }: RouteExplanation): string {
   if (hidden === true) return 'The request matches an API that your token cannot see.'
   const miss = 'No route matches. The gateway responds with 404 NOT_FOUND.'
   if (restricted === undefined) return miss
-  return `${miss} The API ${restricted.api} has ${restricted.accessList}, so only services can call it.`
+  return `${miss} The API ${restricted.api} has callers, so only services can call it.`
 }
 
 function Steps({ matched }: { readonly matched: MatchedRoute }) {
@@ -135,7 +135,7 @@ function placeText(place: string): string {
 }
 
 function formatAddress({ host, path }: Candidate): string {
-  // Internal APIs and those with an access list have no host that clients could use.
+  // Internal APIs and those with `callers` have no host that clients could use.
   if (host.startsWith('Api/')) return path
   return `${host === '' || host === '*' ? 'any host' : host} ${path}`
 }

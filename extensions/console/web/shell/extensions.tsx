@@ -26,12 +26,12 @@ export type Page = {
 
 /**
  * The places where extensions can add a panel. `name` is that of the API, or empty. In `traffic`, it is a field of access
- * records with its value: `consumer:billing`. In `renewal`, it is that of a managed Certificate. `access-list` explains how to call
- * an API that has one.
+ * records with its value: `consumer:billing`. In `renewal`, it is that of a managed Certificate. `callers` explains how to call
+ * an API that only services can call.
  */
 type Slot =
   | 'overview'
-  | 'access-list'
+  | 'callers'
   | 'api'
   | 'api-details'
   | 'api-requests'

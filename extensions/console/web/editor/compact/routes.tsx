@@ -1,6 +1,5 @@
 import { ChevronRight } from 'lucide-preact'
 import { useState } from 'preact/hooks'
-import { findAccessList } from '#shared/definitions/access-lists.ts'
 import { isObject, asObject } from '#shared/text/json.ts'
 import { hasIssueWithin, useForm } from '../form/form-context.ts'
 import { valueAt } from '../schema/schema.ts'
@@ -114,13 +113,13 @@ function Route({ isOpen, onToggle, onRemove, ...props }: RouteProps) {
     query,
     upstream,
     split,
+    callers,
   } = asObject(props.value)
   const label = `route ${Number(props.path.at(-1)) + 1}`
-  const list = findAccessList(asObject(props.value))
   const notes = [
     typeof match === 'string' && match !== 'prefix' ? [match] : [],
     (headers ?? query) === undefined ? [] : ['conditional'],
-    list === null ? [] : [`own ${list.name}`],
+    callers === undefined ? [] : ['own callers'],
     upstream === undefined ? [] : ['own upstream'],
     split === undefined ? [] : ['split'],
     Object.entries(asObject(plugins)).map(([name, options]) =>

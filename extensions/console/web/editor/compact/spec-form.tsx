@@ -1,4 +1,3 @@
-import { ACCESS_LISTS } from '#shared/definitions/access-lists.ts'
 import type { Kind } from '#shared/definitions/kinds.ts'
 import { isForClients } from '../../apis/api-summary.ts'
 import { useForm } from '../form/form-context.ts'
@@ -20,7 +19,7 @@ const HOSTS: Control = {
   fits: (value, spec) => isForClients(spec) && HOST_LINES.fits(value, spec),
 }
 /** Not `lines`, which removes an empty list: without it, the API would be public. */
-const ACCESS_LIST_CONTROLS = [...ACCESS_LISTS.keys()].map(generated)
+const CALLERS = generated('callers')
 const GROUPS = lines('groups', { label: 'Gateway groups', placeholder: 'default', size: 'medium' })
 const receivingGroups = (placeholder: string): Control =>
   lines('groups', {
@@ -45,7 +44,7 @@ const LIMITED = [titled('Rate limits', LIMITS), titled('Quotas', QUOTAS), ACCESS
 
 /** The parts of an API that have a tab of their own. */
 const SECTIONS = {
-  routes: [HOSTS, GROUPS, ...ACCESS_LIST_CONTROLS, ROUTES],
+  routes: [HOSTS, GROUPS, CALLERS, ROUTES],
   plugins: [PLUGINS],
   upstream: [UPSTREAM],
 }
@@ -56,7 +55,7 @@ const SPECS: Readonly<Record<string, readonly Control[]>> = {
   Api: [
     HOSTS,
     GROUPS,
-    ...ACCESS_LIST_CONTROLS,
+    CALLERS,
     titled('Routes', ROUTES),
     titled('Upstream', UPSTREAM),
     titled('Plugins', PLUGINS),

@@ -1,9 +1,11 @@
 import { defineExtension } from '#shared/extension.ts'
-import { CALLER_NOT_ALLOWED } from '#shared/definitions/service-identity.ts'
 
 /** The errors of the mesh port and the outbound port. */
 export const ERRORS = {
-  CALLER_NOT_ALLOWED,
+  CALLER_NOT_ALLOWED: {
+    status: 403,
+    message: 'the calling service is not among the `callers` of the route',
+  },
   HOST_NOT_ALLOWED: {
     status: 403,
     message: 'the host is not a service, and is not among the --outbound-hosts of the sidecar',

@@ -1,6 +1,6 @@
 import type { Logger } from '#shared/logger.ts'
 import { UsageReporter } from '../callers/quotas/usage-reporter.ts'
-import { CountReporter } from '../callers/limits/count-reporter.ts'
+import { CountReporter } from '../control/count-reporter.ts'
 import type { ControlAccess } from '../control/control-access.ts'
 import { NodeCalls } from '../control/node-calls.ts'
 import type { NodeLink } from '../control/node-link.ts'

@@ -17,12 +17,6 @@ export const DEFAULT_TRUST_DOMAIN = 'raftway.internal'
  */
 export const SERVICE_PROVIDER = 'group'
 
-/** The error for a service that `callers` does not list. */
-export const CALLER_NOT_ALLOWED = {
-  status: 403,
-  message: 'the calling service is not among the `callers` of the route',
-} as const
-
 type WithCallers = { readonly callers?: readonly string[] | undefined }
 
 /** Returns the services that may call any route of an API. Null: the API has no `callers`. */

@@ -1,5 +1,4 @@
 import { assert } from '#shared/assert.ts'
-import { CALLER_NOT_ALLOWED } from '#shared/definitions/service-identity.ts'
 import { hasGroup } from '#shared/groups.ts'
 import type { CompiledRoute } from '#shared/routing/types.ts'
 import { Identity } from '../../callers/consumers/identity.ts'
@@ -63,6 +62,6 @@ export function callerNotAllowed(from: string, to: string): Reply {
 
 /** Returns the error CALLER_NOT_ALLOWED with a message. */
 export function callerError(message: string): Reply {
-  const errors = { CALLER_NOT_ALLOWED: { ...CALLER_NOT_ALLOWED, message } }
+  const errors = { CALLER_NOT_ALLOWED: { status: 403, message } }
   return pluginErrorReply({ errors }, 'CALLER_NOT_ALLOWED')
 }

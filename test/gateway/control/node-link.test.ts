@@ -7,7 +7,7 @@ import { connect, createServer as createRelay, type AddressInfo, type Socket } f
 import type { Duplex } from 'node:stream'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import { ConfigReplica } from '#gateway/config/config-replica.ts'
-import { CountReporter } from '#gateway/callers/limits/count-reporter.ts'
+import { CountReporter } from '#gateway/control/count-reporter.ts'
 import { ConfigFollower } from '#gateway/config/sources/follower.ts'
 import { ControlAccess } from '#gateway/control/control-access.ts'
 import { SILENT } from '#shared/logger.ts'

@@ -4,7 +4,7 @@
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ControlAccess } from '#gateway/control/control-access.ts'
-import { CountReporter } from '#gateway/callers/limits/count-reporter.ts'
+import { CountReporter } from '#gateway/control/count-reporter.ts'
 import {
   readCountsResponse,
   readReadingRequest,

@@ -4,11 +4,11 @@ import { describeError } from '#shared/errors.ts'
 import { COUNTS_MS } from '#shared/limits.ts'
 import type { Logger } from '#shared/logger.ts'
 import type { CounterName, ReadingRequest, Readings } from '#shared/protocols/reading-protocol.ts'
-import type { ControlAccess } from '../../control/control-access.ts'
-import { LinkedCounts } from '../../control/linked-counts.ts'
-import type { NodeLink } from '../../control/node-link.ts'
-import { readCountsResponse } from '../../control/node-responses.ts'
-import { NodeCalls } from '../../control/node-calls.ts'
+import type { ControlAccess } from './control-access.ts'
+import { LinkedCounts } from './linked-counts.ts'
+import type { NodeLink } from './node-link.ts'
+import { readCountsResponse } from './node-responses.ts'
+import { NodeCalls } from './node-calls.ts'
 
 /** Counts without a response after this time are sent again. A node that was only slow then has them twice. */
 const COUNTS_RESPONSE_MS_MAX = 5_000

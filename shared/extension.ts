@@ -24,10 +24,6 @@ export interface Extension {
   readonly events?: readonly string[]
   /** Private cookies, as in a plugin. */
   readonly cookies?: NonNullable<Plugin['cookies']>
-  /** Gateways remove these headers from the requests of all clients. Each name is in lower case, with up to 31 characters. */
-  readonly privateHeaders?: readonly string[]
-  /** Access record fields that its ports set, by name. Add their types to the interface `ExtensionFields`. */
-  readonly fields?: NonNullable<Plugin['fields']>
   /** The errors that its ports respond with, by code. */
   readonly errors?: NonNullable<Plugin['errors']>
   /** For `raftway test`, which has no nodes: returns the definitions that its admission rules would derive from these. */

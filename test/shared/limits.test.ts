@@ -7,7 +7,7 @@ import {
 } from '#control-plane/options.ts'
 import { API_BODY_BYTES_MAX, DEFINITION_BYTES_MAX, NAME_CHARS_MAX } from '#shared/limits.ts'
 import { SERIES_NAME_BYTES_MAX } from '#gateway/base/metrics/series.ts'
-import { WATCH_SILENCE_MS_MAX } from '#gateway/config/watch-stream.ts'
+import { WATCH_SILENCE_MS_MAX } from '#gateway/config/sources/watch-stream.ts'
 import { FRAME_BYTES_MAX, ENTRY_BYTES_MAX } from '#control-plane/base/framing.ts'
 import { UNCOMMITTED_BYTES_MAX } from '#control-plane/node/core-options.ts'
 

@@ -4,7 +4,7 @@
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ControlAccess } from '#gateway/control/control-access.ts'
-import { CountReporter } from '#gateway/config/count-reporter.ts'
+import { CountReporter } from '#gateway/control/count-reporter.ts'
 import { readCountsResponse, readUsageResponse } from '#gateway/control/node-responses.ts'
 import { packColumns, unpackTotals } from '#gateway/callers/quotas/usage-columns.ts'
 import { KeptList } from '#shared/process/kept-list.ts'

@@ -1,8 +1,8 @@
 // The entry point of the web console. Browsers run no plugins: the console reads their schemas from the node.
-import type { Extension } from '#shared/extension.ts'
+import type { Extension } from '#shared/registry/extension.ts'
 import type { ConsoleExtension } from '#extensions/console/web/shell/extensions.tsx'
 import * as extensions from '#extensions/list.ts'
-import { register } from '#shared/registry.ts'
+import { register } from '#shared/registry/registry.ts'
 
 const withoutPlugins = (each: Extension): Extension => ({ ...each, plugins: [], needsPlugins: [] })
 register({ plugins: [], extensions: Object.values<Extension>(extensions).map(withoutPlugins) })

@@ -1,8 +1,8 @@
 // Passes the plugins and extensions of this build to the core. Every entry point imports this file first.
 import * as extensions from '#extensions/list.ts'
 import { PLUGINS } from '#plugins/list.ts'
-import { entryFile } from '#shared/process/entry-file.ts'
-import { register } from '#shared/registry.ts'
+import { entryFile } from '#shared/registry/entry-file.ts'
+import { register } from '#shared/registry/registry.ts'
 
 register({
   plugins: PLUGINS,

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url'
 import './modules.ts'
 
 if (process.env['RAFTWAY_PLUGINS'])
-  await (await import('#shared/plugins/custom-plugins.ts')).loadCustomPlugins()
+  await (await import('#cli/plugins/custom-plugins.ts')).loadCustomPlugins()
 const file = process.argv.at(-1) ?? ''
 // The files of the bundle are CommonJS, and need not start Node's loader of ES modules.
 if (file.endsWith('.ts')) await import(file)

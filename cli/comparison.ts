@@ -1,10 +1,10 @@
 import { CONFIRMATION, type Difference } from '#shared/api/confirmation.ts'
 import type { ResponseOf } from '#shared/api/contract.ts'
-import { ApiProblem } from '#shared/command/failures.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
-import { DEFINITIONS_MAX } from '#shared/limits.ts'
+import { ApiProblem } from './command/failures.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
+import { DEFINITIONS_MAX } from '#shared/base/bounds.ts'
 import { COMPARED_PER_PAGE_MAX, COMPARISON_MS_MAX } from '#shared/protocols/comparison-protocol.ts'
-import type { ControlClient } from './client.ts'
+import type { ControlClient } from './client/control-client.ts'
 import { renderTable } from './render/table.ts'
 
 /** Gateways that are compared at the same time. */

@@ -1,7 +1,7 @@
-import type { Command, OptionSpecs } from '#shared/command/command.ts'
-import type { ExitCode } from '#shared/command/exit-codes.ts'
+import type { Command, OptionSpecs } from '#shared/registry/command.ts'
+import type { ExitCode } from '#shared/registry/exit-codes.ts'
 import type { WrittenOperation } from './batches.ts'
-import type { ControlClient } from './client.ts'
+import type { ControlClient } from './client/control-client.ts'
 import { SERVICES } from './extensions.ts'
 
 type ReportResult = {
@@ -31,7 +31,7 @@ export type DiffReport = {
     | null
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In commands: loads a report for `raftway diff`. */
     diffReport: () => Promise<DiffReport>

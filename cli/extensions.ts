@@ -1,15 +1,8 @@
-import { ServiceRegistry, startParts, type LoadPart } from '#shared/extension.ts'
-import { registered } from '#shared/registry.ts'
+import { ServiceRegistry, startParts } from '#shared/registry/extension.ts'
+import { registered } from '#shared/registry/registry.ts'
 
 /** What the command line gives to an extension. */
 export type CliHost = { readonly services: ServiceRegistry }
-
-declare module '#shared/extension.ts' {
-  interface Extension {
-    /** Provides services to commands. It must not start anything that has to be stopped. */
-    readonly cli?: LoadPart<CliHost>
-  }
-}
 
 /** The services that extensions provide to commands. */
 export const SERVICES = new ServiceRegistry()

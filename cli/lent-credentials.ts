@@ -1,5 +1,5 @@
-import { definitionKey } from '#shared/changes.ts'
-import type { Terminal } from '#shared/command/command.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
+import type { Terminal } from '#shared/registry/command.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { describeLending, LENDING_REMEDY } from '#shared/routing/lent-credentials.ts'
 

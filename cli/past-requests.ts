@@ -1,8 +1,8 @@
 import { SERVICES } from './extensions.ts'
-import { UsageError } from '#shared/command/failures.ts'
+import { UsageError } from './command/failures.ts'
 import type { CoreRecord } from '#shared/records/access-record.ts'
 import { isCallerHop } from '#shared/records/hop.ts'
-import type { ControlClient } from './client.ts'
+import type { ControlClient } from './client/control-client.ts'
 
 /** Records of one request id that are explained. A client may reuse an id, and then these are the newest. */
 export const HOPS_MAX = 50
@@ -39,7 +39,7 @@ export type RecordQueries = {
   findKeyUses(client: ControlClient, consumer: string): Promise<ReadonlyMap<string, string> | null>
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In commands: loads the queries of the extension that stores access records. */
     recordQueries: () => Promise<RecordQueries>

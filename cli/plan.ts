@@ -1,4 +1,4 @@
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import { isSame, type Comparable } from '#shared/text/comparable.ts'
 
 /** The effect of applying files to one definition. `before` or `after` is null where it does not exist. */

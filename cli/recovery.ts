@@ -1,5 +1,5 @@
 import type { RefoundResult, Survivor } from '#control-plane/node/recovery/offline.ts'
-import type { Terminal } from '#shared/command/command.ts'
+import type { Terminal } from '#shared/registry/command.ts'
 
 /** The text that a user must type to confirm. */
 export const CONFIRMATION = 'force new cluster'

@@ -1,4 +1,4 @@
-import { describeError, isRaftwayError } from '#shared/errors.ts'
+import { describeError, isRaftwayError } from '#shared/base/errors.ts'
 import {
   findCommand,
   describeGroups,
@@ -6,16 +6,16 @@ import {
   loadCommands,
   type CommandTree,
 } from './parse/command-tree.ts'
-import type { Command, Terminal } from '#shared/command/command.ts'
-import { EXIT, toExitCode, type ExitCode } from '#shared/command/exit-codes.ts'
-import { ApiProblem, CommandFailure, InvalidInput, UsageError } from '#shared/command/failures.ts'
+import type { Command, Terminal } from '#shared/registry/command.ts'
+import { EXIT, toExitCode, type ExitCode } from '#shared/registry/exit-codes.ts'
+import { ApiProblem, CommandFailure, InvalidInput, UsageError } from './command/failures.ts'
 import { withoutOverruled } from './contexts/precedence.ts'
 import { usePlugins, withoutPluginsOption } from './parse/plugins-option.ts'
 import { readPlainLine } from './parse/plain-line.ts'
 import { CONFIG_OPTION, findFlag } from './parse/config-option.ts'
 import { refuseUnknownVariables, withoutServiceVariables } from './parse/variables.ts'
 import { exitCodeOfEnd } from './start/run-until-stopped.ts'
-import { VERSION } from '#shared/version.ts'
+import { VERSION } from '#shared/base/version.ts'
 
 /** Used by the scripts of `raftway completion`. */
 const COMPLETE = '--get-completions'

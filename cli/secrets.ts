@@ -4,11 +4,11 @@ import {
   isRedacted,
   isSealed,
   mapSecrets,
-  type SecretPath,
 } from '#shared/definitions/secrets/secret-values.ts'
 import { withStoredAccess } from '#shared/definitions/consumers/consumer-access.ts'
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import type { Comparable } from '#shared/text/comparable.ts'
+import type { SecretPath } from '#shared/registry/kind-spec.ts'
 
 /** Shown for a secret that the cluster does not have yet. */
 const NEW_SECRET = { redacted: 'a new value' }

@@ -1,5 +1,5 @@
 import { isLeftAlone, parseKind, type Kind } from '#shared/definitions/kinds.ts'
-import type { ArgumentsOf, OptionSpecs } from '#shared/command/command.ts'
+import type { ArgumentsOf, OptionSpecs } from '#shared/registry/command.ts'
 import { readKind } from './parse/kind-argument.ts'
 import type { Comparable } from '#shared/text/comparable.ts'
 import { hasManager } from '#shared/definitions/managed-by.ts'

@@ -1,5 +1,5 @@
 import picocolors from 'picocolors'
-import type { Screen, Terminal } from '#shared/command/command.ts'
+import type { Screen, Terminal } from '#shared/registry/command.ts'
 
 /** One Ctrl-C can arrive twice: from the terminal, and again from npm or the launcher. */
 const SAME_SIGNAL_MS = 200

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises'
-import { describeFileError } from '#shared/errors.ts'
+import { describeFileError } from '#shared/base/errors.ts'
 import { parseToken } from '#shared/callers/token-text.ts'
-import type { ArgumentsOf, OptionSpecs } from '#shared/command/command.ts'
-import { UsageError } from '#shared/command/failures.ts'
+import type { ArgumentsOf, OptionSpecs } from '#shared/registry/command.ts'
+import { UsageError } from './command/failures.ts'
 
 /** Options with the caller's token, for every client command and every gateway. */
 export const TOKEN_OPTIONS = {

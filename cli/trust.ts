@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises'
-import { fetchPinnedAuthority } from '#shared/client/trust.ts'
-import { describeFileError } from '#shared/errors.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { ApiProblem, CommandFailure, UsageError } from '#shared/command/failures.ts'
+import { fetchPinnedAuthority } from './client/trust.ts'
+import { describeFileError } from '#shared/base/errors.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { ApiProblem, CommandFailure, UsageError } from './command/failures.ts'
 
 /**
  * Returns trusted authorities for https as PEM: from the file of `--ca`, or the cluster authority that matches the

@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline/promises'
 import { Writable } from 'node:stream'
-import { UsageError } from '#shared/command/failures.ts'
+import { UsageError } from './command/failures.ts'
 
 /** Asks for one line on this terminal without showing what is typed. Throws UsageError for Ctrl-C or Ctrl-D. */
 export async function typedSecret(question: string): Promise<string> {

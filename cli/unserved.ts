@@ -1,17 +1,17 @@
 import type { Gateway } from '#shared/api/gateways.ts'
-import type { Terminal } from '#shared/command/command.ts'
-import { ApiProblem } from '#shared/command/failures.ts'
+import type { Terminal } from '#shared/registry/command.ts'
+import { ApiProblem } from './command/failures.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { ALL_GROUPS, hasGroup } from '#shared/groups.ts'
-import { catalog } from '#shared/plugins/catalog.ts'
-import { listLacking, listUsedPlugins } from '#shared/plugins/plugin-uses.ts'
+import { ALL_GROUPS, hasGroup } from '#shared/base/groups.ts'
+import { catalog } from '#shared/registry/catalog.ts'
+import { listLacking, listUsedPlugins } from '#shared/definitions/plugin-uses.ts'
 import {
   findWithoutGateway,
   groupsToServe,
   listRunningGroups,
   type Unserved,
 } from '#shared/routing/unserved.ts'
-import type { ControlClient } from './client.ts'
+import type { ControlClient } from './client/control-client.ts'
 import { SERVICES } from './extensions.ts'
 
 /** Finds further reasons why definitions are not served. `running`: the groups that have gateways. May throw ApiProblem. */
@@ -21,7 +21,7 @@ type UnservedCheck = (
   running: readonly string[],
 ) => Promise<readonly Unserved[]>
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In commands: adds warnings to `raftway apply`. */
     unservedCheck: UnservedCheck

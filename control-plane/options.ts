@@ -1,12 +1,12 @@
-import { registered } from '#shared/registry.ts'
+import { registered } from '#shared/registry/registry.ts'
 import { DENY_TARGETS_OPTION } from '#shared/addresses/denied-targets.ts'
 import { isLoopbackHost } from '#shared/addresses/loopback-host.ts'
 import { isHostPattern } from '#shared/addresses/own-hosts.ts'
-import { NAME_PATTERN } from '#shared/definitions/common.ts'
+import { NAME_PATTERN } from '#shared/schemas/common.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
-import type { Issue } from '#shared/errors.ts'
-import { OWN_HOSTS_MAX } from '#shared/limits.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { Issue } from '#shared/base/errors.ts'
+import { OWN_HOSTS_MAX } from '#shared/base/bounds.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import {
   brokenRules,
   hostPortText,
@@ -224,13 +224,6 @@ const OWN_OPTIONS = {
 
 /** The table of `nodeOptions` of each extension, by its name. The extension adds it with `declare module`. */
 export interface NodeOptionTables {}
-
-declare module '#shared/extension.ts' {
-  interface Extension {
-    /** Options of `raftway server start`. Add the type of the table to the interface `NodeOptionTables`. */
-    readonly nodeOptions?: () => Promise<OptionTable>
-  }
-}
 
 const extensionOptions = Object.fromEntries(
   await Promise.all(

@@ -1,4 +1,4 @@
-import type { Alarm } from '#shared/alarms.ts'
+import type { Alarm } from '#shared/base/alarms.ts'
 import type { SharedCount } from '#shared/protocols/count-sum.ts'
 import type { Definition, DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
 import type { ManagedFields } from '#shared/definitions/managed.ts'
@@ -139,7 +139,7 @@ export type MemberStatus = {
   readonly alarms: readonly Alarm[]
   /** The version that it runs; null if unknown. */
   readonly version: string | null
-  /** Its feature level: see `shared/features.ts`. */
+  /** Its feature level: see `shared/base/features.ts`. */
   readonly featureLevel: number
   /** Its custom plugins. Omitted: none. */
   readonly plugins?: readonly string[]

@@ -1,11 +1,11 @@
-import type { PluginForm } from '#shared/plugins/form.ts'
+import type { PluginForm } from '#shared/registry/form.ts'
 import type { z } from 'zod'
 import type {
   DefinitionRules,
   DocumentRules,
   Plugin,
   PluginFacts,
-} from '#shared/plugins/definition.ts'
+} from '#shared/registry/plugin.ts'
 import type { PluginService, SetupFunction } from './request/phases/plugin.ts'
 
 type Declarations = Pick<PluginFacts, 'name' | 'errors' | 'fields' | 'metrics' | 'protocol'>

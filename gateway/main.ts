@@ -1,6 +1,6 @@
 import { pino } from 'pino'
 import { SETTLE_AGAIN_MS, settleHeap } from '#shared/process/settle-heap.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { readGatewayOptions, type GatewayOptions } from './process/options.ts'
 import { Supervisor, type OpenPorts } from './process/supervisor.ts'
 import type { Handover, Inheritance } from './process/handover.ts'

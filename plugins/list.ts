@@ -98,6 +98,6 @@ export const PLUGINS = [
 
 type ByName = { [Each in Exclude<(typeof PLUGINS)[number], string> as Each['name']]: Each }
 
-declare module '#shared/registry.ts' {
+declare module '#shared/registry/registry.ts' {
   interface Plugins extends ByName {}
 }

@@ -20,14 +20,14 @@ export type { Entitlements } from '#gateway/callers/consumers/grants.ts'
 export { consumerValidUntil, type Validity } from '#gateway/callers/consumers/identity.ts'
 export { Referers } from '#gateway/callers/consumers/referers.ts'
 export { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
-export { API_KEY_CHARS_MAX } from '#shared/limits.ts'
+export { API_KEY_CHARS_MAX } from '#shared/base/bounds.ts'
 
 // Credentials
 export type { ClientCertificateFacts } from '#gateway/http/exchange.ts'
 export { Authorities, parseClientCertificate } from '#gateway/downstream/tls/authorities.ts'
-export { parseArgon2Hash, type Argon2Hash } from '#shared/callers/argon2-hash.ts'
+export { parseArgon2Hash, type Argon2Hash } from '#shared/definitions/consumers/argon2-hash.ts'
 export { getClaim, getClaimText, KEY_OWNER, type Claims } from '#shared/callers/claims.ts'
-export { parseHtpasswd } from '#shared/callers/htpasswd.ts'
+export { parseHtpasswd } from './callers/htpasswd.ts'
 
 // Secrets
 export { RequestSecrets, getRequestSecrets } from '#gateway/callers/secrets/request-secrets.ts'
@@ -41,4 +41,4 @@ export {
   getBodyEncoder,
   Placeholders,
   type PlacedSecrets,
-} from '#shared/process/placeholders.ts'
+} from '#gateway/callers/secrets/placeholders.ts'

@@ -15,7 +15,7 @@ export type { Definition, DefinitionInput, Kind } from './client/create-client.t
 
 // Watches
 export type { Watch, WatchEvent } from './client/create-client.ts'
-export type { WatchEventOf, WatchOptions } from '#shared/client/watch-events.ts'
+export type { WatchEventOf, WatchOptions } from '#cli/client/watch-events.ts'
 
 // Errors
-export { ApiProblem, type ProblemCode } from '#shared/client/problem.ts'
+export { ApiProblem, type ProblemCode } from '#cli/client/problem.ts'

@@ -5,7 +5,7 @@
 export { parseJsonBody, type JsonBody } from './content/json-body.ts'
 export { sameJson } from '#shared/routing/same-json.ts'
 export { setOwn } from '#shared/text/canonical-json.ts'
-export { sizeOfJson } from '#shared/text/json-size.ts'
+export { sizeOfJson } from './content/json-size.ts'
 export {
   isObject,
   getOwnMember,
@@ -18,7 +18,7 @@ export {
 
 // Bodies
 export { bodyRules, type BodyRules } from './content/body-rules.ts'
-export { READ_BODY_BYTES_MAX } from '#shared/limits.ts'
+export { READ_BODY_BYTES_MAX } from '#shared/base/bounds.ts'
 export { splitMultipart } from './content/multipart.ts'
 export {
   parseContentEncoding,

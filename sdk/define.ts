@@ -12,4 +12,4 @@ export type {
   DocumentRules,
   NamedSecret,
   RequestToExplain,
-} from '#shared/plugins/definition.ts'
+} from '#shared/registry/plugin.ts'

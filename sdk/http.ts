@@ -2,7 +2,7 @@
 // Parses the values of headers and URLs, and calls other servers.
 
 // Headers
-export { EDITED_HEADERS_MAX, HEAD_BYTES_MAX } from '#shared/limits.ts'
+export { EDITED_HEADERS_MAX, HEAD_BYTES_MAX } from '#shared/base/bounds.ts'
 export { HEADER_VALUE_CHARS_MAX } from '#gateway/request/phases/template-value.ts'
 export { normalHeaderName } from '#shared/text/name-spellings.ts'
 export { addSessionCookies, allowsOrigin } from '#gateway/request/context.ts'
@@ -19,18 +19,18 @@ export {
   type ConditionalResult,
 } from './http/conditions.ts'
 export { isSignedForTarget } from './http/signed-request.ts'
-export type { FieldReader } from '#shared/http1/field-lines.ts'
-export { isEditable } from '#shared/http1/gateway-fields.ts'
+export type { FieldReader } from './http/field-lines.ts'
+export { isEditable } from '#gateway/http/http1/gateway-fields.ts'
 export { classifyHeader } from './http/header-class.ts'
-export { METHOD_OVERRIDES } from '#shared/http1/method-overrides.ts'
-export { parseDate } from '#shared/http1/parse-date.ts'
+export { METHOD_OVERRIDES } from '#gateway/http/http1/method-overrides.ts'
+export { parseDate } from './http/parse-date.ts'
 export { cookieValue } from '#shared/text/cookies.ts'
-export { isJsonType, parseMediaType, type MediaType } from '#shared/text/media-types.ts'
-export { listElements } from '#shared/text/quoted-lists.ts'
-export { isStreamType, typeMatcher } from '#shared/text/type-patterns.ts'
+export { isJsonType, parseMediaType, type MediaType } from './http/media-types.ts'
+export { listElements } from '#gateway/http/quoted-lists.ts'
+export { isStreamType, typeMatcher } from './content/type-patterns.ts'
 
 // URLs and addresses
-export { TARGET_LINE_BYTES_MAX } from '#shared/limits.ts'
+export { TARGET_LINE_BYTES_MAX } from '#shared/base/bounds.ts'
 export { encodeRequestTarget } from '#shared/routing/compile/rewrite.ts'
 export { httpsRedirect, httpsUrl } from '#gateway/request/https-redirect.ts'
 export { parseAddress } from '#shared/addresses/ip-address.ts'
@@ -41,7 +41,7 @@ export { foldCase, normalParameterName } from '#shared/text/name-spellings.ts'
 // gRPC
 export { grpcStatusHeaders, isGrpcType } from '#gateway/http/grpc.ts'
 export { parseGrpcWebCall, isRpc, type GrpcWebCall } from '#gateway/http/rpc-clients.ts'
-export { encodeEnvelope, ENVELOPE_HEAD_BYTES } from '#shared/net/grpc-envelope.ts'
+export { encodeEnvelope, ENVELOPE_HEAD_BYTES } from '#gateway/http/grpc-envelope.ts'
 
 // Calling other servers
 export { describeConnectionFailure } from '#shared/net/connection-failure.ts'

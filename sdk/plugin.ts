@@ -50,7 +50,7 @@ export {
   type Reply,
   type StageResult,
 } from '#gateway/http/reply.ts'
-export type { Issue } from '#shared/errors.ts'
+export type { Issue } from '#shared/base/errors.ts'
 export { pluginErrorReply } from '#gateway/request/phases/plugin-error.ts'
 export { withRetryAfter } from '#gateway/request/limits/retry-after.ts'
 export { recordError, type ResponseError } from '#gateway/request/context.ts'

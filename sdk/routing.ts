@@ -14,7 +14,7 @@ export { isAmbiguousPath, toLenientPath, normalPath } from '#shared/routing/matc
 export type { CompiledUpstream } from '#shared/routing/types.ts'
 export { upstreamsOfPlugins } from '#shared/routing/compile/plugin-rules.ts'
 export { upstreamFor } from '#gateway/request/context.ts'
-export { definitionKey } from '#shared/changes.ts'
+export { definitionKey } from '#shared/definitions/changes.ts'
 export type {
   AttemptTarget,
   ChosenAddress,

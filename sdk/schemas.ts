@@ -5,7 +5,7 @@ export { enforceOption } from './schemas/enforce-option.ts'
 export { bodyOptions } from './schemas/body-options.ts'
 export { findPemError } from '#shared/definitions/certificate-checks.ts'
 export { findXmlError } from '#shared/text/xml-fault.ts'
-export { modelNameSchema, MODELS_MAX } from '#shared/definitions/consumers/counted.ts'
+export { modelNameSchema, MODELS_MAX } from '#shared/schemas/counted.ts'
 export { openTemplateSchema, valueTemplateSchema } from './schemas/value-template-schema.ts'
 export {
   byLabelSchema,
@@ -18,13 +18,13 @@ export {
   remoteUrlSchema,
   roleSchema,
   secretNameSchema,
-} from '#shared/definitions/common.ts'
-export { durationSchema, secondsSchema } from '#shared/definitions/duration-schema.ts'
-export { quotasSchema } from '#shared/definitions/consumers/quota.ts'
-export { rateLimitsSchema } from '#shared/definitions/consumers/rate-limit.ts'
-export { cookieNameSchema, headerNameSchema } from '#shared/definitions/key-source.ts'
+} from '#shared/schemas/common.ts'
+export { durationSchema, secondsSchema } from '#shared/schemas/duration-schema.ts'
+export { quotasSchema } from '#shared/schemas/quota.ts'
+export { rateLimitsSchema } from '#shared/schemas/rate-limit.ts'
+export { cookieNameSchema, headerNameSchema } from '#shared/schemas/key-source.ts'
 export { clientTlsSchema } from '#shared/definitions/upstreams/upstream-tls.ts'
-export { typePatternsSchema } from '#shared/text/type-patterns-schema.ts'
+export { typePatternsSchema } from './schemas/type-patterns-schema.ts'
 
 // Bounds that options share with the core's definitions
 export {
@@ -34,4 +34,4 @@ export {
   REGEX_CHARS_MAX,
   ROLES_MAX,
   URL_CHARS_MAX,
-} from '#shared/limits.ts'
+} from '#shared/base/bounds.ts'

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, vi } from 'vitest'
 import '#bin/modules.ts'
-import { startFromBundle } from '#shared/process/entry-file.ts'
+import { startFromBundle } from '#shared/registry/entry-file.ts'
 import { removeTemporaryFolders } from './kit/folders.ts'
 import './seed.ts'
 

@@ -5,203 +5,41 @@ import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join, normalize } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { isTestFile } from '#deploy/bundle/sources.ts'
-import { registered } from '#shared/registry.ts'
+import { registered } from '#shared/registry/registry.ts'
 import type { HttpExchange } from '#gateway/http/exchange.ts'
 import { RequestContext } from '#gateway/request/context.ts'
 import { listTestFiles } from './runner/groups.ts'
 
 const ROOT = join(import.meta.dirname, '..')
 
-/** Folder → folders that it may import besides itself. A file belongs to the folder with the longest matching prefix. */
+/** The folders of the control plane that a folder may import. `base`, `ports` and `options.ts` are open to all. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
-  'shared/': ['shared/command/', 'shared/routing/', 'shared/definitions/'],
-  'shared/definitions/': ['shared/'],
-  // The public entries, and code that only plugins and extensions use.
-  'sdk/': [
-    'shared/',
-    'shared/client/',
-    'shared/command/',
-    'shared/definitions/',
-    'shared/http1/',
-    'shared/net/',
-    'shared/routing/',
-    'gateway/',
-    'control-plane/admission/',
-    'control-plane/api/',
-    'cli/',
-  ],
-  // What a route can do: options for nodes, code for gateways.
-  'plugins/': ['sdk/'],
-  // What commands are made of, for cli/, extensions and plugins.
-  'shared/command/': ['shared/', 'shared/client/', 'shared/documents/'],
-  // How the command line and `raftway/client` reach the nodes.
-  'shared/client/': ['shared/', 'shared/net/'],
-  'shared/routing/': ['shared/', 'shared/definitions/'],
-  // The only codec of HTTP/1.1: converts between bytes and messages, for any transport.
-  'shared/http1/': ['shared/'],
-  'control-plane/': [
-    'shared/',
-    'shared/definitions/',
-    'shared/routing/',
-    'control-plane/access/',
-    'control-plane/api/',
-    'control-plane/cluster/',
-    'control-plane/definition-files/',
-    'control-plane/node/',
-    'control-plane/tls/',
-    'control-plane/raft/',
-    'control-plane/storage/',
-    'control-plane/transport/',
-  ],
-  // Decides on rights, independently of calls, links and disks.
-  'control-plane/access/': ['shared/', 'shared/definitions/'],
-  'control-plane/raft/': ['shared/'],
-  'control-plane/state-machine/': [
-    'shared/',
-    'shared/definitions/',
-    'shared/routing/',
-    'control-plane/raft/',
-    'control-plane/',
-  ],
-  'control-plane/admission/': [
-    'shared/',
-    'shared/definitions/',
-    'shared/routing/',
-    'control-plane/',
-    'control-plane/access/',
-    'control-plane/state-machine/',
-  ],
-  'control-plane/definition-files/': [
-    'shared/',
-    'shared/definitions/',
-    'control-plane/',
-    'control-plane/state-machine/',
-    'control-plane/storage/',
-  ],
-  'control-plane/tls/': [
-    'shared/',
-    'shared/definitions/',
-    'control-plane/',
-    'control-plane/access/',
-    'control-plane/api/',
-    'control-plane/cluster/',
-    'control-plane/transport/',
-  ],
-  'control-plane/storage/': [
-    // A restore aborts the rollouts of its backup.
-    'control-plane/admission/',
-    'shared/',
-    'shared/definitions/',
-    'control-plane/',
-    'control-plane/raft/',
-    'control-plane/state-machine/',
-  ],
-  'control-plane/transport/': ['shared/', 'control-plane/', 'control-plane/raft/'],
+  'control-plane/base/': [],
+  'control-plane/ports/': ['raft'],
+  'control-plane/raft/': [],
+  'control-plane/access/': [],
+  'control-plane/state-machine/': ['raft'],
+  'control-plane/admission/': ['access', 'state-machine'],
+  // A restore aborts the rollouts of its backup.
+  'control-plane/storage/': ['raft', 'state-machine', 'admission'],
+  'control-plane/definition-files/': ['storage'],
+  'control-plane/transport/': ['raft'],
   // Enrolment needs tokens, which are stored as definitions.
-  'control-plane/cluster/': [
-    'shared/net/',
-    'shared/',
-    'shared/definitions/',
-    'control-plane/',
-    'control-plane/access/',
-    'control-plane/raft/',
-  ],
+  'control-plane/cluster/': ['access', 'raft'],
   'control-plane/node/': [
-    'shared/',
-    'shared/definitions/',
-    'shared/routing/',
-    'control-plane/',
-    'control-plane/raft/',
-    'control-plane/state-machine/',
-    'control-plane/admission/',
-    'control-plane/definition-files/',
-    'control-plane/storage/',
-    'control-plane/cluster/',
-    'control-plane/access/',
+    'raft',
+    'state-machine',
+    'admission',
+    'storage',
+    'definition-files',
+    'cluster',
   ],
-  'control-plane/fleet/': [
-    'shared/',
-    'shared/definitions/',
-    'shared/net/',
-    'control-plane/',
-    'shared/routing/',
-    'control-plane/access/',
-  ],
-  'extensions/': [
-    'sdk/',
-    'shared/command/',
-    'shared/net/',
-    'shared/',
-    'shared/definitions/',
-    'shared/routing/',
-    'shared/documents/',
-    'shared/http1/',
-    'plugins/',
-    'cli/',
-    'gateway/',
-    'control-plane/',
-    'control-plane/access/',
-    'control-plane/api/',
-    'control-plane/fleet/',
-    // To add rules on writes, and to validate definitions by the rules of nodes.
-    'control-plane/admission/',
-    'control-plane/state-machine/',
-    // To write and verify backups.
-    'control-plane/storage/',
-  ],
-  'control-plane/api/': [
-    'control-plane/admission/',
-    'control-plane/fleet/',
-    'shared/',
-    'shared/http1/',
-    'shared/definitions/',
-    'shared/routing/',
-    'shared/net/',
-    'control-plane/',
-    'control-plane/access/',
-  ],
-  // How clients of nodes verify them, and HTTP calls requested by definitions.
-  'shared/net/': ['shared/', 'shared/process/'],
-  // Reads definition files for the command line, and for gateways without a control plane.
-  'shared/documents/': ['shared/', 'shared/definitions/', 'shared/routing/'],
-  // Content and format of error responses.
-  'gateway/request/errors/': ['shared/', 'shared/definitions/', 'shared/routing/'],
-  'gateway/': [
-    'shared/',
-    'shared/definitions/',
-    'shared/routing/',
-    'shared/net/',
-    'shared/documents/',
-    'shared/http1/',
-    'gateway/request/errors/',
-  ],
-  'cli/': [
-    'shared/client/',
-    'shared/command/',
-    'shared/',
-    'shared/definitions/',
-    'shared/routing/',
-    'shared/net/',
-    'shared/documents/',
-    'control-plane/',
-    'control-plane/cluster/',
-    'control-plane/node/',
-    'gateway/',
-  ],
-  // Passes the plugins and extensions to the core, and starts it.
-  'bin/': ['shared/', 'cli/', 'plugins/', 'extensions/'],
-  // Builds packages from the program. Their man pages come from the table of commands.
-  'deploy/': ['bin/', 'shared/', 'shared/command/', 'cli/'],
-  // Generates the reference pages from everything that is user-facing.
-  'docs/': [
-    'bin/',
-    'shared/command/',
-    'shared/',
-    'shared/definitions/',
-    'control-plane/api/',
-    'gateway/',
-    'cli/',
-  ],
+  'control-plane/fleet/': ['access'],
+  'control-plane/api/': ['access', 'admission', 'fleet'],
+  'control-plane/tls/': ['access', 'api', 'cluster', 'transport'],
+  'sdk/': ['admission', 'api'],
+  // They validate definitions by the rules of nodes, and write backups.
+  'extensions/': ['access', 'admission', 'api', 'fleet', 'state-machine', 'storage'],
 }
 
 /** The files of other processes that `cli/` may import. Everything behind them is off limits. */
@@ -213,9 +51,6 @@ const ENTRY_POINTS = [
   'gateway/main.ts',
   'gateway/process/options.ts',
 ]
-
-/** Files from which folders with I/O may import only types. */
-const PORTS = ['control-plane/ports.ts', 'control-plane/options.ts']
 
 /** Folders without clock, randomness or I/O. */
 const PURE = [
@@ -233,6 +68,7 @@ const PURE = [
   'gateway/http/proxy-protocol/',
   'gateway/downstream/tls/client-hello.ts',
   'gateway/downstream/streams/port-rules.ts',
+  'gateway/http/http1/',
   'gateway/http/http2/hpack/',
   ...['connection', 'stream', 'frame-reader', 'frame-writer', 'raw-fields'].map(
     (name) => `gateway/http/http2/${name}.ts`,
@@ -262,11 +98,10 @@ const PURE = [
 /** Folders within pure ones that may use I/O. */
 const IO_ALLOWED = [
   'shared/definitions/certificate-checks.ts',
-  'shared/client/',
+  'shared/registry/entry-file.ts',
   'shared/documents/',
   'shared/net/',
   'shared/process/',
-  'shared/plugins/custom-plugins.ts',
 ]
 /** Node modules allowed in pure folders: they compute on bytes, without I/O. */
 const PURE_BUILTINS = ['node:crypto', 'node:zlib', 'node:buffer']
@@ -289,11 +124,6 @@ const allCode: readonly Source[] = listed
 const sources = allCode.filter(({ path }) => !isTestFile(path))
 /** Tests, benchmarks, and their helpers. */
 const testCode = allCode.filter(({ path }) => isTestFile(path))
-
-function folderOf(path: string): string | null {
-  const fitting = Object.keys(MAY_IMPORT).filter((folder) => path.startsWith(folder))
-  return fitting.toSorted((a, b) => b.length - a.length)[0] ?? null
-}
 
 function importsOf({
   path,
@@ -325,6 +155,7 @@ function referencesOf({
 }
 
 const topOf = (path: string): string => path.split('/')[0] ?? ''
+const layerOf = (path: string): string => path.split('/')[1] ?? ''
 
 /** The top-level folders, lowest first. Those in one row do not import each other. */
 const LEVELS = [
@@ -371,22 +202,27 @@ test('imports use a subpath such as #shared/ to leave their top-level folder, or
   expect(broken).toEqual([])
 })
 
-test('every source file belongs to a known folder', () => {
-  expect(sources.length).toBeGreaterThan(50)
-  expect(sources.filter(({ path }) => folderOf(path) === null).map(({ path }) => path)).toEqual([])
+test('a folder imports only the folders of the control plane that it may', () => {
+  const inner = sources.filter(({ path }) => /^control-plane\/.*\//.test(path))
+  const allowedFor = (path: string) =>
+    Object.entries(MAY_IMPORT).find(([folder]) => path.startsWith(folder))?.[1]
+  expect(inner.length).toBeGreaterThan(50)
+  expect(inner.filter(({ path }) => allowedFor(path) === undefined)).toEqual([])
+  expect(
+    importsWhere((from, to) => {
+      const allowed = allowedFor(from)
+      if (allowed === undefined || topOf(to) !== 'control-plane') return false
+      const own = topOf(from) === 'control-plane' ? layerOf(from) : ''
+      return ![own, 'base', 'ports', 'ports.ts', 'options.ts', ...allowed].includes(layerOf(to))
+    }),
+  ).toEqual([])
 })
 
-test('imports follow the dependency rule', () => {
-  const broken: string[] = []
-  for (const source of sources) {
-    const folder = folderOf(source.path) ?? ''
-    for (const { target } of importsOf(source)) {
-      const to = folderOf(target) ?? 'nowhere'
-      const isAllowed = to === folder || (MAY_IMPORT[folder]?.includes(to) ?? false)
-      if (!isAllowed) broken.push(`${source.path} (${folder}) may not import ${target} (${to})`)
-    }
-  }
-  expect(broken).toEqual([])
+test('Raft imports nothing but the lowest layer of shared/', () => {
+  const isAllowed = (to: string) => /^(control-plane\/raft|shared\/base)\//.test(to)
+  expect(
+    importsWhere((from, to) => from.startsWith('control-plane/raft/') && !isAllowed(to)),
+  ).toEqual([])
 })
 
 /** Whether a file is a part of the console's code for browsers. */
@@ -394,7 +230,7 @@ const isPage = (path: string): boolean => /^extensions\/(console\/web|[^/]+\/con
 
 test('the pages of the console know nodes only by their API', () => {
   const allowed =
-    /^(extensions\/console\/(web\/|(session|docs)-protocol)|shared\/(?!(client|command|documents|http1|net|routing)\/))/
+    /^(extensions\/console\/(web\/|(session|docs)-protocol)|shared\/(?!(documents|net|routing)\/))/
   expect(
     importsWhere((from, to) => from.startsWith('extensions/console/web/') && !allowed.test(to)),
   ).toEqual([])
@@ -457,7 +293,9 @@ test('an extension imports only the extensions that it needs, and the list has a
       .flatMap(valuesOf)
       .filter(
         ({ target }) =>
-          !/^(shared\/extension|sdk\/(define|extension)|.*\/plugin\/plugin)\.ts$/.test(target),
+          !/^(shared\/registry\/extension|sdk\/(define|extension)|.*\/plugin\/plugin)\.ts$/.test(
+            target,
+          ),
       ),
   ).toEqual([])
 })
@@ -481,21 +319,39 @@ test('an extension imports only the folders of the plugins that it needs', () =>
   expect(broken).toEqual([])
 })
 
-/** The layers of the gateway, lowest first. */
-const LAYERS = [
-  'base',
-  'http',
-  'upstream',
-  'control',
-  'callers',
-  'request',
-  'observe',
-  'downstream',
-  'config',
-  'process',
-  'main.ts',
-  'define-plugin.ts',
-]
+/** The layers of two top-level folders, lowest first. */
+const LAYERS = {
+  shared: [
+    'base',
+    'text',
+    'process',
+    'addresses',
+    'schemas',
+    'registry',
+    'records',
+    'definitions',
+    'callers',
+    'routing',
+    'protocols',
+    'net',
+    'api',
+    'documents',
+  ],
+  gateway: [
+    'base',
+    'http',
+    'upstream',
+    'control',
+    'callers',
+    'request',
+    'observe',
+    'downstream',
+    'config',
+    'process',
+    'main.ts',
+    'define-plugin.ts',
+  ],
+}
 
 /** Returns the imports that break a rule, as `a → b`. */
 function importsWhere(isBroken: (from: string, to: string) => boolean): readonly string[] {
@@ -506,14 +362,17 @@ function importsWhere(isBroken: (from: string, to: string) => boolean): readonly
   )
 }
 
-test('a layer of the gateway imports only the layers below it', () => {
-  const layerOf = (path: string): number => LAYERS.indexOf(path.split('/')[1] ?? '')
-  const inGateway = (path: string): boolean => path.startsWith('gateway/')
-  expect(sources.filter(({ path }) => inGateway(path) && layerOf(path) < 0)).toEqual([])
-  expect(
-    importsWhere((from, to) => inGateway(from) && inGateway(to) && layerOf(to) > layerOf(from)),
-  ).toEqual([])
-})
+test.each(Object.entries(LAYERS))(
+  'a layer of %s imports only the layers below it',
+  (top, layers) => {
+    const heightOf = (path: string): number => layers.indexOf(layerOf(path))
+    const isInside = (path: string): boolean => topOf(path) === top
+    expect(sources.filter(({ path }) => isInside(path) && heightOf(path) < 0)).toEqual([])
+    expect(
+      importsWhere((from, to) => isInside(from) && isInside(to) && heightOf(to) > heightOf(from)),
+    ).toEqual([])
+  },
+)
 
 /** These are the models for operators' plugins, so each works as a copy of its folder alone. The others may share that of their family. */
 const SELF_CONTAINED = [
@@ -611,19 +470,6 @@ test('the control plane and the gateway never import each other, and the command
   expect(broken).toEqual([])
 })
 
-test('inner folders of the control plane import only ports from its top folder', () => {
-  const broken = sources.flatMap((source) =>
-    importsOf(source)
-      .filter(
-        ({ target }) =>
-          /^control-plane\/[a-z-]+\//.test(source.path) && /^control-plane\/[^/]+$/.test(target),
-      )
-      .filter(({ target }) => !PORTS.includes(target))
-      .map(({ target }) => `${source.path} → ${target}`),
-  )
-  expect(broken).toEqual([])
-})
-
 test('pure folders have no clock, no randomness and no I/O', () => {
   const broken: string[] = []
   for (const { path, text } of sources) {
@@ -712,7 +558,11 @@ test.each([
     /'undici'|(await|return|=) fetch\(/,
     /^(shared\/net\/http-client|extensions\/discovery\/kubernetes\/client|control-plane\/api\/cluster\/|extensions\/(console\/web|[^/]+\/console)\/|extensions\/portal\/gateway\/script\.ts)/,
   ],
-  ['backoffMs', /(MS\w*|Ms) \* 2 \*\*|Math\.min\(.*(Ms \* 2\b|\b2 \* \w+Ms)/, /^shared\/backoff/],
+  [
+    'backoffMs',
+    /(MS\w*|Ms) \* 2 \*\*|Math\.min\(.*(Ms \* 2\b|\b2 \* \w+Ms)/,
+    /^shared\/base\/backoff/,
+  ],
   ['BoundedMap', /\.size >=? [\w.#]+\) [\w.#]+\.clear\(\)|const \[oldest\] = .*\.keys\(\)/, /^$/],
 ])('nothing repeats what %s does', (_name, pattern, allowed) => {
   const found = sources.filter(

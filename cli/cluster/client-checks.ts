@@ -1,8 +1,8 @@
 import { CLUSTER, NODE, type Cluster } from '#shared/api/cluster.ts'
 import type { Problem } from '#shared/api/problems.ts'
-import { isUntrusted } from '#shared/client/transport.ts'
-import { ApiProblem } from '#shared/command/failures.ts'
-import type { ControlClient } from '../client.ts'
+import { isUntrusted } from '../client/transport.ts'
+import { ApiProblem } from '../command/failures.ts'
+import type { ControlClient } from '../client/control-client.ts'
 import type { InspectedCluster, InspectedMember } from './inspect.ts'
 
 /** Quota periods tolerate a minute. */

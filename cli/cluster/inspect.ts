@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { CLUSTER, type Cluster } from '#shared/api/cluster.ts'
 import type { GatewayList } from '#shared/api/gateways.ts'
-import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '#shared/limits.ts'
-import type { ControlClient } from '../client.ts'
+import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '#shared/base/bounds.ts'
+import type { ControlClient } from '../client/control-client.ts'
 import { collectAlarms, type SourcedAlarm } from '../render/alarms.ts'
 
 /** How long to wait for a member's own response before it counts as silent. */

@@ -1,6 +1,6 @@
 import type { Cluster } from '#shared/api/cluster.ts'
 import { collectAlarms, renderAlarms } from '../render/alarms.ts'
-import type { Colours } from '#shared/command/colour.ts'
+import type { Colours } from '../command/colour.ts'
 import { renderTable } from '../render/table.ts'
 import { isOfUse, type InspectedCluster, type InspectedMember } from './inspect.ts'
 

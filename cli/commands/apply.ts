@@ -1,26 +1,26 @@
 import { CONFIG } from '#shared/api/config.ts'
 import type { PlacedDefinition, PlacedIssue } from '#shared/documents/placed-definitions.ts'
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import { isAccessKind, type DefinitionInput } from '#shared/definitions/kinds.ts'
-import type { Issue } from '#shared/errors.ts'
-import { CONTROL_OPTION, withClient } from '../client-options.ts'
+import type { Issue } from '#shared/base/errors.ts'
+import { CONTROL_OPTION, withClient } from '../client/client-options.ts'
 import { splitIntoBatches, checkTogether, type WrittenOperation } from '../batches.ts'
-import type { ControlClient } from '../client.ts'
+import type { ControlClient } from '../client/control-client.ts'
 import {
   defineCommand,
   type ArgumentsOf,
   type Command,
   type OptionSpecs,
   type Terminal,
-} from '#shared/command/command.ts'
+} from '#shared/registry/command.ts'
 import { SERVICES } from '../extensions.ts'
 import { loadDefinitions, FILE_OPTION, requireFiles } from '../documents/load-definitions.ts'
-import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
-import { ApiProblem, InvalidInput, UsageError } from '#shared/command/failures.ts'
-import { countWords, printJson, OUTPUT_OPTION, printable } from '#shared/command/output.ts'
+import { EXIT, type ExitCode } from '#shared/registry/exit-codes.ts'
+import { ApiProblem, InvalidInput, UsageError } from '../command/failures.ts'
+import { countWords, printJson, OUTPUT_OPTION, printable } from '../command/output.ts'
 import { planChanges, type PlannedChange } from '../plan.ts'
 import { userPart, type Comparable } from '#shared/text/comparable.ts'
-import { colours } from '#shared/command/colour.ts'
+import { colours } from '../command/colour.ts'
 import { findRegainedCredentials, regainedText, shutOutBy } from '../render/regained.ts'
 import { warnOfLentCredentials } from '../lent-credentials.ts'
 import { warnOfUnserved } from '../unserved.ts'
@@ -69,7 +69,7 @@ export type ApplyDestination = {
   ): ((terminal: Terminal) => Promise<ExitCode>) | null
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In commands: loads a destination for `raftway apply`. */
     applyDestination: () => Promise<ApplyDestination>

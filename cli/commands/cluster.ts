@@ -1,14 +1,14 @@
 import { CLUSTER } from '#shared/api/cluster.ts'
 import { GATEWAYS } from '#shared/api/gateways.ts'
-import { CONTROL_OPTION, withClient, callOnce } from '../client-options.ts'
+import { CONTROL_OPTION, withClient, callOnce } from '../client/client-options.ts'
 import { fetchClusterWithLeader, inspectCluster } from '../cluster/inspect.ts'
 import { renderMembers, renderStatus } from '../cluster/render-status.ts'
-import { defineCommand } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { CommandFailure, UsageError } from '#shared/command/failures.ts'
+import { defineCommand } from '#shared/registry/command.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { CommandFailure, UsageError } from '../command/failures.ts'
 import { readHostPort } from '../start/option-values.ts'
-import { printJson, OUTPUT_OPTION, printResult } from '#shared/command/output.ts'
-import { colours } from '#shared/command/colour.ts'
+import { printJson, OUTPUT_OPTION, printResult } from '../command/output.ts'
+import { colours } from '../command/colour.ts'
 
 const OPTIONS = { ...CONTROL_OPTION, ...OUTPUT_OPTION } as const
 

@@ -1,7 +1,7 @@
 import { basename } from 'node:path'
-import { defineCommand } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { UsageError } from '#shared/command/failures.ts'
+import { defineCommand } from '#shared/registry/command.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { UsageError } from '../command/failures.ts'
 
 const BASH = `# raftway completion for bash: put this line into ~/.bashrc
 #   source <(raftway completion bash)

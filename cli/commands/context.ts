@@ -1,11 +1,11 @@
 import { text as readAll } from 'node:stream/consumers'
 import { NODE } from '#shared/api/cluster.ts'
-import { defineCommand, type Terminal } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { ApiProblem, CommandFailure, UsageError } from '#shared/command/failures.ts'
-import { OUTPUT_OPTION, printable, printResult } from '#shared/command/output.ts'
-import { CONTROL_OPTION, withContext } from '../client-options.ts'
-import { isUntrusted } from '#shared/client/transport.ts'
+import { defineCommand, type Terminal } from '#shared/registry/command.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { ApiProblem, CommandFailure, UsageError } from '../command/failures.ts'
+import { OUTPUT_OPTION, printable, printResult } from '../command/output.ts'
+import { CONTROL_OPTION, withContext } from '../client/client-options.ts'
+import { isUntrusted } from '../client/transport.ts'
 import {
   allContexts,
   DEFAULT_CONTEXT,

@@ -3,18 +3,18 @@ import { CONFIG } from '#shared/api/config.ts'
 import { definitionContracts } from '#shared/api/definitions.ts'
 import { GATEWAYS } from '#shared/api/gateways.ts'
 import { PROBLEMS } from '#shared/api/problems.ts'
-import { colours } from '#shared/command/colour.ts'
-import { defineCommand, type Terminal } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { ApiProblem, UsageError } from '#shared/command/failures.ts'
-import { OUTPUT_OPTION, printable, printJson } from '#shared/command/output.ts'
+import { colours } from '../command/colour.ts'
+import { defineCommand, type Terminal } from '#shared/registry/command.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { ApiProblem, UsageError } from '../command/failures.ts'
+import { OUTPUT_OPTION, printable, printJson } from '../command/output.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { Kind } from '#shared/definitions/kinds.ts'
 import { APP } from '#shared/definitions/upstreams/application.ts'
 import { listUpstreamLocations } from '#shared/definitions/upstreams/upstream-locations.ts'
 import { definitionYaml } from '#shared/text/definition-yaml.ts'
-import { CONTROL_OPTION, withClient } from '../client-options.ts'
-import type { ControlClient } from '../client.ts'
+import { CONTROL_OPTION, withClient } from '../client/client-options.ts'
+import type { ControlClient } from '../client/control-client.ts'
 import { consumerSpec } from '../consumers/edit.ts'
 import { findKeyUses } from '../past-requests.ts'
 import { readStatuses } from '../definitions.ts'
@@ -44,7 +44,7 @@ export type Section = {
   }): Promise<{ readonly json: unknown; readonly text: string } | null>
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In commands: a section for `raftway describe`. */
     describeSection: Section

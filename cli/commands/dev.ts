@@ -1,13 +1,13 @@
 import { resolve } from 'node:path'
-import { defineCommand } from '#shared/command/command.ts'
+import { defineCommand } from '#shared/registry/command.ts'
 import { checkOwnership, lockDataDirectory } from '../dev/data-directory.ts'
 import { makePlan } from '../dev/plan.ts'
 import { markFiles, watchPlugins } from '../dev/plugin-watcher.ts'
 import { DevSession } from '../dev/session.ts'
 import { pathFrom } from '../dev/words.ts'
 import { consoleUrl, renderSummary, suggestCommands } from '../dev/summary.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { counted, printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { counted, printJson, OUTPUT_OPTION } from '../command/output.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
 
 /** `raftway dev`: runs a whole local cluster. */

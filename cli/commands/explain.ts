@@ -13,23 +13,28 @@ import {
 import { fieldSeparator } from '#shared/text/cookies.ts'
 import { isInternalHost } from '#shared/routing/match/hosts.ts'
 import { explainHops, type Arrival } from '#shared/routing/match/explain-hops.ts'
-import { registered } from '#shared/registry.ts'
+import { registered } from '#shared/registry/registry.ts'
 import type { ExplainedRequest } from '#shared/routing/types.ts'
-import { CONTROL_OPTION, type ClientArguments, callOnce, withClient } from '../client-options.ts'
+import {
+  CONTROL_OPTION,
+  type ClientArguments,
+  callOnce,
+  withClient,
+} from '../client/client-options.ts'
 import { findHops, HOPS_MAX, readService, type PastRequest } from '../past-requests.ts'
-import { defineCommand, type Terminal } from '#shared/command/command.ts'
+import { defineCommand, type Terminal } from '#shared/registry/command.ts'
 import {
   compileLoaded,
   loadDefinitions,
   FILE_OPTION,
   type FileArguments,
 } from '../documents/load-definitions.ts'
-import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
-import { UsageError, parseHeaderArgument } from '#shared/command/failures.ts'
-import { printJson, OUTPUT_OPTION, printable } from '#shared/command/output.ts'
-import { colours, type Colours } from '#shared/command/colour.ts'
-import { DEFAULT_GROUP, GROUP_NAME } from '#shared/groups.ts'
-import { runToEnd } from '#shared/steps.ts'
+import { EXIT, type ExitCode } from '#shared/registry/exit-codes.ts'
+import { UsageError, parseHeaderArgument } from '../command/failures.ts'
+import { printJson, OUTPUT_OPTION, printable } from '../command/output.ts'
+import { colours, type Colours } from '../command/colour.ts'
+import { DEFAULT_GROUP, GROUP_NAME } from '#shared/base/groups.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 import { tableOfGroup } from '#shared/routing/groups/group-table.ts'
 import { portOfUrl } from '#shared/routing/listeners.ts'
 

@@ -2,12 +2,12 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { CONFIRMATION } from '#shared/api/confirmation.ts'
 import { GATEWAYS, type Gateway } from '#shared/api/gateways.ts'
 import { readDuration } from '../start/option-values.ts'
-import { defineCommand, type ArgumentsOf, type Terminal } from '#shared/command/command.ts'
-import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
-import { CommandFailure, UsageError } from '#shared/command/failures.ts'
-import { OUTPUT_OPTION, printJson } from '#shared/command/output.ts'
-import { CONTROL_OPTION, withClient } from '../client-options.ts'
-import type { ControlClient } from '../client.ts'
+import { defineCommand, type ArgumentsOf, type Terminal } from '#shared/registry/command.ts'
+import { EXIT, type ExitCode } from '#shared/registry/exit-codes.ts'
+import { CommandFailure, UsageError } from '../command/failures.ts'
+import { OUTPUT_OPTION, printJson } from '../command/output.ts'
+import { CONTROL_OPTION, withClient } from '../client/client-options.ts'
+import type { ControlClient } from '../client/control-client.ts'
 import {
   compareGateways,
   renderComparison,

@@ -1,7 +1,7 @@
 import { GATEWAYS } from '#shared/api/gateways.ts'
-import { defineCommand } from '#shared/command/command.ts'
-import { OUTPUT_OPTION, printResult } from '#shared/command/output.ts'
-import { callOnce, CONTROL_OPTION } from '../client-options.ts'
+import { defineCommand } from '#shared/registry/command.ts'
+import { OUTPUT_OPTION, printResult } from '../command/output.ts'
+import { callOnce, CONTROL_OPTION } from '../client/client-options.ts'
 
 /** `raftway gateway forget`. */
 export const FORGET = defineCommand({

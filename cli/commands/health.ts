@@ -1,12 +1,12 @@
 import { httpRequest } from '#shared/net/http-client.ts'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { tlsMismatch } from '#shared/net/tls-mismatch.ts'
 import { readControlUrls } from '../contexts/context-file.ts'
 import { readDuration } from '../start/option-values.ts'
-import { defineCommand, type Command } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { UsageError } from '#shared/command/failures.ts'
-import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
+import { defineCommand, type Command } from '#shared/registry/command.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { UsageError } from '../command/failures.ts'
+import { printJson, OUTPUT_OPTION } from '../command/output.ts'
 import { asObject, tryParseJson } from '#shared/text/json.ts'
 
 /** Maximum response size that is read. A longer response does not come from Raftway. */

@@ -1,4 +1,3 @@
-import { COMPARED_STATUSES } from '#shared/protocols/rollout-protocol.ts'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ROLLOUTS, type RolloutStatus } from '#shared/api/rollouts.ts'
 import type { Propagation } from '#shared/api/common.ts'
@@ -7,16 +6,17 @@ import {
   type ArgumentsOf,
   type OptionSpecs,
   type Terminal,
-} from '#shared/command/command.ts'
-import { EXIT, toExitCode, type ExitCode } from '#shared/command/exit-codes.ts'
-import { ApiProblem, CommandFailure, UsageError } from '#shared/command/failures.ts'
-import { OUTPUT_OPTION, printable, printJson } from '#shared/command/output.ts'
+} from '#shared/registry/command.ts'
+import { EXIT, toExitCode, type ExitCode } from '#shared/registry/exit-codes.ts'
+import { ApiProblem, CommandFailure, UsageError } from '../command/failures.ts'
+import { OUTPUT_OPTION, printable, printJson } from '../command/output.ts'
 import { rolloutOptionsSchema, type RolloutOptions } from '#shared/definitions/rollout.ts'
-import { CONTROL_OPTION, withClient } from '../client-options.ts'
-import type { ControlClient } from '../client.ts'
+import { CONTROL_OPTION, withClient } from '../client/client-options.ts'
+import type { ControlClient } from '../client/control-client.ts'
 import { renderTable } from '../render/table.ts'
 import { reportWrite, WRITE_OPTIONS, writeAndWait, type WaitArguments } from '../propagation.ts'
 import { readDuration } from '../start/option-values.ts'
+import { COMPARED_STATUSES } from '#shared/records/outcome.ts'
 
 const POLL_MS = 250
 /** How long the nodes may be unavailable before the command stops following a rollout. */

@@ -1,8 +1,8 @@
 import { CONFIG } from '#shared/api/config.ts'
-import { CONTROL_OPTION, callOnce } from '../client-options.ts'
-import { defineCommand } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
+import { CONTROL_OPTION, callOnce } from '../client/client-options.ts'
+import { defineCommand } from '#shared/registry/command.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { printJson, OUTPUT_OPTION } from '../command/output.ts'
 
 /** `raftway cluster rotate seal-key`. */
 export const ROTATE_SEAL_KEY = defineCommand({

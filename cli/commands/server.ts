@@ -1,12 +1,12 @@
 import type { Server, ServerOptions } from '#control-plane/main.ts'
 import { NODE_OPTIONS } from '#control-plane/options.ts'
-import { REVISION_BUMP } from '#shared/limits.ts'
-import { SILENT } from '#shared/logger.ts'
+import { REVISION_BUMP } from '#shared/base/bounds.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { nameOfHost } from '#shared/process/options.ts'
-import { defineCommand } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { UsageError, offline } from '#shared/command/failures.ts'
-import { OUTPUT_OPTION, printResult } from '#shared/command/output.ts'
+import { defineCommand } from '#shared/registry/command.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { UsageError, offline } from '../command/failures.ts'
+import { OUTPUT_OPTION, printResult } from '../command/output.ts'
 import {
   CONFIRMATION,
   describeNextSteps,

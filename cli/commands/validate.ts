@@ -1,13 +1,13 @@
-import { defineCommand } from '#shared/command/command.ts'
+import { defineCommand } from '#shared/registry/command.ts'
 import {
   compileLoaded,
   loadDefinitions,
   FILE_OPTION,
   requireFiles,
 } from '../documents/load-definitions.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { InvalidInput, UsageError } from '#shared/command/failures.ts'
-import { counted, printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { InvalidInput, UsageError } from '../command/failures.ts'
+import { counted, printJson, OUTPUT_OPTION } from '../command/output.ts'
 
 /** `raftway validate`: checks files as a node would, without a node. */
 export const VALIDATE_COMMANDS = [

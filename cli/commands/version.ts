@@ -1,10 +1,10 @@
 import { NODE } from '#shared/api/cluster.ts'
-import { VERSION } from '#shared/version.ts'
-import { CONTROL_OPTION, withClient } from '../client-options.ts'
-import { defineCommand } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { ApiProblem } from '#shared/command/failures.ts'
-import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
+import { VERSION } from '#shared/base/version.ts'
+import { CONTROL_OPTION, withClient } from '../client/client-options.ts'
+import { defineCommand } from '#shared/registry/command.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { ApiProblem } from '../command/failures.ts'
+import { printJson, OUTPUT_OPTION } from '../command/output.ts'
 
 /** `raftway version`: prints the version of this command, and of the node that it reaches. */
 export const VERSION_COMMANDS = [

@@ -1,10 +1,10 @@
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import { definitionContracts } from '#shared/api/definitions.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
-import { CLIENT_ROUNDS_MAX } from '#shared/limits.ts'
-import type { ControlClient } from '../client.ts'
-import type { Terminal } from '#shared/command/command.ts'
-import { ApiProblem } from '#shared/command/failures.ts'
+import { CLIENT_ROUNDS_MAX } from '#shared/base/bounds.ts'
+import type { ControlClient } from '../client/control-client.ts'
+import type { Terminal } from '#shared/registry/command.ts'
+import { ApiProblem } from '../command/failures.ts'
 import { writeAndWait, type WaitArguments } from '../propagation.ts'
 
 type Context = { readonly client: ControlClient; readonly terminal: Terminal }

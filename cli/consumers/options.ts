@@ -1,5 +1,5 @@
-import type { OptionSpecs, Terminal } from '#shared/command/command.ts'
-import { UsageError } from '#shared/command/failures.ts'
+import type { OptionSpecs, Terminal } from '#shared/registry/command.ts'
+import { UsageError } from '../command/failures.ts'
 import { readDuration } from '../start/option-values.ts'
 
 /** Parses `KEY=VALUE` arguments. Returns undefined if there are none. Throws UsageError that names the option. */

@@ -1,6 +1,6 @@
 import type { ConsumerUsage } from '#shared/api/consumers.ts'
-import { DEFAULT_CURRENCY, formatAmount } from '#shared/callers/model-counts.ts'
-import type { ControlClient } from '../client.ts'
+import { DEFAULT_CURRENCY, formatAmount } from '#shared/schemas/model-counts.ts'
+import type { ControlClient } from '../client/control-client.ts'
 
 type Quota = ConsumerUsage['quotas'][number]
 

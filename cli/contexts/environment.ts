@@ -1,7 +1,7 @@
 import { existsSync, globSync } from 'node:fs'
 import { basename, dirname, join, parse, resolve } from 'node:path'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { asUsageError, CommandFailure, UsageError } from '#shared/command/failures.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { asUsageError, CommandFailure, UsageError } from '../command/failures.ts'
 import { readVariables } from '#shared/documents/variables.ts'
 import { allContexts, readControlUrls, type Context, type Contexts } from './context-file.ts'
 

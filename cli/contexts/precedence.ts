@@ -1,4 +1,4 @@
-import type { Terminal } from '#shared/command/command.ts'
+import type { Terminal } from '#shared/registry/command.ts'
 
 /**
  * Removes the variables that a flag overrules under another name. `--context` replaces the cluster of the environment together with its

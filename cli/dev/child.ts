@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { open, readFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
-import { findEntryPoint } from '#shared/process/entry-file.ts'
+import { findEntryPoint } from '#shared/registry/entry-file.ts'
 
 /** Log lines to show if a process did not start. */
 const TAIL_LINES = 15

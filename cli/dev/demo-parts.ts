@@ -41,7 +41,7 @@ export type DemoContext = {
   readonly log: (text: string) => void
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In commands: adds to `raftway dev --demo`. `name` is the last segment of `ownUrl`. */
     demo: { readonly name: string; start(context: DemoContext): Promise<DemoPart> }

@@ -1,10 +1,10 @@
 import { request } from 'node:http'
 import { createSelfSigned } from '#shared/net/self-signed.ts'
 import { CONFIG } from '#shared/api/config.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { CommandFailure } from '#shared/command/failures.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { CommandFailure } from '../command/failures.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
-import type { ControlClient } from '../client.ts'
+import type { ControlClient } from '../client/control-client.ts'
 import type { DemoPart } from './demo-parts.ts'
 import {
   DEMO_APIS,

@@ -3,8 +3,8 @@ import { readFile, rename, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { z } from 'zod'
-import { CommandFailure, UsageError } from '#shared/command/failures.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
+import { CommandFailure, UsageError } from '../command/failures.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
 import { deleteData, PLAN_FILE } from './data-directory.ts'
 
 const DEV_NODES_MAX = 7

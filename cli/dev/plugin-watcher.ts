@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { describeError } from '#shared/errors.ts'
-import { findEntryPoint } from '#shared/process/entry-file.ts'
+import { describeError } from '#shared/base/errors.ts'
+import { findEntryPoint } from '#shared/registry/entry-file.ts'
 import { asObject } from '#shared/text/json.ts'
 
 /** A recursive `fs.watch` would also watch each file in `node_modules`, and misses changes on some disks. */

@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process'
 import { readdir, readFile } from 'node:fs/promises'
 import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { ApiProblem, CommandFailure } from '#shared/command/failures.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { ApiProblem, CommandFailure } from '../command/failures.ts'
 import type { DevChild } from './child.ts'
 
 /** The limits of one step. Time spent waiting for a processor counts towards none of them, so a busy machine only slows the start. */

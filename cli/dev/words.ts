@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { delimiter, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import type { Terminal } from '#shared/command/command.ts'
+import type { Terminal } from '#shared/registry/command.ts'
 
 /** Returns how a user in the current folder calls this command: with npx if that works, otherwise by name or path. */
 export function commandPrefix({ cwd, env }: Pick<Terminal, 'cwd' | 'env'>): string {

@@ -6,8 +6,8 @@ import type { PlacedIssue } from '#shared/documents/placed-definitions.ts'
 import type { InputValues } from '#shared/documents/read-definitions.ts'
 import type { Candidate } from '#shared/documents/split-text.ts'
 import type { Variables } from '#shared/documents/variables.ts'
-import { describeError } from '#shared/errors.ts'
-import { provideEntries } from '#shared/plugins/custom-plugins.ts'
+import { describeError } from '#shared/base/errors.ts'
+import { provideEntries } from '../plugins/custom-plugins.ts'
 import { getOwnMember } from '#shared/text/json.ts'
 
 /**

@@ -1,9 +1,9 @@
 import { lstatSync } from 'node:fs'
 import { mkdir, open, rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { CommandFailure } from '#shared/command/failures.ts'
-import { describeFileError } from '#shared/errors.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { CommandFailure } from '../command/failures.ts'
+import { describeFileError } from '#shared/base/errors.ts'
 
 /**
  * Creates files and their folders: all of them, or none. `files` maps paths below `directory` to their contents. Throws CommandFailure

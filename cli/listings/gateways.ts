@@ -1,6 +1,6 @@
 import { GATEWAYS, type GatewayList } from '#shared/api/gateways.ts'
-import type { Colours } from '#shared/command/colour.ts'
-import type { ControlClient } from '../client.ts'
+import type { Colours } from '../command/colour.ts'
+import type { ControlClient } from '../client/control-client.ts'
 import { collectAlarms, renderAlarms } from '../render/alarms.ts'
 import { renderTable } from '../render/table.ts'
 import { hasLabels } from '../selection.ts'

@@ -1,10 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { colours, type Colours } from '#shared/command/colour.ts'
-import type { Terminal } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { CommandFailure } from '#shared/command/failures.ts'
-import { printable } from '#shared/command/output.ts'
-import type { ControlClient } from '../client.ts'
+import { colours, type Colours } from '../command/colour.ts'
+import type { Terminal } from '#shared/registry/command.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { CommandFailure } from '../command/failures.ts'
+import { printable } from '../command/output.ts'
+import type { ControlClient } from '../client/control-client.ts'
 import type { Format } from '../definitions.ts'
 import { SERVICES } from '../extensions.ts'
 import type { Listed, ListingQuery } from './listed.ts'
@@ -22,7 +22,7 @@ export type Listing = {
   read(client: ControlClient, query: ListingQuery, colours: Colours): Promise<Listed>
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In commands: a list for `raftway get` and `raftway describe`. */
     listing: Listing

@@ -1,7 +1,7 @@
 import { GATEWAYS, type FleetTarget, type TargetList } from '#shared/api/gateways.ts'
-import type { Colours } from '#shared/command/colour.ts'
+import type { Colours } from '../command/colour.ts'
 import { apiOfRoute } from '#shared/definitions/route-name.ts'
-import type { ControlClient } from '../client.ts'
+import type { ControlClient } from '../client/control-client.ts'
 import { renderTable } from '../render/table.ts'
 import type { Listed, ListingQuery } from './listed.ts'
 

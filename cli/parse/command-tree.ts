@@ -1,7 +1,7 @@
-import { catalog } from '#shared/plugins/catalog.ts'
-import { listCustomExtensions, registered } from '#shared/registry.ts'
-import type { Command } from '#shared/command/command.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { catalog } from '#shared/registry/catalog.ts'
+import { listCustomExtensions, registered } from '#shared/registry/registry.ts'
+import type { Command } from '#shared/registry/command.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 
 type Family = () => Promise<readonly Command[]>
 

@@ -1,4 +1,4 @@
-import type { OptionSpecs, Terminal } from '#shared/command/command.ts'
+import type { OptionSpecs, Terminal } from '#shared/registry/command.ts'
 
 /** Lets a command read its options from a file. */
 export const CONFIG_OPTION = {

@@ -1,4 +1,4 @@
-import type { Command, OptionSpec } from '#shared/command/command.ts'
+import type { Command, OptionSpec } from '#shared/registry/command.ts'
 import { wrapped } from '../render/table.ts'
 import { helpPath, SECTIONS, type CommandTree } from './command-tree.ts'
 

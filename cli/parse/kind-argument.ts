@@ -1,7 +1,7 @@
-import { lazy } from '#shared/lazy.ts'
+import { lazy } from '#shared/base/lazy.ts'
 import { kindNames, parseKind, kindSpecs, writerOf, type Kind } from '#shared/definitions/kinds.ts'
 import { suggest } from '#shared/text/suggest.ts'
-import { UsageError } from '#shared/command/failures.ts'
+import { UsageError } from '../command/failures.ts'
 
 /** The kinds that users write. Help, suggestions and completion leave the others out. */
 export const writableKinds = lazy(() => kindNames().filter((kind) => writerOf(kind) === null))

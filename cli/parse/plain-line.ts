@@ -1,4 +1,4 @@
-import type { Command, OptionSpec, Terminal } from '#shared/command/command.ts'
+import type { Command, OptionSpec, Terminal } from '#shared/registry/command.ts'
 import { variableOf } from './config-option.ts'
 
 /** A command and its arguments. */

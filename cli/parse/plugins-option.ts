@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import type { OptionSpecs } from '#shared/command/command.ts'
+import type { OptionSpecs } from '#shared/registry/command.ts'
 import { peekOption } from './config-option.ts'
 
 /** The variable as this process received it. `usePlugins` overwrites it. */
@@ -22,7 +22,7 @@ export async function usePlugins(argv: readonly string[]): Promise<void> {
   const folder = await peekOption(argv, process.env, 'plugins')
   if (folder !== undefined) process.env['RAFTWAY_PLUGINS'] = resolve(folder)
   if (process.env['RAFTWAY_PLUGINS'])
-    await (await import('#shared/plugins/custom-plugins.ts')).loadCustomPlugins()
+    await (await import('../plugins/custom-plugins.ts')).loadCustomPlugins()
 }
 
 /** Returns the command line without the option, for a command that does not list it. */

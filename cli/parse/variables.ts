@@ -1,5 +1,5 @@
-import type { Command, Terminal } from '#shared/command/command.ts'
-import { UsageError } from '#shared/command/failures.ts'
+import type { Command, Terminal } from '#shared/registry/command.ts'
+import { UsageError } from '../command/failures.ts'
 import { suggest } from '#shared/text/suggest.ts'
 import { loadCommands } from './command-tree.ts'
 import { variableOf } from './config-option.ts'

@@ -1,5 +1,5 @@
 import type { Comparable } from '#shared/text/comparable.ts'
-import { UsageError } from '#shared/command/failures.ts'
+import { UsageError } from '../command/failures.ts'
 import { readListenAddress } from '../start/option-values.ts'
 import type { HostPort } from '#shared/process/options.ts'
 

@@ -1,5 +1,5 @@
-import type { Alarm } from '#shared/alarms.ts'
-import type { Colours } from '#shared/command/colour.ts'
+import type { Alarm } from '#shared/base/alarms.ts'
+import type { Colours } from '../command/colour.ts'
 import { renderTable } from './table.ts'
 
 /** An alarm, and the node or gateway that has it. */

@@ -1,6 +1,6 @@
 import type { CertificateStatus } from '#shared/api/certificates.ts'
-import { DEFAULT_CURRENCY } from '#shared/callers/model-counts.ts'
-import { counted } from '#shared/command/output.ts'
+import { DEFAULT_CURRENCY } from '#shared/schemas/model-counts.ts'
+import { counted } from '../command/output.ts'
 import { hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
 import { unitText } from '../consumers/words.ts'
 import type { DefinitionResponse } from '#shared/api/common.ts'
@@ -11,7 +11,7 @@ import {
   findProviderDefaults,
   formatDiscovery,
 } from '#shared/definitions/upstreams/discovery-providers.ts'
-import { DEFAULT_GROUP } from '#shared/groups.ts'
+import { DEFAULT_GROUP } from '#shared/base/groups.ts'
 import { asObject } from '#shared/text/json.ts'
 import { renderTable } from './table.ts'
 

@@ -1,8 +1,8 @@
 import type { Comparable } from '#shared/text/comparable.ts'
 import { definitionYaml } from '#shared/text/definition-yaml.ts'
 import { diffLines, withContext } from '#shared/text/line-diff.ts'
-import type { Colours } from '#shared/command/colour.ts'
-import { printable } from '#shared/command/output.ts'
+import type { Colours } from '../command/colour.ts'
+import { printable } from '../command/output.ts'
 
 const CONTEXT_LINES = 3
 

@@ -1,6 +1,6 @@
 import type { ProblemList } from '#shared/api/problems.ts'
-import type { Colours } from '#shared/command/colour.ts'
-import { printable } from '#shared/command/output.ts'
+import type { Colours } from '../command/colour.ts'
+import { printable } from '../command/output.ts'
 
 /** Problems with one code that are printed. */
 const SHOWN_PER_CODE_MAX = 10

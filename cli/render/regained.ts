@@ -5,7 +5,7 @@ import {
   lostCredentials,
 } from '#shared/definitions/consumers/consumer-access.ts'
 import type { PlannedChange } from '../plan.ts'
-import { printable } from '#shared/command/output.ts'
+import { printable } from '../command/output.ts'
 
 /** Names what grants access: `key phone of Consumer/alice`, `Consumer/alice` itself, or `Secret/payroll`. */
 export function regainedText({ consumer = '', secret, ...credential }: RegainedCredential): string {

@@ -1,4 +1,4 @@
-import { UsageError } from '#shared/command/failures.ts'
+import { UsageError } from '../command/failures.ts'
 import { suggest } from '#shared/text/suggest.ts'
 import { renderTable, terminalWidth, wrapped } from './table.ts'
 

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module'
 import type * as StringWidth from 'string-width'
-import { printable } from '#shared/command/output.ts'
+import { printable } from '../command/output.ts'
 
 const GAP = '  '
 /** Narrowest column. An HTTP status fits. */

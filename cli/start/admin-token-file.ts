@@ -1,10 +1,10 @@
 import { createHmac } from 'node:crypto'
 import { rmSync, statSync, writeFileSync } from 'node:fs'
 import { parseToken } from '#shared/callers/token-text.ts'
-import { UsageError } from '#shared/command/failures.ts'
-import { describeError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
-import type { OptionSpecs, Terminal } from '#shared/command/command.ts'
+import { UsageError } from '../command/failures.ts'
+import { describeError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
+import type { OptionSpecs, Terminal } from '#shared/registry/command.ts'
 
 /** The options for the first admin token. */
 export const ADMIN_TOKEN_OPTION = {

@@ -1,7 +1,7 @@
 import { access } from 'node:fs/promises'
 import { join } from 'node:path'
-import { describeError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
+import { describeError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { readToken, type TokenArguments } from '../token-option.ts'
 
 /**

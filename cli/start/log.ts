@@ -1,8 +1,8 @@
 import { pino } from 'pino'
-import { isRaftwayError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
+import { isRaftwayError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { asObject } from '#shared/text/json.ts'
-import type { OptionSpecs } from '#shared/command/command.ts'
+import type { OptionSpecs } from '#shared/registry/command.ts'
 
 /** How long log lines are buffered. */
 const LINES_MS = 20

@@ -1,4 +1,4 @@
-import { isRaftwayError } from '#shared/errors.ts'
+import { isRaftwayError } from '#shared/base/errors.ts'
 import {
   parseByteSize,
   formatBound,
@@ -11,8 +11,8 @@ import {
   type OptionTable,
 } from '#shared/process/options.ts'
 import { parseDuration, suggestDurations } from '#shared/text/duration.ts'
-import type { OptionSpec, OptionSpecs } from '#shared/command/command.ts'
-import { UsageError } from '#shared/command/failures.ts'
+import type { OptionSpec, OptionSpecs } from '#shared/registry/command.ts'
+import { UsageError } from '../command/failures.ts'
 
 /** Returns the command-line options for the table of a process. */
 export function toFlags(table: OptionTable): OptionSpecs {

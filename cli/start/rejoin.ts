@@ -1,5 +1,5 @@
 import type { Server } from '#control-plane/main.ts'
-import { isRaftwayError } from '#shared/errors.ts'
+import { isRaftwayError } from '#shared/base/errors.ts'
 import type { RunningServer } from './run-until-stopped.ts'
 
 /**

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { open, rename, rm } from 'node:fs/promises'
 import { connect, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { RELOAD_SOCKET } from '#shared/net/allowed-sockets.ts'
 import { asObject } from '#shared/text/json.ts'
 

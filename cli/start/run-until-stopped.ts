@@ -1,10 +1,10 @@
 import { flushCompileCache } from 'node:module'
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { describeError, ERROR_CODES, isRaftwayError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
-import type { Terminal } from '#shared/command/command.ts'
-import { EXIT, toExitCode, type ExitCode } from '#shared/command/exit-codes.ts'
+import { describeError, ERROR_CODES, isRaftwayError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
+import type { Terminal } from '#shared/registry/command.ts'
+import { EXIT, toExitCode, type ExitCode } from '#shared/registry/exit-codes.ts'
 import { tuneSmallHeap } from './one-worker.ts'
 
 /** A server that runs until it is stopped, or exits on its own with a reason. */

@@ -2,12 +2,12 @@ import { existsSync } from 'node:fs'
 import { stat, readFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { parseToken } from '#shared/callers/token-text.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { flattenRows, type OptionTable } from '#shared/process/options.ts'
 import { readSealKeys, type SealKeys } from '#shared/definitions/secrets/seal.ts'
-import { describeError } from '#shared/errors.ts'
-import type { OptionSpecs, Terminal } from '#shared/command/command.ts'
-import { UsageError } from '#shared/command/failures.ts'
+import { describeError } from '#shared/base/errors.ts'
+import type { OptionSpecs, Terminal } from '#shared/registry/command.ts'
+import { UsageError } from '../command/failures.ts'
 
 const READ_BY_ALL = 0o004
 const ENTER_BY_ALL = 0o001

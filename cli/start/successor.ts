@@ -2,9 +2,9 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import type { Inheritance } from '#gateway/main.ts'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { asObject } from '#shared/text/json.ts'
-import { VERSION } from '#shared/version.ts'
+import { VERSION } from '#shared/base/version.ts'
 import { GIVEN_PLUGINS } from '../parse/plugins-option.ts'
 
 /** Marks a process that a reload has started. */

@@ -2,9 +2,9 @@ import { z } from 'zod'
 import { AUTHOR_CHARS_MAX } from '#shared/api/common.ts'
 import { ROLES, sessionMarkSchema } from '#shared/definitions/consumers/access.ts'
 import { tokenScopeSchema } from '#shared/definitions/token-scope.ts'
-import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '#shared/limits.ts'
+import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '#shared/base/bounds.ts'
 import { tryParseJson } from '#shared/text/json.ts'
-import { groupsSchema } from '#shared/definitions/common.ts'
+import { groupsSchema } from '#shared/schemas/common.ts'
 import { tokenTargetsSchema } from '#shared/definitions/token-targets.ts'
 
 /** Header with the caller of a forwarded call. Only nodes of this cluster may send it. */

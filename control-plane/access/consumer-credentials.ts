@@ -1,6 +1,6 @@
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
-import { RaftwayError } from '#shared/errors.ts'
-import { CREDENTIALS_PER_CONSUMER_MAX, NAME_CHARS_MAX } from '#shared/limits.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import { CREDENTIALS_PER_CONSUMER_MAX, NAME_CHARS_MAX } from '#shared/base/bounds.ts'
 
 type Credentials = NonNullable<ConsumerSpec['credentials']>
 export type ConsumerKey = NonNullable<Credentials['keys']>[number]

@@ -1,12 +1,12 @@
 import type { TokenSpec } from '#shared/definitions/consumers/access.ts'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { isNamed, tokenResponse, withEnrolled, type TokenUse } from '#shared/callers/token-uses.ts'
-import { TOKEN_USES_MAX } from '#shared/limits.ts'
+import { TOKEN_USES_MAX } from '#shared/base/bounds.ts'
 import type { Caller } from './caller.ts'
 import { refusalOfUse } from './token-uses.ts'
 import type { AccessView } from './verify-token.ts'
-import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
+import { DEFAULT_GROUP, hasGroup } from '#shared/base/groups.ts'
 
 /** Whether a caller may act as a gateway. */
 export type GatewayClaim = {

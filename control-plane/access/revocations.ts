@@ -3,11 +3,11 @@ import type {
   CertificateRole,
   TokenMark,
 } from '#shared/callers/certificate.ts'
-import type { DefinitionChange } from '#shared/changes.ts'
+import type { DefinitionChange } from '#shared/definitions/changes.ts'
 import type { RevocationSpec } from '#shared/definitions/consumers/access.ts'
 import type { Definition, Kind } from '#shared/definitions/kinds.ts'
 import { isNamed } from '#shared/callers/token-uses.ts'
-import { Listeners } from '#shared/listeners.ts'
+import { Listeners } from '#shared/base/listeners.ts'
 
 type AnyChange = DefinitionChange<{ readonly kind: Kind }>
 

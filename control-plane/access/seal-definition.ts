@@ -17,10 +17,10 @@ import {
   isRedacted,
   isSealed,
   mapSecrets,
-  type SecretPath,
 } from '#shared/definitions/secrets/secret-values.ts'
 import type { MarkOfHash } from './redact.ts'
-import type { Issue } from '#shared/errors.ts'
+import type { Issue } from '#shared/base/errors.ts'
+import type { SecretPath } from '#shared/registry/kind-spec.ts'
 
 /** A definition with its secrets sealed, or the issues that prevent it. Issues never contain any part of a secret. */
 export type SealedDefinition =

@@ -1,5 +1,5 @@
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import {
   tokenResponse,
   namesOfToken,

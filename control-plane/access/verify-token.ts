@@ -3,7 +3,7 @@ import type { Role, RevocationSpec, TokenSpec } from '#shared/definitions/consum
 import { BOOTSTRAP_NAME, type Definition, type Kind } from '#shared/definitions/kinds.ts'
 import type { TokenScope } from '#shared/definitions/token-scope.ts'
 import { hashOfSecret, parseToken } from '#shared/callers/token-text.ts'
-import { ALL_GROUPS } from '#shared/groups.ts'
+import { ALL_GROUPS } from '#shared/base/groups.ts'
 
 /** Read access to tokens, independent of where they are stored. */
 export type AccessView = {

@@ -1,5 +1,5 @@
-import { assert, unreachable } from '#shared/assert.ts'
-import { definitionKey } from '#shared/changes.ts'
+import { assert, unreachable } from '#shared/base/assert.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import { withAccessFrom, withStoredAccess } from '#shared/definitions/consumers/consumer-access.ts'
 import {
   isLeftAlone,
@@ -10,12 +10,12 @@ import {
   writerOf,
 } from '#shared/definitions/kinds.ts'
 import { managerOf, withManaged, withStoredContents } from '#shared/definitions/managed.ts'
-import { RaftwayError, type Issue } from '#shared/errors.ts'
-import { ISSUES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '#shared/limits.ts'
+import { RaftwayError, type Issue } from '#shared/base/errors.ts'
+import { ISSUES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '#shared/base/bounds.ts'
 import { withUses } from '#shared/callers/token-uses.ts'
 import { isInScope } from '#shared/definitions/token-scope.ts'
-import { mapInSteps } from '#shared/steps.ts'
-import { isCreatedByGateway } from '#shared/plugins/creates-consumers.ts'
+import { mapInSteps } from '#shared/base/steps.ts'
+import { isCreatedByGateway } from '#shared/definitions/creates-consumers.ts'
 import type { RequestedOperation, Operation, WriteRequest } from '../ports.ts'
 import { hasManager } from '#shared/definitions/managed-by.ts'
 

@@ -1,5 +1,5 @@
 import { createHash, hash, type Hash } from 'node:crypto'
-import { runToEnd } from '#shared/steps.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 import type { WriteRequest } from '../ports.ts'
 import { operationText } from '../state-machine/command.ts'
 

@@ -1,4 +1,4 @@
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import { type Definition, type DefinitionInput, type Kind } from '#shared/definitions/kinds.ts'
 import { extractAudienceKey } from '#shared/routing/groups/credential-groups.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'

@@ -1,10 +1,10 @@
 // Runs the rules of a phase, and turns what they find into an error or into warnings. `AdmissionRule` describes the phases.
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { managerOf, type ManagedFields } from '#shared/definitions/managed.ts'
 import { isInScope } from '#shared/definitions/token-scope.ts'
-import { RaftwayError, type Issue } from '#shared/errors.ts'
-import { ISSUES_MAX } from '#shared/limits.ts'
+import { RaftwayError, type Issue } from '#shared/base/errors.ts'
+import { ISSUES_MAX } from '#shared/base/bounds.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { Caller } from '../access/caller.ts'
 import type { WriteRequest } from '../ports.ts'

@@ -1,6 +1,6 @@
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import type { Definition, Kind } from '#shared/definitions/kinds.ts'
-import { filterInSteps } from '#shared/steps.ts'
+import { filterInSteps } from '#shared/base/steps.ts'
 import type { StoredChange } from '../ports.ts'
 import { serializeContent } from './expand.ts'
 import type { Overlay } from './overlay.ts'

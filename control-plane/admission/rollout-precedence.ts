@@ -1,7 +1,7 @@
 // Decides whether a running rollout blocks another write, or halts for it. A halt is always safe: canaries return to the stable config.
 import type { Definition } from '#shared/definitions/kinds.ts'
 import type { RolloutSpec } from '#shared/definitions/rollout.ts'
-import { ALL_GROUPS } from '#shared/groups.ts'
+import { ALL_GROUPS } from '#shared/base/groups.ts'
 import type { Overlay } from './overlay.ts'
 
 /** How long the rollout of a limited token makes the rollouts of other such tokens wait. @limit Rollouts */

@@ -1,7 +1,7 @@
 // A rollout is a Rollout definition, and one StagedChange for each operation. The definitions that it changes stay as they are until it
 // is promoted, so every reader and every last good config sees the stable side.
 import { hash } from 'node:crypto'
-import { definitionKey, type DefinitionChange } from '#shared/changes.ts'
+import { definitionKey, type DefinitionChange } from '#shared/definitions/changes.ts'
 import {
   isLeftAlone,
   kindNames,
@@ -18,9 +18,9 @@ import {
 import { withRevision } from '#shared/definitions/parse.ts'
 import type { RolloutSpec, StagedChangeSpec } from '#shared/definitions/rollout.ts'
 import { findSecretUses } from '#shared/definitions/secrets/secret-uses.ts'
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
-import { ALL_GROUPS, hasGroup, shareGroup } from '#shared/groups.ts'
-import { NAME_CHARS_MAX } from '#shared/limits.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
+import { ALL_GROUPS, hasGroup, shareGroup } from '#shared/base/groups.ts'
+import { NAME_CHARS_MAX } from '#shared/base/bounds.ts'
 import { GroupIndex, type MovedKey } from '#shared/routing/groups/group-index.ts'
 import { referencedKeys } from '#shared/routing/groups/references.ts'
 import { applyInSteps, type RoutingTable } from '#shared/routing/table.ts'

@@ -1,4 +1,4 @@
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { clientRuleIssues } from '#shared/routing/client-rules.ts'
 import { CONSUMERS } from '#shared/routing/groups/references.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
@@ -19,7 +19,7 @@ import { findKeyWarnings } from './rules/key-warnings.ts'
 import { ownerIssues } from './rules/owner-rules.ts'
 import { findPluginWarnings } from './rules/plugin-warnings.ts'
 import {
-  accessListIssues,
+  callersIssues,
   managedByIssues,
   newServiceIssues,
   newServiceWarnings,
@@ -54,7 +54,7 @@ export const RULES: readonly AdmissionRule[] = [
         write.request.groups ? groupRuleIssues(write, write.request.groups, write.stored) : [],
       ({ changes, request }) => (isAdmin(request) ? [] : consumerGrantIssues(changes)),
       (write) => (isAdmin(write.request) ? [] : credentialGroupsIssues(write)),
-      ({ changes, request }) => accessListIssues(changes, request),
+      ({ changes, request }) => callersIssues(changes, request),
       ({ changes, request, stored }) => serviceGroupIssues(changes, request, stored),
       (write) => newServiceIssues(write, write.request, write.stored),
       ({ changes, request, stored }) => targetIssues(changes, request, stored),

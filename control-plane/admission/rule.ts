@@ -76,7 +76,7 @@ export type ManagedWrite = {
   readonly path: string
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In nodes: a rule on every write. In each phase, it runs after the rules of the core. */
     admissionRule: AdmissionRule

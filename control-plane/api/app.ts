@@ -1,6 +1,6 @@
 import express, { type Express, type NextFunction, type Request, type Response } from 'express'
 import { methodAndPath } from '#shared/api/contract.ts'
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { suggest } from '#shared/text/suggest.ts'
 import { lingerAfterRefusal } from './bodies/body.ts'
 import { type Call, runCall } from './calls.ts'

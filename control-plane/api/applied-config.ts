@@ -1,7 +1,7 @@
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import type { Config, ConfigChange } from '#shared/definitions/config-watch.ts'
 import type { Definition, Kind } from '#shared/definitions/kinds.ts'
-import { withParsedSpec } from '#shared/plugins/custom-kinds.ts'
+import { withParsedSpec } from '#shared/registry/custom-kinds.ts'
 import type { ControlPlane } from '../ports.ts'
 
 type Source = Pick<ControlPlane, 'state' | 'onApplied' | 'onReset'>

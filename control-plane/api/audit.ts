@@ -1,6 +1,6 @@
 import type { Response, Request } from 'express'
 import type { Contract, RequiredRight } from '#shared/api/contract.ts'
-import { isRaftwayError } from '#shared/errors.ts'
+import { isRaftwayError } from '#shared/base/errors.ts'
 import { callerName } from '../access/caller.ts'
 import type { ApiContext } from './context.ts'
 import type { RequestHead } from './request-head.ts'

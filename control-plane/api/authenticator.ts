@@ -1,8 +1,8 @@
 import { createHmac } from 'node:crypto'
 import type { RequiredRight } from '#shared/api/contract.ts'
 import type { TokenMark } from '#shared/callers/certificate.ts'
-import { isRaftwayError, RaftwayError, type ErrorCode } from '#shared/errors.ts'
-import { HOST_CHARS_MAX } from '#shared/limits.ts'
+import { isRaftwayError, RaftwayError, type ErrorCode } from '#shared/base/errors.ts'
+import { HOST_CHARS_MAX } from '#shared/base/bounds.ts'
 import { Attempts } from '../access/attempts.ts'
 import {
   CALLER_HEADER,
@@ -36,7 +36,7 @@ import type { RequestHead } from './request-head.ts'
 import { PageGuard, type PageGuardOptions } from './page-guard.ts'
 import { FORWARDED_HEADER } from './cluster/forward.ts'
 import { TOKEN_CATCH_UP_MS_MAX, memberVouching, type Peer } from './cluster/vouching.ts'
-import { ALL_GROUPS } from '#shared/groups.ts'
+import { ALL_GROUPS } from '#shared/base/groups.ts'
 
 /** How often open streams are checked for expired tokens. */
 const STREAM_EXPIRY_CHECK_MS = 250
@@ -47,7 +47,7 @@ const STREAM_EXPIRY_CHECK_MS = 250
  */
 type AuthenticationScheme = (request: RequestHead) => AdmittedCaller | null
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In nodes: tried for requests without an Authorization header, before their client certificate. */
     authenticationScheme: AuthenticationScheme

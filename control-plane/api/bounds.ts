@@ -1,4 +1,4 @@
-import { API_BODY_BYTES_MAX } from '#shared/limits.ts'
+import { API_BODY_BYTES_MAX } from '#shared/base/bounds.ts'
 import type { GatewayBounds } from '../fleet/gateway-gate.ts'
 
 export const FORWARD_MS_MAX = 30_000

@@ -1,6 +1,6 @@
-import { DEFAULT_CURRENCY } from '#shared/callers/model-counts.ts'
+import { DEFAULT_CURRENCY } from '#shared/schemas/model-counts.ts'
 import { type CallerInfo, NODE, SHOWN_RIGHTS } from '#shared/api/cluster.ts'
-import { isRaftwayError, type RaftwayError } from '#shared/errors.ts'
+import { isRaftwayError, type RaftwayError } from '#shared/base/errors.ts'
 import type { Caller } from '../access/caller.ts'
 import { missingRight } from '../access/rights.ts'
 import { localCall } from './calls.ts'

@@ -8,7 +8,7 @@ import { type ResponseContent, sendResponse, streamResponse } from './response.t
 import { auditRefusal, audited } from './audit.ts'
 import { isIdentified } from './authenticator.ts'
 import { readBody } from './bodies/body.ts'
-import { DEFAULT_GROUP } from '#shared/groups.ts'
+import { DEFAULT_GROUP } from '#shared/base/groups.ts'
 import type { Sender } from '../fleet/rate-budget.ts'
 import { readPoint } from './definitions/reads.ts'
 

@@ -1,4 +1,4 @@
-import { lazy } from '#shared/lazy.ts'
+import { lazy } from '#shared/base/lazy.ts'
 import {
   findCertificates,
   readEarliestExpiry,
@@ -8,7 +8,7 @@ import {
 } from '#shared/definitions/certificate-expiry.ts'
 import { kindNames, writerOf, type Definition } from '#shared/definitions/kinds.ts'
 import { decryptSecret } from '#shared/definitions/secrets/opened-secret.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
 import { sliced } from '#shared/process/slices.ts'
 import type { ApiContext } from './context.ts'
 

@@ -2,7 +2,7 @@ import type { X509Certificate } from 'node:crypto'
 import type { CertificateSeries } from '#shared/definitions/certificate-expiry.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { ComparisonReport } from '#shared/protocols/comparison-protocol.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { Clock } from '../base/clock.ts'
 import type { ApiBounds } from './bounds.ts'
 import type { BackupReport, ControlPlane, ScrubReport } from '../ports.ts'
@@ -20,7 +20,7 @@ import type { PropagationTracker } from '../fleet/propagation.ts'
 import type { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
 import type { UsageRelay } from './gateways/usage-relay.ts'
 import type { TestResult } from '#shared/api/test-requests.ts'
-import type { ServiceRegistry } from '#shared/extension.ts'
+import type { ServiceRegistry } from '#shared/registry/extension.ts'
 import type { ApiTls } from './tls.ts'
 import type { WatchHub } from './watch/watch-hub.ts'
 
@@ -73,7 +73,7 @@ export type ApiContext = {
   isClosed(): boolean
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In nodes: the state of this node's backups, which it reports to the other members. Null: it creates none. */
     backupStatus: () => BackupReport | null

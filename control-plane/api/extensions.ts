@@ -1,14 +1,14 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Registry } from 'prom-client'
-import type { Alarms } from '#shared/alarms.ts'
-import { describeError, isRaftwayError } from '#shared/errors.ts'
-import { startParts, type ExtensionPart, type ServiceRegistry } from '#shared/extension.ts'
+import type { Alarms } from '#shared/base/alarms.ts'
+import { describeError, isRaftwayError } from '#shared/base/errors.ts'
+import { startParts, type ExtensionPart, type ServiceRegistry } from '#shared/registry/extension.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
-import { registered } from '#shared/registry.ts'
+import { registered } from '#shared/registry/registry.ts'
 import type { Config } from '#shared/definitions/config-watch.ts'
 import { kindNames } from '#shared/definitions/kinds.ts'
-import { findRuleIssues, isCustomKind } from '#shared/plugins/custom-kinds.ts'
-import type { Logger } from '#shared/logger.ts'
+import { findRuleIssues, isCustomKind } from '#shared/registry/custom-kinds.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { runAsLeader } from '../base/leader-task.ts'
 import type { CheckedServerOptions } from '../options.ts'
 import type { FreeSpace } from '../ports.ts'
@@ -39,18 +39,14 @@ export type NodeHost = {
 }
 
 /** The module of an extension for nodes. The reference pages list its calls and metrics, so they are known without starting it. */
-type NodePart = ExtensionPart<NodeHost> & {
+export type NodePart = ExtensionPart<NodeHost> & {
   /** A call with the route of a call of the core replaces it. Its response must contain everything that the core's does. */
   readonly calls?: readonly Call[]
   /** Called after `start`. `api` is null when the reference page is generated. */
   addMetrics?(registers: Registry[], api: ApiContext | null): void
 }
 
-declare module '#shared/extension.ts' {
-  interface Extension {
-    /** Starts before the API listens, and stops after it has closed. */
-    readonly node?: () => Promise<NodePart>
-  }
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In nodes: serves web pages on the API port, without authentication. Returns false, and does nothing, for other requests. */
     pageServer: (request: IncomingMessage, response: ServerResponse) => boolean

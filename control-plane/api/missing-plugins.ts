@@ -1,5 +1,5 @@
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
-import { findUnknownPlugin, listLacking } from '#shared/plugins/plugin-uses.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
+import { findUnknownPlugin, listLacking } from '#shared/definitions/plugin-uses.ts'
 import type { ApiContext } from './context.ts'
 
 /** Adds the nodes that lack a plugin to each issue about an unknown one. Returns other errors as they are. */

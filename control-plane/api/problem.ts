@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http'
-import { AssertionError } from '#shared/assert.ts'
+import { AssertionError } from '#shared/base/assert.ts'
 import {
   describeError,
   ERROR_CODES,
@@ -8,9 +8,9 @@ import {
   RaftwayError,
   type ErrorCode,
   type Issue,
-} from '#shared/errors.ts'
-import type { ErrorSpec } from '#shared/traffic-errors.ts'
-import type { Logger } from '#shared/logger.ts'
+} from '#shared/base/errors.ts'
+import type { ErrorSpec } from '#shared/base/traffic-errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 
 /** Retry-After in seconds. An election has ended by then. */
 const RETRY_AFTER_SECONDS = '1'

@@ -1,13 +1,13 @@
-import type { ServiceRegistry } from '#shared/extension.ts'
+import type { ServiceRegistry } from '#shared/registry/extension.ts'
 import { randomUUID } from 'node:crypto'
 import type { BodyOf, Contract, ResponseOf, FieldsOf } from '#shared/api/contract.ts'
 import type { WriteContract, WRITE } from '#shared/api/common.ts'
-import { definitionKey } from '#shared/changes.ts'
-import { unreachable } from '#shared/assert.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
+import { unreachable } from '#shared/base/assert.ts'
 import { writerOf, type DefinitionInput, type Kind } from '#shared/definitions/kinds.ts'
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { resolveAuthor, callerName, type Caller } from '../access/caller.ts'
-import { createsConsumers } from '#shared/plugins/creates-consumers.ts'
+import { createsConsumers } from '#shared/definitions/creates-consumers.ts'
 import { missingRight } from '../access/rights.ts'
 import type {
   ClusterNode,
@@ -26,7 +26,7 @@ import { parseContractBody } from './input.ts'
 import { resolveContents } from '../admission/phases.ts'
 import { readBody } from './bodies/body.ts'
 import type { GroupFeeds } from './watch/group-feeds.ts'
-import { ALL_GROUPS } from '#shared/groups.ts'
+import { ALL_GROUPS } from '#shared/base/groups.ts'
 
 /** How long a write that waits for gateways may spend querying other nodes for their gateways. */
 const GATEWAYS_QUERY_MS_MAX = 1_000

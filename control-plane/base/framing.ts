@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
-import { assert } from '#shared/assert.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { assert } from '#shared/base/assert.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 
 /** Size of one write. It exceeds the largest request body, because a rollback can undo several requests. @limit Cluster and admin API */
 export const ENTRY_BYTES_MAX = 48 * 1024 * 1024

@@ -1,4 +1,4 @@
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { withPrecondition } from '#shared/process/precondition.ts'
 import type { ControlPlane } from '../ports.ts'
 

@@ -1,5 +1,5 @@
 import type { Definition } from '#shared/definitions/kinds.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 
 /** Returns the definition if it is a running rollout. Throws DEFINITION_NOT_FOUND or ROLLOUT_ENDED. */
 export function runningRollout(id: string, found: Definition | undefined) {

@@ -1,7 +1,7 @@
 import { decryptSecret } from '#shared/definitions/secrets/opened-secret.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { maySendTo } from '#shared/definitions/secrets/secret-hosts.ts'
-import { groupsText } from '#shared/groups.ts'
+import { groupsText } from '#shared/base/groups.ts'
 import { allowsCertificate } from '#shared/routing/groups/credential-groups.ts'
 import type { StateReader } from '../ports.ts'
 

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import type { DefinitionChange } from '#shared/changes.ts'
+import type { DefinitionChange } from '#shared/definitions/changes.ts'
 import type { Definition, DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
 import { withRevision } from '#shared/definitions/parse.ts'
 import { inputText } from '#shared/definitions/text.ts'

@@ -1,5 +1,5 @@
-import { describeError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
+import { describeError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { Clock } from '../base/clock.ts'
 import type { ControlPlane, Transport } from '../ports.ts'
 import type { Credentials } from './credentials.ts'

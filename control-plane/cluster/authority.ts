@@ -2,7 +2,7 @@ import { createHash, createPrivateKey, createPublicKey, hkdfSync, webcrypto } fr
 import { X509Certificate, type KeyObject } from 'node:crypto'
 import * as x509 from '#shared/net/x509.ts'
 import { alternativeNames } from '#shared/net/self-signed.ts'
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import {
   AUTHORITY_NAME,
   computeFingerprint,

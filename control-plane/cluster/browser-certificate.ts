@@ -1,10 +1,11 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
-import { readCertificate, validityFault } from '#shared/callers/certificate.ts'
-import type { Logger } from '#shared/logger.ts'
+import { validityFault } from '#shared/callers/certificate.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { createSelfSigned } from '#shared/net/self-signed.ts'
 import type { Clock } from '../base/clock.ts'
 import type { CredentialFiles, KeyPair } from './credential-files.ts'
+import { readCertificate } from '#shared/text/read-certificate.ts'
 
 /** Apple's systems reject certificates that are valid for more than 825 days. */
 const LIFETIME_MS = 800 * 24 * 3_600_000

@@ -1,6 +1,6 @@
 import { mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { ifExists, replaceFile } from '#shared/process/files.ts'
 import { AUTHORITY_SEED_BYTES } from './authority.ts'
 

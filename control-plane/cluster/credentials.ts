@@ -6,23 +6,23 @@ import {
   type X509Certificate,
 } from 'node:crypto'
 import { isIP } from 'node:net'
-import { Alarms } from '#shared/alarms.ts'
-import { assert } from '#shared/assert.ts'
+import { Alarms } from '#shared/base/alarms.ts'
+import { assert } from '#shared/base/assert.ts'
 import {
   computeFingerprint,
   verifyCertificate,
-  readCertificate,
   validityFault,
   type CertificateIdentity,
 } from '#shared/callers/certificate.ts'
-import { describeError, RaftwayError } from '#shared/errors.ts'
-import { CERTIFICATE_BACKDATE_MS, CERTIFICATE_CHECK_MS } from '#shared/limits.ts'
-import type { Logger } from '#shared/logger.ts'
+import { describeError, RaftwayError } from '#shared/base/errors.ts'
+import { CERTIFICATE_BACKDATE_MS, CERTIFICATE_CHECK_MS } from '#shared/base/bounds.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { Clock } from '../base/clock.ts'
 import type { NodeCredentials } from '../ports.ts'
 import { openAuthority, type Authority, type CertificateRequest } from './authority.ts'
 import type { CredentialFiles, KeyPair } from './credential-files.ts'
-import { Listeners } from '#shared/listeners.ts'
+import { Listeners } from '#shared/base/listeners.ts'
+import { readCertificate } from '#shared/text/read-certificate.ts'
 
 /** The holder of this node's certificate. */
 export type Subject = {

@@ -1,8 +1,8 @@
 import { createPrivateKey, createPublicKey, generateKeyPairSync, randomBytes } from 'node:crypto'
 import type { KeyObject } from 'node:crypto'
-import { computeFingerprint, readCertificate, validityFault } from '#shared/callers/certificate.ts'
+import { computeFingerprint, validityFault } from '#shared/callers/certificate.ts'
 import { signEnrolment } from '#shared/protocols/enrolment.ts'
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { formatToken, parseToken, type TokenText } from '#shared/callers/token-text.ts'
 import type { Lookup, Transport } from '../ports.ts'
 import { AUTHORITY_SEED_BYTES, openAuthority } from './authority.ts'
@@ -12,6 +12,7 @@ import { MERGE_REMEDY } from './join-check.ts'
 import { expandJoin } from './join-list.ts'
 import { ENROL_CALL_MS_MAX, referralSchema } from './peer-enrolment.ts'
 import { sleep } from '../base/clock.ts'
+import { readCertificate } from '#shared/text/read-certificate.ts'
 
 /** How long a new node looks for a member that enrols it before it exits. */
 const ENROL_MS_MAX = 60_000

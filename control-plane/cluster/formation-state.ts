@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { releaseSchema } from '#shared/features.ts'
+import { releaseSchema } from '#shared/base/features.ts'
 import type { Identity, NodeAddress, NodeId } from '../ports.ts'
 
 const nodeIdSchema = z.int().min(1)

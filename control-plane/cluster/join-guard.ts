@@ -1,5 +1,5 @@
-import { RaftwayError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Auth, ControlPlane, PeerIdentity } from '../ports.ts'
 import { describeDifference, hasSameAuth } from './common-options.ts'

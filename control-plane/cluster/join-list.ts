@@ -1,4 +1,4 @@
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import type { HostPort, Lookup } from '../ports.ts'
 import { hostPortText } from '#shared/process/options.ts'
 import { FORM_CONTACTS_MAX } from '../base/peer-bounds.ts'

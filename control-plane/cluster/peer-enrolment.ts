@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import type { ControlPlane, PeerIdentity, PeerNote } from '../ports.ts'
 import type { Credentials } from './credentials.ts'
 import { enrolmentSchema, type EnrolmentResponse, type EnrolmentService } from './enrolment.ts'

@@ -1,5 +1,5 @@
 import { openSecret, sealSecret, type SealKeys } from '#shared/definitions/secrets/seal.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import type { SeedSeal } from './credential-files.ts'
 
 /** The location that the sealed seed is bound to. */

@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { describeError, isRaftwayError } from '#shared/errors.ts'
+import { describeError, isRaftwayError } from '#shared/base/errors.ts'
 import type { Auth, NodeAddress, NodeId, PeerIdentity, Transport } from '../ports.ts'
 import { helloResponseSchema, type FormingResponder } from './forming-responder.ts'
 import type { FreshNode } from './founders.ts'

@@ -1,6 +1,6 @@
 // Which files the folder `definitions` must have, and their texts. They are identical on all nodes.
-import { lazy } from '#shared/lazy.ts'
-import type { DefinitionChange } from '#shared/changes.ts'
+import { lazy } from '#shared/base/lazy.ts'
+import type { DefinitionChange } from '#shared/definitions/changes.ts'
 import { type Kind, kindNames } from '#shared/definitions/kinds.ts'
 import { yieldToEventLoop } from '#shared/process/slices.ts'
 import { readableJson } from '#shared/text/canonical-json.ts'

@@ -1,4 +1,4 @@
-import { GATEWAYS_MAX } from '#shared/limits.ts'
+import { GATEWAYS_MAX } from '#shared/base/bounds.ts'
 import type { GatewayStatus } from '../ports.ts'
 import { gatewayId } from './gateway-id.ts'
 

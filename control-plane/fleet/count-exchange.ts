@@ -1,12 +1,12 @@
 import { createHmac } from 'node:crypto'
 import { CountSum, type SharedCount } from '#shared/protocols/count-sum.ts'
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
-import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '#shared/limits.ts'
+import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '#shared/base/bounds.ts'
 import { runInTurn } from '#shared/process/slices.ts'
 import type { OwnNotices } from '#shared/protocols/link-protocol.ts'
 import type { Clock } from '../base/clock.ts'
 import type { ControlPlane } from '../ports.ts'
-import { ALL_GROUPS } from '#shared/groups.ts'
+import { ALL_GROUPS } from '#shared/base/groups.ts'
 import { ownerOf, type DroppedKind } from './gateway-gate.ts'
 import type { Sender } from './rate-budget.ts'
 import { CONSUMERS } from '#shared/routing/groups/references.ts'
@@ -35,7 +35,7 @@ export type MarkerStore = {
   read(position: number, sum: Pick<CountSum, 'add'>, nowMs: number): number
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In nodes: keeps the revocations of credentials that gateways report, and passes them to the others. Without it, they are dropped. */
     countMarkers: MarkerStore

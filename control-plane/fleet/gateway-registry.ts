@@ -1,6 +1,6 @@
 import { encodeLine, type GatewayReport } from '#shared/protocols/watch-protocol.ts'
-import { GATEWAYS_MAX, REPORT_MS } from '#shared/limits.ts'
-import type { Logger } from '#shared/logger.ts'
+import { GATEWAYS_MAX, REPORT_MS } from '#shared/base/bounds.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { isSameButProgress } from '#shared/protocols/link-protocol.ts'
 import type {
   ControlPlane,
@@ -12,9 +12,9 @@ import type {
 import { AbsentGateways } from './absent-gateways.ts'
 import { GatewayGossip } from './gateway-gossip.ts'
 import type { Sender } from './rate-budget.ts'
-import { DEFAULT_GROUP } from '#shared/groups.ts'
+import { DEFAULT_GROUP } from '#shared/base/groups.ts'
 import { gatewayId, parseGatewayId } from './gateway-id.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
 import { GATEWAY_FORGOTTEN_MS } from '../base/peer-bounds.ts'
 
 /** If a node publishes nothing for this long, its gateways count as disconnected. */

@@ -1,7 +1,7 @@
-import { BoundedMap } from '#shared/bounded-map.ts'
-import { definitionKey } from '#shared/changes.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import type { Definition, DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
-import { hasGroup } from '#shared/groups.ts'
+import { hasGroup } from '#shared/base/groups.ts'
 import { runInSlices } from '#shared/process/slices.ts'
 import { GroupIndex, hashed, type MovedKey } from '#shared/routing/groups/group-index.ts'
 import {

@@ -1,10 +1,10 @@
-import { catalog } from '#shared/plugins/catalog.ts'
+import { catalog } from '#shared/registry/catalog.ts'
 import { isExemptFromLimits, listRateLimits } from '#shared/callers/plugin-limits.ts'
-import { optionsOf } from '#shared/plugins/sections.ts'
-import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
+import { optionsOf } from '#shared/registry/sections.ts'
+import type { AccessRule } from '#shared/schemas/access-rule.ts'
 import { apiOfRoute, routeName } from '#shared/definitions/route-name.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
-import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
 import type { MergedEntitlements, Source } from '#shared/callers/entitlements.ts'
 import {
   EVERYWHERE,
@@ -12,9 +12,9 @@ import {
   type GivenLimits,
   type MergedLimit,
 } from '#shared/callers/merge-limits.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { mergePlugins } from '#shared/routing/compile/compile-plugins.ts'
-import { isEnforced } from '#shared/plugins/enforce.ts'
+import { isEnforced } from '#shared/registry/enforce.ts'
 import { toMilliseconds } from '#shared/text/duration.ts'
 
 /** The Consumer whose limits are requested. */

@@ -1,10 +1,10 @@
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import { hasApplied } from '#shared/protocols/link-protocol.ts'
 import { OTHER_CLUSTER_ALARM, reconnectSpreadMs } from '#shared/protocols/watch-format.ts'
 import type { GatewayStatus } from '../ports.ts'
 import { gatewayId } from './gateway-id.ts'
 import { mayServe, type GatewayRegistry } from './gateway-registry.ts'
-import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
+import { DEFAULT_GROUP, hasGroup } from '#shared/base/groups.ts'
 
 const ROLLOUTS_WAITING_MAX = 10_000
 

@@ -1,11 +1,11 @@
 import { sendWebhook, type WebhookCall } from '#shared/net/webhook.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
-import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
-import { describeError } from '#shared/errors.ts'
-import { QUOTA_EVENT } from '#shared/events.ts'
-import type { ServiceRegistry } from '#shared/extension.ts'
-import type { Logger } from '#shared/logger.ts'
-import { fromParts, toParts } from '#shared/callers/model-counts.ts'
+import type { QuotaSpec } from '#shared/schemas/quota.ts'
+import { describeError } from '#shared/base/errors.ts'
+import { QUOTA_EVENT } from '#shared/definitions/events.ts'
+import type { ServiceRegistry } from '#shared/registry/extension.ts'
+import type { Logger } from '#shared/base/logger.ts'
+import { fromParts, toParts } from '#shared/schemas/model-counts.ts'
 import { readCounted } from '#shared/callers/quota-count.ts'
 import { periodEnd } from '#shared/callers/quota-period.ts'
 import { sleep, type Clock } from '../base/clock.ts'
@@ -15,7 +15,7 @@ import { resolveEntitlements } from './consumer-usage.ts'
 /** Unsent alerts of one node. Beyond this, alerts are dropped and the loss is logged. */
 const ALERTS_WAITING_MAX = 1_000
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In nodes: gets the alerts of one usage report, on the leader. It must not throw. */
     quotaAlertSubscriber: (alerts: readonly Alert[]) => void

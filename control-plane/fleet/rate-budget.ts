@@ -1,4 +1,4 @@
-import { BoundedMap } from '#shared/bounded-map.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
 
 /** A budget that is unused may be spent this far ahead. */
 const BURST_MS = 4_000

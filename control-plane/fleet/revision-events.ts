@@ -1,7 +1,7 @@
-import type { FleetEventName } from '#shared/events.ts'
+import type { FleetEventName } from '#shared/definitions/events.ts'
 import type { HistoryRecord } from '../ports.ts'
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In nodes: derives events from a revision. Any leader may send an event again, so the result must depend only on the revision. */
     revisionEvents: (record: HistoryRecord) => readonly DerivedEvent[]

@@ -5,7 +5,7 @@ import {
   sharedName,
 } from '#shared/callers/quota-count.ts'
 import { calendarStart, periodEnd } from '#shared/callers/quota-period.ts'
-import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import type { QuotaSpec } from '#shared/schemas/quota.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { UsageCount } from '#shared/protocols/usage-protocol.ts'
 import { toMilliseconds } from '#shared/text/duration.ts'

@@ -1,8 +1,8 @@
-import { unreachable } from '#shared/assert.ts'
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
-import { knownFeatureLevel } from '#shared/features.ts'
-import type { Logger } from '#shared/logger.ts'
-import { runToEnd } from '#shared/steps.ts'
+import { unreachable } from '#shared/base/assert.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
+import { knownFeatureLevel } from '#shared/base/features.ts'
+import type { Logger } from '#shared/base/logger.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 import type { Clock } from '../base/clock.ts'
 import { runInSlices, yieldToEventLoop } from '#shared/process/slices.ts'
 import type {

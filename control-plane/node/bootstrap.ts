@@ -1,5 +1,5 @@
 import { BOOTSTRAP_NAME } from '#shared/definitions/kinds.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { formatToken, hashOfSecret } from '#shared/callers/token-text.ts'
 import type { Clock } from '../base/clock.ts'
 import type { RawNode } from '../raft/raw-node.ts'

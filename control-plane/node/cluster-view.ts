@@ -9,7 +9,7 @@ import type {
   Transport,
 } from '../ports.ts'
 import type { RawNode, Status } from '../raft/raw-node.ts'
-import { knownFeatureLevel } from '#shared/features.ts'
+import { knownFeatureLevel } from '#shared/base/features.ts'
 import type { Applier } from './applier.ts'
 import type { ConfigDigestGossip } from './config-digest-gossip.ts'
 import type { FeatureGate } from './feature-gate.ts'

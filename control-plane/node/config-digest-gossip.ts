@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { Alarm, Alarms } from '#shared/alarms.ts'
+import type { Alarm, Alarms } from '#shared/base/alarms.ts'
 import { alarmsSchema } from '#shared/protocols/watch-protocol.ts'
 import type { Clock } from '../base/clock.ts'
 import type { AppliedChange, Auth, BackupReport, FreeSpace, NodeId, Transport } from '../ports.ts'

@@ -1,4 +1,4 @@
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import type { LogStorage } from '../raft/log/log-storage.ts'
 import type { RaftOptions } from '../raft/raw-node.ts'
 import type { Applier } from './applier.ts'

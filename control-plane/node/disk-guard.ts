@@ -1,5 +1,5 @@
-import { describeError, RaftwayError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
+import { describeError, RaftwayError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { Clock } from '../base/clock.ts'
 import type { FreeSpace, NodeId } from '../ports.ts'
 import { assertRoom } from '../storage/disk-space.ts'

@@ -1,6 +1,6 @@
 import type { SharedCount } from '#shared/protocols/count-sum.ts'
 import { z } from 'zod'
-import { GATEWAYS_MAX } from '#shared/limits.ts'
+import { GATEWAYS_MAX } from '#shared/base/bounds.ts'
 import type {
   GatewayChannel,
   GatewayDelta,
@@ -12,7 +12,7 @@ import type {
   Transport,
   ConnectedGateways,
 } from '../ports.ts'
-import { Listeners, type Attempt } from '#shared/listeners.ts'
+import { Listeners, type Attempt } from '#shared/base/listeners.ts'
 
 const namesSchema = z.array(z.tuple([z.string(), z.string()])).max(GATEWAYS_MAX)
 

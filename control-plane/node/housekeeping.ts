@@ -1,4 +1,4 @@
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { Clock } from '../base/clock.ts'
 import type { FreeSpace } from '../ports.ts'
 import { compactionPoint, findSurplus } from '../storage/history/retention.ts'

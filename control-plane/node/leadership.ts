@@ -1,4 +1,4 @@
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { sleep, type Clock } from '../base/clock.ts'
 import type { NodeAddress, Transport } from '../ports.ts'
 import { NO_NODE, type NodeId } from '../raft/messages.ts'

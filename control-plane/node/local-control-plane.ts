@@ -1,7 +1,7 @@
 import { EMPTY_TABLE } from '#shared/routing/table.ts'
-import { ConfigHash } from '#shared/config-hash.ts'
-import { RaftwayError } from '#shared/errors.ts'
-import { knownFeatureLevel } from '#shared/features.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import { knownFeatureLevel } from '#shared/base/features.ts'
 import type {
   AppliedChange,
   ClusterStatus,
@@ -13,7 +13,7 @@ import type {
 } from '../ports.ts'
 import { KindsView } from '../state-machine/snapshot-view.ts'
 import type { Node } from './node.ts'
-import { Listeners, type Attempt } from '#shared/listeners.ts'
+import { Listeners, type Attempt } from '#shared/base/listeners.ts'
 import { GatewayExchange } from './gateway-exchange.ts'
 
 const NO_DEFINITIONS = new KindsView([])

@@ -1,5 +1,5 @@
-import type { Alarms } from '#shared/alarms.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { Alarms } from '#shared/base/alarms.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { Clock } from '../base/clock.ts'
 import type { JoinGuard } from '../cluster/join-guard.ts'
 import type {

@@ -1,4 +1,4 @@
-import { describeError, RaftwayError } from '#shared/errors.ts'
+import { describeError, RaftwayError } from '#shared/base/errors.ts'
 import type {
   AppliedBatch,
   AppliedChange,
@@ -24,7 +24,7 @@ import { lostEntries, noteLostEntries } from './recovery/lost-entries.ts'
 import { Members } from './membership/members.ts'
 import { noteRemoval } from './membership/removal.ts'
 import { Snapshots } from './recovery/snapshots.ts'
-import { Listeners } from '#shared/listeners.ts'
+import { Listeners } from '#shared/base/listeners.ts'
 import type { Clock } from '../base/clock.ts'
 import { runInSlices, yieldToEventLoop } from '#shared/process/slices.ts'
 import { ROUTES_AT_ONCE } from '../state-machine/state.ts'

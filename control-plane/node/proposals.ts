@@ -1,4 +1,4 @@
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import type { Clock } from '../base/clock.ts'
 import type { WriteResponse, WriteCommand, WriteRequest, WriteResult } from '../ports.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'

@@ -1,5 +1,5 @@
-import { RaftwayError } from '#shared/errors.ts'
-import { USAGE_COUNTS_MAX } from '#shared/limits.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import { USAGE_COUNTS_MAX } from '#shared/base/bounds.ts'
 import type { UsageResponse, UsageReport } from '#shared/protocols/usage-protocol.ts'
 import type { Clock } from '../base/clock.ts'
 import type {
@@ -17,7 +17,7 @@ import type { Usage, UsageApplied } from '../state-machine/usage.ts'
 import { UnusedCounts } from '../state-machine/unused-counts.ts'
 import type { Applier } from './applier.ts'
 import type { FeatureGate } from './feature-gate.ts'
-import { Listeners } from '#shared/listeners.ts'
+import { Listeners } from '#shared/base/listeners.ts'
 
 /** Counts that a leader combines into one command. */
 const USAGE_COUNTS_GATHERED_MAX = 20_000

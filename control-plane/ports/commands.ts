@@ -50,7 +50,7 @@ export type WriteCommand = {
   readonly operations: readonly LoggedOperation[]
   /** The expected config revision, or null. */
   readonly ifConfigRevision: number | null
-  /** The feature level that a member needs to apply the command (`shared/features.ts`). Set when it is encoded. */
+  /** The feature level that a member needs to apply the command (`shared/base/features.ts`). Set when it is encoded. */
   readonly level?: number
 }
 

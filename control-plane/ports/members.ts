@@ -1,4 +1,4 @@
-import type { Release } from '#shared/features.ts'
+import type { Release } from '#shared/base/features.ts'
 import type { NodeId } from '../raft/messages.ts'
 
 export type HostPort = { readonly host: string; readonly port: number }

@@ -1,5 +1,5 @@
 import type { Ancestor } from '#shared/protocols/watch-format.ts'
-import type { DefinitionChange } from '#shared/changes.ts'
+import type { DefinitionChange } from '#shared/definitions/changes.ts'
 import type { Definition, Kind } from '#shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import type { StreamExplanation, StreamView } from '#shared/routing/match/explain-stream.ts'

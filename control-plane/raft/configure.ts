@@ -1,4 +1,4 @@
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import { entersJoint, leavesJoint, type ConfChange } from './conf-change.ts'
 import { becomeFollower } from './election.ts'
 import { describeMembership, hex } from './log/log-text.ts'

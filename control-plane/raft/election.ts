@@ -1,4 +1,4 @@
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import { EMPTY, makeEntry } from './entry.ts'
 import { hex, MESSAGE_NAMES } from './log/log-text.ts'
 import { NO_NODE, type MessageOf, type NodeId } from './messages.ts'

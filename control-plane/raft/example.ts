@@ -1,5 +1,5 @@
 // Three Raft nodes in one process: `node control-plane/raft/example.ts`. README.md explains it.
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { NO_CONF_STATE } from './entry.ts'
 import type { LogStorage } from './log/log-storage.ts'
 import type { Entry, HardState, Message, NodeId } from './messages.ts'

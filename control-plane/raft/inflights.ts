@@ -1,4 +1,4 @@
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 
 /**
  * The sliding window of append messages in flight to one follower, bounded by message count and payload bytes.

@@ -1,4 +1,4 @@
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 import type { LogStorage } from './log/log-storage.ts'
 import type { NodeId } from './messages.ts'
 

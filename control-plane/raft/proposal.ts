@@ -1,4 +1,4 @@
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import { decodeConfChange, type ConfChange } from './conf-change.ts'
 import { changeMembers } from './configure.ts'
 import { EMPTY, makeEntry, payloadBytes } from './entry.ts'

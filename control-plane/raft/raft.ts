@@ -1,5 +1,5 @@
-import { assert } from '#shared/assert.ts'
-import type { Random } from '#shared/random.ts'
+import { assert } from '#shared/base/assert.ts'
+import type { Random } from '#shared/base/random.ts'
 import { Inflights } from './inflights.ts'
 import type { NewMemberProgress } from './membership.ts'
 import { NO_NODE, type HardState, type Message, type MessageOf, type NodeId } from './messages.ts'

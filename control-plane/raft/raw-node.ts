@@ -1,4 +1,4 @@
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import { tick } from './clock.ts'
 import { encodeConfChange, type ConfChange } from './conf-change.ts'
 import { applyConfChange, changeMembers, restoreConfState } from './configure.ts'

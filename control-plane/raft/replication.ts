@@ -1,4 +1,4 @@
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import { payloadBytes, ZERO_ID } from './entry.ts'
 import { describeProgress, hex } from './log/log-text.ts'
 import type { Entry, NodeId } from './messages.ts'

@@ -1,4 +1,4 @@
-import { unreachable } from '#shared/assert.ts'
+import { unreachable } from '#shared/base/assert.ts'
 import { becomeFollower, onVoteResponse } from './election.ts'
 import { handleLeaderMessage } from './follow.ts'
 import { hex, ROLE_NAMES } from './log/log-text.ts'

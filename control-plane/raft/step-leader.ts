@@ -1,4 +1,4 @@
-import { unreachable } from '#shared/assert.ts'
+import { unreachable } from '#shared/base/assert.ts'
 import { becomeFollower } from './election.ts'
 import { describeProgress, hex } from './log/log-text.ts'
 import { NO_NODE, type Message, type MessageOf, type NodeId } from './messages.ts'

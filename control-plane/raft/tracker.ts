@@ -1,4 +1,4 @@
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import { NO_MEMBERS, type Members, type Membership } from './membership.ts'
 import type { NodeId } from './messages.ts'
 import type { Progress } from './progress.ts'

@@ -1,13 +1,13 @@
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import { kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
 import { UnreadInput } from '../base/stored-definition.ts'
 import { inputText } from '#shared/definitions/text.ts'
-import { describeError, RaftwayError } from '#shared/errors.ts'
-import { LEAST_LEVEL, OWN_RELEASE } from '#shared/features.ts'
-import { runToEnd } from '#shared/steps.ts'
+import { describeError, RaftwayError } from '#shared/base/errors.ts'
+import { LEAST_LEVEL, OWN_RELEASE } from '#shared/base/features.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 import type { Command, LoggedOperation } from '../ports.ts'
 import { levelOfCommand } from './feature-level.ts'
-import { detachBytes } from '#shared/detach.ts'
+import { detachBytes } from '#shared/base/detach.ts'
 import { ENTRY_BYTES_MAX } from '../base/framing.ts'
 
 /** First byte of every command. Each later format gets the next number. */

@@ -1,4 +1,4 @@
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import { kindNames, type Definition, type Kind } from '#shared/definitions/kinds.ts'
 import { StoredDefinition } from '../base/stored-definition.ts'
 import type { StoredChange, RestoredConsumers } from '../ports.ts'

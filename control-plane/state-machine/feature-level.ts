@@ -1,11 +1,11 @@
-import { unreachable } from '#shared/assert.ts'
+import { unreachable } from '#shared/base/assert.ts'
 import { readInput } from '../base/stored-definition.ts'
-import { FEATURES } from '#shared/features.ts'
-import { runToEnd } from '#shared/steps.ts'
+import { FEATURES } from '#shared/base/features.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 import type { Command, LoggedOperation, WriteCommand } from '../ports.ts'
-import { DECLARATIONS } from '#shared/plugins/declared.ts'
-import { listUsedPlugins } from '#shared/plugins/plugin-uses.ts'
-import type { KindSpec } from '#shared/definitions/kind-spec.ts'
+import { DECLARATIONS } from '#shared/registry/declared.ts'
+import { listUsedPlugins } from '#shared/definitions/plugin-uses.ts'
+import type { KindSpec } from '#shared/registry/kind-spec.ts'
 import { kindSpecs, type DefinitionInput } from '#shared/definitions/kinds.ts'
 
 /** The feature level that a node needs to apply a command. */

@@ -1,12 +1,12 @@
 import type { Ancestor } from '#shared/protocols/watch-format.ts'
-import { assert } from '#shared/assert.ts'
-import { definitionKey, isSelfService, type DefinitionChange } from '#shared/changes.ts'
-import { ConfigHash } from '#shared/config-hash.ts'
+import { assert } from '#shared/base/assert.ts'
+import { definitionKey, isSelfService, type DefinitionChange } from '#shared/definitions/changes.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
 import { kindNames, type Definition, type Kind } from '#shared/definitions/kinds.ts'
 import { readChange, type StoredDefinition } from '../base/stored-definition.ts'
-import { LEAST_LEVEL } from '#shared/features.ts'
+import { LEAST_LEVEL } from '#shared/base/features.ts'
 import { adoptInSteps, EMPTY_TABLE, type RoutingTable } from '#shared/routing/table.ts'
-import { runToEnd } from '#shared/steps.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 import type {
   AppliedChange,
   AppliedRecord,

@@ -1,4 +1,4 @@
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 
 // Stores texts in segments of memory outside the JavaScript heap. A million strings would be a million objects for the
 // garbage collector, with more overhead than content.

@@ -1,4 +1,4 @@
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import type { Kind } from '#shared/definitions/kinds.ts'
 import { StoredDefinition } from '../base/stored-definition.ts'
 import type {

@@ -1,6 +1,6 @@
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
-import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
-import { QUOTA_PERIOD_MS_MAX } from '#shared/limits.ts'
+import type { QuotaSpec } from '#shared/schemas/quota.ts'
+import { QUOTA_PERIOD_MS_MAX } from '#shared/base/bounds.ts'
 import { credentialNames, quotasGivenBy, readCounted } from '#shared/callers/quota-count.ts'
 import type { ConsumerUsage, CountName, QuotaUsage } from '../ports.ts'
 import type { ReplicatedState } from './state.ts'

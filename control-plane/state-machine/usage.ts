@@ -1,4 +1,4 @@
-import { GATEWAYS_MAX, QUOTA_PERIOD_MS_MAX } from '#shared/limits.ts'
+import { GATEWAYS_MAX, QUOTA_PERIOD_MS_MAX } from '#shared/base/bounds.ts'
 import { countOwner } from '#shared/callers/quota-count.ts'
 import { isFuture, samePeriodAt } from '#shared/callers/quota-period.ts'
 import type { UsageCount, UsageTotal } from '#shared/protocols/usage-protocol.ts'

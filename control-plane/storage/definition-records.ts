@@ -1,6 +1,6 @@
-import { ConfigHash } from '#shared/config-hash.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
 import { kindSpecs, type Definition } from '#shared/definitions/kinds.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { Consumers } from '../state-machine/consumers.ts'
 import type { Disk } from './disk.ts'
 import { definitionSuffix, SECTION, sectionRange } from './keys.ts'

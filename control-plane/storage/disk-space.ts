@@ -2,12 +2,12 @@ import { randomFillSync } from 'node:crypto'
 import { statfsSync } from 'node:fs'
 import { open, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Alarms } from '#shared/alarms.ts'
-import { describeError, RaftwayError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { Alarms } from '#shared/base/alarms.ts'
+import { describeError, RaftwayError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { Clock } from '../base/clock.ts'
 import type { FreeSpace, SpaceLevel } from '../ports.ts'
-import { Listeners } from '#shared/listeners.ts'
+import { Listeners } from '#shared/base/listeners.ts'
 
 /** Maximum age of the free space measurement, and the measuring interval when there are no writes. */
 const DISK_CACHE_MS = 5

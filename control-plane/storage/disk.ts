@@ -1,4 +1,4 @@
-import type { RaftwayError } from '#shared/errors.ts'
+import type { RaftwayError } from '#shared/base/errors.ts'
 import type { KeyRange } from './keys.ts'
 
 export type Write =

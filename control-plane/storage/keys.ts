@@ -1,4 +1,4 @@
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import type { NodeId } from '../raft/messages.ts'
 
 // Keys of the database, in three spaces. Numbers are big-endian, so that LevelDB's byte order is their numeric order.

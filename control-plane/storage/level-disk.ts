@@ -1,6 +1,6 @@
 import { Level } from 'level'
-import { assert } from '#shared/assert.ts'
-import { describeError, RaftwayError } from '#shared/errors.ts'
+import { assert } from '#shared/base/assert.ts'
+import { describeError, RaftwayError } from '#shared/base/errors.ts'
 import { sliced } from '#shared/process/slices.ts'
 import type { Disk, DiskSnapshot, WalkOptions, Write, WriteJob } from './disk.ts'
 import type { KeyRange } from './keys.ts'

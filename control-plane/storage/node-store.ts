@@ -1,8 +1,8 @@
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
-import type { RaftwayError } from '#shared/errors.ts'
-import { OWN_RELEASE, type Release } from '#shared/features.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { RaftwayError } from '#shared/base/errors.ts'
+import { OWN_RELEASE, type Release } from '#shared/base/features.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { Clock } from '../base/clock.ts'
 import type {
   AppliedBatch,

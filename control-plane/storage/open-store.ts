@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { FreeSpace } from '../ports.ts'
 import { LevelDisk } from './level-disk.ts'
 import { NodeStore, type StoreOptions } from './node-store.ts'

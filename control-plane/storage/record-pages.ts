@@ -1,4 +1,4 @@
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import type { Disk } from './disk.ts'
 import { keySuffix, type KeyRange } from './keys.ts'
 import { isWhole, SEAL_BYTES } from './seal.ts'

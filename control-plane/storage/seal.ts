@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 
 /** Length of the checksum. */
 export const SEAL_BYTES = 4

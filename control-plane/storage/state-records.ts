@@ -1,6 +1,6 @@
 import type { Ancestor } from '#shared/protocols/watch-format.ts'
-import { definitionKey } from '#shared/changes.ts'
-import { ConfigHash } from '#shared/config-hash.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import type {
   AppliedBatch,
@@ -17,7 +17,7 @@ import type {
 } from '../ports.ts'
 import { NO_CONF_STATE } from '../raft/entry.ts'
 import type { ConfState, NodeId } from '../raft/messages.ts'
-import { unreachable } from '#shared/assert.ts'
+import { unreachable } from '#shared/base/assert.ts'
 import { loadDefinitions } from './definition-records.ts'
 import type { Disk, DiskSnapshot, Write } from './disk.ts'
 import { resolveForgottenRevision, readOperatorRevision } from './history/history.ts'

@@ -1,6 +1,6 @@
 import { sleep, type Clock } from '../base/clock.ts'
 import { yieldToEventLoop } from '#shared/process/slices.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import type { AppliedBatch, AppliedRecord, FreeSpace, RestoredState } from '../ports.ts'
 import type { ConfState } from '../raft/messages.ts'
 import type { Disk, Write } from './disk.ts'

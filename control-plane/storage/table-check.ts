@@ -2,7 +2,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32c, snappyDecompress } from '@platformatic/wasm-utils/bundled'
 import { ifExists } from '#shared/process/files.ts'
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { sleep, type Clock } from '../base/clock.ts'
 import { liveTables, readVarint } from './manifest.ts'
 

@@ -1,5 +1,5 @@
-import { assert } from '#shared/assert.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { assert } from '#shared/base/assert.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 
 /** Longest encoding of an integer up to 2^53 - 1, at seven bits per byte. */
 export const VARINT_BYTES_MAX = 8

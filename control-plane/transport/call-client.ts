@@ -1,4 +1,4 @@
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import type { Frame } from '../base/framing.ts'
 import type { PeerIdentity, PeerNote, Transport } from '../ports.ts'
 import { malformed } from './bytes.ts'

@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream'
-import { describeError, isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { describeError, isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { FRAME_BYTES_MAX, FrameDecoder, type Frame } from '../base/framing.ts'
 import { FRAME, PING } from './wire.ts'
 

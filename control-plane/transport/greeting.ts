@@ -1,4 +1,4 @@
-import { describeError, isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { describeError, isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { PEER_PORT_TEXT } from '#shared/protocols/wrong-port.ts'
 import type { Frame } from '../base/framing.ts'
 import type { NodeId, PeerIdentity, Proof } from '../ports.ts'

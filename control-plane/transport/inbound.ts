@@ -1,6 +1,6 @@
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import type { Frame } from '../base/framing.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type {
   Membership,
   Message,
@@ -10,7 +10,7 @@ import type {
   PeerNote,
   Proof,
 } from '../ports.ts'
-import { AssertionError } from '#shared/assert.ts'
+import { AssertionError } from '#shared/base/assert.ts'
 import { malformed } from './bytes.ts'
 import { unreachable, type Connection, type ConnectionOwner } from './connection.ts'
 import { receive } from './greeting.ts'

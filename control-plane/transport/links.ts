@@ -8,7 +8,7 @@ import {
 } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Lookup, Proof } from '../ports.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 
 // The interface between the transport and its sockets. It has one implementation for plain TCP and one for TLS.
 

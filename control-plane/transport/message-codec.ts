@@ -1,4 +1,4 @@
-import { assert, unreachable } from '#shared/assert.ts'
+import { assert, unreachable } from '#shared/base/assert.ts'
 import { makeEntry } from '../raft/entry.ts'
 import type {
   ConfState,

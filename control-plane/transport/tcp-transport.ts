@@ -1,10 +1,10 @@
 import { randomInt } from 'node:crypto'
-import { assert } from '#shared/assert.ts'
-import { RaftwayError } from '#shared/errors.ts'
-import { isSameRelease } from '#shared/features.ts'
+import { assert } from '#shared/base/assert.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import { isSameRelease } from '#shared/base/features.ts'
 import { encodeFrame, FRAME_HEAD_BYTES, sealFrame } from '../base/framing.ts'
-import type { Logger } from '#shared/logger.ts'
-import { Random } from '#shared/random.ts'
+import type { Logger } from '#shared/base/logger.ts'
+import { Random } from '#shared/base/random.ts'
 import type {
   Membership,
   Message,

@@ -4,11 +4,10 @@ import { connect, createServer, type TLSSocket } from 'node:tls'
 import {
   computeFingerprint,
   verifyCertificate,
-  readCertificate,
   type CertificateIdentity,
 } from '#shared/callers/certificate.ts'
-import { describeError, RaftwayError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
+import { describeError, RaftwayError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { Clock } from '../base/clock.ts'
 import { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
 import { runInTurn } from '#shared/process/slices.ts'
@@ -28,6 +27,7 @@ import {
   PEER_HELLO_MS_MAX,
   REFUSAL_LOG_MS,
 } from '../base/peer-bounds.ts'
+import { readCertificate } from '#shared/text/read-certificate.ts'
 
 /** ALPN name of the peer protocol. It lets an API port refuse a connection that is meant for a peer port. */
 const PROTOCOL_NAME = 'raftway-peer'

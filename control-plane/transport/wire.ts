@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { ERROR_CODES, RaftwayError, type ErrorCode } from '#shared/errors.ts'
-import { releaseSchema } from '#shared/features.ts'
+import { ERROR_CODES, RaftwayError, type ErrorCode } from '#shared/base/errors.ts'
+import { releaseSchema } from '#shared/base/features.ts'
 import { FRAME_BYTES_MAX, encodeFrame } from '../base/framing.ts'
-import { SEAL_KEYS_MAX } from '#shared/limits.ts'
+import { SEAL_KEYS_MAX } from '#shared/base/bounds.ts'
 import type { PeerIdentity, PeerNote } from '../ports.ts'
 import { malformed } from './bytes.ts'
 

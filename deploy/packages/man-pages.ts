@@ -1,5 +1,5 @@
-import type { Command, OptionSpec } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
+import type { Command, OptionSpec } from '#shared/registry/command.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
 
 /** What the pages are made from. */
 export type Commands = {

@@ -1,9 +1,9 @@
-import { CONTROL_OPTION } from '#cli/client-options.ts'
-import type { Command, OptionSpec, OptionSpecs } from '#shared/command/command.ts'
+import { CONTROL_OPTION } from '#cli/client/client-options.ts'
+import type { Command, OptionSpec, OptionSpecs } from '#shared/registry/command.ts'
 import { describeGroups, loadCommands } from '#cli/parse/command-tree.ts'
 import { optionSections } from '#cli/parse/help.ts'
 import { block, code, page, table } from './markdown.ts'
-import { OUTPUT_OPTION } from '#shared/command/output.ts'
+import { OUTPUT_OPTION } from '#cli/command/output.ts'
 
 /** Options that nearly every command accepts are documented once. */
 const COMMON: OptionSpecs = { ...CONTROL_OPTION, ...OUTPUT_OPTION }

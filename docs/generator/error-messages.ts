@@ -1,6 +1,6 @@
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
-import { TRAFFIC_MESSAGES, type ErrorMessages } from '#shared/traffic-messages.ts'
+import { TRAFFIC_MESSAGES, type ErrorMessages } from '#shared/base/traffic-messages.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const FILES = globSync(join(ROOT, '{plugins,extensions/*/plugin}/**/error-messages.ts')).toSorted()

@@ -1,9 +1,9 @@
-import { registered } from '#shared/registry.ts'
+import { registered } from '#shared/registry/registry.ts'
 import { stringify } from 'yaml'
 import { z } from 'zod'
 import { recordFields } from '#shared/records/access-record.ts'
 import { kindSchema } from '#shared/definitions/spec-schemas.ts'
-import type { KindSpec } from '#shared/definitions/kind-spec.ts'
+import type { KindSpec } from '#shared/registry/kind-spec.ts'
 import { kindRules, kindNames, kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
 import {
   collectFields,
@@ -11,11 +11,11 @@ import {
   schemaAt,
   type Schema,
 } from '#cli/render/schema-fields.ts'
-import { ERROR_CODES, type ErrorCode } from '#shared/errors.ts'
-import { ACCESS_ERRORS, TRAFFIC_ERRORS, type ErrorSpec } from '#shared/traffic-errors.ts'
+import { ERROR_CODES, type ErrorCode } from '#shared/base/errors.ts'
+import { ACCESS_ERRORS, TRAFFIC_ERRORS, type ErrorSpec } from '#shared/base/traffic-errors.ts'
 import { ALL_MESSAGES } from './error-messages.ts'
-import type { PluginDeclaration } from '#shared/plugins/declared.ts'
-import { DECLARATIONS } from '#shared/plugins/declared.ts'
+import type { PluginDeclaration } from '#shared/registry/declared.ts'
+import { DECLARATIONS } from '#shared/registry/declared.ts'
 import { adminPages } from './admin-pages.ts'
 import { apiPages } from './api-pages.ts'
 import { commandPages, commandTable } from './commands.ts'

@@ -1,4 +1,4 @@
-import type { ErrorCode } from '#shared/errors.ts'
+import type { ErrorCode } from '#shared/base/errors.ts'
 
 /** What to do about each error, for the reference. */
 export const REMEDIES: Readonly<Record<ErrorCode, string>> = {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ApiContext } from '#control-plane/api/context.ts'
-import { backoffMs } from '#shared/backoff.ts'
+import { backoffMs } from '#shared/base/backoff.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { AcmeClient, AcmeError } from './client.ts'
 import type { Issuance } from './issuance.ts'

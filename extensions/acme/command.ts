@@ -1,7 +1,7 @@
-import { CONTROL_OPTION, callOnce } from '#cli/client-options.ts'
-import { defineCommand } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { OUTPUT_OPTION, printJson } from '#shared/command/output.ts'
+import { CONTROL_OPTION, callOnce } from '#cli/client/client-options.ts'
+import { defineCommand } from '#shared/registry/command.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { OUTPUT_OPTION, printJson } from '#cli/command/output.ts'
 import { ACME } from './contracts.ts'
 
 /** `raftway cluster rotate certificate`. */

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { revisionSchema, WRITE_OUTCOME, WRITE } from '#shared/api/common.ts'
 import { defineContracts } from '#shared/api/contract.ts'
-import { nameSchema } from '#shared/definitions/common.ts'
+import { nameSchema } from '#shared/schemas/common.ts'
 
 /** The admin calls for Certificates with `acme`. */
 export const ACME = defineContracts('Definitions', {

@@ -72,7 +72,7 @@ export type OrderRecord = Omit<z.infer<typeof recordSchema>, 'issued' | 'order'>
   readonly order?: PendingOrder | undefined
 }
 
-declare module '#shared/definitions/kind-spec.ts' {
+declare module '#shared/registry/kind-spec.ts' {
   interface Specs {
     AcmeAccount: z.infer<typeof accountSchema>
     AcmeOrder: OrderRecord

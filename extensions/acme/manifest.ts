@@ -1,4 +1,4 @@
-import { defineExtension } from '#shared/extension.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 
 /** The authority of a Certificate with `acme` that names none. */
 export const ACME_DIRECTORY_DEFAULT = 'https://acme-v02.api.letsencrypt.org/directory'

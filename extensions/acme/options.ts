@@ -1,10 +1,10 @@
 import { parseAddress } from '#shared/addresses/ip-address.ts'
 import { z } from 'zod'
-import type { Issue } from '#shared/errors.ts'
-import { CERTIFICATE_CHARS_MAX } from '#shared/limits.ts'
+import type { Issue } from '#shared/base/errors.ts'
+import { CERTIFICATE_CHARS_MAX } from '#shared/base/bounds.ts'
 import { findPemError } from '#shared/definitions/certificate-checks.ts'
-import { remoteUrlSchema, secretNameSchema } from '#shared/definitions/common.ts'
-import { secondsSchema } from '#shared/definitions/duration-schema.ts'
+import { remoteUrlSchema, secretNameSchema } from '#shared/schemas/common.ts'
+import { secondsSchema } from '#shared/schemas/duration-schema.ts'
 import { ACME_DIRECTORY_DEFAULT } from './manifest.ts'
 
 /** Hosts of one Certificate with `acme`. Let's Encrypt accepts no more. @limit Definitions */

@@ -1,6 +1,6 @@
 // When to renew and when to retry. All times are in milliseconds since 1970.
 import { hash, X509Certificate } from 'node:crypto'
-import { backoffMs } from '#shared/backoff.ts'
+import { backoffMs } from '#shared/base/backoff.ts'
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { FROM_GATEWAY } from '#shared/api/gateways.ts'
 import { type ResponseOf, defineContracts, documentedAs } from '#shared/api/contract.ts'
-import { OPERATIONS_PER_TRANSACTION_MAX } from '#shared/limits.ts'
+import { OPERATIONS_PER_TRANSACTION_MAX } from '#shared/base/bounds.ts'
 import { timeSchema } from '#shared/api/common.ts'
 import { filterSchema, groupsSchema, momentSchema } from './api/selection.ts'
 import { GROUP_FIELDS, percentileName, TOTAL_FIELDS } from './store/traffic-query.ts'

@@ -1,4 +1,4 @@
-import { defineExtension } from '#shared/extension.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 
 /** Stores the access records of gateways on the nodes, and answers queries about them. */
 export const analytics = defineExtension({

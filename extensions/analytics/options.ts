@@ -1,5 +1,5 @@
 import { accessSync, constants } from 'node:fs'
-import { describeFileError, RaftwayError } from '#shared/errors.ts'
+import { describeFileError, RaftwayError } from '#shared/base/errors.ts'
 import { brokenRules, Invalid, type OptionTable, type SettingsOf } from '#shared/process/options.ts'
 import { suggest } from '#shared/text/suggest.ts'
 import {

@@ -1,5 +1,5 @@
 import type * as S3 from '@aws-sdk/client-s3'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { BackupCheck } from '#control-plane/storage/backup/backup-contents.ts'
 import { openS3, type OpenedS3 } from '#control-plane/storage/backup/s3-client.ts'
 import { readS3Address } from '#control-plane/storage/backup/s3-address.ts'

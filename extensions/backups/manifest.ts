@@ -1,4 +1,4 @@
-import { defineExtension } from '#shared/extension.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 
 /** Creates backups on a schedule, in a folder of each node or in an S3 bucket. */
 export const backups = defineExtension({

@@ -8,7 +8,7 @@ import { backupFolder } from './folder.ts'
 import { checkBackups } from './problems.ts'
 import { BackupSchedule } from './schedule.ts'
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In nodes: the number of failed attempts to create a backup since the start. */
     backupFailures: () => number

@@ -1,5 +1,5 @@
 import type { Finding, Installation } from '#control-plane/api/problems/check.ts'
-import { CLOCK_SKEW_MS_MAX } from '#shared/limits.ts'
+import { CLOCK_SKEW_MS_MAX } from '#shared/base/bounds.ts'
 
 const NO_BACKUP: Finding = {
   code: 'NO_BACKUP',

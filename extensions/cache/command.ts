@@ -1,6 +1,6 @@
-import { defineCommand } from '#shared/command/command.ts'
-import { UsageError } from '#shared/command/failures.ts'
-import { printJson } from '#shared/command/output.ts'
+import { defineCommand } from '#shared/registry/command.ts'
+import { UsageError } from '#cli/command/failures.ts'
+import { printJson } from '#cli/command/output.ts'
 import { reportPropagation, writeOnce, WRITE_OPTIONS } from '#cli/propagation.ts'
 import { CACHE } from './contracts.ts'
 

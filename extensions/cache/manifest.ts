@@ -1,14 +1,14 @@
-import { defineExtension } from '#shared/extension.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 import plugin from './plugin/plugin.ts'
 import type { PurgeSpec } from './plugin/purge.ts'
 
-declare module '#shared/registry.ts' {
+declare module '#shared/registry/registry.ts' {
   interface Plugins {
     cache: typeof plugin
   }
 }
 
-declare module '#shared/definitions/kind-spec.ts' {
+declare module '#shared/registry/kind-spec.ts' {
   interface Specs {
     Purge: PurgeSpec
   }

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import type { Session } from './session-protocol.ts'
 import { NODE } from '#shared/api/cluster.ts'
 import { defineContracts } from '#shared/api/contract.ts'
-import { TOKEN_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
+import { TOKEN_CHARS_MAX, URL_CHARS_MAX } from '#shared/base/bounds.ts'
 
 const sessionSchema = z.strictObject({
   clusterName: z

@@ -1,5 +1,5 @@
 import type { Request, Response } from 'express'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { rawCall } from '#control-plane/api/calls.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import { CONSOLE } from './contracts.ts'

@@ -1,4 +1,4 @@
-import { defineExtension } from '#shared/extension.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 
 /** The cookie of a session has this name, followed by a part of the cluster's id. */
 export const COOKIE_PREFIX = 'raftway-console-'

@@ -1,5 +1,5 @@
 import type { Response } from 'express'
-import { ERROR_CODES, isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { ERROR_CODES, isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { type Call, type IncomingCall, rawCall } from '#control-plane/api/calls.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import { readLogin, writeLogin, type OpenIdClient } from './openid-client.ts'

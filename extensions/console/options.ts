@@ -1,5 +1,5 @@
 import { isLoopbackHost } from '#shared/addresses/loopback-host.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { mustBe, type OptionTable, type SettingsOf } from '#shared/process/options.ts'
 
 /** The OpenID provider for console logins, in addition to tokens. */

@@ -1,5 +1,5 @@
 import type { Request, Response } from 'express'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { SESSION_KEY_HEADER } from './session-protocol.ts'
 import { COOKIE_PREFIX } from './manifest.ts'
 import type { SignedSession } from './signed-session.ts'

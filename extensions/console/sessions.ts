@@ -3,7 +3,7 @@ import { Attempts } from '#control-plane/access/attempts.ts'
 import { resolveClientAddress, type AdmittedCaller } from '#control-plane/api/authenticator.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import type { RequestHead } from '#control-plane/api/request-head.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { readSession } from './session-cookie.ts'
 import {
   formatCallerName,

@@ -6,7 +6,7 @@ import {
   type SessionMark,
 } from '#shared/definitions/consumers/access.ts'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
-import { HOST_CHARS_MAX } from '#shared/limits.ts'
+import { HOST_CHARS_MAX } from '#shared/base/bounds.ts'
 
 /** Roles for human users. The others are for programs. */
 const PEOPLE_ROLES = ['admin', 'editor', 'viewer'] as const

@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http'
 import type { ApiContext } from '#control-plane/api/context.ts'
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import type { OpenIdClient } from './openid-client.ts'
 import type { Sessions } from './sessions.ts'
 
@@ -14,7 +14,7 @@ type ConsoleState = {
   readonly liveStreams: Set<ServerResponse>
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In nodes: only for the calls of this extension. */
     console: ConsoleState

@@ -1,4 +1,4 @@
-import { defineExtension } from '#shared/extension.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 
 const loadSchemas = () => import('./schemas.ts')
 

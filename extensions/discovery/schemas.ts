@@ -1,6 +1,11 @@
 import { z } from 'zod'
-import { HOST_CHARS_MAX, PATH_CHARS_MAX, TIMEOUT_MS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
-import { durationSchema, timeoutSchema } from '#shared/definitions/duration-schema.ts'
+import {
+  HOST_CHARS_MAX,
+  PATH_CHARS_MAX,
+  TIMEOUT_MS_MAX,
+  URL_CHARS_MAX,
+} from '#shared/base/bounds.ts'
+import { durationSchema, timeoutSchema } from '#shared/schemas/duration-schema.ts'
 
 /** Shortest polling interval of service discovery. @limit Upstreams */
 const DISCOVERY_MS_MIN = 50

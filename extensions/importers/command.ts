@@ -5,32 +5,32 @@ import { parse } from 'yaml'
 import { definitionContracts } from '#shared/api/definitions.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { replaceFile } from '#shared/process/files.ts'
-import { callOnce, CONTROL_OPTION, type ClientArguments } from '#cli/client-options.ts'
-import { defineCommand, type Terminal } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
+import { callOnce, CONTROL_OPTION, type ClientArguments } from '#cli/client/client-options.ts'
+import { defineCommand, type Terminal } from '#shared/registry/command.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
 import {
   ApiProblem,
   CommandFailure,
   InvalidInput,
   offline,
   UsageError,
-} from '#shared/command/failures.ts'
+} from '#cli/command/failures.ts'
 import {
   ALLOW_FILES_OPTION,
   loadVariables,
   type FileArguments,
 } from '#cli/documents/load-definitions.ts'
 import { AllowedFiles } from '#shared/documents/allowed-files.ts'
-import { DEFAULT_GROUP } from '#shared/groups.ts'
+import { DEFAULT_GROUP } from '#shared/base/groups.ts'
 import { checkAgainst, oldGateway } from './check/report.ts'
-import { counted, OUTPUT_OPTION, printJson } from '#shared/command/output.ts'
+import { counted, OUTPUT_OPTION, printJson } from '#cli/command/output.ts'
 import {
   findFiles,
   INPUT_BYTES_MAX,
   readText,
   UnreadableInput,
 } from '#shared/documents/read-files.ts'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { httpRequest } from '#shared/net/http-client.ts'
 import { keptCredentialNotes } from './kept-credentials.ts'
 import { repairRefused } from './repair.ts'

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { defineContracts, type ResponseOf } from '#shared/api/contract.ts'
-import { URL_CHARS_MAX } from '#shared/limits.ts'
+import { URL_CHARS_MAX } from '#shared/base/bounds.ts'
 
 /** The admin calls of importers. */
 export const IMPORTS = defineContracts('Import', {

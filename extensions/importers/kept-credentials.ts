@@ -1,4 +1,4 @@
-import { NO_IDENTITY_HEADERS, withIdentityHeaders } from '#shared/plugins/identity-headers.ts'
+import { NO_IDENTITY_HEADERS, withIdentityHeaders } from '#shared/registry/identity-headers.ts'
 import { mergePlugins } from '#shared/routing/compile/compile-plugins.ts'
 import type { ImportedDefinition } from './source.ts'
 import { validate } from './validate.ts'

@@ -1,4 +1,4 @@
-import { defineExtension } from '#shared/extension.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 
 /** Converts the configuration of other gateways to definitions. */
 export const importers = defineExtension({

@@ -1,6 +1,6 @@
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
-import type { Issue } from '#shared/errors.ts'
+import type { Issue } from '#shared/base/errors.ts'
 import { withJsonDocuments } from '#shared/definitions/embedded/json-text.ts'
 import { compileTable } from '#shared/routing/table.ts'
 import type { ImportedDefinition } from './source.ts'

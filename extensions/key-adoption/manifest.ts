@@ -1,4 +1,4 @@
-import { defineExtension } from '#shared/extension.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 
 /** The part of `adopt` of the plugin `key-auth` on the nodes: stores the keys that an old gateway accepts, as Consumers. */
 export const keyAdoption = defineExtension({

@@ -1,7 +1,7 @@
 import { leaderCall, resolveSender } from '#control-plane/api/calls.ts'
 import { REVISION_WRITES } from '#control-plane/fleet/gateway-gate.ts'
-import { definitionKey } from '#shared/changes.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { adoptKey } from './adoptions.ts'
 import { ADOPTIONS } from './contracts.ts'
 

@@ -1,4 +1,4 @@
-import { defineExtension } from '#shared/extension.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 
 /** A controller for the Gateway API and for Ingress. It is a client of the nodes, and adds nothing to them. */
 export const kubernetes = defineExtension({

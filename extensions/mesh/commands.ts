@@ -1,9 +1,9 @@
 import type { Listing } from '#cli/listings/listing.ts'
 import { renderTable } from '#cli/render/table.ts'
 import { reportPropagation, writeOnce, WRITE_OPTIONS } from '#cli/propagation.ts'
-import { type Colours } from '#shared/command/colour.ts'
-import { defineCommand } from '#shared/command/command.ts'
-import { printJson } from '#shared/command/output.ts'
+import { type Colours } from '#cli/command/colour.ts'
+import { defineCommand } from '#shared/registry/command.ts'
+import { printJson } from '#cli/command/output.ts'
 import { readDuration } from '#cli/start/option-values.ts'
 import { MESH, type Service, type Traffic } from './contracts.ts'
 

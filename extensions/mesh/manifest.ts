@@ -1,4 +1,4 @@
-import { defineExtension } from '#shared/extension.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 
 /** The errors of the mesh port and the outbound port. */
 export const ERRORS = {

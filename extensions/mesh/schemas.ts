@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { groupSchema, momentSchema } from '#shared/definitions/common.ts'
-import { ZONE_NAME } from '#shared/zone.ts'
+import { groupSchema, momentSchema } from '#shared/schemas/common.ts'
+import { ZONE_NAME } from '#shared/base/zone.ts'
 import { parseReachable } from './options.ts'
 import { COUNTED_PAIRS_MAX, LATENCY_BUCKET_MAX } from './protocol.ts'
 
@@ -81,7 +81,7 @@ declare module '#shared/definitions/upstreams/discovery-providers.ts' {
   }
 }
 
-declare module '#shared/definitions/kind-spec.ts' {
+declare module '#shared/registry/kind-spec.ts' {
   interface Specs {
     MeshAuthority: z.infer<typeof authoritySchema>
   }

@@ -1,7 +1,7 @@
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { listUpstreamLocations } from '#shared/definitions/upstreams/upstream-locations.ts'
-import { ALL_GROUPS, DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
+import { ALL_GROUPS, DEFAULT_GROUP, hasGroup } from '#shared/base/groups.ts'
 import type { Unserved } from '#shared/routing/unserved.ts'
 import type { Service } from './contracts.ts'
 

@@ -1,5 +1,5 @@
 import { reportWrite, WRITE_OPTIONS, writeOnce } from '#cli/propagation.ts'
-import { defineCommand } from '#shared/command/command.ts'
+import { defineCommand } from '#shared/registry/command.ts'
 import { OAUTH_SERVER } from './contracts.ts'
 
 /** `raftway cluster rotate issuer`. */

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { revisionSchema, WRITE_OUTCOME, WRITE } from '#shared/api/common.ts'
 import { defineContracts } from '#shared/api/contract.ts'
-import { nameSchema } from '#shared/definitions/common.ts'
+import { nameSchema } from '#shared/schemas/common.ts'
 
 /** The admin call for the keys of `oauth-server`. */
 export const OAUTH_SERVER = defineContracts('Definitions', {

@@ -1,8 +1,8 @@
 // The life of a signing key: published as the next one, signing after one rotation, retired after another, and dropped a week later.
 import { generateKeyPairSync, randomBytes } from 'node:crypto'
-import type { Specs } from '#shared/definitions/kind-spec.ts'
+import type { Specs } from '#shared/registry/kind-spec.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { ALL_GROUPS, DEFAULT_GROUP } from '#shared/groups.ts'
+import { ALL_GROUPS, DEFAULT_GROUP } from '#shared/base/groups.ts'
 import { listServerRoutes } from './manifest.ts'
 
 export type KeySet = Specs['SigningKeySet']

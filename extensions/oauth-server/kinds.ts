@@ -32,7 +32,7 @@ export const keySetSchema = issuerSchema.extend({
     .describe('The cluster that has created the keys. A restored cluster replaces them.'),
 })
 
-declare module '#shared/definitions/kind-spec.ts' {
+declare module '#shared/registry/kind-spec.ts' {
   interface Specs {
     SigningKeySet: z.infer<typeof keySetSchema>
     TokenIssuer: z.infer<typeof issuerSchema>

@@ -1,8 +1,8 @@
 import { definePlugin, type ApiToCheck } from 'raftway/define'
 import type { WorkerHost } from '#gateway/process/extensions.ts'
 import type { OwnIssuers } from '#plugins/auth/tokens/own-tokens.ts'
-import type { Specs } from '#shared/definitions/kind-spec.ts'
-import { defineExtension } from '#shared/extension.ts'
+import type { Specs } from '#shared/registry/kind-spec.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 
 /** Plugins that refuse a request without a caller. A client has none until it has a token. */
 const NEED_CALLER = ['acl', 'quota', 'roles']
@@ -46,14 +46,14 @@ export const plugin = definePlugin({
   },
 })
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In workers. */
     ownIssuers: OwnIssuers
   }
 }
 
-declare module '#shared/registry.ts' {
+declare module '#shared/registry/registry.ts' {
   interface Plugins {
     'oauth-server': typeof plugin
   }

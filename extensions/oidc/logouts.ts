@@ -1,6 +1,6 @@
 import type { MarkerStore } from '#control-plane/fleet/count-exchange.ts'
 import { ENDED_SESSIONS_MAX, endedSessionIn, EndedSessions } from './plugin/ended-sessions.ts'
-import { FairShares } from '#shared/fair-shares.ts'
+import { FairShares } from '#shared/base/fair-shares.ts'
 import type { SharedCount, CountSum } from '#shared/protocols/count-sum.ts'
 
 /** The sessions that users have logged out of, as a node keeps them until they expire. Times are from a monotonic clock. */

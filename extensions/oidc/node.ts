@@ -4,11 +4,11 @@ import type { NodeHost } from '#control-plane/api/extensions.ts'
 import { ownerOf } from '#control-plane/fleet/gateway-gate.ts'
 import type { RenewalCall, RenewalState } from './plugin/renewal-protocol.ts'
 import { RenewalTable } from './plugin/renewal-table.ts'
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import { OIDC } from './contracts.ts'
 import { Logouts } from './logouts.ts'
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In nodes: only for the call of this extension. */
     sessionRenewals: RenewalTable

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { READ_QUERY, revisionSchema, WRITE_OUTCOME, timeSchema, WRITE } from '#shared/api/common.ts'
 import { defineContracts, type Frozen, type ResponseOf } from '#shared/api/contract.ts'
 import { FROM_GATEWAY } from '#shared/api/gateways.ts'
-import { nameSchema } from '#shared/definitions/common.ts'
+import { nameSchema } from '#shared/schemas/common.ts'
 
 /** Requests in one response of the approval queue. @limit Developer portal */
 export const PORTAL_REQUESTS_MAX = 1_000

@@ -1,6 +1,6 @@
 import { readRoot } from '#sdk/openapi/document.ts'
-import type { DocumentCheck } from '#shared/plugins/definition.ts'
-import { sizeOfJson } from '#shared/text/json-size.ts'
+import type { DocumentCheck } from '#shared/registry/plugin.ts'
+import { sizeOfJson } from '#sdk/content/json-size.ts'
 
 /** Arrays and objects in the OpenAPI document of a Publication. @limit Developer portal */
 const SHOWN_OPENAPI_LISTS_MAX = 400_000

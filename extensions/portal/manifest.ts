@@ -1,5 +1,5 @@
 import { definePlugin } from 'raftway/define'
-import { defineExtension } from '#shared/extension.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 
 type WithPlugins = { readonly plugins?: Readonly<Record<string, unknown>> | undefined }
 type Api = WithPlugins & {
@@ -54,13 +54,13 @@ export const plugin = definePlugin({
   },
 })
 
-declare module '#shared/registry.ts' {
+declare module '#shared/registry/registry.ts' {
   interface Plugins {
     portal: typeof plugin
   }
 }
 
-declare module '#shared/events.ts' {
+declare module '#shared/definitions/events.ts' {
   interface RevisionEvents extends Record<(typeof EVENTS)[number], true> {}
 }
 

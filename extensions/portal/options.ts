@@ -4,10 +4,10 @@ import {
   nameSchema,
   remoteUrlSchema,
   secretNameSchema,
-} from '#shared/definitions/common.ts'
-import { URL_CHARS_MAX } from '#shared/limits.ts'
+} from '#shared/schemas/common.ts'
+import { URL_CHARS_MAX } from '#shared/base/bounds.ts'
 import { clientTlsSchema } from '#shared/definitions/upstreams/upstream-tls.ts'
-import { secondsSchema } from '#shared/definitions/duration-schema.ts'
+import { secondsSchema } from '#shared/schemas/duration-schema.ts'
 import {
   COLOR_DEFAULTS,
   contrastRatio,

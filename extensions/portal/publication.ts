@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { nameSchema, remoteUrlSchema } from '#shared/definitions/common.ts'
-import { headerNameSchema } from '#shared/definitions/key-source.ts'
+import { nameSchema, remoteUrlSchema } from '#shared/schemas/common.ts'
+import { headerNameSchema } from '#shared/schemas/key-source.ts'
 
 /** The spec of a Publication. Everything in it is public, except the `servers` of the document. */
 export const publicationSchema = z.strictObject({
@@ -37,7 +37,7 @@ export const publicationSchema = z.strictObject({
 
 export type PublicationSpec = z.infer<typeof publicationSchema>
 
-declare module '#shared/definitions/kind-spec.ts' {
+declare module '#shared/registry/kind-spec.ts' {
   interface Specs {
     Publication: z.infer<typeof publicationSchema>
   }

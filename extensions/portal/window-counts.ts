@@ -1,5 +1,5 @@
 import { narrowed, parseAddress } from '#shared/addresses/ip-address.ts'
-import { BoundedMap } from '#shared/bounded-map.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
 
 /** Beyond this, the oldest counts are forgotten. */
 const KEYS_MAX = 100_000

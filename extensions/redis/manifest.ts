@@ -1,4 +1,4 @@
-import { defineExtension } from '#shared/extension.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 
 /** Exact limits of scope `cluster`, which Redis or Valkey counts for all gateways. `client/` finds the servers and connects to them. */
 export const redis = defineExtension({

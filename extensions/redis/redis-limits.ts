@@ -1,5 +1,5 @@
-import { BoundedMap } from '#shared/bounded-map.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
 import type { LimitStore, StoreDecision, StoreCharge } from '#gateway/callers/limits/limit-store.ts'
 import { SPLIT, type RedisLink } from './redis-link.ts'
 import { DECIDE, RENEW } from './scripts.ts'

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
-import { backoffMs, withJitter } from '#shared/backoff.ts'
-import { describeError } from '#shared/errors.ts'
+import { backoffMs, withJitter } from '#shared/base/backoff.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { connectRedis } from './client/connection.ts'
 import {
   findPrimary,
@@ -10,7 +10,7 @@ import {
   type RedisTopology,
 } from './client/topology.ts'
 import { hostPortText, type HostPort } from '#shared/process/options.ts'
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 import type { RedisSettings } from './options.ts'
 import { DECIDE, PROBE_ARGS, RENEW, type Script } from './scripts.ts'
 

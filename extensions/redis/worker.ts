@@ -1,7 +1,7 @@
 import { randomBytes, randomInt } from 'node:crypto'
 import type { WorkerHost } from '#gateway/process/extensions.ts'
-import { assert } from '#shared/assert.ts'
-import { Random } from '#shared/random.ts'
+import { assert } from '#shared/base/assert.ts'
+import { Random } from '#shared/base/random.ts'
 import { RedisLimits } from './redis-limits.ts'
 import { RedisLink } from './redis-link.ts'
 

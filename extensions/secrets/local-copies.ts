@@ -1,8 +1,8 @@
 import { createHmac } from 'node:crypto'
 import type { ApiContext } from '#control-plane/api/context.ts'
-import type { Alarms } from '#shared/alarms.ts'
-import { BoundedMap } from '#shared/bounded-map.ts'
-import { definitionKey } from '#shared/changes.ts'
+import type { Alarms } from '#shared/base/alarms.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import type { SecretSource } from '#shared/definitions/secrets/source.ts'
 import type { Contents } from './sources.ts'
 

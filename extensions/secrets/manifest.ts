@@ -1,4 +1,4 @@
-import { defineExtension } from '#shared/extension.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 
 /** Reads the Secrets and Certificates that have `from`, on the leader: from Vault or OpenBao, files, or the environment. */
 export const secrets = defineExtension({

@@ -7,18 +7,18 @@ import type { AdmissionRule, ManagedWrite } from '#control-plane/admission/rule.
 import { sealingFailed } from '#control-plane/api/definitions/sealing.ts'
 import type { NodeHost } from '#control-plane/api/extensions.ts'
 import { runAsLeader } from '#control-plane/base/leader-task.ts'
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import { toDefinitionInput, type Definition } from '#shared/definitions/kinds.ts'
 import { sharesSource, managedFieldsOf, type ManagedFields } from '#shared/definitions/managed.ts'
 import { sealSecret } from '#shared/definitions/secrets/seal.ts'
 import type { SecretSource } from '#shared/definitions/secrets/source.ts'
-import { describeError, RaftwayError, type Issue } from '#shared/errors.ts'
-import { ISSUES_MAX } from '#shared/limits.ts'
+import { describeError, RaftwayError, type Issue } from '#shared/base/errors.ts'
+import { ISSUES_MAX } from '#shared/base/bounds.ts'
 import { withOpenSecrets } from '#control-plane/access/seal-definition.ts'
 import { LocalCopies } from './local-copies.ts'
 import { Sources, type Contents } from './sources.ts'
 import { StoreDown } from './vault.ts'
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 
 /** Reads that run at the same time. */
 const READS_MAX = 8

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { z } from 'zod'
-import { groupsSchema, labelsSchema, remoteUrlSchema } from '#shared/definitions/common.ts'
+import { groupsSchema, labelsSchema, remoteUrlSchema } from '#shared/schemas/common.ts'
 import { check } from '#shared/definitions/issues.ts'
-import { describeFileError, type Issue } from '#shared/errors.ts'
+import { describeFileError, type Issue } from '#shared/base/errors.ts'
 import { Invalid, type OptionTable } from '#shared/process/options.ts'
 import { splitText } from '#shared/documents/split-text.ts'
 

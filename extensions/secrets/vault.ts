@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { z } from 'zod'
-import { describeFileError } from '#shared/errors.ts'
+import { describeFileError } from '#shared/base/errors.ts'
 import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
 import { httpRequest } from '#shared/net/http-client.ts'
 import { tryParseJson } from '#shared/text/json.ts'

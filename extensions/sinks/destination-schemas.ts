@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { HOST_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
+import { HOST_CHARS_MAX, URL_CHARS_MAX } from '#shared/base/bounds.ts'
 import { recordFields } from '#shared/records/access-record.ts'
-import { headerNameSchema } from '#shared/definitions/key-source.ts'
-import { remoteUrlSchema, secretNameSchema } from '#shared/definitions/common.ts'
+import { headerNameSchema } from '#shared/schemas/key-source.ts'
+import { remoteUrlSchema, secretNameSchema } from '#shared/schemas/common.ts'
 import { clientTlsSchema } from '#shared/definitions/upstreams/upstream-tls.ts'
 
 const SINK_BROKERS_MAX = 100

@@ -1,8 +1,8 @@
-import type { KindTarget } from '#shared/definitions/kind-spec.ts'
-import { defineExtension } from '#shared/extension.ts'
+import type { KindTarget } from '#shared/registry/kind-spec.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 import type { SinkSpec } from './spec.ts'
 
-declare module '#shared/definitions/kind-spec.ts' {
+declare module '#shared/registry/kind-spec.ts' {
   interface Specs {
     Sink: SinkSpec
   }

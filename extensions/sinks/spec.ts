@@ -1,8 +1,8 @@
 import { z } from 'zod'
 import { OUTCOMES } from '#shared/records/outcome.ts'
-import { DESCRIPTION_CHARS_MAX } from '#shared/limits.ts'
-import { labelsSchema, nameSchema } from '#shared/definitions/common.ts'
-import { secondsSchema } from '#shared/definitions/duration-schema.ts'
+import { DESCRIPTION_CHARS_MAX } from '#shared/base/bounds.ts'
+import { labelsSchema, nameSchema } from '#shared/schemas/common.ts'
+import { secondsSchema } from '#shared/schemas/duration-schema.ts'
 import { RECORD_FIELD_NAMES, SINK_DESTINATIONS } from './destination-schemas.ts'
 
 /** APIs, labels and statuses that a Sink can select records by. */

@@ -1,4 +1,4 @@
-import { findNeedForNodes } from '#shared/plugins/plugin-uses.ts'
+import { findNeedForNodes } from '#shared/definitions/plugin-uses.ts'
 import { compileLoaded } from '#cli/documents/load-definitions.ts'
 import { StoredDefinition } from '#control-plane/base/stored-definition.ts'
 import { findClashes } from '#control-plane/state-machine/credentials.ts'
@@ -6,8 +6,8 @@ import {
   missingSecretIssues,
   secretRuleIssues,
 } from '#control-plane/admission/rules/secret-rules.ts'
-import { definitionKey } from '#shared/changes.ts'
-import { InvalidInput } from '#shared/command/failures.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
+import { InvalidInput } from '#cli/command/failures.ts'
 import { pairFault } from '#shared/definitions/certificate-checks.ts'
 import {
   hashPathsOf,
@@ -23,12 +23,12 @@ import { withRevision } from '#shared/definitions/parse.ts'
 import { openSecret, sealSecret, type SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { isRedacted, isSealed, mapSecrets } from '#shared/definitions/secrets/secret-values.ts'
 import { placeIssues, type PlacedDefinition } from '#shared/documents/placed-definitions.ts'
-import { createsConsumers } from '#shared/plugins/creates-consumers.ts'
+import { createsConsumers } from '#shared/definitions/creates-consumers.ts'
 import { checkSecretDelivery } from '#control-plane/admission/rules/delivery-rules.ts'
 import { proposeChanges } from '#control-plane/admission/proposed-config.ts'
 import { GroupIndex, hashed } from '#shared/routing/groups/group-index.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
-import { runToEnd } from '#shared/steps.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 import type { Line } from './generation.ts'
 
 /** Definitions in a store have no revisions of their own, so an unchanged one keeps its text. */

@@ -1,6 +1,6 @@
 import type { ApplyDestination } from '#cli/commands/apply.ts'
 import { SEAL_KEY_OPTION } from '#cli/start/secret-files.ts'
-import { UsageError } from '#shared/command/failures.ts'
+import { UsageError } from '#cli/command/failures.ts'
 import type { PublishArguments } from './command.ts'
 
 /** The options of `apply` that only nodes support. */

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { backoffMs, withJitter } from '#shared/backoff.ts'
-import { describeError } from '#shared/errors.ts'
+import { backoffMs, withJitter } from '#shared/base/backoff.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { closePool, httpRequest, type HttpCall } from '#shared/net/http-client.ts'
 import { asObject, tryParseJson, type JsonObject } from '#shared/text/json.ts'
 import { HEAD, StoreRefusal, type Store, type Write } from './store.ts'

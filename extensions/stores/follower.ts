@@ -6,13 +6,13 @@ import type {
   DefinitionSource,
   SourceHost,
 } from '#gateway/config/sources/store-source.ts'
-import { ConfigHash } from '#shared/config-hash.ts'
-import { describeError } from '#shared/errors.ts'
-import { hasGroup } from '#shared/groups.ts'
-import { DEFINITIONS_MAX } from '#shared/limits.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
+import { describeError } from '#shared/base/errors.ts'
+import { hasGroup } from '#shared/base/groups.ts'
+import { DEFINITIONS_MAX } from '#shared/base/bounds.ts'
 import { replaceFile } from '#shared/process/files.ts'
 import { Invalid } from '#shared/process/options.ts'
-import { VERSION } from '#shared/version.ts'
+import { VERSION } from '#shared/base/version.ts'
 import {
   decodeHead,
   isAuthentic,

@@ -1,4 +1,4 @@
-import { defineExtension } from '#shared/extension.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 
 /** Gateways without nodes: `raftway apply --to` writes definitions to etcd or Redis, and gateways follow them there. */
 export const stores = defineExtension({

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { createSecureContext } from 'node:tls'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { parseRedisUrl } from '../redis/client/url.ts'
 import { hostPortText, Invalid, parseHostPort } from '#shared/process/options.ts'
 import { EtcdStore, type EtcdLocation } from './etcd.ts'

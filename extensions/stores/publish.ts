@@ -2,12 +2,12 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { gzipSync } from 'node:zlib'
 import { configKey, nameOfText } from '#gateway/base/definition-text.ts'
-import { backoffMs, withJitter } from '#shared/backoff.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { CommandFailure } from '#shared/command/failures.ts'
+import { backoffMs, withJitter } from '#shared/base/backoff.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { CommandFailure } from '#cli/command/failures.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
-import { describeError } from '#shared/errors.ts'
-import { VERSION } from '#shared/version.ts'
+import { describeError } from '#shared/base/errors.ts'
+import { VERSION } from '#shared/base/version.ts'
 import {
   chunkName,
   decodeHead,

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { connectRedis, type RedisConnection } from '../redis/client/connection.ts'
 import { findPrimary, RedisLocator, hashSlot } from '../redis/client/topology.ts'
 import type { RedisLocation } from '../redis/client/url.ts'

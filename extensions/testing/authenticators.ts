@@ -1,8 +1,8 @@
 import type { PluginCode } from '#gateway/request/phases/code.ts'
 import type { TestCredentials, TestRequest } from '#sdk/callers/test-credentials.ts'
-import { catalog } from '#shared/plugins/catalog.ts'
-import { findLoginRules } from '#shared/plugins/sections.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import { catalog } from '#shared/registry/catalog.ts'
+import { findLoginRules } from '#shared/registry/sections.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { getOwnMember } from '#shared/text/json.ts'
 
 type Credentials = TestCredentials<object>

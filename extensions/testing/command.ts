@@ -8,11 +8,11 @@ import {
   loadVariables,
   requireFiles,
 } from '#cli/documents/load-definitions.ts'
-import { colours } from '#shared/command/colour.ts'
-import { defineCommand, type Terminal } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { CommandFailure, offline, UsageError } from '#shared/command/failures.ts'
-import { OUTPUT_OPTION, printable, printJson } from '#shared/command/output.ts'
+import { colours } from '#cli/command/colour.ts'
+import { defineCommand, type Terminal } from '#shared/registry/command.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { CommandFailure, offline, UsageError } from '#cli/command/failures.ts'
+import { OUTPUT_OPTION, printable, printJson } from '#cli/command/output.ts'
 import { listMissingSecrets } from './offline-config.ts'
 import { findTestFiles, readSuites, type LoadedSuite } from './read-suites.ts'
 import { createReport, formatJunit, formatText, type SuiteRun } from './report.ts'

@@ -1,4 +1,4 @@
-import { defineExtension } from '#shared/extension.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 
 /** `raftway test`: runs requests through a gateway in the command's own process. Nodes and gateways load none of its code. */
 export const testing = defineExtension({

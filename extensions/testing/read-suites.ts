@@ -1,5 +1,5 @@
-import { CommandFailure, InvalidInput, UsageError } from '#shared/command/failures.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
+import { CommandFailure, InvalidInput, UsageError } from '#cli/command/failures.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
 import { check, type CheckResult } from '#shared/definitions/issues.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
@@ -14,8 +14,8 @@ import {
 import { splitText, type Candidate } from '#shared/documents/split-text.ts'
 import { findLeftovers } from '#shared/documents/leftovers.ts'
 import { Substitution, type Variables } from '#shared/documents/variables.ts'
-import type { Issue } from '#shared/errors.ts'
-import { hasGroup } from '#shared/groups.ts'
+import type { Issue } from '#shared/base/errors.ts'
+import { hasGroup } from '#shared/base/groups.ts'
 import { servingGroups } from '#shared/routing/groups/references.ts'
 import { suiteSchema, type Suite, type TestCase } from './suite.ts'
 

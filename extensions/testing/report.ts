@@ -1,5 +1,5 @@
-import type { Colours } from '#shared/command/colour.ts'
-import { counted, printable } from '#shared/command/output.ts'
+import type { Colours } from '#cli/command/colour.ts'
+import { counted, printable } from '#cli/command/output.ts'
 import type { PlacedDefinition } from '#shared/documents/placed-definitions.ts'
 import type { AccessRecord } from '#shared/records/access-record.ts'
 import { iterateValues } from '#shared/routing/hash-map.ts'

@@ -1,8 +1,8 @@
 import { isIP } from 'node:net'
 import { z } from 'zod'
-import { momentSchema, nameSchema } from '#shared/definitions/common.ts'
-import { DEFAULT_GROUP, GROUP_NAME } from '#shared/groups.ts'
-import { durationSchema } from '#shared/definitions/duration-schema.ts'
+import { momentSchema, nameSchema } from '#shared/schemas/common.ts'
+import { DEFAULT_GROUP, GROUP_NAME } from '#shared/base/groups.ts'
+import { durationSchema } from '#shared/schemas/duration-schema.ts'
 
 /** Times that a test case may repeat its request. @limit Command line */
 const TEST_REPEAT_MAX = 100_000

@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto'
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { textsOfGroup } from '#gateway/config/sources/definitions-dir.ts'
 import type { GatewaySettings } from '#gateway/process/options.ts'
@@ -10,15 +9,15 @@ import { APP_PLACEHOLDER_URL } from '#shared/definitions/upstreams/application.t
 import { LocalSupervisor, readTestOptions } from '#sdk/testing/local-worker.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { withRevision } from '#shared/definitions/parse.ts'
-import { catalog } from '#shared/plugins/catalog.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import { catalog } from '#shared/registry/catalog.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import type { AccessRecord } from '#shared/records/access-record.ts'
 import { columnsToRecords, decodeBlocks } from '#shared/records/codec.ts'
-import { registered } from '#shared/registry.ts'
+import { registered } from '#shared/registry/registry.ts'
 import { portOfUrl } from '#shared/routing/listeners.ts'
 import { explainHops } from '#shared/routing/match/explain-hops.ts'
 import { effectivePlugins, findApi, upstreams } from '#shared/routing/table.ts'
-import { runToEnd } from '#shared/steps.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 import { toMilliseconds } from '#shared/text/duration.ts'
 import { Authenticators } from './authenticators.ts'
 import { TestClient, type ClientResponse } from './client.ts'
@@ -26,6 +25,7 @@ import { LocalSockets } from './local-sockets.ts'
 import { toOfflineConfig } from './offline-config.ts'
 import { StandIns, type ReceivedRequest } from './stand-ins.ts'
 import { encodeMessage, URL_PARTS, type Suite, type TestCase } from './suite.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
 
 const SALT = randomBytes(16).toString('hex')
 const MINUTE_MS = 60_000
@@ -187,7 +187,7 @@ async function runCase(testCase: TestCase, parts: Parts): Promise<Observation> {
 
 async function waitForMirrors({ upstreams: live }: Parts['worker']): Promise<void> {
   const endMs = performance.now() + MIRROR_MS_MAX
-  do await nextTurn()
+  do await yieldToEventLoop()
   while (
     [...live.all()].some(({ mirroring }) => mirroring.underWay > 0) &&
     performance.now() < endMs

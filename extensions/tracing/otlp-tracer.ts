@@ -5,7 +5,7 @@ import { classifyOutcome } from '#shared/records/outcome.ts'
 import type { RequestContext } from '#gateway/request/context.ts'
 import { effectiveStatus } from '#gateway/request/outcome.ts'
 import { without } from '#gateway/http/hop-by-hop.ts'
-import { VERSION } from '#shared/version.ts'
+import { VERSION } from '#shared/base/version.ts'
 import type { Tracer } from '#gateway/request/tracer.ts'
 import {
   readTraceParent,

@@ -1,7 +1,7 @@
-import { defineExtension } from '#shared/extension.ts'
+import { defineExtension } from '#shared/registry/extension.ts'
 import type { WebhookSpec } from './spec.ts'
 
-declare module '#shared/definitions/kind-spec.ts' {
+declare module '#shared/registry/kind-spec.ts' {
   interface Specs {
     Webhook: WebhookSpec
   }

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { DESCRIPTION_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
-import { eventNames } from '#shared/events.ts'
-import { secretNameSchema, nameSchema } from '#shared/definitions/common.ts'
+import { DESCRIPTION_CHARS_MAX, URL_CHARS_MAX } from '#shared/base/bounds.ts'
+import { eventNames } from '#shared/definitions/events.ts'
+import { secretNameSchema, nameSchema } from '#shared/schemas/common.ts'
 
 /** APIs that one Webhook can select. @limit Definitions */
 const WEBHOOK_APIS_MAX = 1_000

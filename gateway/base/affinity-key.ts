@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { describeError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
+import { describeError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { hasCode, replaceFile } from '#shared/process/files.ts'
 import { AFFINITY_KEY_BYTES, readAffinityKey } from '#shared/protocols/affinity-key.ts'
 

@@ -1,6 +1,6 @@
 import type { Kind } from '#shared/definitions/kinds.ts'
 import type { Config, ConfigChange } from '#shared/definitions/config-watch.ts'
-import { withParsedSpec } from '#shared/plugins/custom-kinds.ts'
+import { withParsedSpec } from '#shared/registry/custom-kinds.ts'
 import {
   kindOfText,
   parseChange,

@@ -1,5 +1,5 @@
-import { catalog } from '#shared/plugins/catalog.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import { catalog } from '#shared/registry/catalog.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
 import {
   EMPTY_TABLE,

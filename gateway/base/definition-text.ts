@@ -1,10 +1,10 @@
 // The codec of definitions in a gateway. Only this file and the store of Consumers know their canonical text.
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import type { Definition, Kind } from '#shared/definitions/kinds.ts'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import { asObject, tryParseJson } from '#shared/text/json.ts'
-import { detachText } from '#shared/detach.ts'
+import { detachText } from '#shared/base/detach.ts'
 
 /** Kind and name of a definition. This version may not know the kind. */
 export type DefinitionName = { readonly kind: Kind; readonly name: string }

@@ -1,6 +1,6 @@
 import { MessagePort } from 'node:worker_threads'
 import { createBirpc, type BirpcReturn } from 'birpc'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 
 /** A worker thread, or the port to its parent. */
 type Channel = {

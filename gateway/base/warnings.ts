@@ -1,5 +1,5 @@
-import { BoundedMap } from '#shared/bounded-map.ts'
-import type { Logger } from '#shared/logger.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
+import type { Logger } from '#shared/base/logger.ts'
 
 /** The same warning is not logged again within this time. */
 const QUIET_MS = 3_600_000

@@ -1,7 +1,7 @@
 import { withoutManaged } from '#shared/definitions/managed.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
-import { describeError } from '#shared/errors.ts'
-import { QUARANTINE_REASON_CHARS_MAX } from '#shared/limits.ts'
+import { describeError } from '#shared/base/errors.ts'
+import { QUARANTINE_REASON_CHARS_MAX } from '#shared/base/bounds.ts'
 import { canonicalJson } from '#shared/text/canonical-json.ts'
 import { committedText } from '#shared/definitions/secrets/opened-secret.ts'
 

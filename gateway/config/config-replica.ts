@@ -1,5 +1,5 @@
-import { ConfigHash } from '#shared/config-hash.ts'
-import type { DefinitionChange } from '#shared/changes.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
+import type { DefinitionChange } from '#shared/definitions/changes.ts'
 import { committedText, SEALED_MARK } from '#shared/definitions/secrets/opened-secret.ts'
 import { ConsumerStore, type ConsumerDelta } from '../callers/consumers/consumer-store.ts'
 import { isConsumerText } from '../callers/consumers/consumer-hash.ts'

@@ -1,6 +1,6 @@
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
-import { QUARANTINED_MAX } from '#shared/limits.ts'
+import { QUARANTINED_MAX } from '#shared/base/bounds.ts'
 import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { ConsumerStore, ConsumerDelta } from '../callers/consumers/consumer-store.ts'
 import { openFailure } from '#shared/definitions/secrets/opened-secret.ts'

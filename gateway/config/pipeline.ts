@@ -7,9 +7,9 @@
 // - The last-good file (`last-good/`) lets the gateway start without its source.
 //
 // `Quarantine` and `Canary` are not copies. They hold only the definitions that are served in another version than the replica's.
-import type { Alarms } from '#shared/alarms.ts'
+import type { Alarms } from '#shared/base/alarms.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { changesRoutes, kindOfText, type DefinitionName } from '../base/definition-text.ts'
 import type { RolloutEnd } from '../base/metrics/recent-traffic.ts'

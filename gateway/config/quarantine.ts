@@ -1,4 +1,4 @@
-import { DEFAULTS_KEY } from '#shared/changes.ts'
+import { DEFAULTS_KEY } from '#shared/definitions/changes.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import { configKey, nameOfKey, nameOfText } from '../base/definition-text.ts'

@@ -1,8 +1,8 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { configKey, nameOfText } from '../base/definition-text.ts'
 import type { ConsumerStore } from '../callers/consumers/consumer-store.ts'
 import type { Delta } from './config-replica.ts'
 import type { CheckText } from './consumer-quarantine.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
 
 /** Definitions to validate before yielding to other work. */
 const CHECKS_PER_TURN = 200
@@ -59,7 +59,7 @@ export class Validator {
         const reason = check(text)
         if (reason !== null && name !== null) reasons.set(configKey(name), reason)
         checked += 1
-        if (checked % CHECKS_PER_TURN === 0) await nextTurn()
+        if (checked % CHECKS_PER_TURN === 0) await yieldToEventLoop()
       }
       this.#next(next.delta, reasons)
     }

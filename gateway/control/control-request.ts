@@ -1,6 +1,6 @@
 import type { Agent, ClientRequest, request as httpRequest } from 'node:http'
 import { connectWithin } from '#shared/net/connect-within.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { http } from '../base/node-http.ts'
 
 /** How long a gateway waits for a TCP connection to a node. */

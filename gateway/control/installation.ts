@@ -2,7 +2,7 @@ import { hash, randomBytes } from 'node:crypto'
 import { readFile, realpath } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { join, resolve } from 'node:path'
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import { describeProcess } from './running-process.ts'
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 
 /** The members of a cluster. `given` are the addresses in the options of the gateway that learned them. */

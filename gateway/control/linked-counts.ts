@@ -1,4 +1,4 @@
-import { COUNTS_FORGOTTEN_MS } from '#shared/limits.ts'
+import { COUNTS_FORGOTTEN_MS } from '#shared/base/bounds.ts'
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
 import { CountSum, type SharedCount } from '#shared/protocols/count-sum.ts'
 import type { OwnNotices } from '#shared/protocols/link-protocol.ts'

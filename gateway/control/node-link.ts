@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
-import { RaftwayError } from '#shared/errors.ts'
-import { LINK_LINE_BYTES_MAX, WATCH_LINE_BYTES_MAX } from '#shared/limits.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import { LINK_LINE_BYTES_MAX, WATCH_LINE_BYTES_MAX } from '#shared/base/bounds.ts'
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
 import { LineSplitter } from '#shared/protocols/line-splitter.ts'
 import {

@@ -1,5 +1,5 @@
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
-import { GATEWAYS_MAX } from '#shared/limits.ts'
+import { GATEWAYS_MAX } from '#shared/base/bounds.ts'
 import { isCounted } from '#shared/protocols/count-sum.ts'
 import type { LinkLine } from '#shared/protocols/link-protocol.ts'
 import type { UsageResponse, UsageTotal } from '#shared/protocols/usage-protocol.ts'

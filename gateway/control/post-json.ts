@@ -1,5 +1,5 @@
 import type { Agent } from 'node:http'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { controlRequest } from './control-request.ts'
 import { isRefusedFor, refusalText } from './node-responses.ts'
 import { tryParseJson } from '#shared/text/json.ts'

@@ -1,4 +1,4 @@
-import { backoffMs, withJitter } from '#shared/backoff.ts'
+import { backoffMs, withJitter } from '#shared/base/backoff.ts'
 import { reconnectSpreadMs } from '#shared/protocols/watch-format.ts'
 
 const WATCH_RECONNECT_MS_MIN = 50

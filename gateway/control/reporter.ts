@@ -1,6 +1,6 @@
 import type { Agent, IncomingMessage } from 'node:http'
-import { describeError, isRaftwayError } from '#shared/errors.ts'
-import { REPORT_MS } from '#shared/limits.ts'
+import { describeError, isRaftwayError } from '#shared/base/errors.ts'
+import { REPORT_MS } from '#shared/base/bounds.ts'
 import { isSameButProgress } from '#shared/protocols/link-protocol.ts'
 import { FLEET_SIZE_HEADER } from '#shared/protocols/watch-format.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'

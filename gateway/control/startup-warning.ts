@@ -1,4 +1,4 @@
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 
 const WARN_AFTER_MS = 3_000
 

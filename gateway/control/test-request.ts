@@ -2,7 +2,7 @@ import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
 import { isIP } from 'node:net'
 import type { TestResult } from '#shared/api/test-requests.ts'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import {
   TEST_REQUEST_MS_MAX,
   TEST_RESPONSE_BYTES_MAX,

@@ -3,7 +3,7 @@ import {
   HEAD_FIELDS_MAX,
   TARGET_LINE_BYTES_MAX,
   TIMEOUT_MS_MAX,
-} from '#shared/limits.ts'
+} from '#shared/base/bounds.ts'
 import type { OptionTable, SettingsOf } from '#shared/process/options.ts'
 
 /** Unread request body that we drain after an early response, so that the connection can be reused. */

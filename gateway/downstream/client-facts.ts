@@ -1,6 +1,6 @@
 import type { HostCache } from './host-cache.ts'
 import { resolveClient, isSecure, proxiedPort, type TrustedProxies } from './trusted-proxies.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import type { Fields } from '../http/http1/fields.ts'
 import type { ExchangeClient, TlsFacts } from '../http/exchange.ts'
 import { hasBorrowedAddress } from '../http/relayed.ts'
 

@@ -1,7 +1,7 @@
 import type { ClientBounds } from './client-bounds.ts'
 import type { Deadlines } from '../base/deadlines.ts'
 import type { ByteStream, RefusedRequest, ServeExchange } from '../http/exchange.ts'
-import type { HeadBounds } from '#shared/http1/head-bounds.ts'
+import type { HeadBounds } from '../http/http1/head-bounds.ts'
 import type { TrustedProxies } from './trusted-proxies.ts'
 
 /** How long connections stay open after a response. A drain changes it for all connections of a listener. */

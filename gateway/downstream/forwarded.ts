@@ -1,5 +1,5 @@
 import { formatAddress, parseAddress } from '#shared/addresses/ip-address.ts'
-import { listElements } from '#shared/text/quoted-lists.ts'
+import { listElements } from '../http/quoted-lists.ts'
 import type { Networks } from '#shared/addresses/networks.ts'
 
 /** Addresses that are read from X-Forwarded-For or Forwarded, starting with the last. @limit Clients */

@@ -1,5 +1,5 @@
 import { readHost } from '../http/host.ts'
-import { detachText } from '#shared/detach.ts'
+import { detachText } from '#shared/base/detach.ts'
 
 /**
  * The host of a connection's last request. The next request nearly always has the same one. Then nothing is parsed or

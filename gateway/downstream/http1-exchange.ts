@@ -1,15 +1,15 @@
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import {
   HttpExchange,
   type ByteStream,
   type ExchangeHandler,
   type RequestTarget,
 } from '../http/exchange.ts'
-import { CHUNKED_LINE, lastChunk, lengthLine, statusLine } from '#shared/http1/serialise.ts'
-import { OPTION } from '#shared/http1/connection-options.ts'
+import { CHUNKED_LINE, lastChunk, lengthLine, statusLine } from '../http/http1/serialise.ts'
+import { OPTION } from '../http/http1/connection-options.ts'
 import { removeNamedByConnection } from '../http/hop-by-hop.ts'
 import { describeClient, type ConnectionFacts } from './client-facts.ts'
-import type { RequestHead } from '#shared/http1/request-head.ts'
+import type { RequestHead } from '../http/http1/request-head.ts'
 import type { WriteBatcher } from '../http/write-batcher.ts'
 
 /** The parts of a connection that an exchange uses. */

@@ -1,4 +1,4 @@
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import { ERROR, PAYLOAD_BYTES_MAX, type RawFields } from '../http/http2/frames.ts'
 import type { CloseCause, Http2Stream, StreamHandler } from '../http/http2/stream.ts'
 import { toDuplex } from '../http/http2/stream-duplex.ts'

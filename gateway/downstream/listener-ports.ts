@@ -1,4 +1,4 @@
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import type { ListenerDefinition } from '#shared/routing/listeners.ts'
 import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { DrainTimes, Http1Listener } from './http1.ts'

@@ -1,7 +1,7 @@
 import { TRUSTED_NETWORKS_MAX, DENY_TARGETS_OPTION } from '#shared/addresses/denied-targets.ts'
 import { isNetwork, Networks } from '#shared/addresses/networks.ts'
 import { isHostPattern } from '#shared/addresses/own-hosts.ts'
-import { HOST_CHARS_MAX, OWN_HOSTS_MAX } from '#shared/limits.ts'
+import { HOST_CHARS_MAX, OWN_HOSTS_MAX } from '#shared/base/bounds.ts'
 import { mustBe, type OptionTable, type SettingsOf } from '#shared/process/options.ts'
 import { parsePortRange } from './streams/port-rules.ts'
 import type { TrustedProxies } from './trusted-proxies.ts'

@@ -1,5 +1,5 @@
-import { errorMessage } from '#shared/traffic-messages.ts'
-import type { Refusal } from '#shared/http1/head-bounds.ts'
+import { errorMessage } from '#shared/base/traffic-messages.ts'
+import type { Refusal } from '../http/http1/head-bounds.ts'
 import type { RequestTarget } from '../http/exchange.ts'
 import { readHost } from '../http/host.ts'
 

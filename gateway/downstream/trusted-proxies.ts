@@ -1,7 +1,7 @@
 import { clientBehind, indicatesHttps, type ClientField } from './forwarded.ts'
 import type { Networks } from '#shared/addresses/networks.ts'
 import type { TlsFacts } from '../http/exchange.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import type { Fields } from '../http/http1/fields.ts'
 
 /** The peers that may report a client's address, and the header field in which they do. */
 export type TrustedProxies = { readonly networks: Networks; readonly field: ClientField }

@@ -1,9 +1,9 @@
-import { errorMessage } from '#shared/traffic-messages.ts'
-import { CR, FIELD_TEXT, LF, TOKEN } from '#shared/http1/bytes.ts'
-import { HeadReader, MORE, REFUSED, type HeadSink } from '#shared/http1/head-reader.ts'
-import { TOO_LARGE, USUAL_BOUNDS, type Refusal } from '#shared/http1/head-bounds.ts'
-import { Fields } from '#shared/http1/fields.ts'
-import { unreachable } from '#shared/assert.ts'
+import { errorMessage } from '#shared/base/traffic-messages.ts'
+import { CR, FIELD_TEXT, LF, TOKEN } from './http1/bytes.ts'
+import { HeadReader, MORE, REFUSED, type HeadSink } from './http1/head-reader.ts'
+import { TOO_LARGE, USUAL_BOUNDS, type Refusal } from './http1/head-bounds.ts'
+import { Fields } from './http1/fields.ts'
+import { unreachable } from '#shared/base/assert.ts'
 
 /** Size of the trailer fields of a chunked body. @limit Clients */
 export const TRAILER_BYTES_MAX = 8 * 1024

@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto'
 import type { Duplex } from 'node:stream'
-import type { ErrorCode } from '#shared/errors.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import type { ErrorCode } from '#shared/base/errors.ts'
+import type { Fields } from './http1/fields.ts'
 
 /** A bidirectional byte stream, for a protocol other than HTTP. */
 export type ByteStream = Duplex

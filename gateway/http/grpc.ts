@@ -1,4 +1,4 @@
-import type { ErrorCode } from '#shared/errors.ts'
+import type { ErrorCode } from '#shared/base/errors.ts'
 import type { Exchange } from './exchange.ts'
 import { fromLines, type ReadonlyHeaders } from './headers.ts'
 

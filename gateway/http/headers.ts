@@ -1,4 +1,4 @@
-import { GATEWAY_FIELDS, isEditable } from '#shared/http1/gateway-fields.ts'
+import { GATEWAY_FIELDS, isEditable } from './http1/gateway-fields.ts'
 import { fieldSeparator } from '#shared/text/cookies.ts'
 import { without } from './hop-by-hop.ts'
 

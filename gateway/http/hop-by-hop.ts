@@ -1,5 +1,5 @@
-import { FIELD, type FieldId } from '#shared/http1/field-names.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import { FIELD, type FieldId } from './http1/field-names.ts'
+import type { Fields } from './http1/fields.ts'
 
 /** Hop-by-hop fields (RFC 9110 7.6.1), and the credentials for a proxy. The gateway never forwards them. */
 const HOP_BY_HOP: readonly FieldId[] = [

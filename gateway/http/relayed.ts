@@ -1,6 +1,6 @@
 // A definition can point at any gateway, under any name, and its requests then come from a gateway's address. So every request that a
 // gateway sends identifies itself: by its own Via and X-Real-IP if both are intact, and otherwise by RELAY_MARK.
-import type { Fields } from '#shared/http1/fields.ts'
+import type { Fields } from './http1/fields.ts'
 import { RELAY_MARK } from '#shared/net/relay-mark.ts'
 import type { Exchange } from './exchange.ts'
 import { VIA } from './hop-by-hop.ts'

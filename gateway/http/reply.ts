@@ -1,4 +1,4 @@
-import { ERROR_CODES, type ErrorCode, type Issue } from '#shared/errors.ts'
+import { ERROR_CODES, type ErrorCode, type Issue } from '#shared/base/errors.ts'
 import {
   errorMessage,
   fillMessage,
@@ -6,7 +6,7 @@ import {
   type ErrorMessage,
   type MessageName,
   type MessageValues,
-} from '#shared/traffic-messages.ts'
+} from '#shared/base/traffic-messages.ts'
 import type { HttpExchange, ExchangeHandler, RefusedRequest } from './exchange.ts'
 import { isGrpc } from './grpc.ts'
 import { httpDate } from './http-date.ts'

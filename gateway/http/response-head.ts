@@ -1,16 +1,10 @@
-import { CR, FIELD_TEXT, LF, SPACE } from '#shared/http1/bytes.ts'
-import { connectionOptions, staysOpen } from '#shared/http1/connection-options.ts'
-import { FIELD, type FieldId } from '#shared/http1/field-names.ts'
-import { Fields } from '#shared/http1/fields.ts'
-import { Framing } from '#shared/http1/framing.ts'
-import { USUAL_BOUNDS, type HeadBounds, type Refusal } from '#shared/http1/head-bounds.ts'
-import {
-  MORE,
-  REFUSED,
-  type HeadSink,
-  readVersion,
-  VERSION_BYTES,
-} from '#shared/http1/head-reader.ts'
+import { CR, FIELD_TEXT, LF, SPACE } from './http1/bytes.ts'
+import { connectionOptions, staysOpen } from './http1/connection-options.ts'
+import { FIELD, type FieldId } from './http1/field-names.ts'
+import { Fields } from './http1/fields.ts'
+import { Framing } from './http1/framing.ts'
+import { USUAL_BOUNDS, type HeadBounds, type Refusal } from './http1/head-bounds.ts'
+import { MORE, REFUSED, type HeadSink, readVersion, VERSION_BYTES } from './http1/head-reader.ts'
 
 /** A fault in a response, for the operator of the target. Clients only see UPSTREAM_BAD_RESPONSE. */
 export type ResponseFault = { readonly message: string }

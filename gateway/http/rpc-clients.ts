@@ -1,5 +1,5 @@
-import type { ErrorCode } from '#shared/errors.ts'
-import { encodeEnvelope } from '#shared/net/grpc-envelope.ts'
+import type { ErrorCode } from '#shared/base/errors.ts'
+import { encodeEnvelope } from './grpc-envelope.ts'
 import { CONNECT_CODES } from '#shared/records/grpc-status.ts'
 import type { Exchange } from './exchange.ts'
 import {

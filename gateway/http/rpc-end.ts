@@ -1,4 +1,4 @@
-import { ENVELOPE_HEAD_BYTES } from '#shared/net/grpc-envelope.ts'
+import { ENVELOPE_HEAD_BYTES } from './grpc-envelope.ts'
 import { CONNECT_CODES } from '#shared/records/grpc-status.ts'
 import type { GrpcError } from './grpc.ts'
 

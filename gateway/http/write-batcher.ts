@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { Writable } from 'node:stream'
-import { chunkStart } from '#shared/http1/serialise.ts'
+import { chunkStart } from './http1/serialise.ts'
 
 /** Body pieces up to this size are combined into one write with the head or other pieces. */
 export const SMALL_PIECE_BYTES_MAX = 4 * 1024

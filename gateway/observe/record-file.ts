@@ -2,10 +2,10 @@ import { open, rename, type FileHandle } from 'node:fs/promises'
 import { write as writeFd } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import type { Alarms } from '#shared/alarms.ts'
+import type { Alarms } from '#shared/base/alarms.ts'
 import { ifExists, hasCode } from '#shared/process/files.ts'
-import { describeError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
+import { describeError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { RecordDestination } from '../request/records/settings.ts'
 
 /** How long a stopping gateway waits for a blocked access log. */

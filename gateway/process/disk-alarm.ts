@@ -1,5 +1,5 @@
 import { statfs } from 'node:fs/promises'
-import type { Alarms } from '#shared/alarms.ts'
+import type { Alarms } from '#shared/base/alarms.ts'
 
 /** The alarm is raised below this value, and cleared at twice this value. */
 const FREE_BYTES_MIN = 1024 * 1024

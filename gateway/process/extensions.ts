@@ -1,12 +1,12 @@
 import type { MessagePort } from 'node:worker_threads'
 import type { Validity } from '#shared/definitions/certificate-expiry.ts'
 import type { OwnPort } from '#shared/addresses/denied-targets.ts'
-import type { Alarms } from '#shared/alarms.ts'
-import { describeError } from '#shared/errors.ts'
-import { ServiceRegistry, startParts, type LoadPart } from '#shared/extension.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { Alarms } from '#shared/base/alarms.ts'
+import { describeError } from '#shared/base/errors.ts'
+import { ServiceRegistry, startParts, type LoadPart } from '#shared/registry/extension.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
-import { registered } from '#shared/registry.ts'
+import { registered } from '#shared/registry/registry.ts'
 import type { Config } from '#shared/definitions/config-watch.ts'
 import { ConfigWatchers } from '../base/config-watchers.ts'
 import type { DefinitionName } from '../base/definition-text.ts'
@@ -87,13 +87,7 @@ export type WorkerHost = GatewayHost & {
 
 type Hosts = { readonly supervisor: SupervisorHost; readonly worker: WorkerHost }
 
-declare module '#shared/extension.ts' {
-  interface Extension {
-    /** Starts before the workers, and stops after them. */
-    readonly supervisor?: LoadPart<SupervisorHost>
-    /** Starts in each worker before it gets a config, and stops after its last request. */
-    readonly worker?: LoadPart<WorkerHost>
-  }
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In the supervisor. */
     supervisorHooks: SupervisorHooks

@@ -1,13 +1,13 @@
 import { hostname, networkInterfaces } from 'node:os'
 import { OwnHosts } from '#shared/addresses/own-hosts.ts'
-import type { Alarms } from '#shared/alarms.ts'
+import type { Alarms } from '#shared/base/alarms.ts'
 import {
   findOptionCertificates,
   readEarliestExpiry,
   type CertificateSeries,
 } from '#shared/definitions/certificate-expiry.ts'
-import { QUARANTINED_MAX } from '#shared/limits.ts'
-import { VERSION } from '#shared/version.ts'
+import { QUARANTINED_MAX } from '#shared/base/bounds.ts'
+import { VERSION } from '#shared/base/version.ts'
 import { processLines } from '../base/metrics/process-lines.ts'
 import { prometheusText } from '../base/metrics/prometheus.ts'
 import type { Deliveries } from '../observe/delivery/deliveries.ts'

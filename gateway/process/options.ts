@@ -1,18 +1,18 @@
-import { ZONE_FORM, ZONE_NAME } from '#shared/zone.ts'
-import { registered } from '#shared/registry.ts'
+import { ZONE_FORM, ZONE_NAME } from '#shared/base/zone.ts'
+import { registered } from '#shared/registry/registry.ts'
 import { existsSync, readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { deniedNetworks, type DenyList } from '#shared/addresses/denied-targets.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
-import { RaftwayError, type Issue, describeError } from '#shared/errors.ts'
+import { RaftwayError, type Issue, describeError } from '#shared/base/errors.ts'
 import {
   HOST_CHARS_MAX,
   LABELS_MAX,
   LABEL_CHARS_MAX,
   TIMEOUT_MS_MAX,
   WORKERS_MAX,
-} from '#shared/limits.ts'
-import { declaredIn, isText, type SectionEntry } from '#shared/plugins/sections.ts'
+} from '#shared/base/bounds.ts'
+import { declaredIn, isText, type SectionEntry } from '#shared/registry/sections.ts'
 import {
   brokenRules,
   Invalid,
@@ -38,7 +38,7 @@ import {
   type RecordDestination,
   type RecordSettings,
 } from '../request/records/settings.ts'
-import { DEFAULT_GROUP, GROUP_NAME } from '#shared/groups.ts'
+import { DEFAULT_GROUP, GROUP_NAME } from '#shared/base/groups.ts'
 
 const RECORD_FORMAT_CHARS_MAX = 4_096
 const MIB = 1_048_576
@@ -289,19 +289,8 @@ const COMMAND_FLAGS = /^(token|token-file|ca|seal-key|plugins|log-level|help|ver
 /** The table of `gatewayOptions` of each extension, by its name. The extension adds it with `declare module`. */
 export interface GatewayOptionTables {}
 
-declare module '#shared/extension.ts' {
-  interface Extension {
-    /** Options of `raftway gateway start`. Workers get copies of the values. Add the type of the table to `GatewayOptionTables`. */
-    readonly gatewayOptions?: () => Promise<OptionTable>
-    /** Returns the ports that its options ask for, by name. Its `worker` provides the service `port` for each. */
-    readonly gatewayPorts?: (
-      options: SettingsOf<GatewayOptionTables>,
-    ) => Readonly<Record<string, ExtensionPort>>
-  }
-}
-
 /** A port for HTTP that an extension serves in all workers. */
-type ExtensionPort = HostPort & {
+export type ExtensionPort = HostPort & {
   /** It is for programs on this machine. No definition can reach it, and it closes after all other ports have drained. */
   readonly isLocal?: true
 }

@@ -1,5 +1,5 @@
 import type { MessagePort } from 'node:worker_threads'
-import type { Alarms } from '#shared/alarms.ts'
+import type { Alarms } from '#shared/base/alarms.ts'
 import { connectThread, type Remote } from '../base/rpc.ts'
 import type { SupervisorCalls, WorkerCalls } from './worker-protocol.ts'
 

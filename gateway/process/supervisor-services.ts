@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto'
-import { describeError, RaftwayError } from '#shared/errors.ts'
+import { describeError, RaftwayError } from '#shared/base/errors.ts'
 import { makeCounterMemory, type CounterMemory } from '../callers/limits/counter-memory.ts'
 import { releaseWorker } from '../callers/limits/counters.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Alarms } from '#shared/alarms.ts'
-import type { Logger } from '#shared/logger.ts'
+import { Alarms } from '#shared/base/alarms.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { TargetGuard, TARGET_DENIED } from '#shared/net/target-guard.ts'
 import { makeOwnDirectory } from '#shared/process/own-directory.ts'
 import { AffinityKey } from '../base/affinity-key.ts'

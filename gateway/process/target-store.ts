@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import type { SavedEndpoints, SavedHealth, SavedTargets } from '../upstream/saved-targets.ts'
 import type { WorkerLink } from './worker-link.ts'

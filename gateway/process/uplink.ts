@@ -1,4 +1,4 @@
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { UsageReporter } from '../callers/quotas/usage-reporter.ts'
 import { CountReporter } from '../control/count-reporter.ts'
 import type { ControlAccess } from '../control/control-access.ts'

@@ -1,5 +1,5 @@
-import type { Alarms } from '#shared/alarms.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
+import type { Alarms } from '#shared/base/alarms.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
 
 /** The alarms of workers. Each stays raised in the gateway until every worker that raised it has cleared it, or has ended. */
 export class WorkerAlarms {

@@ -1,4 +1,4 @@
-import type { ServiceRegistry } from '#shared/extension.ts'
+import type { ServiceRegistry } from '#shared/registry/extension.ts'
 import type { Deadlines } from '../base/deadlines.ts'
 import { ClientCount } from '../base/metrics/client-count.ts'
 import { Http1Listener, type Handshaker, type ListenerDependencies } from '../downstream/http1.ts'
@@ -25,7 +25,7 @@ export type PortOptions = Pick<ListenerDependencies, 'fixedHost' | 'onConnect'> 
   createRules(services: RequestServices): PortRules
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In workers. */
     port: PortOptions

@@ -1,11 +1,11 @@
 import { randomInt } from 'node:crypto'
 import { createServer } from 'node:net'
-import { backoffMs } from '#shared/backoff.ts'
+import { backoffMs } from '#shared/base/backoff.ts'
 import type { AffinityMemory } from '../base/affinity-key.ts'
 import type { DenyList } from '#shared/addresses/denied-targets.ts'
-import { RaftwayError } from '#shared/errors.ts'
-import type { Alarms } from '#shared/alarms.ts'
-import type { Logger } from '#shared/logger.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import type { Alarms } from '#shared/base/alarms.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type {
   AppliedConfig,
   WholePart,

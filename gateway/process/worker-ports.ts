@@ -1,5 +1,5 @@
 import type { TargetGuard } from '#shared/net/target-guard.ts'
-import { QUARANTINED_MAX } from '#shared/limits.ts'
+import { QUARANTINED_MAX } from '#shared/base/bounds.ts'
 import { upstreamOf } from '#shared/routing/table.ts'
 import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { CurrentTable } from '../base/current-table.ts'

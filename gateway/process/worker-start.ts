@@ -1,9 +1,9 @@
 import { getCompileCacheDir } from 'node:module'
 import { dirname } from 'node:path'
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { containStrayErrors } from '../request/phases/plugin-scope.ts'
-import { entryFile, withModules } from '#shared/process/entry-file.ts'
+import { entryFile, withModules } from '#shared/registry/entry-file.ts'
 import type { WorkerStart } from './worker-protocol.ts'
 
 /**

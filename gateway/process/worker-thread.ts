@@ -1,6 +1,6 @@
 // The main file of a worker's thread.
 import { parentPort, workerData } from 'node:worker_threads'
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import { containStrayErrors } from '../request/phases/plugin-scope.ts'
 import type { WorkerStart } from './worker-protocol.ts'
 import { startWorker } from './worker.ts'

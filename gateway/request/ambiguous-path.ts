@@ -1,4 +1,4 @@
-import { METHOD_OVERRIDES } from '#shared/http1/method-overrides.ts'
+import { METHOD_OVERRIDES } from '../http/http1/method-overrides.ts'
 import { isStricter, matchRoute, otherRoutes } from '#shared/routing/table.ts'
 import type { CompiledRoute } from '#shared/routing/types.ts'
 import { errorReply, type Reply } from '../http/reply.ts'

@@ -1,5 +1,5 @@
-import { FIELD, fieldIdOfName } from '#shared/http1/field-names.ts'
-import type { IdentityHeaders } from '#shared/plugins/identity-headers.ts'
+import { FIELD, fieldIdOfName } from '../http/http1/field-names.ts'
+import type { IdentityHeaders } from '#shared/registry/identity-headers.ts'
 import { normalHeaderName } from '#shared/text/name-spellings.ts'
 import type { Check, RequestContext } from './context.ts'
 import { IDENTITY_FIELDS } from './forward/rewrite-request.ts'

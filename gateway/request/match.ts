@@ -1,5 +1,5 @@
 import { isStricter, matchRoute, otherRoutes, type RoutingTable } from '#shared/routing/table.ts'
-import { NO_IDENTITY_HEADERS } from '#shared/plugins/identity-headers.ts'
+import { NO_IDENTITY_HEADERS } from '#shared/registry/identity-headers.ts'
 import type { CompiledRoute } from '#shared/routing/types.ts'
 import {
   bodyTooLarge,

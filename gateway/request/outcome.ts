@@ -1,6 +1,6 @@
 // The one place that decides how a request went. An error that a protocol sends with status 200 is given the HTTP status with the same
 // meaning. Records, metrics, rollouts, health checks, the circuit breaker and failover all use that status.
-import { ERROR_CODES } from '#shared/errors.ts'
+import { ERROR_CODES } from '#shared/base/errors.ts'
 import { GRPC_STATUSES } from '#shared/records/grpc-status.ts'
 import { CLIENT_GONE, classifyOutcome } from '#shared/records/outcome.ts'
 import type { GrpcError } from '../http/grpc.ts'

@@ -1,4 +1,4 @@
-import { FIELD, fieldIdOfName } from '#shared/http1/field-names.ts'
+import { FIELD, fieldIdOfName } from '../http/http1/field-names.ts'
 import { fieldSeparator } from '#shared/text/cookies.ts'
 import {
   createView,

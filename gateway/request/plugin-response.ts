@@ -1,4 +1,4 @@
-import type { Fields } from '#shared/http1/fields.ts'
+import type { Fields } from '../http/http1/fields.ts'
 import { fieldSeparator } from '#shared/text/cookies.ts'
 import {
   createView,

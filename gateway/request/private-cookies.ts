@@ -1,5 +1,5 @@
-import type { Fields } from '#shared/http1/fields.ts'
-import { declaredIn } from '#shared/plugins/sections.ts'
+import type { Fields } from '../http/http1/fields.ts'
+import { declaredIn } from '#shared/registry/sections.ts'
 import { cookieValue, withoutCookies } from '#shared/text/cookies.ts'
 import type { RequestContext } from './context.ts'
 

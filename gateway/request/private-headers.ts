@@ -1,5 +1,5 @@
 import { CALLER_HEADER } from '#shared/definitions/service-identity.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import type { Fields } from '../http/http1/fields.ts'
 
 /** The lower-case names of the request headers that only gateways may set. */
 export const PRIVATE_HEADERS: readonly string[] = [CALLER_HEADER.toLowerCase()]

@@ -1,5 +1,5 @@
-import type { ErrorCode } from '#shared/errors.ts'
-import { eventNames, REQUEST_EVENTS, type RequestEventName } from '#shared/events.ts'
+import type { ErrorCode } from '#shared/base/errors.ts'
+import { eventNames, REQUEST_EVENTS, type RequestEventName } from '#shared/definitions/events.ts'
 import type { Exchange } from '../http/exchange.ts'
 import type { RequestContext } from './context.ts'
 

@@ -18,7 +18,7 @@ type ReservedPaths = {
   findReply(path: string): Reply | undefined
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In workers. */
     reservedPaths: ReservedPaths

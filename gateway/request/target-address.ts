@@ -1,4 +1,4 @@
-import { isVisible } from '#shared/http1/bytes.ts'
+import { isVisible } from '../http/http1/bytes.ts'
 import { ADDRESS_CHARS_MAX, encoded } from '#shared/routing/rewrite/address.ts'
 import { rewriteAddress, type AddressRewrite } from '#shared/routing/rewrite/address-rewrite.ts'
 import type { RouteSettings } from '#shared/routing/types.ts'

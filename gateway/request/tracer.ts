@@ -8,7 +8,7 @@ export type Tracer = {
   record(context: RequestContext, durationMs: number): void
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In workers. */
     tracer: Tracer

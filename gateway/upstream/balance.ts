@@ -1,5 +1,5 @@
-import { unreachable } from '#shared/assert.ts'
-import type { Random } from '#shared/random.ts'
+import { unreachable } from '#shared/base/assert.ts'
+import type { Random } from '#shared/base/random.ts'
 import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
 import { expectedLatencyMs } from './latency.ts'
 import type { TargetState } from './target-state.ts'

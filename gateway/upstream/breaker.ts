@@ -1,4 +1,4 @@
-import { backoffMs } from '#shared/backoff.ts'
+import { backoffMs } from '#shared/base/backoff.ts'
 import type { BreakerOptions } from '#shared/routing/types.ts'
 
 /**

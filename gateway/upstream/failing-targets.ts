@@ -1,8 +1,8 @@
 import { APP_KEY } from '#shared/definitions/upstreams/application.ts'
-import { FAILING_TARGETS_MAX } from '#shared/limits.ts'
+import { FAILING_TARGETS_MAX } from '#shared/base/bounds.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
-import { isFailing, NO_TARGETS_FOUND, worstFirst } from '#shared/target-standings.ts'
-import { ZONE_NAME } from '#shared/zone.ts'
+import { isFailing, NO_TARGETS_FOUND, worstFirst } from '#shared/protocols/target-standings.ts'
+import { ZONE_NAME } from '#shared/base/zone.ts'
 import type { TargetReport, UpstreamReport } from './report.ts'
 
 const REASON_CHARS_MAX = 500

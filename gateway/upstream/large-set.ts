@@ -1,6 +1,6 @@
-import { unreachable } from '#shared/assert.ts'
+import { unreachable } from '#shared/base/assert.ts'
 import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 import {
   bySlot,
   draw,

@@ -1,5 +1,5 @@
-import { assert } from '#shared/assert.ts'
-import type { Random } from '#shared/random.ts'
+import { assert } from '#shared/base/assert.ts'
+import type { Random } from '#shared/base/random.ts'
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
 import { discoveredTarget } from '#shared/routing/compile/compile-discovery.ts'

@@ -1,4 +1,4 @@
-import { TARGET_STANDINGS, type TargetStanding } from '#shared/target-standings.ts'
+import { TARGET_STANDINGS, type TargetStanding } from '#shared/protocols/target-standings.ts'
 import type { Discovery } from './discovery/discovery.ts'
 import type { BreakerState } from './breaker.ts'
 import type { LiveUpstream, LiveTarget } from './live-upstreams.ts'

@@ -1,6 +1,6 @@
-import { backoffMs } from '#shared/backoff.ts'
-import type { ErrorCode } from '#shared/errors.ts'
-import type { Random } from '#shared/random.ts'
+import { backoffMs } from '#shared/base/backoff.ts'
+import type { ErrorCode } from '#shared/base/errors.ts'
+import type { Random } from '#shared/base/random.ts'
 import type { CompiledRetry } from '#shared/routing/types.ts'
 
 /** An attempt that failed before the client got any part of a response. */

@@ -1,6 +1,6 @@
-import { backoffMs } from '#shared/backoff.ts'
+import { backoffMs } from '#shared/base/backoff.ts'
 import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 import type { CompiledHealth } from '#shared/routing/types.ts'
 import { draw, type Candidate, type Selection } from './balance.ts'
 import { penalizeLatency, recordLatency } from './latency.ts'

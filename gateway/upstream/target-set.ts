@@ -1,5 +1,5 @@
 import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 import { selectTarget, type Candidate, type Selection } from './balance.ts'
 import { largeSet, type Picker } from './large-set.ts'
 

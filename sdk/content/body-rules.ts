@@ -1,5 +1,5 @@
 import { errorReply, type Reply } from '#gateway/http/reply.ts'
-import { isStreamType, typeMatcher } from '#shared/text/type-patterns.ts'
+import { isStreamType, typeMatcher } from './type-patterns.ts'
 
 /** The default and the highest `bodyBytesMax` of `script` and `transform`. */
 const READ_BODY_BYTES_DEFAULT = 1_024 * 1_024

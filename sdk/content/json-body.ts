@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { sizeOfJson } from '#shared/text/json-size.ts'
+import { sizeOfJson } from './json-size.ts'
 import { tryParseJson } from '#shared/text/json.ts'
 import { setOwn } from '#shared/text/canonical-json.ts'
 

@@ -1,4 +1,4 @@
-import { parseMediaType } from '#shared/text/media-types.ts'
+import { parseMediaType } from '../http/media-types.ts'
 
 /** A part of a multipart form. */
 export type MultipartPart = {

@@ -2,7 +2,7 @@ import { PAGE_FULL, type Counters } from '#gateway/callers/limits/counters.ts'
 import type { CounterRule } from '#gateway/callers/limits/rules.ts'
 import { hashGroup } from '#gateway/request/limits/client-groups.ts'
 import { networkText } from '#gateway/request/limits/compiled-limit.ts'
-import { KeyHash } from '#shared/callers/key-hash.ts'
+import { KeyHash } from '#gateway/callers/limits/key-hash.ts'
 
 /**
  * Limits events of your choice, such as failed logins, with a token bucket for each client address. All workers share the buckets, and

@@ -4,9 +4,9 @@ import type { Identity } from '#gateway/callers/consumers/identity.ts'
 import type { QuotaOwner } from '#gateway/callers/quotas/usage-book.ts'
 import { findCharged, markLimited, type RequestContext } from '#gateway/request/context.ts'
 import { fitsModel, fitsUnit, isFor } from '#gateway/request/limits/limit-scope.ts'
-import { countsAfterwards, countsCharges, isForModels } from '#shared/callers/model-counts.ts'
+import { countsAfterwards, countsCharges, isForModels } from '#shared/schemas/model-counts.ts'
 import { sharedName } from '#shared/callers/quota-count.ts'
-import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import type { QuotaSpec } from '#shared/schemas/quota.ts'
 
 /** A quota as it applies on a route. `host.usage` counts it. */
 export class Quota {

@@ -7,8 +7,8 @@ import type { CompiledLimit } from '#gateway/request/limits/compiled-limit.ts'
 import { limitNamespace } from '#gateway/request/limits/limit-namespace.ts'
 import { MergedLimits } from '#gateway/request/limits/merged-limits.ts'
 import type { PluginServices } from '#gateway/request/phases/plugin.ts'
-import { KeyHash } from '#shared/callers/key-hash.ts'
-import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import { KeyHash } from '#gateway/callers/limits/key-hash.ts'
+import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
 
 /** A rate limit, and what a caller has left of it. */
 export type LimitUsage = {

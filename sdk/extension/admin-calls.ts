@@ -1,5 +1,5 @@
 // Gateways load operators' extensions too, so the code of nodes and of the client loads on first use.
-import type { ControlClient } from '#cli/client.ts'
+import type { ControlClient } from '#cli/client/control-client.ts'
 import type { Call } from '#control-plane/api/calls.ts'
 import {
   CUSTOM_TAG,
@@ -15,10 +15,10 @@ import {
   type CommandSpec,
   type OptionSpecs,
   type PositionalSpecs,
-} from '#shared/command/command.ts'
-import type { ExitCode } from '#shared/command/exit-codes.ts'
+} from '#shared/registry/command.ts'
+import type { ExitCode } from '#shared/registry/exit-codes.ts'
 import type { Kind } from '#shared/definitions/kinds.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 
 const WRITING: readonly string[] = ['write', 'replace', 'rollback']
 
@@ -115,7 +115,7 @@ export async function defineClientCommand<
     ): Promise<ExitCode>
   },
 ): Promise<Command> {
-  const { CONTROL_OPTION, withClient } = await import('#cli/client-options.ts')
+  const { CONTROL_OPTION, withClient } = await import('#cli/client/client-options.ts')
   return defineCommand({
     ...spec,
     options: { ...spec.options, ...CONTROL_OPTION },

@@ -1,5 +1,5 @@
-import type { FieldReader } from '#shared/http1/field-lines.ts'
-import { parseDate } from '#shared/http1/parse-date.ts'
+import type { FieldReader } from './field-lines.ts'
+import { parseDate } from './parse-date.ts'
 
 /** The result of applying a client's conditions and range to a response. */
 export type ConditionalResult =

@@ -1,4 +1,4 @@
-import { FIELD, fieldIdOfName } from '#shared/http1/field-names.ts'
+import { FIELD, fieldIdOfName } from '#gateway/http/http1/field-names.ts'
 
 /**
  * Classifies a lower-case header name. `gateway`: the gateway interprets it, like Host. `proxy`: only proxies may send it, like

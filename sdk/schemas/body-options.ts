@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { READ_BODY_BYTES_MAX } from '#shared/limits.ts'
-import { typePatternsSchema } from '#shared/text/type-patterns-schema.ts'
+import { READ_BODY_BYTES_MAX } from '#shared/base/bounds.ts'
+import { typePatternsSchema } from './type-patterns-schema.ts'
 
 /** The options of plugins that read whole bodies. `body-rules.ts` compiles them. */
 export const bodyOptions = {

@@ -1,5 +1,5 @@
 import { argon2Sync, randomBytes } from 'node:crypto'
-import { argon2Call } from '#shared/callers/argon2-hash.ts'
+import { argon2Call } from '#shared/definitions/consumers/argon2-hash.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'

@@ -2,7 +2,7 @@ import { Lines } from '#gateway/base/metrics/lines.ts'
 import { pluginLines } from '#gateway/base/metrics/plugin-metrics.ts'
 import type { MetricsMemory } from '#gateway/base/metrics/slots.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { api, targets } from './definitions.ts'
 import {
   readTestOptions,

@@ -1,8 +1,8 @@
 import type { z } from 'zod'
-import { RaftwayError } from '#shared/errors.ts'
-import { addCustomPlugins, hasPlugin } from '#shared/plugins/catalog.ts'
-import { checkPlugin } from '#shared/plugins/custom-plugins.ts'
-import type { Plugin } from '#shared/plugins/definition.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import { addCustomPlugins, hasPlugin } from '#shared/registry/catalog.ts'
+import { checkPlugin } from '#cli/plugins/custom-plugins.ts'
+import type { Plugin } from '#shared/registry/plugin.ts'
 import type { TestGateway, TestSettings } from './types.ts'
 
 /** The gateways that have not been stopped. */

@@ -1,7 +1,7 @@
 import type { GatewayOptions } from '#gateway/process/options.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import type { AccessRecord } from '#shared/records/access-record.ts'
 import type { RawResponse } from './messages.ts'
 import type { TestTarget } from './target.ts'

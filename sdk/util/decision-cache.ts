@@ -1,5 +1,5 @@
-import { BoundedMap } from '#shared/bounded-map.ts'
-import { detachText } from '#shared/detach.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
+import { detachText } from '#shared/base/detach.ts'
 
 /** Results that a plugin caches by a text that clients send, such as User-Agent. Longer texts are not cached. */
 const CACHED_DECISIONS_MAX = 1_000

@@ -1,5 +1,5 @@
 import { Worker, type WorkerOptions } from 'node:worker_threads'
-import { entryFile, findEntryPoint } from '#shared/process/entry-file.ts'
+import { entryFile, findEntryPoint } from '#shared/registry/entry-file.ts'
 
 /** The start of `import.meta.url` in built-in plugins. All modules of the bundle have the same URL. */
 const BUILT_IN = import.meta.url.endsWith('.ts')

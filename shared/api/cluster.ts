@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { releaseSchema } from '../features.ts'
+import { releaseSchema } from '../base/features.ts'
 import { alarmsSchema } from '../protocols/watch-protocol.ts'
 import { READ_QUERY, revisionSchema, WRITE_OUTCOME, WRITE } from './common.ts'
-import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '../limits.ts'
+import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '../base/bounds.ts'
 import { type ResponseOf, defineContracts, documentedAs } from './contract.ts'
 
 const clusterSchema = z.strictObject({

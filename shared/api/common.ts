@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { kindNames, type Kind } from '../definitions/kinds.ts'
 import { type Contract, type Frozen, documentedAs } from './contract.ts'
-import { PAGE_ITEMS_MAX, WAIT_APPLIED_MS_MAX } from '../limits.ts'
+import { PAGE_ITEMS_MAX, WAIT_APPLIED_MS_MAX } from '../base/bounds.ts'
 
 const MESSAGE_CHARS_MAX = 1_024
 const IDEMPOTENCY_KEY_CHARS_MAX = 128

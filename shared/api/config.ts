@@ -1,8 +1,12 @@
-import type { PluginForm } from '../plugins/form.ts'
+import type { PluginForm } from '../registry/form.ts'
 import { z } from 'zod'
-import { nameSchema, groupSchema } from '../definitions/common.ts'
+import { nameSchema, groupSchema } from '../schemas/common.ts'
 import { kindNames, parseKind } from '../definitions/kinds.ts'
-import { NAME_CHARS_MAX, OPERATIONS_PER_TRANSACTION_MAX, TARGET_LINE_BYTES_MAX } from '../limits.ts'
+import {
+  NAME_CHARS_MAX,
+  OPERATIONS_PER_TRANSACTION_MAX,
+  TARGET_LINE_BYTES_MAX,
+} from '../base/bounds.ts'
 import {
   anyDefinitionSchema,
   ifConfigRevisionSchema,
@@ -25,7 +29,7 @@ import {
   documentedAs,
 } from './contract.ts'
 import { gatewayNameSchema } from './gateways.ts'
-import { DEFAULT_GROUP } from '../groups.ts'
+import { DEFAULT_GROUP } from '../base/groups.ts'
 import { installationSchema } from '../protocols/watch-protocol.ts'
 
 /** Revisions that one call can revert. */

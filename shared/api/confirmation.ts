@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { momentSchema, nameSchema } from '../definitions/common.ts'
-import { SUBJECT_CHARS_MAX, URL_CHARS_MAX } from '../limits.ts'
+import { momentSchema, nameSchema } from '../schemas/common.ts'
+import { SUBJECT_CHARS_MAX, URL_CHARS_MAX } from '../base/bounds.ts'
 import { COMPARED_PER_PAGE_MAX } from '../protocols/comparison-protocol.ts'
 import { kindSchema, revisionSchema, WRITE, WRITE_ERRORS, writtenManySchema } from './common.ts'
 import { defineContracts, type Frozen } from './contract.ts'

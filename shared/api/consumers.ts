@@ -1,8 +1,8 @@
 import { z } from 'zod'
 import { consumerSpecSchema } from '../definitions/consumers/consumer.ts'
-import { momentSchema, nameSchema } from '../definitions/common.ts'
+import { momentSchema, nameSchema } from '../schemas/common.ts'
 import { planSpecSchema } from '../definitions/consumers/plan.ts'
-import { LIMIT_MAX, SECRET_CHARS_MAX, USERNAME_CHARS_MAX } from '../limits.ts'
+import { LIMIT_MAX, SECRET_CHARS_MAX, USERNAME_CHARS_MAX } from '../base/bounds.ts'
 import { timeSchema, READ_QUERY, revisionSchema, WRITE_OUTCOME, WRITE } from './common.ts'
 import { type Frozen, type ResponseOf, defineContracts } from './contract.ts'
 

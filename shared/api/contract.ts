@@ -1,6 +1,6 @@
 import type { z } from 'zod'
 import type { Kind } from '../definitions/kinds.ts'
-import type { ErrorCode } from '../errors.ts'
+import type { ErrorCode } from '../base/errors.ts'
 
 /**
  * One call of the admin API. Routing, input validation, the OpenAPI document, and the types of the command line and
@@ -165,7 +165,7 @@ export function methodAndPath({ route }: Pick<Contract, 'route'>): {
   return { method, path }
 }
 
-/** Returns what happens if a call arrives twice: see `Repetition` in shared/client/transport.ts. */
+/** Returns what happens if a call arrives twice: see `Repetition` in cli/client/transport.ts. */
 export function repetitionOf(
   contract: Pick<Contract, 'route' | 'headers' | 'isRepeatable'>,
 ): 'harmless' | 'keyed' | 'unsafe' {

@@ -9,7 +9,7 @@ import {
   limitSchema,
 } from './common.ts'
 import { kindSpecs, type Kind } from '../definitions/kinds.ts'
-import { NAME_CHARS_MAX } from '../limits.ts'
+import { NAME_CHARS_MAX } from '../base/bounds.ts'
 
 const LABEL_FILTERS_MAX = 16
 

@@ -3,9 +3,9 @@ import { countsReportSchema } from '../protocols/count-protocol.ts'
 import { usageReportSchema, usageResponseSchema } from '../protocols/usage-protocol.ts'
 import { alarmsSchema, gatewayReportSchema } from '../protocols/watch-protocol.ts'
 import { revisionSchema, timeSchema } from './common.ts'
-import { groupSchema } from '../definitions/common.ts'
-import { GATEWAYS_MAX, HOST_CHARS_MAX } from '../limits.ts'
-import { TARGET_STANDINGS } from '../target-standings.ts'
+import { groupSchema } from '../schemas/common.ts'
+import { GATEWAYS_MAX, HOST_CHARS_MAX } from '../base/bounds.ts'
+import { TARGET_STANDINGS } from '../protocols/target-standings.ts'
 import {
   type RequiredRight,
   type RequestLine,

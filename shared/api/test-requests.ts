@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { DEFAULT_GROUP, GROUP_NAME } from '../groups.ts'
-import { URL_CHARS_MAX } from '../limits.ts'
+import { DEFAULT_GROUP, GROUP_NAME } from '../base/groups.ts'
+import { URL_CHARS_MAX } from '../base/bounds.ts'
 import { TEST_RESPONSE_BYTES_MAX } from '../protocols/test-request-protocol.ts'
 import { defineContracts, type ResponseOf } from './contract.ts'
 import { FROM_GATEWAY, gatewayNameSchema } from './gateways.ts'

@@ -74,15 +74,6 @@ export function validityFault(
   return `its certificate is not valid before ${validFromDate.toISOString()}`
 }
 
-/** Parses PEM or DER. Returns null for anything else. */
-export function readCertificate(data: string | Uint8Array): X509Certificate | null {
-  try {
-    return new X509Certificate(data)
-  } catch {
-    return null
-  }
-}
-
 /** Formats a mark for the attribute `dnQualifier` (X.520 6.2.8) of a certificate's subject. */
 export function textOfMark({ clusterId, revision, hash, name }: TokenMark): string {
   return `${clusterId}.${revision}.${hash}.${name}`

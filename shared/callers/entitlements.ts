@@ -1,8 +1,8 @@
 import type { ConsumerSpec } from '../definitions/consumers/consumer.ts'
-import type { AccessRule } from '../definitions/consumers/access-rule.ts'
+import type { AccessRule } from '../schemas/access-rule.ts'
 import type { PlanSpec } from '../definitions/consumers/plan.ts'
-import type { QuotaSpec } from '../definitions/consumers/quota.ts'
-import type { RateLimitSpec } from '../definitions/consumers/rate-limit.ts'
+import type { QuotaSpec } from '../schemas/quota.ts'
+import type { RateLimitSpec } from '../schemas/rate-limit.ts'
 
 /** Where an entitlement comes from: the Consumer itself, or one of its Plans. */
 export type Source =

@@ -1,4 +1,4 @@
-import type { RateLimitSpec } from '../definitions/consumers/rate-limit.ts'
+import type { RateLimitSpec } from '../schemas/rate-limit.ts'
 
 /** The bucket of limits that only Consumers and Plans have. No API can have this name. */
 export const EVERYWHERE = '*'

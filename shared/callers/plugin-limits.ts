@@ -1,6 +1,6 @@
-import type { QuotaSpec } from '../definitions/consumers/quota.ts'
-import type { RateLimitSpec } from '../definitions/consumers/rate-limit.ts'
-import { listPluginRules } from '../plugins/sections.ts'
+import type { QuotaSpec } from '../schemas/quota.ts'
+import type { RateLimitSpec } from '../schemas/rate-limit.ts'
+import { listPluginRules } from '../registry/sections.ts'
 
 /** Returns the rate limits in the options of a set of plugins, whether they are enforced or not. */
 export function listRateLimits(plugins: object | null | undefined): readonly RateLimitSpec[] {

@@ -1,6 +1,6 @@
 import { listQuotas } from './plugin-limits.ts'
 import type { ConsumerSpec } from '../definitions/consumers/consumer.ts'
-import type { QuotaSpec } from '../definitions/consumers/quota.ts'
+import type { QuotaSpec } from '../schemas/quota.ts'
 import type { DefinitionInput } from '../definitions/kinds.ts'
 
 /**

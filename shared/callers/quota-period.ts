@@ -1,6 +1,6 @@
-import { unreachable } from '../assert.ts'
-import type { CalendarPeriod, QuotaSpec } from '../definitions/consumers/quota.ts'
-import { CLOCK_SKEW_MS_MAX } from '../limits.ts'
+import { unreachable } from '../base/assert.ts'
+import type { CalendarPeriod, QuotaSpec } from '../schemas/quota.ts'
+import { CLOCK_SKEW_MS_MAX } from '../base/bounds.ts'
 import { toMilliseconds } from '../text/duration.ts'
 
 type Span = { readonly startMs: number; readonly periodMs: number }

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { TOKEN_CHARS_MAX } from '../limits.ts'
+import { TOKEN_CHARS_MAX } from '../base/bounds.ts'
 
 /** The purpose of a token: `t` calls the API, `j` enrols a node or gateway, `f` founds a cluster. */
 export type TokenLetter = 't' | 'j' | 'f'

@@ -1,10 +1,10 @@
 import { z } from 'zod'
 import { findXmlError } from '../text/xml-fault.ts'
-import type { ErrorCode } from '../errors.ts'
+import type { ErrorCode } from '../base/errors.ts'
 import { ERROR_VARIABLES, errorTemplateFault } from '../text/error-template.ts'
-import { ACCESS_ERRORS } from '../traffic-errors.ts'
-import { TRAFFIC_MESSAGES } from '../traffic-messages.ts'
-import { headerNameSchema } from './key-source.ts'
+import { ACCESS_ERRORS } from '../base/traffic-errors.ts'
+import { TRAFFIC_MESSAGES } from '../base/traffic-messages.ts'
+import { headerNameSchema } from '../schemas/key-source.ts'
 
 /** Length of an error template. @limit Routing */
 const ERROR_TEMPLATE_CHARS_MAX = 64 * 1_024

@@ -7,8 +7,8 @@ import {
   PRIORITY_MAX,
   REGEX_CHARS_MAX,
   ROUTES_PER_API_MAX,
-} from '../limits.ts'
-import { pluginsOrOffSchema } from '../plugins/schema.ts'
+} from '../base/bounds.ts'
+import { pluginsOrOffSchema } from '../registry/schema.ts'
 import { apiErrorsSchema } from './api-errors.ts'
 import {
   audienceSchema,
@@ -17,12 +17,12 @@ import {
   methodsSchema,
   servingGroupsSchema,
   servingPortsSchema,
-} from './common.ts'
-import { headerNameSchema } from './key-source.ts'
-import { patternSchema } from './pattern.ts'
+} from '../schemas/common.ts'
+import { headerNameSchema } from '../schemas/key-source.ts'
+import { patternSchema } from '../schemas/pattern.ts'
 import { PREDICATES_PER_ROUTE_MAX, mirrorSchema, splitSchema } from './upstreams/split.ts'
 import { upstreamSchema } from './upstreams/upstream.ts'
-import { timeoutSchema } from './duration-schema.ts'
+import { timeoutSchema } from '../schemas/duration-schema.ts'
 
 /** Query parameters of one kind that `rewrite` edits. */
 const EDITED_PARAMETERS_MAX = 100

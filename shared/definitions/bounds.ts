@@ -1,4 +1,4 @@
-import type { Issue } from '../errors.ts'
+import type { Issue } from '../base/errors.ts'
 import { BODY_MEMBERS_MAX } from '../text/json-in-steps.ts'
 import { getOwnMember, type JsonObject } from '../text/json.ts'
 

@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { readCertificate } from '../callers/certificate.ts'
 import { coversHost, hostsOfCertificate } from './certificate-hosts.ts'
-import { describeError, type Issue } from '../errors.ts'
+import { describeError, type Issue } from '../base/errors.ts'
+import { readCertificate } from '../text/read-certificate.ts'
 
 /** Describes the first certificate of a PEM text that cannot be parsed. Null if there is none. */
 export function findPemError(pem: string): string | null {

@@ -1,8 +1,8 @@
-import { lazy } from '../lazy.ts'
-import type { Issue } from '../errors.ts'
-import { registered } from '../registry.ts'
-import type { SecretPath } from './secrets/secret-values.ts'
+import { lazy } from '../base/lazy.ts'
+import type { Issue } from '../base/errors.ts'
+import { registered } from '../registry/registry.ts'
 import { findMember, type SpecMember } from './spec-member.ts'
+import type { SecretPath } from '../registry/kind-spec.ts'
 
 // No schemas here, so that gateways can load this file.
 
@@ -13,21 +13,12 @@ export interface CertificateIssuers {}
 type Validator<Options> = { validate(options: Options, hosts: readonly string[]): readonly Issue[] }
 
 /** Gets certificates for the `hosts` of a Certificate, and stores them in its spec on the leader: see `managed.ts`. */
-type CertificateIssuer<Options> = SpecMember<Options> & {
+export type CertificateIssuer<Options> = SpecMember<Options> & {
   readonly validator: () => Promise<Validator<Options>>
   /** Lists the URLs that nodes call for these options. Paths begin at the member. */
   urls(options: Options): readonly { readonly path: string; readonly url: string | undefined }[]
   /** Paths of the secrets in its members of `status`. Gateways must be able to open them. */
   readonly statusSecrets?: readonly SecretPath[]
-}
-
-declare module '../extension.ts' {
-  interface Extension {
-    /** Members of a Certificate that replace `certificate` and `key`. Add the types of their options to `CertificateIssuers`. */
-    readonly certificateIssuers?: {
-      readonly [Name in keyof CertificateIssuers]?: CertificateIssuer<CertificateIssuers[Name]>
-    }
-  }
 }
 
 /** The issuers of all extensions, by name. */

@@ -1,14 +1,14 @@
 import { parseAddress } from '../addresses/ip-address.ts'
 import { z } from 'zod'
-import type { Issue } from '../errors.ts'
+import type { Issue } from '../base/errors.ts'
 import { certificateIssuers, type CertificateIssuers } from './certificate-issuers.ts'
 import { formatMembers, loadMemberSchemas } from './spec-member.ts'
 import type { ManagedStatus } from './managed-status.ts'
 import { certificateSourceSchema } from './secrets/source.ts'
-import { HOST_CHARS_MAX } from '../limits.ts'
+import { HOST_CHARS_MAX } from '../base/bounds.ts'
 import { pairFault, findPemError } from './certificate-checks.ts'
 import { secretSchema } from './secrets/secret.ts'
-import { pemSchema, servingGroupsSchema, servingPortsSchema } from './common.ts'
+import { pemSchema, servingGroupsSchema, servingPortsSchema } from '../schemas/common.ts'
 
 /** Hosts of one Certificate. @limit Definitions */
 const HOSTS_PER_CERTIFICATE_MAX = 256

@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { DEFAULT_CURRENCY } from '../callers/model-counts.ts'
-import { pluginsSchema } from '../plugins/schema.ts'
+import { DEFAULT_CURRENCY } from '../schemas/model-counts.ts'
+import { pluginsSchema } from '../registry/schema.ts'
 import { apiErrorsSchema } from './api-errors.ts'
-import { groupsSchema } from './common.ts'
+import { groupsSchema } from '../schemas/common.ts'
 
 /** The spec of Defaults: settings that apply to every API unless it overrides them. */
 export const defaultsSpecSchema = z.strictObject({

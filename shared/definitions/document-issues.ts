@@ -1,7 +1,7 @@
-import type { Issue } from '../errors.ts'
+import type { Issue } from '../base/errors.ts'
 import { documentsIn, kindDocuments } from './embedded/documents.ts'
-import type { DocumentCheck } from '../plugins/definition.ts'
-import { DECLARATIONS } from '../plugins/declared.ts'
+import type { DocumentCheck } from '../registry/plugin.ts'
+import { DECLARATIONS } from '../registry/declared.ts'
 
 const KIND_CHECKS = new Map(
   await Promise.all(

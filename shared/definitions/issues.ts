@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import type { Issue } from '../errors.ts'
-import { ISSUES_MAX } from '../limits.ts'
+import type { Issue } from '../base/errors.ts'
+import { ISSUES_MAX } from '../base/bounds.ts'
 import { suggest } from '../text/suggest.ts'
 import { placeOfField } from './field-paths.ts'
 import { isSecretSchema, SECRET_MESSAGE, secretSchema } from './secrets/secret.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { hostSchema, portSchema, servingGroupsSchema } from './common.ts'
+import { hostSchema, portSchema, servingGroupsSchema } from '../schemas/common.ts'
 
 /** Server names of one Listener. @limit Definitions */
 const SERVER_NAMES_MAX = 4_096

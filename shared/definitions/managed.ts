@@ -2,7 +2,7 @@
 // leader stores the contents in the same spec. Gateways receive the whole spec. Everyone else sees only what users wrote.
 // No schemas here, so that gateways can load this file.
 import { canonical } from '../text/canonical-json.ts'
-import { DEFAULT_GROUP, hasGroup } from '../groups.ts'
+import { DEFAULT_GROUP, hasGroup } from '../base/groups.ts'
 import { certificateIssuers, hasIssuer } from './certificate-issuers.ts'
 import { findMember } from './spec-member.ts'
 import type { DefinitionInput } from './kinds.ts'

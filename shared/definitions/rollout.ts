@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { COMPARED_STATUSES } from '../protocols/rollout-protocol.ts'
-import { nameSchema } from './common.ts'
+import { nameSchema } from '../schemas/common.ts'
+import { COMPARED_STATUSES } from '../records/outcome.ts'
 
 const STEPS_MAX = 10
 const BAKE_MS_MAX = 24 * 3_600_000

@@ -1,6 +1,6 @@
 // A service is a gateway group, and its gateways prove that with their certificates. `callers` of an API lists the services that may call
 // it. Such an API is served only on the mesh port. No schemas here, so that gateways can load this file.
-import { unionOfGroups } from '../groups.ts'
+import { unionOfGroups } from '../base/groups.ts'
 
 /** The request header that contains the calling service. Routes can match on it, and gateways remove it from the requests of clients. */
 export const CALLER_HEADER = 'X-Caller-Service'

@@ -1,11 +1,11 @@
 import { z } from 'zod'
-import { STREAM_CONNECTIONS_MAX, TARGET_WEIGHT_MAX } from '../limits.ts'
-import { hostSchema, portSchema, servingGroupsSchema } from './common.ts'
+import { STREAM_CONNECTIONS_MAX, TARGET_WEIGHT_MAX } from '../base/bounds.ts'
+import { hostSchema, portSchema, servingGroupsSchema } from '../schemas/common.ts'
 import { findMember } from './spec-member.ts'
 import { discoveryProviders } from './upstreams/discovery-providers.ts'
 import { SPLIT_BRANCHES_MAX } from './upstreams/split.ts'
 import { hasOwnTargets, ONLY_IN_APIS, PROXY_HEADERS, upstreamSchema } from './upstreams/upstream.ts'
-import { timeoutSchema } from './duration-schema.ts'
+import { timeoutSchema } from '../schemas/duration-schema.ts'
 import { SERVICE_PROVIDER } from './service-identity.ts'
 
 /** Hosts of one Stream. @limit Definitions */

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { hostSchema, labelsSchema } from './common.ts'
+import { hostSchema, labelsSchema } from '../schemas/common.ts'
 
 /** Labels and hosts in the scope of one token. Nodes forward them in a header of each call. */
 const TOKEN_SCOPE_BYTES_MAX = 8 * 1_024

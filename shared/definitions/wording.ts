@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { formatDuration, parseDuration } from '../text/duration.ts'
 import { suggest } from '../text/suggest.ts'
-import { isDurationSchema } from './duration-schema.ts'
+import { isDurationSchema } from '../schemas/duration-schema.ts'
 
 /**
  * Turns a zod issue into a message that includes the remedy. `value` is undefined if it is missing or unknown. The message never quotes it.

@@ -1,6 +1,6 @@
-import { definitionKey } from '../changes.ts'
+import { definitionKey } from '../definitions/changes.ts'
 import type { DefinitionInput } from '../definitions/kinds.ts'
-import type { Issue } from '../errors.ts'
+import type { Issue } from '../base/errors.ts'
 import type { CompileIssue } from '../routing/types.ts'
 
 /** An error in an input file. `place` is `file:line:column`, or only the file if the line is unknown. */

@@ -1,7 +1,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { describeFileError } from '../errors.ts'
-import { DEFINITIONS_MAX } from '../limits.ts'
+import { describeFileError } from '../base/errors.ts'
+import { DEFINITIONS_MAX } from '../base/bounds.ts'
 
 /** Size of one input file, or of standard input. @limit Command line */
 export const INPUT_BYTES_MAX = 256 * 1024 * 1024

@@ -9,7 +9,7 @@ import {
   type Document,
   type Node,
 } from 'yaml'
-import { describeError } from '../errors.ts'
+import { describeError } from '../base/errors.ts'
 import { isJson } from '../text/json.ts'
 import { findJsonFault } from '../text/json-fault.ts'
 import { withoutSource, yamlFaults } from '../text/yaml-message.ts'

@@ -1,7 +1,7 @@
 import { parseEnv } from 'node:util'
 import { documentsIn } from '../definitions/embedded/documents.ts'
 import { withPart } from '../definitions/embedded/foreign-documents.ts'
-import type { Issue } from '../errors.ts'
+import type { Issue } from '../base/errors.ts'
 import { getOwnMember } from '../text/json.ts'
 import { PLACEHOLDER, VARIABLE } from '../text/placeholders.ts'
 import { AllowedFiles } from './allowed-files.ts'

@@ -1,4 +1,4 @@
-import { describeError, maskUserinfo } from '../errors.ts'
+import { describeError, maskUserinfo } from '../base/errors.ts'
 
 const NO_TLS = 'the server does not speak TLS on this port: use an http:// URL'
 const UNTRUSTED = 'the certificate of the server is not trusted: configure its authority as `ca`'

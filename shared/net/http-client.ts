@@ -1,7 +1,7 @@
 import { addAbortListener } from 'node:events'
 import type { ConnectionOptions } from 'node:tls'
 import type * as Undici from 'undici'
-import { HEAD_BYTES_MAX } from '../limits.ts'
+import { HEAD_BYTES_MAX } from '../base/bounds.ts'
 import { assertPrecondition } from '../process/precondition.ts'
 import { RELAY_MARK } from './relay-mark.ts'
 import type { TargetGuard } from './target-guard.ts'

@@ -1,9 +1,10 @@
 import type { IncomingMessage } from 'node:http'
-import { computeFingerprint, readCertificate } from '../callers/certificate.ts'
-import { RaftwayError } from '../errors.ts'
+import { computeFingerprint } from '../callers/certificate.ts'
+import { RaftwayError } from '../base/errors.ts'
 import { connectWithin } from './connect-within.ts'
 import { explainWrongPort } from '../protocols/wrong-port.ts'
 import { asObject, tryParseJson } from '../text/json.ts'
+import { readCertificate } from '../text/read-certificate.ts'
 
 /** How long a node may take to send its authority's certificate, and how large the response may be. */
 const AUTHORITY_RESPONSE_MS_MAX = 5_000

@@ -1,7 +1,7 @@
 import { KeyObject } from 'node:crypto'
 import { isIP } from 'node:net'
 import * as x509 from './x509.ts'
-import { CERTIFICATE_BACKDATE_MS } from '../limits.ts'
+import { CERTIFICATE_BACKDATE_MS } from '../base/bounds.ts'
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const
 

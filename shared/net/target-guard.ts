@@ -1,9 +1,9 @@
 import { lookup } from 'node:dns'
 import { isIP, type LookupFunction, type Socket } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import { BoundedMap } from '../bounded-map.ts'
+import { BoundedMap } from '../base/bounded-map.ts'
 import { DeniedTargets, type DenyList, type OwnPort } from '../addresses/denied-targets.ts'
-import { RaftwayError } from '../errors.ts'
+import { RaftwayError } from '../base/errors.ts'
 import { allowedPath } from '../process/allowed-path.ts'
 import { connectIfAllowed } from './allowed-sockets.ts'
 

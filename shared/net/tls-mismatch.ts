@@ -1,4 +1,4 @@
-import { describeError } from '../errors.ts'
+import { describeError } from '../base/errors.ts'
 
 /** OpenSSL's errors for a response in plain HTTP. */
 const PLAIN_RESPONSE = /:(?:wrong version number|packet length too long):/

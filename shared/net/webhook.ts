@@ -1,4 +1,4 @@
-import { backoffMs } from '../backoff.ts'
+import { backoffMs } from '../base/backoff.ts'
 import { httpRequest } from './http-client.ts'
 import type { TargetGuard } from './target-guard.ts'
 

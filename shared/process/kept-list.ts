@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto'
 import { mkdir, readFile, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { describeError } from '../errors.ts'
-import type { Logger } from '../logger.ts'
+import { describeError } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
 import { hasCode, replaceFile } from './files.ts'
 
 const RETRY_MS = 5_000

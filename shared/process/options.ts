@@ -1,6 +1,6 @@
 import { hostname } from 'node:os'
-import { type Issue, maskUserinfo } from '../errors.ts'
-import { URL_CHARS_MAX } from '../limits.ts'
+import { type Issue, maskUserinfo } from '../base/errors.ts'
+import { URL_CHARS_MAX } from '../base/bounds.ts'
 import { formatDuration, parseDuration } from '../text/duration.ts'
 
 // The options of a process are declared in one table. Its flags, help, RAFTWAY_* variables, validation, types and reference page

@@ -1,7 +1,7 @@
 import { chmod, lstat, mkdir, readdir, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { describeError } from '../errors.ts'
-import type { Logger } from '../logger.ts'
+import { describeError } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
 
 /** Permissions of group and others. */
 const OTHERS = 0o077

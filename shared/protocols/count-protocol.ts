@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { COUNTS_MAX, SHARED_ALGORITHMS, type SharedCount } from './count-sum.ts'
-import { LIMIT_WINDOW_MS_MAX, NAME_CHARS_MAX } from '../limits.ts'
+import { LIMIT_WINDOW_MS_MAX, NAME_CHARS_MAX } from '../base/bounds.ts'
 
 const halfSchema = z
   .int()

@@ -1,5 +1,5 @@
-import { LIMIT_WINDOW_MS_MAX, NAME_CHARS_MAX } from '../limits.ts'
-import { isClientChosen } from '../client-chosen-keys.ts'
+import { LIMIT_WINDOW_MS_MAX, NAME_CHARS_MAX } from '../base/bounds.ts'
+import { isClientChosen } from '../callers/client-chosen-keys.ts'
 
 /** Keys in one exchange of shared counts. */
 export const COUNTS_MAX = 10_000

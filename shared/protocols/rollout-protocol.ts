@@ -1,17 +1,6 @@
 // What gateways measure during a rollout. No schemas here, so that gateways can load this file.
 import { GRPC_STATUSES } from '../records/grpc-status.ts'
-import { classifyOutcome } from '../records/outcome.ts'
-
-/**
- * The results besides failures that a change must not cause more often, unless its rollout expects them. 400 stands for every refusal
- * that is not listed. 499: the client disconnected first. Names are gRPC statuses of targets. Add new ones at the end.
- */
-export const COMPARED_STATUSES = [
-  ...([400, 401, 403, 404, 429, 499, 301, 302, 303, 307, 308] as const),
-  ...(['INVALID_ARGUMENT', 'NOT_FOUND', 'ALREADY_EXISTS', 'PERMISSION_DENIED'] as const),
-  ...(['RESOURCE_EXHAUSTED', 'FAILED_PRECONDITION', 'ABORTED', 'OUT_OF_RANGE'] as const),
-  ...(['UNIMPLEMENTED', 'UNAUTHENTICATED'] as const),
-] as const
+import { classifyOutcome, COMPARED_STATUSES } from '../records/outcome.ts'
 
 /** What a request counts as in a rollout. */
 export type ResultKind = (typeof COMPARED_STATUSES)[number] | 'ok' | 'failed'

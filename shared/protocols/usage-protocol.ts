@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { NAME_CHARS_MAX, USAGE_COUNTS_MAX, USERNAME_CHARS_MAX } from '../limits.ts'
+import { NAME_CHARS_MAX, USAGE_COUNTS_MAX, USERNAME_CHARS_MAX } from '../base/bounds.ts'
 
 /** Longest name of a quota, with its API and a credential. User names are the longest credentials. */
 const USAGE_ID_CHARS_MAX = 2 * NAME_CHARS_MAX + 2 + USERNAME_CHARS_MAX

@@ -1,17 +1,17 @@
 import { z } from 'zod'
-import { ALARM_CHARS_MAX, ALARMS_MAX } from '../alarms.ts'
-import type { DefinitionChange } from '../changes.ts'
+import { ALARM_CHARS_MAX, ALARMS_MAX } from '../base/alarms.ts'
+import type { DefinitionChange } from '../definitions/changes.ts'
 import { kindNames, type Definition, type Kind } from '../definitions/kinds.ts'
 import {
   FAILING_TARGETS_MAX,
   PLUGIN_LOADS_MAX,
   QUARANTINED_MAX,
   REPORTED_PLUGINS_MAX,
-} from '../limits.ts'
+} from '../base/bounds.ts'
 import { loadMemberSchemas } from '../definitions/spec-member.ts'
-import { registered } from '../registry.ts'
-import { TARGET_STANDINGS } from '../target-standings.ts'
-import { ZONE_NAME } from '../zone.ts'
+import { registered } from '../registry/registry.ts'
+import { TARGET_STANDINGS } from './target-standings.ts'
+import { ZONE_NAME } from '../base/zone.ts'
 import type { ComparisonRequest } from './comparison-protocol.ts'
 import type { TestRequestLine } from './test-request-protocol.ts'
 import { COUNTS_LENGTH } from './rollout-protocol.ts'
@@ -68,16 +68,6 @@ export type ExtensionLine = {
 
 /** The type of each `gatewayReport`, by the name of its extension. The extension adds it with `declare module`. */
 export interface ExtensionReports {}
-
-declare module '../extension.ts' {
-  interface Extension {
-    /**
-     * Loads the zod schema of what gateways report to all nodes: an object of bounded size. A gateway is not trusted, and nodes may
-     * shorten the lists among its members. Add its type to `ExtensionReports`.
-     */
-    readonly gatewayReport?: () => Promise<z.ZodType>
-  }
-}
 
 const EXTENSION_REPORTS = new Map(
   registered().extensions.flatMap(({ name, gatewayReport: schema }) =>

@@ -1,7 +1,7 @@
-import { lazy } from '../lazy.ts'
-import type { PluginField } from '../plugins/definition.ts'
-import { declaredIn, isText, type BuiltIn, type SectionEntry } from '../plugins/sections.ts'
-import { catalog } from '../plugins/catalog.ts'
+import { lazy } from '../base/lazy.ts'
+import type { PluginField } from '../registry/plugin.ts'
+import { declaredIn, isText, type BuiltIn, type SectionEntry } from '../registry/sections.ts'
+import { catalog } from '../registry/catalog.ts'
 
 /** Record fields that all plugins together may declare. @limit Access records and metrics */
 const PLUGIN_FIELDS_MAX = 64

@@ -1,5 +1,5 @@
-import { RaftwayError } from '../errors.ts'
-import { RECORD_TEXT_CHARS_MAX } from '../limits.ts'
+import { RaftwayError } from '../base/errors.ts'
+import { RECORD_TEXT_CHARS_MAX } from '../base/bounds.ts'
 import { fieldsByName, type FieldValue } from './access-record.ts'
 import {
   AMOUNT_PARTS,

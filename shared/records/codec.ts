@@ -1,6 +1,6 @@
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
-import { RaftwayError } from '../errors.ts'
-import { RECORDS_PER_BATCH_MAX } from '../limits.ts'
+import { RaftwayError } from '../base/errors.ts'
+import { RECORDS_PER_BATCH_MAX } from '../base/bounds.ts'
 import { recordFields, type AccessRecord, type FieldValues } from './access-record.ts'
 import { readBlock } from './block-reader.ts'
 import { RecordWriter } from './record-writer.ts'

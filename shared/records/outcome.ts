@@ -20,3 +20,14 @@ export const HIGH_ERROR_RATE = { requestsMin: 5, shareMin: 0.05 } as const
 export function isHighErrorRate(failed: number, requests: number): boolean {
   return failed >= HIGH_ERROR_RATE.requestsMin && failed / requests >= HIGH_ERROR_RATE.shareMin
 }
+
+/**
+ * The results besides failures that a change must not cause more often, unless its rollout expects them. 400 stands for every refusal
+ * that is not listed. 499: the client disconnected first. Names are gRPC statuses of targets. Add new ones at the end.
+ */
+export const COMPARED_STATUSES = [
+  ...([400, 401, 403, 404, 429, 499, 301, 302, 303, 307, 308] as const),
+  ...(['INVALID_ARGUMENT', 'NOT_FOUND', 'ALREADY_EXISTS', 'PERMISSION_DENIED'] as const),
+  ...(['RESOURCE_EXHAUSTED', 'FAILED_PRECONDITION', 'ABORTED', 'OUT_OF_RANGE'] as const),
+  ...(['UNIMPLEMENTED', 'UNAUTHENTICATED'] as const),
+] as const

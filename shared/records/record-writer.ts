@@ -1,5 +1,5 @@
-import { lazy } from '../lazy.ts'
-import { RECORD_TEXT_CHARS_MAX } from '../limits.ts'
+import { lazy } from '../base/lazy.ts'
+import { RECORD_TEXT_CHARS_MAX } from '../base/bounds.ts'
 import { recordFields, type FieldType, type FieldValues } from './access-record.ts'
 
 // A block of records. Numbers are varints: seven bits per byte, the lowest first.

@@ -2,7 +2,7 @@ import { hostsOfCertificate } from '../definitions/certificate-hosts.ts'
 import type { CertificateSpec } from '../definitions/certificate.ts'
 import type { Definition } from '../definitions/kinds.ts'
 import type { CompileIssue } from './types.ts'
-import { DEFAULT_GROUP, hasGroup } from '../groups.ts'
+import { DEFAULT_GROUP, hasGroup } from '../base/groups.ts'
 
 /** The parts of a Certificate's spec that specify which client certificates it accepts. */
 type ClientRules = { readonly mode: string; readonly authorities: string } | undefined

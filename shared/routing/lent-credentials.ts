@@ -1,12 +1,12 @@
-import { catalog } from '../plugins/catalog.ts'
-import { definitionKey } from '../changes.ts'
+import { catalog } from '../registry/catalog.ts'
+import { definitionKey } from '../definitions/changes.ts'
 import type { ApiSpec, RouteSpec } from '../definitions/api.ts'
 import type { DefinitionInput } from '../definitions/kinds.ts'
 import { findGatewaySecretUses } from '../definitions/secrets/secret-uses.ts'
 import { listUpstreamLocations } from '../definitions/upstreams/upstream-locations.ts'
 import type { UpstreamSpec } from '../definitions/upstreams/upstream.ts'
-import { isEnforced } from '../plugins/enforce.ts'
-import { findLoginRules, optionsOf, listPluginRules } from '../plugins/sections.ts'
+import { isEnforced } from '../registry/enforce.ts'
+import { findLoginRules, optionsOf, listPluginRules } from '../registry/sections.ts'
 import { mergePlugins } from './compile/compile-plugins.ts'
 
 /** Internal APIs that are followed from one route. */

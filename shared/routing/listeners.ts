@@ -1,7 +1,7 @@
 import type { Definition } from '../definitions/kinds.ts'
 import type { StreamSpec } from '../definitions/stream.ts'
-import { shareGroup } from '../groups.ts'
-import { ISSUES_MAX } from '../limits.ts'
+import { shareGroup } from '../base/groups.ts'
+import { ISSUES_MAX } from '../base/bounds.ts'
 import type { CompiledStream } from './streams.ts'
 import type { CompileIssue } from './types.ts'
 

@@ -1,13 +1,13 @@
-import { definitionKey } from '../changes.ts'
+import { definitionKey } from '../definitions/changes.ts'
 import type { ProxyHeaderSent, UpstreamSpec } from '../definitions/upstreams/upstream.ts'
 import type { Definition } from '../definitions/kinds.ts'
-import { STREAM_CONNECTIONS_MAX } from '../limits.ts'
+import { STREAM_CONNECTIONS_MAX } from '../base/bounds.ts'
 import { compileUpstream } from './compile/compile-upstream.ts'
 import { allocateUpstreamKey } from './compile/upstream-keys.ts'
 import { ANY_HOST, parseHost, type HostPattern } from './match/hosts.ts'
 import { sameJson } from './same-json.ts'
 import type { CompiledUpstream, CompileIssue } from './types.ts'
-import { shareGroup } from '../groups.ts'
+import { shareGroup } from '../base/groups.ts'
 import { toMilliseconds } from '../text/duration.ts'
 
 /** Streams that share one port. @limit Definitions */

@@ -1,6 +1,6 @@
 import type { DefinitionInput } from '../definitions/kinds.ts'
 import { APP } from '../definitions/upstreams/application.ts'
-import { DEFAULT_GROUP, hasGroup } from '../groups.ts'
+import { DEFAULT_GROUP, hasGroup } from '../base/groups.ts'
 
 /** Why clients cannot reach the definition `subject`, and what to do. Neither text ends with a full stop. */
 export type Unserved = Readonly<Record<'subject' | 'problem' | 'remedy', string>>

@@ -1,5 +1,5 @@
-import { assert } from '../assert.ts'
-import { BoundedMap } from '../bounded-map.ts'
+import { assert } from '../base/assert.ts'
+import { BoundedMap } from '../base/bounded-map.ts'
 
 const UNITS = [
   ['d', 86_400_000, 'day'],

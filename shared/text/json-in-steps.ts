@@ -1,4 +1,4 @@
-import { BODY_DEPTH_MAX } from '../limits.ts'
+import { BODY_DEPTH_MAX } from '../base/bounds.ts'
 import { setOwn } from './canonical-json.ts'
 import { findJsonFault } from './json-fault.ts'
 

@@ -12,7 +12,7 @@
 //
 // Without links, 5,000 gateways need up to 20,000 open files: `ulimit -n`.
 import { join } from 'node:path'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { printFigure } from './figures.ts'
 import { LightFleet } from './fleet/light-fleet.ts'
 import { Nodes } from './fleet/nodes.ts'

@@ -3,7 +3,7 @@
 import { Worker } from 'node:worker_threads'
 import { makeCounterMemory, type CounterMemory } from '#gateway/callers/limits/counter-memory.ts'
 import { Counters } from '#gateway/callers/limits/counters.ts'
-import { KeyHash } from '#shared/callers/key-hash.ts'
+import { KeyHash } from '#gateway/callers/limits/key-hash.ts'
 import type { CounterRule } from '#gateway/callers/limits/rules.ts'
 import { percentile, printFigure } from './figures.ts'
 

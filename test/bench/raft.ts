@@ -4,7 +4,7 @@ import { NO_CONF_STATE } from '#control-plane/raft/entry.ts'
 import { MemoryLog } from '../control-plane/raft/memory-log.ts'
 import type { Message } from '#control-plane/raft/messages.ts'
 import { RawNode } from '#control-plane/raft/raw-node.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 
 const PAYLOAD = new Uint8Array(128).fill(7)
 const RUNS = 5

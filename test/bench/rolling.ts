@@ -6,7 +6,7 @@
 // For comparison, it also prints the same over an equal time without a restart, and the longest wait of a single
 // client. Nodes and clients share two cores, and a starting node uses one of them for half a second.
 import { definitionContracts } from '#shared/api/definitions.ts'
-import { ControlClient } from '#cli/client.ts'
+import { ControlClient } from '#cli/client/control-client.ts'
 import { Fleet, type Process } from '../processes/processes.ts'
 import { percentile, printFigure } from './figures.ts'
 

@@ -6,7 +6,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import type { RouteSpec } from '#shared/definitions/api.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { applyChanges, compileTable, matchRoute, type RoutingTable } from '#shared/routing/table.ts'
 import type { RequestView } from '#shared/routing/types.ts'
 

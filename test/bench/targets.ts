@@ -6,7 +6,7 @@ import { hashText } from '#gateway/upstream/balance.ts'
 import { Selector, type HealthCandidate } from '#gateway/upstream/selector.ts'
 import { callBegan, callEnded, LONG_AGO, newTargetState } from '#gateway/upstream/target-state.ts'
 import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { compileHealth } from '#shared/routing/compile/compile-upstream.ts'
 import { percentile, printFigure } from './figures.ts'
 

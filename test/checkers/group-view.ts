@@ -1,6 +1,6 @@
 // A second, slow implementation of what a gateway group receives, written from the documentation. It searches the text of a
 // definition for references, and computes everything from scratch. It does not handle Purges.
-import { ConfigHash } from '#shared/config-hash.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import type { WatchLine } from '#shared/protocols/watch-protocol.ts'
 import { KEY_AUTH } from '../kit/key-plugin.ts'

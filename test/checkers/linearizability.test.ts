@@ -3,7 +3,7 @@
 // @module-tag slow
 import { array, assert, constantFrom, integer, option, property, record } from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { isLinearizableByForce } from './brute-force.ts'
 import type { Operation } from './history.ts'
 import { checkLinearizability } from './linearizability.ts'

@@ -1,6 +1,6 @@
 // Generates register histories that are linearizable by construction: calls of several processes take effect one at a time, at some
 // moment between their start and their end. Some calls get no response, and some of those take effect later.
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 import { HistoryRecorder, type Ending, type Operation } from './history.ts'
 
 type Entry = { readonly value: unknown; readonly revision: number }

@@ -1,7 +1,7 @@
 // Goal: the checker finds each kind of violation, and has no false positives. Method: one history per violation, then random histories
 // of a real register, intact and corrupted, against the same rules written for pairs of calls.
 import { describe, expect, test } from 'vitest'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { callsOf, HistoryRecorder, type Call, type Operation } from './history.ts'
 import { playRegister } from './random-register.ts'
 import { checkRevisions, type CommittedRevision } from './revisions.ts'

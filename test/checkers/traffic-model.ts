@@ -1,7 +1,7 @@
 // Random traffic in the form that gateways report during a rollout.
 import { RecentTraffic } from '#gateway/base/metrics/recent-traffic.ts'
 import { resultKind, type MeasuredTraffic } from '#shared/protocols/rollout-protocol.ts'
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 
 /** Returns the API, the status and the duration of a request, or null if it never arrives. */
 export type Behaviour = (random: Random) => readonly [string | null, number, number] | null

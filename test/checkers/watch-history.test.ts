@@ -2,10 +2,10 @@
 // streams, intact and corrupted, against a second implementation that lists the valid next events.
 // @module-tag slow
 import { describe, expect, test } from 'vitest'
-import { ConfigHash } from '#shared/config-hash.ts'
-import type { DefinitionChange } from '#shared/changes.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
+import type { DefinitionChange } from '#shared/definitions/changes.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import type { WatchLine } from '#shared/protocols/watch-protocol.ts'
 import { checkWatch, type Truth, type WatchEvent } from './watch-history.ts'
 

@@ -1,6 +1,6 @@
 // Checks the events that a watcher received against the changes that the cluster committed.
 import { createHash } from 'node:crypto'
-import { definitionKey, type DefinitionChange } from '#shared/changes.ts'
+import { definitionKey, type DefinitionChange } from '#shared/definitions/changes.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import type { WatchLine } from '#shared/protocols/watch-protocol.ts'
 
@@ -265,7 +265,7 @@ class Copy {
   }
 }
 
-/** Little-endian, as `shared/config-hash.ts` reads it. */
+/** Little-endian, as `shared/definitions/config-hash.ts` reads it. */
 function digest(text: string): bigint {
   const bytes = [...createHash('sha256').update(text).digest()]
   return BigInt(`0x${Buffer.from(bytes.reverse()).toString('hex')}`)

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { splitIntoBatches, type WrittenOperation } from '#cli/batches.ts'
-import { OPERATIONS_PER_TRANSACTION_MAX } from '#shared/limits.ts'
+import { OPERATIONS_PER_TRANSACTION_MAX } from '#shared/base/bounds.ts'
 
 function deletions(count: number): readonly WrittenOperation[] {
   return Array.from({ length: count }, (_, at) => ({ op: 'delete', kind: 'Api', name: `a${at}` }))

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { describeGroups, loadCommands, type CommandTree } from '#cli/parse/command-tree.ts'
 import { completeWords } from '#cli/parse/complete.ts'
-import { UsageError } from '#shared/command/failures.ts'
+import { UsageError } from '#cli/command/failures.ts'
 import { parseArguments } from '#cli/parse/parser.ts'
 import { writableKinds } from '#cli/parse/kind-argument.ts'
 import { raftway } from './terminal.ts'

@@ -1,7 +1,7 @@
 // Goal: `raftway doctor` finds each kind of problem, and none in a sound installation. Method: real nodes and gateways.
 // @module-tag slow
 import { expect, test } from 'vitest'
-import { ControlClient } from '#cli/client.ts'
+import { ControlClient } from '#cli/client/control-client.ts'
 import { checkClocks } from '#cli/cluster/client-checks.ts'
 import { fetchClusterWithLeader, inspectCluster } from '#cli/cluster/inspect.ts'
 import { call, TestWatch } from '../conformance/api-client.ts'

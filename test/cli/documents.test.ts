@@ -4,7 +4,7 @@ import { Readable } from 'node:stream'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { loadDefinitions } from '#cli/documents/load-definitions.ts'
 import { splitText } from '#shared/documents/split-text.ts'
-import { InvalidInput, UsageError } from '#shared/command/failures.ts'
+import { InvalidInput, UsageError } from '#cli/command/failures.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 
 const NOTHING = Readable.from([])

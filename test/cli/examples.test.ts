@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { MATCHES } from '#shared/definitions/api.ts'
 import { kindNames } from '#shared/definitions/kinds.ts'
-import { ROUTES_PER_API_MAX } from '#shared/limits.ts'
+import { ROUTES_PER_API_MAX } from '#shared/base/bounds.ts'
 import { raftway } from './terminal.ts'
 
 const FOLDER = join(import.meta.dirname, '../../examples')

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { toExitCode } from '#shared/command/exit-codes.ts'
-import { ERROR_CODES, type ErrorCode } from '#shared/errors.ts'
+import { toExitCode } from '#shared/registry/exit-codes.ts'
+import { ERROR_CODES, type ErrorCode } from '#shared/base/errors.ts'
 
 test.for([
   ['REVISION_CONFLICT', 4],

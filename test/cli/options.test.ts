@@ -3,7 +3,7 @@ import { readControlUrls } from '#cli/contexts/context-file.ts'
 import { readHostPort } from '#cli/start/option-values.ts'
 import { nameOfHost, hostPortText, mustBe } from '#shared/process/options.ts'
 import { shellWords } from '#cli/dev/words.ts'
-import { nameSchema } from '#shared/definitions/common.ts'
+import { nameSchema } from '#shared/schemas/common.ts'
 
 test.for([
   ['127.0.0.1:7400', { host: '127.0.0.1', port: 7400 }],

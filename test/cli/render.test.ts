@@ -3,12 +3,12 @@ import stringWidth from 'string-width'
 import { describe, expect, test } from 'vitest'
 import { renderMembers, renderStatus } from '#cli/cluster/render-status.ts'
 import type { InspectedCluster } from '#cli/cluster/inspect.ts'
-import { colours } from '#shared/command/colour.ts'
+import { colours } from '#cli/command/colour.ts'
 import { renderDifference } from '#cli/render/difference.ts'
-import { splitLines } from '#shared/client/split-lines.ts'
+import { splitLines } from '#cli/client/split-lines.ts'
 import { renderTable } from '#cli/render/table.ts'
 import { normalizedMs, processorMs } from '../processor-time.ts'
-import { printable } from '#shared/command/output.ts'
+import { printable } from '#cli/command/output.ts'
 
 const PLAIN = colours({ hasColour: false })
 

@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream'
-import type { Terminal } from '#shared/command/command.ts'
+import type { Terminal } from '#shared/registry/command.ts'
 import { Progress } from '#cli/terminal.ts'
 import { runCommandLine } from '#cli/run.ts'
 

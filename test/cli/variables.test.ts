@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { loadDefinitions, loadVariables } from '#cli/documents/load-definitions.ts'
-import { InvalidInput } from '#shared/command/failures.ts'
-import { printYaml } from '#shared/command/output.ts'
+import { InvalidInput } from '#cli/command/failures.ts'
+import { printYaml } from '#cli/command/output.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 
 /** Returns the first definition with the variable X, or the messages of its issues. */

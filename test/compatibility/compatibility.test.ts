@@ -27,7 +27,7 @@ test('kinds, plugins and messages are those of the feature level', () => {
     (level) => JSON.parse(readFileSync(fixturePath(level, 'formats.json'), 'utf8')) as Formats,
   )
   const advice =
-    'If this level is released, add the next one to shared/features.ts. Then run: npx node test/compatibility/freeze.ts'
+    'If this level is released, add the next one to shared/base/features.ts. Then run: npx node test/compatibility/freeze.ts'
   const violations = findViolations(frozen, currentFormats(), declaredLevels())
   expect(violations.map((each) => `${each}. ${advice}`)).toEqual([])
 })

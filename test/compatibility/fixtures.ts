@@ -5,8 +5,8 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { deriveSealKey } from '#shared/definitions/secrets/seal.ts'
-import { SILENT } from '#shared/logger.ts'
-import { OWN_RELEASE } from '#shared/features.ts'
+import { SILENT } from '#shared/base/logger.ts'
+import { OWN_RELEASE } from '#shared/base/features.ts'
 
 /** The highest level that a release has had. Its files must never change. Raise it with each release that adds a level. */
 export const RELEASED_LEVEL: number = 0

@@ -3,7 +3,7 @@ import '#bin/modules.ts'
 import assert from 'node:assert/strict'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { OWN_RELEASE } from '#shared/features.ts'
+import { OWN_RELEASE } from '#shared/base/features.ts'
 import { until } from '../kit/until.ts'
 import { Cluster } from '../nodes/cluster.ts'
 import {
@@ -20,7 +20,7 @@ import { currentFormats } from './formats.ts'
 const level = OWN_RELEASE.featureLevel
 if (level <= RELEASED_LEVEL) {
   console.error(
-    `Feature level ${level} is released. Add a feature with level ${level + 1} to shared/features.ts first.`,
+    `Feature level ${level} is released. Add a feature with level ${level + 1} to shared/base/features.ts first.`,
   )
   process.exit(1)
 }

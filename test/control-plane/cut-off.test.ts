@@ -4,7 +4,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { ConfigFollower } from '#gateway/config/sources/follower.ts'
 import { ConfigReplica } from '#gateway/config/config-replica.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { raftway } from '../cli/terminal.ts'
 import { putUpstream } from '../nodes/support.ts'
 import { startRelayed } from '../nodes/network.ts'

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { denyList } from '#control-plane/main.ts'
 import { checkServerOptions } from '#control-plane/options.ts'
 import { DENIED_NETWORKS } from '#shared/addresses/denied-targets.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 
 function placesOf(denyTargets: readonly string[]): ReturnType<typeof denyList> | null {
   const checked = checkServerOptions({

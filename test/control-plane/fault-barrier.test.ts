@@ -8,7 +8,7 @@ import { temporaryFolder } from '../kit/folders.ts'
 const SCRIPT = `
 await import('${import.meta.resolve('#bin/modules.ts')}')
 const { containBackgroundErrors, startServer } = await import('${import.meta.resolve('#control-plane/main.ts')}')
-const { SILENT } = await import('${import.meta.resolve('#shared/logger.ts')}')
+const { SILENT } = await import('${import.meta.resolve('#shared/base/logger.ts')}')
 containBackgroundErrors()
 const local = { host: '127.0.0.1', port: 0 }
 const failed = Promise.withResolvers()

@@ -2,7 +2,7 @@
 /* oxlint-disable vitest/valid-expect */
 import { expect, test } from 'vitest'
 import { checkServerOptions, needsTokens } from '#control-plane/options.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 
 type Given = {
   readonly api?: string

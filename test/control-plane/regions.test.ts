@@ -2,7 +2,7 @@
 // @module-tag slow
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway } from '#gateway/main.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { call } from '../conformance/api-client.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { until } from '../kit/until.ts'

@@ -1,7 +1,7 @@
 // Goal: a large transaction does not block a node for more than 50 ms.
 // @module-tag processes
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { largeUpstream, manyOperations } from '../bench/hostile/bodies.ts'
 import { startCluster, type Cluster } from '../nodes/cluster.ts'
 import { HOLD_MS_MAX, holdOf } from './longest-turn.ts'

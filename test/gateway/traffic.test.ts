@@ -10,7 +10,7 @@ import { api, targets } from './support/definitions.ts'
 import { startImpatientWorker, startOneWorker, type OneWorker } from './support/one-worker.ts'
 import { openRaw, readUntil, sendRaw } from './support/raw-client.ts'
 import { deadUrl, startRawTarget, startTarget, type TestTarget } from './support/target.ts'
-import { HEAD_BYTES_MAX, TARGET_LINE_BYTES_MAX } from '#shared/limits.ts'
+import { HEAD_BYTES_MAX, TARGET_LINE_BYTES_MAX } from '#shared/base/bounds.ts'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
 
 const closing: (() => Promise<void>)[] = []

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { WorkerAlarms } from '#gateway/process/worker-alarms.ts'
-import { Alarms } from '#shared/alarms.ts'
-import { SILENT } from '#shared/logger.ts'
+import { Alarms } from '#shared/base/alarms.ts'
+import { SILENT } from '#shared/base/logger.ts'
 
 test('an alarm stays until every worker that raised it has cleared it, or has ended', () => {
   const alarms = new Alarms(SILENT, () => 0)

@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { startImpatientWorker } from '../gateway/support/one-worker.ts'
 import { startTarget } from '../gateway/support/target.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 
 const RECORDS = { gateway: 'gw1', format: 'json', query: 'mask', sample: 1 } as const
 const PUBLIC = { 'Cache-Control': 'public, max-age=60' }

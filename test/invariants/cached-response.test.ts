@@ -3,7 +3,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import type { ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { startTarget } from '../gateway/support/target.ts'

@@ -1,7 +1,7 @@
 // Invariant 2: the request that was checked is the request that is sent. Whatever changes it later is checked again.
 // @module-tag slow
 import { expect, test } from 'vitest'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import type { RouteSpec } from '#shared/definitions/api.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { deadUrl } from '../gateway/support/target.ts'

@@ -1,11 +1,11 @@
-import { catalog } from '#shared/plugins/catalog.ts'
+import { catalog } from '#shared/registry/catalog.ts'
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { expect, test } from 'vitest'
 import { insufficientScope, TOKEN_REPLIES } from '#plugins/auth/tokens/bearer.ts'
-import type { PluginDeclaration } from '#shared/plugins/declared.ts'
-import { DECLARATIONS } from '#shared/plugins/declared.ts'
-import { ERROR_CODES } from '#shared/errors.ts'
+import type { PluginDeclaration } from '#shared/registry/declared.ts'
+import { DECLARATIONS } from '#shared/registry/declared.ts'
+import { ERROR_CODES } from '#shared/base/errors.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const ALL: readonly (readonly [string, PluginDeclaration])[] = [...DECLARATIONS]

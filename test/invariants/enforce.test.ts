@@ -1,11 +1,11 @@
 // Goal: with `enforce: false`, client and target see what they would see without the plugin, and the record has the code.
 // @module-tag slow
-import { catalog } from '#shared/plugins/catalog.ts'
+import { catalog } from '#shared/registry/catalog.ts'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
-import { pluginsSchema, type PluginSet } from '#shared/plugins/schema.ts'
-import { DECLARATIONS } from '#shared/plugins/declared.ts'
+import { pluginsSchema, type PluginSet } from '#shared/registry/schema.ts'
+import { DECLARATIONS } from '#shared/registry/declared.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { startOneWorker, type OneWorker } from '../gateway/support/one-worker.ts'
 import { startTarget } from '../gateway/support/target.ts'

@@ -1,7 +1,7 @@
 // Goal: while a plugin holds a response back, a failure reaches the client as an error response, also behind the cache.
 // @module-tag slow
 import { describe, expect, test } from 'vitest'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { bodyBench, PROTOCOLS } from '../gateway/support/body-bench.ts'
 
 const HEAD = { 'Content-Type': 'application/json', 'Cache-Control': 'max-age=600' }

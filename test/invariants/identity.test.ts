@@ -3,7 +3,7 @@
  * Goal: identity comes only from what was verified, for the purpose it was issued for. Method: for every pair of plugins, a client
  * claims to be bob in every way that needs no valid credential of bob.
  */
-import { catalog } from '#shared/plugins/catalog.ts'
+import { catalog } from '#shared/registry/catalog.ts'
 import { expect, test } from 'vitest'
 import { inputOf, sharedToken } from '../gateway/support/tokens.ts'
 import { startPairs, type TestRequest } from './pairs.ts'

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { DefaultsSpec } from '#shared/definitions/defaults.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
-import type { PluginsOrOff, PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginsOrOff, PluginSet } from '#shared/registry/schema.ts'
 import { matchRoute, effectivePlugins, type RoutingTable } from '#shared/routing/table.ts'
 import { api, request, tableOf } from '../shared/routing/samples.ts'
 

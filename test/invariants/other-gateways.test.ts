@@ -5,7 +5,7 @@
  */
 import { expect, test } from 'vitest'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { schema } from '#plugins/limits/rate-limit/options.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { readPage } from '../pages.ts'

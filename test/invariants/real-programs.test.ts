@@ -2,7 +2,7 @@
 // @module-tag slow
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import type { RouteSpec } from '#shared/definitions/api.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { openRaw, readUntil } from '../gateway/support/raw-client.ts'

@@ -1,6 +1,6 @@
 // Goal: the plugins that control access give the reason of a refusal, without a credential.
 import { expect, test } from 'vitest'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { consumer, pluginBench, withKey } from '../gateway/support/plugin-bench.ts'
 import { SECRET, reasonOf } from '../gateway/request/read-reason.ts'
 

@@ -3,7 +3,7 @@
 import { argon2Sync } from 'node:crypto'
 import { test } from 'vitest'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { consumer, T0, withKey } from '../gateway/support/plugin-bench.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { newSigner, token } from '../gateway/support/tokens.ts'

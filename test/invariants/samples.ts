@@ -2,7 +2,7 @@
 import { argon2Sync, createHmac, X509Certificate } from 'node:crypto'
 import { text } from 'node:stream/consumers'
 import { onTestFinished } from 'vitest'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import {

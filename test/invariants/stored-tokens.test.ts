@@ -1,7 +1,7 @@
 // Goal: limits on the tokens of model calls hold across gateways with Redis. Method: two workers, and a real redis-server.
 // @module-tag slow
 import { expect, onTestFinished, test } from 'vitest'
-import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
 import { limitsOf, RedisServer } from '#extensions/redis/test/redis-server.ts'
 import { longWindowMs } from '../gateway/support/long-window.ts'
 import { modelBench, statuses, type ModelBench } from '#plugins/model/test/support.ts'

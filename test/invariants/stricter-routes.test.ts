@@ -1,6 +1,6 @@
 // Goal: a path is ambiguous if a target could read it as that of a route whose plugins may refuse it.
 import { expect, test } from 'vitest'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { explain } from '#shared/routing/table.ts'
 import { request, routes } from '../shared/routing/samples.ts'
 

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { apiErrorsSchema } from '#shared/definitions/api-errors.ts'
-import { ACCESS_ERRORS, TRAFFIC_ERRORS } from '#shared/traffic-errors.ts'
+import { ACCESS_ERRORS, TRAFFIC_ERRORS } from '#shared/base/traffic-errors.ts'
 import { isTestFile } from '#deploy/bundle/sources.ts'
 import { ALL_MESSAGES } from '../../docs/generator/error-messages.ts'
 
@@ -19,7 +19,6 @@ test('every message is used by gateways, and none is duplicated', () => {
       '-co',
       '--exclude-standard',
       'gateway/*.ts',
-      'shared/http1/*.ts',
       'plugins/*.ts',
       'extensions/*/plugin/*.ts',
       'sdk/*.ts',

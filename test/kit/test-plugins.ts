@@ -1,7 +1,7 @@
 // Adds the plugins in `plugins/`, with which the tests of the core need no built-in one. Import this file before all others.
 // Threads and child processes load them as an operator's plugins. See "Test the core" in test/README.md.
 import { join } from 'node:path'
-import { addCustomPlugins } from '#shared/plugins/catalog.ts'
+import { addCustomPlugins } from '#shared/registry/catalog.ts'
 import code from './plugins/test-code.ts'
 import guard from './plugins/test-guard.ts'
 import headers from './plugins/test-headers.ts'

@@ -3,7 +3,7 @@ import type { Mutant } from './mutant.ts'
 const BREAKER = 'test/gateway/upstream/breaker.test.ts'
 const SELECTOR = 'test/gateway/upstream/selector.test.ts'
 const BALANCE = 'test/gateway/upstream/balance.test.ts'
-const STRICT = 'test/shared/http1/strict.test.ts'
+const STRICT = 'test/gateway/http/http1/strict.test.ts'
 const VALIDATE = 'plugins/validate/test/validate.test.ts'
 
 /** Faults in the data plane: message framing and request routing. */
@@ -19,7 +19,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
   {
     name: 'framing-takes-length-beside-chunks',
     fatal: 'a request that the target reads otherwise carries a second one past every check',
-    file: 'shared/http1/framing.ts',
+    file: 'gateway/http/http1/framing.ts',
     text: `if (this.contentLength !== null) return BOTH`,
     replacement: `if (minor < 0) return BOTH`,
     suites: [STRICT],
@@ -27,7 +27,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
   {
     name: 'framing-takes-what-ends-in-chunked',
     fatal: 'a coding that others do not know as chunked is: TE.TE',
-    file: 'shared/http1/framing.ts',
+    file: 'gateway/http/http1/framing.ts',
     text: `if (equalsLower(bytes, from, to, 'chunked')) {`,
     replacement: `if (equalsLower(bytes, to - 7, to, 'chunked')) {`,
     suites: [STRICT],

@@ -174,8 +174,8 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     name: 'answer-before-applied-here',
     fatal: 'a client that reads through the node it wrote to does not see its own write',
     file: 'control-plane/api/write.ts',
-    text: `if (!options.dryRun && answer.status < 300) await catchUp(api, answer)`,
-    replacement: `if (options.dryRun && answer.status < 0) await catchUp(api, answer)`,
+    text: `if (!options.dryRun && content.status < 300) await catchUp(api, content)`,
+    replacement: `if (options.dryRun && content.status < 0) await catchUp(api, content)`,
     suites: ['test/control-plane/api/cluster/forward.test.ts'],
   },
   {
@@ -240,10 +240,10 @@ export const NODE_MUTANTS: readonly Mutant[] = [
   {
     name: 'place-compared-as-text',
     fatal: 'a team that may serve /shop/ takes the requests to /shopping',
-    file: 'shared/routing/served-paths.ts',
+    file: 'control-plane/base/served-paths.ts',
     text: `if (first.startsWith(\`\${beginning}/\`)) return true`,
     replacement: `if (first.startsWith(beginning)) return true`,
-    suites: ['test/shared/routing/served-paths.test.ts'],
+    suites: ['test/control-plane/base/served-paths.test.ts'],
   },
   {
     name: 'secret-of-another-team-named',

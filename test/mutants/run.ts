@@ -7,7 +7,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { MUTANTS } from './catalogue.ts'
 import type { Mutant } from './mutant.ts'
 import { Workspace } from './workspace.ts'

@@ -2,7 +2,7 @@
 import { expect, onTestFinished } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { startTarget } from '../gateway/support/target.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { until } from '../kit/until.ts'

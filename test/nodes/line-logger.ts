@@ -1,4 +1,4 @@
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 
 /** Records every line as text. */
 export class LineLogger implements Logger {

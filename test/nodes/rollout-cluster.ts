@@ -1,6 +1,6 @@
 import { expect, onTestFinished } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { raftway } from '../cli/terminal.ts'
 import { startTarget } from '../gateway/support/target.ts'
 import { until } from '../kit/until.ts'

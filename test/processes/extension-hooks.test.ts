@@ -10,7 +10,7 @@ import { Checkout, proxyOnce } from '../removable/checkout.ts'
 
 const FILES = {
   'manifest.ts': `
-    import { defineExtension } from '#shared/extension.ts'
+    import { defineExtension } from '#shared/registry/extension.ts'
     export const notes = defineExtension({
       name: 'notes',
       kinds: {
@@ -25,7 +25,7 @@ const FILES = {
     import { z } from 'zod'
     import { defineContracts } from '#shared/api/contract.ts'
     export const noteSchema = z.strictObject({ text: z.string() })
-    declare module '#shared/definitions/kind-spec.ts' {
+    declare module '#shared/registry/kind-spec.ts' {
       interface Specs { Note: z.infer<typeof noteSchema> }
     }
     export const NOTES = defineContracts('Notes', {
@@ -56,9 +56,9 @@ const FILES = {
       return { [Symbol.dispose]: () => host.warn({ part }, part + ' stops') }
     }`,
   'command.ts': `
-    import { CONTROL_OPTION, withClient } from '#cli/client-options.ts'
-    import { defineCommand } from '#shared/command/command.ts'
-    import { EXIT } from '#shared/command/exit-codes.ts'
+    import { CONTROL_OPTION, withClient } from '#cli/client/client-options.ts'
+    import { defineCommand } from '#shared/registry/command.ts'
+    import { EXIT } from '#shared/registry/exit-codes.ts'
     import { NOTES } from './contracts.ts'
     export const COMMANDS = [
       defineCommand({

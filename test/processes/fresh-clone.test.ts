@@ -74,9 +74,9 @@ test('later commands neither install nor build again', async () => {
 })
 
 test('an edited source file takes effect at once', async () => {
-  await appendFile(join(clone, 'shared/version.ts'), "console.error('Edited')\n")
+  await appendFile(join(clone, 'shared/base/version.ts'), "console.error('Edited')\n")
   expect(await type('npx', 'raftway', '--version')).toBe('Edited\n')
-  await copyFile(join(ROOT, 'shared/version.ts'), join(clone, 'shared/version.ts'))
+  await copyFile(join(ROOT, 'shared/base/version.ts'), join(clone, 'shared/base/version.ts'))
 })
 
 test('npm test adds its tools beside the running cluster, and replaces none of its packages', async () => {

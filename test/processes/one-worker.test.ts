@@ -6,7 +6,7 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { hasOneWorker } from '#cli/start/one-worker.ts'
-import { REPORT_MS } from '#shared/limits.ts'
+import { REPORT_MS } from '#shared/base/bounds.ts'
 import { eventually } from '../kit/until.ts'
 import { call, Fleet } from './processes.ts'
 

@@ -1,7 +1,7 @@
 // npm test -- [NAME …] [--group GROUP]. test/README.md explains it.
 import { parseArgs } from 'node:util'
 import { parseCLI, startVitest } from 'vitest/node'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { createConfig } from './config.ts'
 import { listTestFiles } from './groups.ts'
 import { describeOmitted, selectFiles, USAGE } from './selection.ts'

@@ -3,7 +3,7 @@
 // of its writes; the oracle compares the nodes.
 import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { calmWorld, isolate, putMany, putRequest, send, until } from './directed.ts'
 import type { Machine } from './machine.ts'
 import type { ApiRequest } from './node-api.ts'

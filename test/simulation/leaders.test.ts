@@ -1,7 +1,7 @@
 // Leaders that are not ready yet, were deposed, or are wrongly reported as ended.
 import '../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
-import { isRaftwayError } from '#shared/errors.ts'
+import { isRaftwayError } from '#shared/base/errors.ts'
 import { calmWorld, isolate, leaderOf, put, until } from './directed.ts'
 import { ELECTION_MS } from './machine.ts'
 

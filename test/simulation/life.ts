@@ -1,5 +1,5 @@
 import type { Clock } from '#control-plane/base/clock.ts'
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 import type { Timeline } from './timeline.ts'
 
 /** The clocks of a machine: the rate of its oscillator, and its wall clock. */

@@ -1,4 +1,4 @@
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 
 const SECTOR_BYTES = 512
 

@@ -1,5 +1,5 @@
 import type { Node } from '#control-plane/node/node.ts'
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 import type { UsageResponse, UsageReport } from '#shared/protocols/usage-protocol.ts'
 import type { Machine } from './machine.ts'
 import type { Network } from './network.ts'

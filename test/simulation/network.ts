@@ -1,4 +1,4 @@
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 import type { Timeline } from './timeline.ts'
 
 /** The current faults of the network. The weather changes them. */

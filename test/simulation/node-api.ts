@@ -14,9 +14,9 @@ import { WatchHub } from '#control-plane/api/watch/watch-hub.ts'
 import type { WatchSink } from '#control-plane/api/watch/watcher.ts'
 import { yieldToEventLoop } from '#shared/process/slices.ts'
 import type { ControlPlane, Operation } from '#control-plane/ports.ts'
-import { assert, unreachable } from '#shared/assert.ts'
+import { assert, unreachable } from '#shared/base/assert.ts'
 import type { Kind } from '#shared/definitions/kinds.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { Life } from './life.ts'
 
 /** The requests of clients to a node, as they are sent. */

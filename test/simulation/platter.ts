@@ -1,6 +1,6 @@
 import type { Write } from '#control-plane/storage/disk.ts'
 import type { KeyRange } from '#control-plane/storage/keys.ts'
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 
 type Undo = { readonly key: string; readonly before: Buffer | null }
 

@@ -1,5 +1,5 @@
 import type { ApiBounds } from '#control-plane/api/bounds.ts'
-import { LEAST_LEVEL, OWN_RELEASE, type Release } from '#shared/features.ts'
+import { LEAST_LEVEL, OWN_RELEASE, type Release } from '#shared/base/features.ts'
 import { DEFAULT_BOUNDS, type WindowBounds } from '#control-plane/state-machine/idempotency.ts'
 import { DEFAULT_RETENTION, type Retention } from '#control-plane/storage/history/retention.ts'
 import type { Pace } from './life.ts'

@@ -1,5 +1,5 @@
-import { describeError } from '#shared/errors.ts'
-import { Random } from '#shared/random.ts'
+import { describeError } from '#shared/base/errors.ts'
+import { Random } from '#shared/base/random.ts'
 import { HistoryRecorder } from '../checkers/history.ts'
 import { checkLinearizability } from '../checkers/linearizability.ts'
 import { checkRevisions } from '../checkers/revisions.ts'

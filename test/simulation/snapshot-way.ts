@@ -1,7 +1,7 @@
 import type { NodeAddress, OutgoingSnapshot, PeerIdentity } from '#control-plane/ports.ts'
 import type { MessageOf } from '#control-plane/raft/messages.ts'
 import { decodeMessage, encodeMessage } from '#control-plane/transport/message-codec.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import type { Life } from './life.ts'
 import type { Network } from './network.ts'
 import type { Listener } from './virtual-transport.ts'

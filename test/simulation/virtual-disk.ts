@@ -6,9 +6,9 @@ import type {
   WriteJob,
 } from '#control-plane/storage/disk.ts'
 import type { KeyRange } from '#control-plane/storage/keys.ts'
-import { assert } from '#shared/assert.ts'
-import { RaftwayError } from '#shared/errors.ts'
-import type { Random } from '#shared/random.ts'
+import { assert } from '#shared/base/assert.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import type { Random } from '#shared/base/random.ts'
 import type { Life } from './life.ts'
 import { placesOf, type Content, type DiskContent } from './platter.ts'
 

@@ -1,6 +1,6 @@
 import type { SegmentFile, SegmentFiles } from '#control-plane/storage/log/segment-files.ts'
-import { assert } from '#shared/assert.ts'
-import type { Random } from '#shared/random.ts'
+import { assert } from '#shared/base/assert.ts'
+import type { Random } from '#shared/base/random.ts'
 import type { Life } from './life.ts'
 import type { LogPlatter } from './log-platter.ts'
 import type { DiskStep, DiskWeather, DiskWitness } from './virtual-disk.ts'

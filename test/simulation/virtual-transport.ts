@@ -11,7 +11,7 @@ import type {
 import type { MessageOf } from '#control-plane/raft/messages.ts'
 import { CommitNotifier } from '#control-plane/transport/commit-notifier.ts'
 import { decodeMessage, encodeMessage } from '#control-plane/transport/message-codec.ts'
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { PEER_ATTEMPTS_BY_LOG } from '#control-plane/transport/tcp-transport.ts'
 import type { Life } from './life.ts'
 import type { Network } from './network.ts'

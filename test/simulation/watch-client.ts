@@ -1,5 +1,5 @@
 import type { WatchSink } from '#control-plane/api/watch/watcher.ts'
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 import type { WatchLine } from '#shared/protocols/watch-protocol.ts'
 import { checkWatch, type WatchEvent } from '../checkers/watch-history.ts'
 import type { Life } from './life.ts'

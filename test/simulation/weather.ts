@@ -1,4 +1,4 @@
-import { OWN_RELEASE } from '#shared/features.ts'
+import { OWN_RELEASE } from '#shared/base/features.ts'
 import type { Faults, Profile } from './profiles.ts'
 import type { Machine } from './machine.ts'
 import { DISK_STEPS } from './virtual-disk.ts'

@@ -1,7 +1,7 @@
 import { CONSUMERS } from '#shared/api/consumers.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
-import { CONTROL_OPTION, withClient } from '../../client-options.ts'
-import { defineCommand, type Command } from '#shared/command/command.ts'
+import { CONTROL_OPTION, withClient } from '../../client/client-options.ts'
+import { defineCommand, type Command } from '#shared/registry/command.ts'
 import { consumerSpec, createDefinition, editConsumer, readConsumer } from '../../consumers/edit.ts'
 import {
   GROUPS_OPTION,
@@ -10,8 +10,8 @@ import {
   readPairs,
   printSecret,
 } from '../../consumers/options.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { printJson, printYaml } from '#shared/command/output.ts'
+import { EXIT } from '#shared/registry/exit-codes.ts'
+import { printJson, printYaml } from '../../command/output.ts'
 import { definitionTable } from '../../render/definition-table.ts'
 import { reportPropagation, writeAndWait, WRITE_OPTIONS, reportWrite } from '../../propagation.ts'
 import { deleteByName, listAll, SHOW_OPTIONS } from '../../definitions.ts'

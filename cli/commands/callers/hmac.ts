@@ -1,7 +1,7 @@
 import { CONSUMERS } from '#shared/api/consumers.ts'
-import { defineCommand } from '#shared/command/command.ts'
+import { defineCommand } from '#shared/registry/command.ts'
 import { printSecret } from '../../consumers/options.ts'
-import { printJson } from '#shared/command/output.ts'
+import { printJson } from '../../command/output.ts'
 import { reportPropagation, writeOnce, WRITE_OPTIONS, reportWrite } from '../../propagation.ts'
 
 const CONSUMER = { consumer: { describe: 'the consumer that signs', required: true } } as const

@@ -1,8 +1,8 @@
 import { PASSWORD_CHARS_MAX, CONSUMERS } from '#shared/api/consumers.ts'
-import { defineCommand, type Terminal } from '#shared/command/command.ts'
+import { defineCommand, type Terminal } from '#shared/registry/command.ts'
 import { printSecret } from '../../consumers/options.ts'
-import { UsageError } from '#shared/command/failures.ts'
-import { printJson } from '#shared/command/output.ts'
+import { UsageError } from '../../command/failures.ts'
+import { printJson } from '../../command/output.ts'
 import { reportPropagation, writeOnce, WRITE_OPTIONS, reportWrite } from '../../propagation.ts'
 
 const CONSUMER = { consumer: { describe: 'whose password', required: true } } as const

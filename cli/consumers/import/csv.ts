@@ -1,5 +1,5 @@
 import { CsvError, parse } from 'csv-parse/sync'
-import { UsageError } from '#shared/command/failures.ts'
+import { UsageError } from '../../command/failures.ts'
 
 /** One CSV record, with the line on which it begins, from 1. */
 export type CsvRecord = { readonly line: number; readonly cells: readonly string[] }

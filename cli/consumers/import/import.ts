@@ -2,13 +2,13 @@ import { randomBytes } from 'node:crypto'
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import { definitionContracts } from '#shared/api/definitions.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
-import type { ControlClient } from '../../client.ts'
+import type { ControlClient } from '../../client/control-client.ts'
 import { consumerSpec } from '../edit.ts'
 import type { KeyFile, MadeKey } from './key-file.ts'
 import { mergeRow, type MergeResult } from './merge.ts'
 import type { Row, RowKey } from './rows.ts'
-import { ApiProblem } from '#shared/client/problem.ts'
-import { openWatch } from '#shared/client/watch.ts'
+import { ApiProblem } from '../../client/problem.ts'
+import { openWatch } from '../../client/watch.ts'
 
 const KEY_BYTES = 32
 const PREFIX_CHARS = 8

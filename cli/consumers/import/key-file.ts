@@ -1,6 +1,6 @@
 import { open, readFile } from 'node:fs/promises'
-import { describeError } from '#shared/errors.ts'
-import { UsageError } from '#shared/command/failures.ts'
+import { describeError } from '#shared/base/errors.ts'
+import { UsageError } from '../../command/failures.ts'
 import { csvRecords } from './csv.ts'
 
 /** A key that an import created. */

@@ -1,10 +1,10 @@
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
-import { nameSchema } from '#shared/definitions/common.ts'
+import { nameSchema } from '#shared/schemas/common.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import { unknownField } from '#shared/text/suggest.ts'
-import type { Issue } from '#shared/errors.ts'
-import { API_KEY_CHARS_MAX } from '#shared/limits.ts'
+import type { Issue } from '#shared/base/errors.ts'
+import { API_KEY_CHARS_MAX } from '#shared/base/bounds.ts'
 import { csvRecords } from './csv.ts'
 import { isObject, tryParseJson } from '#shared/text/json.ts'
 
@@ -277,7 +277,7 @@ function optional(member: string, value: unknown): Readonly<Record<string, unkno
   return value === undefined ? {} : { [member]: value }
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In commands: a format of `raftway consumer import`. */
     consumerFormat: {

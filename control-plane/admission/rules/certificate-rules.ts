@@ -1,6 +1,6 @@
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { isInScope, type TokenScope } from '#shared/definitions/token-scope.ts'
-import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
+import { DEFAULT_GROUP, hasGroup } from '#shared/base/groups.ts'
 import {
   clientRulesText,
   DEFAULT_HOST,

@@ -1,10 +1,10 @@
 // A definition that needs a Secret in a group that may not receive it is refused. The owner of the Secret is never refused: a write
 // that withdraws a Secret gets warnings instead. `GroupIndex` enforces the groups at delivery, whatever these rules let pass.
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import { subscriberKinds, type DefinitionInput } from '#shared/definitions/kinds.ts'
 import { withoutManaged } from '#shared/definitions/managed.ts'
 import { findSecretUses } from '#shared/definitions/secrets/secret-uses.ts'
-import { shareGroup, unionOfGroups } from '#shared/groups.ts'
+import { shareGroup, unionOfGroups } from '#shared/base/groups.ts'
 import { allowedGroups, allowsCertificate } from '#shared/routing/groups/credential-groups.ts'
 import { servingGroups, referencedKeys } from '#shared/routing/groups/references.ts'
 import {
@@ -13,7 +13,7 @@ import {
   type WithheldSecret,
 } from '#shared/routing/groups/withheld-secrets.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
-import { filterInSteps } from '#shared/steps.ts'
+import { filterInSteps } from '#shared/base/steps.ts'
 import { serializeContent } from '../expand.ts'
 import { changesCredentialGroups } from './inheritance-rules.ts'
 import type { ProposedConfig } from '../proposed-config.ts'

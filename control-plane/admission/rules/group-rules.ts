@@ -1,4 +1,4 @@
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import {
   owningApiOf,
   splitterOf,
@@ -8,7 +8,7 @@ import {
   type Kind,
 } from '#shared/definitions/kinds.ts'
 import { findSecretUses } from '#shared/definitions/secrets/secret-uses.ts'
-import { ALL_GROUPS, shareGroup, groupsOutside, groupsText } from '#shared/groups.ts'
+import { ALL_GROUPS, shareGroup, groupsOutside, groupsText } from '#shared/base/groups.ts'
 import {
   allowedGroups,
   groupsLine,
@@ -25,13 +25,13 @@ import {
   selects,
   servingGroups,
 } from '#shared/routing/groups/references.ts'
-import type { Issue } from '#shared/errors.ts'
+import type { Issue } from '#shared/base/errors.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { WriteGroups } from '../../ports.ts'
 import type { StoredChange } from '../../ports/state.ts'
 import type { Overlay } from '../overlay.ts'
 import type { ProposedConfig } from '../proposed-config.ts'
-import { REQUEST_EVENTS } from '#shared/events.ts'
+import { REQUEST_EVENTS } from '#shared/definitions/events.ts'
 
 type Rules = WriteGroups & {
   readonly config: ProposedConfig

@@ -1,7 +1,7 @@
 // A Plan and Defaults give their groups to credentials that specify none. Changing them moves credentials that the write does not list.
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { isInScope, type TokenScope } from '#shared/definitions/token-scope.ts'
-import { groupsOutside, groupsText, shareGroup } from '#shared/groups.ts'
+import { groupsOutside, groupsText, shareGroup } from '#shared/base/groups.ts'
 import {
   allowedGroups,
   extractAudienceKey,

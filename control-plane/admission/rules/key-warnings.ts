@@ -1,9 +1,9 @@
 // A key works only where both its Consumer and one of its Plans are delivered. These warnings point out the likely mistakes.
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
-import { groupsOutside, groupsText, shareGroup, unionOfGroups } from '#shared/groups.ts'
-import { offeredPlans } from '#shared/plugins/creates-consumers.ts'
-import { listPluginRules } from '#shared/plugins/sections.ts'
+import { groupsOutside, groupsText, shareGroup, unionOfGroups } from '#shared/base/groups.ts'
+import { offeredPlans } from '#shared/definitions/creates-consumers.ts'
+import { listPluginRules } from '#shared/registry/sections.ts'
 import {
   allowedGroups,
   groupsLine,
@@ -11,7 +11,7 @@ import {
   type Credential,
 } from '#shared/routing/groups/credential-groups.ts'
 import { servingGroups, plansAssignedBy } from '#shared/routing/groups/references.ts'
-import { filterInSteps } from '#shared/steps.ts'
+import { filterInSteps } from '#shared/base/steps.ts'
 import type { Overlay } from '../overlay.ts'
 import type { ProposedConfig } from '../proposed-config.ts'
 import type { Warning } from '../rule.ts'

@@ -1,5 +1,5 @@
-import { lazy } from '#shared/lazy.ts'
-import { definitionKey } from '#shared/changes.ts'
+import { lazy } from '#shared/base/lazy.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import { extensionKinds, owningApiOf, type Kind } from '#shared/definitions/kinds.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange } from '../../ports/state.ts'

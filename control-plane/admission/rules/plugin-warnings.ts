@@ -1,5 +1,5 @@
-import { definitionKey } from '#shared/changes.ts'
-import { listPluginRules } from '#shared/plugins/sections.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
+import { listPluginRules } from '#shared/registry/sections.ts'
 import type { ProposedConfig } from '../proposed-config.ts'
 import type { Warning } from '../rule.ts'
 

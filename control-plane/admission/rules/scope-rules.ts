@@ -1,5 +1,5 @@
-import { unreachable } from '#shared/assert.ts'
-import { definitionKey } from '#shared/changes.ts'
+import { unreachable } from '#shared/base/assert.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import {
   owningApiOf,
@@ -10,18 +10,18 @@ import {
   type Kind,
 } from '#shared/definitions/kinds.ts'
 import { isInScope, labelsText, type TokenScope } from '#shared/definitions/token-scope.ts'
-import { RaftwayError, type Issue } from '#shared/errors.ts'
-import { REQUEST_EVENTS } from '#shared/events.ts'
-import { ALL_GROUPS, DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
+import { RaftwayError, type Issue } from '#shared/base/errors.ts'
+import { REQUEST_EVENTS } from '#shared/definitions/events.ts'
+import { ALL_GROUPS, DEFAULT_GROUP, hasGroup } from '#shared/base/groups.ts'
 import { servingGroups } from '#shared/routing/groups/references.ts'
-import { ISSUES_MAX } from '#shared/limits.ts'
-import { makesLeaderCreateConsumers } from '#shared/plugins/creates-consumers.ts'
+import { ISSUES_MAX } from '#shared/base/bounds.ts'
+import { makesLeaderCreateConsumers } from '#shared/definitions/creates-consumers.ts'
 import { placesOfCalls } from '#shared/routing/compile/api-calls.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange, WriteRequest, WriteScope } from '../../ports.ts'
 import type { Overlay } from '../overlay.ts'
 import type { ProposedConfig } from '../proposed-config.ts'
-import { findUnservedParts, readPlaces } from '#shared/routing/served-paths.ts'
+import { findUnservedParts, readPlaces } from '../../base/served-paths.ts'
 import { hasManager, MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
 import type { Warning } from '../rule.ts'
 
@@ -174,7 +174,7 @@ function scopeChecker(
 }
 
 /** A label says nothing about which service belongs to a team. Without `groups` or `hosts`, it could serve the calls to any other. */
-export function accessListIssues(
+export function callersIssues(
   changes: readonly StoredChange[],
   { groups, scope }: Pick<WriteRequest, 'groups' | 'scope'>,
 ): readonly CompileIssue[] {

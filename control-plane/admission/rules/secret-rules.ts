@@ -1,4 +1,4 @@
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import {
   kindRules,
   subscriptionOf,
@@ -14,7 +14,7 @@ import {
 } from '#shared/definitions/secrets/secret-uses.ts'
 import { KINDS_NAMING_SECRETS } from '#shared/definitions/secrets/secret.ts'
 import { isInScope, type TokenScope } from '#shared/definitions/token-scope.ts'
-import { shareGroup } from '#shared/groups.ts'
+import { shareGroup } from '#shared/base/groups.ts'
 import { allowedGroups } from '#shared/routing/groups/credential-groups.ts'
 import { servingGroups } from '#shared/routing/groups/references.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'

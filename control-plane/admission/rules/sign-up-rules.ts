@@ -1,9 +1,9 @@
 // Rules for the definitions that make the leader create Consumers for strangers.
-import { catalog } from '#shared/plugins/catalog.ts'
-import { definitionKey } from '#shared/changes.ts'
+import { catalog } from '#shared/registry/catalog.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import type { DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
 import { MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
-import { offeredPlans, findConsumerGrants } from '#shared/plugins/creates-consumers.ts'
+import { offeredPlans, findConsumerGrants } from '#shared/definitions/creates-consumers.ts'
 import { parseAudience } from '#shared/routing/groups/credential-groups.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange } from '../../ports.ts'

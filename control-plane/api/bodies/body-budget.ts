@@ -1,4 +1,4 @@
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 
 /** How long a body may take to arrive. The deadline is extended while it arrives at this rate. */
 export const API_BODY_GRACE_MS = 60_000

@@ -1,11 +1,11 @@
 import { X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
-import { describeError, RaftwayError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
+import { describeError, RaftwayError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { pairFault } from '#shared/definitions/certificate-checks.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { PairSource } from '../../ports.ts'
-import { Listeners } from '#shared/listeners.ts'
+import { Listeners } from '#shared/base/listeners.ts'
 
 /** How often the API's own certificate files are checked for changes. */
 const API_PAIR_POLL_MS = 2_000

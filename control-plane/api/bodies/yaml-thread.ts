@@ -1,9 +1,9 @@
 // Thread that converts YAML to JSON. Started by `body-syntax.ts`.
 import { parentPort } from 'node:worker_threads'
 import { LineCounter, parseDocument } from 'yaml'
-import { assert } from '#shared/assert.ts'
-import { describeError } from '#shared/errors.ts'
-import { BODY_DEPTH_MAX } from '#shared/limits.ts'
+import { assert } from '#shared/base/assert.ts'
+import { describeError } from '#shared/base/errors.ts'
+import { BODY_DEPTH_MAX } from '#shared/base/bounds.ts'
 import { withoutSource, yamlFaults } from '#shared/text/yaml-message.ts'
 import { API_CALL_BODY_BYTES_MAX } from '../bounds.ts'
 

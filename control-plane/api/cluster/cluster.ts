@@ -1,6 +1,6 @@
 import { CLUSTER, type Member } from '#shared/api/cluster.ts'
 import type { Contract } from '#shared/api/contract.ts'
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { sendResponse } from '../response.ts'
 import { type Call, type Handler, rawCall, runOnLeader, localCall } from '../calls.ts'
 import type { BackupReport } from '../../ports.ts'

@@ -1,6 +1,6 @@
 import { CLUSTER } from '#shared/api/cluster.ts'
 import { computeFingerprint } from '#shared/callers/certificate.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { transfersOfName } from '../../access/gateway-names.ts'
 import type { AdmittedCaller } from '../authenticator.ts'
 import { sendResponse } from '../response.ts'

@@ -1,13 +1,14 @@
 import { addAbortListener } from 'node:events'
 import { Agent, buildConnector } from 'undici'
-import { verifyCertificate, readCertificate } from '#shared/callers/certificate.ts'
-import { describeError, RaftwayError } from '#shared/errors.ts'
+import { verifyCertificate } from '#shared/callers/certificate.ts'
+import { describeError, RaftwayError } from '#shared/base/errors.ts'
 import type { ResponseContent } from '../response.ts'
 import type { Clock } from '../../base/clock.ts'
 import { NOT_CONNECTED, type ForwardedRequest, type ForwardPort } from './forward.ts'
 import type { StateReader } from '../../ports.ts'
 import { NODE_SERVER_NAME, type ApiTls } from '../tls.ts'
 import { FORWARD_MS_MAX } from '../bounds.ts'
+import { readCertificate } from '#shared/text/read-certificate.ts'
 
 /** Connections to the leader for forwarded calls. Further calls wait for a free one. */
 export const FORWARD_CONNECTIONS_MAX = 256

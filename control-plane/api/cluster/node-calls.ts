@@ -1,5 +1,5 @@
 import { Agent, type Dispatcher } from 'undici'
-import { ERROR_CODES, RaftwayError, type ErrorCode } from '#shared/errors.ts'
+import { ERROR_CODES, RaftwayError, type ErrorCode } from '#shared/base/errors.ts'
 import { CALLER_HEADER, encodeCaller, type Caller } from '../../access/caller.ts'
 import type { ControlPlane, MemberStatus } from '../../ports.ts'
 import { FORWARDED_HEADER } from './forward.ts'

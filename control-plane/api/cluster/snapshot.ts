@@ -1,5 +1,5 @@
 import { CLUSTER } from '#shared/api/cluster.ts'
-import { describeError, RaftwayError } from '#shared/errors.ts'
+import { describeError, RaftwayError } from '#shared/base/errors.ts'
 import { yieldToEventLoop } from '#shared/process/slices.ts'
 import { type Call, type IncomingCall, rawCall } from '../calls.ts'
 import { drained } from '../response.ts'

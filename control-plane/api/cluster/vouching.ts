@@ -1,5 +1,5 @@
 import type { TokenMark } from '#shared/callers/certificate.ts'
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import type { ControlPlane, NodeId } from '../../ports.ts'
 
 /** How long a node may catch up before it refuses a token that it does not know. */

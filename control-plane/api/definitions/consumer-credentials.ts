@@ -4,7 +4,7 @@ import { CONSUMERS } from '#shared/api/consumers.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { openSecret } from '#shared/definitions/secrets/seal.ts'
 import { isSealed } from '#shared/definitions/secrets/secret-values.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import {
   momentText,
   withHmac,
@@ -21,7 +21,7 @@ import { localCall, type Call, type IncomingCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { Issues } from '../input.ts'
 import { writeCall, type WriteIntent } from '../write.ts'
-import { ARGON2_SALT_BYTES, argon2Call } from '#shared/callers/argon2-hash.ts'
+import { ARGON2_SALT_BYTES, argon2Call } from '#shared/definitions/consumers/argon2-hash.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'

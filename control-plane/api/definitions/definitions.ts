@@ -1,6 +1,6 @@
 import { type DefinitionContracts, definitionContracts } from '#shared/api/definitions.ts'
 import type { DefinitionResponse } from '#shared/api/common.ts'
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import {
   kindNames,
   toDefinitionInput,
@@ -11,7 +11,7 @@ import {
 } from '#shared/definitions/kinds.ts'
 import { parseDefinitionInSteps } from '#shared/definitions/parse.ts'
 import { StoredDefinition } from '../../base/stored-definition.ts'
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { sealSecret } from '#shared/definitions/secrets/seal.ts'
 import { callerName } from '../../access/caller.ts'
 import { mayHoldSecrets } from '../../access/seal-definition.ts'

@@ -16,7 +16,7 @@ import type { ApiContext } from '../context.ts'
 import { seenBy, seenByName, type Sees } from './shown.ts'
 import { runInSlices } from '#shared/process/slices.ts'
 import { Issues } from '../input.ts'
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import { portOfUrl } from '#shared/routing/listeners.ts'
 import type { Replicas } from '../gateways/replica-registry.ts'
 

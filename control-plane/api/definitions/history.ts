@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { CONFIG, type RegainedCredential, type Revision } from '#shared/api/config.ts'
 import type { ResponseOf } from '#shared/api/contract.ts'
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import { parseKind, type Definition, type Kind } from '#shared/definitions/kinds.ts'
 import { hasManager } from '#shared/definitions/managed-by.ts'
 import { rawCall, sendLong, type Call, type IncomingCall } from '../calls.ts'

@@ -1,5 +1,5 @@
 import { CONFIG } from '#shared/api/config.ts'
-import { DECLARATIONS } from '#shared/plugins/declared.ts'
+import { DECLARATIONS } from '#shared/registry/declared.ts'
 import { localCall } from '../calls.ts'
 
 /** `GET /v1/plugins`. */

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { CONFIG } from '#shared/api/config.ts'
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import { withAccessFrom } from '#shared/definitions/consumers/consumer-access.ts'
 import {
   toDefinitionInput,
@@ -8,7 +8,7 @@ import {
   isLeftAlone,
   type Definition,
 } from '#shared/definitions/kinds.ts'
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { underRollout } from '../../base/running-rollout.ts'
 import type { HistoryChange, Operation } from '../../ports.ts'
 import type { ApiContext } from '../context.ts'

@@ -1,6 +1,6 @@
 import { ROLLOUTS, type RolloutStatus } from '#shared/api/rollouts.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { callerName } from '../../access/caller.ts'
 import { rolloutMessage } from '../../base/running-rollout.ts'
 import { decideProgress, type RolloutDefinition } from '../../fleet/rollouts/progress.ts'

@@ -1,6 +1,6 @@
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { RaftwayError, type Issue } from '#shared/errors.ts'
-import { ISSUES_MAX } from '#shared/limits.ts'
+import { RaftwayError, type Issue } from '#shared/base/errors.ts'
+import { ISSUES_MAX } from '#shared/base/bounds.ts'
 import { certificateWarnings, pairFault } from '#shared/definitions/certificate-checks.ts'
 import {
   holdsRedacted,

@@ -8,7 +8,7 @@ import {
   type TokenLetter,
 } from '#shared/callers/token-text.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { parseRevocationSpec } from '../../access/verify-token.ts'
 import type { ApiContext } from '../context.ts'
 import { writeCall } from '../write.ts'

@@ -3,7 +3,7 @@ import { CONFIG, deletedSchema, operationSchema } from '#shared/api/config.ts'
 import type { WrittenMany } from '#shared/api/common.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinitionInSteps } from '#shared/definitions/parse.ts'
-import { ISSUES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '#shared/limits.ts'
+import { ISSUES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '#shared/base/bounds.ts'
 import { mayHoldSecrets, withOpenSecrets } from '../../access/seal-definition.ts'
 import { runInSlices, sliced } from '#shared/process/slices.ts'
 import { rawCall, sendLong, type Call, type IncomingCall } from '../calls.ts'
@@ -16,7 +16,7 @@ import {
   credentialTerms,
   type CredentialTerm,
 } from '#shared/definitions/consumers/consumer-access.ts'
-import type { Issue } from '#shared/errors.ts'
+import type { Issue } from '#shared/base/errors.ts'
 import { sealAll } from './sealing.ts'
 import { seenBy, shownTo, type Sees } from './shown.ts'
 

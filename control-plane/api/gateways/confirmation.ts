@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto'
 import { CONFIRMATION, type ConsumerRevocation, type Difference } from '#shared/api/confirmation.ts'
 import type { ResponseOf } from '#shared/api/contract.ts'
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import { consumerSpecSchema, type ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import { parseKind, writerOf, type Definition } from '#shared/definitions/kinds.ts'
 import { openSecret } from '#shared/definitions/secrets/seal.ts'
 import { isSealed } from '#shared/definitions/secrets/secret-values.ts'
-import { RaftwayError } from '#shared/errors.ts'
-import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import { DEFAULT_GROUP, hasGroup } from '#shared/base/groups.ts'
 import { sliced } from '#shared/process/slices.ts'
 import {
   COMPARISON_MS_MAX,

@@ -13,7 +13,7 @@ type ReplicaRegistry = {
   mergeTargets(targets: readonly FleetTarget[], sees: Sees, group?: string): FleetTarget[]
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In nodes. Without it, no service has replicas. */
     replicaRegistry: ReplicaRegistry

@@ -1,5 +1,5 @@
 import { GATEWAYS } from '#shared/api/gateways.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { FLEET_SIZE_HEADER } from '#shared/protocols/watch-format.ts'
 import type { Caller } from '../../access/caller.ts'

@@ -1,4 +1,4 @@
-import { splitKey } from '#shared/changes.ts'
+import { splitKey } from '#shared/definitions/changes.ts'
 import {
   GATEWAYS,
   type DiscoveryFailure,
@@ -6,10 +6,10 @@ import {
   type TargetList,
 } from '#shared/api/gateways.ts'
 import { parseKind } from '#shared/definitions/kinds.ts'
-import { DEFAULT_GROUP } from '#shared/groups.ts'
+import { DEFAULT_GROUP } from '#shared/base/groups.ts'
 import { sliced } from '#shared/process/slices.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
-import { worstFirst } from '#shared/target-standings.ts'
+import { worstFirst } from '#shared/protocols/target-standings.ts'
 import { localCall, type IncomingCall } from '../calls.ts'
 import { seenBy, seenByName } from '../definitions/shown.ts'
 

@@ -13,10 +13,10 @@ import { ROLES, tokenSpecSchema } from '#shared/definitions/consumers/access.ts'
 import { defaultsSpecSchema } from '#shared/definitions/defaults.ts'
 import { kindNames } from '#shared/definitions/kinds.ts'
 import { SPEC_SCHEMAS } from '#shared/definitions/spec-schemas.ts'
-import { ERROR_CODES, type ErrorCode } from '#shared/errors.ts'
-import { VERSION } from '#shared/version.ts'
+import { ERROR_CODES, type ErrorCode } from '#shared/base/errors.ts'
+import { VERSION } from '#shared/base/version.ts'
 import { missingRight } from '../../access/rights.ts'
-import { labelsSchema, nameSchema } from '#shared/definitions/common.ts'
+import { labelsSchema, nameSchema } from '#shared/schemas/common.ts'
 
 /** An OpenAPI Schema Object. */
 type JsonSchema = Readonly<Record<string, unknown>>

@@ -3,7 +3,7 @@ import { Worker } from 'node:worker_threads'
 import { NODE } from '#shared/api/cluster.ts'
 import { sendResponse } from '../response.ts'
 import { rawCall } from '../calls.ts'
-import { entryFile, withModules } from '#shared/process/entry-file.ts'
+import { entryFile, withModules } from '#shared/registry/entry-file.ts'
 
 let text: Promise<Buffer> | null = null
 

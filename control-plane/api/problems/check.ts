@@ -1,6 +1,6 @@
 import type { Gateway } from '#shared/api/gateways.ts'
 import type { Problem } from '#shared/api/problems.ts'
-import { splitKey } from '#shared/changes.ts'
+import { splitKey } from '#shared/definitions/changes.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import type { MemberStatus } from '../../ports.ts'
 import type { IncomingCall } from '../calls.ts'
@@ -22,7 +22,7 @@ export type Finding = Problem & { readonly isSymptom?: boolean }
 /** Runs only when a client asks for the problems. A RaftwayError becomes the warning NOT_CHECKED. */
 export type Check = (installation: Installation) => Iterable<Finding> | AsyncIterable<Finding>
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In nodes: adds to `GET /v1/problems`, which `raftway doctor`, `raftway describe` and the console show. */
     problemCheck: Check

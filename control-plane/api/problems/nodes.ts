@@ -1,5 +1,5 @@
-import type { Alarm } from '#shared/alarms.ts'
-import { listLacking, listUsedPlugins } from '#shared/plugins/plugin-uses.ts'
+import type { Alarm } from '#shared/base/alarms.ts'
+import { listLacking, listUsedPlugins } from '#shared/definitions/plugin-uses.ts'
 import { sliced } from '#shared/process/slices.ts'
 import { counted, listSome } from '#shared/text/phrases.ts'
 import { formatKey, type Check, type Finding, type Installation } from './check.ts'

@@ -1,5 +1,5 @@
 import { PROBLEMS, type Problem } from '#shared/api/problems.ts'
-import { isRaftwayError } from '#shared/errors.ts'
+import { isRaftwayError } from '#shared/base/errors.ts'
 import { runInSlices } from '#shared/process/slices.ts'
 import { localCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'

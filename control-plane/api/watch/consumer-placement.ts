@@ -1,6 +1,6 @@
-import { ConfigHash, digestText } from '#shared/config-hash.ts'
-import { ALL_GROUPS, hasGroup, unionOfGroups } from '#shared/groups.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
+import { ConfigHash, digestText } from '#shared/definitions/config-hash.ts'
+import { ALL_GROUPS, hasGroup, unionOfGroups } from '#shared/base/groups.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
 import {
   extractAudienceKey,
   parseAudience,

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto'
-import { DEFAULTS_KEY, definitionKey, type DefinitionChange } from '#shared/changes.ts'
-import { ConfigHash } from '#shared/config-hash.ts'
+import { DEFAULTS_KEY, definitionKey, type DefinitionChange } from '#shared/definitions/changes.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
 import { kindNames } from '#shared/definitions/kinds.ts'
 import { deriveSealKey, type SealKey, type SealKeys } from '#shared/definitions/secrets/seal.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
-import { ALL_GROUPS, hasGroup, DEFAULT_GROUP, unionOfGroups } from '#shared/groups.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
+import { ALL_GROUPS, hasGroup, DEFAULT_GROUP, unionOfGroups } from '#shared/base/groups.ts'
 import {
   GroupIndex,
   type HashedDefinition,

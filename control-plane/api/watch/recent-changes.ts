@@ -1,10 +1,10 @@
 import { encodeLine, type WatchLine } from '#shared/protocols/watch-protocol.ts'
-import type { DefinitionChange } from '#shared/changes.ts'
+import type { DefinitionChange } from '#shared/definitions/changes.ts'
 import { holdsSecrets, redact } from '../../access/redact.ts'
 import { markFor, type WatchView } from './snapshot-text.ts'
 import type { StateReader } from '../../ports.ts'
 import type { HashedDefinition } from '#shared/routing/groups/group-index.ts'
-import { detachBytes } from '#shared/detach.ts'
+import { detachBytes } from '#shared/base/detach.ts'
 
 /** Up to this number of strings, joining them and encoding once is faster. */
 const JOINED_PARTS_MAX = 1_024

@@ -1,12 +1,12 @@
 import type { ApiBounds } from '../bounds.ts'
-import type { DefinitionChange } from '#shared/changes.ts'
-import { ConfigHash } from '#shared/config-hash.ts'
+import type { DefinitionChange } from '#shared/definitions/changes.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
 import { StoredDefinition } from '../../base/stored-definition.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import type { HistoryChange, StateReader, StoredChange } from '../../ports.ts'
 import { encodeChange, lineInView, type ConfigPoint } from './recent-changes.ts'
 import type { WatchView } from './snapshot-text.ts'
-import { detachBytes } from '#shared/detach.ts'
+import { detachBytes } from '#shared/base/detach.ts'
 
 export type ReplayBounds = Pick<ApiBounds, 'replayRevisions' | 'replayTextBytesMax'>
 

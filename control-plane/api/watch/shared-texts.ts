@@ -1,4 +1,4 @@
-import { lazy } from '#shared/lazy.ts'
+import { lazy } from '#shared/base/lazy.ts'
 import { kindNames } from '#shared/definitions/kinds.ts'
 import { holdsSecrets } from '../../access/redact.ts'
 import type { Clock } from '../../base/clock.ts'

@@ -4,7 +4,7 @@ import type { LinkLine } from '#shared/protocols/link-protocol.ts'
 import { createHashRedactor } from '../../access/shown-hashes.ts'
 import type { SnapshotView, StateReader } from '../../ports.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
-import { detachBytes } from '#shared/detach.ts'
+import { detachBytes } from '#shared/base/detach.ts'
 
 /**
  * What a watcher may see. `sealed`: everything that is hashed, with sealed secrets, for gateways. The other views only

@@ -1,7 +1,7 @@
 import { encodeLine } from '#shared/protocols/watch-protocol.ts'
 import type { ApiBounds } from '../bounds.ts'
-import { describeError, RaftwayError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
+import { describeError, RaftwayError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { ControlPlane, StateReader } from '../../ports.ts'
 import type { Metrics } from '../metrics.ts'
@@ -15,7 +15,7 @@ import {
 import { SharedTexts } from './shared-texts.ts'
 import type { WatchView } from './snapshot-text.ts'
 import { Watcher, type WatcherNeeds, type WatchSink, type WatchSource } from './watcher.ts'
-import { DEFAULT_GROUP } from '#shared/groups.ts'
+import { DEFAULT_GROUP } from '#shared/base/groups.ts'
 import { type GroupFeed, GroupFeeds } from './group-feeds.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 

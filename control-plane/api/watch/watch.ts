@@ -3,7 +3,7 @@ import { createHmac } from 'node:crypto'
 import { ServerResponse, type IncomingMessage } from 'node:http'
 import { CONFIG } from '#shared/api/config.ts'
 import { AFFINITY_KEY_HEADER } from '#shared/protocols/affinity-key.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { LINK_PROTOCOL } from '#shared/protocols/link-protocol.ts'
 import {
   ANCESTORS_HEADER,

@@ -1,5 +1,5 @@
 import { encodeLine } from '#shared/protocols/watch-protocol.ts'
-import { isRaftwayError, type ErrorCode } from '#shared/errors.ts'
+import { isRaftwayError, type ErrorCode } from '#shared/base/errors.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { EncodedChange, RecentChanges, WatchStart } from './recent-changes.ts'
 import type { ReplayText } from './replay-text.ts'

@@ -1,6 +1,6 @@
 import { toDefinitionInput } from '#shared/definitions/kinds.ts'
-import { describeError, isRaftwayError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
+import { describeError, isRaftwayError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { reconnectSpreadMs } from '#shared/protocols/watch-format.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { ControlPlane, GatewayStatus, WriteRequest } from '../../ports.ts'

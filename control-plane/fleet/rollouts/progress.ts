@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import type { RolloutSpec } from '#shared/definitions/rollout.ts'
-import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
+import { DEFAULT_GROUP, hasGroup } from '#shared/base/groups.ts'
 import type { GatewayStatus } from '../../ports.ts'
 import { evaluateStep } from './verdict.ts'
 import { gatewayId } from '../gateway-id.ts'

@@ -1,5 +1,4 @@
 import {
-  COMPARED_STATUSES,
   COUNT,
   LATENCY_BUCKETS_MS,
   sumTraffic,
@@ -7,6 +6,7 @@ import {
   type Traffic,
 } from '#shared/protocols/rollout-protocol.ts'
 import type { RolloutSpec } from '#shared/definitions/rollout.ts'
+import { COMPARED_STATUSES } from '#shared/records/outcome.ts'
 
 /** Requests that the canaries must have served before a step can pass. @limit Rollouts */
 const ROLLOUT_REQUESTS_MIN = 50

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { RaftwayError } from '#shared/errors.ts'
-import { isSameRelease, releaseSchema } from '#shared/features.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import { isSameRelease, releaseSchema } from '#shared/base/features.ts'
 import type { NodeAddress, NodeId } from '../../ports.ts'
 import { MEMBERS_MAX } from '../../base/peer-bounds.ts'
 

@@ -1,5 +1,5 @@
-import { RaftwayError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type {
   Identity,
   NodeAddress,

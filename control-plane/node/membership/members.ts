@@ -1,4 +1,4 @@
-import type { RaftwayError } from '#shared/errors.ts'
+import type { RaftwayError } from '#shared/base/errors.ts'
 import type { Auth, FleetCommand, FleetEventState, NodeAddress, NodeId } from '../../ports.ts'
 import type { RawNode } from '../../raft/raw-node.ts'
 import { encodeCommand } from '../../state-machine/command.ts'

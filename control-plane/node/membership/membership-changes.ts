@@ -1,5 +1,5 @@
-import { levelOfFailure, RaftwayError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
+import { levelOfFailure, RaftwayError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { NodeAddress, NodeId } from '../../ports.ts'
 import type { ConfChange, MemberChange, Outcome, RawNode } from '../../raft/raw-node.ts'

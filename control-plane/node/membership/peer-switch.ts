@@ -1,4 +1,4 @@
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import type { PeerHandler, PeerIdentity, PeerNote } from '../../ports.ts'
 import type { Message, MessageOf, NodeId } from '../../raft/messages.ts'
 

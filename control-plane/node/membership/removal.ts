@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import type { Identity } from '../../ports.ts'
 
 const KEY = 'removed'

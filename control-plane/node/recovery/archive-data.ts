@@ -1,6 +1,6 @@
 import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { ifExists, syncDirectory } from '#shared/process/files.ts'
 import { CARD } from '../../cluster/member-card.ts'
 

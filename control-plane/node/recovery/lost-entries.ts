@@ -1,4 +1,4 @@
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import type { Message } from '../../raft/messages.ts'
 
 const KEY = 'lost-entries'

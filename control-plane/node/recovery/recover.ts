@@ -1,5 +1,5 @@
-import type { Logger } from '#shared/logger.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import type { AppliedBatch, Identity, NodeAddress } from '../../ports.ts'
 import type { Entry } from '../../raft/messages.ts'
 import type { NodeStore } from '../../storage/node-store.ts'

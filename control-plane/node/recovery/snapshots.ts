@@ -1,5 +1,5 @@
-import { isRaftwayError, levelOfFailure, RaftwayError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
+import { isRaftwayError, levelOfFailure, RaftwayError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type {
   FreeSpace,
   HardState,

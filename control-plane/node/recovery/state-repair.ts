@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { describeError, RaftwayError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
+import { describeError, RaftwayError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { Clock } from '../../base/clock.ts'
 import { yieldToEventLoop } from '#shared/process/slices.ts'
 import type { NodeAddress, NodeId, RestoredState, Transport } from '../../ports.ts'

@@ -1,4 +1,4 @@
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import { countWithin } from '../entry.ts'
 import type { LogStorage } from './log-storage.ts'
 import type { Entry, EntryId, MessageOf, SnapshotMeta } from '../messages.ts'

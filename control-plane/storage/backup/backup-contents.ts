@@ -1,5 +1,5 @@
-import { ConfigHash } from '#shared/config-hash.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import type { NodeAddress } from '../../ports.ts'
 import { BackupDecoder, type BackupHeader } from './backup-format.ts'
 import { parseKind, parseKeyNumber, SECTION } from '../keys.ts'

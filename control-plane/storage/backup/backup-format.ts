@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { describeError, RaftwayError } from '#shared/errors.ts'
+import { describeError, RaftwayError } from '#shared/base/errors.ts'
 import { encodeFrame, FrameDecoder, type Frame } from '../../base/framing.ts'
 
 // A backup is one snapshot of the replicated state in a file, in the frames that nodes exchange: a header as JSON, then the

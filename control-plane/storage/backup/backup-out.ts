@@ -1,4 +1,4 @@
-import { VERSION } from '#shared/version.ts'
+import { VERSION } from '#shared/base/version.ts'
 import type { OutgoingBackup } from '../../ports.ts'
 import { encodeBackup } from './backup-format.ts'
 import type { OpenedSnapshot } from '../snapshots/snapshot-out.ts'

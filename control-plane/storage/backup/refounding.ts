@@ -1,5 +1,5 @@
-import { assert } from '#shared/assert.ts'
-import { ConfigHash } from '#shared/config-hash.ts'
+import { assert } from '#shared/base/assert.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
 import type { Definition, Kind } from '#shared/definitions/kinds.ts'
 import type { Ancestor } from '#shared/protocols/watch-format.ts'
 import { StoredDefinition } from '../../base/stored-definition.ts'

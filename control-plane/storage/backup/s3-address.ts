@@ -1,4 +1,4 @@
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 
 /** An address of the form `s3://BUCKET/KEY?path-style=true`. */
 export type S3Address = {

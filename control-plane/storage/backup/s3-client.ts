@@ -1,5 +1,5 @@
 import type * as S3 from '@aws-sdk/client-s3'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import type { S3Address } from './s3-address.ts'
 
 /** The S3 library and a client instance. */

@@ -1,4 +1,4 @@
-import { isSelfService } from '#shared/changes.ts'
+import { isSelfService } from '#shared/definitions/changes.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../../base/stored-definition.ts'
 import type { HistoryChange, HistoryRecord } from '../../ports.ts'

@@ -1,6 +1,6 @@
-import { definitionKey, isSelfService } from '#shared/changes.ts'
+import { definitionKey, isSelfService } from '#shared/definitions/changes.ts'
 import type { Definition, Kind } from '#shared/definitions/kinds.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import type { HistoryChange, HistoryRecord } from '../../ports.ts'
 import type { Disk, DiskSnapshot } from '../disk.ts'
 import {

@@ -1,5 +1,5 @@
-import { assert } from '#shared/assert.ts'
-import { describeError, RaftwayError } from '#shared/errors.ts'
+import { assert } from '#shared/base/assert.ts'
+import { describeError, RaftwayError } from '#shared/base/errors.ts'
 import {
   decodeRecord,
   encodeRecord,

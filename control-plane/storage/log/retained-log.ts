@@ -1,10 +1,10 @@
 import { crc32 } from 'node:zlib'
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import { makeEntry, NO_CONF_STATE, ZERO_ID } from '../../raft/entry.ts'
 import type { LogStorage } from '../../raft/log/log-storage.ts'
 import type { ConfState, Entry, EntryId, HardState, SnapshotMeta } from '../../raft/messages.ts'
 import { dataPlaces, type RecordLocation } from './log-record.ts'
-import { detachBytes } from '#shared/detach.ts'
+import { detachBytes } from '#shared/base/detach.ts'
 
 /** The options of a retained log. */
 export type RetainedLogOptions = {

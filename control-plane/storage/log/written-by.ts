@@ -1,5 +1,5 @@
-import { RaftwayError } from '#shared/errors.ts'
-import { LEAST_LEVEL, OWN_RELEASE, type Release } from '#shared/features.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import { LEAST_LEVEL, OWN_RELEASE, type Release } from '#shared/base/features.ts'
 import type { Disk } from '../disk.ts'
 import { getMeta, putMeta } from '../meta.ts'
 

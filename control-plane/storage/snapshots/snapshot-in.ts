@@ -1,5 +1,5 @@
-import { assert } from '#shared/assert.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { assert } from '#shared/base/assert.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import type { IncomingSnapshot, RestoredState } from '../../ports.ts'
 import type { SnapshotMeta } from '../../raft/messages.ts'
 import type { Disk, Write } from '../disk.ts'

@@ -20,7 +20,7 @@ import { NO_CUT, type Retention } from '../history/retention.ts'
 import { isWhole, sealJson } from '../seal.ts'
 import { encodeSnapshot, type SnapshotRecord } from './snapshot-stream.ts'
 import { loadMark, withCompaction, type AppliedMark } from '../state-records.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 
 /** A snapshot with the data for a backup's header. */
 export type OpenedSnapshot = OutgoingSnapshot & {

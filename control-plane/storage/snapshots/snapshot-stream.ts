@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
-import { RaftwayError } from '#shared/errors.ts'
-import { VERSION } from '#shared/version.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import { VERSION } from '#shared/base/version.ts'
 import type { SnapshotMeta } from '../../raft/messages.ts'
 
 /** Largest record in a snapshot: a change with the definition it replaced, or the result of the largest transaction. */

@@ -8,7 +8,7 @@ import { localCall, rawCall, sendLong, type Call } from '#control-plane/api/call
 import type { ApiContext } from '#control-plane/api/context.ts'
 import { findShown, seenBy } from '#control-plane/api/definitions/shown.ts'
 import { parseBatch, parseOperation } from '#control-plane/api/definitions/transactions.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { runInSlices, sliced } from '#shared/process/slices.ts'
 import { asObject } from '#shared/text/json.ts'
 import { ANALYTICS, UNUSED_MAX, type UnusedItems } from '../contracts.ts'

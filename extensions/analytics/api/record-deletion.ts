@@ -1,6 +1,6 @@
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { localCaller } from '#control-plane/access/caller.ts'
 import type { Clock } from '#control-plane/base/clock.ts'
 import type { NodeCalls } from '#control-plane/api/cluster/node-calls.ts'

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { isNetwork } from '#shared/addresses/networks.ts'
 import { parseDuration } from '#shared/text/duration.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { suggest } from '#shared/text/suggest.ts'
 import type { Hop } from '#shared/records/hop.ts'
 import { GROUP_FIELDS, STORED_FIELDS, type Filter, type Selection } from '../store/traffic-query.ts'

@@ -1,7 +1,7 @@
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { BoundedMap } from '#shared/bounded-map.ts'
-import { describeError, isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
+import { describeError, isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { decodeRecords } from '#shared/records/codec.ts'
 import {
   CLOCK_SKEW_MS,

@@ -6,7 +6,7 @@ import {
   type ClickHouseClient,
   type ClickHouseSettings,
 } from '@clickhouse/client'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import type { SqlValues } from '../store/conditions.ts'
 import type { ClickhouseAccess } from './settings.ts'
 

@@ -1,6 +1,6 @@
 import { appendFile, open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { IS_ROUTED, PAGE_ROWS, ROUTED_BY, type Scan, type ScanSummary } from '../store/scans.ts'
 import { Conditions, TIME_MS_SQL } from './conditions.ts'
 import type { Connection } from './connection.ts'

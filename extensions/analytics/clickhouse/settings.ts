@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { describeFileError } from '#shared/errors.ts'
+import { describeFileError } from '#shared/base/errors.ts'
 import { Invalid, mustBe, type OptionTable } from '#shared/process/options.ts'
 
 /** A ClickHouse database. `url` is the origin of the HTTP interface, without credentials. */

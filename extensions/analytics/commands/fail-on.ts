@@ -1,5 +1,5 @@
-import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
-import { UsageError } from '#shared/command/failures.ts'
+import { EXIT, type ExitCode } from '#shared/registry/exit-codes.ts'
+import { UsageError } from '#cli/command/failures.ts'
 import { EFFECTS, type Effect, type Impact } from '../contracts.ts'
 import { amount } from '../impact/wording.ts'
 

@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { ControlClient } from '#cli/client.ts'
+import type { ControlClient } from '#cli/client/control-client.ts'
 import type { ResponseOf } from '#shared/api/contract.ts'
-import { BoundedMap } from '#shared/bounded-map.ts'
-import type { Terminal } from '#shared/command/command.ts'
-import { describeError } from '#shared/errors.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
+import type { Terminal } from '#shared/registry/command.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { ANALYTICS } from '../contracts.ts'
 import { missingNote } from './selection.ts'
 

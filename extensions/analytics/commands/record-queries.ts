@@ -1,5 +1,5 @@
 import { HOPS_MAX, type PastRequest, type RecordQueries } from '#cli/past-requests.ts'
-import { ApiProblem } from '#shared/command/failures.ts'
+import { ApiProblem } from '#cli/command/failures.ts'
 import { ANALYTICS } from '../contracts.ts'
 
 /** Most requests in question are recent, and a search of all records takes much longer. */

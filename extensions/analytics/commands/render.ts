@@ -1,4 +1,4 @@
-import { colours } from '#shared/command/colour.ts'
+import { colours } from '#cli/command/colour.ts'
 import { renderTable } from '#cli/render/table.ts'
 import { isHighErrorRate } from '#shared/records/outcome.ts'
 import type { RecordFields, Totals } from '../contracts.ts'

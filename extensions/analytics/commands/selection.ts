@@ -1,4 +1,4 @@
-import type { ArgumentsOf, Completes, OptionSpecs } from '#shared/command/command.ts'
+import type { ArgumentsOf, Completes, OptionSpecs } from '#shared/registry/command.ts'
 
 /** Options that say which requests a command is about. */
 export const SELECTION_OPTIONS = {

@@ -1,6 +1,6 @@
 import { call } from '#extensions/console/web/shell/api.ts'
 import type { ConsoleExtension } from '#extensions/console/web/shell/extensions.tsx'
-import { DEFAULTS_KEY, splitKey } from '#shared/changes.ts'
+import { DEFAULTS_KEY, splitKey } from '#shared/definitions/changes.ts'
 import type { Totals } from '../contracts.ts'
 import { PROBLEM_RULES, PROBLEM_WINDOW_MS } from '../problem-rules.ts'
 import { SAMPLE_GATEWAY } from '../sample/label.ts'

@@ -1,4 +1,4 @@
-import { splitKey } from '#shared/changes.ts'
+import { splitKey } from '#shared/definitions/changes.ts'
 import { findApi, upstreamAt } from '#shared/routing/compile/draft.ts'
 import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
 import { sameJson } from '#shared/routing/same-json.ts'

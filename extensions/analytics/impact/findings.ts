@@ -1,4 +1,4 @@
-import { BoundedMap } from '#shared/bounded-map.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
 import { runInSlices } from '#shared/process/slices.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
 import type { RoutingTable } from '#shared/routing/table.ts'

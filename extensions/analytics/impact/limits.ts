@@ -1,6 +1,6 @@
 import { isExemptFromLimits, listQuotas, listRateLimits } from '#shared/callers/plugin-limits.ts'
-import { catalog } from '#shared/plugins/catalog.ts'
-import { optionsOf, listPluginRules } from '#shared/plugins/sections.ts'
+import { catalog } from '#shared/registry/catalog.ts'
+import { optionsOf, listPluginRules } from '#shared/registry/sections.ts'
 import { isAmong } from '#gateway/callers/consumers/grants.ts'
 import {
   count,
@@ -10,11 +10,11 @@ import {
 } from '#gateway/callers/limits/rules.ts'
 import { networkText } from '#gateway/request/limits/compiled-limit.ts'
 import { mergeLimits } from '#shared/callers/merge-limits.ts'
-import { countsCharges, isForModels } from '#shared/callers/model-counts.ts'
+import { countsCharges, isForModels } from '#shared/schemas/model-counts.ts'
 import { countOwner, sharedName } from '#shared/callers/quota-count.ts'
 import { calendarStart, periodEnd } from '#shared/callers/quota-period.ts'
-import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
-import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import type { QuotaSpec } from '#shared/schemas/quota.ts'
+import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
 import { toMilliseconds } from '#shared/text/duration.ts'
 import { isWithin, type Sender, type Visit } from './checks.ts'

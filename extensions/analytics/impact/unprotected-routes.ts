@@ -1,6 +1,6 @@
 // Finds lost checks from the two configs alone, because a route without recorded requests can be opened too.
-import { getOrCreate } from '#shared/get-or-create.ts'
-import { ALL_GROUPS, DEFAULT_GROUP } from '#shared/groups.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
+import { ALL_GROUPS, DEFAULT_GROUP } from '#shared/base/groups.ts'
 import { hostsServed, type CompiledApi } from '#shared/routing/compile/compile-api.ts'
 import { iterateValues } from '#shared/routing/hash-map.ts'
 import type { RouteEntry } from '#shared/routing/match/route-entry.ts'

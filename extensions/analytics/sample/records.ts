@@ -1,5 +1,5 @@
 import { DEMO_HOST, drawRequest } from '#cli/dev/demo-traffic.ts'
-import { DEFAULT_GROUP } from '#shared/groups.ts'
+import { DEFAULT_GROUP } from '#shared/base/groups.ts'
 import type { FieldValues } from '#shared/records/access-record.ts'
 import { encodeRecords } from '#shared/records/codec.ts'
 import { classifyOutcome } from '#shared/records/outcome.ts'

@@ -2,7 +2,7 @@ import { open, readdir, readFile, rename, rm, stat, statfs, writeFile } from 'no
 import { HAS_TOTALS_SQL } from './conditions.ts'
 import { join } from 'node:path'
 import type { DuckDBConnection, DuckDBValue } from '@duckdb/node-api'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { replaceFile, syncDirectory } from '#shared/process/files.ts'
 import { CLOCK_SKEW_MS, type StoreOptions, type StoreReport } from './protocol.ts'
 import { withAllColumns } from './record-table.ts'

@@ -1,6 +1,6 @@
 import type { DuckDBConnection } from '@duckdb/node-api'
-import { BoundedMap } from '#shared/bounded-map.ts'
-import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
+import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { decodeRecords } from '#shared/records/codec.ts'
 import { inTransaction, type Archive } from './archive.ts'
 import type { IncomingBatch, StoreOptions } from './protocol.ts'

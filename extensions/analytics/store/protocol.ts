@@ -1,4 +1,4 @@
-import type { ErrorCode } from '#shared/errors.ts'
+import type { ErrorCode } from '#shared/base/errors.ts'
 import type { ClickhouseSettings } from '../clickhouse/settings.ts'
 import type { FilterOptions } from './record-filter.ts'
 import type { BatchScope, References } from './record-references.ts'

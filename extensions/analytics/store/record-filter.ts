@@ -1,7 +1,7 @@
 import { readFile, stat } from 'node:fs/promises'
 import { Reader, type CountryResponse } from 'mmdb-lib'
 import { formatAddress, parseAddress } from '#shared/addresses/ip-address.ts'
-import { BoundedMap } from '#shared/bounded-map.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
 import type { FieldValue } from '#shared/records/access-record.ts'
 import type { RecordColumns } from '#shared/records/codec.ts'
 import { withoutReferences, type BatchScope } from './record-references.ts'

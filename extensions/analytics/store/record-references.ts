@@ -1,4 +1,4 @@
-import { definitionKey } from '#shared/changes.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
 import type { RecordColumns } from '#shared/records/codec.ts'
 
 /** A number of records, and the keys of the definitions that they refer to, each once. */

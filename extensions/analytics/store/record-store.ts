@@ -10,7 +10,7 @@ import {
 } from '@duckdb/node-api'
 import { confinementSql } from './confinement-sql.ts'
 import { Networks } from '#shared/addresses/networks.ts'
-import { describeError, isRaftwayError } from '#shared/errors.ts'
+import { describeError, isRaftwayError } from '#shared/base/errors.ts'
 import type { RecordField } from '#shared/records/access-record.ts'
 import { Archive, inTransaction, PARQUET_SQL } from './archive.ts'
 import { BatchWriter } from './batch-writer.ts'

@@ -1,10 +1,10 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import type { Alarms } from '#shared/alarms.ts'
-import { RaftwayError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
-import { entryFile, withModules } from '#shared/process/entry-file.ts'
+import type { Alarms } from '#shared/base/alarms.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
+import { entryFile, withModules } from '#shared/registry/entry-file.ts'
 import type { FromStore, StoreCall, StoreCalls, StoreOptions, StoreReport } from './protocol.ts'
 
 /** Heap of the process. DuckDB has its own memory. */

@@ -1,8 +1,8 @@
 // Process of the store of access records. Started by `store-client.ts`.
 import { getPriority, setPriority } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
-import { assert } from '#shared/assert.ts'
-import { describeError, isRaftwayError, type ErrorCode } from '#shared/errors.ts'
+import { assert } from '#shared/base/assert.ts'
+import { describeError, isRaftwayError, type ErrorCode } from '#shared/base/errors.ts'
 import { decodeRecords } from '#shared/records/codec.ts'
 import type { FromStore, IncomingBatch, Store, StoreOptions, ToStore } from './protocol.ts'
 import { listReferences, withoutReferences, type References } from './record-references.ts'

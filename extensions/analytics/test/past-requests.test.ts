@@ -2,7 +2,7 @@
 // @module-tag slow
 import { expect, test } from 'vitest'
 import { startGateway } from '#gateway/main.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { encodeRecords } from '#shared/records/codec.ts'
 import { raftway } from '#test/cli/terminal.ts'
 import { call } from '#test/conformance/api-client.ts'

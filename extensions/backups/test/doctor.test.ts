@@ -3,7 +3,7 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { startGateway } from '#gateway/main.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { doctor } from '#test/cli/doctor-report.ts'
 import { raftway } from '#test/cli/terminal.ts'
 import { until } from '#test/kit/until.ts'

@@ -6,7 +6,7 @@ import { type PurgeSpec } from '../plugin/purge.ts'
 import { AUTHENTICATING_API, indexOf, storedAt } from '#test/shared/routing/group-indexes.ts'
 import { hashed } from '#shared/routing/groups/group-index.ts'
 import { parseChange } from '#gateway/base/definition-text.ts'
-import { runToEnd } from '#shared/steps.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 
 function told(log: PurgeLog, purges: PurgeSpec['purges'], forgotten = 0): PurgeLog {
   const spec = { forgotten, purges }

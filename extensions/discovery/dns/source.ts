@@ -1,7 +1,7 @@
 import type { Endpoint, LookupResult } from '#gateway/upstream/discovery/known-endpoints.ts'
 import type { PolledSource } from '#gateway/upstream/discovery/target-source.ts'
 import type { DiscoveryProviders } from '#shared/definitions/upstreams/discovery-providers.ts'
-import { TARGETS_PER_UPSTREAM_MAX } from '#shared/limits.ts'
+import { TARGETS_PER_UPSTREAM_MAX } from '#shared/base/bounds.ts'
 import { toMilliseconds } from '#shared/text/duration.ts'
 import type { DnsOutcome, DnsService } from './dns-answer.ts'
 import { Resolver } from './resolver.ts'

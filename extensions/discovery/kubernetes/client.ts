@@ -5,7 +5,7 @@ import { isIPv6 } from 'node:net'
 import { dirname, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { Agent, request, type Dispatcher } from 'undici'
-import { describeFileError } from '#shared/errors.ts'
+import { describeFileError } from '#shared/base/errors.ts'
 import { asObject, tryParseJson } from '#shared/text/json.ts'
 
 const ACCOUNT_FOLDER = '/var/run/secrets/kubernetes.io/serviceaccount'

@@ -1,5 +1,5 @@
 import type { KubeObject } from './informer.ts'
-import { TARGETS_PER_UPSTREAM_MAX } from '#shared/limits.ts'
+import { TARGETS_PER_UPSTREAM_MAX } from '#shared/base/bounds.ts'
 import type { Endpoint } from '#gateway/upstream/discovery/known-endpoints.ts'
 
 /** A port of a Kubernetes Service. */

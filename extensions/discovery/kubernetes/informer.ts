@@ -1,7 +1,7 @@
 // No schemas here, so that gateways can load this file.
 import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { backoffMs, withJitter } from '#shared/backoff.ts'
+import { backoffMs, withJitter } from '#shared/base/backoff.ts'
 import { hasStatus, KubernetesError, type KubernetesClient } from './client.ts'
 
 const PAGE_ITEMS_MAX = 500

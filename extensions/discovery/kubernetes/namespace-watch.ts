@@ -1,6 +1,6 @@
 // Loaded on demand: most gateways do not run in Kubernetes.
-import { describeError } from '#shared/errors.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
+import { describeError } from '#shared/base/errors.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
 import { KubernetesClient, readConnection } from './client.ts'
 import { Informer, objectKey } from './informer.ts'
 import type { DiscoveryProviders } from '#shared/definitions/upstreams/discovery-providers.ts'

@@ -1,4 +1,4 @@
-import { TARGETS_PER_UPSTREAM_MAX, TARGET_WEIGHT_MAX } from '#shared/limits.ts'
+import { TARGETS_PER_UPSTREAM_MAX, TARGET_WEIGHT_MAX } from '#shared/base/bounds.ts'
 import type { DiscoveryProviders } from '#shared/definitions/upstreams/discovery-providers.ts'
 import type { Endpoint } from '#gateway/upstream/discovery/known-endpoints.ts'
 import { tryParseJson } from '#shared/text/json.ts'

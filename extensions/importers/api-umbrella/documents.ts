@@ -2,7 +2,7 @@ import { parse, YAMLError } from 'yaml'
 import { SEVERAL_DOCUMENTS } from '#shared/text/yaml-message.ts'
 import { z } from 'zod'
 import { check } from '#shared/definitions/issues.ts'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { ImportFault, type ImportInput } from '../source.ts'
 import { settingsSchema, type Settings } from './settings.ts'
 

@@ -1,7 +1,7 @@
 import type { JsonObject } from '#shared/text/json.ts'
 import { findXmlError } from '#shared/text/xml-fault.ts'
 import type { ApiErrors } from '#shared/definitions/api-errors.ts'
-import type { ErrorCode } from '#shared/errors.ts'
+import type { ErrorCode } from '#shared/base/errors.ts'
 import { ERROR_VARIABLES, errorTemplateFault } from '#shared/text/error-template.ts'
 import { isSet, type Settings } from './settings.ts'
 

@@ -1,7 +1,7 @@
 import { literalPrefix } from '../parts/expression.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
-import { REWRITE_REGEX_SIZE_MAX } from '#shared/limits.ts'
+import { REWRITE_REGEX_SIZE_MAX } from '#shared/base/bounds.ts'
 import { compileRegex } from '#shared/routing/compile/regex.ts'
 import type { Names } from '../parts/names.ts'
 import { refusal } from '../parts/refusal.ts'

@@ -13,7 +13,7 @@ import {
   type ImportOutput,
 } from '../source.ts'
 import { readRows } from '#cli/consumers/import/rows.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { buildApi } from './backend.ts'
 import { readBackend } from './read-backend.ts'
 import type { Prefix } from './routes.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
 import { formatDuration } from '#shared/text/duration.ts'
 
 const LIMIT_BY = ['ip', 'apiKey', 'api_key'] as const

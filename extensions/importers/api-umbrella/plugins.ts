@@ -1,4 +1,4 @@
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { headersOptions } from './headers.ts'
 import type { Protection } from './protection.ts'
 import type { Settings } from './settings.ts'

@@ -1,4 +1,4 @@
-import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
 import { allowedName } from '../parts/names.ts'
 import { convertLimits } from './limits.ts'
 import type { Settings } from './settings.ts'

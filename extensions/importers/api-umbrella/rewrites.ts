@@ -1,6 +1,6 @@
 import type { RouteSpec } from '#shared/definitions/api.ts'
 import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
-import { REWRITE_REGEX_SIZE_MAX } from '#shared/limits.ts'
+import { REWRITE_REGEX_SIZE_MAX } from '#shared/base/bounds.ts'
 import type { Rewrite } from './documents.ts'
 import { printPattern, sequence, type Pattern } from '../parts/regex-language.ts'
 import { parsePattern } from './pattern.ts'

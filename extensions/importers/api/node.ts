@@ -2,9 +2,9 @@ import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { localCall, type Call } from '#control-plane/api/calls.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { IMPORTS } from '../contracts.ts'
-import { entryFile, withModules } from '#shared/process/entry-file.ts'
+import { entryFile, withModules } from '#shared/registry/entry-file.ts'
 import type { FromOpenApiThread } from './openapi-thread.ts'
 
 const CONVERSION_MS_MAX = 30_000

@@ -3,7 +3,7 @@ import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
 import { isIP } from 'node:net'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { requestsFor, type CheckRequest, type SkippedCheck } from './requests.ts'
 
 /** The parts of a response that are compared. */

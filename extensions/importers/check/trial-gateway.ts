@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
 import { httpRequest } from '#shared/net/http-client.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import type { ImportedDefinition } from '../source.ts'
 import { importedYaml } from '../yaml.ts'
 

@@ -1,5 +1,5 @@
 import { stringify } from 'yaml'
-import type { PluginSet, PluginsOrOff } from '#shared/plugins/schema.ts'
+import type { PluginSet, PluginsOrOff } from '#shared/registry/schema.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import type { Names } from '../parts/names.ts'

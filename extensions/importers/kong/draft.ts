@@ -1,4 +1,4 @@
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import type { RouteSpec } from '#shared/definitions/api.ts'
 import type { KongConsumer } from './read/entities.ts'
 import { withoutEmpty } from '../parts/values.ts'

@@ -1,5 +1,5 @@
-import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
-import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import type { QuotaSpec } from '#shared/schemas/quota.ts'
+import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
 import { formatDuration } from '#shared/text/duration.ts'
 import { Names } from '../parts/names.ts'
 import type { KongConfig } from './read/entities.ts'

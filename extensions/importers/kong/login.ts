@@ -1,4 +1,4 @@
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import type { Callers } from './callers.ts'
 import type { Login, RouteDraft } from './draft.ts'
 import type { Remarks } from '../parts/remarks.ts'

@@ -1,7 +1,7 @@
 // Kong's plugin `oauth2`, for client credentials. Source: Kong, `kong/plugins/oauth2`.
 import { hashedKey } from '#cli/consumers/import/rows.ts'
-import { NAME_PATTERN } from '#shared/definitions/common.ts'
-import { API_KEY_CHARS_MAX } from '#shared/limits.ts'
+import { NAME_PATTERN } from '#shared/schemas/common.ts'
+import { API_KEY_CHARS_MAX } from '#shared/base/bounds.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { describeNewClientId, hasTokenServer, WITHOUT_ISSUERS } from '../parts/token-servers.ts'
 import type { RouteDraft } from './draft.ts'

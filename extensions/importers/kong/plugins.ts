@@ -1,5 +1,5 @@
 import { isObject } from '#shared/text/json.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { pluginIssue } from '../parts/plugin-issue.ts'
 import type { RouteDraft } from './draft.ts'
 import { Fields, splitNames } from './read/fields.ts'

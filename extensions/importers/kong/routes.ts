@@ -1,5 +1,5 @@
 import type { RouteSpec } from '#shared/definitions/api.ts'
-import type { PatternSpec } from '#shared/definitions/pattern.ts'
+import type { PatternSpec } from '#shared/schemas/pattern.ts'
 import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
 import type { Callers } from './callers.ts'
 import type { Extras } from '../parts/extras.ts'

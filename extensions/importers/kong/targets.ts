@@ -1,5 +1,5 @@
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
-import { RETRIES_MAX, TIMEOUT_MS_MAX } from '#shared/limits.ts'
+import { RETRIES_MAX, TIMEOUT_MS_MAX } from '#shared/base/bounds.ts'
 import { formatDuration } from '#shared/text/duration.ts'
 import { Fields, textAt, splitNames } from './read/fields.ts'
 import type { KongConfig, KongService } from './read/entities.ts'

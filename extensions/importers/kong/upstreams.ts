@@ -1,7 +1,7 @@
 import { targetUrl } from '../parts/network.ts'
 import type { HealthSpec } from '#shared/definitions/upstreams/health.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
-import { TARGET_WEIGHT_MAX } from '#shared/limits.ts'
+import { TARGET_WEIGHT_MAX } from '#shared/base/bounds.ts'
 import { formatDuration } from '#shared/text/duration.ts'
 import { Fields } from './read/fields.ts'
 import type { KongConfig, KongUpstream } from './read/entities.ts'

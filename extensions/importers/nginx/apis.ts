@@ -1,4 +1,4 @@
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import type { RouteSpec } from '#shared/definitions/api.ts'
 import type { Names } from '../parts/names.ts'
 import { PLACE, type WithLocation } from '../source.ts'

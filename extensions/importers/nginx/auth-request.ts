@@ -1,5 +1,5 @@
 import type { FindLocation } from './piece.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { formatDuration } from '#shared/text/duration.ts'
 import { isEditable } from '../parts/editable.ts'
 import { pluginIssue } from '../parts/plugin-issue.ts'

@@ -1,4 +1,4 @@
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import type { CertificateSpec } from '#shared/definitions/certificate.ts'
 import { Names } from '../parts/names.ts'
 import { PLACE, type ImportedDefinition } from '../source.ts'

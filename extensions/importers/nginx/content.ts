@@ -1,6 +1,6 @@
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import type { RouteSpec } from '#shared/definitions/api.ts'
-import { unreachable } from '#shared/assert.ts'
+import { unreachable } from '#shared/base/assert.ts'
 import { refusal } from '../parts/refusal.ts'
 import { PLACE } from '../source.ts'
 import { classifyDirective } from './read/directives.ts'

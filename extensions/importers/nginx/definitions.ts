@@ -1,4 +1,4 @@
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import { APP } from '#shared/definitions/upstreams/application.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { posix } from 'node:path'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { same, withoutEmpty } from '../parts/values.ts'
 import { addressIn, buildRewrite, writtenValue } from './address.ts'

@@ -1,6 +1,6 @@
 import { STATUS_CODES } from 'node:http'
 import type { HeadersOptions } from '#plugins/headers/options.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { formatDuration } from '#shared/text/duration.ts'
 import { isEditable } from '../parts/editable.ts'
 import { UnsupportedError } from './conditions.ts'

@@ -1,5 +1,5 @@
 import type { RouteSpec } from '#shared/definitions/api.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import type { WithLocation } from '../source.ts'
 import type { Address } from './address.ts'
 import type { Placement } from './paths/placement.ts'

@@ -1,4 +1,4 @@
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { collectedBodies } from '../parts/collected-bodies.ts'
 import { allowedName } from '../parts/names.ts'
 import { UnsupportedError } from './conditions.ts'

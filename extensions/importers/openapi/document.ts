@@ -1,5 +1,5 @@
 import { LineCounter, parseDocument } from 'yaml'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { isObject, getOwnMember, resolvePointer, type JsonObject } from '#shared/text/json.ts'
 import { withoutSource, yamlFaults } from '#shared/text/yaml-message.ts'
 import { ImportFault, type ImportInput } from '../source.ts'

@@ -1,5 +1,5 @@
 import { Remarks } from '../parts/remarks.ts'
-import { methodSchema } from '#shared/definitions/common.ts'
+import { methodSchema } from '#shared/schemas/common.ts'
 import { isObject, getOwnMember, asObject, type JsonObject } from '#shared/text/json.ts'
 import { liftDefaults } from '../parts/lift-defaults.ts'
 import { Names } from '../parts/names.ts'
@@ -13,7 +13,7 @@ import {
 } from '../source.ts'
 import { isForAmazon, readAmazon } from './amazon/amazon.ts'
 import { isForGoogle, readGoogle } from './google/google.ts'
-import { ROUTES_PER_API_MAX } from '#shared/limits.ts'
+import { ROUTES_PER_API_MAX } from '#shared/base/bounds.ts'
 import { refusal } from '../parts/refusal.ts'
 import type { Fault, Plugins } from './checks.ts'
 import {

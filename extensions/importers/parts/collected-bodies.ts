@@ -1,4 +1,4 @@
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import type { Remarks } from './remarks.ts'
 
 /** nginx and Kong write large bodies to disk. `buffer` keeps them in memory. */

@@ -1,4 +1,4 @@
-import { pluginsSchema } from '#shared/plugins/schema.ts'
+import { pluginsSchema } from '#shared/registry/schema.ts'
 
 /** Whether definitions may change a header. Some headers are set only by the gateway. */
 export function isEditable(name: string): boolean {

@@ -1,5 +1,5 @@
 import type { Definition } from '#shared/definitions/kinds.ts'
-import { DEFAULT_GROUP, unionOfGroups } from '#shared/groups.ts'
+import { DEFAULT_GROUP, unionOfGroups } from '#shared/base/groups.ts'
 import { servingGroups } from '#shared/routing/groups/references.ts'
 import { findGroupsNeedingSecrets } from '#shared/routing/groups/withheld-secrets.ts'
 import type { ImportedDefinition } from '../source.ts'

@@ -1,4 +1,4 @@
-import { NAME_CHARS_MAX } from '#shared/limits.ts'
+import { NAME_CHARS_MAX } from '#shared/base/bounds.ts'
 
 /** Assigns valid, unique names to the definitions of one kind. */
 export class Names {

@@ -1,5 +1,5 @@
 import { argon2Sync, randomBytes } from 'node:crypto'
-import { ARGON2_SALT_BYTES, argon2Call } from '#shared/callers/argon2-hash.ts'
+import { ARGON2_SALT_BYTES, argon2Call } from '#shared/definitions/consumers/argon2-hash.ts'
 
 /** Returns the hash of a password for `credentials.basic` of a Consumer. Each call uses a new salt. */
 export function hashedPassword(password: string): string {

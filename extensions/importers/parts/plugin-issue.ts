@@ -1,4 +1,4 @@
-import { pluginsSchema } from '#shared/plugins/schema.ts'
+import { pluginsSchema } from '#shared/registry/schema.ts'
 import { compileRegex } from '#shared/routing/compile/regex.ts'
 
 /** Returns why a node would refuse these options of a plugin, in words. Null: it accepts them. */

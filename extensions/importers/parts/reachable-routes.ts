@@ -2,7 +2,7 @@ import type { RouteSpec } from '#shared/definitions/api.ts'
 import { compileApi } from '#shared/routing/compile/compile-api.ts'
 import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
 import { shadows } from '#shared/routing/match/routes.ts'
-import { runToEnd } from '#shared/steps.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 
 type RouteMatch = Pick<RouteSpec, 'path' | 'match' | 'methods' | 'headers' | 'query' | 'priority'>
 

@@ -1,6 +1,6 @@
 // Computes with the set of texts that a regular expression matches. Other gateways try expressions in order, whereas here the
 // longest literal prefix wins. So importers repeat an expression below each prefix, using its Brzozowski derivative.
-import { unreachable } from '#shared/assert.ts'
+import { unreachable } from '#shared/base/assert.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
 
 /** A simplified expression. A set matches one character. `start` and `end` are `^` and `$`. `never` matches no text. */

@@ -1,5 +1,5 @@
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
-import { hostSchema } from '#shared/definitions/common.ts'
+import { hostSchema } from '#shared/schemas/common.ts'
 import { compileRegex } from '#shared/routing/compile/regex.ts'
 import { groupsField } from '../parts/groups.ts'
 import { refusal } from '../parts/refusal.ts'

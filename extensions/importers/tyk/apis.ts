@@ -1,6 +1,6 @@
 import type { ApiErrors } from '#shared/definitions/api-errors.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
-import { DEFAULT_GROUP, shareGroup } from '#shared/groups.ts'
+import { DEFAULT_GROUP, shareGroup } from '#shared/base/groups.ts'
 import { PLACE, type ImportedDefinition } from '../source.ts'
 import {
   closedApi,

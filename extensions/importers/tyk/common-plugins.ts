@@ -1,4 +1,4 @@
-import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { formatDuration } from '#shared/text/duration.ts'
 import { normalizeNetwork } from '../parts/network.ts'

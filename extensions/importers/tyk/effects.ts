@@ -8,7 +8,7 @@ import { cacheFor, isLimit, buildLimit, parseSeconds, type Cache } from './commo
 import type { Context } from './context.ts'
 import type { Field } from './field.ts'
 import type { Effect, Plugins } from './model.ts'
-import { runToEnd } from '#shared/steps.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 import { formatDuration } from '#shared/text/duration.ts'
 import { headerEdits, type GivenHeaders } from './headers.ts'
 

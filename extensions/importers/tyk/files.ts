@@ -1,4 +1,4 @@
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { ImportFault, type ImportInput } from '../source.ts'
 import { Field } from './field.ts'
 import type { Session } from './callers/keys.ts'

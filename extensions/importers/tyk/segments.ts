@@ -1,4 +1,4 @@
-import { DEFAULT_GROUP, GROUP_NAME } from '#shared/groups.ts'
+import { DEFAULT_GROUP, GROUP_NAME } from '#shared/base/groups.ts'
 import { Names } from '../parts/names.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import type { Field } from './field.ts'

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { hasStatus, type KubernetesClient } from '../../discovery/kubernetes/client.ts'
 import type { KubeObject } from '../../discovery/kubernetes/informer.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { resourcePath } from '../objects.ts'
 
 const LEASES = ['coordination.k8s.io/v1', 'leases'] as const

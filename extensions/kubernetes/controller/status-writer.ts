@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto'
 import type { Gateway } from '#shared/api/gateways.ts'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { hasStatus, type KubernetesClient } from '../../discovery/kubernetes/client.ts'
 import { objectKey, type KubeObject } from '../../discovery/kubernetes/informer.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { canonicalJson } from '#shared/text/canonical-json.ts'
 import { resourcePath, RESOURCES, type Objects } from '../objects.ts'
 import {

@@ -1,4 +1,4 @@
-import { isEditable } from '#shared/http1/gateway-fields.ts'
+import { isEditable } from '#gateway/http/http1/gateway-fields.ts'
 
 /** A change of one header. */
 export type HeaderEdit = {

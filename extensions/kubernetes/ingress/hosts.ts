@@ -1,7 +1,7 @@
 // In ingress-nginx, some annotations configure the server of a host, and so apply to the paths of other Ingresses too. Here a host belongs
 // to the namespace of its oldest Ingress. The annotations of other namespaces apply only to their own paths.
 import { objectKey } from '../../discovery/kubernetes/informer.ts'
-import { hostSchema } from '#shared/definitions/common.ts'
+import { hostSchema } from '#shared/schemas/common.ts'
 import { compileCachedRegex } from '../translate/precedence.ts'
 import { ALL_PATHS, matchOfExpression } from './addresses.ts'
 import { PREFIX, type Problem } from './annotations.ts'

@@ -1,5 +1,5 @@
 import { objectKey } from '../../discovery/kubernetes/informer.ts'
-import { NAME_CHARS_MAX } from '#shared/limits.ts'
+import { NAME_CHARS_MAX } from '#shared/base/bounds.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { INGRESS_CONTROLLER, type Ingress, type IngressClass, type Objects } from '../objects.ts'
 import {

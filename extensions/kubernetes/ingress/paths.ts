@@ -1,5 +1,5 @@
-import { getOrCreate } from '#shared/get-or-create.ts'
-import { PATH_CHARS_MAX } from '#shared/limits.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
+import { PATH_CHARS_MAX } from '#shared/base/bounds.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import type { Ingress, IngressBackend } from '../objects.ts'
 import type { Source } from '../translate/output.ts'

@@ -1,5 +1,5 @@
-import { catalog } from '#shared/plugins/catalog.ts'
-import { isEditable } from '#shared/http1/gateway-fields.ts'
+import { catalog } from '#shared/registry/catalog.ts'
+import { isEditable } from '#gateway/http/http1/gateway-fields.ts'
 import { Fault } from '../translate/output.ts'
 import { resolvePlugins, type Plugins } from '../translate/plugins.ts'
 import { clientHeaders, type ExternalLogin } from './access.ts'

@@ -1,7 +1,7 @@
 // Reads the Secrets and ConfigMaps that annotations refer to. A key is `NAMESPACE/NAME`, and `Annotations` has checked its namespace.
-import { parseHtpasswd, type Htpasswd } from '#shared/callers/htpasswd.ts'
+import { parseHtpasswd, type Htpasswd } from '#sdk/callers/htpasswd.ts'
 import { findPemError } from '#shared/definitions/certificate-checks.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
 import type { DataObject, Objects } from '../objects.ts'
 import { Fault, uniqueName } from '../translate/output.ts'
 import { resolvePair, readSecretValue } from '../translate/references.ts'

@@ -1,6 +1,6 @@
 import { isNetwork } from '#shared/addresses/networks.ts'
 import { STICKY_SECONDS_MAX } from '#shared/definitions/upstreams/sticky.ts'
-import { BODY_BYTES_BOUND_MAX, TARGET_WEIGHT_MAX, TIMEOUT_MS_MAX } from '#shared/limits.ts'
+import { BODY_BYTES_BOUND_MAX, TARGET_WEIGHT_MAX, TIMEOUT_MS_MAX } from '#shared/base/bounds.ts'
 import { BUFFERED_BYTES_MAX } from '#plugins/buffer/options.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { formatDuration } from '#shared/text/duration.ts'

@@ -1,5 +1,5 @@
 // Source: the nginx reference, and the README of headers-more-nginx-module.
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { parseDirectives, type Directive } from '#extensions/importers/nginx/read/syntax.ts'
 import { Fault } from '../translate/output.ts'
 import { compileCachedRegex } from '../translate/precedence.ts'

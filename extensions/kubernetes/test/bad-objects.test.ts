@@ -2,7 +2,7 @@
 // definitions and statuses of a good route with those that it has alone.
 // @module-tag slow
 import { expect, onTestFinished, test } from 'vitest'
-import { ControlClient } from '#cli/client.ts'
+import { ControlClient } from '#cli/client/control-client.ts'
 import { DefinitionWriter } from '../controller/definitions.ts'
 import type { Output } from '../translate/output.ts'
 import { Translator } from '../translate/translator.ts'

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { withSecretGroups } from '../translate/secret-groups.ts'
 import { apiSpecSchema } from '#shared/definitions/api.ts'
-import { REGEX_SIZE_PER_API_MAX } from '#shared/limits.ts'
+import { REGEX_SIZE_PER_API_MAX } from '#shared/base/bounds.ts'
 import { sizeOfRegexesIn } from '#shared/routing/compile/regex-size.ts'
 import { isStricter, otherRoutes } from '#shared/routing/match/other-readings.ts'
 import { matchRoute, effectivePlugins } from '#shared/routing/table.ts'

@@ -1,6 +1,6 @@
-import { getOrCreate } from '#shared/get-or-create.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
 import { objectKey } from '../../discovery/kubernetes/informer.ts'
-import { TARGET_WEIGHT_MAX } from '#shared/limits.ts'
+import { TARGET_WEIGHT_MAX } from '#shared/base/bounds.ts'
 import {
   GATEWAY_API,
   type BackendRef,

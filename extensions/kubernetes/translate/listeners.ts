@@ -1,6 +1,6 @@
 import { hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
-import { GROUP_NAME } from '#shared/groups.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
+import { GROUP_NAME } from '#shared/base/groups.ts'
 import {
   GATEWAY_API,
   type Gateway,

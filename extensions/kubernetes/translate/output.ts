@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
-import type { PatternSpec } from '#shared/definitions/pattern.ts'
+import type { PatternSpec } from '#shared/schemas/pattern.ts'
 import { objectKey, type KubeObject } from '../../discovery/kubernetes/informer.ts'
-import { NAME_CHARS_MAX } from '#shared/limits.ts'
+import { NAME_CHARS_MAX } from '#shared/base/bounds.ts'
 import type { KindName, ParentRef } from '../objects.ts'
 
 /** The labels of every definition that the controller writes. */

@@ -1,16 +1,16 @@
 // Raftway orders routes by host, path, number of conditions and priority. The Gateway API also starts with host and path, but then ranks
 // a method above any number of headers, and a route's own hostname above the path. Where the two orders differ, we add a route that has the
 // conditions of both, and the action of the one that must win.
-import { BoundedMap } from '#shared/bounded-map.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
-import type { PatternSpec } from '#shared/definitions/pattern.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
+import type { PatternSpec } from '#shared/schemas/pattern.ts'
 import { PREDICATES_PER_ROUTE_MAX } from '#shared/definitions/upstreams/split.ts'
 import {
   DEFINITION_BYTES_MAX,
   HOSTS_PER_API_MAX,
   REGEX_SIZE_PER_API_MAX,
   ROUTES_PER_API_MAX,
-} from '#shared/limits.ts'
+} from '#shared/base/bounds.ts'
 import { sizeOfRegex, sizeOfRegexesIn } from '#shared/routing/compile/regex-size.ts'
 import { compileRegex } from '#shared/routing/compile/regex.ts'
 import { encodeRequestTarget } from '#shared/routing/compile/rewrite.ts'

@@ -1,6 +1,6 @@
 import { pairFault, findPemError } from '#shared/definitions/certificate-checks.ts'
-import { hostSchema } from '#shared/definitions/common.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
+import { hostSchema } from '#shared/schemas/common.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
 import type { KubeObject } from '../../discovery/kubernetes/informer.ts'
 import {
   GATEWAY_API,

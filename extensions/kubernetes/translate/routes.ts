@@ -1,4 +1,4 @@
-import { getOrCreate } from '#shared/get-or-create.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
 import { objectKey } from '../../discovery/kubernetes/informer.ts'
 import { GATEWAY_API, type Gateway, type Objects, type ParentRef, type Route } from '../objects.ts'
 import { resolveBackend, weighted, type BackendPolicies } from './backends.ts'

@@ -1,11 +1,11 @@
-import type { PatternSpec } from '#shared/definitions/pattern.ts'
+import type { PatternSpec } from '#shared/schemas/pattern.ts'
 import {
   PATH_CHARS_MAX,
   PREDICATE_CHARS_MAX,
   REGEX_CHARS_MAX,
   RETRIES_MAX,
   TIMEOUT_MS_MAX,
-} from '#shared/limits.ts'
+} from '#shared/base/bounds.ts'
 import { formatDuration } from '#shared/text/duration.ts'
 import type { BackendRef, Match, NameMatch, Rule } from '../objects.ts'
 import { resolveBackend, weighted } from './backends.ts'

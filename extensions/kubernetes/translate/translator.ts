@@ -1,4 +1,4 @@
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { objectKey, type KubeObject } from '../../discovery/kubernetes/informer.ts'
 import { translateIngresses } from '../ingress/ingresses.ts'
 import { PLUGINS_ANNOTATION } from '../ingress/plugins.ts'

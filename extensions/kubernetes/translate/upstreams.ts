@@ -1,4 +1,4 @@
-import { TIMEOUT_MS_MAX } from '#shared/limits.ts'
+import { TIMEOUT_MS_MAX } from '#shared/base/bounds.ts'
 import { formatDuration } from '#shared/text/duration.ts'
 import type { Service, ServicePort } from '../objects.ts'
 import { uniqueName, type Output } from './output.ts'

@@ -5,7 +5,7 @@ import { useApi } from '#extensions/console/web/shell/api.ts'
 import type { PanelProps } from '#extensions/console/web/shell/extensions.tsx'
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
-import { ALL_GROUPS, DEFAULT_GROUP } from '#shared/groups.ts'
+import { ALL_GROUPS, DEFAULT_GROUP } from '#shared/base/groups.ts'
 
 /** Shows how a service calls an API with `callers`. */
 export function CallPanel({ name }: PanelProps) {

@@ -1,4 +1,4 @@
-import { ALL_GROUPS } from '#shared/groups.ts'
+import { ALL_GROUPS } from '#shared/base/groups.ts'
 import type { Service, Traffic } from '../contracts.ts'
 
 /** The calls of the last minute from one service to another. */

@@ -6,7 +6,7 @@ import { useDefinitions } from '#extensions/console/web/shell/definitions.ts'
 import { Panels } from '#extensions/console/web/shell/extensions.tsx'
 import { href } from '#extensions/console/web/shell/router.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
-import { ALL_GROUPS, hasGroup } from '#shared/groups.ts'
+import { ALL_GROUPS, hasGroup } from '#shared/base/groups.ts'
 import type { Service } from '../contracts.ts'
 import { Replicas, TRAFFIC_COLUMNS } from './columns.tsx'
 import {

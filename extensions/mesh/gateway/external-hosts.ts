@@ -8,9 +8,9 @@ import {
   compileTargets,
   parseDestination,
   type Destination,
-} from '#shared/addresses/destinations.ts'
-import { CLOSE_LINE, lengthLine, statusLine } from '#shared/http1/serialise.ts'
-import { CONNECT_MS_DEFAULT, TIMEOUT_MS_MAX } from '#shared/limits.ts'
+} from '#shared/definitions/destinations.ts'
+import { CLOSE_LINE, lengthLine, statusLine } from '#gateway/http/http1/serialise.ts'
+import { CONNECT_MS_DEFAULT, TIMEOUT_MS_MAX } from '#shared/base/bounds.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { compileUpstream } from '#shared/routing/compile/compile-upstream.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'

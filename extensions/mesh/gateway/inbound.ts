@@ -1,6 +1,6 @@
 import { CallingService } from '#gateway/request/mesh/calling-service.ts'
 import { createMeshRules } from '#gateway/request/mesh/mesh-port.ts'
-import type { Services } from '#shared/extension.ts'
+import type { Services } from '#shared/registry/extension.ts'
 import { MESH_HOST } from '#shared/routing/match/hosts.ts'
 import type { MeshWorker } from './mesh-worker.ts'
 

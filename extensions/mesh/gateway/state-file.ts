@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { SupervisorHost } from '#gateway/process/extensions.ts'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { ifExists, replaceFile } from '#shared/process/files.ts'
 import type { SupervisorMessage } from './messages.ts'
 

@@ -1,5 +1,5 @@
 import type { SupervisorHost } from '#gateway/process/extensions.ts'
-import { describeError, RaftwayError } from '#shared/errors.ts'
+import { describeError, RaftwayError } from '#shared/base/errors.ts'
 import type { Agent } from './agent.ts'
 
 /** Joins the mesh if the gateway is a sidecar, or when a worker first needs it for `discover.group`. Until then, no code is loaded. */

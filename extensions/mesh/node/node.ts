@@ -6,9 +6,9 @@ import { seenBy } from '#control-plane/api/definitions/shown.ts'
 import type { NodeHost } from '#control-plane/api/extensions.ts'
 import { parseContractBody } from '#control-plane/api/input.ts'
 import { runWrite, type WriteHandler } from '#control-plane/api/write.ts'
-import { assert } from '#shared/assert.ts'
-import { definitionKey } from '#shared/changes.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { assert } from '#shared/base/assert.ts'
+import { definitionKey } from '#shared/definitions/changes.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { MESH } from '../contracts.ts'
 import { ROOTS_MAX } from '../schemas.ts'
 import { addServiceMetrics } from './metrics.ts'
@@ -30,7 +30,7 @@ type Mesh = {
   open(): { readonly trust: TrustKeeper; readonly registry: ServiceRegistry }
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In nodes: only for the calls of this extension. */
     mesh: Mesh

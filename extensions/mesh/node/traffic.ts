@@ -1,6 +1,6 @@
 import type { GatewayStatus } from '#control-plane/ports.ts'
 import type { ResponseOf } from '#shared/api/contract.ts'
-import { DEFAULT_GROUP } from '#shared/groups.ts'
+import { DEFAULT_GROUP } from '#shared/base/groups.ts'
 import { isHighErrorRate } from '#shared/records/outcome.ts'
 import type { MESH, Traffic } from '../contracts.ts'
 import { addCounts, countsOfPair, fromLatencyBucket, type CallCounts } from '../protocol.ts'

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { RunningGateway } from '#gateway/main.ts'
 import { checkPortIsFree } from '#gateway/process/worker-pool.ts'
-import { SILENT, type Logger } from '#shared/logger.ts'
+import { SILENT, type Logger } from '#shared/base/logger.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 
 /**

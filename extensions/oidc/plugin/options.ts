@@ -7,7 +7,7 @@ import {
   URL_CHARS_MAX,
   secondsSchema,
 } from 'raftway/schemas'
-import { CLIENT_ID_CHARS_MAX } from '#plugins/auth/limits.ts'
+import { CLIENT_ID_CHARS_MAX } from '#plugins/auth/bounds.ts'
 import {
   SCOPES_MAX,
   claimUse,

@@ -23,7 +23,7 @@ import { RemoteDocument } from '#plugins/auth/tokens/remote-document.ts'
 import { remoteSource } from '#plugins/auth/tokens/token-sources.ts'
 import { verifyToken } from '#plugins/auth/tokens/verify-token.ts'
 import type { TokenDependencies } from '#plugins/auth/tokens/token-identity.ts'
-import { SKEW_SECONDS_DEFAULT } from '#plugins/auth/tokens/limits.ts'
+import { SKEW_SECONDS_DEFAULT } from '#plugins/auth/tokens/bounds.ts'
 import { toMilliseconds, toSeconds } from 'raftway/plugin'
 
 export const PROVIDER_CACHE_MS = 3_600_000

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { RENEWAL_MS_MAX, RENEWAL_RESULT_CHARS_MAX } from './limits.ts'
+import { RENEWAL_MS_MAX, RENEWAL_RESULT_CHARS_MAX } from './bounds.ts'
 
 const randomSchema = z.string().regex(/^[\w-]{43}$/, 'must be 256 bits in base64url')
 

@@ -1,5 +1,5 @@
 import { FairShares } from 'raftway/util'
-import { SESSION_OVERLAP_MS } from './limits.ts'
+import { SESSION_OVERLAP_MS } from './bounds.ts'
 import type { RenewalCall, RenewalState } from './renewal-protocol.ts'
 
 export const RENEWALS_CHARS_MAX = 64_000_000

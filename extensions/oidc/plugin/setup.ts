@@ -38,7 +38,7 @@ import { renewOnce, validityMs, type RenewalOutcome } from './renewal.ts'
 import { collectClaims, sessionKey, createSession, type Session } from './session.ts'
 import { service } from './service.ts'
 import type { EndedTable } from './ended-table.ts'
-import { SHARED_KEY_BYTES_MIN } from '#plugins/auth/tokens/limits.ts'
+import { SHARED_KEY_BYTES_MIN } from '#plugins/auth/tokens/bounds.ts'
 import type plugin from './plugin.ts'
 
 /** Time that a user has to complete an `oidc` login. @limit Authentication */

@@ -1,4 +1,4 @@
-import { BoundedMap } from '#shared/bounded-map.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
 import type { PublicationSpec } from '../publication.ts'
 import { listOffers, type Offer } from '../settings.ts'
 import { compressFile, sendFile, type CompressedFile } from './compressed-file.ts'

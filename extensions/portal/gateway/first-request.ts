@@ -1,5 +1,5 @@
 // Builds the curl commands with which a developer tries a key.
-import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
+import type { AccessRule } from '#shared/schemas/access-rule.ts'
 import { effectivePlugins, findApi, matchRoute } from '#shared/routing/table.ts'
 import type { CompiledRoute } from '#shared/routing/types.ts'
 import type { PublicationSpec } from '../publication.ts'

@@ -1,5 +1,5 @@
 import MarkdownIt from 'markdown-it'
-import { BoundedMap } from '#shared/bounded-map.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
 import { Html } from './html.ts'
 
 const parser = new MarkdownIt({ html: false })

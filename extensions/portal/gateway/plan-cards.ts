@@ -1,5 +1,5 @@
-import { DEFAULT_CURRENCY } from '#shared/callers/model-counts.ts'
-import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import { DEFAULT_CURRENCY } from '#shared/schemas/model-counts.ts'
+import type { QuotaSpec } from '#shared/schemas/quota.ts'
 import { describeDuration } from '#shared/text/duration.ts'
 import type { Offer } from '../settings.ts'
 import { html, type Content } from './html.ts'

@@ -1,5 +1,5 @@
 // What a portal publishes, and which of it a Plan allows.
-import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
+import type { AccessRule } from '#shared/schemas/access-rule.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
 import { selects } from '#shared/routing/groups/references.ts'
 import type { PublicationSpec } from '../publication.ts'

@@ -1,7 +1,7 @@
 import { defineService, type SupervisorHost } from 'raftway/plugin'
 import type { Config } from '#shared/definitions/config-watch.ts'
 import type { Definition, Kind } from '#shared/definitions/kinds.ts'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import type { Action, Result } from '../contracts.ts'
 import { WindowCounts } from '../window-counts.ts'
 

@@ -1,5 +1,5 @@
 import { withHeaders, type Reply, type Setup, type WholeBody } from 'raftway/plugin'
-import { optionsOf } from '#shared/plugins/sections.ts'
+import { optionsOf } from '#shared/registry/sections.ts'
 import { findApi } from '#shared/routing/table.ts'
 import { changeAccount, showAccount } from './account.ts'
 import { allowSignUp, signUp } from './api-umbrella.ts'

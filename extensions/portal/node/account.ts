@@ -9,10 +9,10 @@ import {
   type ConsumerKey,
   type NewKey,
 } from '#control-plane/access/consumer-credentials.ts'
-import { nameSchema } from '#shared/definitions/common.ts'
+import { nameSchema } from '#shared/schemas/common.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import { MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
-import { METADATA_CHARS_MAX } from '#shared/limits.ts'
+import { METADATA_CHARS_MAX } from '#shared/base/bounds.ts'
 import { toMilliseconds } from '#shared/text/duration.ts'
 import type { Account } from '../contracts.ts'
 import { KEY_DEFAULTS, listOffers, type Offer } from '../settings.ts'

@@ -1,5 +1,5 @@
 import { randomBytes, randomInt } from 'node:crypto'
-import { BoundedMap } from '#shared/bounded-map.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
 import type { Action } from '../contracts.ts'
 import { CODE_MINUTES, resolveLimits } from '../settings.ts'
 import { clientNetwork, WindowCounts } from '../window-counts.ts'

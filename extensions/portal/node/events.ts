@@ -1,6 +1,6 @@
 import type { DerivedEvent } from '#control-plane/fleet/revision-events.ts'
 import type { HistoryRecord } from '#control-plane/ports.ts'
-import { isSelfService } from '#shared/changes.ts'
+import { isSelfService } from '#shared/definitions/changes.ts'
 import { emailOf, METADATA } from './account.ts'
 import { isDeveloper, PENDING_LABEL, PORTAL_LABEL } from './portals.ts'
 

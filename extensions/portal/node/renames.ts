@@ -1,7 +1,7 @@
 // An account keeps the name of the portal at which it was created, in its label and in the hash that names it. This finds the
 // portal that has taken over after a rename.
 import type { StateReader } from '#control-plane/ports.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
 import { sliced } from '#shared/process/slices.ts'
 import { listOffers } from '../settings.ts'
 import type { Mailbox } from './mailbox.ts'

@@ -1,8 +1,8 @@
 // What an operator has restricted in the keys of a developer also applies to their later keys. Pure functions.
 import { momentText, type ConsumerKey } from '#control-plane/access/consumer-credentials.ts'
-import { nameSchema } from '#shared/definitions/common.ts'
+import { nameSchema } from '#shared/schemas/common.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
-import { METADATA_CHARS_MAX } from '#shared/limits.ts'
+import { METADATA_CHARS_MAX } from '#shared/base/bounds.ts'
 import { Refusal } from './portals.ts'
 
 /** Metadata: the APIs of new keys, once the key with that restriction is gone. `-`: none. */

@@ -1,7 +1,7 @@
 import { jwtVerify, SignJWT } from 'jose'
 import { randomUUID } from 'node:crypto'
 import type { ApiContext } from '#control-plane/api/context.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
 import { SESSION_SECONDS } from '../settings.ts'
 import { readMailbox, type Mailbox } from './mailbox.ts'
 import { Refusal, type Portal } from './portals.ts'

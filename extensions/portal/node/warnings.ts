@@ -1,5 +1,5 @@
 import type { ProposedWrite, Warning } from '#control-plane/admission/rule.ts'
-import { optionsOf } from '#shared/plugins/sections.ts'
+import { optionsOf } from '#shared/registry/sections.ts'
 import { selects } from '#shared/routing/groups/references.ts'
 import { listOffers } from '../settings.ts'
 import { findPortal } from './portals.ts'

@@ -1,9 +1,9 @@
 import type { ApiContext } from '#control-plane/api/context.ts'
 import type { WriteRequest } from '#control-plane/ports.ts'
-import { SELF_SERVICE_ROLE } from '#shared/changes.ts'
+import { SELF_SERVICE_ROLE } from '#shared/definitions/changes.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import type { Developer } from './account.ts'
 import type { Portal } from './portals.ts'
 

@@ -1,7 +1,7 @@
 // Goal: the portal reads a developer's usage from ClickHouse. Method: a node, a gateway, and ClickHouse.
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway } from '#gateway/main.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { call } from '#test/conformance/api-client.ts'
 import { startCluster } from '#test/nodes/cluster.ts'
 import { sharedServer } from '#test/servers/shared-server.ts'

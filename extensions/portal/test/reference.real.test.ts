@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway } from '#gateway/main.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { call } from '#test/conformance/api-client.ts'
 import {
   errorsOf,

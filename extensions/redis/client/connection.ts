@@ -1,8 +1,8 @@
 import { isIP } from 'node:net'
 import { checkServerIdentity, type ConnectionOptions } from 'node:tls'
 import { Redis } from 'ioredis'
-import { describeError } from '#shared/errors.ts'
-import { CONNECT_MS_DEFAULT } from '#shared/limits.ts'
+import { describeError } from '#shared/base/errors.ts'
+import { CONNECT_MS_DEFAULT } from '#shared/base/bounds.ts'
 import type { HostPort } from '#shared/process/options.ts'
 import type { RedisLocation } from './url.ts'
 

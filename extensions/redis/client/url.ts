@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
-import { describeFileError } from '#shared/errors.ts'
-import { URL_CHARS_MAX } from '#shared/limits.ts'
+import { describeFileError } from '#shared/base/errors.ts'
+import { URL_CHARS_MAX } from '#shared/base/bounds.ts'
 import { Invalid, parseHostPort, type HostPort } from '#shared/process/options.ts'
 
 /** A null `username` means the default user. */

@@ -5,7 +5,7 @@
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
 import { api, targets } from '#test/gateway/support/definitions.ts'
 import { limitsOf, RedisServer } from './redis-server.ts'

@@ -1,5 +1,5 @@
 import type { ClickhouseDestination } from '../destination-schemas.ts'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { recordFields, type FieldType } from '#shared/records/access-record.ts'
 import { compressed } from './http.ts'
 import { SinkClient } from './http-client.ts'

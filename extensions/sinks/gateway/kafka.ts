@@ -9,7 +9,7 @@ import {
 } from '@platformatic/kafka'
 import { listDestinations } from '../manifest.ts'
 import type { KafkaDestination } from '../destination-schemas.ts'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { guardSocket } from './guarded-socket.ts'
 import { SINK_CONNECT_MS_MAX, SINK_RESPONSE_MS_MAX, createTlsSource } from './http-client.ts'

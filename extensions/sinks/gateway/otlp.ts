@@ -1,6 +1,6 @@
 import type { OtlpDestination } from '../destination-schemas.ts'
 import { fieldsByName } from '#shared/records/access-record.ts'
-import { VERSION } from '#shared/version.ts'
+import { VERSION } from '#shared/base/version.ts'
 import { compressed } from './http.ts'
 import { SinkClient } from './http-client.ts'
 import type { DriverDependencies } from './open-sink.ts'

@@ -1,7 +1,7 @@
 import { Socket } from 'node:net'
 import { Client, DatabaseError } from 'pg'
 import type { PostgresDestination } from '../destination-schemas.ts'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { recordFields, type FieldType } from '#shared/records/access-record.ts'
 import { guardSocket } from './guarded-socket.ts'
 import { SINK_CONNECT_MS_MAX, SINK_RESPONSE_MS_MAX, createTlsSource } from './http-client.ts'

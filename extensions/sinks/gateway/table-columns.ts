@@ -1,4 +1,4 @@
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { withoutBody } from '#gateway/observe/delivery/delivery-alarm.ts'
 import type { SinkRecord } from './sink.ts'
 

@@ -1,7 +1,7 @@
 // Goal: `as` works with every authenticator, and skips none of its checks.
 // @module-tag slow
 import { expect, test } from 'vitest'
-import { catalog } from '#shared/plugins/catalog.ts'
+import { catalog } from '#shared/registry/catalog.ts'
 import { expectStatus, findFailures, runTest, shop } from './run.ts'
 
 const ISSUER = 'https://login.example'

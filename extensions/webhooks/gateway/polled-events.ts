@@ -1,7 +1,7 @@
 // Events that a gateway finds by comparing its state at intervals.
 import { X509Certificate } from 'node:crypto'
 import type { UpstreamReport } from '#gateway/upstream/report.ts'
-import type { CERTIFICATE_EVENT, TargetEventName } from '#shared/events.ts'
+import type { CERTIFICATE_EVENT, TargetEventName } from '#shared/definitions/events.ts'
 
 /** A Certificate expires soon or has expired. */
 export type CertificateEvent = {

@@ -1,7 +1,12 @@
 import { hasIssuer } from '#shared/definitions/certificate-issuers.ts'
 import { Secrets } from '#gateway/callers/secrets/secrets.ts'
 import type { SupervisorHost } from '#gateway/process/extensions.ts'
-import { CERTIFICATE_EVENT, REQUEST_EVENTS, TARGET_EVENTS, type EventName } from '#shared/events.ts'
+import {
+  CERTIFICATE_EVENT,
+  REQUEST_EVENTS,
+  TARGET_EVENTS,
+  type EventName,
+} from '#shared/definitions/events.ts'
 import type { ConfigChange } from '#shared/definitions/config-watch.ts'
 import type { WebhookSpec } from '../spec.ts'
 import { CertificateEvents, RENEWAL_OVERDUE_SHARE, TargetEvents } from './polled-events.ts'

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { fleetEvents } from '#shared/events.ts'
+import { fleetEvents } from '#shared/definitions/events.ts'
 import { runAsLeader } from '#control-plane/base/leader-task.ts'
 import type { Clock } from '#control-plane/base/clock.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'

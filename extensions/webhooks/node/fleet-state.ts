@@ -1,5 +1,5 @@
 // A replicated format: `test/compatibility` freezes these types.
-import type { FleetEventName } from '#shared/events.ts'
+import type { FleetEventName } from '#shared/definitions/events.ts'
 
 /** Something that happened to the nodes, the gateways or the config. */
 export type FleetEvent = {

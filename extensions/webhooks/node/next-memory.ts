@@ -1,4 +1,4 @@
-import { historyEvents, type FleetEventName } from '#shared/events.ts'
+import { historyEvents, type FleetEventName } from '#shared/definitions/events.ts'
 import type { FleetEventState, MemberStatus } from '#control-plane/ports.ts'
 import type { FleetCondition } from './fleet-state.ts'
 

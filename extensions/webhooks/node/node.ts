@@ -1,9 +1,9 @@
 import type { NodeHost } from '#control-plane/api/extensions.ts'
 import { resolveAuthorization } from '#control-plane/base/secret-values.ts'
 import { AlertSender } from '#control-plane/fleet/quota-alerts.ts'
-import { describeError } from '#shared/errors.ts'
-import { QUOTA_EVENT } from '#shared/events.ts'
-import { EVENTS_WAITING_MAX } from '#shared/limits.ts'
+import { describeError } from '#shared/base/errors.ts'
+import { QUOTA_EVENT } from '#shared/definitions/events.ts'
+import { EVENTS_WAITING_MAX } from '#shared/base/bounds.ts'
 import { FleetEvents } from './fleet-events.ts'
 
 /** Posts the events of quotas, the fleet and the config, while this node leads. */

@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, type TestContext } from 'vitest'
 import type { Server } from '#control-plane/main.ts'
-import { fleetEvents } from '#shared/events.ts'
+import { fleetEvents } from '#shared/definitions/events.ts'
 import { call } from '#test/conformance/api-client.ts'
 
 type Told = { readonly id: string; readonly event: string; readonly [field: string]: unknown }

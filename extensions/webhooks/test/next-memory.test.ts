@@ -8,7 +8,7 @@ import {
   type FleetView,
 } from '../node/next-memory.ts'
 import type { FleetEventState } from '#control-plane/ports.ts'
-import { fleetEvents } from '#shared/events.ts'
+import { fleetEvents } from '#shared/definitions/events.ts'
 
 const AT = Date.parse('2026-12-24T18:00:00.000Z')
 const SINCE = '2026-12-24T17:59:50.000Z'

@@ -1,6 +1,6 @@
 // Goal: Webhooks get the alerts of quotas. Method: a real node, and a real HTTP server.
 import { expect, test } from 'vitest'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { alerting, hookUrl, use } from '#test/control-plane/fleet/quota-receiver.ts'
 import { put } from '#test/kit/put.ts'
 import { until } from '#test/kit/until.ts'

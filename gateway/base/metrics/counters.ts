@@ -1,17 +1,10 @@
-import { lazy } from '#shared/lazy.ts'
-import { registered } from '#shared/registry.ts'
+import { lazy } from '#shared/base/lazy.ts'
+import { registered } from '#shared/registry/registry.ts'
 
-type CounterSpec = readonly [name: string, help: string]
+export type CounterSpec = readonly [name: string, help: string]
 
 /** The counters of extensions, as keys. An extension adds its own with `declare module`. */
 export interface ExtensionCounters {}
-
-declare module '#shared/extension.ts' {
-  interface Extension {
-    /** Unlabeled counters that its workers add to with `host.metrics.count(KEY)`. Add the keys to `ExtensionCounters`. */
-    readonly gatewayCounters?: Readonly<Record<string, CounterSpec>>
-  }
-}
 
 /**
  * The name and help text of the core's unlabeled counters in `GET /metrics`. Workers count with `metrics.count('retries')`. The memory

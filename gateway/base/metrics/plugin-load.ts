@@ -1,4 +1,4 @@
-import { PLUGIN_LOADS_MAX } from '#shared/limits.ts'
+import { PLUGIN_LOADS_MAX } from '#shared/base/bounds.ts'
 import type { PluginLoad } from '#shared/protocols/watch-protocol.ts'
 import { sumSeries } from './series.ts'
 import { PLUGIN_TIME_SERIES, type MetricsMemory } from './slots.ts'

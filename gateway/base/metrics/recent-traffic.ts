@@ -1,6 +1,5 @@
 import {
   addCounts,
-  COMPARED_STATUSES,
   COUNT,
   COUNTS_LENGTH,
   LATENCY_BUCKETS_MS,
@@ -8,6 +7,7 @@ import {
   type ResultKind,
   type Traffic,
 } from '#shared/protocols/rollout-protocol.ts'
+import { COMPARED_STATUSES } from '#shared/records/outcome.ts'
 
 /** The past consists of the last complete period and the current one. */
 const PERIOD_MS = 60_000

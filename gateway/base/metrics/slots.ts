@@ -1,7 +1,7 @@
-import type { ErrorCode } from '#shared/errors.ts'
+import type { ErrorCode } from '#shared/base/errors.ts'
 import { GRPC_STATUSES } from '#shared/records/grpc-status.ts'
 import { classifyOutcome } from '#shared/records/outcome.ts'
-import { lazy } from '#shared/lazy.ts'
+import { lazy } from '#shared/base/lazy.ts'
 import { allCounters, COUNTERS, type Counter } from './counters.ts'
 import type { SeriesShape } from './series.ts'
 

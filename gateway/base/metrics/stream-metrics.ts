@@ -1,4 +1,4 @@
-import type { ErrorCode } from '#shared/errors.ts'
+import type { ErrorCode } from '#shared/base/errors.ts'
 import type { Lines } from './lines.ts'
 import { SERIES_FORGET_MS, SeriesTable, sumSeries } from './series.ts'
 import { STREAM_ERRORS, STREAM_SERIES, STREAM_SLOT, type MetricsMemory } from './slots.ts'

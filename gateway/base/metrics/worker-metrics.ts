@@ -1,5 +1,5 @@
-import type { ErrorCode } from '#shared/errors.ts'
-import type { PluginFacts } from '#shared/plugins/definition.ts'
+import type { ErrorCode } from '#shared/base/errors.ts'
+import type { PluginFacts } from '#shared/registry/plugin.ts'
 import type { Counter } from './counters.ts'
 import { MetricHandle, pluginMetrics, type MetricHandles } from './plugin-metrics.ts'
 import { makeSeries, SeriesTable, SERIES_FORGET_MS } from './series.ts'

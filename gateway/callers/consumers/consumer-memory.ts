@@ -1,4 +1,4 @@
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 
 /** Size of all records together. This reserves only address space; memory is used as Consumers arrive. */
 const CONSUMER_STORE_BYTES_MAX = 4 * 1_024 ** 3

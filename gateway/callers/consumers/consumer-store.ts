@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
-import { assert } from '#shared/assert.ts'
-import { DEFINITIONS_MAX } from '#shared/limits.ts'
+import { assert } from '#shared/base/assert.ts'
+import { DEFINITIONS_MAX } from '#shared/base/bounds.ts'
 import { packedBytesMax, packText, unpackBytes } from '#shared/callers/consumer-text.ts'
 import { hashesIn, hashOfShown, nameIn } from './consumer-hash.ts'
 import {

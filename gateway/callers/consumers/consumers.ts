@@ -1,5 +1,5 @@
-import { BoundedMap } from '#shared/bounded-map.ts'
-import { API_KEY_CHARS_MAX } from '#shared/limits.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
+import { API_KEY_CHARS_MAX } from '#shared/base/bounds.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { SecretLocation } from '#shared/definitions/secrets/seal.ts'

@@ -1,8 +1,8 @@
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
-import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
+import type { AccessRule } from '#shared/schemas/access-rule.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
-import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
-import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import type { QuotaSpec } from '#shared/schemas/quota.ts'
+import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
 import { mergeEntitlements } from '#shared/callers/entitlements.ts'
 
 /** The combined entitlements of a client's Consumer and Plans. */

@@ -1,4 +1,4 @@
-import { isClientChosen } from '#shared/client-chosen-keys.ts'
+import { isClientChosen } from '#shared/callers/client-chosen-keys.ts'
 import {
   HOLDS_PER_WORKER_MAX,
   COUNTERS_PER_PAGE,
@@ -13,8 +13,8 @@ import {
   WORDS_PER_PAGE,
   type CounterMemory,
 } from './counter-memory.ts'
-import type { KeyHash } from '#shared/callers/key-hash.ts'
-import { PageLocks } from '#shared/process/page-locks.ts'
+import type { KeyHash } from './key-hash.ts'
+import { PageLocks } from '../../base/page-locks.ts'
 import {
   count,
   NUMBERS_PER_COUNTER,

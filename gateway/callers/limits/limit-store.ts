@@ -31,7 +31,7 @@ export type LimitStore = {
   decide(charges: readonly StoreCharge[]): Promise<StoreDecision | null>
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In workers. Without one, gateways exchange their counts through the nodes. */
     limitStore: LimitStore

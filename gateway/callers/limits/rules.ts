@@ -1,4 +1,4 @@
-import { unreachable } from '#shared/assert.ts'
+import { unreachable } from '#shared/base/assert.ts'
 
 /** How a limit counts. */
 export type CounterRule = {

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
-import type { KeyParts } from '#shared/callers/key-hash.ts'
-import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import type { KeyParts } from './key-hash.ts'
+import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
 
 /** Characters of the digest in a key: 132 bits. */
 const DIGEST_CHARS = 22

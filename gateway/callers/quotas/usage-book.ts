@@ -1,9 +1,9 @@
-import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
-import { toParts } from '#shared/callers/model-counts.ts'
+import type { QuotaSpec } from '#shared/schemas/quota.ts'
+import { toParts } from '#shared/schemas/model-counts.ts'
 import { countOwner } from '#shared/callers/quota-count.ts'
 import { calendarStart, periodEnd } from '#shared/callers/quota-period.ts'
 import type { UsageCount, UsageTotal } from '#shared/protocols/usage-protocol.ts'
-import { KeyHash } from '#shared/callers/key-hash.ts'
+import { KeyHash } from '../limits/key-hash.ts'
 import { toMilliseconds } from '#shared/text/duration.ts'
 import { EVERY, HANDED, KNOWN, PENDING, START, USED_AT, UsageTable } from './usage-table.ts'
 

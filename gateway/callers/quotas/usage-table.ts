@@ -1,4 +1,4 @@
-import type { KeyHash } from '#shared/callers/key-hash.ts'
+import type { KeyHash } from '../limits/key-hash.ts'
 
 /** Quotas that a worker tracks, at 80 bytes each. The least recently used ones are evicted. @limit Consumers and rate limits */
 export const QUOTA_ENTRIES_MAX = 262_144

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto'
-import type { Fields } from '#shared/http1/fields.ts'
-import { readLines } from '#shared/http1/read-lines.ts'
+import type { Fields } from '../../http/http1/fields.ts'
+import { readLines } from '../../http/http1/read-lines.ts'
 import type { Reply } from '../../http/reply.ts'
-import { Placeholders, type SecretValue } from '#shared/process/placeholders.ts'
+import { Placeholders, type SecretValue } from './placeholders.ts'
 import type { Secrets } from './secrets.ts'
 
 /** The plugin that adds a Secret to a request, and its reply if the Secret may not be sent. */

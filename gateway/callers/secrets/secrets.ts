@@ -1,4 +1,4 @@
-import { DEFAULTS_KEY } from '#shared/changes.ts'
+import { DEFAULTS_KEY } from '#shared/definitions/changes.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import type { SealKeys, SecretLocation } from '#shared/definitions/secrets/seal.ts'
 import { maySendTo, toSecretHost } from '#shared/definitions/secrets/secret-hosts.ts'
@@ -8,13 +8,13 @@ import {
   type SecretUse,
 } from '#shared/definitions/secrets/secret-uses.ts'
 import type { SecretSpec } from '#shared/definitions/secrets/secret.ts'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { isolateRoute, referencedKeys } from '#shared/routing/groups/references.ts'
 import { findApi, findRoute, type RoutingTable } from '#shared/routing/table.ts'
 import { iterateValues } from '#shared/routing/hash-map.ts'
 import type { CompiledRoute, QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
 import { configKey, nameOfKey, type ParsedChange } from '../../base/definition-text.ts'
 import { decryptSecret } from '#shared/definitions/secrets/opened-secret.ts'
 

@@ -13,12 +13,11 @@ import { createReadStream } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { text as streamText } from 'node:stream/consumers'
 import { join } from 'node:path'
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { ifExists, hasCode, syncDirectory } from '#shared/process/files.ts'
-import { describeError } from '#shared/errors.ts'
-import { Alarms } from '#shared/alarms.ts'
-import type { Logger } from '#shared/logger.ts'
-import { VERSION } from '#shared/version.ts'
+import { describeError } from '#shared/base/errors.ts'
+import { Alarms } from '#shared/base/alarms.ts'
+import type { Logger } from '#shared/base/logger.ts'
+import { VERSION } from '#shared/base/version.ts'
 import type { ConsumerStore } from '../../callers/consumers/consumer-store.ts'
 import { configKey, nameOfText, type DefinitionName } from '../../base/definition-text.ts'
 import {
@@ -30,8 +29,9 @@ import {
   type LastGoodChange,
 } from './last-good-format.ts'
 import { readBase, readChanges } from './last-good-reading.ts'
-import { DEFAULT_GROUP } from '#shared/groups.ts'
+import { DEFAULT_GROUP } from '#shared/base/groups.ts'
 import type { LocalSecrets } from '../local-secrets.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
 
 /** Shortest time between two saves of the config. A new config is on disk after this time at the latest. */
 const LAST_GOOD_SAVE_MS = 50
@@ -402,7 +402,7 @@ async function writeTexts(
     sum.update(written)
     bytes += written.length
     await file.appendFile(written)
-    await nextTurn()
+    await yieldToEventLoop()
   }
   for (const text of texts) {
     piece += `${text}\n`

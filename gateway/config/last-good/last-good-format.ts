@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import type { DefinitionName } from '../../base/definition-text.ts'
 import { asObject, tryParseJson } from '#shared/text/json.ts'
-import { detachText } from '#shared/detach.ts'
+import { detachText } from '#shared/base/detach.ts'
 import type { ConsumerStore } from '../../callers/consumers/consumer-store.ts'
 import type { Delta } from '../config-replica.ts'
 

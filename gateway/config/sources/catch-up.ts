@@ -1,4 +1,4 @@
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 
 /** At start with a saved config: how long to wait for a node's first response. */
 const FIRST_RESPONSE_MS_MAX = 1_000

@@ -1,4 +1,4 @@
-import { DEFINITIONS_MAX } from '#shared/limits.ts'
+import { DEFINITIONS_MAX } from '#shared/base/bounds.ts'
 import {
   COMPARED_PER_PAGE_MAX,
   type ComparisonReport,

@@ -1,6 +1,6 @@
 import type { Validity } from '#shared/definitions/certificate-expiry.ts'
-import type { Alarms } from '#shared/alarms.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { Alarms } from '#shared/base/alarms.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import type { ConfigPipeline } from '../pipeline.ts'
 import type { ConnectionStatus } from './follower.ts'

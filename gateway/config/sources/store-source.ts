@@ -1,10 +1,9 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
-import type { ServiceRegistry } from '#shared/extension.ts'
-import type { Alarms } from '#shared/alarms.ts'
+import type { ServiceRegistry } from '#shared/registry/extension.ts'
+import type { Alarms } from '#shared/base/alarms.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
-import { RaftwayError } from '#shared/errors.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
-import type { Logger } from '#shared/logger.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { Invalid } from '#shared/process/options.ts'
 import { isJson } from '#shared/text/json.ts'
 import { configKey, kindOfText, nameOfText } from '../../base/definition-text.ts'
@@ -18,6 +17,7 @@ import {
 import type { ConfigPipeline } from '../pipeline.ts'
 import type { Reasons } from '../validator.ts'
 import type { CheckText } from '../consumer-quarantine.ts'
+import { yieldToEventLoop } from '#shared/process/slices.ts'
 
 /** The complete config of one gateway group. */
 type SourcedConfig = {
@@ -56,7 +56,7 @@ export type DefinitionSource = {
 /** Creates a source without connecting to it. Invalid: the URL cannot be used. */
 export type CreateSource = (host: SourceHost) => Promise<DefinitionSource | Invalid>
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In the supervisor: follows the URLs of `--definitions` that have these schemes. */
     definitionSource: { readonly schemes: readonly string[]; readonly create: CreateSource }
@@ -127,13 +127,13 @@ async function replaceConfig(pipeline: ConfigPipeline, config: SourcedConfig): P
   const reasons = new Map<string, string>()
   for (const part of config.isTrusted ? [] : config.parts) {
     const check = await validator.loadCheck()
-    await nextTurn()
+    await yieldToEventLoop()
     for (const each of getOrCreate(CHECKED, part, () => checkPart(part, check)))
       reasons.set(...each)
   }
   replica.begin(config.count)
   for (const part of config.parts) {
-    await nextTurn()
+    await yieldToEventLoop()
     for (let from = 0, to = 0; (to = part.indexOf('\n', from)) >= 0; from = to + 1) {
       const fault = replica.add(part, from, to)
       if (fault === null) continue

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import type { Alarms } from '#shared/alarms.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { Alarms } from '#shared/base/alarms.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import type { ConfigReplica } from '../config-replica.ts'
 

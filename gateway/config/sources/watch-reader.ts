@@ -1,4 +1,4 @@
-import { DEFINITIONS_MAX } from '#shared/limits.ts'
+import { DEFINITIONS_MAX } from '#shared/base/bounds.ts'
 import type { TestRequestLine } from '#shared/protocols/test-request-protocol.ts'
 import type { ExtensionLine, WatchLine } from '#shared/protocols/watch-protocol.ts'
 import type { Delta, ConfigReplica } from '../config-replica.ts'

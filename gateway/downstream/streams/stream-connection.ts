@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
-import type { ErrorCode } from '#shared/errors.ts'
+import type { ErrorCode } from '#shared/base/errors.ts'
 import type { CompiledStream } from '#shared/routing/streams.ts'
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import type { Discovery } from '../../upstream/discovery/discovery.ts'
@@ -15,7 +15,7 @@ import { Splice, type SpliceOwner } from '../../request/splice.ts'
 import { REFUSED } from '../../upstream/breaker.ts'
 import { connectPlain, toFailure } from '../../upstream/connections/dial.ts'
 import { TIMED_OUT, type UpstreamFailure } from '../../upstream/connections/upstream-connection.ts'
-import { usualReason } from '#shared/traffic-messages.ts'
+import { usualReason } from '#shared/base/traffic-messages.ts'
 import {
   sameTargets,
   type LiveTarget,

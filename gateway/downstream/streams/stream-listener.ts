@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import type { ErrorCode } from '#shared/errors.ts'
+import type { ErrorCode } from '#shared/base/errors.ts'
 import { matchStream, type CompiledStream, type StreamPort } from '#shared/routing/streams.ts'
 import type { Networks } from '#shared/addresses/networks.ts'
 import type { Deadlines } from '../../base/deadlines.ts'

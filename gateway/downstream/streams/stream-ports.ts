@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
-import { describeError } from '#shared/errors.ts'
-import { STREAM_CONNECTIONS_MAX } from '#shared/limits.ts'
+import { describeError } from '#shared/base/errors.ts'
+import { STREAM_CONNECTIONS_MAX } from '#shared/base/bounds.ts'
 import { canShare, type ListenerDefinition } from '#shared/routing/listeners.ts'
 import {
   matchStream,

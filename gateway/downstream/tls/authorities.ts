@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto'
-import { readCertificate } from '#shared/callers/certificate.ts'
 import { pemBodies } from '#shared/routing/client-rules.ts'
 import type { ClientCertificateFacts } from '../../http/exchange.ts'
+import { readCertificate } from '#shared/text/read-certificate.ts'
 
 /** Reads a client certificate. `verifiedBy`: see ClientCertificateFacts. */
 export function parseClientCertificate(

@@ -12,7 +12,7 @@ import {
 } from '#shared/routing/client-rules.ts'
 import type { CertificateSpec } from '#shared/definitions/certificate.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { coversHost, hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
 import { hasIssuer, issuerSecrets } from '#shared/definitions/certificate-issuers.ts'
 import { mapSecrets } from '#shared/definitions/secrets/secret-values.ts'
@@ -23,7 +23,7 @@ import type { ParsedChange } from '../../base/definition-text.ts'
 import { decryptSecret } from '#shared/definitions/secrets/opened-secret.ts'
 import { Authorities } from './authorities.ts'
 import type { TicketKeys } from './ticket-keys.ts'
-import { detachBytes } from '#shared/detach.ts'
+import { detachBytes } from '#shared/base/detach.ts'
 import { TLS_HANDSHAKE_MS_MAX } from '../client-bounds.ts'
 
 /** The certificates for a handshake: up to one per key type. Open connections keep theirs. */

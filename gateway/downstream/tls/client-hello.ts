@@ -1,4 +1,4 @@
-import { HOST_CHARS_MAX } from '#shared/limits.ts'
+import { HOST_CHARS_MAX } from '#shared/base/bounds.ts'
 
 /** Largest ClientHello. Post-quantum keys take 2 KiB of it. */
 export const CLIENT_HELLO_BYTES_MAX = 16 * 1024

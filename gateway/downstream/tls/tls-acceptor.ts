@@ -1,5 +1,5 @@
 import { closedOnError } from '#shared/net/closed-on-error.ts'
-import { BoundedMap } from '#shared/bounded-map.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
 import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
 import type { CounterSink } from '../../base/metrics/counters.ts'
 import type { Socket } from 'node:net'
@@ -43,7 +43,7 @@ type TlsProtocol = {
   accept(socket: Socket, serverName: string | null): boolean
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In workers. */
     tlsProtocol: TlsProtocol

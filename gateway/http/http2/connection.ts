@@ -1,5 +1,5 @@
-import { BoundedMap } from '#shared/bounded-map.ts'
-import { assert } from '#shared/assert.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
+import { assert } from '#shared/base/assert.ts'
 import { AbuseBudget, SMALL_COST, type Abuse } from './abuse-budget.ts'
 import { FrameReader, type Frame, type FrameSink } from './frame-reader.ts'
 import { FrameWriter } from './frame-writer.ts'

@@ -1,5 +1,5 @@
-import { CONTENT_LENGTH_DIGITS_MAX } from '#shared/limits.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import { CONTENT_LENGTH_DIGITS_MAX } from '#shared/base/bounds.ts'
+import type { Fields } from '../http1/fields.ts'
 
 /** Returns the value of Content-Length. Undefined if absent, null if it is not one number. */
 export function contentLength(fields: Fields): number | null | undefined {

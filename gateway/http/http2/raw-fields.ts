@@ -1,13 +1,8 @@
-import { errorMessage } from '#shared/traffic-messages.ts'
-import { FIELD_TEXT, TOKEN } from '#shared/http1/bytes.ts'
-import { FIELD, fieldIdOfName, type FieldId } from '#shared/http1/field-names.ts'
-import { Fields } from '#shared/http1/fields.ts'
-import {
-  TOO_LARGE,
-  USUAL_BOUNDS,
-  type HeadBounds,
-  type Refusal,
-} from '#shared/http1/head-bounds.ts'
+import { errorMessage } from '#shared/base/traffic-messages.ts'
+import { FIELD_TEXT, TOKEN } from '../http1/bytes.ts'
+import { FIELD, fieldIdOfName, type FieldId } from '../http1/field-names.ts'
+import { Fields } from '../http1/fields.ts'
+import { TOO_LARGE, USUAL_BOUNDS, type HeadBounds, type Refusal } from '../http1/head-bounds.ts'
 import { TRAILER_BYTES_MAX } from '../body-reader.ts'
 
 /** HTTP/2 fields as a flat list: name, value, name, value, … */

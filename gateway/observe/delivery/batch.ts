@@ -1,6 +1,6 @@
 import { promisify } from 'node:util'
 import { constants, zstdCompress, zstdDecompress } from 'node:zlib'
-import { detachBytes } from '#shared/detach.ts'
+import { detachBytes } from '#shared/base/detach.ts'
 
 /** Access records bound for a node or another destination. */
 export type Batch = {

@@ -1,4 +1,4 @@
-import type { Alarms } from '#shared/alarms.ts'
+import type { Alarms } from '#shared/base/alarms.ts'
 
 /** The possible faults of a delivery, in the order in which its alarm lists them. */
 const FAULTS = ['send', 'late', 'refused', 'read', 'write', 'warning'] as const

@@ -1,6 +1,6 @@
-import { backoffMs, withJitter } from '#shared/backoff.ts'
-import { describeError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
+import { backoffMs, withJitter } from '#shared/base/backoff.ts'
+import { describeError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import {
   BatchGroup,
   BatchRefused,

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { RECORDS_PER_BATCH_MAX } from '#shared/limits.ts'
+import { RECORDS_PER_BATCH_MAX } from '#shared/base/bounds.ts'
 import type { Batch } from './batch.ts'
 
 // A batch in a segment, little-endian:

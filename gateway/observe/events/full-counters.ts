@@ -1,5 +1,5 @@
-import type { COUNTERS_EVENT } from '#shared/events.ts'
-import type { Logger } from '#shared/logger.ts'
+import type { COUNTERS_EVENT } from '#shared/definitions/events.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import {
   COUNTER_TABLES,
   SLOT,

@@ -1,4 +1,4 @@
-import type { EventName } from '#shared/events.ts'
+import type { EventName } from '#shared/definitions/events.ts'
 import { eventBit, makeWantedEvents, type RequestEvent } from '../../request/request-events.ts'
 import type { CountersEvent } from './full-counters.ts'
 

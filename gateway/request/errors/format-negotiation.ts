@@ -1,5 +1,5 @@
 import type { ErrorFormat } from '#shared/text/error-template.ts'
-import { listElements } from '#shared/text/quoted-lists.ts'
+import { listElements } from '../../http/quoted-lists.ts'
 import { queryValues } from '#shared/routing/match/query-parameters.ts'
 
 /** The format of an error and its media type. */

@@ -5,8 +5,8 @@ import {
   type ErrorTemplate,
   type VariableOf,
 } from '#shared/text/error-template.ts'
-import { assert } from '#shared/assert.ts'
-import type { Issue } from '#shared/errors.ts'
+import { assert } from '#shared/base/assert.ts'
+import type { Issue } from '#shared/base/errors.ts'
 import type { CompiledErrors } from './compile-errors.ts'
 import type { ChosenFormat } from './format-negotiation.ts'
 

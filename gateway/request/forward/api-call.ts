@@ -1,6 +1,6 @@
-import { readLines } from '#shared/http1/read-lines.ts'
-import type { Fields } from '#shared/http1/fields.ts'
-import { API_CALLS_MAX } from '#shared/limits.ts'
+import { readLines } from '../../http/http1/read-lines.ts'
+import type { Fields } from '../../http/http1/fields.ts'
+import { API_CALLS_MAX } from '#shared/base/bounds.ts'
 import { internalHost } from '#shared/routing/match/hosts.ts'
 import type {
   UpstreamCall,

@@ -1,5 +1,5 @@
 import { toSecretHost } from '#shared/definitions/secrets/secret-hosts.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import type { Fields } from '../../http/http1/fields.ts'
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import type {
   UpstreamCall,
@@ -7,7 +7,7 @@ import type {
   UpstreamRequest,
 } from '../../upstream/connections/upstream-connection.ts'
 import type { LiveTarget } from '../../upstream/live-upstreams.ts'
-import { encodeForUrl, getBodyEncoder, Placeholders } from '#shared/process/placeholders.ts'
+import { encodeForUrl, getBodyEncoder, Placeholders } from '../../callers/secrets/placeholders.ts'
 import type {
   RequestSecrets,
   SecretUser,

@@ -1,4 +1,4 @@
-import type { Fields } from '#shared/http1/fields.ts'
+import type { Fields } from '../../http/http1/fields.ts'
 import type { RequestContext } from '../context.ts'
 import type { StreamedBody } from '../phases/body-filter.ts'
 import { translateUrl } from './translate-addresses.ts'

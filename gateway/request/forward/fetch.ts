@@ -1,5 +1,5 @@
-import { assert } from '#shared/assert.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import { assert } from '#shared/base/assert.ts'
+import type { Fields } from '../../http/http1/fields.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
 import { RequestContext } from '../context.ts'
 import { HttpExchange, type ByteStream, type ExchangeHandler } from '../../http/exchange.ts'

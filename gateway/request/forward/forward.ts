@@ -1,9 +1,9 @@
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
 import type { ByteStream, CutOff, ExchangeHandler, LineWriter } from '../../http/exchange.ts'
 import { grpcLines, grpcTimeoutMs, isPastDeadline } from '../../http/grpc.ts'
 import type { RouteHolder } from '../route-drain.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import type { Fields } from '../../http/http1/fields.ts'
 import { finalReply } from '../final-reply.ts'
 import { sendReply, type Reply } from '../../http/reply.ts'
 import {

@@ -1,4 +1,4 @@
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
 import type { Forwarder, RequestContext } from '../context.ts'
 import { finalReply } from '../final-reply.ts'

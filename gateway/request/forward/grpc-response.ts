@@ -1,5 +1,5 @@
 // gRPC, gRPC-Web and Connect send the status of a call in the head, in the trailers, or at the end of the body.
-import type { Fields } from '#shared/http1/fields.ts'
+import type { Fields } from '../../http/http1/fields.ts'
 import { isGrpcType, toGrpcStatus, type GrpcError } from '../../http/grpc.ts'
 import { errorReply, type Reply } from '../../http/reply.ts'
 import { RpcEndReader } from '../../http/rpc-end.ts'

@@ -1,5 +1,5 @@
-import { assert } from '#shared/assert.ts'
-import { readLines } from '#shared/http1/read-lines.ts'
+import { assert } from '#shared/base/assert.ts'
+import { readLines } from '../../http/http1/read-lines.ts'
 import { HttpExchange, type ByteStream, type ExchangeHandler } from '../../http/exchange.ts'
 import type { InnerMessage, InnerResponse } from './inner-message.ts'
 import type { SharedServices } from '../phases/plugin.ts'

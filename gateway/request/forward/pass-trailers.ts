@@ -1,6 +1,6 @@
 import { PRIVATE_HEADERS } from '../private-headers.ts'
-import { FIELD, type FieldId } from '#shared/http1/field-names.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import { FIELD, type FieldId } from '../../http/http1/field-names.ts'
+import type { Fields } from '../../http/http1/fields.ts'
 import type { RequestContext } from '../context.ts'
 import { namedByConnection, without } from '../../http/hop-by-hop.ts'
 import { ADDED } from './rewrite-request.ts'

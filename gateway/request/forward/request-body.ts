@@ -1,4 +1,4 @@
-import type { Fields } from '#shared/http1/fields.ts'
+import type { Fields } from '../../http/http1/fields.ts'
 import { FilterChain, isStreamed } from '../phases/body-filter.ts'
 import type { Reply } from '../../http/reply.ts'
 import type { RequestContext } from '../context.ts'

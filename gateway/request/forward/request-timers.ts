@@ -1,4 +1,4 @@
-import { unreachable } from '#shared/assert.ts'
+import { unreachable } from '#shared/base/assert.ts'
 
 /** `request`: until the response begins. `call`: the deadline of a gRPC call. `attempt`: of one attempt. */
 export type TimerName = 'request' | 'call' | 'attempt'

@@ -1,5 +1,5 @@
 import type { StickyOptions } from '#shared/routing/types.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import type { Fields } from '../../http/http1/fields.ts'
 import type { RequestContext, ResponseHead, RoutePhases, ServedHead } from '../context.ts'
 import type { Reply } from '../../http/reply.ts'
 import type { Exchange } from '../../http/exchange.ts'

@@ -1,5 +1,5 @@
 import type { HttpExchange } from '../../http/exchange.ts'
-import { FIELD } from '#shared/http1/field-names.ts'
+import { FIELD } from '../../http/http1/field-names.ts'
 import { isRequestId, type RequestIds } from '../request-id.ts'
 import { VIA, without } from '../../http/hop-by-hop.ts'
 

@@ -1,5 +1,5 @@
-import { FIELD } from '#shared/http1/field-names.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import { FIELD } from '../../http/http1/field-names.ts'
+import type { Fields } from '../../http/http1/fields.ts'
 import type { Exchange } from '../../http/exchange.ts'
 import { isHopByHop, namedByConnection, VIA, without } from '../../http/hop-by-hop.ts'
 

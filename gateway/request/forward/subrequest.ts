@@ -1,7 +1,7 @@
 import { classifyOutcome } from '#shared/records/outcome.ts'
 import type { ByteStream } from '../../http/exchange.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import type { Fields } from '../../http/http1/fields.ts'
 import type { LiveTarget, LiveUpstream, LiveUpstreams } from '../../upstream/live-upstreams.ts'
 import type { RequestSecrets } from '../../callers/secrets/request-secrets.ts'
 import type {
@@ -9,7 +9,7 @@ import type {
   UpstreamFailure,
   UpstreamHandler,
 } from '../../upstream/connections/upstream-connection.ts'
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import { callBegan, callEnded } from '../../upstream/target-state.ts'
 import { callWithSecrets } from './call-with-secrets.ts'
 import {

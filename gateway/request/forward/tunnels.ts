@@ -1,4 +1,4 @@
-import type { Fields } from '#shared/http1/fields.ts'
+import type { Fields } from '../../http/http1/fields.ts'
 import { rewriteUpgrade } from './rewrite-response.ts'
 import type { ByteStream, CutOff } from '../../http/exchange.ts'
 import type { Deadline, Deadlines } from '../../base/deadlines.ts'

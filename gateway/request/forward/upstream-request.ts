@@ -1,5 +1,5 @@
 import { hostNamed } from '#shared/definitions/upstreams/host-header.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import type { Fields } from '../../http/http1/fields.ts'
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import {
   attemptTarget,

@@ -1,4 +1,4 @@
-import { BoundedMap } from '#shared/bounded-map.ts'
+import { BoundedMap } from '#shared/base/bounded-map.ts'
 import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
 import { headerPairs, httpRequest, ResponseTooLarge } from '#shared/net/http-client.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'

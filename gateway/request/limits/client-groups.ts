@@ -1,7 +1,7 @@
 import type { RequestContext } from '../context.ts'
 import { networkText, type CompiledLimit } from './compiled-limit.ts'
 import type { Counters } from '../../callers/limits/counters.ts'
-import { KeyHash } from '#shared/callers/key-hash.ts'
+import { KeyHash } from '../../callers/limits/key-hash.ts'
 
 /** Few groups per limit, so that nobody can fill a table with them. A power of two. */
 const CLIENT_GROUPS = 1_024

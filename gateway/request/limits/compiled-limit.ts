@@ -8,13 +8,13 @@ import {
   hasFractions,
   isForModels,
   toParts,
-} from '#shared/callers/model-counts.ts'
-import type { CountedUnit } from '#shared/definitions/consumers/counted.ts'
-import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+} from '#shared/schemas/model-counts.ts'
+import type { CountedUnit } from '#shared/schemas/counted.ts'
+import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
 import { getClaimText } from '#shared/callers/claims.ts'
 import { apiOfRoute } from '#shared/definitions/route-name.ts'
 import { findCharged, type RequestContext } from '../context.ts'
-import { KeyHash, type KeyParts } from '#shared/callers/key-hash.ts'
+import { KeyHash, type KeyParts } from '../../callers/limits/key-hash.ts'
 import { toMilliseconds } from '#shared/text/duration.ts'
 import { isFor } from './limit-scope.ts'
 import type { CounterRule } from '../../callers/limits/rules.ts'

@@ -1,5 +1,5 @@
-import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
-import type { CountedUnit } from '#shared/definitions/consumers/counted.ts'
+import type { AccessRule } from '#shared/schemas/access-rule.ts'
+import type { CountedUnit } from '#shared/schemas/counted.ts'
 import { isAmong } from '../../callers/consumers/grants.ts'
 import { findCharged, type RequestContext } from '../context.ts'
 

@@ -1,4 +1,4 @@
-import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
 import { mergeLimits, type GivenLimits } from '#shared/callers/merge-limits.ts'
 import type { Entitlements } from '../../callers/consumers/grants.ts'
 import { compileLimit, type CompiledLimit, type LimitNamespace } from './compiled-limit.ts'

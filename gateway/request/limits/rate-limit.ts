@@ -3,10 +3,10 @@ import {
   countsCharges,
   formatAmount,
   fromParts,
-} from '#shared/callers/model-counts.ts'
-import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+} from '#shared/schemas/model-counts.ts'
+import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
 import type { PluginServices } from '../phases/plugin.ts'
-import { KeyHash } from '#shared/callers/key-hash.ts'
+import { KeyHash } from '../../callers/limits/key-hash.ts'
 import { PAGE_FULL, type Charge, type Counters } from '../../callers/limits/counters.ts'
 import type { SharedCounts } from '../../callers/limits/shared-counts.ts'
 import { StoreKey } from '../../callers/limits/store-key.ts'
@@ -14,14 +14,14 @@ import { findCharged, markLimited, type Check, type RequestContext } from '../co
 import type { LimitStore, StoreCharge, StoreDecision } from '../../callers/limits/limit-store.ts'
 import type { WorkerMetrics } from '../../base/metrics/worker-metrics.ts'
 import { errorReply, withReason, type Reply } from '../../http/reply.ts'
-import { unreachable } from '#shared/assert.ts'
+import { unreachable } from '#shared/base/assert.ts'
 import { limitNamespace } from './limit-namespace.ts'
 import { countByGroups } from './client-groups.ts'
 import { MergedLimits } from './merged-limits.ts'
 import { toFieldNumber, type CompiledLimit } from './compiled-limit.ts'
 import { fitsModel, fitsUnit } from './limit-scope.ts'
 import { withRetryAfter } from './retry-after.ts'
-import { isEnforced } from '#shared/plugins/enforce.ts'
+import { isEnforced } from '#shared/registry/enforce.ts'
 
 /** The state of one limit, as reported to a client. */
 type LimitState = {

@@ -1,5 +1,5 @@
-import { assert } from '#shared/assert.ts'
-import { hasGroup } from '#shared/groups.ts'
+import { assert } from '#shared/base/assert.ts'
+import { hasGroup } from '#shared/base/groups.ts'
 import type { CompiledRoute } from '#shared/routing/types.ts'
 import { Identity } from '../../callers/consumers/identity.ts'
 import type { TlsFacts } from '../../http/exchange.ts'

@@ -1,5 +1,5 @@
 // What the gateways on both sides of a call between services tell each other. Applications neither send nor receive these headers.
-import type { Fields } from '#shared/http1/fields.ts'
+import type { Fields } from '../../http/http1/fields.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
 import { withHeaders, type Reply } from '../../http/reply.ts'
 import type { UpstreamFailure } from '../../upstream/connections/upstream-connection.ts'

@@ -1,5 +1,5 @@
 import { CALLER_HEADER } from '#shared/definitions/service-identity.ts'
-import { findLoginRules } from '#shared/plugins/sections.ts'
+import { findLoginRules } from '#shared/registry/sections.ts'
 import { readHost } from '../../http/host.ts'
 import { withReason, type StageResult } from '../../http/reply.ts'
 import { parentOf, type PortRules, type RequestContext } from '../context.ts'

@@ -1,8 +1,8 @@
-import { lazy } from '#shared/lazy.ts'
-import { describeError, RaftwayError } from '#shared/errors.ts'
-import { catalog } from '#shared/plugins/catalog.ts'
-import type { Plugin } from '#shared/plugins/definition.ts'
-import { withParsedOptions } from '#shared/plugins/parsed-options.ts'
+import { lazy } from '#shared/base/lazy.ts'
+import { describeError, RaftwayError } from '#shared/base/errors.ts'
+import { catalog } from '#shared/registry/catalog.ts'
+import type { Plugin } from '#shared/registry/plugin.ts'
+import { withParsedOptions } from '#shared/registry/parsed-options.ts'
 import { getOwnMember } from '#shared/text/json.ts'
 import type { PluginService, SetupFunction } from './plugin.ts'
 

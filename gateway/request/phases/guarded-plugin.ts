@@ -1,6 +1,6 @@
-import { catalog } from '#shared/plugins/catalog.ts'
+import { catalog } from '#shared/registry/catalog.ts'
 import type { AsyncResource } from 'node:async_hooks'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { Identity } from '../../callers/consumers/identity.ts'
 import type {
   Check,

@@ -1,6 +1,6 @@
 import { JSON_HEADERS, type Reply } from '../../http/reply.ts'
-import type { ErrorCode } from '#shared/errors.ts'
-import type { PluginFacts } from '#shared/plugins/definition.ts'
+import type { ErrorCode } from '#shared/base/errors.ts'
+import type { PluginFacts } from '#shared/registry/plugin.ts'
 
 /** Returns the reply for an error that a plugin declares. Throws for a code that it does not declare. */
 export function pluginErrorReply({ errors }: Pick<PluginFacts, 'errors'>, code: string): Reply {

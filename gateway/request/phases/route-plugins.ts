@@ -1,15 +1,15 @@
-import { lazy } from '#shared/lazy.ts'
+import { lazy } from '#shared/base/lazy.ts'
 import type { PluginCode } from './code.ts'
-import { catalog, enforcedRest } from '#shared/plugins/catalog.ts'
-import { assert } from '#shared/assert.ts'
+import { catalog, enforcedRest } from '#shared/registry/catalog.ts'
+import { assert } from '#shared/base/assert.ts'
 import { withReason } from '../../http/reply.ts'
 import { pluginErrorReply } from './plugin-error.ts'
 import {
   NO_IDENTITY_HEADERS,
   withIdentityHeaders,
   type IdentityHeaders,
-} from '#shared/plugins/identity-headers.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+} from '#shared/registry/identity-headers.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { effectivePlugins } from '#shared/routing/table.ts'
 import { collectIdentityHeaders } from '#shared/routing/compile/compile-defaults.ts'
 import type { CompiledRoute, OwnPlugins } from '#shared/routing/types.ts'
@@ -25,7 +25,7 @@ import type {
   PluginWork,
 } from './plugin.ts'
 import { shedLoad } from './shed-load.ts'
-import { isEnforced } from '#shared/plugins/enforce.ts'
+import { isEnforced } from '#shared/registry/enforce.ts'
 import { unenforced } from './unenforced.ts'
 import { Scheduler } from '../scheduling/scheduler.ts'
 

@@ -1,10 +1,10 @@
-import type { Logger } from '#shared/logger.ts'
+import type { Logger } from '#shared/base/logger.ts'
 import type { CountSource } from '#shared/protocols/count-sum.ts'
 import type { Config } from '#shared/definitions/config-watch.ts'
 import type { CounterMemory } from '../../callers/limits/counter-memory.ts'
 import type { NodeCalls } from '../../control/node-calls.ts'
 import type { SendToUrl } from '../forward/url-request.ts'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 
 /** The services that the supervisor provides to a plugin's service. */
 export type SupervisorHost = {

@@ -1,5 +1,5 @@
-import { lazy } from '#shared/lazy.ts'
-import { RECORD_TEXT_CHARS_MAX } from '#shared/limits.ts'
+import { lazy } from '#shared/base/lazy.ts'
+import { RECORD_TEXT_CHARS_MAX } from '#shared/base/bounds.ts'
 import { recordFields, type FieldType, type FieldValue } from '#shared/records/access-record.ts'
 import { suggest } from '#shared/text/suggest.ts'
 import { encodePart, type Part, type RecordLines } from './record-lines.ts'

@@ -1,5 +1,5 @@
-import { catalog } from '#shared/plugins/catalog.ts'
-import type { PluginField } from '#shared/plugins/definition.ts'
+import { catalog } from '#shared/registry/catalog.ts'
+import type { PluginField } from '#shared/registry/plugin.ts'
 import type { FieldValue, FieldValues } from '#shared/records/access-record.ts'
 
 /** The encoders need safe integers, also for microseconds. */

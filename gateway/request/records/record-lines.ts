@@ -1,4 +1,4 @@
-import { RECORD_TEXT_CHARS_MAX } from '#shared/limits.ts'
+import { RECORD_TEXT_CHARS_MAX } from '#shared/base/bounds.ts'
 
 /** Access records are sent in batches of this size, or after this time. */
 export const RECORD_BATCH_BYTES = 256 * 1024

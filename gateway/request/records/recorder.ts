@@ -1,4 +1,4 @@
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 import { RecordWriter } from '#shared/records/record-writer.ts'
 import type { CounterSink } from '../../base/metrics/counters.ts'
 import type { RefusedRequest } from '../../http/exchange.ts'

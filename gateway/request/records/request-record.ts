@@ -1,11 +1,11 @@
 import type { CoreRecord, FieldValues } from '#shared/records/access-record.ts'
-import { usualReason } from '#shared/traffic-messages.ts'
+import { usualReason } from '#shared/base/traffic-messages.ts'
 import type { Exchange, RefusedRequest } from '../../http/exchange.ts'
 import type { RequestContext } from '../context.ts'
 import { effectiveStatus, statusOfCode } from '../outcome.ts'
 import { CLIENT_GONE, classifyOutcome, type Outcome } from '#shared/records/outcome.ts'
 import { readTraceParent } from '../trace-parent.ts'
-import { RECORD_TEXT_CHARS_MAX } from '#shared/limits.ts'
+import { RECORD_TEXT_CHARS_MAX } from '#shared/base/bounds.ts'
 import type { BlockSettings, QueryForm, RecordOrigin } from './settings.ts'
 
 /** A record as a worker creates it. It contains only those fields of plugins that are set. */

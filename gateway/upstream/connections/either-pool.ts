@@ -1,6 +1,6 @@
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import type { ByteStream } from '../../http/exchange.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import type { Fields } from '../../http/http1/fields.ts'
 import type { Deadlines } from '../../base/deadlines.ts'
 import { Http2Pool } from './http2-pool.ts'
 import { TargetPool } from './target-pool.ts'

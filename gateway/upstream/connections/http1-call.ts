@@ -1,7 +1,7 @@
 import type { ByteStream } from '../../http/exchange.ts'
-import { assert } from '#shared/assert.ts'
-import { isVisible } from '#shared/http1/bytes.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import { assert } from '#shared/base/assert.ts'
+import { isVisible } from '../../http/http1/bytes.ts'
+import type { Fields } from '../../http/http1/fields.ts'
 import { KeptBody } from './kept-body.ts'
 import type {
   UpstreamCall,

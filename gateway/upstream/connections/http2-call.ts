@@ -1,5 +1,5 @@
 import type { Deadline } from '../../base/deadlines.ts'
-import { NO_FIELDS, type Fields } from '#shared/http1/fields.ts'
+import { NO_FIELDS, type Fields } from '../../http/http1/fields.ts'
 import { ERROR, type RawFields } from '../../http/http2/frames.ts'
 import type { CloseCause, Http2Stream, StreamHandler } from '../../http/http2/stream.ts'
 import { contentLength } from '../../http/http2/content-length.ts'

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
-import { headBounds } from '#shared/http1/head-bounds.ts'
+import { headBounds } from '../../http/http1/head-bounds.ts'
 import type { ResponseRules } from '../../http/response-head.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
 import type { Deadlines } from '../../base/deadlines.ts'

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { CHUNKED_LINE, lastChunk, lengthLine } from '#shared/http1/serialise.ts'
+import { CHUNKED_LINE, lastChunk, lengthLine } from '../../http/http1/serialise.ts'
 import { WriteBatcher } from '../../http/write-batcher.ts'
 import { outliveFailedWrites } from './failed-writes.ts'
 import type { UpstreamRequest } from './upstream-connection.ts'

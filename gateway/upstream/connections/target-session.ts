@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
-import { assert } from '#shared/assert.ts'
-import type { ErrorCode } from '#shared/errors.ts'
+import { assert } from '#shared/base/assert.ts'
+import type { ErrorCode } from '#shared/base/errors.ts'
 import type { EngineEvents, Http2Engine } from '../../http/http2/connection.ts'
 import type { RawFields } from '../../http/http2/frames.ts'
 import type { Http2Stream, StreamHandler } from '../../http/http2/stream.ts'

@@ -2,12 +2,13 @@ import { readFileSync, statSync } from 'node:fs'
 import { isIP } from 'node:net'
 import type { PeerCertificate, SecureContext } from 'node:tls'
 import type { UpstreamTls } from '#shared/definitions/upstreams/upstream-tls.ts'
-import { AUTHORITY_NAME, readIdentity, readCertificate } from '#shared/callers/certificate.ts'
+import { AUTHORITY_NAME, readIdentity } from '#shared/callers/certificate.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
-import { RaftwayError } from '#shared/errors.ts'
-import { CERTIFICATES_CHARS_MAX } from '#shared/limits.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import { CERTIFICATES_CHARS_MAX } from '#shared/base/bounds.ts'
 import type { CompiledTarget } from '#shared/routing/types.ts'
 import { tryParseJson } from '#shared/text/json.ts'
+import { readCertificate } from '#shared/text/read-certificate.ts'
 
 /** How often a client certificate is checked for a renewal while its connections are in use. */
 const RENEWAL_CHECK_MS = 1_000

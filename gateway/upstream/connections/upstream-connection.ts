@@ -1,7 +1,7 @@
 import type { ByteStream, Exchange, HttpExchange } from '../../http/exchange.ts'
-import type { ErrorCode } from '#shared/errors.ts'
+import type { ErrorCode } from '#shared/base/errors.ts'
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import type { Fields } from '../../http/http1/fields.ts'
 
 /** How long we wait for a target's `100 Continue` before we send one to the client ourselves. */
 export const CONTINUE_MS = 100

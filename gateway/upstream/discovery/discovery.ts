@@ -1,4 +1,4 @@
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import type { DiscoveryOptions } from '#shared/routing/types.ts'
 import type { Reply } from '../../http/reply.ts'
 import { KnownEndpoints, type Endpoint, type LookupResult } from './known-endpoints.ts'

@@ -1,4 +1,4 @@
-import { backoffMs } from '#shared/backoff.ts'
+import { backoffMs } from '#shared/base/backoff.ts'
 import type { Reply } from '../../http/reply.ts'
 import type { MeshTransport } from '../connections/transport.ts'
 

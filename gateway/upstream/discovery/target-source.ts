@@ -37,7 +37,7 @@ export type TargetSources = {
   readonly [Name in keyof DiscoveryProviders]?: CreateSource<DiscoveryProviders[Name]>
 }
 
-declare module '#shared/extension.ts' {
+declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In workers, for the `discoveryProviders` of the extension. */
     targetSources: TargetSources

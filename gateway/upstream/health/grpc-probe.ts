@@ -1,4 +1,4 @@
-import { encodeEnvelope } from '#shared/net/grpc-envelope.ts'
+import { encodeEnvelope } from '../../http/grpc-envelope.ts'
 import { probeHttp2 } from './http2-probe.ts'
 import { connect, type CheckRequest } from './probe-session.ts'
 

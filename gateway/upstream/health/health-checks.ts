@@ -1,4 +1,4 @@
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 import type { ActiveCheck, CompiledTarget } from '#shared/routing/types.ts'
 import { recordVerdict } from './health-verdict.ts'
 import type { TargetState } from '../target-state.ts'

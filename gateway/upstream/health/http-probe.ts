@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
-import { HEAD_BYTES_MAX } from '#shared/limits.ts'
+import { HEAD_BYTES_MAX } from '#shared/base/bounds.ts'
 import type { ActiveCheck } from '#shared/routing/types.ts'
 import { http } from '../../base/node-http.ts'
 import { CHECK_RESPONSE_BYTES_MAX, probeHttp2 } from './http2-probe.ts'

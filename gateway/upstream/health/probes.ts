@@ -1,6 +1,6 @@
 import type { TargetGuard } from '#shared/net/target-guard.ts'
-import { unreachable } from '#shared/assert.ts'
-import { isRaftwayError } from '#shared/errors.ts'
+import { unreachable } from '#shared/base/assert.ts'
+import { isRaftwayError } from '#shared/base/errors.ts'
 import { probeGrpc } from './grpc-probe.ts'
 import type { Probe } from './health-checks.ts'
 import { probeHttp } from './http-probe.ts'

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { headerNameSchema, secondsSchema } from 'raftway/schemas'
-import { SIGNED_COMPONENTS_MAX } from '../limits.ts'
+import { SIGNED_COMPONENTS_MAX } from '../bounds.ts'
 
 /** Highest accepted age of a request signature. */
 const SIGNATURE_AGE_SECONDS_MAX = 86_400

@@ -7,7 +7,7 @@ import {
   type Item,
   type Parameters,
 } from 'structured-headers'
-import { SIGNED_COMPONENTS_MAX } from '../limits.ts'
+import { SIGNED_COMPONENTS_MAX } from '../bounds.ts'
 import {
   requestTarget,
   type GivenSignature,

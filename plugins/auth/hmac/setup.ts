@@ -20,7 +20,7 @@ import {
   type StreamedBody,
 } from 'raftway/plugin'
 import { ownError } from './error-messages.ts'
-import { SIGNED_COMPONENTS_MAX } from '../limits.ts'
+import { SIGNED_COMPONENTS_MAX } from '../bounds.ts'
 import type { HmacAlgorithm, HmacOptions } from './options.ts'
 import { BodyDigest, readContentDigest, readDigest, type ExpectedDigest } from './body-digest.ts'
 import { readRfc9421 } from './rfc9421.ts'

@@ -17,7 +17,7 @@ import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
 import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'
 import { keySources, type KeySource } from '../tokens/token-sources.ts'
 import { verifyToken, type TokenRules, type TokenVerification } from '../tokens/verify-token.ts'
-import { SKEW_SECONDS_DEFAULT } from '../tokens/limits.ts'
+import { SKEW_SECONDS_DEFAULT } from '../tokens/bounds.ts'
 import { OwnVerifier, type OwnDependencies, type TokenSources } from './own-verifier.ts'
 import type plugin from './plugin.ts'
 

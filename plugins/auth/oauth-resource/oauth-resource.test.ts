@@ -9,7 +9,7 @@ import {
 import { text } from 'node:stream/consumers'
 import { afterEach, expect, test } from 'vitest'
 import { api, targets, testGateway, type TestGateway } from 'raftway/testing'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { mcpClient, startNewMcpServer } from '#plugins/mcp/test/real-mcp.ts'
 import { startTarget } from '#test/gateway/support/target.ts'
 import { newSigner, token } from '#test/gateway/support/tokens.ts'

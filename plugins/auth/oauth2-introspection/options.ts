@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { remoteUrlSchema, secretNameSchema } from 'raftway/schemas'
-import { CLIENT_ID_CHARS_MAX } from '../limits.ts'
+import { CLIENT_ID_CHARS_MAX } from '../bounds.ts'
 import {
   audiencesSchema,
   claimUse,

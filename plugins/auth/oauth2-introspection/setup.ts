@@ -25,7 +25,7 @@ import { isForRequest, withUrlsBelow } from '../tokens/resource-urls.ts'
 import { withoutSecrets } from '../tokens/remote-document.ts'
 import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
 import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'
-import { SKEW_SECONDS_DEFAULT } from '../tokens/limits.ts'
+import { SKEW_SECONDS_DEFAULT } from '../tokens/bounds.ts'
 import type plugin from './plugin.ts'
 
 /** Concurrent introspection calls of one plugin. Further requests get 503. @limit Authentication */

@@ -1,6 +1,6 @@
 import { describeConnectionFailure } from 'raftway/http'
 import { backoffMs } from 'raftway/util'
-import { REMOTE_RETRY_MS_MIN } from '../limits.ts'
+import { REMOTE_RETRY_MS_MIN } from '../bounds.ts'
 
 /** Shortest time between two fetches of an issuer's keys when a token references an unknown one. */
 const KEY_ROTATION_MS = 10_000

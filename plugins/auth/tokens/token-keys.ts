@@ -1,5 +1,5 @@
 import { createPublicKey, createSecretKey, type KeyObject } from 'node:crypto'
-import { SHARED_KEY_BYTES_MIN } from './limits.ts'
+import { SHARED_KEY_BYTES_MIN } from './bounds.ts'
 
 /** Keys accepted from one URL. @limit Authentication */
 const REMOTE_KEYS_MAX = 256

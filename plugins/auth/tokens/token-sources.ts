@@ -4,7 +4,7 @@ import { remoteKeys } from './jwks.ts'
 import type { RemoteDocument } from './remote-document.ts'
 import { keyOfJwk, keyOfPem, keyOfSecret, type TokenKey } from './token-keys.ts'
 import type { TokenDependencies } from './token-identity.ts'
-import { SHARED_KEY_BYTES_MIN } from './limits.ts'
+import { SHARED_KEY_BYTES_MIN } from './bounds.ts'
 
 /**
  * Keys, or why there are none. `unavailable`: they cannot be loaded now. `unusable`: their Secret is missing or empty.

@@ -12,7 +12,7 @@ import {
 } from 'node:zlib'
 import { afterEach, expect, test } from 'vitest'
 import { api, targets, testGateway, type TestGateway } from 'raftway/testing'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { UNPACKED_BYTES_FREE } from '../coded-body.ts'
 import { connectHttp2, fetchHttp2 } from '#test/gateway/support/http2-client.ts'
 import { startHttp2Target } from '#test/gateway/support/http2-target.ts'

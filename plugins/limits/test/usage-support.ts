@@ -3,7 +3,7 @@ import type { TestGateway } from 'raftway/testing'
 import type { LimitStore } from '#gateway/callers/limits/limit-store.ts'
 import { startTestGateway } from '#sdk/testing/gateway.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 
 /** An API with these plugins, whose clients can read their limits at /usage. */
 export async function shop(

@@ -2,7 +2,7 @@ import { isObject, asObject, sizeOfJson, type JsonObject } from 'raftway/content
 import { reply, withHeaders, type Exchange, type Reply } from 'raftway/plugin'
 import { isPlainJson, parseExactly } from '../messages.ts'
 import { operationOfHeaders } from '../operation.ts'
-import { JSON_DEPTH_MAX } from './limits.ts'
+import { JSON_DEPTH_MAX } from './bounds.ts'
 
 /** A JSON-RPC request of an MCP client. */
 export type Message = {

@@ -1,6 +1,6 @@
 import { isObject, asObject, resolvePointer, splitPointer, type JsonObject } from 'raftway/content'
 import { deref } from 'raftway/openapi'
-import { JSON_DEPTH_MAX } from './limits.ts'
+import { JSON_DEPTH_MAX } from './bounds.ts'
 
 const wordSet = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/))
 

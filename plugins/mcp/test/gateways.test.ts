@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { call } from '#test/conformance/api-client.ts'
 import { startMcpServer } from './mcp-server.ts'
 import { startCluster, type Cluster } from '#test/nodes/cluster.ts'

@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client'
 import { NodeStreamableHTTPServerTransport, toNodeHandler } from '@modelcontextprotocol/node'
 import { createMcpHandler, McpServer } from '@modelcontextprotocol/server'
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import { z } from 'zod'
 import { startTarget, type TestTarget } from '#test/gateway/support/target.ts'
 

@@ -5,9 +5,9 @@
  */
 import { describe, expect, test } from 'vitest'
 import { api, consumer, plan, withKey } from 'raftway/testing'
-import { fromParts, formatAmount, toParts } from '#shared/callers/model-counts.ts'
+import { fromParts, formatAmount, toParts } from '#shared/schemas/model-counts.ts'
 import { planSpecSchema } from '#shared/definitions/consumers/plan.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { modelBench, statuses, STREAMS } from './support.ts'
 import { respondWell, thinksOn } from './stand-in.ts'
 

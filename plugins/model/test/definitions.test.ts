@@ -3,12 +3,12 @@ import { expect, test } from 'vitest'
 import { api, targets } from 'raftway/testing'
 import { secretRuleIssues } from '#control-plane/admission/rules/secret-rules.ts'
 import { schema } from '../options.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
-import { rateLimitsSchema } from '#shared/definitions/consumers/rate-limit.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
+import { rateLimitsSchema } from '#shared/schemas/rate-limit.ts'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
 import { withRevision } from '#shared/definitions/parse.ts'
 import { compileTable } from '#shared/routing/table.ts'
-import { runToEnd } from '#shared/steps.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 
 const OPENAI = targets('https://api.openai.com')
 const UPSTREAM: DefinitionInput = { kind: 'Upstream', name: 'openai', spec: OPENAI }

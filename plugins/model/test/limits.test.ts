@@ -5,8 +5,8 @@
  */
 import { describe, expect, test } from 'vitest'
 import { api, consumer, plan, withKey } from 'raftway/testing'
-import type { PluginSet } from '#shared/plugins/schema.ts'
-import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
+import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
 import { ALL_CALLS, modelBench, statuses, STREAMS } from './support.ts'
 import { failWith, respondWell, thinksOn } from './stand-in.ts'
 

@@ -11,7 +11,7 @@ import {
 } from 'raftway/testing'
 import type { LimitStore } from '#gateway/callers/limits/limit-store.ts'
 import { startTestGateway } from '#sdk/testing/gateway.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import type { AccessRecord } from '#shared/records/access-record.ts'

@@ -1,7 +1,7 @@
 // Goal: what a call of a script costs. Method: gateways on one core take turns with the same requests; one has no script. The
 // difference of their processor time is the cost of the calls, including all messages between the threads. BENCH_ROUNDS (default 5)
 // and BENCH_REQUESTS (20,000) change the size.
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { percentile, printFigure } from '#test/bench/figures.ts'
 import { BareTarget, BenchGateway, load } from '#test/bench/gateway/load.ts'
 

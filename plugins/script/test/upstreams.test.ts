@@ -1,6 +1,6 @@
 // Goal: the Upstreams that a script calls must exist.
 import { expect, test } from 'vitest'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { applyChanges } from '#shared/routing/table.ts'
 import { api, remove, tableOf, upstream } from '#test/shared/routing/samples.ts'

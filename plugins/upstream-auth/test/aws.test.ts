@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { api, targets } from 'raftway/testing'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { sendRaw } from '#test/gateway/support/raw-client.ts'
 import {
   authorizations,

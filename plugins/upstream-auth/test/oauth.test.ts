@@ -9,7 +9,7 @@ import { api, targets } from 'raftway/testing'
 import { workerOf } from '#sdk/testing/gateway.ts'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
 import type { OauthOptions } from '../options.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { until } from '#test/kit/until.ts'
 import {
   authorizations,

@@ -3,7 +3,7 @@
 // @module-tag slow
 import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { bodyBench } from '#test/gateway/support/body-bench.ts'
 
 type Schema = Record<string, unknown>

@@ -1,7 +1,7 @@
 // Goal: no OpenAPI document and no JSON Schema blocks a node for more than 50 ms, in any call that accepts definitions.
 // @module-tag processes
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { SLOW_KINDS, slowValidation, yamlWithAliases } from './slow-documents.ts'
 import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
 import { HOLD_MS_MAX, type Call, holdOf } from '#test/control-plane/longest-turn.ts'

@@ -5,7 +5,7 @@
  * much processor time.
  */
 import { expect, test } from 'vitest'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { pluginBench } from '#test/gateway/support/plugin-bench.ts'
 import { leastMs, longestTurnMs } from '#test/processor-time.ts'
 import { SLOW_KINDS, slowValidation } from './slow-documents.ts'

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { DESCRIPTION_CHARS_MAX, HOST_CHARS_MAX, TOKEN_USES_MAX } from '../../limits.ts'
-import { momentSchema, nameSchema, groupsSchema } from '../common.ts'
+import { DESCRIPTION_CHARS_MAX, HOST_CHARS_MAX, TOKEN_USES_MAX } from '../../base/bounds.ts'
+import { momentSchema, nameSchema, groupsSchema } from '../../schemas/common.ts'
 import { tokenScopeSchema } from '../token-scope.ts'
 import { tokenTargetsSchema } from '../token-targets.ts'
 

@@ -4,7 +4,7 @@ import {
   ARGON2_MEMORY_KIB_MAX,
   ARGON2_PASSES_MAX,
   parseArgon2Hash,
-} from '../../callers/argon2-hash.ts'
+} from './argon2-hash.ts'
 import {
   CREDENTIALS_PER_CONSUMER_MAX,
   DESCRIPTION_CHARS_MAX,
@@ -16,10 +16,16 @@ import {
   SUBJECT_CHARS_MAX,
   URL_CHARS_MAX,
   USERNAME_CHARS_MAX,
-} from '../../limits.ts'
-import { audienceSchema, momentSchema, nameSchema, networksSchema, roleSchema } from '../common.ts'
-import { quotasSchema } from './quota.ts'
-import { rateLimitsSchema, replaceLimitsSchema } from './rate-limit.ts'
+} from '../../base/bounds.ts'
+import {
+  audienceSchema,
+  momentSchema,
+  nameSchema,
+  networksSchema,
+  roleSchema,
+} from '../../schemas/common.ts'
+import { quotasSchema } from '../../schemas/quota.ts'
+import { rateLimitsSchema, replaceLimitsSchema } from '../../schemas/rate-limit.ts'
 import { redactedSchema, secretSchema } from '../secrets/secret.ts'
 
 /** APIs that one key can be restricted to. @limit Authentication */

@@ -1,9 +1,9 @@
 import { z } from 'zod'
-import { DESCRIPTION_CHARS_MAX, PRIORITY_MAX, ROLES_MAX } from '../../limits.ts'
-import { accessRulesSchema } from './access-rule.ts'
-import { receivingGroupsSchema, roleSchema } from '../common.ts'
-import { quotasSchema } from './quota.ts'
-import { rateLimitsSchema, replaceLimitsSchema } from './rate-limit.ts'
+import { DESCRIPTION_CHARS_MAX, PRIORITY_MAX, ROLES_MAX } from '../../base/bounds.ts'
+import { accessRulesSchema } from '../../schemas/access-rule.ts'
+import { receivingGroupsSchema, roleSchema } from '../../schemas/common.ts'
+import { quotasSchema } from '../../schemas/quota.ts'
+import { rateLimitsSchema, replaceLimitsSchema } from '../../schemas/rate-limit.ts'
 
 /** The spec of a Plan: what its Consumers may do. */
 export const planSpecSchema = z.strictObject({

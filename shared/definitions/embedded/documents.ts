@@ -1,5 +1,5 @@
-import { lazy } from '../../lazy.ts'
-import { listOptionsByFormat } from '../../plugins/sections.ts'
+import { lazy } from '../../base/lazy.ts'
+import { listOptionsByFormat } from '../../registry/sections.ts'
 import { getOwnMember } from '../../text/json.ts'
 import { extensionKinds } from '../kinds.ts'
 

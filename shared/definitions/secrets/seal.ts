@@ -7,7 +7,7 @@ import {
   hkdfSync,
   type KeyObject,
 } from 'node:crypto'
-import { SEAL_KEYS_MAX } from '../../limits.ts'
+import { SEAL_KEYS_MAX } from '../../base/bounds.ts'
 
 /** A key that seals secrets. Its parts are key objects, so no log line can show them. */
 export type SealKey = {

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import type { SecretPath } from '../../registry/kind-spec.ts'
 
 // No schemas here, so that gateways can load this file.
 
@@ -11,9 +12,6 @@ export type SealedSecret = {
 
 /** A secret as shown to callers. They can tell whether it changed, but cannot guess it. */
 type RedactedSecret = { readonly redacted: string }
-
-/** The path of a secret below `spec`, with `*` for every element or member. */
-export type SecretPath = readonly string[]
 
 /**
  * Returns the digits shown for a redacted secret. The same sealed bytes give the same digits. They reveal nothing

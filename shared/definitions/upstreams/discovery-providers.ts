@@ -1,5 +1,5 @@
-import { lazy } from '../../lazy.ts'
-import { registered } from '../../registry.ts'
+import { lazy } from '../../base/lazy.ts'
+import { registered } from '../../registry/registry.ts'
 import { findMember, type SpecMember } from '../spec-member.ts'
 import type { HealthSpec } from './health.ts'
 import type { RetriesSpec } from './retries.ts'
@@ -10,7 +10,7 @@ import type { RetriesSpec } from './retries.ts'
 export interface DiscoveryProviders {}
 
 /** What nodes and gateways know about a provider without running it. Workers run it through the service `targetSources`. */
-type DiscoveryProvider<Options> = SpecMember<Options> & {
+export type DiscoveryProvider<Options> = SpecMember<Options> & {
   /**
    * Returns the host that all targets are addresses of, and its path in the options, which may be empty. Null or omitted: they may be anywhere, so a token
    * with `targets` cannot use the provider.
@@ -31,15 +31,6 @@ type DiscoveryProvider<Options> = SpecMember<Options> & {
     readonly health?: HealthSpec
     readonly retries?: RetriesSpec
     readonly keepAlive?: { readonly connectionsMax: number }
-  }
-}
-
-declare module '../../extension.ts' {
-  interface Extension {
-    /** Members of `discover`. Add the types of their options to `DiscoveryProviders`. */
-    readonly discoveryProviders?: {
-      readonly [Name in keyof DiscoveryProviders]?: DiscoveryProvider<DiscoveryProviders[Name]>
-    }
   }
 }
 

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { HOST_CHARS_MAX, PATH_CHARS_MAX, TIMEOUT_MS_MAX } from '../../limits.ts'
-import { durationSchema, timeoutSchema } from '../duration-schema.ts'
+import { HOST_CHARS_MAX, PATH_CHARS_MAX, TIMEOUT_MS_MAX } from '../../base/bounds.ts'
+import { durationSchema, timeoutSchema } from '../../schemas/duration-schema.ts'
 
 const CHECK_INTERVAL_MS_MIN = 50
 const CHECK_STATUSES_MAX = 32

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { RETRIES_MAX, TIMEOUT_MS_MAX } from '../../limits.ts'
-import { durationSchema, timeoutSchema } from '../duration-schema.ts'
+import { RETRIES_MAX, TIMEOUT_MS_MAX } from '../../base/bounds.ts'
+import { durationSchema, timeoutSchema } from '../../schemas/duration-schema.ts'
 
 const RETRY_STATUSES_MAX = 32
 const RETRIES_PER_SECOND_MAX = 100_000

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { TARGET_WEIGHT_MAX } from '../../limits.ts'
-import { cookieNameSchema, headerNameSchema, keySourceSchema } from '../key-source.ts'
-import { patternSchema } from '../pattern.ts'
+import { TARGET_WEIGHT_MAX } from '../../base/bounds.ts'
+import { cookieNameSchema, headerNameSchema, keySourceSchema } from '../../schemas/key-source.ts'
+import { patternSchema } from '../../schemas/pattern.ts'
 import { upstreamSchema } from './upstream.ts'
 
 /** Header conditions of one route, and likewise its query conditions. @limit Routing */

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { PATH_CHARS_MAX } from '../../limits.ts'
-import { cookieNameSchema, headerNameSchema } from '../key-source.ts'
-import { secondsSchema } from '../duration-schema.ts'
+import { PATH_CHARS_MAX } from '../../base/bounds.ts'
+import { cookieNameSchema, headerNameSchema } from '../../schemas/key-source.ts'
+import { secondsSchema } from '../../schemas/duration-schema.ts'
 
 /** The longest life of a sticky cookie. */
 export const STICKY_SECONDS_MAX = 31_536_000

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { CERTIFICATES_CHARS_MAX, HOST_CHARS_MAX } from '../../limits.ts'
+import { CERTIFICATES_CHARS_MAX, HOST_CHARS_MAX } from '../../base/bounds.ts'
 import { findPemError } from '../certificate-checks.ts'
-import { secretNameSchema } from '../common.ts'
+import { secretNameSchema } from '../../schemas/common.ts'
 
 const FILE_PATH_CHARS_MAX = 4_096
 /** Names in `tls.subjectAltNames`. @limit Upstreams */

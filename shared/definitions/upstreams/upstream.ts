@@ -1,7 +1,7 @@
 import { findMember } from '../spec-member.ts'
 import { discoveryProviders } from './discovery-providers.ts'
-import { ZONE_FORM, ZONE_NAME } from '../../zone.ts'
-import { catalog } from '../../plugins/catalog.ts'
+import { ZONE_FORM, ZONE_NAME } from '../../base/zone.ts'
+import { catalog } from '../../registry/catalog.ts'
 import { z } from 'zod'
 import { SOCKET_URL_FORM, parseSocketPath } from '../../addresses/socket-url.ts'
 import {
@@ -9,17 +9,17 @@ import {
   TARGETS_PER_UPSTREAM_MAX,
   TARGET_WEIGHT_MAX,
   URL_CHARS_MAX,
-} from '../../limits.ts'
-import { nameSchema, NAME_PATTERN } from '../common.ts'
+} from '../../base/bounds.ts'
+import { nameSchema, NAME_PATTERN } from '../../schemas/common.ts'
 import { discoverSchema } from './discovery.ts'
 import { healthSchema } from './health.ts'
-import { keySourceSchema } from '../key-source.ts'
+import { keySourceSchema } from '../../schemas/key-source.ts'
 import { breakerSchema, retriesSchema } from './retries.ts'
 import { stickySchema } from './sticky.ts'
 import { upstreamTlsSchema } from './upstream-tls.ts'
-import type { ProtocolName } from '../../registry.ts'
+import type { ProtocolName } from '../../registry/registry.ts'
 import { getOwnMember } from '../../text/json.ts'
-import { timeoutSchema } from '../duration-schema.ts'
+import { timeoutSchema } from '../../schemas/duration-schema.ts'
 import { SERVICE_PROVIDER } from '../service-identity.ts'
 
 /** The options that select the plugin for a protocol. */

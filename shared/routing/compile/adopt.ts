@@ -1,7 +1,7 @@
-import { catalog, findRefusingOptions } from '../../plugins/catalog.ts'
-import { findUnknownPlugin } from '../../plugins/plugin-uses.ts'
-import { DEFAULTS_KEY } from '../../changes.ts'
-import { QUARANTINE_REASON_CHARS_MAX } from '../../limits.ts'
+import { catalog, findRefusingOptions } from '../../registry/catalog.ts'
+import { findUnknownPlugin } from '../../definitions/plugin-uses.ts'
+import { DEFAULTS_KEY } from '../../definitions/changes.ts'
+import { QUARANTINE_REASON_CHARS_MAX } from '../../base/bounds.ts'
 import { adoptStreams, streamsUsing } from './apply-streams.ts'
 import {
   isSelfContained,
@@ -36,7 +36,7 @@ import type {
   QuarantinedDefinition,
   RoutingChange,
 } from '../types.ts'
-import { runToEnd } from '../../steps.ts'
+import { runToEnd } from '../../base/steps.ts'
 
 export type AdoptionResult = {
   readonly table: RoutingTable

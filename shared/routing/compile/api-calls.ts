@@ -1,6 +1,6 @@
-import { definitionKey } from '../../changes.ts'
+import { definitionKey } from '../../definitions/changes.ts'
 import type { ApiSpec } from '../../definitions/api.ts'
-import { API_CALLS_MAX, ISSUES_MAX, SUGGESTION_NAMES_MAX } from '../../limits.ts'
+import { API_CALLS_MAX, ISSUES_MAX, SUGGESTION_NAMES_MAX } from '../../base/bounds.ts'
 import { suggest } from '../../text/suggest.ts'
 import { iterateValues } from '../hash-map.ts'
 import type { CompileIssue, RoutingChange } from '../types.ts'

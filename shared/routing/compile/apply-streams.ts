@@ -1,6 +1,6 @@
-import { definitionKey } from '../../changes.ts'
+import { definitionKey } from '../../definitions/changes.ts'
 import { APP } from '../../definitions/upstreams/application.ts'
-import { ISSUES_MAX, QUARANTINE_REASON_CHARS_MAX, SUGGESTION_NAMES_MAX } from '../../limits.ts'
+import { ISSUES_MAX, QUARANTINE_REASON_CHARS_MAX, SUGGESTION_NAMES_MAX } from '../../base/bounds.ts'
 import { upstreamAt, type QuarantinedChange, type RoutingTable, type TableDraft } from './draft.ts'
 import {
   compileStream,

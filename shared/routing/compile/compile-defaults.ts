@@ -1,14 +1,14 @@
 import type { ApiErrors } from '../../definitions/api-errors.ts'
 import type { Definition } from '../../definitions/kinds.ts'
-import { REGEX_SIZE_PER_API_MAX } from '../../limits.ts'
-import { canRefuse } from '../../plugins/catalog.ts'
-import type { PluginSet } from '../../plugins/schema.ts'
+import { REGEX_SIZE_PER_API_MAX } from '../../base/bounds.ts'
+import { canRefuse } from '../../registry/catalog.ts'
+import type { PluginSet } from '../../registry/schema.ts'
 import { sameJson } from '../same-json.ts'
 import type { CompiledRoute, CompileIssue, OwnPlugins, Report } from '../types.ts'
 import { checkPlugins, inheritedPlugins, mergePlugins } from './compile-plugins.ts'
 import { sizeOfRegexesIn } from './regex-size.ts'
-import { withIdentityHeaders, type IdentityHeaders } from '../../plugins/identity-headers.ts'
-import { listPluginRules } from '../../plugins/sections.ts'
+import { withIdentityHeaders, type IdentityHeaders } from '../../registry/identity-headers.ts'
+import { listPluginRules } from '../../registry/sections.ts'
 
 export type DefaultsDefinition = Extract<Definition, { kind: 'Defaults' }>
 

@@ -1,10 +1,10 @@
 import { findMember } from '../../definitions/spec-member.ts'
 import { discoveryProviders } from '../../definitions/upstreams/discovery-providers.ts'
-import { catalog } from '../../plugins/catalog.ts'
+import { catalog } from '../../registry/catalog.ts'
 import { getOwnMember } from '../../text/json.ts'
 import { parseSocketPath } from '../../addresses/socket-url.ts'
 import type { TargetSpec, UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
-import { CONNECT_MS_DEFAULT, RETRIES_MAX } from '../../limits.ts'
+import { CONNECT_MS_DEFAULT, RETRIES_MAX } from '../../base/bounds.ts'
 import { internalHost } from '../match/hosts.ts'
 import { compileKeySource } from '../match/request-key.ts'
 import type {

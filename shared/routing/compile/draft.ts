@@ -1,4 +1,4 @@
-import { definitionKey, splitKey } from '../../changes.ts'
+import { definitionKey, splitKey } from '../../definitions/changes.ts'
 import type { ApiSpec } from '../../definitions/api.ts'
 import type { PlanSpec } from '../../definitions/consumers/plan.ts'
 import { APP_KEY, applicationUpstream } from '../../definitions/upstreams/application.ts'

@@ -1,11 +1,11 @@
-import { catalog } from '../../plugins/catalog.ts'
-import type { PluginSet, PluginsOrOff } from '../../plugins/schema.ts'
-import { countsQueryCost, isForModels } from '../../callers/model-counts.ts'
+import { catalog } from '../../registry/catalog.ts'
+import type { PluginSet, PluginsOrOff } from '../../registry/schema.ts'
+import { countsQueryCost, isForModels } from '../../schemas/model-counts.ts'
 import type { ApiSpec } from '../../definitions/api.ts'
-import type { CountedUnit } from '../../definitions/consumers/counted.ts'
-import type { RequestToExplain } from '../../plugins/definition.ts'
+import type { CountedUnit } from '../../schemas/counted.ts'
+import type { RequestToExplain } from '../../registry/plugin.ts'
 import type { ExplainedResponse, Report } from '../types.ts'
-import { findReferences, optionsOf, listPluginRules } from '../../plugins/sections.ts'
+import { findReferences, optionsOf, listPluginRules } from '../../registry/sections.ts'
 
 /** Limits and quotas that count only on routes with a plugin that measures their unit. */
 const METERS = [

@@ -1,5 +1,5 @@
-import { catalog } from '../../plugins/catalog.ts'
-import { optionsOf } from '../../plugins/sections.ts'
+import { catalog } from '../../registry/catalog.ts'
+import { optionsOf } from '../../registry/sections.ts'
 import { sameJson } from '../same-json.ts'
 import { endOfLiterals } from '../bytes.ts'
 import { acceptsRest, startWalk } from '../match/match.ts'

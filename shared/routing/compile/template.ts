@@ -1,4 +1,4 @@
-import { BoundedMap } from '../../bounded-map.ts'
+import { BoundedMap } from '../../base/bounded-map.ts'
 import { normalPath, placeInPath } from '../match/normal-path.ts'
 import { compileRegex, groupsPathMax, quoteRegex, type Range } from './regex.ts'
 import { encodeRequestTarget } from './rewrite.ts'

@@ -1,4 +1,4 @@
-import { definitionKey } from '../../changes.ts'
+import { definitionKey } from '../../definitions/changes.ts'
 import { shortHash } from '../../definitions/route-name.ts'
 import type { UpstreamLocation } from '../../definitions/upstreams/upstream-locations.ts'
 import type { UpstreamSpec } from '../../definitions/upstreams/upstream.ts'

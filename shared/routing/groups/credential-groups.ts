@@ -1,6 +1,6 @@
 // The owner of a Secret, a Consumer or a Plan decides which gateway groups may receive it. A reference to it never does.
 import type { DefinitionInput, Kind } from '../../definitions/kinds.ts'
-import { DEFAULT_GROUP, shareGroup, unionOfGroups } from '../../groups.ts'
+import { DEFAULT_GROUP, shareGroup, unionOfGroups } from '../../base/groups.ts'
 
 /** Returns a definition of a config. */
 export type FindDefinition = (kind: Kind, name: string) => DefinitionInput | undefined

@@ -1,14 +1,14 @@
-import { catalog } from '../../plugins/catalog.ts'
+import { catalog } from '../../registry/catalog.ts'
 import { hash } from 'node:crypto'
-import { DEFAULTS_KEY, definitionKey, type DefinitionChange } from '../../changes.ts'
-import { ConfigHash } from '../../config-hash.ts'
+import { DEFAULTS_KEY, definitionKey, type DefinitionChange } from '../../definitions/changes.ts'
+import { ConfigHash } from '../../definitions/config-hash.ts'
 import {
   splitterOf,
   type Definition,
   type DefinitionInput,
   type Kind,
 } from '../../definitions/kinds.ts'
-import { ALL_GROUPS, commonGroups } from '../../groups.ts'
+import { ALL_GROUPS, commonGroups } from '../../base/groups.ts'
 import {
   allowedGroups,
   defaultCredentialGroups,

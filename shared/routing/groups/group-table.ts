@@ -1,4 +1,4 @@
-import { hasGroup } from '../../groups.ts'
+import { hasGroup } from '../../base/groups.ts'
 import { TableDraft, type RoutingTable } from '../compile/draft.ts'
 import { iterateValues } from '../hash-map.ts'
 import { EMPTY_TABLE } from '../table.ts'

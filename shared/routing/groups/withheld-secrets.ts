@@ -1,8 +1,8 @@
-import { definitionKey } from '../../changes.ts'
+import { definitionKey } from '../../definitions/changes.ts'
 import { subscriberKinds, type DefinitionInput, type Kind } from '../../definitions/kinds.ts'
 import { findGatewaySecretUses } from '../../definitions/secrets/secret-uses.ts'
-import { getOrCreate } from '../../get-or-create.ts'
-import { groupsOutside, groupsText, unionOfGroups } from '../../groups.ts'
+import { getOrCreate } from '../../base/get-or-create.ts'
+import { groupsOutside, groupsText, unionOfGroups } from '../../base/groups.ts'
 import { allowedGroups, groupsLine, type FindDefinition } from './credential-groups.ts'
 import { calledKeys, servingGroups, isolateRoute, apiSelector, selects } from './references.ts'
 

@@ -1,5 +1,5 @@
 import { CALLER_HEADER, MESH_SUFFIX, SERVICE_PROVIDER } from '../../definitions/service-identity.ts'
-import { DEFAULT_GROUP, GROUP_NAME, hasGroup } from '../../groups.ts'
+import { DEFAULT_GROUP, GROUP_NAME, hasGroup } from '../../base/groups.ts'
 import { findApi, upstreamAt, type RoutingTable } from '../compile/draft.ts'
 import { tableOfGroup } from '../groups/group-table.ts'
 import { iterateValues } from '../hash-map.ts'

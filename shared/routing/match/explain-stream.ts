@@ -1,4 +1,4 @@
-import { EXPLAIN_CANDIDATES_MAX } from '../../limits.ts'
+import { EXPLAIN_CANDIDATES_MAX } from '../../base/bounds.ts'
 import type { RoutingTable } from '../compile/draft.ts'
 import { describeUpstreams, listPatterns, type CompiledStream } from '../streams.ts'
 

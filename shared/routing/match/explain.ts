@@ -1,5 +1,5 @@
-import { catalog } from '../../plugins/catalog.ts'
-import { EXPLAIN_CANDIDATES_MAX, PATH_CHARS_MAX } from '../../limits.ts'
+import { catalog } from '../../registry/catalog.ts'
+import { EXPLAIN_CANDIDATES_MAX, PATH_CHARS_MAX } from '../../base/bounds.ts'
 import { upstreamAt, type RoutingTable } from '../compile/draft.ts'
 import { effectivePlugins, type CompiledDefaults } from '../compile/compile-defaults.ts'
 import { notesByPlugins, findFixedResponse } from '../compile/plugin-rules.ts'
@@ -14,9 +14,9 @@ import type {
   SettingSource,
   StricterRoute,
 } from '../types.ts'
-import { runToEnd } from '../../steps.ts'
-import type { PluginsOrOff } from '../../plugins/schema.ts'
-import { optionsOf } from '../../plugins/sections.ts'
+import { runToEnd } from '../../base/steps.ts'
+import type { PluginsOrOff } from '../../registry/schema.ts'
+import { optionsOf } from '../../registry/sections.ts'
 import { endOfLiterals, endOfSegment, hashOfRange } from '../bytes.ts'
 import { find } from '../hash-map.ts'
 import type { TemplateVariable } from '../../text/value-template.ts'

@@ -1,4 +1,4 @@
-import { unreachable } from '../../assert.ts'
+import { unreachable } from '../../base/assert.ts'
 import {
   ByteScratch,
   endOfLiterals,
@@ -15,7 +15,7 @@ import type { PathIndex, PathNode, Slot } from './path-index.ts'
 import type { RouteEntry } from './route-entry.ts'
 import { acceptsRequest, compareRoutes } from './routes.ts'
 import type { RequestView } from '../types.ts'
-import { detachText } from '../../detach.ts'
+import { detachText } from '../../base/detach.ts'
 
 /** Hosts for which a routing table caches the lookup. */
 export const HOST_MEMO_MAX = 10_000

@@ -1,5 +1,5 @@
-import { listPluginRules } from '../../plugins/sections.ts'
-import { catalog, findRefusingOptions } from '../../plugins/catalog.ts'
+import { listPluginRules } from '../../registry/sections.ts'
+import { catalog, findRefusingOptions } from '../../registry/catalog.ts'
 import type { Leniency } from '../bytes.ts'
 import { effectivePlugins } from '../compile/compile-defaults.ts'
 import { findApi, type RoutingTable } from '../compile/draft.ts'
@@ -98,7 +98,8 @@ export function isStricter(
   const { defaults } = table
   const own = effectivePlugins(defaults, chosen)
   // A redirect forwards no request, so `/admin` may redirect to a protected `/admin/`.
-  if (listPluginRules(own).some(({ rules, options }) => rules.fixedResponse?.(options)?.isRedirect)) return false
+  if (listPluginRules(own).some(({ rules, options }) => rules.fixedResponse?.(options)?.isRedirect))
+    return false
   if (isNarrower(other.traits.callers, chosen.traits.callers)) return true
   if (other.traits.isHttpsOnly && !chosen.traits.isHttpsOnly) return true
   if (

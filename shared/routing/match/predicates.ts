@@ -1,5 +1,5 @@
-import { unreachable } from '../../assert.ts'
-import type { PatternSpec } from '../../definitions/pattern.ts'
+import { unreachable } from '../../base/assert.ts'
+import type { PatternSpec } from '../../schemas/pattern.ts'
 import { compileRegex, type Regex } from '../compile/regex.ts'
 
 /** A condition on one header, query parameter or cookie. */

@@ -1,4 +1,4 @@
-import { canRefuse } from '../../plugins/catalog.ts'
+import { canRefuse } from '../../registry/catalog.ts'
 import type { HostPattern } from './hosts.ts'
 import { isAmbiguousPath, isUnusual, toLenientPath } from './normal-path.ts'
 import { RouteEntry } from './route-entry.ts'

@@ -1,5 +1,5 @@
-import { unreachable } from '../../assert.ts'
-import type { KeySourceSpec } from '../../definitions/key-source.ts'
+import { unreachable } from '../../base/assert.ts'
+import type { KeySourceSpec } from '../../schemas/key-source.ts'
 import { cookieValue } from '../../text/cookies.ts'
 import { queryValues } from './query-parameters.ts'
 import type { KeySource, RequestView } from '../types.ts'

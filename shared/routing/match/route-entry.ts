@@ -1,4 +1,4 @@
-import { unreachable } from '../../assert.ts'
+import { unreachable } from '../../base/assert.ts'
 import { packLiterals, type Literals } from '../bytes.ts'
 import type { Pattern, Predicate } from './predicates.ts'
 import type { Regex } from '../compile/regex.ts'

@@ -1,6 +1,6 @@
-import { unreachable } from '../../assert.ts'
+import { unreachable } from '../../base/assert.ts'
 import type { RouteSpec } from '../../definitions/api.ts'
-import { REWRITE_REGEX_SIZE_MAX } from '../../limits.ts'
+import { REWRITE_REGEX_SIZE_MAX } from '../../base/bounds.ts'
 import type { Report } from '../types.ts'
 import { parseAddress, parseParameter, type Parameter, type Part } from './address.ts'
 import type { AddressRewrite } from './address-rewrite.ts'

@@ -4,7 +4,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import { NODE_REST_MS } from '#cli/start/heap.ts'
-import { OPERATIONS_PER_TRANSACTION_MAX } from '#shared/limits.ts'
+import { OPERATIONS_PER_TRANSACTION_MAX } from '#shared/base/bounds.ts'
 import { call, type Fleet } from '../../processes/processes.ts'
 import { printFigure } from '../figures.ts'
 import type { HealthThreadData } from '../hostile/health-thread.ts'

@@ -12,10 +12,10 @@ import {
   type SnapshotRecord,
 } from '#control-plane/storage/snapshots/snapshot-stream.ts'
 import type { AppliedMark } from '#control-plane/storage/state-records.ts'
-import { ConfigHash } from '#shared/config-hash.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { SNAPSHOT_CHUNK_BYTES } from '#control-plane/storage/history/retention.ts'
-import { VERSION } from '#shared/version.ts'
+import { VERSION } from '#shared/base/version.ts'
 
 const REVISION = 1_000
 const PAGE = 1_000

@@ -1,5 +1,5 @@
 // The light gateways of one run.
-import { REPORT_MS } from '#shared/limits.ts'
+import { REPORT_MS } from '#shared/base/bounds.ts'
 import { eventually } from '../../kit/until.ts'
 import { LightGateway, type Surroundings } from './light-gateway.ts'
 import type { Nodes } from './nodes.ts'

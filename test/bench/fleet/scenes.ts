@@ -1,9 +1,9 @@
 // Scenarios for a fleet. Each scene returns its figures.
 import { setTimeout as pause } from 'node:timers/promises'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { USAGE_POLL_MS } from '#gateway/callers/quotas/usage-book.ts'
 import { USAGE_REPORT_MS } from '#gateway/process/worker-counts.ts'
-import { COUNTS_MS } from '#shared/limits.ts'
+import { COUNTS_MS } from '#shared/base/bounds.ts'
 import { type Json, type Process } from '../../processes/processes.ts'
 import { cpuMsOf } from '../cluster/load.ts'
 import { percentile } from '../figures.ts'

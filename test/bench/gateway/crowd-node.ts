@@ -3,9 +3,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
-import { ConfigHash } from '#shared/config-hash.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
-import { VERSION } from '#shared/version.ts'
+import { VERSION } from '#shared/base/version.ts'
 
 const PIECE_CHARS = 1_000_000
 

@@ -2,7 +2,7 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import type { CounterMemory } from '#gateway/callers/limits/counter-memory.ts'
 import { Counters } from '#gateway/callers/limits/counters.ts'
-import { KeyHash } from '#shared/callers/key-hash.ts'
+import { KeyHash } from '#gateway/callers/limits/key-hash.ts'
 import type { CounterRule } from '#gateway/callers/limits/rules.ts'
 
 const { memory, worker, rule, fromMs, seconds, perSecond } = workerData as {

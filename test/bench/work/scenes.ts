@@ -1,5 +1,5 @@
 // The work that each server does in the bench `work`, and how to see that it was done.
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import type { Load } from '../proxy/loads.ts'
 
 /** Returns an order as JSON. 110 items take 10 KB. */

@@ -10,7 +10,7 @@ import { INIT_COMMANDS } from '#cli/commands/init.ts'
 import { writeNewFiles } from '#cli/init/write-files.ts'
 import { parseArguments } from '#cli/parse/parser.ts'
 import { readPlainLine } from '#cli/parse/plain-line.ts'
-import { defineCommand } from '#shared/command/command.ts'
+import { defineCommand } from '#shared/registry/command.ts'
 import manifest from '../../../package.json' with { type: 'json' }
 import { temporaryFolder } from '../../kit/folders.ts'
 import { raftway } from '../terminal.ts'

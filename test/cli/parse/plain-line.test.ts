@@ -6,10 +6,10 @@
  */
 import { expect, test } from 'vitest'
 import { describeGroups, loadCommands, type CommandTree } from '#cli/parse/command-tree.ts'
-import type { Command, OptionSpec } from '#shared/command/command.ts'
+import type { Command, OptionSpec } from '#shared/registry/command.ts'
 import { parseArguments } from '#cli/parse/parser.ts'
 import { readPlainLine } from '#cli/parse/plain-line.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 
 const commands = await loadCommands(undefined)
 const tree: CommandTree = { commands, groups: describeGroups(commands), version: '9.9.9' }

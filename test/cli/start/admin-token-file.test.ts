@@ -2,7 +2,7 @@ import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import { adminTokenHandlers } from '#cli/start/admin-token-file.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 
 let folder = ''

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { DevChild } from '#cli/dev/child.ts'
 import { Startup } from '#cli/dev/startup.ts'
-import { ApiProblem } from '#shared/command/failures.ts'
+import { ApiProblem } from '#cli/command/failures.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 import { until } from '../../kit/until.ts'
 

@@ -3,7 +3,7 @@
 import { connect } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import { encodeCaller, type Caller } from '#control-plane/access/caller.ts'
-import { SILENT, type Logger } from '#shared/logger.ts'
+import { SILENT, type Logger } from '#shared/base/logger.ts'
 import { apiSpec, call, TestWatch } from '../../conformance/api-client.ts'
 import { startRelayed, type RelayedCluster } from '../../nodes/network.ts'
 import { until } from '../../kit/until.ts'

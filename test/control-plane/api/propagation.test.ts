@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { GatewayRegistry } from '#control-plane/fleet/gateway-registry.ts'
 import { PropagationTracker, type Propagation } from '#control-plane/fleet/propagation.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { linkedExchanges, type LinkedExchange } from '../fleet/linked-exchanges.ts'
 

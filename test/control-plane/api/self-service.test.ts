@@ -3,7 +3,7 @@
 // @module-tag slow
 import { expect, test, type TestContext } from 'vitest'
 import type { Server } from '#control-plane/main.ts'
-import { SELF_SERVICE_ROLE } from '#shared/changes.ts'
+import { SELF_SERVICE_ROLE } from '#shared/definitions/changes.ts'
 import { MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
 import { raftway } from '../../cli/terminal.ts'
 import { call } from '../../conformance/api-client.ts'

@@ -4,7 +4,7 @@
 import '../../kit/test-plugins.ts'
 import { createHash, randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { ConfigHash } from '#shared/config-hash.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
 import { openSecret, readSealKeys } from '#shared/definitions/secrets/seal.ts'
 import { isSealed } from '#shared/definitions/secrets/secret-values.ts'
 import { committedText } from '#shared/definitions/secrets/opened-secret.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { localCaller } from '#control-plane/access/caller.ts'
 import { commitOnLeader, type ArrivedWrite } from '#control-plane/api/write.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { indexOf } from '../../shared/routing/group-indexes.ts'
 
 const write: ArrivedWrite = {

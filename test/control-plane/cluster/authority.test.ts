@@ -1,12 +1,9 @@
 import { X509Certificate } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { openAuthority } from '#control-plane/cluster/authority.ts'
-import {
-  computeFingerprint,
-  verifyCertificate,
-  readCertificate,
-} from '#shared/callers/certificate.ts'
+import { computeFingerprint, verifyCertificate } from '#shared/callers/certificate.ts'
 import { anAuthority, aPair } from '../tls/certificates.ts'
+import { readCertificate } from '#shared/text/read-certificate.ts'
 
 const NOW = Date.now()
 

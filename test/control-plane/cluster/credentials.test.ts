@@ -10,7 +10,7 @@ import { CredentialFiles, type SeedSeal } from '#control-plane/cluster/credentia
 import { Credentials, type Subject } from '#control-plane/cluster/credentials.ts'
 import { seedSeal } from '#control-plane/cluster/seed-seal.ts'
 import { readSealKeys, type SealKeys } from '#shared/definitions/secrets/seal.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { ManualClock } from '../manual-clock.ts'
 import { LineLogger } from '../../nodes/line-logger.ts'
 import { temporaryFolder } from '../../kit/folders.ts'

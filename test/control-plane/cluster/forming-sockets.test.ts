@@ -1,7 +1,7 @@
 // Goal: forming works over real links. Failures are tested in the simulation.
 import { afterEach, expect, test } from 'vitest'
-import { SILENT } from '#shared/logger.ts'
-import { Random } from '#shared/random.ts'
+import { SILENT } from '#shared/base/logger.ts'
+import { Random } from '#shared/base/random.ts'
 import { formOrJoin, FormingResponder } from '#control-plane/cluster/forming.ts'
 import type { Formation } from '#control-plane/cluster/formation-state.ts'
 import { SYSTEM_CLOCK } from '#control-plane/base/system-clock.ts'

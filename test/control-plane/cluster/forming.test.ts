@@ -3,9 +3,9 @@
 // checks safety over all decisions, and liveness within a minute without faults.
 // @module-tag slow
 import { describe, expect, test } from 'vitest'
-import { RaftwayError } from '#shared/errors.ts'
-import { SILENT } from '#shared/logger.ts'
-import { Random } from '#shared/random.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import { SILENT } from '#shared/base/logger.ts'
+import { Random } from '#shared/base/random.ts'
 import { formOrJoin, FormingResponder } from '#control-plane/cluster/forming.ts'
 import { JumpingClock, World, type SimulatedNode } from './simulated-nodes.ts'
 

@@ -1,8 +1,8 @@
 // A small simulation for forming: nodes with disks, a network that delays, loses and partitions, and one clock that
 // jumps from event to event. One seed decides everything. The network implements Transport['call'].
-import { RaftwayError } from '#shared/errors.ts'
-import { SILENT } from '#shared/logger.ts'
-import { Random } from '#shared/random.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import { SILENT } from '#shared/base/logger.ts'
+import { Random } from '#shared/base/random.ts'
 import { formOrJoin, FormingResponder } from '#control-plane/cluster/forming.ts'
 import type { Notes } from '#control-plane/cluster/forming-responder.ts'
 import type { Formation } from '#control-plane/cluster/formation-state.ts'

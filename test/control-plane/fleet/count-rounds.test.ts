@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { COUNTS_ROUND_MS_MAX, CountExchange } from '#control-plane/fleet/count-exchange.ts'
 import { LocalControlPlane } from '#control-plane/node/local-control-plane.ts'
-import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '#shared/limits.ts'
+import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '#shared/base/bounds.ts'
 import { yieldToEventLoop } from '#shared/process/slices.ts'
 import { CountSum, type SharedCount } from '#shared/protocols/count-sum.ts'
 import { ManualClock } from '../manual-clock.ts'

@@ -4,7 +4,7 @@
 // @module-tag slow
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { GatewayRegistry } from '#control-plane/fleet/gateway-registry.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { linkedExchanges, type LinkedExchange } from './linked-exchanges.ts'
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { evaluateStep, type Verdict } from '#control-plane/fleet/rollouts/verdict.ts'
 import type { RolloutSpec } from '#shared/definitions/rollout.ts'
 import { addCounts, COUNT, type MeasuredTraffic } from '#shared/protocols/rollout-protocol.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import {
   BAD_CHANGES,
   ModelGateway,

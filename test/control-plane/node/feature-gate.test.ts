@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { FeatureGate } from '#control-plane/node/feature-gate.ts'
 import type { NodeAddress } from '#control-plane/ports.ts'
 import { levelOfCommand } from '#control-plane/state-machine/feature-level.ts'
-import { FEATURES } from '#shared/features.ts'
+import { FEATURES } from '#shared/base/features.ts'
 import { api, del, put, upstream, write } from '../state-machine/samples.ts'
 
 function member(id: number, featureLevel: number | null): NodeAddress {

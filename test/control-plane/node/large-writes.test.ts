@@ -11,7 +11,7 @@ import { ReplicatedState } from '#control-plane/state-machine/state.ts'
 import { EMPTY_MARK } from '#control-plane/storage/state-records.ts'
 import { SYSTEM_CLOCK } from '#control-plane/base/system-clock.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { del, put, request, write } from '../state-machine/samples.ts'
 
 const COUNT = 1_000

@@ -6,7 +6,7 @@ import { makeEntry } from '#control-plane/raft/entry.ts'
 import type { Entry } from '#control-plane/raft/messages.ts'
 import { encodeCommand } from '#control-plane/state-machine/command.ts'
 import { EMPTY_MARK } from '#control-plane/storage/state-records.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 const NOBODY = { learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false }

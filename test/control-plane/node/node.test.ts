@@ -4,7 +4,7 @@ import { afterEach, expect, test } from 'vitest'
 import { assertNothingLost } from '#control-plane/node/recovery/lost-entries.ts'
 import type { AppliedChange, WriteRequest } from '#control-plane/ports.ts'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
-import { isRaftwayError } from '#shared/errors.ts'
+import { isRaftwayError } from '#shared/base/errors.ts'
 import { until } from '../../kit/until.ts'
 import { foundCluster, leaderOf, putApi, TestNode } from './cluster.ts'
 

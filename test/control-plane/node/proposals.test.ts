@@ -3,7 +3,7 @@ import { Proposals } from '#control-plane/node/proposals.ts'
 import type { WriteRequest } from '#control-plane/ports.ts'
 import { decodeCommand } from '#control-plane/state-machine/command.ts'
 import { ReplicatedState } from '#control-plane/state-machine/state.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { SYSTEM_CLOCK } from '#control-plane/base/system-clock.ts'
 import { putApi } from './cluster.ts'
 

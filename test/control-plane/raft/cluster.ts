@@ -15,7 +15,7 @@ import {
   type RaftOptions,
   type ReadState,
 } from '#control-plane/raft/raw-node.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 
 export const DEFAULTS: Omit<RaftOptions, 'id' | 'storage' | 'applied' | 'random'> = {
   electionTicks: 10,

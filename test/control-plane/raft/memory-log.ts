@@ -7,7 +7,7 @@ import type {
   HardState,
   SnapshotMeta,
 } from '#control-plane/raft/messages.ts'
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 
 /**
  * A log in memory, for tests and benches of the Raft core. Nothing survives a restart of the process.

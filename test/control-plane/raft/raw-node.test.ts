@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import type { RaftOptions } from '#control-plane/raft/raw-node.ts'
 import { isLocalMessage, RawNode } from '#control-plane/raft/raw-node.ts'
 import { MemoryLog } from './memory-log.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { Cluster, DEFAULTS } from './cluster.ts'
 
 const NO_CONTEXT = new Uint8Array(0)

@@ -17,7 +17,7 @@ import {
   RawNode,
   type RaftOptions,
 } from '#control-plane/raft/raw-node.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import {
   describeEntries,
   describeMessage,

@@ -1,6 +1,6 @@
 import type { Entry, NodeId } from '#control-plane/raft/messages.ts'
-import { assert } from '#shared/assert.ts'
-import { Random } from '#shared/random.ts'
+import { assert } from '#shared/base/assert.ts'
+import { Random } from '#shared/base/random.ts'
 import { Cluster, type Replica } from './cluster.ts'
 
 const STEPS = 1_500

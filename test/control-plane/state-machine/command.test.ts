@@ -10,7 +10,7 @@ import {
 import type { WriteCommand } from '#control-plane/ports.ts'
 import { levelOfCommand } from '#control-plane/state-machine/feature-level.ts'
 import { readInput, StoredDefinition, UnreadInput } from '#control-plane/base/stored-definition.ts'
-import { OWN_RELEASE } from '#shared/features.ts'
+import { OWN_RELEASE } from '#shared/base/features.ts'
 import { api, del, put, write } from './samples.ts'
 import { ENTRY_BYTES_MAX } from '#control-plane/base/framing.ts'
 

@@ -8,7 +8,7 @@ import { ReplicatedState } from '#control-plane/state-machine/state.ts'
 import type { Operation, WriteCommand, WriteRequest } from '#control-plane/ports.ts'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
-import { isRaftwayError, type RaftwayError } from '#shared/errors.ts'
+import { isRaftwayError, type RaftwayError } from '#shared/base/errors.ts'
 import { put, request, restoredOf, write } from './samples.ts'
 
 const ARGON = '$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA'

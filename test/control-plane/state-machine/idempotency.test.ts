@@ -3,8 +3,8 @@ import type { IdempotencyRecord } from '#control-plane/ports.ts'
 import { IdempotencyWindow } from '#control-plane/state-machine/idempotency.ts'
 import { hash } from 'node:crypto'
 import { kindNames } from '#shared/definitions/kinds.ts'
-import { NAME_CHARS_MAX } from '#shared/limits.ts'
-import { Random } from '#shared/random.ts'
+import { NAME_CHARS_MAX } from '#shared/base/bounds.ts'
+import { Random } from '#shared/base/random.ts'
 
 const KEYS_MAX = 50
 const RESULTS_MAX = 200

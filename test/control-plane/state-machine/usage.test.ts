@@ -9,7 +9,7 @@ import type {
 } from '#control-plane/ports.ts'
 import { USAGE_SOURCES_MAX, Usage } from '#control-plane/state-machine/usage.ts'
 import { calendarStart, periodEnd } from '#shared/callers/quota-period.ts'
-import { QUOTA_PERIOD_MS_MAX } from '#shared/limits.ts'
+import { QUOTA_PERIOD_MS_MAX } from '#shared/base/bounds.ts'
 import type { UsageCount, UsageReport } from '#shared/protocols/usage-protocol.ts'
 
 function count(used: number, more: Partial<UsageCount> = {}): UsageCount {

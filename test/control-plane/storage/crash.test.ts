@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { expect, test } from 'vitest'
 import { ReplicatedState } from '#control-plane/state-machine/state.ts'
-import { ConfigHash } from '#shared/config-hash.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 import { bootstrapped, logText, openStore } from './samples.ts'
 

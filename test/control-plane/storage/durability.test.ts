@@ -11,7 +11,7 @@ import { NodeStore } from '#control-plane/storage/node-store.ts'
 import { DEFAULT_RETENTION } from '#control-plane/storage/history/retention.ts'
 import { SegmentDirectory, type SegmentFile } from '#control-plane/storage/log/segment-files.ts'
 import { SYSTEM_CLOCK } from '#control-plane/base/system-clock.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { needs } from '../../skips/needs.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 import {

@@ -14,7 +14,7 @@ import {
 } from './samples.ts'
 import type { NodeStore } from '#control-plane/storage/node-store.ts'
 import { openStoreIn } from '#control-plane/storage/open-store.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 
 test('a new store has a permanent node id and nothing else', async () => {
   const dir = temporaryFolder()

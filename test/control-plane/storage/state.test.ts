@@ -2,7 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { ReplicatedState } from '#control-plane/state-machine/state.ts'
 import { openStoreIn } from '#control-plane/storage/open-store.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { api, del, put, upstream, write } from '../state-machine/samples.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 import {

@@ -2,7 +2,7 @@
 import '#bin/modules.ts'
 import { openStoreIn } from '#control-plane/storage/open-store.ts'
 import { ReplicatedState } from '#control-plane/state-machine/state.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { api, put, write } from '../state-machine/samples.ts'
 import { CONF_STATE, entry } from './sample-entries.ts'
 

@@ -6,7 +6,7 @@ import { tlsLinks } from '#control-plane/transport/tls-links.ts'
 import type { LinkPort } from '#control-plane/transport/links.ts'
 import { SYSTEM_CLOCK } from '#control-plane/base/system-clock.ts'
 import type { CertificateIdentity, CertificateRole } from '#shared/callers/certificate.ts'
-import { SILENT, type Logger } from '#shared/logger.ts'
+import { SILENT, type Logger } from '#shared/base/logger.ts'
 
 export function anAuthority(seed = randomBytes(32)): Promise<Authority> {
   return openAuthority(seed)

@@ -7,7 +7,6 @@ import { connect } from 'node:tls'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import { encodeCaller, type Caller } from '#control-plane/access/caller.ts'
-import { readCertificate } from '#shared/callers/certificate.ts'
 import { TestNodes, type TestNode as Peer } from '../transport/nodes.ts'
 import { until } from '../../kit/until.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
@@ -23,6 +22,7 @@ import {
   type Pair,
 } from './stolen-credentials.ts'
 import type { TestNode } from '../../nodes/node.ts'
+import { readCertificate } from '#shared/text/read-certificate.ts'
 
 const nodes = tlsCluster()
 const strangers = new TestNodes()

@@ -1,8 +1,8 @@
 // @module-tag slow
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { AssertionError } from '#shared/assert.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { AssertionError } from '#shared/base/assert.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { makeEntry } from '#control-plane/raft/entry.ts'
 import type { EntryType, Message } from '#control-plane/raft/messages.ts'
 import {

@@ -1,7 +1,7 @@
 // Real transports on loopback, a handler that records its messages, and a relay that can damage bytes in between.
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net'
-import { SILENT, type Logger } from '#shared/logger.ts'
-import { Random } from '#shared/random.ts'
+import { SILENT, type Logger } from '#shared/base/logger.ts'
+import { Random } from '#shared/base/random.ts'
 import type { Message, NodeId, PeerHandler, PeerIdentity, PeerNote } from '#control-plane/ports.ts'
 import { TCP_LINKS, type LinkPort } from '#control-plane/transport/links.ts'
 import { PROTOCOLS, type Protocols } from '#control-plane/transport/wire.ts'

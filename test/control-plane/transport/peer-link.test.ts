@@ -2,9 +2,9 @@
 // @module-tag slow
 import { afterEach, expect, test, vi } from 'vitest'
 import { PeerLink } from '#control-plane/transport/peer-link.ts'
-import { RaftwayError } from '#shared/errors.ts'
-import type { Logger } from '#shared/logger.ts'
-import { Random } from '#shared/random.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
+import type { Logger } from '#shared/base/logger.ts'
+import { Random } from '#shared/base/random.ts'
 
 afterEach(() => void vi.useRealTimers())
 

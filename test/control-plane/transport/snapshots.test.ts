@@ -2,7 +2,7 @@
 // @module-tag slow
 import { createHash } from 'node:crypto'
 import { afterEach, expect, test } from 'vitest'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { SNAPSHOT_CHUNK_BYTES } from '#control-plane/storage/history/retention.ts'
 import { SNAPSHOT_QUEUE_BYTES_MAX } from '#control-plane/transport/snapshot-receiver.ts'
 import type { MessageOf } from '#control-plane/raft/messages.ts'

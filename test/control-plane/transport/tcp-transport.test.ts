@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import { encodeFrame } from '#control-plane/base/framing.ts'
 import { PEER_HELLO_BYTES_MAX } from '#control-plane/transport/connection.ts'
 import { PEER_QUEUE_BYTES_MAX } from '#control-plane/transport/peer-link.ts'

@@ -7,7 +7,7 @@ import { afterEach, describe, expect, test } from 'vitest'
 import type { Authority } from '#control-plane/cluster/authority.ts'
 import { TCP_LINKS } from '#control-plane/transport/links.ts'
 import { computeFingerprint } from '#shared/callers/certificate.ts'
-import { RaftwayError } from '#shared/errors.ts'
+import { RaftwayError } from '#shared/base/errors.ts'
 import {
   anAuthority,
   aPair,

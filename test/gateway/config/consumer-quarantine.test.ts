@@ -9,7 +9,7 @@ import { Quarantine } from '#gateway/config/quarantine.ts'
 import type { CheckText } from '#gateway/config/consumer-quarantine.ts'
 import { Consumers } from '#gateway/callers/consumers/consumers.ts'
 import { readSealKeys, type SealKeys } from '#shared/definitions/secrets/seal.ts'
-import { ConfigHash } from '#shared/config-hash.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
 import { consumerText, hashOf } from '../callers/consumers/consumer-texts.ts'
 
 /** A gateway's config, and one worker that follows immediately. */

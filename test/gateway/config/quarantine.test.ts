@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { ConfigHash } from '#shared/config-hash.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
 import { Quarantine } from '#gateway/config/quarantine.ts'
 import { ConfigReplica, type Delta } from '#gateway/config/config-replica.ts'
 

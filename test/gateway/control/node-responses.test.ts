@@ -9,7 +9,7 @@ import { readCountsResponse, readUsageResponse } from '#gateway/control/node-res
 import { packColumns, unpackTotals } from '#gateway/callers/quotas/usage-columns.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import { UsageReporter, type UsageReceiver } from '#gateway/callers/quotas/usage-reporter.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import type { UsageReport } from '#shared/protocols/usage-protocol.ts'
 import { startTarget, type TestTarget } from '../support/target.ts'
 import { until } from '../../kit/until.ts'

@@ -4,7 +4,7 @@ import { isRefusal, readTarget, type Scheme } from '#gateway/downstream/request-
 import { readHost } from '#gateway/http/host.ts'
 import type { RequestTarget } from '#gateway/http/exchange.ts'
 import { hasDotSegment } from '#gateway/request/dot-segments.ts'
-import type { Refusal } from '#shared/http1/head-bounds.ts'
+import type { Refusal } from '#gateway/http/http1/head-bounds.ts'
 
 const PEER = '192.0.2.1'
 

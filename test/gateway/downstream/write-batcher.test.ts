@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { setImmediate as turn } from 'node:timers/promises'
 import { afterEach, expect, test } from 'vitest'
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import {
   GATHERED_CHARS_MAX,
   GATHERED_WRITES_MAX,

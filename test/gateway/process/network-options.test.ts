@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { buildTrustedProxies } from '#gateway/downstream/network-options.ts'
 import type { GatewayOptions } from '#gateway/process/options.ts'
 import { TRUSTED_NETWORKS_MAX } from '#shared/addresses/denied-targets.ts'
-import { OWN_HOSTS_MAX } from '#shared/limits.ts'
+import { OWN_HOSTS_MAX } from '#shared/base/bounds.ts'
 import { invalidOptions, settingsWith } from '../support/settings.ts'
 
 function issuesOf(network: GatewayOptions['network']): readonly string[] {

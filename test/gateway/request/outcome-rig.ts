@@ -2,7 +2,7 @@
 import type { ServerResponse } from 'node:http'
 import { expect, onTestFinished } from 'vitest'
 import { prometheusText } from '#gateway/base/metrics/prometheus.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { until } from '../../kit/until.ts'
 import { api, targets } from '../support/definitions.ts'
 import { startOneWorker, type OneWorker } from '../support/one-worker.ts'

@@ -4,7 +4,7 @@
  * credential. Method: a worker with real targets, issuers and clients that are misconfigured in one way each.
  */
 import '../../kit/test-plugins.ts'
-import { catalog } from '#shared/plugins/catalog.ts'
+import { catalog } from '#shared/registry/catalog.ts'
 import { once } from 'node:events'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
@@ -15,8 +15,8 @@ import { pluginErrorReply } from '#gateway/request/phases/plugin-error.ts'
 import { loadPluginCode } from '#gateway/request/phases/code.ts'
 import { reportUpstreams } from '#gateway/upstream/report.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
-import { errorMessage, TRAFFIC_MESSAGES } from '#shared/traffic-messages.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
+import { errorMessage, TRAFFIC_MESSAGES } from '#shared/base/traffic-messages.ts'
 import {
   benchOf,
   consumer,

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net'
 import { expect, onTestFinished } from 'vitest'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { KEY_AUTH } from '../../kit/key-plugin.ts'
 import { consumer, T0, withKey } from '../support/plugin-bench.ts'
 import { api, targets } from '../support/definitions.ts'

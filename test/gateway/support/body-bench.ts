@@ -1,7 +1,7 @@
 import { request, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { OutgoingHttpHeaders } from 'node:http'
 import { onTestFinished } from 'vitest'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { api, targets } from './definitions.ts'
 import { connectHttp2, fetchHttp2 } from './http2-client.ts'
 import { startImpatientWorker, type OneWorker } from './one-worker.ts'

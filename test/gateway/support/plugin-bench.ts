@@ -3,7 +3,7 @@ import { formatRequest, sendRequest, type RawResponse } from '#sdk/testing/messa
 import { START_MS } from '#sdk/testing/types.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { api, targets } from './definitions.ts'
 import { startImpatientWorker, type OneWorker } from './one-worker.ts'
 import { startRawTarget } from './target.ts'

@@ -3,7 +3,7 @@ import {
   type GatewayOptions,
   type GatewaySettings,
 } from '#gateway/process/options.ts'
-import { isRaftwayError } from '#shared/errors.ts'
+import { isRaftwayError } from '#shared/base/errors.ts'
 
 /** The settings of a gateway with these options. */
 export function settingsWith(options: GatewayOptions): GatewaySettings {

@@ -2,7 +2,7 @@
 import type { RouteSpec } from '#shared/definitions/api.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 
 /** Requests that a route's limit allows per day. */
 export const LIMIT = 1_000

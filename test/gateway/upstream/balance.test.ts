@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
 import { LONG_AGO, newTargetState } from '#gateway/upstream/target-state.ts'
 import { hashText, selectTarget, type Candidate } from '#gateway/upstream/balance.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { failingTargets, FailingTargetWatch } from '#gateway/upstream/failing-targets.ts'
 import type { TargetReport, UpstreamReport } from '#gateway/upstream/report.ts'
-import { FAILING_TARGETS_MAX } from '#shared/limits.ts'
+import { FAILING_TARGETS_MAX } from '#shared/base/bounds.ts'
 
 const TARGET: TargetReport = {
   url: 'http://10.0.0.1:9000',

@@ -19,7 +19,7 @@ import type {
   UpstreamHandler,
   UpstreamRequest,
 } from '#gateway/upstream/connections/upstream-connection.ts'
-import { assert } from '#shared/assert.ts'
+import { assert } from '#shared/base/assert.ts'
 import { compileUpstream } from '#shared/routing/compile/compile-upstream.ts'
 import { api, targets } from '../support/definitions.ts'
 import { startOneWorker, type OneWorker } from '../support/one-worker.ts'

@@ -4,7 +4,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { load, type Selection } from '#gateway/upstream/balance.ts'
 import { TargetSet } from '#gateway/upstream/target-set.ts'
 import { callBegan, callEnded } from '#gateway/upstream/target-state.ts'

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { Selector } from '#gateway/upstream/selector.ts'
 import { callBegan, callEnded } from '#gateway/upstream/target-state.ts'
 import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { compileHealth } from '#shared/routing/compile/compile-upstream.ts'
 import { candidate, candidates, type Named } from './candidates.ts'
 

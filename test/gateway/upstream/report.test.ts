@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { compileUpstream } from '#shared/routing/compile/compile-upstream.ts'
 import { CurrentTable } from '#gateway/base/current-table.ts'
 import { LiveUpstreams } from '#gateway/upstream/live-upstreams.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { compileRetry } from '#shared/routing/compile/compile-retries.ts'
 import { RetryBudget } from '#gateway/upstream/retry-budget.ts'
 import { retryDelayMs, mayRetryStatus } from '#gateway/upstream/retry-policy.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import type { CompiledHealth } from '#shared/routing/types.ts'
 import { Selector } from '#gateway/upstream/selector.ts'
 import { callBegan, callEnded } from '#gateway/upstream/target-state.ts'

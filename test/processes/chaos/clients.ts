@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import type { Ending, HistoryRecorder } from '../../checkers/history.ts'
 import { ApiClient, type Call, type Outcome } from './calls.ts'
 

@@ -2,7 +2,7 @@ import { open, readdir, readFile, rm, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { makeEntry } from '#control-plane/raft/entry.ts'
 import { encodeRecord, RECORD_ALIGNMENT } from '#control-plane/storage/log/log-record.ts'
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 
 const SECTOR_BYTES = 512
 

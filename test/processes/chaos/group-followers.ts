@@ -2,7 +2,7 @@
 import { ConfigReplica } from '#gateway/config/config-replica.ts'
 import { ConfigFollower } from '#gateway/config/sources/follower.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { groupView, hashOfView, PLACED_GROUPS } from '../../checkers/group-view.ts'
 
 /** Follows the nodes until it is stopped. */

@@ -1,4 +1,4 @@
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 import { call } from '../processes.ts'
 import { eventually } from '../../kit/until.ts'
 import { cutTail, emptyDirectory, flipBit, hasWrittenLately, tearTail } from './damage.ts'

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { STRANGER, type NameDialler } from './dialler.ts'
 import { Flow, type Fault } from './flow.ts'
 

@@ -1,9 +1,9 @@
 import { readdir } from 'node:fs/promises'
 import { setTimeout as pause } from 'node:timers/promises'
 import { request } from 'undici'
-import type { Alarm } from '#shared/alarms.ts'
+import type { Alarm } from '#shared/base/alarms.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { eventually } from '../../kit/until.ts'
 import { BACKUP_EVERY_MS, BACKUPS_KEPT, BODY, Site, type Machine } from './site.ts'
 

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { Agent, request } from 'undici'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import type { WatchLine } from '#shared/protocols/watch-protocol.ts'
 import type { Truth, WatchEvent } from '../../checkers/watch-history.ts'
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { CALENDAR_PERIODS } from '#shared/definitions/consumers/quota.ts'
+import { CALENDAR_PERIODS } from '#shared/schemas/quota.ts'
 import { calendarStart, periodEnd } from '#shared/callers/quota-period.ts'
 
 const iso = (ms: number | null): string | null => (ms === null ? null : new Date(ms).toISOString())

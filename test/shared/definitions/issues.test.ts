@@ -4,7 +4,7 @@
 import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import { parseDefinition } from '#shared/definitions/parse.ts'
-import { ISSUES_MAX } from '#shared/limits.ts'
+import { ISSUES_MAX } from '#shared/base/bounds.ts'
 import { normalizedMs, processorMs } from '../../processor-time.ts'
 
 /** Just within BODY_MEMBERS_MAX. A larger object is refused before the search begins. */

@@ -4,7 +4,7 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { kindNames, parseKind, kindSpecs } from '#shared/definitions/kinds.ts'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
-import { DEFINITION_BYTES_MAX, HOSTS_PER_API_MAX, ROUTES_PER_API_MAX } from '#shared/limits.ts'
+import { DEFINITION_BYTES_MAX, HOSTS_PER_API_MAX, ROUTES_PER_API_MAX } from '#shared/base/bounds.ts'
 
 const TARGETS = [{ url: 'http://127.0.0.1:9001' }]
 

@@ -2,7 +2,7 @@
 import { chmod, mkdir, stat, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import { SILENT, type Logger } from '#shared/logger.ts'
+import { SILENT, type Logger } from '#shared/base/logger.ts'
 import { makeOwnDirectory } from '#shared/process/own-directory.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 

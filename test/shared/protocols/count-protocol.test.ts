@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { countsReportSchema } from '#shared/protocols/count-protocol.ts'
 import { COUNTS_MAX, type SharedCount, CountSum } from '#shared/protocols/count-sum.ts'
-import { asMadeUp } from '#shared/client-chosen-keys.ts'
+import { asMadeUp } from '#shared/callers/client-chosen-keys.ts'
 
 function counted(a: number, count = 1): SharedCount {
   return [a, 0, 0, 10, 1_000, 10, count]

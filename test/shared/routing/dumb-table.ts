@@ -1,7 +1,7 @@
 // The second implementation. It compares every route with every request in turn, and shares only types with the first.
 // Templates and patterns use JavaScript's RegExp.
 import type { RouteSpec } from '#shared/definitions/api.ts'
-import type { PatternSpec } from '#shared/definitions/pattern.ts'
+import type { PatternSpec } from '#shared/schemas/pattern.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import type { RequestView } from '#shared/routing/types.ts'
 

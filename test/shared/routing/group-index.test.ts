@@ -3,14 +3,14 @@
 // @module-tag slow
 import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
-import type { DefinitionChange } from '#shared/changes.ts'
+import type { DefinitionChange } from '#shared/definitions/changes.ts'
 import { parseKind, type Definition, type Kind } from '#shared/definitions/kinds.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { GroupIndex, hashed, type HashedDefinition } from '#shared/routing/groups/group-index.ts'
 import { tableOfGroup } from '#shared/routing/groups/group-table.ts'
 import { CONSUMER_SECRETS, CONSUMERS } from '#shared/routing/groups/references.ts'
 import { applyChanges, compileTable, explain } from '#shared/routing/table.ts'
-import { runToEnd } from '#shared/steps.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 import { groupView, hashOfView, PLACED_GROUPS, placementOf } from '../../checkers/group-view.ts'
 import { indexOf, storedAt } from './group-indexes.ts'
 

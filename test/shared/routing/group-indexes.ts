@@ -1,7 +1,7 @@
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
 import { GroupIndex, hashed } from '#shared/routing/groups/group-index.ts'
-import { runToEnd } from '#shared/steps.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 import { KEY_AUTH } from '../../kit/key-plugin.ts'
 
 /** With this API, the group `default` receives the Consumers. */

@@ -8,7 +8,7 @@ import { compareRoutes } from '#shared/routing/match/routes.ts'
 import { describeSplit } from '#shared/routing/split.ts'
 import { describeUpstreams, type CompiledStream } from '#shared/routing/streams.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
-import { unreachable } from '#shared/assert.ts'
+import { unreachable } from '#shared/base/assert.ts'
 
 /** Prints the whole table for golden files and debugging: hosts with their routes in order, then upstreams. */
 export function printTable(table: RoutingTable): string {

@@ -3,7 +3,7 @@
 // @module-tag slow
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { runToEnd } from '#shared/steps.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 import { findJsonFault } from '#shared/text/json-fault.ts'
 import { BODY_MEMBERS_MAX, BadJson, parseJsonInSteps } from '#shared/text/json-in-steps.ts'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { ANALYTICS_OPTIONS, parseClickhouseSettings } from '../../options.ts'
-import type { Issue } from '#shared/errors.ts'
+import type { Issue } from '#shared/base/errors.ts'
 import { readOptions } from '#shared/process/options.ts'
 
 function read(given: object) {

@@ -19,8 +19,8 @@ import {
   type TotalsQuery,
 } from '../../store/traffic-query.ts'
 import { Networks } from '#shared/addresses/networks.ts'
-import { Alarms } from '#shared/alarms.ts'
-import { SILENT } from '#shared/logger.ts'
+import { Alarms } from '#shared/base/alarms.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { runInSlices } from '#shared/process/slices.ts'
 import { type AccessRecord } from '#shared/records/access-record.ts'
 import { encodeRecords } from '#shared/records/codec.ts'

@@ -1,8 +1,8 @@
 // @module-tag slow
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { StoreClient } from '../../store/store-client.ts'
-import { Alarms } from '#shared/alarms.ts'
-import { SILENT } from '#shared/logger.ts'
+import { Alarms } from '#shared/base/alarms.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { encodeRecords } from '#shared/records/codec.ts'
 import { accessRecord } from '#test/shared/records/access-record.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'

@@ -1,5 +1,5 @@
 import type { CacheFiles, FileWriter } from '../store/cache-files.ts'
-import { CACHED_IN_MEMORY_BYTES_MAX } from '../limits.ts'
+import { CACHED_IN_MEMORY_BYTES_MAX } from '../bounds.ts'
 
 /** A stored body: in memory, or the number of its file. */
 export type KeptBody = readonly Buffer[] | number

@@ -1,9 +1,9 @@
-import { splitKey } from '#shared/changes.ts'
+import { splitKey } from '#shared/definitions/changes.ts'
 import type { PluginInfo } from '#shared/api/config.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import { mergeCallers } from '#shared/definitions/service-identity.ts'
 import { formatDiscovery } from '#shared/definitions/upstreams/discovery-providers.ts'
-import { ALL_GROUPS, DEFAULT_GROUP } from '#shared/groups.ts'
+import { ALL_GROUPS, DEFAULT_GROUP } from '#shared/base/groups.ts'
 import { formatSome } from '../components/format.ts'
 
 type Plugins = Readonly<Partial<Record<string, unknown>>>

@@ -1,4 +1,4 @@
-import { splitKey } from '#shared/changes.ts'
+import { splitKey } from '#shared/definitions/changes.ts'
 import type { RouteExplanation } from '#shared/api/config.ts'
 import { Notice } from '../components/notice.tsx'
 import { href } from '../shell/router.ts'

@@ -1,4 +1,4 @@
-import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
+import type { AccessRule } from '#shared/schemas/access-rule.ts'
 import { Table, type Column } from '../components/table.tsx'
 import { href } from '../shell/router.ts'
 

@@ -1,7 +1,7 @@
 import type { CertificateStatus } from '#shared/api/certificates.ts'
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import type { CertificateSpec } from '#shared/definitions/certificate.ts'
-import { DEFAULT_GROUP } from '#shared/groups.ts'
+import { DEFAULT_GROUP } from '#shared/base/groups.ts'
 import { formatAgo, formatSentence, formatSome, formatTime } from '../components/format.ts'
 import { Notice, Waiting } from '../components/notice.tsx'
 import type { Column } from '../components/table.tsx'

@@ -1,4 +1,4 @@
-import { splitKey } from '#shared/changes.ts'
+import { splitKey } from '#shared/definitions/changes.ts'
 import { href } from '../shell/router.ts'
 
 /** Returns the page of `Upstream/pets`, or of an inline upstream such as `Api/petstore`. */

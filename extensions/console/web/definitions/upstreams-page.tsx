@@ -7,7 +7,7 @@ import {
   formatDiscovery,
 } from '#shared/definitions/upstreams/discovery-providers.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
-import { isFailing } from '#shared/target-standings.ts'
+import { isFailing } from '#shared/protocols/target-standings.ts'
 import { formatSome } from '../components/format.ts'
 import { Unknown } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'

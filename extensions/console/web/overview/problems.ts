@@ -1,5 +1,5 @@
 import type { Problem as ListedProblem } from '#shared/api/problems.ts'
-import { splitKey } from '#shared/changes.ts'
+import { splitKey } from '#shared/definitions/changes.ts'
 import { kindSpecs, parseKind } from '#shared/definitions/kinds.ts'
 import { formatSentence } from '../components/format.ts'
 import { upstreamHref } from '../definitions/targets.ts'

@@ -1,5 +1,5 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
-import type { Issue } from '#shared/errors.ts'
+import type { Issue } from '#shared/base/errors.ts'
 import { onChange } from './live.ts'
 import { sessionHeaders } from './session-key.ts'
 

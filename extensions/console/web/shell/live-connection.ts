@@ -1,4 +1,4 @@
-import { backoffMs } from '#shared/backoff.ts'
+import { backoffMs } from '#shared/base/backoff.ts'
 
 /** What has changed: definitions, and the kinds `cluster` and `gateways`. */
 export type LiveChange = {

@@ -1,4 +1,4 @@
-import { BODY_BYTES_BOUND_MAX } from '#shared/limits.ts'
+import { BODY_BYTES_BOUND_MAX } from '#shared/base/bounds.ts'
 import { formatDuration } from '#shared/text/duration.ts'
 import { normalizeNetwork } from '../../parts/network.ts'
 import type { Login } from '../draft.ts'

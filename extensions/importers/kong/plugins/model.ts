@@ -1,5 +1,5 @@
 import type { ApiSpec } from '#shared/definitions/api.ts'
-import { READ_BODY_BYTES_MAX } from '#shared/limits.ts'
+import { READ_BODY_BYTES_MAX } from '#shared/base/bounds.ts'
 import type { PluginReader } from '../plugin-reader.ts'
 import type { Fields } from '../read/fields.ts'
 

@@ -1,5 +1,5 @@
 import { STATUS_CODES } from 'node:http'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
 import { formatDuration } from '#shared/text/duration.ts'
 import { missingIn } from '../read/placeholders.ts'

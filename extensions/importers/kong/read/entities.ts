@@ -1,6 +1,6 @@
 import { isObject, getOwnMember, asObject, type JsonObject } from '#shared/text/json.ts'
 import { parseAllDocuments } from 'yaml'
-import { describeError } from '#shared/errors.ts'
+import { describeError } from '#shared/base/errors.ts'
 import { ImportFault, type ImportInput } from '../../source.ts'
 import { textAt, splitNames, type Item } from './fields.ts'
 import { fillPlaceholders, protectDeck } from './placeholders.ts'

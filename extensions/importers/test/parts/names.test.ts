@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { allowedName, Names } from '../../parts/names.ts'
-import { nameSchema } from '#shared/definitions/common.ts'
+import { nameSchema } from '#shared/schemas/common.ts'
 
 test('names stay close to the original, and are unique', () => {
   const names = new Names()

@@ -1,7 +1,7 @@
 // Tyk's own OAuth server, for client credentials.
-import { NAME_PATTERN } from '#shared/definitions/common.ts'
+import { NAME_PATTERN } from '#shared/schemas/common.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
-import { API_KEY_CHARS_MAX } from '#shared/limits.ts'
+import { API_KEY_CHARS_MAX } from '#shared/base/bounds.ts'
 import type { Names } from '../../parts/names.ts'
 import { describeNewClientId, isPlainPath, type TokenServers } from '../../parts/token-servers.ts'
 import type { ImportedDefinition } from '../../source.ts'

@@ -1,6 +1,6 @@
 import type { RouteSpec } from '#shared/definitions/api.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
-import { REGEX_CHARS_MAX } from '#shared/limits.ts'
+import { REGEX_CHARS_MAX } from '#shared/base/bounds.ts'
 import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
 import { CLOSED, REFUSE } from '../common-plugins.ts'
 import type { Endpoint, Plugins } from '../model.ts'

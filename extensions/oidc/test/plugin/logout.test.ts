@@ -9,7 +9,7 @@ import { request } from 'undici'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
 import { readSealKeys } from '#shared/definitions/secrets/seal.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import {
   CLIENT_ID,
   CLIENT_SECRET,

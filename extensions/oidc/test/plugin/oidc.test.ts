@@ -19,7 +19,7 @@ import {
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { PROVIDER_CACHE_MS } from '../../plugin/provider.ts'
 import { schema, type OidcOptions } from '../../plugin/options.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import {
   CLIENT_ID,
   CLIENT_SECRET,

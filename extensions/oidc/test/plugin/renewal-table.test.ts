@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { RENEWALS_CHARS_MAX, RenewalTable } from '../../plugin/renewal-table.ts'
-import { SESSION_OVERLAP_MS } from '../../plugin/limits.ts'
+import { SESSION_OVERLAP_MS } from '../../plugin/bounds.ts'
 
 const claim = (owner: string, key = 'k') =>
   ({ type: 'claim', key, owner, forMs: 100, dueForMs: 0 }) as const

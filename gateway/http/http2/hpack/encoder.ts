@@ -1,7 +1,7 @@
 // Turns field lists into field blocks. RFC 7541 5 and 6.
 import { huffmanLength, writeHuffman } from './huffman.ts'
 import { fieldBytes, FieldTable, STATIC_NAMES, TABLE_BYTES_DEFAULT } from './table.ts'
-import { detachText } from '#shared/detach.ts'
+import { detachText } from '#shared/base/detach.ts'
 
 // The first bits of each representation. RFC 7541 6.
 const INDEXED = 0x80

@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import { consumer, plan, START_MS, testGateway, testPlugin, withKey } from 'raftway/testing'
 import authentication from '../plugin.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 
 const KEY = 'k'
 const GIVEN = `X-Api-Key: ${KEY}`

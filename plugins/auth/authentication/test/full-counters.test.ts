@@ -1,7 +1,7 @@
 // @module-tag slow
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway } from '#gateway/main.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { api, targets } from '#test/gateway/support/definitions.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'
 import { WatchedNode } from '#test/nodes/watched-node.ts'

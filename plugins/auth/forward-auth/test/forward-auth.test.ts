@@ -22,7 +22,7 @@ import {
 import forwardAuth from '../plugin.ts'
 import { schema } from '../options.ts'
 import type { ForwardAuthOptions } from '../options.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/registry/schema.ts'
 import { freePort } from '#test/free-port.ts'
 import { openRaw, readToEnd, readUntil } from '#test/gateway/support/raw-client.ts'
 import { deadUrl, startRawTarget, startTarget } from '#test/gateway/support/target.ts'

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway } from '#gateway/main.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { api, targets } from '#test/gateway/support/definitions.ts'
 import { startTarget } from '#test/gateway/support/target.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'

@@ -1,6 +1,6 @@
 // Goal: a request that passes several APIs uses each quota once.
 import { expect, test } from 'vitest'
-import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import type { QuotaSpec } from '#shared/schemas/quota.ts'
 import { KEY, bench, echo, consumer } from '#test/gateway/support/internal-bench.ts'
 
 test("a request uses the Consumer's quota once, and also the quota of the internal API", async () => {

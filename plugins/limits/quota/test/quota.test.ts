@@ -19,7 +19,7 @@ import { workerOf } from '#sdk/testing/gateway.ts'
 import plugin from '../plugin.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import type { QuotaSpec } from '#shared/schemas/quota.ts'
 
 const GIVEN = 'X-Api-Key: k'
 const DAILY: QuotaSpec = { name: 'calls', limit: 2, period: 'day' }

@@ -5,7 +5,7 @@ import { api, consumer, targets, testGateway, withKey, type TestSettings } from 
 import type { McpFromOpenapiOptions } from '../../openapi/options.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import type { PluginsOrOff } from '#shared/plugins/schema.ts'
+import type { PluginsOrOff } from '#shared/registry/schema.ts'
 import { startTarget } from '#test/gateway/support/target.ts'
 
 /** A request as the target received it. */

@@ -6,7 +6,7 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { selectedDocument } from '../../openapi/selected-document.ts'
 import { readTools } from '../../openapi/tools.ts'
-import { runToEnd } from '#shared/steps.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 import { PETS, toolBench } from './support.ts'
 
 type Listed = { name: string; inputSchema: { properties: object }; annotations: object }

@@ -4,7 +4,7 @@ import { DRAFT_2020, OPENAPI_30, type Dialect } from '../../json-schema/dialect.
 import { jsonSchemaIssues } from '../../json-schema/schema-issues.ts'
 import { compileSchemas } from '../../json-schema/evaluation.ts'
 import { PatternSet } from '../../json-schema/pattern.ts'
-import { runToEnd } from '#shared/steps.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 import { ValidationRun, TooMuchToCheck } from '../../json-schema/run.ts'
 import { jsonSchema, SchemaSet } from '../../json-schema/schema.ts'
 

@@ -4,7 +4,7 @@ import {
   API_BODY_GRACE_MS,
   BodyBudget,
 } from '#control-plane/api/bodies/body-budget.ts'
-import { isRaftwayError } from '#shared/errors.ts'
+import { isRaftwayError } from '#shared/base/errors.ts'
 import { until } from '#test/kit/until.ts'
 
 const KIB = 1024

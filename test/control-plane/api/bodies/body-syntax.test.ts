@@ -5,7 +5,7 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseBody, type BodySyntax } from '#control-plane/api/bodies/body-syntax.ts'
 import { findJsonFault } from '#shared/text/json-fault.ts'
-import { isRaftwayError } from '#shared/errors.ts'
+import { isRaftwayError } from '#shared/base/errors.ts'
 
 async function codeOf(bytes: Buffer, syntax: BodySyntax): Promise<string> {
   try {

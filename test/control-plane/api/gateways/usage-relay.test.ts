@@ -9,7 +9,7 @@ import {
   UsageRelay,
 } from '#control-plane/api/gateways/usage-relay.ts'
 import { SYSTEM_CLOCK } from '#control-plane/base/system-clock.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { call } from '#test/conformance/api-client.ts'
 import { ManualClock } from '../../manual-clock.ts'
 import { startCluster, type Cluster } from '#test/nodes/cluster.ts'

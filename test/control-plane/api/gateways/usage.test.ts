@@ -3,7 +3,7 @@
 import '#test/kit/test-plugins.ts'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { periodEnd } from '#shared/callers/quota-period.ts'
-import { NAME_CHARS_MAX, USERNAME_CHARS_MAX } from '#shared/limits.ts'
+import { NAME_CHARS_MAX, USERNAME_CHARS_MAX } from '#shared/base/bounds.ts'
 import { call } from '#test/conformance/api-client.ts'
 import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
 import { put } from '#test/kit/put.ts'

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { encodeChange, RecentChanges } from '#control-plane/api/watch/recent-changes.ts'
 import { readChange, StoredDefinition, UnreadInput } from '#control-plane/base/stored-definition.ts'
 import { encodeLine } from '#shared/protocols/watch-protocol.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import type { AppliedChange } from '#control-plane/ports.ts'
 
 function changeAt(revision: number): AppliedChange {

@@ -3,8 +3,8 @@
 /* oxlint-disable vitest/no-conditional-expect, vitest/valid-expect */
 import { connect, type Socket } from 'node:net'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
-import { ConfigHash } from '#shared/config-hash.ts'
-import { Random } from '#shared/random.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
+import { Random } from '#shared/base/random.ts'
 import type { WatchLine } from '#shared/protocols/watch-protocol.ts'
 import { checkWatch, type WatchEvent } from '#test/checkers/watch-history.ts'
 import { apiSpec, call, TestWatch, type Line } from '#test/conformance/api-client.ts'

@@ -6,7 +6,7 @@ import { Level } from 'level'
 import { expect, onTestFinished, test } from 'vitest'
 import { seal, sealJson, SEAL_BYTES } from '#control-plane/storage/seal.ts'
 import { keySuffix } from '#control-plane/storage/keys.ts'
-import { ConfigHash } from '#shared/config-hash.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
 import { foundCluster, leaderOf, putApi, TestNode } from '../cluster.ts'
 import { until } from '#test/kit/until.ts'
 

@@ -12,7 +12,7 @@ import {
   DEFAULT_RETENTION,
 } from '#control-plane/storage/history/retention.ts'
 import type { NodeStore } from '#control-plane/storage/node-store.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { api, del, put, upstream, write } from '../../state-machine/samples.ts'
 import { storedKeys } from '../damage.ts'

@@ -6,7 +6,7 @@ import { MemoryLog } from '../../raft/memory-log.ts'
 import type { Entry, SnapshotMeta } from '#control-plane/raft/messages.ts'
 import { encodeRecord, recordBytes } from '#control-plane/storage/log/log-record.ts'
 import { RetainedLog } from '#control-plane/storage/log/retained-log.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { CONF_STATE, entry } from '../samples.ts'
 
 /** A retained log whose segments contain one record each. */

@@ -6,7 +6,7 @@
 import { Worker } from 'node:worker_threads'
 import { expect, test } from 'vitest'
 import { ConsumerStore } from '#gateway/callers/consumers/consumer-store.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { consumerText } from './consumer-texts.ts'
 import type { ReaderResponse, ReaderStep } from './store-reader.ts'
 

@@ -4,7 +4,7 @@ import { parentPort, workerData } from 'node:worker_threads'
 import { Consumers } from '#gateway/callers/consumers/consumers.ts'
 import type { ConsumerMemory } from '#gateway/callers/consumers/consumer-memory.ts'
 import type { ConsumerSlots } from '#gateway/callers/consumers/consumer-index.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
 import { hashOf } from './consumer-texts.ts'
 
 /** One step. If `revisions[7]` is 12, Consumer `c7` has the key `c7 12`. -1: it does not exist. */

@@ -13,9 +13,9 @@ import {
   type CounterMemory,
 } from '#gateway/callers/limits/counter-memory.ts'
 import { Counters, PAGE_FULL, releaseWorker } from '#gateway/callers/limits/counters.ts'
-import { KeyHash } from '#shared/callers/key-hash.ts'
+import { KeyHash } from '#gateway/callers/limits/key-hash.ts'
 import type { CounterRule } from '#gateway/callers/limits/rules.ts'
-import { isClientChosen } from '#shared/client-chosen-keys.ts'
+import { isClientChosen } from '#shared/callers/client-chosen-keys.ts'
 
 const NOW = 1_000_000_000
 

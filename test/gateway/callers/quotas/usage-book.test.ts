@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { USAGE_POLL_MS, USAGE_KEPT_MS, UsageBook } from '#gateway/callers/quotas/usage-book.ts'
-import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import type { QuotaSpec } from '#shared/schemas/quota.ts'
 import { QUOTA_ENTRIES_MAX } from '#gateway/callers/quotas/usage-table.ts'
 
 const HOUR_MS = 3_600_000

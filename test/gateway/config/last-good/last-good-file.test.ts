@@ -9,9 +9,9 @@ import {
 } from '#gateway/config/last-good/last-good-file.ts'
 import { LastGoodDecoder } from '#gateway/config/last-good/last-good-reading.ts'
 import { ConsumerStore } from '#gateway/callers/consumers/consumer-store.ts'
-import { ConfigHash } from '#shared/config-hash.ts'
-import { Alarms } from '#shared/alarms.ts'
-import { SILENT } from '#shared/logger.ts'
+import { ConfigHash } from '#shared/definitions/config-hash.ts'
+import { Alarms } from '#shared/base/alarms.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { consumerText } from '../../callers/consumers/consumer-texts.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'
 

@@ -2,7 +2,7 @@
 // @module-tag slow
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { CatchUp } from '#gateway/config/sources/catch-up.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 
 let isHeld: boolean
 let told: boolean[]

@@ -7,7 +7,7 @@ import {
   type DirectoryConfig,
 } from '#gateway/config/sources/definitions-dir.ts'
 import { readableJson } from '#shared/text/canonical-json.ts'
-import { SILENT, type Logger } from '#shared/logger.ts'
+import { SILENT, type Logger } from '#shared/base/logger.ts'
 import { until } from '#test/kit/until.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'
 

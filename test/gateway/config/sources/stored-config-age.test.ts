@@ -4,7 +4,7 @@
 import '#test/kit/test-plugins.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
-import { SILENT } from '#shared/logger.ts'
+import { SILENT } from '#shared/base/logger.ts'
 import { raftway } from '#test/cli/terminal.ts'
 import { call } from '#test/conformance/api-client.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'

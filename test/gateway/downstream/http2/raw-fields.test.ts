@@ -1,10 +1,10 @@
 // Goal: fields are converted between HTTP/2 and HTTP/1.1 without changing their meaning, and ambiguous ones are
 // refused. Method: tables, and random lists that must survive a round trip.
-import { USUAL_BOUNDS } from '#shared/http1/head-bounds.ts'
+import { USUAL_BOUNDS } from '#gateway/http/http1/head-bounds.ts'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { FIELD } from '#shared/http1/field-names.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import { FIELD } from '#gateway/http/http1/field-names.ts'
+import type { Fields } from '#gateway/http/http1/fields.ts'
 import { addLines } from '#gateway/http/http2/outgoing-fields.ts'
 import { isRefused, readFields, readTrailers } from '#gateway/http/http2/raw-fields.ts'
 

@@ -10,7 +10,7 @@ import { connect as connectTls, createServer as createTlsServer } from 'node:tls
 import { afterEach, describe, expect, test } from 'vitest'
 import { STREAM_SLOT, STREAM_ERRORS } from '#gateway/base/metrics/slots.ts'
 import { readProxyHeader } from '#gateway/http/proxy-protocol/read-proxy-header.ts'
-import type { ErrorCode } from '#shared/errors.ts'
+import type { ErrorCode } from '#shared/base/errors.ts'
 import { aPair, anAuthority } from '#test/control-plane/tls/certificates.ts'
 import { freePort } from '#test/free-port.ts'
 import { pathOf } from '#test/programs.ts'

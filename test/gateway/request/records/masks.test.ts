@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { recordedQuery, recordedReferer } from '#gateway/request/records/request-record.ts'
 import { RecordLines } from '#gateway/request/records/record-lines.ts'
 import { faultOfFormat, Moments } from '#gateway/request/records/log-format.ts'
-import { RECORD_TEXT_CHARS_MAX } from '#shared/limits.ts'
+import { RECORD_TEXT_CHARS_MAX } from '#shared/base/bounds.ts'
 
 test.for([
   ['', ''],

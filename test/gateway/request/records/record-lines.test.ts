@@ -14,7 +14,7 @@ import {
 import { RecordLines } from '#gateway/request/records/record-lines.ts'
 import type { BlockSettings } from '#gateway/request/records/settings.ts'
 import type { RequestContext } from '#gateway/request/context.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { referenceJson, referenceMillis, referenceShown } from './reference-format.ts'
 import type { Identity } from '#gateway/callers/consumers/identity.ts'
 import { PLUGIN_FIELDS } from '#test/shared/records/access-record.ts'

@@ -6,8 +6,8 @@ import {
 } from '#gateway/request/records/request-record.ts'
 import type { BlockSettings } from '#gateway/request/records/settings.ts'
 import type { RequestContext } from '#gateway/request/context.ts'
-import { RECORD_TEXT_CHARS_MAX } from '#shared/limits.ts'
-import { usualReason } from '#shared/traffic-messages.ts'
+import { RECORD_TEXT_CHARS_MAX } from '#shared/base/bounds.ts'
+import { usualReason } from '#shared/base/traffic-messages.ts'
 import { PLUGIN_FIELDS } from '#test/shared/records/access-record.ts'
 
 type Fields = Readonly<

@@ -1,5 +1,5 @@
 import { Recorder, type RecorderDependencies } from '#gateway/request/records/recorder.ts'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 
 /** A Recorder that records nothing and has no clock, unless `given` says otherwise. */
 export function recorderWith(given: Partial<RecorderDependencies>): Recorder {

@@ -2,7 +2,7 @@
 /* oxlint-disable vitest/valid-expect */
 import { expect, test } from 'vitest'
 import { isAccessKind, kindNames, secretPathsOf } from '#shared/definitions/kinds.ts'
-import { registered } from '#shared/registry.ts'
+import { registered } from '#shared/registry/registry.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import {
   secretFingerprint,

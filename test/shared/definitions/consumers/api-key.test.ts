@@ -3,7 +3,7 @@ import { createHmac } from 'node:crypto'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
-import { API_KEY_CHARS_MAX } from '#shared/limits.ts'
+import { API_KEY_CHARS_MAX } from '#shared/base/bounds.ts'
 
 function hmac(key: string): string {
   return createHmac('sha256', 'raftway api key 1').update(key).digest('hex')

@@ -15,7 +15,7 @@ import {
 import { findSecretUses } from '#shared/definitions/secrets/secret-uses.ts'
 import { KINDS_NAMING_SECRETS, isSecretSchema } from '#shared/definitions/secrets/secret.ts'
 import { SPEC_SCHEMAS } from '#shared/definitions/spec-schemas.ts'
-import { secretNameSchema } from '#shared/definitions/common.ts'
+import { secretNameSchema } from '#shared/schemas/common.ts'
 
 const SECRET_NAME = secretNameSchema.shape.secret
 

@@ -1,6 +1,6 @@
 import '#test/kit/test-plugins.ts'
 import { expect, test } from 'vitest'
-import { API_CALLS_MAX } from '#shared/limits.ts'
+import { API_CALLS_MAX } from '#shared/base/bounds.ts'
 import { applyChanges, explain } from '#shared/routing/table.ts'
 import type { DefinitionChange } from '#shared/routing/types.ts'
 import { bareApi, put, remove, request, tableOf, upstream } from '../samples.ts'

@@ -3,7 +3,7 @@ import '#test/kit/test-plugins.ts'
 import { describe, expect, test } from 'vitest'
 import type { DefaultsSpec } from '#shared/definitions/defaults.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
-import type { PluginsOrOff, PluginSet } from '#shared/plugins/schema.ts'
+import type { PluginsOrOff, PluginSet } from '#shared/registry/schema.ts'
 import {
   applyChanges,
   compileTable,

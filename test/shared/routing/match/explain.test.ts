@@ -1,7 +1,7 @@
 import '#test/kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import type { RouteSpec } from '#shared/definitions/api.ts'
-import { EXPLAIN_CANDIDATES_MAX } from '#shared/limits.ts'
+import { EXPLAIN_CANDIDATES_MAX } from '#shared/base/bounds.ts'
 import { explain } from '#shared/routing/table.ts'
 import { api, request, routes, tableOf, upstream } from '../samples.ts'
 

@@ -6,7 +6,7 @@
  */
 import { expect, test } from 'vitest'
 import { api, consumer, targets, withKey } from 'raftway/testing'
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { cacheBench } from './support.ts'
 
 const SEED = 20_260_101

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { pluginText } from '#extensions/console/web/editor/compact/wording.ts'
-import { PLUGIN_GROUPS } from '#shared/plugins/definition.ts'
-import { DECLARATIONS } from '#shared/plugins/declared.ts'
+import { PLUGIN_GROUPS } from '#shared/registry/plugin.ts'
+import { DECLARATIONS } from '#shared/registry/declared.ts'
 import { SCHEMAS } from './schemas.ts'
 
 test.each([

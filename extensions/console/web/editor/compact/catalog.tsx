@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { PLUGIN_GROUPS } from '#shared/plugins/definition.ts'
+import { PLUGIN_GROUPS } from '#shared/registry/plugin.ts'
 import { Dialog } from '../../components/dialog.tsx'
 import { TextField } from '../../components/field.tsx'
 import { useForm } from '../form/form-context.ts'

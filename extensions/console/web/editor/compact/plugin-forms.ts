@@ -1,5 +1,5 @@
-import { getOrCreate } from '#shared/get-or-create.ts'
-import type { FormField } from '#shared/plugins/form.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
+import type { FormField } from '#shared/registry/form.ts'
 import type { Control } from './compact-form.tsx'
 import { check, lines, methods, rows, text } from './controls.tsx'
 import { headerRules } from './header-rules.tsx'

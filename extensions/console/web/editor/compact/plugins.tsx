@@ -1,4 +1,4 @@
-import type { PluginForm } from '#shared/plugins/form.ts'
+import type { PluginForm } from '#shared/registry/form.ts'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { isObject, asObject } from '#shared/text/json.ts'
 import { useDefinitions } from '../../shell/definitions.ts'

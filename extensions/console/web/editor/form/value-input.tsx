@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { unreachable } from '#shared/assert.ts'
+import { unreachable } from '#shared/base/assert.ts'
 import { firstValue, classifyShape, type FormField } from '../schema/shape.ts'
 import { listAlternatives, type Path, type Schema } from '../schema/schema.ts'
 import { Dialog } from '../../components/dialog.tsx'

@@ -1,4 +1,4 @@
-import { unreachable } from '#shared/assert.ts'
+import { unreachable } from '#shared/base/assert.ts'
 import { formFor, listAlternatives, type Schema, type Schemas } from './schema.ts'
 
 /** How a form shows a value. */

@@ -1,4 +1,4 @@
-import type { Issue } from '#shared/errors.ts'
+import type { Issue } from '#shared/base/errors.ts'
 import { locate } from '#shared/text/yaml-positions.ts'
 import { parseText, type TextFault } from './draft.ts'
 

@@ -1,7 +1,7 @@
 // Our engine talks with node:http2. Each must receive exactly what the other has sent, however the bytes are split.
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Role } from '#gateway/http/http2/frames.ts'
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 import { OurEndpoint, type Endpoint } from './endpoint.ts'
 import { pick, randomMessage, textOfMessage, type Message, type Tally } from './messages.ts'
 import { NodeEndpoint } from './node-endpoint.ts'

@@ -3,7 +3,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { FLAG, FRAME, PAYLOAD_BYTES_MAX, PREFACE, type Role } from '#gateway/http/http2/frames.ts'
 import { encodedBytesMax, HpackEncoder } from '#gateway/http/http2/hpack/encoder.ts'
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 import { frame } from '#test/gateway/support/frames.ts'
 import { OurEndpoint, type Endpoint } from './endpoint.ts'
 import { pick, randomMessage, textOfMessage, type Message, type Tally } from './messages.ts'

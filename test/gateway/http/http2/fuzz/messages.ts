@@ -1,5 +1,5 @@
 // Random valid messages of HTTP/2, and what a run of the fuzzer has found.
-import type { Random } from '#shared/random.ts'
+import type { Random } from '#shared/base/random.ts'
 
 /** A request or a response. Fields are flat lists of names and values. */
 export type Message = {

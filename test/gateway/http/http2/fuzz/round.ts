@@ -1,4 +1,4 @@
-import { Random } from '#shared/random.ts'
+import { Random } from '#shared/base/random.ts'
 import { converse } from './conversation.ts'
 import { compareDamaged } from './damage.ts'
 import type { Tally } from './messages.ts'

@@ -1,4 +1,0 @@
-// Limits that several files in this part use.
-
-/** Size of a response body that is cached in memory. Larger bodies are cached on disk. @limit Other plugins */
-export const CACHED_IN_MEMORY_BYTES_MAX = 64 * 1024

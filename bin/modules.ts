@@ -1,4 +1,4 @@
-// Passes the plugins and extensions of this build to the core. Every entry point imports this file first.
+// Passes the plugins and extensions of this build to the core. Every entry point imports this file.
 import * as extensions from '#extensions/list.ts'
 import { PLUGINS } from '#plugins/list.ts'
 import { entryFile } from '#shared/registry/entry-file.ts'

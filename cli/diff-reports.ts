@@ -2,7 +2,7 @@ import type { Command, OptionSpecs } from '#shared/registry/command.ts'
 import type { ExitCode } from '#shared/registry/exit-codes.ts'
 import type { WrittenOperation } from './batches.ts'
 import type { ControlClient } from './client/control-client.ts'
-import { SERVICES } from './extensions.ts'
+import { loadServices } from './extensions.ts'
 
 type ReportResult = {
   /** Added to the output of `-o json`. */
@@ -39,6 +39,6 @@ declare module '#shared/registry/extension.ts' {
 }
 
 /** Loads the reports of all extensions. */
-export function loadDiffReports(): Promise<readonly DiffReport[]> {
-  return Promise.all(SERVICES.findAll('diffReport').map((load) => load()))
+export async function loadDiffReports(): Promise<readonly DiffReport[]> {
+  return Promise.all((await loadServices()).findAll('diffReport').map((load) => load()))
 }

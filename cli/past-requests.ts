@@ -1,4 +1,4 @@
-import { SERVICES } from './extensions.ts'
+import { loadServices } from './extensions.ts'
 import { UsageError } from './command/failures.ts'
 import type { CoreRecord } from '#shared/records/access-record.ts'
 import { isCallerHop } from '#shared/records/hop.ts'
@@ -51,13 +51,13 @@ export async function findKeyUses(
   client: ControlClient,
   consumer: string,
 ): Promise<ReadonlyMap<string, string> | null> {
-  const queries = await SERVICES.find('recordQueries')?.()
+  const queries = await (await loadServices()).find('recordQueries')?.()
   return queries === undefined ? null : queries.findKeyUses(client, consumer)
 }
 
 /** Returns the records of a request, in the order of its hops. Throws UsageError if no extension stores access records. */
 export async function findHops(client: ControlClient, id: string): Promise<readonly PastRequest[]> {
-  const queries = await SERVICES.find('recordQueries')?.()
+  const queries = await (await loadServices()).find('recordQueries')?.()
   if (queries !== undefined) return orderHops(await queries.findRequest(client, id))
   throw new UsageError('this build stores no access records: use --revision with METHOD URL')
 }

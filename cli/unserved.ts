@@ -12,7 +12,7 @@ import {
   type Unserved,
 } from '#shared/routing/unserved.ts'
 import type { ControlClient } from './client/control-client.ts'
-import { SERVICES } from './extensions.ts'
+import { loadServices } from './extensions.ts'
 
 /** Finds further reasons why definitions are not served. `running`: the groups that have gateways. May throw ApiProblem. */
 type UnservedCheck = (
@@ -59,7 +59,7 @@ async function findUnserved(
   gateways: readonly Gateway[],
 ): Promise<readonly Unserved[]> {
   const running = listRunningGroups(gateways)
-  const further = SERVICES.findAll('unservedCheck').map((check) =>
+  const further = (await loadServices()).findAll('unservedCheck').map((check) =>
     check(client, definitions, running).catch((error: unknown) => {
       if (error instanceof ApiProblem) return []
       throw error

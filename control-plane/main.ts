@@ -37,10 +37,11 @@ import { deniedNetworks, type DenyList } from '#shared/addresses/denied-targets.
 import { openOrReplace, type OpenedStore } from './node/recovery/replace-damaged-store.ts'
 import { FaultBarrier, outsideBarriers } from './base/fault-barrier.ts'
 import {
+  DATA_DIR_DEFAULT,
   resolveApiAccess,
   checkServerOptions,
   needsTokens,
-  NODE_OPTIONS,
+  nodeOptions,
   usesTls,
   type CheckedServerOptions,
   type ServerOptions,
@@ -52,6 +53,7 @@ import { setAside, wasRemoved } from './node/recovery/archive-data.ts'
 import { systemLookup } from './transport/system-lookup.ts'
 import { SYSTEM_CLOCK } from './base/system-clock.ts'
 import { TRANSFER_MS_MAX } from './base/peer-bounds.ts'
+import { loadCalls } from './api/call-table.ts'
 
 export { containBackgroundErrors } from './base/fault-barrier.ts'
 export type { ServerOptions } from './options.ts'
@@ -95,6 +97,7 @@ const CARD_CHECK_MS = 1_000
  * INVALID_REQUEST with all issues of the options, STORAGE_CORRUPT, or the system's error for a port or directory.
  */
 export async function startServer(given: ServerOptions): Promise<Server> {
+  await Promise.all([nodeOptions.load(), loadCalls()])
   const checked = checkServerOptions(await withKeptTls(given))
   if (!checked.ok) {
     const detail = checked.issues.map(({ path, message }) => `${path}: ${message}`).join('; ')
@@ -150,7 +153,7 @@ async function reasonToSetAside(
  */
 async function withKeptTls(given: ServerOptions): Promise<ServerOptions> {
   if ((given.tls ?? null) !== null || given.auth === 'on') return given
-  const dataDir = given.dataDir ?? NODE_OPTIONS.dataDir.default
+  const dataDir = given.dataDir ?? DATA_DIR_DEFAULT
   const hasAuthority = await access(join(dataDir, 'tls', 'authority.crt')).then(
     () => true,
     () => false,
@@ -279,7 +282,7 @@ class ServerProcess {
         node: this.#options,
         optionCertificates: findOptionCertificates(
           { kind: 'node', name: this.#options.name },
-          NODE_OPTIONS,
+          nodeOptions(),
           this.#options,
         ),
         disk: { space: this.#space, onSynced: (listener) => this.#store.onSynced(listener) },

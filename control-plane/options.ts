@@ -19,10 +19,13 @@ import {
   type OptionTable,
   type SettingsOf,
 } from '#shared/process/options.ts'
+import { loadable } from '#shared/base/lazy.ts'
 import type { ApiBounds } from './api/bounds.ts'
 import type { Retention } from './storage/history/retention.ts'
 import { MEMBERS_MAX, GATEWAY_FORGOTTEN_MS } from './base/peer-bounds.ts'
 
+/** The default of `--data-dir`. */
+export const DATA_DIR_DEFAULT = './raftway-data'
 export const ELECTION_MS_DEFAULT = 300
 export const TICK_MS_DEFAULT = 20
 export const HEARTBEAT_MS_DEFAULT = 60
@@ -48,7 +51,7 @@ const OWN_OPTIONS = {
     ),
     description: 'name of the node; default the host name',
   },
-  dataDir: { type: 'text', default: './raftway-data', description: 'directory for its state' },
+  dataDir: { type: 'text', default: DATA_DIR_DEFAULT, description: 'directory for its state' },
   api: { type: 'address', default: '127.0.0.1:7400', description: 'HOST:PORT of the HTTP API' },
   peer: { type: 'address', default: '127.0.0.1:7401', description: 'HOST:PORT for other nodes' },
   join: {
@@ -225,20 +228,20 @@ const OWN_OPTIONS = {
 /** The table of `nodeOptions` of each extension, by its name. The extension adds it with `declare module`. */
 export interface NodeOptionTables {}
 
-const extensionOptions = Object.fromEntries(
-  await Promise.all(
-    registered().extensions.map(async ({ name, nodeOptions }) => [
-      name,
-      (await nodeOptions?.()) ?? {},
-    ]),
-  ),
-) as { readonly [Name in keyof NodeOptionTables]: NodeOptionTables[Name] } // Each extension has declared its own.
-
 /** The options of a node. Those of an extension are nested under its name. */
-export const NODE_OPTIONS = { ...OWN_OPTIONS, ...extensionOptions }
+export const nodeOptions = loadable('nodeOptions.load()', async () => {
+  const ofExtensions = Object.fromEntries(
+    await Promise.all(
+      registered().extensions.map(async (each) => [each.name, (await each.nodeOptions?.()) ?? {}]),
+    ),
+  ) as { readonly [Name in keyof NodeOptionTables]: NodeOptionTables[Name] } // Each extension has declared its own.
+  return { ...OWN_OPTIONS, ...ofExtensions }
+})
+
+type NodeOptionTable = ReturnType<typeof nodeOptions>
 
 /** Options of one node, from the command line or a test. Times are in milliseconds. Port 0 lets the system choose. */
-export type ServerOptions = OptionsOf<typeof NODE_OPTIONS> & {
+export type ServerOptions = OptionsOf<NodeOptionTable> & {
   readonly logger: Logger
   /** Keys that encrypt secrets in definitions. Without them, definitions with secrets are refused. */
   readonly sealKeys?: SealKeys
@@ -255,7 +258,7 @@ export type ServerOptions = OptionsOf<typeof NODE_OPTIONS> & {
 }
 
 /** The validated options, with defaults. */
-export type CheckedServerOptions = SettingsOf<typeof NODE_OPTIONS>
+export type CheckedServerOptions = SettingsOf<NodeOptionTable>
 
 /** Validates the options. Returns the issues if there are any. */
 export function checkServerOptions(
@@ -264,7 +267,7 @@ export function checkServerOptions(
   | { readonly ok: true; readonly options: CheckedServerOptions }
   | { readonly ok: false; readonly issues: readonly Issue[] } {
   const issues: Issue[] = []
-  const read = readOptions(NODE_OPTIONS, given, issues)
+  const read = readOptions(nodeOptions(), given, issues)
   if (issues.length === 0)
     issues.push(...brokenRules([...clusterRules(read), ...accessRules(read)]))
   return issues.length > 0 ? { ok: false, issues } : { ok: true, options: read }

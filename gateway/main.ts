@@ -1,7 +1,7 @@
 import { pino } from 'pino'
 import { SETTLE_AGAIN_MS, settleHeap } from '#shared/process/settle-heap.ts'
 import type { Logger } from '#shared/base/logger.ts'
-import { readGatewayOptions, type GatewayOptions } from './process/options.ts'
+import { gatewayOptions, readGatewayOptions, type GatewayOptions } from './process/options.ts'
 import { Supervisor, type OpenPorts } from './process/supervisor.ts'
 import type { Handover, Inheritance } from './process/handover.ts'
 import type { EndlessStreams } from './process/drain.ts'
@@ -41,6 +41,7 @@ export async function startGateway(
   ),
   inheritance?: Inheritance,
 ): Promise<RunningGateway> {
+  await gatewayOptions.load()
   const settings = readGatewayOptions(options)
   const secrets =
     settings.definitionSource === null

@@ -13,7 +13,7 @@ import {
   type OptionSpecs,
   type Terminal,
 } from '#shared/registry/command.ts'
-import { SERVICES } from '../extensions.ts'
+import { loadServices } from '../extensions.ts'
 import { loadDefinitions, FILE_OPTION, requireFiles } from '../documents/load-definitions.ts'
 import { EXIT, type ExitCode } from '#shared/registry/exit-codes.ts'
 import { ApiProblem, InvalidInput, UsageError } from '../command/failures.ts'
@@ -76,73 +76,77 @@ declare module '#shared/registry/extension.ts' {
   }
 }
 
-const DESTINATIONS = await Promise.all(SERVICES.findAll('applyDestination').map((load) => load()))
-const DESTINATION_OPTIONS = Object.fromEntries(
-  DESTINATIONS.flatMap(({ options }) => Object.entries(options)),
-)
+const EXAMPLES: Command['examples'] = [
+  ['raftway apply -f petstore.yaml --wait', 'Push, and wait until gateways serve it'],
+  ['raftway apply -f definitions/ -e staging', 'With the variables of staging, to its cluster'],
+  ['raftway apply -f definitions/ --prune --dry-run', 'Preview the changes for a whole folder'],
+  [
+    'raftway apply -f definitions/ --rollout 10,50 --bake 2m',
+    'Try it on 10 % of the gateways, then on 50 %',
+  ],
+]
 
 /** `raftway apply`: makes the cluster's definitions match files, in one transaction. */
-export const APPLY_COMMANDS = [
-  defineCommand({
-    usage: 'apply',
-    summary: 'Push definitions from files, in one transaction',
-    examples: [
-      ['raftway apply -f petstore.yaml --wait', 'Push, and wait until gateways serve it'],
-      ['raftway apply -f definitions/ -e staging', 'With the variables of staging, to its cluster'],
-      ['raftway apply -f definitions/ --prune --dry-run', 'Preview the changes for a whole folder'],
-      [
-        'raftway apply -f definitions/ --rollout 10,50 --bake 2m',
-        'Try it on 10 % of the gateways, then on 50 %',
-      ],
-      ...DESTINATIONS.flatMap(({ examples }) => examples),
-    ],
-    positionals: {},
-    tuning: DESTINATIONS.flatMap(({ tuning }) => tuning),
-    options: {
-      ...FILE_OPTION,
-      ...PRUNE_OPTIONS,
-      access: {
-        type: 'boolean',
-        describe:
-          'also write Tokens and Revocations, which control access to the cluster, and restore revoked credentials of Consumers',
+export async function loadApplyCommands(): Promise<readonly Command[]> {
+  const destinations = await Promise.all(
+    (await loadServices()).findAll('applyDestination').map((load) => load()),
+  )
+  const destinationOptions = Object.fromEntries(
+    destinations.flatMap(({ options }) => Object.entries(options)),
+  )
+  return [
+    defineCommand({
+      usage: 'apply',
+      summary: 'Push definitions from files, in one transaction',
+      examples: [...EXAMPLES, ...destinations.flatMap(({ examples }) => examples)],
+      positionals: {},
+      tuning: destinations.flatMap(({ tuning }) => tuning),
+      options: {
+        ...FILE_OPTION,
+        ...PRUNE_OPTIONS,
+        access: {
+          type: 'boolean',
+          describe:
+            'also write Tokens and Revocations, which control access to the cluster, and restore revoked credentials of Consumers',
+        },
+        'dry-run': { type: 'boolean', describe: 'check everything and print what would change' },
+        'if-revision': {
+          type: 'number',
+          describe: 'write only if the config is still at this revision, else exit 4',
+        },
+        message: {
+          type: 'string',
+          alias: 'm',
+          describe: 'reason for the change, shown in the history',
+        },
+        ...WAIT_OPTIONS,
+        ...ROLLOUT_OPTIONS,
+        ...(destinationOptions as object),
+        ...CONTROL_OPTION,
+        ...OUTPUT_OPTION,
       },
-      'dry-run': { type: 'boolean', describe: 'check everything and print what would change' },
-      'if-revision': {
-        type: 'number',
-        describe: 'write only if the config is still at this revision, else exit 4',
+      run: async (args, terminal) => {
+        const [elsewhere] = destinations.flatMap((destination) => destination.prepare(args) ?? [])
+        if (elsewhere !== undefined) return elsewhere(terminal)
+        if (args.prune !== true && (args.kinds ?? args.label) !== undefined) {
+          throw new UsageError(
+            '--kinds and --label select what --prune may delete, not what is applied: add --prune, or omit them',
+          )
+        }
+        const rollout = readRolloutOptions(args)
+        // It is a mistake even if there is nothing to write.
+        readTimeoutMs(args)
+        const loaded = await loadDefinitions(requireFiles(args.file), terminal, args)
+        if (loaded.length === 0) throw new UsageError(`no definition in ${args.file?.join(', ')}`)
+        return withClient(args, terminal, async (client) => {
+          client.announce()
+          const context = { client, terminal, written: new Map(), rollout }
+          return finish(await apply(context, loaded, args), { context, args, loaded })
+        })
       },
-      message: {
-        type: 'string',
-        alias: 'm',
-        describe: 'reason for the change, shown in the history',
-      },
-      ...WAIT_OPTIONS,
-      ...ROLLOUT_OPTIONS,
-      ...(DESTINATION_OPTIONS as object),
-      ...CONTROL_OPTION,
-      ...OUTPUT_OPTION,
-    },
-    run: async (args, terminal) => {
-      const [elsewhere] = DESTINATIONS.flatMap((destination) => destination.prepare(args) ?? [])
-      if (elsewhere !== undefined) return elsewhere(terminal)
-      if (args.prune !== true && (args.kinds ?? args.label) !== undefined) {
-        throw new UsageError(
-          '--kinds and --label select what --prune may delete, not what is applied: add --prune, or omit them',
-        )
-      }
-      const rollout = readRolloutOptions(args)
-      // It is a mistake even if there is nothing to write.
-      readTimeoutMs(args)
-      const loaded = await loadDefinitions(requireFiles(args.file), terminal, args)
-      if (loaded.length === 0) throw new UsageError(`no definition in ${args.file?.join(', ')}`)
-      return withClient(args, terminal, async (client) => {
-        client.announce()
-        const context = { client, terminal, written: new Map(), rollout }
-        return finish(await apply(context, loaded, args), { context, args, loaded })
-      })
-    },
-  }),
-]
+    }),
+  ]
+}
 
 /** Files from another cluster must not admit its administrators. Throws with every location. */
 function assertNoAccess(changing: readonly PlacedDefinition[]): void {

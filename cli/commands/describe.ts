@@ -18,7 +18,7 @@ import type { ControlClient } from '../client/control-client.ts'
 import { consumerSpec } from '../consumers/edit.ts'
 import { findKeyUses } from '../past-requests.ts'
 import { readStatuses } from '../definitions.ts'
-import { SERVICES } from '../extensions.ts'
+import { loadServices } from '../extensions.ts'
 import { findListing, showListing } from '../listings/listing.ts'
 import { renderTargets, selectTargets } from '../listings/targets.ts'
 import { readReference, splitReference } from '../parse/kind-argument.ts'
@@ -170,7 +170,7 @@ export const DESCRIBE_COMMANDS = [
     options: { ...CONTROL_OPTION, ...OUTPUT_OPTION },
     run: async (args, terminal) => {
       const [word, given] = splitReference(args.kind, args.name)
-      const listing = findListing(word)
+      const listing = await findListing(word)
       if (listing !== undefined) {
         if (given === undefined) throw new UsageError(`specify a name, as in ${word}/NAME`)
         const query = { name: given, output: args.output === 'json' ? 'json' : 'wide' } as const
@@ -235,7 +235,7 @@ async function readSections(subject: Parameters<Section['read']>[0]) {
     KEYS,
     SERVED_BY,
     TARGETS,
-    ...SERVICES.findAll('describeSection'),
+    ...(await loadServices()).findAll('describeSection'),
     CHANGES,
   ]
   const results = all.map(async (section) => {

@@ -1,7 +1,7 @@
 import { CONFIG } from '#shared/api/config.ts'
 import { CONTROL_OPTION, withClient } from '../client/client-options.ts'
 import type { ControlClient } from '../client/control-client.ts'
-import { defineCommand, type Terminal } from '#shared/registry/command.ts'
+import { defineCommand, type Command, type Terminal } from '#shared/registry/command.ts'
 import { loadDefinitions, FILE_OPTION, type FileArguments } from '../documents/load-definitions.ts'
 import { EXIT, type ExitCode } from '#shared/registry/exit-codes.ts'
 import { UsageError } from '../command/failures.ts'
@@ -27,76 +27,81 @@ type Differences = {
   readonly uncompared?: readonly string[]
 }
 
-const REPORTS = await loadDiffReports()
+const INPUT_OPTIONS = {
+  ...FILE_OPTION,
+  ...PRUNE_OPTIONS,
+  kinds: {
+    type: 'string',
+    describe: 'only these kinds: Api,Upstream; with --prune what may be deleted, as in `apply`',
+  },
+  label: {
+    type: 'list',
+    alias: 'l',
+    describe:
+      'only with this label: KEY=VALUE, or KEY; with --prune what may be deleted; may be repeated',
+  },
+} as const
 
 /** `raftway diff`: compares files with the cluster, or two revisions. */
-export const DIFF_COMMANDS = [
-  defineCommand({
-    usage: 'diff [from] [to]',
-    summary: 'Compare files with the cluster, or two revisions; exit 3 if they differ',
-    examples: [
-      ['raftway diff -f definitions/', 'What would "raftway apply -f definitions/" change?'],
-      ['raftway diff 12 15', 'What changed between revisions 12 and 15?'],
-      ...REPORTS.flatMap(({ examples }) => examples),
-    ],
-    positionals: {
-      from: { describe: 'a revision' },
-      to: { describe: 'the revision to compare with; default the newest' },
-    },
-    options: {
-      ...FILE_OPTION,
-      ...PRUNE_OPTIONS,
-      kinds: {
-        type: 'string',
-        describe: 'only these kinds: Api,Upstream; with --prune what may be deleted, as in `apply`',
+export async function loadDiffCommands(): Promise<readonly Command[]> {
+  const available = await loadDiffReports()
+  return [
+    defineCommand({
+      usage: 'diff [from] [to]',
+      summary: 'Compare files with the cluster, or two revisions; exit 3 if they differ',
+      examples: [
+        ['raftway diff -f definitions/', 'What would "raftway apply -f definitions/" change?'],
+        ['raftway diff 12 15', 'What changed between revisions 12 and 15?'],
+        ...available.flatMap(({ examples }) => examples),
+      ],
+      positionals: {
+        from: { describe: 'a revision' },
+        to: { describe: 'the revision to compare with; default the newest' },
       },
-      label: {
-        type: 'list',
-        alias: 'l',
-        describe:
-          'only with this label: KEY=VALUE, or KEY; with --prune what may be deleted; may be repeated',
+      options: {
+        ...INPUT_OPTIONS,
+        ...available.reduce<object>((all, { options }) => ({ ...all, ...options }), {}),
+        ...CONTROL_OPTION,
+        ...OUTPUT_OPTION,
       },
-      ...REPORTS.reduce<object>((all, { options }) => ({ ...all, ...options }), {}),
-      ...CONTROL_OPTION,
-      ...OUTPUT_OPTION,
-    },
-    run: async (args, terminal) => {
-      const { file = [], from, to, prune } = args
-      if ((file.length === 0) === (from === undefined)) {
-        throw new UsageError('specify either files with -f or revisions, not both')
-      }
-      const reports = REPORTS.flatMap((each) => each.prepare(args) ?? [])
-      return withClient(args, terminal, async (client) => {
-        const all = await (from === undefined
-          ? againstFiles(client, { ...args, file, prune: prune === true }, terminal)
-          : betweenRevisions(
-              client,
-              readRevision(from),
-              to === undefined ? null : readRevision(to),
-            ))
-        const {
-          given = [],
-          uncompared = [],
-          ...differences
-        } = prune === true ? all : selected(all, args)
-        if (args.output !== 'json') print(differences, terminal)
-        const json = { ...differences }
-        const exitCodes: ExitCode[] = []
-        for (const report of reports) {
-          const made = await report(client, toOperations(differences, given), uncompared)
-          Object.assign(json, made.json)
-          if (args.output !== 'json') terminal.out(made.text)
-          if (made.verdict === undefined) continue
-          terminal.log(made.verdict.message)
-          exitCodes.push(made.verdict.exitCode)
+      run: async (args, terminal) => {
+        const { file = [], from, to, prune } = args
+        if ((file.length === 0) === (from === undefined)) {
+          throw new UsageError('specify either files with -f or revisions, not both')
         }
-        if (args.output === 'json') printJson(terminal, json)
-        if (exitCodes.length > 0) return exitCodes.find((code) => code !== EXIT.ok) ?? EXIT.ok
-        return differences.changes.length === 0 ? EXIT.ok : EXIT.different
-      })
-    },
-  }),
-]
+        const reports = available.flatMap((each) => each.prepare(args) ?? [])
+        return withClient(args, terminal, async (client) => {
+          const all = await (from === undefined
+            ? againstFiles(client, { ...args, file, prune: prune === true }, terminal)
+            : betweenRevisions(
+                client,
+                readRevision(from),
+                to === undefined ? null : readRevision(to),
+              ))
+          const {
+            given = [],
+            uncompared = [],
+            ...differences
+          } = prune === true ? all : selected(all, args)
+          if (args.output !== 'json') print(differences, terminal)
+          const json = { ...differences }
+          const exitCodes: ExitCode[] = []
+          for (const report of reports) {
+            const made = await report(client, toOperations(differences, given), uncompared)
+            Object.assign(json, made.json)
+            if (args.output !== 'json') terminal.out(made.text)
+            if (made.verdict === undefined) continue
+            terminal.log(made.verdict.message)
+            exitCodes.push(made.verdict.exitCode)
+          }
+          if (args.output === 'json') printJson(terminal, json)
+          if (exitCodes.length > 0) return exitCodes.find((code) => code !== EXIT.ok) ?? EXIT.ok
+          return differences.changes.length === 0 ? EXIT.ok : EXIT.different
+        })
+      },
+    }),
+  ]
+}
 
 /** The operations that would make these changes. */
 function toOperations(

@@ -17,6 +17,7 @@ import { parseDefinition } from '#shared/definitions/parse.ts'
 import type { PlacedIssue } from '#shared/documents/placed-definitions.ts'
 import { isSame, userPart } from '#shared/text/comparable.ts'
 import { definitionYaml } from '#shared/text/definition-yaml.ts'
+import { loadSchemas } from '#shared/definitions/spec-schemas.ts'
 import { withClient } from '../client/client-options.ts'
 import type { ControlClient } from '../client/control-client.ts'
 import { loadDefinitions } from '../documents/load-definitions.ts'
@@ -62,7 +63,8 @@ export const EDIT_COMMANDS = [
       name: { describe: 'the definition' },
     },
     options: OPTIONS,
-    run: (args, terminal) => {
+    run: async (args, terminal) => {
+      await loadSchemas()
       const { kind, name } = readReference(args.kind, args.name)
       if (writerOf(kind) !== null)
         throw new UsageError(`a ${kind} cannot be edited: nodes write it`)

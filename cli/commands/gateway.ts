@@ -1,8 +1,13 @@
 import { resolve } from 'node:path'
 import type { RunningGateway } from '#gateway/main.ts'
-import { GATEWAY_OPTIONS } from '#gateway/process/options.ts'
+import { DATA_DIR_DEFAULT, gatewayOptions } from '#gateway/process/options.ts'
 import { nameOfHost } from '#shared/process/options.ts'
-import { defineCommand, type ArgumentsOf, type Terminal } from '#shared/registry/command.ts'
+import {
+  defineCommand,
+  type Command,
+  type ArgumentsOf,
+  type Terminal,
+} from '#shared/registry/command.ts'
 import { EXIT, type ExitCode } from '#shared/registry/exit-codes.ts'
 import { CommandFailure } from '../command/failures.ts'
 import { OUTPUT_OPTION, printJson } from '../command/output.ts'
@@ -28,7 +33,7 @@ const POD_FORGOTTEN_MS = 180_000
 const DATA_DIR_OPTION = {
   'data-dir': {
     type: 'string',
-    default: GATEWAY_OPTIONS.dataDir.default,
+    default: DATA_DIR_DEFAULT,
     describe: 'data directory of the gateway',
   },
 } as const
@@ -118,22 +123,25 @@ export const START_TUNING =
   access-log-query access-log-sample access-log-max-size access-log-keep metrics otlp-sample advertise-mesh outbound-hosts
   cache-memory-mib cache-disk-mib`.split(/\s+/)
 
-/** The options of the commands that run a gateway. */
-export const START_OPTIONS = {
-  ...CONFIG_OPTION,
-  ...toFlags(GATEWAY_OPTIONS),
-  // Repeated, as in other commands.
-  variables: { type: 'list', describe: GATEWAY_OPTIONS.variableFiles.description },
-  ...TOKEN_OPTIONS,
-  ca: {
-    type: 'string',
-    describe:
-      'PEM file with the CAs to trust for https; default: the CA pinned by the token, or the system CAs',
-  },
-  ...PLUGINS_OPTION,
-  ...GATEWAY_SEAL_KEY_OPTION,
-  ...LOG_OPTION,
-} as const
+/** Returns the options of the commands that run a gateway. */
+export async function loadStartOptions() {
+  const table = await gatewayOptions.load()
+  return {
+    ...CONFIG_OPTION,
+    ...toFlags(table),
+    // Repeated, as in other commands.
+    variables: { type: 'list', describe: table.variableFiles.description },
+    ...TOKEN_OPTIONS,
+    ca: {
+      type: 'string',
+      describe:
+        'PEM file with the CAs to trust for https; default: the CA pinned by the token, or the system CAs',
+    },
+    ...PLUGINS_OPTION,
+    ...GATEWAY_SEAL_KEY_OPTION,
+    ...LOG_OPTION,
+  } as const
+}
 
 /** What a command adds to the gateway that it runs. */
 type Additions = {
@@ -148,83 +156,86 @@ type Additions = {
 }
 
 /** `raftway gateway start` runs a gateway in this process. The other commands reach it through its data directory. */
-export const GATEWAY_COMMANDS = [
-  defineCommand({
-    usage: 'gateway start',
-    summary: 'Run a gateway',
-    examples: [
-      [
-        'raftway gateway start --name gw1',
-        'Connect to the control plane on this machine, and serve port 8080',
+export async function loadGatewayCommands(): Promise<readonly Command[]> {
+  return [
+    defineCommand({
+      usage: 'gateway start',
+      summary: 'Run a gateway',
+      examples: [
+        [
+          'raftway gateway start --name gw1',
+          'Connect to the control plane on this machine, and serve port 8080',
+        ],
+        [
+          'raftway gateway start --name edge1 --control http://10.0.0.1:7400,http://10.0.0.2:7400 --http :80',
+          'Connect to either of two nodes',
+        ],
+        [
+          'raftway gateway start --name gw1 --control http://10.0.0.1:7400 --token @gw1.token',
+          'With the token that "raftway token create --role gateway" printed',
+        ],
+        [
+          'raftway gateway start --definitions ./definitions',
+          'Read definitions from a folder, without a control plane',
+        ],
+        ['raftway gateway start --files site=/srv/www', 'Let routes serve the files of a folder'],
+        ['raftway gateway start --config gateway.yaml', 'Read the options from a file'],
       ],
-      [
-        'raftway gateway start --name edge1 --control http://10.0.0.1:7400,http://10.0.0.2:7400 --http :80',
-        'Connect to either of two nodes',
+      positionals: {},
+      sections: START_SECTIONS,
+      tuning: START_TUNING,
+      options: await loadStartOptions(),
+      run: (args, terminal) => runGateway(args, terminal),
+    }),
+    defineCommand({
+      usage: 'gateway reload',
+      summary: 'Replace a running gateway with the installed program, without dropping connections',
+      examples: [
+        [
+          'raftway gateway reload --data-dir /var/lib/raftway-gateway',
+          'After you have installed a new version, or changed the file of --config',
+        ],
       ],
-      [
-        'raftway gateway start --name gw1 --control http://10.0.0.1:7400 --token @gw1.token',
-        'With the token that "raftway token create --role gateway" printed',
+      positionals: {},
+      options: { ...DATA_DIR_OPTION, ...OUTPUT_OPTION },
+      run: async (args, terminal) => {
+        const { pid, version } = await request('reload', args['data-dir'], terminal.cwd)
+        if (args.output === 'json') printJson(terminal, { pid, version })
+        else terminal.out(`reloaded: process ${pid} serves with version ${version}\n`)
+        return EXIT.ok
+      },
+    }),
+    defineCommand({
+      usage: 'gateway drain',
+      summary: 'Take a running gateway out of rotation, without stopping it',
+      examples: [
+        [
+          'raftway gateway drain --data-dir /var/lib/raftway-gateway',
+          'Before you stop the application of a sidecar, such as in a preStop hook',
+        ],
       ],
-      [
-        'raftway gateway start --definitions ./definitions',
-        'Read definitions from a folder, without a control plane',
-      ],
-      ['raftway gateway start --files site=/srv/www', 'Let routes serve the files of a folder'],
-      ['raftway gateway start --config gateway.yaml', 'Read the options from a file'],
-    ],
-    positionals: {},
-    sections: START_SECTIONS,
-    tuning: START_TUNING,
-    options: START_OPTIONS,
-    run: (args, terminal) => runGateway(args, terminal),
-  }),
-  defineCommand({
-    usage: 'gateway reload',
-    summary: 'Replace a running gateway with the installed program, without dropping connections',
-    examples: [
-      [
-        'raftway gateway reload --data-dir /var/lib/raftway-gateway',
-        'After you have installed a new version, or changed the file of --config',
-      ],
-    ],
-    positionals: {},
-    options: { ...DATA_DIR_OPTION, ...OUTPUT_OPTION },
-    run: async (args, terminal) => {
-      const { pid, version } = await request('reload', args['data-dir'], terminal.cwd)
-      if (args.output === 'json') printJson(terminal, { pid, version })
-      else terminal.out(`reloaded: process ${pid} serves with version ${version}\n`)
-      return EXIT.ok
-    },
-  }),
-  defineCommand({
-    usage: 'gateway drain',
-    summary: 'Take a running gateway out of rotation, without stopping it',
-    examples: [
-      [
-        'raftway gateway drain --data-dir /var/lib/raftway-gateway',
-        'Before you stop the application of a sidecar, such as in a preStop hook',
-      ],
-    ],
-    positionals: {},
-    options: { ...DATA_DIR_OPTION, ...OUTPUT_OPTION },
-    run: async (args, terminal) => {
-      const { pid } = await request('drain', args['data-dir'], terminal.cwd)
-      if (args.output === 'json') printJson(terminal, { pid })
-      else terminal.out(`drained: process ${pid} is not ready until it is restarted or reloaded\n`)
-      return EXIT.ok
-    },
-  }),
-]
+      positionals: {},
+      options: { ...DATA_DIR_OPTION, ...OUTPUT_OPTION },
+      run: async (args, terminal) => {
+        const { pid } = await request('drain', args['data-dir'], terminal.cwd)
+        if (args.output === 'json') printJson(terminal, { pid })
+        else
+          terminal.out(`drained: process ${pid} is not ready until it is restarted or reloaded\n`)
+        return EXIT.ok
+      },
+    }),
+  ]
+}
 
 /** Runs a gateway in this process until it is stopped. */
 export async function runGateway(
-  args: ArgumentsOf<typeof START_OPTIONS>,
+  args: ArgumentsOf<Awaited<ReturnType<typeof loadStartOptions>>>,
   terminal: Terminal,
   { extend, refusal }: Additions = {},
 ): Promise<ExitCode> {
-  const given = readFlags(GATEWAY_OPTIONS, args)
+  const given = readFlags(gatewayOptions(), args)
   const logger = processLogger(args['log-level'], { gateway: given.name ?? nameOfHost() })
-  const dataDir = given.dataDir ?? GATEWAY_OPTIONS.dataDir.default
+  const dataDir = given.dataDir ?? DATA_DIR_DEFAULT
   const predecessor = await findPredecessor()
   const options = {
     // A pod that is gone never returns under its name.
@@ -244,7 +255,7 @@ export async function runGateway(
   const { startGateway } = await import('#gateway/main.ts')
   return runUntilStopped(terminal, logger, async () => {
     const gateway = await startGateway(options, logger, predecessor?.inheritance)
-      .catch(refuseOptions(GATEWAY_OPTIONS))
+      .catch(refuseOptions(gatewayOptions()))
       .catch(async (error: unknown) => {
         await predecessor?.report(describeError(error))
         throw error

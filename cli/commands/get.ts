@@ -103,7 +103,7 @@ async function chooseView(
   }
   if (word !== 'all' && parseKind(word) === null) {
     const { findListing, showListing } = await import('../listings/listing.ts')
-    const listing = findListing(word)
+    const listing = await findListing(word)
     if (listing !== undefined) {
       const filters = (['group', 'label'] as const).filter(
         (each) => !listing.filters.includes(each),
@@ -129,7 +129,7 @@ async function chooseView(
 
 async function listOtherWords(): Promise<readonly string[]> {
   const { listListings } = await import('../listings/listing.ts')
-  return ['all', ...listListings().map(({ plural }) => plural)]
+  return ['all', ...(await listListings()).map(({ plural }) => plural)]
 }
 
 async function showKind(get: Get, kind: Kind, name: string | undefined): Promise<void> {

@@ -3,6 +3,7 @@ import { defineCommand } from '#shared/registry/command.ts'
 import { UsageError } from '../command/failures.ts'
 import { OUTPUT_OPTION, printResult } from '../command/output.ts'
 import { catalog, listBuiltInPlugins } from '#shared/registry/catalog.ts'
+import { loadSchemas } from '#shared/definitions/spec-schemas.ts'
 import { PLUGIN_NAME } from '../plugins/custom-plugins.ts'
 import { buildPluginFiles } from '../init/plugin-files.ts'
 import { buildRepositoryFiles } from '../init/repository-files.ts'
@@ -21,6 +22,7 @@ export const INIT_COMMANDS = [
     options: OUTPUT_OPTION,
     run: async (args, terminal) => {
       const { directory = '.' } = args
+      await loadSchemas()
       const files = buildRepositoryFiles()
       await writeNewFiles(resolve(terminal.cwd, directory), files)
       const names = Object.keys(files)

@@ -1,6 +1,6 @@
 import { catalog } from '#shared/registry/catalog.ts'
 import { stringify } from 'yaml'
-import { kindSchema } from '#shared/definitions/spec-schemas.ts'
+import { kindSchema, loadSchemas } from '#shared/definitions/spec-schemas.ts'
 import { parseKind, kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
 import { defineCommand } from '#shared/registry/command.ts'
 import { EXIT } from '#shared/registry/exit-codes.ts'
@@ -33,7 +33,7 @@ export const SCHEMA_COMMANDS = [
       },
       path: {
         describe: 'a part of the kind, such as spec.routes',
-        completes: async ({ current, positionals: [word = ''] }) => completePath(word, current),
+        completes: ({ current, positionals: [word = ''] }) => completePath(word, current),
       },
     },
     options: {
@@ -47,6 +47,7 @@ export const SCHEMA_COMMANDS = [
       ...PLUGINS_OPTION,
     },
     run: async (args, terminal) => {
+      await loadSchemas()
       // Other tools write `api.spec.routes`, so we accept that too.
       const [word, ...inner] = args.kind?.split('.') ?? []
       const given = args.path ?? (inner.length === 0 ? undefined : inner.join('.'))
@@ -93,7 +94,8 @@ function locate(word: string, below = ''): Place {
 }
 
 /** Offers the fields beside the last step of `current`. If only one fits, also its own fields, so that the shell adds no space. */
-function completePath(word: string, current: string): readonly string[] {
+async function completePath(word: string, current: string): Promise<readonly string[]> {
+  await loadSchemas()
   const pathsBelow = (parent: string): readonly string[] => {
     const { kind, path } = locate(word, parent)
     const names = [...collectFields(schemaAt(kindSchema(kind) as Schema, path || 'spec')).keys()]

@@ -1,9 +1,9 @@
 import type { Server, ServerOptions } from '#control-plane/main.ts'
-import { NODE_OPTIONS } from '#control-plane/options.ts'
+import { DATA_DIR_DEFAULT, nodeOptions } from '#control-plane/options.ts'
 import { REVISION_BUMP } from '#shared/base/bounds.ts'
 import { SILENT } from '#shared/base/logger.ts'
 import { nameOfHost } from '#shared/process/options.ts'
-import { defineCommand } from '#shared/registry/command.ts'
+import { defineCommand, type Command } from '#shared/registry/command.ts'
 import { EXIT } from '#shared/registry/exit-codes.ts'
 import { UsageError, offline } from '../command/failures.ts'
 import { OUTPUT_OPTION, printResult } from '../command/output.ts'
@@ -34,90 +34,95 @@ import { runUntilStopped } from '../start/run-until-stopped.ts'
 import { CONFIG_OPTION } from '../parse/config-option.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
 
-const START = defineCommand({
-  usage: 'server start',
-  summary: 'Run a control-plane node',
-  examples: [
-    ['raftway server start', 'A cluster of one, which others can join later'],
-    [
-      'raftway server start --name n1 --peer 10.0.0.1:7401 --join 10.0.0.1:7401,10.0.0.2:7401,10.0.0.3:7401 --expect 3',
-      'The same line on three machines, each with its own name and address, forms a cluster of three',
-    ],
-    ['raftway server start --config server.yaml', 'Read the options from a file'],
+/** The headings in the help of `server start`. */
+const START_SECTIONS = {
+  Addresses: ['api', 'peer', 'advertise-api', 'advertise-peer', 'api-hosts'],
+  Membership: [
+    'join',
+    'expect',
+    'rejoin',
+    'join-token',
+    'dns-server',
+    'remove-dead-after',
+    'remove-dead-min',
+    'forget-gateways-after',
   ],
-  positionals: {},
-  sections: {
-    Addresses: ['api', 'peer', 'advertise-api', 'advertise-peer', 'api-hosts'],
-    Membership: [
-      'join',
-      'expect',
-      'rejoin',
-      'join-token',
-      'dns-server',
-      'remove-dead-after',
-      'remove-dead-min',
-      'forget-gateways-after',
+  Access: [
+    'auth',
+    'insecure',
+    'admin-token-file',
+    'derive-admin-token',
+    'open-metrics',
+    'seal-key',
+    'deny-targets',
+  ],
+  TLS: ['tls', 'api-cert', 'api-key', 'cert-lifetime'],
+  Disk: ['heal-corrupt', 'disk-reserve', 'scrub-rate'],
+  'Raft timing': ['tick', 'heartbeat', 'election'],
+}
+
+function defineStart(): Command {
+  return defineCommand({
+    usage: 'server start',
+    summary: 'Run a control-plane node',
+    examples: [
+      ['raftway server start', 'A cluster of one, which others can join later'],
+      [
+        'raftway server start --name n1 --peer 10.0.0.1:7401 --join 10.0.0.1:7401,10.0.0.2:7401,10.0.0.3:7401 --expect 3',
+        'The same line on three machines, each with its own name and address, forms a cluster of three',
+      ],
+      ['raftway server start --config server.yaml', 'Read the options from a file'],
     ],
-    Access: [
-      'auth',
-      'insecure',
-      'admin-token-file',
-      'derive-admin-token',
-      'open-metrics',
-      'seal-key',
-      'deny-targets',
-    ],
-    TLS: ['tls', 'api-cert', 'api-key', 'cert-lifetime'],
-    Disk: ['heal-corrupt', 'disk-reserve', 'scrub-rate'],
-    'Raft timing': ['tick', 'heartbeat', 'election'],
-  },
-  tuning:
-    `learner rejoin api-hosts deny-targets open-metrics cert-lifetime dns-server remove-dead-after remove-dead-min
+    positionals: {},
+    sections: START_SECTIONS,
+    tuning:
+      `learner rejoin api-hosts deny-targets open-metrics cert-lifetime dns-server remove-dead-after remove-dead-min
     forget-gateways-after leaderless-grace tick heartbeat election heal-corrupt disk-reserve scrub-rate analytics-size analytics-addresses
     analytics-omit analytics-countries analytics-password-file analytics-ca analytics-engine analytics-writers backup-every backup-keep
     mesh-domain mesh-certificate-lifetime secret-refresh derive-admin-token`.split(/\s+/),
-  options: {
-    ...CONFIG_OPTION,
-    ...toFlags(NODE_OPTIONS),
-    ...PLUGINS_OPTION,
-    ...ADMIN_TOKEN_OPTION,
-    ...SEAL_KEY_OPTION,
-    ...LOG_OPTION,
-  },
-  run: async (args, terminal) => {
-    const secrets = await readSecretFlags(NODE_OPTIONS, args)
-    const given = readFlags(NODE_OPTIONS, { ...args, ...secrets.values })
-    const { dataDir, joinToken, apiKey } = given
-    const logger = processLogger(args['log-level'], { node: given.name ?? nameOfHost() })
-    const token = joinToken && (await readJoinToken(joinToken, dataDir ?? ''))
-    const options = {
-      ...given,
-      joinToken: token,
-      logger,
-      sealKeys: await readSealKeyOption(args['seal-key'], terminal.env),
-      ...adminTokenHandlers(args['admin-token-file'], terminal, logger),
-      ...(args['derive-admin-token'] === true && derivedAdminToken(token)),
-    }
-    const sealKeyFile = args['seal-key'] ?? terminal.env['RAFTWAY_SEAL_KEY_FILE']
-    await warnOfReaders([sealKeyFile, joinToken, apiKey, ...secrets.files], logger)
-    const { containBackgroundErrors } = await import('#control-plane/main.ts')
-    using stack = new DisposableStack()
-    stack.defer(containBackgroundErrors())
-    return await runUntilStopped(terminal, logger, async () => {
-      let server = await startNode(options)
-      configureHeap(() => server.announcePause())
-      // Without certificate files to reload, SIGHUP keeps its default effect. `reload` never rejects.
-      if (options.apiCert) terminal.onHangUp(() => void server.reload())
-      if (!options.rejoin) return server
-      return restartIfRemovedEarlier(server, async () => (server = await startNode(options)))
-    })
-  },
-})
+    options: {
+      ...CONFIG_OPTION,
+      ...toFlags(nodeOptions()),
+      ...PLUGINS_OPTION,
+      ...ADMIN_TOKEN_OPTION,
+      ...SEAL_KEY_OPTION,
+      ...LOG_OPTION,
+    },
+    run: async (args, terminal) => {
+      const secrets = await readSecretFlags(nodeOptions(), args)
+      const given = readFlags(nodeOptions(), { ...args, ...secrets.values })
+      const { dataDir, joinToken, apiKey } = given
+      const logger = processLogger(args['log-level'], { node: given.name ?? nameOfHost() })
+      const token = joinToken && (await readJoinToken(joinToken, dataDir ?? ''))
+      const options = {
+        ...given,
+        joinToken: token,
+        logger,
+        sealKeys: await readSealKeyOption(args['seal-key'], terminal.env),
+        ...adminTokenHandlers(args['admin-token-file'], terminal, logger),
+        ...(args['derive-admin-token'] === true && derivedAdminToken(token)),
+      }
+      const sealKeyFile = args['seal-key'] ?? terminal.env['RAFTWAY_SEAL_KEY_FILE']
+      await warnOfReaders([sealKeyFile, joinToken, apiKey, ...secrets.files], logger)
+      const { containBackgroundErrors } = await import('#control-plane/main.ts')
+      using stack = new DisposableStack()
+      stack.defer(containBackgroundErrors())
+      return await runUntilStopped(terminal, logger, async () => {
+        let server = await startNode(options)
+        configureHeap(() => server.announcePause())
+        // Without certificate files to reload, SIGHUP keeps its default effect. `reload` never rejects.
+        if (options.apiCert) terminal.onHangUp(() => void server.reload())
+        if (!options.rejoin) return server
+        return restartIfRemovedEarlier(server, async () => (server = await startNode(options)))
+      })
+    },
+  })
+}
 
 async function startNode(options: ServerOptions): Promise<Server> {
   const { startServer } = await import('#control-plane/main.ts')
   const { logger } = options
-  const server = await startServer(options).catch(refuseOptions(NODE_OPTIONS))
+  const server = await startServer(options).catch(refuseOptions(nodeOptions()))
   logger.info({ api: server.apiUrl, peer: server.peer }, 'listening')
   // A failure to form a cluster is reported through `ended`.
   server.formed.then(
@@ -140,7 +145,7 @@ const RECOVER = defineCommand({
   options: {
     'data-dir': {
       type: 'string',
-      default: NODE_OPTIONS.dataDir.default,
+      default: DATA_DIR_DEFAULT,
       describe: 'data directory of the surviving node',
     },
     'force-new-cluster': {
@@ -187,4 +192,7 @@ const RECOVER = defineCommand({
 })
 
 /** `raftway server …`: runs and recovers control-plane nodes. */
-export const SERVER_COMMANDS = [START, RECOVER]
+export async function loadServerCommands(): Promise<readonly Command[]> {
+  await nodeOptions.load()
+  return [defineStart(), RECOVER]
+}

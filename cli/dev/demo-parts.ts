@@ -1,5 +1,5 @@
 import type { RequestListener } from 'node:http'
-import { SERVICES } from '../extensions.ts'
+import { loadServices } from '../extensions.ts'
 
 /** What an extension adds to `raftway dev --demo`. */
 export type DemoPart = {
@@ -54,11 +54,11 @@ declare module '#shared/registry/extension.ts' {
 }
 
 /** Starts the demos of all extensions, each with the path of its `ownUrl`. */
-export function loadDemoParts(
+export async function loadDemoParts(
   context: Omit<DemoContext, 'ownUrl'>,
 ): Promise<readonly (DemoPart & { readonly path: string })[]> {
   return Promise.all(
-    SERVICES.findAll('demo').map(async (demo) => {
+    (await loadServices()).findAll('demo').map(async (demo) => {
       const path = `/demo/${demo.name}`
       return { ...(await demo.start({ ...context, ownUrl: context.targetUrl + path })), path }
     }),

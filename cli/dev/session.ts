@@ -9,7 +9,7 @@ import { z } from 'zod'
 import { CLUSTER } from '#shared/api/cluster.ts'
 import { CONFIG } from '#shared/api/config.ts'
 import { httpRequest } from '#shared/net/http-client.ts'
-import { SERVICES } from '../extensions.ts'
+import { loadServices } from '../extensions.ts'
 import { ControlClient } from '../client/control-client.ts'
 import type { Terminal } from '#shared/registry/command.ts'
 import { loadDefinitions } from '../documents/load-definitions.ts'
@@ -77,7 +77,7 @@ export class DevSession {
     await makeSealKey(this.#sealKey)
     await makeLocalCertificate(this.#dataDir)
     const nodeDirs = this.#plan.nodes.map(({ name }) => join(this.#dataDir, name))
-    for (const prepare of SERVICES.findAll('devNodes'))
+    for (const prepare of (await loadServices()).findAll('devNodes'))
       Object.assign(this.#nodeFlags, await prepare({ nodeDirs, isDemo }))
     const parts = isDemo ? await this.#demoParts() : []
     this.#target = await startSampleTarget(this.#plan.target, parts)

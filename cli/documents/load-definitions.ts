@@ -26,6 +26,7 @@ import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { certificateWarnings } from '#shared/definitions/certificate-checks.ts'
 import { documentIssues } from '#shared/definitions/document-issues.ts'
 import { documentsIn } from '#shared/definitions/embedded/documents.ts'
+import { loadSchemas } from '#shared/definitions/spec-schemas.ts'
 import { statSync } from 'node:fs'
 
 /** The arguments that allow definitions to read variables and files. */
@@ -49,6 +50,7 @@ export async function loadDefinitions(
 ): Promise<readonly PlacedDefinition[]> {
   if (paths.filter((path) => path === '-').length > 1)
     throw new UsageError('standard input (-f -) can be read only once')
+  await loadSchemas()
   const variables = await loadVariables(args, terminal.env ?? {})
   const options = {
     variables,

@@ -6,7 +6,7 @@ import { CommandFailure } from '../command/failures.ts'
 import { printable } from '../command/output.ts'
 import type { ControlClient } from '../client/control-client.ts'
 import type { Format } from '../definitions.ts'
-import { SERVICES } from '../extensions.ts'
+import { loadServices } from '../extensions.ts'
 import type { Listed, ListingQuery } from './listed.ts'
 
 /** How often `--watch` reads a list again. */
@@ -30,7 +30,7 @@ declare module '#shared/registry/extension.ts' {
 }
 
 /** Returns the lists of the core and of all extensions. */
-export function listListings(): readonly Listing[] {
+export async function listListings(): Promise<readonly Listing[]> {
   return [
     {
       plural: 'gateways',
@@ -42,14 +42,14 @@ export function listListings(): readonly Listing[] {
       filters: ['group'],
       read: async (...args) => (await import('./targets.ts')).readTargets(...args),
     },
-    ...SERVICES.findAll('listing'),
+    ...(await loadServices()).findAll('listing'),
   ]
 }
 
 /** Finds a list by its plural or singular. */
-export function findListing(word: string): Listing | undefined {
+export async function findListing(word: string): Promise<Listing | undefined> {
   const lower = word.toLowerCase()
-  return listListings().find(({ plural }) => plural === lower || plural === `${lower}s`)
+  return (await listListings()).find(({ plural }) => plural === lower || plural === `${lower}s`)
 }
 
 /** Prints a list. With `watch`, prints it again after each change, until the process is stopped. Throws as the client does. */

@@ -2,20 +2,22 @@ import { CUSTOM_TAG } from '#shared/api/contract.ts'
 import { extensionKinds } from '#shared/definitions/kinds.ts'
 import { RaftwayError } from '#shared/base/errors.ts'
 import { listCustomKinds } from '#shared/registry/registry.ts'
+import { loadSchemas } from '#shared/definitions/spec-schemas.ts'
+import { extensionReportSchemas } from '#shared/protocols/watch-protocol.ts'
 import { CERTIFICATE_STATUS_CALL, SECRET_STATUS_CALL } from './definitions/certificate-status.ts'
 import { CALLER_INFO_CALL } from './caller-info.ts'
 import { CLUSTER_CALLS } from './cluster/cluster.ts'
 import { CONFIRMATION_CALLS } from './gateways/confirmation.ts'
 import { CREDENTIAL_CALLS } from './definitions/consumer-credentials.ts'
 import type { Call } from './calls.ts'
-import { DEFINITION_CALLS } from './definitions/definitions.ts'
+import { definitionCalls } from './definitions/definitions.ts'
 import { ENROLMENT_CALLS } from './cluster/enrolment.ts'
 import { PLUGINS_CALL } from './definitions/plugins.ts'
 import { EXPLAIN_CALL } from './definitions/explain.ts'
 import { GATEWAY_CALLS } from './gateways/gateways.ts'
 import { HEALTH_CALLS } from './health.ts'
 import { HISTORY_CALLS } from './definitions/history.ts'
-import { NODE_PARTS } from './extensions.ts'
+import { nodeParts } from './extensions.ts'
 import { OPENAPI_CALL } from './openapi/openapi.ts'
 import { PROBLEMS_CALL } from './problems/problems.ts'
 import { REPORT_CALLS } from './gateways/reports.ts'
@@ -27,10 +29,15 @@ import { WATCH_CALL } from './watch/watch.ts'
 import { snapshotCall } from './cluster/snapshot.ts'
 import { ROLLOUT_CALLS } from './definitions/rollouts.ts'
 
+/** Loads what `apiCalls` needs from plugins and extensions. Further calls cost nothing. Throws as `loadSchemas` does. */
+export async function loadCalls(): Promise<void> {
+  await Promise.all([loadSchemas(), extensionReportSchemas.load(), nodeParts.load()])
+}
+
 /** Creates all calls of one node. The router tries them in this order, so the most frequent come first. */
 export function apiCalls(): readonly Call[] {
   const calls = [
-    ...DEFINITION_CALLS,
+    ...definitionCalls(),
     ...TRANSACTION_CALLS,
     ...REPORT_CALLS,
     ...GATEWAY_CALLS,
@@ -53,7 +60,7 @@ export function apiCalls(): readonly Call[] {
     TOKEN_CALL,
     OPENAPI_CALL,
     snapshotCall(),
-    ...NODE_PARTS.flatMap(({ calls = [] }) => calls),
+    ...nodeParts().flatMap(({ calls = [] }) => calls),
   ]
   checkCustomRoutes(calls)
   // A later call replaces an earlier one with the same route.
@@ -64,7 +71,7 @@ export function apiCalls(): readonly Call[] {
 function checkCustomRoutes(calls: readonly Call[]): void {
   const contracts = calls.map(({ contract }) => contract)
   const others = calls
-    .filter((call) => !DEFINITION_CALLS.includes(call))
+    .filter((call) => !definitionCalls().includes(call))
     .map(({ contract }) => contract)
   for (const [kind, { plural }] of extensionKinds().filter(([name]) =>
     listCustomKinds().includes(name),

@@ -9,6 +9,7 @@ import type { Config } from '#shared/definitions/config-watch.ts'
 import { kindNames } from '#shared/definitions/kinds.ts'
 import { findRuleIssues, isCustomKind } from '#shared/registry/custom-kinds.ts'
 import type { Logger } from '#shared/base/logger.ts'
+import { loadable } from '#shared/base/lazy.ts'
 import { runAsLeader } from '../base/leader-task.ts'
 import type { CheckedServerOptions } from '../options.ts'
 import type { FreeSpace } from '../ports.ts'
@@ -54,8 +55,8 @@ declare module '#shared/registry/extension.ts' {
 }
 
 /** The node parts of all extensions. */
-export const NODE_PARTS = await Promise.all(
-  registered().extensions.flatMap(({ node }) => node?.() ?? []),
+export const nodeParts = loadable('loadCalls()', () =>
+  Promise.all(registered().extensions.flatMap(({ node }) => node?.() ?? [])),
 )
 
 /** Starts all extensions. `stack` stops them, and their tasks before them. */
@@ -73,10 +74,10 @@ export async function startExtensions(
     repeatAsLeader: (...task) => tasks.defer(repeatAsLeader(api, ...task)),
   }
   logFailingRules(host)
-  const loaders = NODE_PARTS.map((part) => () => part)
+  const loaders = nodeParts().map((part) => () => part)
   stack.use(await startParts(loaders, host))
   stack.use(tasks.move())
-  for (const part of NODE_PARTS) part.addMetrics?.([api.metrics.registry], api)
+  for (const part of nodeParts()) part.addMetrics?.([api.metrics.registry], api)
 }
 
 /** Another version of an extension may have accepted a definition for which the rules of this one fail. */

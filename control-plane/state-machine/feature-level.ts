@@ -3,7 +3,7 @@ import { readInput } from '../base/stored-definition.ts'
 import { FEATURES } from '#shared/base/features.ts'
 import { runToEnd } from '#shared/base/steps.ts'
 import type { Command, LoggedOperation, WriteCommand } from '../ports.ts'
-import { DECLARATIONS } from '#shared/registry/declared.ts'
+import { pluginDeclarations } from '#shared/registry/declared.ts'
 import { listUsedPlugins } from '#shared/definitions/plugin-uses.ts'
 import type { KindSpec } from '#shared/registry/kind-spec.ts'
 import { kindSpecs, type DefinitionInput } from '#shared/definitions/kinds.ts'
@@ -52,7 +52,7 @@ export function* withOperations(
 function levelOfDefinition(definition: DefinitionInput): number {
   const { since = 'base' }: KindSpec = kindSpecs()[definition.kind]
   return listUsedPlugins(definition).reduce<number>(
-    (level, name) => Math.max(level, FEATURES[DECLARATIONS.get(name)?.since ?? 'base']),
+    (level, name) => Math.max(level, FEATURES[pluginDeclarations().get(name)?.since ?? 'base']),
     FEATURES[since],
   )
 }

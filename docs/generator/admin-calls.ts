@@ -1,6 +1,6 @@
 // The public calls of the admin API, as /openapi.json describes them. The client and the reference are generated from them.
 import type { Schema } from '#cli/render/schema-fields.ts'
-import { apiCalls } from '#control-plane/api/call-table.ts'
+import { apiCalls, loadCalls } from '#control-plane/api/call-table.ts'
 import { openApi } from '#control-plane/api/openapi/document.ts'
 import { type Contract, methodAndPath, successStatus } from '#shared/api/contract.ts'
 
@@ -40,6 +40,7 @@ type Operation = {
 /** A call with its description. `response` is the content on success, by media type. */
 export type AdminCall = Operation & { readonly contract: Contract; readonly response: Content }
 
+await loadCalls()
 const contracts = apiCalls()
   .map(({ contract }) => contract)
   .filter(({ isInternal }) => isInternal !== true)

@@ -1,5 +1,6 @@
 // `npm run docs`: regenerates docs/reference/, deploy/grafana/ and sdk/api.txt.
 import '#bin/modules.ts'
+import { loadSchemas } from '#shared/definitions/spec-schemas.ts'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { dashboards } from './dashboards/dashboards.ts'
@@ -9,6 +10,7 @@ import { formatSnapshot, readEntries } from './public-api.ts'
 const FOLDER = join(import.meta.dirname, '../reference')
 const GRAFANA = join(import.meta.dirname, '../../deploy/grafana')
 
+await loadSchemas()
 await rm(FOLDER, { recursive: true, force: true })
 for (const [path, text] of await referencePages()) {
   const file = join(FOLDER, path)

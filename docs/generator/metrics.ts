@@ -1,4 +1,4 @@
-import { NODE_PARTS } from '#control-plane/api/extensions.ts'
+import { nodeParts } from '#control-plane/api/extensions.ts'
 import { Metrics, type MetricsSource } from '#control-plane/api/metrics.ts'
 import { MetricHandle, pluginMetrics } from '#gateway/base/metrics/plugin-metrics.ts'
 import { prometheusText } from '#gateway/base/metrics/prometheus.ts'
@@ -136,7 +136,7 @@ async function nodeFamilies(): Promise<ReadonlyMap<string, Family>> {
     space: { freeBytes: 0, reserveBytes: 0 },
     onSynced: (tell) => tell(1),
   })
-  for (const extension of NODE_PARTS) extension.addMetrics?.([metrics.registry], null)
+  for (const extension of await nodeParts.load()) extension.addMetrics?.([metrics.registry], null)
   const families = familiesIn((await metrics.text()).text)
   for (const metric of metrics.registry.getMetricsAsArray()) {
     // A metric without values shows no labels, and the types of prom-client omit this member.

@@ -15,7 +15,7 @@ import { ERROR_CODES, type ErrorCode } from '#shared/base/errors.ts'
 import { ACCESS_ERRORS, TRAFFIC_ERRORS, type ErrorSpec } from '#shared/base/traffic-errors.ts'
 import { ALL_MESSAGES } from './error-messages.ts'
 import type { PluginDeclaration } from '#shared/registry/declared.ts'
-import { DECLARATIONS } from '#shared/registry/declared.ts'
+import { pluginDeclarations } from '#shared/registry/declared.ts'
 import { adminPages } from './admin-pages.ts'
 import { apiPages } from './api-pages.ts'
 import { commandPages, commandTable } from './commands.ts'
@@ -189,7 +189,7 @@ function messageTable(): string {
   return table(['code', 'message'], rows)
 }
 
-const ALL: readonly PluginDeclaration[] = [...DECLARATIONS.values()]
+const ALL: readonly PluginDeclaration[] = [...(await pluginDeclarations.load()).values()]
 
 /** A page for each plugin, by file name. */
 function pluginPages(): ReadonlyMap<string, string> {

@@ -43,6 +43,7 @@ import {
 } from './source.ts'
 import { validate } from './validate.ts'
 import { escapePlaceholders } from '#shared/text/placeholders.ts'
+import { loadSchemas } from '#shared/definitions/spec-schemas.ts'
 import { importedYaml } from './yaml.ts'
 
 const DOCUMENTS_MAX = 50
@@ -130,6 +131,7 @@ export const IMPORT_COMMANDS = [
       ...OUTPUT_OPTION,
     },
     run: async (args, terminal) => {
+      await loadSchemas()
       const source = SOURCES[args.source]
       if (source === undefined) {
         throw new UsageError(

@@ -52,10 +52,13 @@ export const COMMANDS = [
     },
     run: async (args, terminal) => {
       const logger = processLogger(args['log-level'], { controller: 'kubernetes' })
-      const [{ KubernetesClient, readConnection }, { Controller }] = await Promise.all([
-        import('../discovery/kubernetes/client.ts'),
-        import('./controller/controller.ts'),
-      ])
+      const [{ KubernetesClient, readConnection }, { Controller }, { loadSchemas }] =
+        await Promise.all([
+          import('../discovery/kubernetes/client.ts'),
+          import('./controller/controller.ts'),
+          import('#shared/definitions/spec-schemas.ts'),
+        ])
+      await loadSchemas()
       const addressPool = readPool(args['address-pool'] ?? '')
       const template = await readTemplate(args['gateway-template'])
       const address = args.status === undefined ? undefined : parseListenAddress(args.status)

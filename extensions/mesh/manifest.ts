@@ -51,7 +51,7 @@ export const mesh = defineExtension({
   },
   errors: ERRORS,
   commands: {
-    sidecar: async () => (await import('./sidecar/command.ts')).SIDECAR_COMMANDS,
+    sidecar: async () => (await import('./sidecar/command.ts')).loadSidecarCommands(),
     'cluster rotate': async () => (await import('./commands.ts')).MESH_COMMANDS,
   },
   nodeOptions: async () => (await import('./options.ts')).MESH_NODE_OPTIONS,

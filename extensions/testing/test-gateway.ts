@@ -95,7 +95,7 @@ export async function runSuite(
   const clock = { nowMs: Date.now() - (Date.now() % MINUTE_MS), waitedMs: 0 }
 
   await using running = new AsyncDisposableStack()
-  const settings = readTestOptions({
+  const settings = await readTestOptions({
     group,
     app: APP_PLACEHOLDER_URL,
     network: { trustedProxies },

@@ -4,8 +4,15 @@ import { describeError } from '#shared/base/errors.ts'
 import { QUARANTINE_REASON_CHARS_MAX } from '#shared/base/bounds.ts'
 import { canonicalJson } from '#shared/text/canonical-json.ts'
 import { committedText } from '#shared/definitions/secrets/opened-secret.ts'
+import { loadSchemas } from '#shared/definitions/spec-schemas.ts'
 
 const NOT_AS_STORED = 'is not in the form that nodes and "raftway apply --to" write'
+
+/** Loads the schemas, and returns `checkText`. */
+export async function loadCheckText(): Promise<typeof checkText> {
+  await loadSchemas()
+  return checkText
+}
 
 /**
  * Returns why this version cannot use a definition, or null. Never throws. Loads the schemas and zod. So it is only imported for

@@ -44,7 +44,7 @@ export class Validator {
 
   /** Loads the schemas, which only texts from another version or an untrusted source need. */
   async loadCheck(): Promise<CheckText> {
-    this.check ??= (await import('./check-text.ts')).checkText
+    this.check ??= await (await import('./check-text.ts')).loadCheckText()
     return this.check
   }
 

@@ -18,7 +18,7 @@ import { certificateLines, type ServedCertificates } from './certificate-metrics
 import type { ConfigPipeline } from '../config/pipeline.ts'
 import type { ConfigSource } from '../config/sources/config-source.ts'
 import type { GatewayExtensions, SupervisorHost } from './extensions.ts'
-import { GATEWAY_OPTIONS, type GatewaySettings } from './options.ts'
+import { gatewayOptions, type GatewaySettings } from './options.ts'
 import type { StatusSource } from './status-server.ts'
 import type { WorkerPool } from './worker-pool.ts'
 
@@ -122,6 +122,6 @@ function listOwnCertificates({ settings, source, extensions }: StatusParts): Cer
     ...uses.flatMap(([use, validity]) =>
       validity ? { ...validity, labels: { ...owner, use } } : [],
     ),
-    ...findOptionCertificates(owner, GATEWAY_OPTIONS, settings),
+    ...findOptionCertificates(owner, gatewayOptions(), settings),
   ]
 }

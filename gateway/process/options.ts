@@ -39,6 +39,10 @@ import {
   type RecordSettings,
 } from '../request/records/settings.ts'
 import { DEFAULT_GROUP, GROUP_NAME } from '#shared/base/groups.ts'
+import { loadable } from '#shared/base/lazy.ts'
+
+/** The default of `--data-dir`. */
+export const DATA_DIR_DEFAULT = './raftway-gateway-data'
 
 const RECORD_FORMAT_CHARS_MAX = 4_096
 const MIB = 1_048_576
@@ -116,7 +120,7 @@ const OWN_OPTIONS = {
   },
   dataDir: {
     type: 'text',
-    default: './raftway-gateway-data',
+    default: DATA_DIR_DEFAULT,
     description: 'directory for the last good config',
   },
   workers: {
@@ -295,23 +299,24 @@ export type ExtensionPort = HostPort & {
   readonly isLocal?: true
 }
 
-const EXTENSION_OPTIONS = Object.fromEntries(
-  await Promise.all(
-    registered().extensions.flatMap(
-      ({ name, gatewayOptions }) => gatewayOptions?.().then((table) => [name, table]) ?? [],
-    ),
-  ),
-) as { readonly [Name in keyof GatewayOptionTables]: GatewayOptionTables[Name] } // Each extension has declared its own.
-
-const BUILT_IN_OPTIONS = { ...OWN_OPTIONS, ...EXTENSION_OPTIONS }
-
 /** The options of a gateway. Those of an extension are nested under its name. `pluginOptions` contains those of all manifests, by flag. */
-export const GATEWAY_OPTIONS = {
-  ...BUILT_IN_OPTIONS,
-  pluginOptions: Object.fromEntries(
-    declaredIn('flags', faultOfOption).map(({ key, spec }) => [key, spec]),
-  ),
-}
+export const gatewayOptions = loadable('gatewayOptions.load()', async () => {
+  const ofExtensions = Object.fromEntries(
+    await Promise.all(
+      registered().extensions.flatMap(
+        (each) => each.gatewayOptions?.().then((table) => [each.name, table]) ?? [],
+      ),
+    ),
+  ) as { readonly [Name in keyof GatewayOptionTables]: GatewayOptionTables[Name] } // Each extension has declared its own.
+  const builtIn = { ...OWN_OPTIONS, ...ofExtensions }
+  const flags = declaredIn('flags', (entry, earlier) => faultOfOption(entry, earlier, builtIn))
+  return {
+    ...builtIn,
+    pluginOptions: Object.fromEntries(flags.map(({ key, spec }) => [key, spec])),
+  }
+})
+
+type GatewayOptionTable = ReturnType<typeof gatewayOptions>
 
 /** The values of the options that plugins declare, by flag. */
 type PluginOptionValues = Readonly<
@@ -319,7 +324,7 @@ type PluginOptionValues = Readonly<
 >
 
 /** Options of a gateway, from the command line or a test. */
-export type GatewayOptions = OptionsOf<typeof GATEWAY_OPTIONS> & {
+export type GatewayOptions = OptionsOf<GatewayOptionTable> & {
   /** Token for nodes. Null for control planes without authentication. Never logged. */
   readonly token?: string | null
   /** The file that `token` came from. The gateway follows its changes. */
@@ -334,7 +339,10 @@ export type GatewayOptions = OptionsOf<typeof GATEWAY_OPTIONS> & {
 export type Address = HostPort
 
 /** The validated options, with defaults. Some are combined into the form that their users need. */
-export type GatewaySettings = Omit<SettingsOf<typeof BUILT_IN_OPTIONS>, 'workers' | 'records'> & {
+export type GatewaySettings = Omit<
+  SettingsOf<Omit<GatewayOptionTable, 'pluginOptions'>>,
+  'workers' | 'records'
+> & {
   readonly pluginOptions: PluginOptionValues
   readonly token: string | null
   readonly tokenFile: string | null
@@ -357,7 +365,7 @@ export type GatewaySettings = Omit<SettingsOf<typeof BUILT_IN_OPTIONS>, 'workers
 /** Validates options and adds defaults. Throws INVALID_REQUEST with all issues at once, each with the path of its option. */
 export function readGatewayOptions(options: GatewayOptions): GatewaySettings {
   const issues: Issue[] = []
-  const read = readOptions(GATEWAY_OPTIONS, options, issues)
+  const read = readOptions(gatewayOptions(), options, issues)
   issues.push(...brokenRules(buildRules(read)))
   if (issues.length > 0) {
     const text = issues.map((issue) => `${issue.path}: ${issue.message}`).join('; ')
@@ -487,11 +495,12 @@ function parseLogFormat(format: string): string | Invalid {
 function faultOfOption(
   { key, plugin, spec }: SectionEntry<'flags'>,
   earlier: readonly SectionEntry<'flags'>[],
+  builtIn: OptionTable,
 ): string | null {
   if (key !== plugin && !/^[a-z][a-z0-9]*(-[a-z0-9]+)+$/.test(key))
     return 'the flag must be in kebab-case, and start with the name of the plugin'
   const flags = [
-    ...flattenRows(BUILT_IN_OPTIONS).map(({ flag }) => flag),
+    ...flattenRows(builtIn).map(({ flag }) => flag),
     ...earlier.map((each) => each.key),
   ]
   if (flags.includes(key) || COMMAND_FLAGS.test(key)) return 'this flag already exists'

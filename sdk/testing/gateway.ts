@@ -3,6 +3,7 @@ import { pluginLines } from '#gateway/base/metrics/plugin-metrics.ts'
 import type { MetricsMemory } from '#gateway/base/metrics/slots.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import { RaftwayError } from '#shared/base/errors.ts'
+import { loadSchemas } from '#shared/definitions/spec-schemas.ts'
 import { api, targets } from './definitions.ts'
 import {
   readTestOptions,
@@ -21,11 +22,12 @@ export async function startTestGateway(
   settings: TestSettings,
   { onStop, ...replacements }: LocalReplacements & { readonly onStop?: () => void } = {},
 ): Promise<TestGateway> {
+  await loadSchemas()
   let { clock = () => START_MS } = settings
   let plugins = { ...settings.api?.plugins, ...settings.plugins }
   await using starting = new AsyncDisposableStack()
   const target = starting.use(await startTarget())
-  const worker = await startLocalWorker(readTestOptions(settings.options), {
+  const worker = await startLocalWorker(await readTestOptions(settings.options), {
     ...replacements,
     epochMs: () => clock(),
   })

@@ -13,6 +13,7 @@ import { makeCounterMemory } from '#gateway/callers/limits/counter-memory.ts'
 import type { DrainTimes } from '#gateway/downstream/http1.ts'
 import { TicketKeyMaker, type TicketMemory } from '#gateway/downstream/tls/ticket-keys.ts'
 import {
+  gatewayOptions,
   readGatewayOptions,
   type GatewayOptions,
   type GatewaySettings,
@@ -56,7 +57,8 @@ export type LocalReplacements = Pick<
 export type LocalWorker = Awaited<ReturnType<typeof startLocalWorker>>
 
 /** Returns the settings of a gateway that is cheap to start: free ports, a data directory of its own, and little memory. */
-export function readTestOptions(options: GatewayOptions = {}): GatewaySettings {
+export async function readTestOptions(options: GatewayOptions = {}): Promise<GatewaySettings> {
+  await gatewayOptions.load()
   const sizes = listBuiltInPlugins()
     .flatMap(({ flags = {} }) => Object.entries(flags))
     .flatMap(([name, flag]) =>

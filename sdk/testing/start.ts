@@ -35,7 +35,7 @@ export async function testPlugin<Schema extends z.ZodType>(
  * await using gateway = await testGateway({ definitions: [api('pets', '/pets', targets(url), { plugins })] })
  */
 export async function testGateway(settings: TestSettings = {}): Promise<TestGateway> {
-  // That module fixes the catalog when it loads, so it must wait for the test's plugins.
+  // Loaded on demand, because many tests need only the other helpers of this entry.
   const { startTestGateway } = await import('./gateway.ts')
   const gateway: TestGateway = await startTestGateway(settings, {
     onStop: () => running.delete(gateway),

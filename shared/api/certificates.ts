@@ -3,16 +3,17 @@ import { certificateIssuers } from '../definitions/certificate-issuers.ts'
 import { formatMembers } from '../definitions/spec-member.ts'
 import { READ_QUERY, timeSchema } from './common.ts'
 import { type ResponseOf, defineContracts } from './contract.ts'
+import { lazy } from '../base/lazy.ts'
 
-const SOURCES = [...certificateIssuers().keys(), 'vault', 'file', 'env']
+const sourceSchema = lazy(() => {
+  const sources = [...certificateIssuers().keys(), 'vault', 'file', 'env']
+  return z.string().describe(`Where the contents come from: ${formatMembers(sources, 'or')}.`)
+})
 
-const MANAGED = {
-  source: z.string().describe(`Where the contents come from: ${formatMembers(SOURCES, 'or')}.`),
-  error: z
-    .strictObject({ message: z.string(), since: timeSchema, retryAt: timeSchema.optional() })
-    .optional()
-    .describe('Why the last attempt to get new contents failed. The earlier ones stay in use.'),
-}
+const errorSchema = z
+  .strictObject({ message: z.string(), since: timeSchema, retryAt: timeSchema.optional() })
+  .optional()
+  .describe('Why the last attempt to get new contents failed. The earlier ones stay in use.')
 
 /** What nodes know about Certificates and Secrets, beyond their definitions. */
 export const CERTIFICATES = defineContracts('Definitions', {
@@ -35,8 +36,10 @@ export const CERTIFICATES = defineContracts('Definitions', {
             .describe(
               '`expiring`: less than 30 days and less than a third of its lifetime are left, and no renewal is planned. `pending`: there is no certificate for all hosts yet.',
             ),
-          source: MANAGED.source.optional(),
-          error: MANAGED.error,
+          get source() {
+            return sourceSchema().optional()
+          },
+          error: errorSchema,
           renewsAt: timeSchema.optional().describe('When the cluster plans to renew it.'),
         }),
       ),
@@ -52,7 +55,10 @@ export const CERTIFICATES = defineContracts('Definitions', {
         z.strictObject({
           name: z.string(),
           fingerprint: z.string().optional().describe('Changes when the value changes.'),
-          ...MANAGED,
+          get source() {
+            return sourceSchema()
+          },
+          error: errorSchema,
         }),
       ),
     }),

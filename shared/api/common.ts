@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { kindNames, type Kind } from '../definitions/kinds.ts'
 import { type Contract, type Frozen, documentedAs } from './contract.ts'
 import { PAGE_ITEMS_MAX, WAIT_APPLIED_MS_MAX } from '../base/bounds.ts'
+import { lazy } from '../base/lazy.ts'
 
 const MESSAGE_CHARS_MAX = 1_024
 const IDEMPOTENCY_KEY_CHARS_MAX = 128
@@ -12,7 +13,7 @@ export const AUTHOR_CHARS_MAX = 128
 /** A config revision. */
 export const revisionSchema = z.int().min(0)
 /** The name of a kind. */
-export const kindSchema = z.enum(kindNames() as [Kind, ...Kind[]])
+export const kindSchema = lazy(() => z.enum(kindNames() as [Kind, ...Kind[]]))
 /** A time in a response. */
 export const timeSchema = z.string().describe('A time in UTC: 2026-01-31T12:00:00.000Z')
 /** The message of a write. Empty means none. */
@@ -58,7 +59,9 @@ export const WRITE_OUTCOME = {
 
 /** A stored definition of any kind. */
 export const definitionSchema = z.strictObject({
-  kind: kindSchema,
+  get kind() {
+    return kindSchema()
+  },
   name: z.string(),
   labels: z.record(z.string(), z.string()).optional(),
   spec: z.unknown(),
@@ -81,7 +84,9 @@ export type Propagation = Frozen<z.output<typeof propagationSchema>>
 
 const writtenSchema = z.strictObject({
   op: z.enum(['put', 'delete']),
-  kind: kindSchema,
+  get kind() {
+    return kindSchema()
+  },
   name: z.string(),
   revision: revisionSchema,
   created: z.boolean(),

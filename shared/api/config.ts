@@ -48,7 +48,12 @@ export const operationSchema = z.strictObject({
 })
 
 /** The definition that an operation deletes. */
-export const deletedSchema = z.strictObject({ kind: kindSchema, name: nameSchema })
+export const deletedSchema = z.strictObject({
+  get kind() {
+    return kindSchema()
+  },
+  name: nameSchema,
+})
 
 /** The body of a transaction. Its operations are validated one by one. */
 export const transactionSchema = z.strictObject({
@@ -87,7 +92,9 @@ const SEARCH_CHARS_MAX = 512
 
 const changeSchema = z.strictObject({
   op: z.enum(['put', 'delete']),
-  kind: kindSchema,
+  get kind() {
+    return kindSchema()
+  },
   name: z.string(),
   effect: z.enum(['added', 'changed', 'deleted']).optional().describe('Only with `effects=true`.'),
 })
@@ -117,7 +124,9 @@ const differenceSchema = z.strictObject({
   changes: z.array(
     z.strictObject({
       op: z.enum(['added', 'changed', 'removed']),
-      kind: kindSchema,
+      get kind() {
+        return kindSchema()
+      },
       name: z.string(),
       before: anyDefinitionSchema.optional(),
       after: anyDefinitionSchema.optional(),
@@ -172,7 +181,13 @@ const watchLineSchema = z.discriminatedUnion('type', [
     changes: z.array(
       z.union([
         z.strictObject({ op: z.literal('put'), definition: anyDefinitionSchema }),
-        z.strictObject({ op: z.literal('delete'), kind: kindSchema, name: z.string() }),
+        z.strictObject({
+          op: z.literal('delete'),
+          get kind() {
+            return kindSchema()
+          },
+          name: z.string(),
+        }),
       ]),
     ),
   }),
@@ -328,7 +343,9 @@ export const CONFIG = defineContracts('Config', {
     query: {
       kind: z
         .string()
-        .refine((text) => parseKind(text) !== null, `must be one of ${kindNames().join(', ')}`)
+        .refine((text) => parseKind(text) !== null, {
+          error: () => `must be one of ${kindNames().join(', ')}`,
+        })
         .optional()
         .describe('Only changes of this kind: Api, api or apis.'),
       name: z

@@ -31,7 +31,9 @@ const differenceSchema = z.strictObject({
     .describe(
       '`lost`: only the gateway has it. `revived`: only the backup has it. `reverted`: the version of the backup replaces that of the gateway. `updated`: it was written in this cluster.',
     ),
-  kind: kindSchema,
+  get kind() {
+    return kindSchema()
+  },
   name: z.string(),
 })
 

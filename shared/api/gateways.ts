@@ -41,15 +41,21 @@ const gatewaysSchema = z.strictObject({
       routes: z.int().nullable(),
       source: z.string().nullable(),
       status: z.string().nullable(),
-      quarantined: gatewayReportSchema.shape.quarantined.describe(
-        'Definitions that the gateway cannot use, and why.',
-      ),
-      failing: gatewayReportSchema.shape.failing
-        .unwrap()
-        .describe('Targets that fail its requests, or get none because they failed.'),
-      pluginLoads: gatewayReportSchema.shape.pluginLoads
-        .unwrap()
-        .describe('The plugins that took the most time in the last few seconds, by API.'),
+      get quarantined() {
+        return gatewayReportSchema.shape.quarantined.describe(
+          'Definitions that the gateway cannot use, and why.',
+        )
+      },
+      get failing() {
+        return gatewayReportSchema.shape.failing
+          .unwrap()
+          .describe('Targets that fail its requests, or get none because they failed.')
+      },
+      get pluginLoads() {
+        return gatewayReportSchema.shape.pluginLoads
+          .unwrap()
+          .describe('The plugins that took the most time in the last few seconds, by API.')
+      },
       alarms: alarmsSchema.describe(
         'Its ongoing faults, such as a full disk or undelivered access records.',
       ),

@@ -1,8 +1,24 @@
+import { assert } from './assert.ts'
+
 /**
  * Returns a function that calls `create` on its first use, and then always returns the same value. Use it for a table that is derived from
- * the plugins or extensions, so that its module can load before they are registered.
+ * the plugins or extensions, so that its module can load before they are registered. In a zod object, read it in a getter.
  */
 export function lazy<T extends object>(create: () => T): () => T {
   let value: T | undefined
   return () => (value ??= create())
+}
+
+/** Returns its value once `load` has finished, and throws before that. `load` may be called repeatedly. */
+type Loadable<T> = { (): T; readonly load: () => Promise<T> }
+
+/** Like `lazy`, for a value that needs `import()`, but has synchronous readers. `step` names the call that they depend on. */
+export function loadable<T extends object>(step: string, create: () => Promise<T>): Loadable<T> {
+  let value: T | undefined
+  const message = `${step} is awaited first`
+  const read = (): T => {
+    assert(value !== undefined, message)
+    return value
+  }
+  return Object.assign(read, { load: lazy(async () => (value = await create())) })
 }

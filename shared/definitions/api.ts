@@ -179,7 +179,9 @@ const routeSchema = z
     rewrite: rewriteSchema
       .optional()
       .describe('Changes the address and the method for the target. Omitted: both are unchanged.'),
-    upstream: upstreamSchema.optional().describe('Replaces the setting of the API for this route.'),
+    get upstream() {
+      return upstreamSchema().optional().describe('Replaces the setting of the API for this route.')
+    },
     split: splitSchema
       .optional()
       .describe(
@@ -219,11 +221,13 @@ const routeSchema = z
       })
       .optional()
       .describe('Replaces the timeouts of the upstream for this route.'),
-    plugins: pluginsOrOffSchema
-      .optional()
-      .describe(
-        'Plugins by name. They replace those of the API and of Defaults with the same name. false disables a plugin.',
-      ),
+    get plugins() {
+      return pluginsOrOffSchema()
+        .optional()
+        .describe(
+          'Plugins by name. They replace those of the API and of Defaults with the same name. false disables a plugin.',
+        )
+    },
   })
   .refine(({ upstream, split }) => upstream === undefined || split === undefined, {
     path: ['split'],
@@ -292,11 +296,13 @@ export const apiSpecSchema = z
         'Makes this API one of several versions that share hosts and paths. Each version is an API with settings of its ' +
           'own. Every route gets the condition.',
       ),
-    upstream: upstreamSchema
-      .optional()
-      .describe(
-        'The name of an Upstream, its spec, or `app` for the application of the sidecar. Required unless every route has its own.',
-      ),
+    get upstream() {
+      return upstreamSchema()
+        .optional()
+        .describe(
+          'The name of an Upstream, its spec, or `app` for the application of the sidecar. Required unless every route has its own.',
+        )
+    },
     https: z
       .enum(['optional', 'redirect'])
       .optional()
@@ -312,12 +318,14 @@ export const apiSpecSchema = z
     records: recordsSchema
       .optional()
       .describe('Which requests get access records. Omitted: the options of the gateway decide.'),
-    plugins: pluginsOrOffSchema
-      .optional()
-      .describe(
-        'Plugins by name. They replace those of Defaults with the same name, and a route can replace them. false disables ' +
-          'a plugin.',
-      ),
+    get plugins() {
+      return pluginsOrOffSchema()
+        .optional()
+        .describe(
+          'Plugins by name. They replace those of Defaults with the same name, and a route can replace them. false disables ' +
+            'a plugin.',
+        )
+    },
     errors: apiErrorsSchema
       .optional()
       .describe('How errors of the gateway look to clients. Replaces `errors` of Defaults.'),

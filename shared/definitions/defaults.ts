@@ -6,12 +6,14 @@ import { groupsSchema } from '../schemas/common.ts'
 
 /** The spec of Defaults: settings that apply to every API unless it overrides them. */
 export const defaultsSpecSchema = z.strictObject({
-  plugins: pluginsSchema
-    .optional()
-    .describe(
-      'Plugins by name, for every API except `internal` ones. An API or a route can replace a plugin, or disable it with false. `headers` and ' +
-        '`roles` are merged with theirs.',
-    ),
+  get plugins() {
+    return pluginsSchema()
+      .optional()
+      .describe(
+        'Plugins by name, for every API except `internal` ones. An API or a route can replace a plugin, or disable it with false. `headers` and ' +
+          '`roles` are merged with theirs.',
+      )
+  },
   errors: apiErrorsSchema
     .optional()
     .describe(

@@ -1,12 +1,18 @@
 import type { Issue } from '../base/errors.ts'
 import { documentsIn, kindDocuments } from './embedded/documents.ts'
 import type { DocumentCheck } from '../registry/plugin.ts'
-import { DECLARATIONS } from '../registry/declared.ts'
+import { pluginDeclarations } from '../registry/declared.ts'
+import { loadable } from '../base/lazy.ts'
 
-const KIND_CHECKS = new Map(
-  await Promise.all(
-    Array.from(kindDocuments(), async ([name, load]) => [name, await load()] as const),
-  ),
+/** The checks of the documents in specs, by the name of their member. */
+export const kindChecks = loadable(
+  'loadSchemas()',
+  async () =>
+    new Map(
+      await Promise.all(
+        Array.from(kindDocuments(), async ([name, load]) => [name, await load()] as const),
+      ),
+    ),
 )
 
 /**
@@ -24,8 +30,8 @@ export function* documentIssues(
     const { path, plugin } = document
     const check =
       plugin === ''
-        ? KIND_CHECKS.get(path.at(-1) ?? '')
-        : (checks.get(plugin) ?? DECLARATIONS.get(plugin)?.createDocumentCheck?.())
+        ? kindChecks().get(path.at(-1) ?? '')
+        : (checks.get(plugin) ?? pluginDeclarations().get(plugin)?.createDocumentCheck?.())
     if (check === undefined) continue
     checks.set(plugin, check)
     const flaws: Issue[] = []

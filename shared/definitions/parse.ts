@@ -15,7 +15,7 @@ import { isSealed } from './secrets/secret-values.ts'
 import { check, type CheckResult } from './issues.ts'
 import type { KindSpec } from '../registry/kind-spec.ts'
 import { kindNames, kindSpecs, type Definition, type DefinitionInput, type Kind } from './kinds.ts'
-import { SPEC_SCHEMAS } from './spec-schemas.ts'
+import { specSchemas } from './spec-schemas.ts'
 import { documentIssues } from './document-issues.ts'
 import { rememberInput } from './text.ts'
 
@@ -78,7 +78,7 @@ function* parseBounded(
   const spec =
     kind === null ? null : withoutStoredContents(kind, withoutShortForms(kind, given['spec']))
   if (kind !== null) {
-    checkWith(SPEC_SCHEMAS[kind], spec, join(at, 'spec'), issues)
+    checkWith(specSchemas()[kind], spec, join(at, 'spec'), issues)
     if (issues.length === 0) issues.push(...findRuleIssues(kind, spec, join(at, 'spec')))
     const found = yield* documentIssues(spec, join(at, 'spec'))
     issues.push(...found.slice(0, ISSUES_MAX - issues.length))
@@ -140,7 +140,7 @@ function notOne(at: string): { readonly ok: false; readonly issues: readonly Iss
 function strangeWords(member: string, kind: Kind | null): string {
   if (member === 'metadata') return 'remove it: name and labels belong next to kind'
   if (member === 'apiVersion') return 'remove it: definitions have no version'
-  const place = kind === null ? null : placeOfField(SPEC_SCHEMAS[kind], member)
+  const place = kind === null ? null : placeOfField(specSchemas()[kind], member)
   if (place === null) return unknownField(member, MEMBERS)
   return `belongs in "${place === '' ? 'spec' : `spec.${place}`}"`
 }

@@ -7,25 +7,30 @@ import { SPLIT_BRANCHES_MAX } from './upstreams/split.ts'
 import { hasOwnTargets, ONLY_IN_APIS, PROXY_HEADERS, upstreamSchema } from './upstreams/upstream.ts'
 import { timeoutSchema } from '../schemas/duration-schema.ts'
 import { SERVICE_PROVIDER } from './service-identity.ts'
+import { lazy } from '../base/lazy.ts'
 
 /** Hosts of one Stream. @limit Definitions */
 const HOSTS_PER_STREAM_MAX = 256
 
-const tcpUpstreamSchema = upstreamSchema.superRefine((upstream, context) => {
-  const provider =
-    typeof upstream === 'object' ? findMember(discoveryProviders(), upstream.discover) : null
-  if (provider?.name !== SERVICE_PROVIDER) return
-  const message = 'carries only HTTP: use an API, or list the targets of the Stream'
-  context.addIssue({ code: 'custom', path: ['discover', provider.name], message })
-})
+const tcpUpstreamSchema = lazy(() =>
+  upstreamSchema().superRefine((upstream, context) => {
+    const provider =
+      typeof upstream === 'object' ? findMember(discoveryProviders(), upstream.discover) : null
+    if (provider?.name !== SERVICE_PROVIDER) return
+    const message = 'carries only HTTP: use an API, or list the targets of the Stream'
+    context.addIssue({ code: 'custom', path: ['discover', provider.name], message })
+  }),
+)
 
 const branchSchema = z
   .strictObject({
-    upstream: tcpUpstreamSchema
-      .optional()
-      .describe(
-        'The name of an Upstream, or its spec. Omitted: the connections of this branch are closed.',
-      ),
+    get upstream() {
+      return tcpUpstreamSchema()
+        .optional()
+        .describe(
+          'The name of an Upstream, or its spec. Omitted: the connections of this branch are closed.',
+        )
+    },
     weight: z
       .int()
       .min(0)
@@ -62,11 +67,13 @@ export const streamSpecSchema = z
           '`*.example.com` only what is below. Nothing is decrypted. Omitted: all connections that no other Stream of the ' +
           'port takes.',
       ),
-    upstream: tcpUpstreamSchema
-      .optional()
-      .describe(
-        'The name of an Upstream, or its spec. Connections are plain TCP to the host and port of a target.',
-      ),
+    get upstream() {
+      return tcpUpstreamSchema()
+        .optional()
+        .describe(
+          'The name of an Upstream, or its spec. Connections are plain TCP to the host and port of a target.',
+        )
+    },
     split: splitSchema
       .optional()
       .describe(

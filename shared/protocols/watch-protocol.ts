@@ -15,6 +15,7 @@ import { ZONE_NAME } from '../base/zone.ts'
 import type { ComparisonRequest } from './comparison-protocol.ts'
 import type { TestRequestLine } from './test-request-protocol.ts'
 import { COUNTS_LENGTH } from './rollout-protocol.ts'
+import { loadable } from '../base/lazy.ts'
 
 /**
  * One line of `GET /v1/watch`. A stream begins with `snapshot`, or, with `from`, with the changes since then.
@@ -69,9 +70,14 @@ export type ExtensionLine = {
 /** The type of each `gatewayReport`, by the name of its extension. The extension adds it with `declare module`. */
 export interface ExtensionReports {}
 
-const EXTENSION_REPORTS = new Map(
-  registered().extensions.flatMap(({ name, gatewayReport: schema }) =>
-    schema === undefined ? [] : [[name, { schema }] as const],
+/** The schema of each `gatewayReport`. */
+export const extensionReportSchemas = loadable('loadCalls()', () =>
+  loadMemberSchemas<ExtensionReports>(
+    new Map(
+      registered().extensions.flatMap(({ name, gatewayReport: schema }) =>
+        schema === undefined ? [] : [[name, { schema }] as const],
+      ),
+    ),
   ),
 )
 
@@ -181,11 +187,15 @@ export const gatewayReportSchema = z.strictObject({
     })
     .optional(),
   /** By the name of the extension. A node drops those that it does not have. */
-  extensions: z.object(await loadMemberSchemas<ExtensionReports>(EXTENSION_REPORTS)).optional(),
+  get extensions() {
+    return z.object(extensionReportSchemas()).optional()
+  },
   quarantined: z
     .array(
       z.strictObject({
-        kind: z.enum(kindNames() as [Kind, ...Kind[]]),
+        get kind() {
+          return z.enum(kindNames() as [Kind, ...Kind[]])
+        },
         name: z.string().max(64),
         reason: z.string().max(4_096),
       }),

@@ -250,18 +250,19 @@ const RESERVED =
   `clfTime requestLine header id country bucket buckets batch file slot count counts total requests errors
   sent received p50Ms p95Ms p99Ms`.split(/\s+/)
 
-const PLUGIN_FIELDS = declaredIn('fields', findFault).map(({ key, spec, plugin }) =>
-  buildField(key, spec, plugin),
-)
-
 /** All fields, in the order of JSON lines. Encoders, exports, analytics and the reference page derive from this table. */
-export const recordFields = lazy((): readonly RecordField[] => [
-  ...Object.entries(CORE_FIELDS).map(([name, spec]) => buildField(name, spec, null)),
-  ...PLUGIN_FIELDS.filter((field) => !isOfOperator(field)),
-  ...Object.entries(SERVICE_FIELDS).map(([name, spec]) => buildField(name, spec, null)),
-  ...PLUGIN_FIELDS.filter(isOfOperator),
-  buildField('stream', STREAM_FIELD.stream, null),
-])
+export const recordFields = lazy((): readonly RecordField[] => {
+  const ofPlugins = declaredIn('fields', findFault).map(({ key, spec, plugin }) =>
+    buildField(key, spec, plugin),
+  )
+  return [
+    ...Object.entries(CORE_FIELDS).map(([name, spec]) => buildField(name, spec, null)),
+    ...ofPlugins.filter((field) => !isOfOperator(field)),
+    ...Object.entries(SERVICE_FIELDS).map(([name, spec]) => buildField(name, spec, null)),
+    ...ofPlugins.filter(isOfOperator),
+    buildField('stream', STREAM_FIELD.stream, null),
+  ]
+})
 
 /** The same fields by name. */
 export const fieldsByName = lazy(

@@ -1,5 +1,4 @@
-// The plugins that this process knows, and what the core derives from them. Operators' plugins import modules that use the catalog, before
-// they are added to it. So those modules must not call `catalog()` while they load.
+// The plugins that this process knows, and what the core derives from them.
 import { RaftwayError } from '../base/errors.ts'
 import { registered } from './registry.ts'
 import {

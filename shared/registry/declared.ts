@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { describeError, RaftwayError } from '../base/errors.ts'
 import { catalog } from './catalog.ts'
 import type { DocumentRules, Plugin } from './plugin.ts'
+import { loadable } from '../base/lazy.ts'
 
 /** A plugin with the parts that only nodes and the command line load. */
 export type PluginDeclaration = Omit<Plugin, 'options'> &
@@ -12,13 +13,17 @@ type OptionsModule = Pick<Plugin, 'example' | 'documents' | 'form'> & {
 }
 
 /** The plugins that definitions can use, by name, in their order. */
-export const DECLARATIONS: ReadonlyMap<string, PluginDeclaration> = new Map(
-  await Promise.all(
-    catalog()
-      .plugins.values()
-      .filter(({ protocol }) => protocol === undefined)
-      .map(async (plugin) => [plugin.name, await loadDeclaration(plugin)] as const),
-  ),
+export const pluginDeclarations = loadable(
+  'loadSchemas()',
+  async (): Promise<ReadonlyMap<string, PluginDeclaration>> =>
+    new Map(
+      await Promise.all(
+        catalog()
+          .plugins.values()
+          .filter(({ protocol }) => protocol === undefined)
+          .map(async (plugin) => [plugin.name, await loadDeclaration(plugin)] as const),
+      ),
+    ),
 )
 
 async function loadDeclaration(plugin: Plugin): Promise<PluginDeclaration> {

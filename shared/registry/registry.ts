@@ -1,5 +1,5 @@
 // The plugins and extensions of this build. The core imports none of them: the entry points in `bin/` register them. Tables are derived
-// from them on first use (`lazy`). Only the modules that build schemas, options and calls read them while they load.
+// from them on first use (`lazy`). No module reads them while it loads, so the order of imports does not matter.
 import { assert } from '../base/assert.ts'
 import type { Extension } from './extension.ts'
 import type { Plugin } from './plugin.ts'
@@ -32,9 +32,8 @@ export type Modules = {
 
 let modules: Modules | null = null
 let custom: readonly Extension[] = []
-let areKindsInUse = false
 
-/** Call it once in each thread, before the first use, and before a module with schemas or options loads. Throws if an extension needs an extension or a plugin that is missing. */
+/** Call it once in each thread, before the first use. Throws if an extension needs an extension or a plugin that is missing. */
 export function register(given: Modules): void {
   assert(modules === null, 'modules are registered once')
   for (const { name, needsPlugins = [] } of given.extensions) {
@@ -56,9 +55,8 @@ export function registered(): Modules {
   return modules
 }
 
-/** Adds an operator's extensions, after the built-in ones. Call it once, before the kinds are in use. */
+/** Adds an operator's extensions, after the built-in ones. Call it once, before their first use. */
 export function addCustomExtensions(extensions: readonly Extension[]): void {
-  assert(!areKindsInUse, "operators' extensions are added before the first use of the kinds")
   custom = extensions
   modules = { ...registered(), extensions: sortByNeeds([...registered().extensions, ...custom]) }
 }
@@ -68,9 +66,8 @@ export function listCustomExtensions(): readonly Extension[] {
   return custom
 }
 
-/** Returns the kinds of all extensions. None can be added afterwards, so no public entry may call it while it loads. */
+/** Returns the kinds of all extensions. */
 export function listExtensionKinds(): readonly (readonly [string, ExtensionKinds[string]])[] {
-  areKindsInUse = true
   return registered().extensions.flatMap(({ kinds = {} }) => Object.entries(kinds))
 }
 

@@ -1,7 +1,7 @@
 // npm run bench -- NAME …: runs benchmarks by name, or lists them if no name is given. Each prints one JSON line per
 // figure and asserts nothing. The npm script switches the system's OpenSSL configuration off: Node obeys its choice of
 // TLS groups, and other servers have their own.
-import '#bin/modules.ts'
+import '#test/kit/loaded.ts'
 import { globSync } from 'node:fs'
 
 const NOT_BENCHES = new Set(['run.ts', 'figures.ts'])

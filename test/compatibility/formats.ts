@@ -8,7 +8,7 @@ import type { KindSpec } from '#shared/registry/kind-spec.ts'
 import { kindNames, kindSpecs } from '#shared/definitions/kinds.ts'
 import { kindSchema } from '#shared/definitions/spec-schemas.ts'
 import { FEATURES, type Feature } from '#shared/base/features.ts'
-import { DECLARATIONS } from '#shared/registry/declared.ts'
+import { pluginDeclarations } from '#shared/registry/declared.ts'
 import { WATCH_FORMAT } from '#shared/protocols/watch-format.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -44,7 +44,7 @@ export type Formats = Readonly<Record<string, string>>
 export function currentFormats(): Formats {
   const texts = [
     ...kindNames().map((kind) => [`kind ${kind}`, schemaText(kindSchema(kind))] as const),
-    ...[...DECLARATIONS].map(([name, { options }]) => {
+    ...[...pluginDeclarations()].map(([name, { options }]) => {
       const schema = z.toJSONSchema(options, { io: 'input', unrepresentable: 'any' })
       return [`plugin ${name}`, schemaText(schema)] as const
     }),
@@ -60,7 +60,7 @@ export function declaredLevels(): ReadonlyMap<string, number> {
   const levelOf = ({ since = 'base' }: { readonly since?: Feature }) => FEATURES[since]
   return new Map([
     ...kindNames().map((kind) => [`kind ${kind}`, levelOf(kindSpecs()[kind] as KindSpec)] as const),
-    ...[...DECLARATIONS].map(([name, each]) => [`plugin ${name}`, levelOf(each)] as const),
+    ...[...pluginDeclarations()].map(([name, each]) => [`plugin ${name}`, levelOf(each)] as const),
   ])
 }
 

@@ -1,5 +1,5 @@
 // `npx node test/compatibility/freeze.ts`: writes the formats and the fixtures of this build's feature level.
-import '#bin/modules.ts'
+import '#test/kit/loaded.ts'
 import assert from 'node:assert/strict'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'

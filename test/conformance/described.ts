@@ -14,7 +14,7 @@ type Operation = {
 
 // The shared document lacks the options of the test plugins.
 const { paths, components } = process.env['RAFTWAY_PLUGINS']
-  ? (await import('./openapi-setup.ts')).describeCalls()
+  ? await (await import('./openapi-setup.ts')).describeCalls()
   : inject('openApi')
 const templates = Object.keys(paths).map((path) => ({
   path,

@@ -1,6 +1,6 @@
 import '#bin/modules.ts'
 import type { TestProject } from 'vitest/node'
-import { apiCalls } from '#control-plane/api/call-table.ts'
+import { apiCalls, loadCalls } from '#control-plane/api/call-table.ts'
 import { openApi, type OpenApi } from '#control-plane/api/openapi/document.ts'
 
 declare module 'vitest' {
@@ -10,11 +10,12 @@ declare module 'vitest' {
 }
 
 /** Generates the document once for all test files, because that takes half a second. */
-export function setup({ provide }: TestProject): void {
-  provide('openApi', describeCalls())
+export async function setup({ provide }: TestProject): Promise<void> {
+  provide('openApi', await describeCalls())
 }
 
 /** Returns the document with the internal calls, so that their responses are checked too. */
-export function describeCalls(): OpenApi {
+export async function describeCalls(): Promise<OpenApi> {
+  await loadCalls()
   return openApi(apiCalls().map(({ contract }) => contract))
 }

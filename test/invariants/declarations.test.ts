@@ -4,11 +4,11 @@ import { dirname, join, normalize } from 'node:path'
 import { expect, test } from 'vitest'
 import { insufficientScope, TOKEN_REPLIES } from '#plugins/auth/tokens/bearer.ts'
 import type { PluginDeclaration } from '#shared/registry/declared.ts'
-import { DECLARATIONS } from '#shared/registry/declared.ts'
+import { pluginDeclarations } from '#shared/registry/declared.ts'
 import { ERROR_CODES } from '#shared/base/errors.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
-const ALL: readonly (readonly [string, PluginDeclaration])[] = [...DECLARATIONS]
+const ALL: readonly (readonly [string, PluginDeclaration])[] = [...pluginDeclarations()]
 
 test.each(ALL)('the example of %s is valid', (_name, { example, options }) => {
   expect(options.safeParse(example).error?.issues).toBeUndefined()

@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
 import { pluginsSchema, type PluginSet } from '#shared/registry/schema.ts'
-import { DECLARATIONS } from '#shared/registry/declared.ts'
+import { pluginDeclarations } from '#shared/registry/declared.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { startOneWorker, type OneWorker } from '../gateway/support/one-worker.ts'
 import { startTarget } from '../gateway/support/target.ts'
@@ -66,7 +66,7 @@ test.for(REFUSING)('%j changes nothing but the record', async ([plugins, code]) 
     name,
     { ...Object(options), enforce },
   ])
-  const { bench, seen } = await run(pluginsSchema.parse(Object.fromEntries(tried)))
+  const { bench, seen } = await run(pluginsSchema().parse(Object.fromEntries(tried)))
   expect(seen).toEqual((await run({})).seen)
   expect(await outcomes(bench, 1)).toEqual([`200 ${code}`])
   expect(bench.worker.allRecords()[0]?.code).toBeNull()
@@ -76,7 +76,7 @@ test.for(REFUSING)('%j changes nothing but the record', async ([plugins, code]) 
 
 test('only plugins that limit or validate have the option, and none that authenticates', () => {
   const accepting = catalog().names.filter((name) => {
-    const { options, example } = DECLARATIONS.get(name)!
+    const { options, example } = pluginDeclarations().get(name)!
     return options.safeParse({ ...Object(example), enforce }).success
   })
   const tested = REFUSING.flatMap(([plugins]) => Object.keys(plugins))

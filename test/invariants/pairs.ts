@@ -7,7 +7,7 @@ import { Agent, request as httpsRequest } from 'node:https'
 import { join } from 'node:path'
 import { createSecureContext } from 'node:tls'
 import { expect, onTestFinished } from 'vitest'
-import { DECLARATIONS } from '#shared/registry/declared.ts'
+import { pluginDeclarations } from '#shared/registry/declared.ts'
 import type { PluginSet } from '#shared/registry/schema.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
@@ -106,8 +106,10 @@ export type Pairs = {
   forEach(check: (pair: Pair) => Promise<void>): Promise<void>
 }
 
-const NAMES = [...DECLARATIONS.keys()] as PluginName[]
-const EXAMPLES = Object.fromEntries(NAMES.map((name) => [name, DECLARATIONS.get(name)?.example]))
+const NAMES = [...pluginDeclarations().keys()] as PluginName[]
+const EXAMPLES = Object.fromEntries(
+  NAMES.map((name) => [name, pluginDeclarations().get(name)?.example]),
+)
 const PAIRS_AT_ONCE = 8
 
 /** Starts the worker and its target, and stops them when the test ends. */

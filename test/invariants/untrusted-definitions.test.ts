@@ -9,10 +9,10 @@ import { z } from 'zod'
 import { checkText } from '#gateway/config/check-text.ts'
 import { kindNames, writerOf, type DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
-import { SPEC_SCHEMAS } from '#shared/definitions/spec-schemas.ts'
+import { specSchemas } from '#shared/definitions/spec-schemas.ts'
 import { describeError } from '#shared/base/errors.ts'
 import { withJsonDocuments } from '#shared/definitions/embedded/json-text.ts'
-import { DECLARATIONS } from '#shared/registry/declared.ts'
+import { pluginDeclarations } from '#shared/registry/declared.ts'
 import { GroupIndex, hashed } from '#shared/routing/groups/group-index.ts'
 import { referencedKeys } from '#shared/routing/groups/references.ts'
 import { compileTable } from '#shared/routing/table.ts'
@@ -91,9 +91,9 @@ function subject(path: string, schema: z.ZodType, sample: unknown, wrap: Change)
 
 const FIELDS: readonly Field[] = [
   ...kindNames().flatMap((kind) =>
-    subject(kind, SPEC_SCHEMAS[kind], SPECS[kind], (spec) => ({ kind, name: 'default', spec })),
+    subject(kind, specSchemas()[kind], SPECS[kind], (spec) => ({ kind, name: 'default', spec })),
   ),
-  ...[...DECLARATIONS].flatMap(([name, { options, example }]) =>
+  ...[...pluginDeclarations()].flatMap(([name, { options, example }]) =>
     subject(name, options, example, (own) => ({
       kind: 'Api',
       name: 'a',

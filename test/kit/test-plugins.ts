@@ -1,4 +1,4 @@
-// Adds the plugins in `plugins/`, with which the tests of the core need no built-in one. Import this file before all others.
+// Adds the plugins in `plugins/`, with which the tests of the core need no built-in one. `test/setup.ts` loads it first for a test that imports it.
 // Threads and child processes load them as an operator's plugins. See "Test the core" in test/README.md.
 import { join } from 'node:path'
 import { addCustomPlugins } from '#shared/registry/catalog.ts'

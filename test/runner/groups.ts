@@ -43,9 +43,18 @@ export function listTestFiles(): readonly TestFile[] {
     const [group = 'quick', second] = GROUPS.filter((each) => tags.includes(each))
     if (second !== undefined)
       throw new Error(`${path} is in the groups ${group} and ${second}: keep one`)
-    const hasTestPlugins = /^import '.*\/test-plugins\.ts'$/m.test(text)
-    return { path, group, isIsolated: tags.includes('isolated'), hasTestPlugins }
+    return {
+      path,
+      group,
+      isIsolated: tags.includes('isolated'),
+      hasTestPlugins: importsTestPlugins(text),
+    }
   })
+}
+
+/** Whether the text of a test file imports `test/kit/test-plugins.ts`. */
+export function importsTestPlugins(text: string): boolean {
+  return /^import '.*\/test-plugins\.ts'$/m.test(text)
 }
 
 /** Returns the files in all folders with this name or path. If there is none, `name` may be a plugin, or a test file. */

@@ -7,7 +7,7 @@
 // npm run simulate -- --minutes N [--from SEED]
 //
 // Exit codes: 0 no failures, 1 a seed failed, 2 usage error.
-import '#bin/modules.ts'
+import '#test/kit/loaded.ts'
 import { createWriteStream } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { simulate, type Outcome } from './simulation.ts'

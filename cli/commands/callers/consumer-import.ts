@@ -1,9 +1,10 @@
-import { SERVICES } from '../../extensions.ts'
+import { loadServices } from '../../extensions.ts'
 import { withClient } from '../../client/client-options.ts'
 import type { ControlClient } from '../../client/control-client.ts'
-import { defineCommand, type Terminal } from '#shared/registry/command.ts'
+import { defineCommand, type Command, type Terminal } from '#shared/registry/command.ts'
 import { readStream, readText } from '#shared/documents/read-files.ts'
 import { EXIT, type ExitCode } from '#shared/registry/exit-codes.ts'
+import { loadSchemas } from '#shared/definitions/spec-schemas.ts'
 import { asUsageError, InvalidInput, UsageError } from '../../command/failures.ts'
 import { importBar } from '../../consumers/import/bar.ts'
 import { planImport } from '../../consumers/import/import.ts'
@@ -20,74 +21,81 @@ const PRINTED_ISSUES_MAX = 1_000
 /** Line numbers printed for each ignored field. */
 const PRINTED_LINES_MAX = 5
 
-const FORMATS = new Map(SERVICES.findAll('consumerFormat').map((format) => [format.name, format]))
-const FORMAT_NOTES = [...FORMATS].map(([name, { describe }]) => `${name}: ${describe}`)
+const EXAMPLES: Command['examples'] = [
+  ['raftway consumer import -f all.csv --keys plain', 'With their existing keys'],
+  ['raftway consumer import -f all.csv --keys generate --out keys.csv', 'With new keys'],
+  ['raftway consumer import -f all.csv --dry-run', 'Check everything, change nothing'],
+]
 
 /** `raftway consumer import`. */
-export const IMPORT = defineCommand({
-  usage: 'consumer import',
-  summary: 'Create or change many consumers from CSV or JSON lines',
-  examples: [
-    ['raftway consumer import -f all.csv --keys plain', 'With their existing keys'],
-    ['raftway consumer import -f all.csv --keys generate --out keys.csv', 'With new keys'],
-    ['raftway consumer import -f all.csv --dry-run', 'Check everything, change nothing'],
-  ],
-  positionals: {},
-  options: {
-    file: {
-      type: 'string',
-      alias: 'f',
-      required: true,
-      describe: 'a file, or - for standard input',
+export async function loadImportCommand(): Promise<Command> {
+  const formats = new Map(
+    (await loadServices()).findAll('consumerFormat').map((format) => [format.name, format]),
+  )
+  const formatNotes = [...formats].map(([name, { describe }]) => `${name}: ${describe}`)
+  return defineCommand({
+    usage: 'consumer import',
+    summary: 'Create or change many consumers from CSV or JSON lines',
+    examples: EXAMPLES,
+    positionals: {},
+    options: {
+      file: {
+        type: 'string',
+        alias: 'f',
+        required: true,
+        describe: 'a file, or - for standard input',
+      },
+      format: {
+        type: 'string',
+        choices: ['csv', 'ndjson', ...formats.keys()],
+        describe: ['default by file extension; csv for standard input', ...formatNotes].join('. '),
+      },
+      keys: {
+        type: 'string',
+        choices: ['hashed', 'plain', 'generate'],
+        default: 'hashed',
+        describe:
+          'content of the column "key": hashes, or keys to hash here; generate creates keys and writes them to --out',
+      },
+      out: {
+        type: 'string',
+        describe: 'file for new keys; appended to if it exists',
+      },
+      access: {
+        type: 'boolean',
+        describe: 'also restore credentials that were revoked since an earlier import',
+      },
+      'dry-run': { type: 'boolean', describe: 'check everything, change nothing' },
+      message: {
+        type: 'string',
+        alias: 'm',
+        default: 'import',
+        describe: 'reason for the change, shown in the history',
+      },
+      ...WRITE_OPTIONS,
     },
-    format: {
-      type: 'string',
-      choices: ['csv', 'ndjson', ...FORMATS.keys()],
-      describe: ['default by file extension; csv for standard input', ...FORMAT_NOTES].join('. '),
-    },
-    keys: {
-      type: 'string',
-      choices: ['hashed', 'plain', 'generate'],
-      default: 'hashed',
-      describe:
-        'content of the column "key": hashes, or keys to hash here; generate creates keys and writes them to --out',
-    },
-    out: {
-      type: 'string',
-      describe: 'file for new keys; appended to if it exists',
-    },
-    access: {
-      type: 'boolean',
-      describe: 'also restore credentials that were revoked since an earlier import',
-    },
-    'dry-run': { type: 'boolean', describe: 'check everything, change nothing' },
-    message: {
-      type: 'string',
-      alias: 'm',
-      default: 'import',
-      describe: 'reason for the change, shown in the history',
-    },
-    ...WRITE_OPTIONS,
-  },
-  run: async (args, terminal) => {
-    if ((args.keys === 'generate') !== (args.out !== undefined))
-      throw new UsageError('--keys generate and --out FILE go together')
-    const reading = args.file === '-' ? readStream(terminal.stdin) : readText(args.file)
-    const input = await reading.catch(asUsageError)
-    const name = args.format ?? (/\.(nd)?jsonl?$/i.test(args.file) ? 'ndjson' : 'csv')
-    const format = (await FORMATS.get(name)?.load()) ?? (name === 'csv' ? 'csv' : 'ndjson')
-    const { rows, issues, leftOut } = readRows(input.text, format, args.keys)
-    if (issues.length > 0) throw new InvalidInput(issues.map((issue) => placed(issue, input.file)))
-    if (rows.length > IMPORT_ROWS_MAX)
-      throw new UsageError(
-        `${rows.length} rows exceed the limit of ${IMPORT_ROWS_MAX} (IMPORT_ROWS_MAX)`,
+    run: async (args, terminal) => {
+      if ((args.keys === 'generate') !== (args.out !== undefined))
+        throw new UsageError('--keys generate and --out FILE go together')
+      const reading = args.file === '-' ? readStream(terminal.stdin) : readText(args.file)
+      const input = await reading.catch(asUsageError)
+      const name = args.format ?? (/\.(nd)?jsonl?$/i.test(args.file) ? 'ndjson' : 'csv')
+      const format = (await formats.get(name)?.load()) ?? (name === 'csv' ? 'csv' : 'ndjson')
+      await loadSchemas()
+      const { rows, issues, leftOut } = readRows(input.text, format, args.keys)
+      if (issues.length > 0)
+        throw new InvalidInput(issues.map((issue) => placed(issue, input.file)))
+      if (rows.length > IMPORT_ROWS_MAX)
+        throw new UsageError(
+          `${rows.length} rows exceed the limit of ${IMPORT_ROWS_MAX} (IMPORT_ROWS_MAX)`,
+        )
+      const keyFile = args.out === undefined ? null : await KeyFile.open(args.out)
+      return withClient(args, terminal, (client) =>
+        importRows({ client, terminal }, rows, { ...args, keyFile, leftOut, file: input.file }),
       )
-    const keyFile = args.out === undefined ? null : await KeyFile.open(args.out)
-    return withClient(args, terminal, (client) =>
-      importRows({ client, terminal }, rows, { ...args, keyFile, leftOut, file: input.file }),
-    )
-  },
-})
+    },
+  })
+}
 
 type ImportArguments = WaitArguments & {
   readonly keyFile: KeyFile | null

@@ -15,7 +15,7 @@ import { printJson, printYaml } from '../../command/output.ts'
 import { definitionTable } from '../../render/definition-table.ts'
 import { reportPropagation, writeAndWait, WRITE_OPTIONS, reportWrite } from '../../propagation.ts'
 import { deleteByName, listAll, SHOW_OPTIONS } from '../../definitions.ts'
-import { IMPORT } from './consumer-import.ts'
+import { loadImportCommand } from './consumer-import.ts'
 import { findKeyUses } from '../../past-requests.ts'
 import { HMAC_COMMANDS } from './hmac.ts'
 import { keyTable } from './key.ts'
@@ -148,19 +148,21 @@ const DELETE = defineCommand({
 })
 
 /** `raftway consumer …`: manages who may call APIs. */
-export const CONSUMER_COMMANDS: readonly Command[] = [
-  CREATE,
-  GET,
-  LIST,
-  DISABLE,
-  ENABLE,
-  DELETE,
-  IMPORT,
-  ...USAGE_COMMANDS,
-  CREATE_PLAN,
-  ...PASSWORD_COMMANDS,
-  ...HMAC_COMMANDS,
-]
+export async function loadConsumerCommands(): Promise<readonly Command[]> {
+  return [
+    CREATE,
+    GET,
+    LIST,
+    DISABLE,
+    ENABLE,
+    DELETE,
+    await loadImportCommand(),
+    ...USAGE_COMMANDS,
+    CREATE_PLAN,
+    ...PASSWORD_COMMANDS,
+    ...HMAC_COMMANDS,
+  ]
+}
 
 function switching(word: 'enable' | 'disable', summary: string): Command {
   return defineCommand({

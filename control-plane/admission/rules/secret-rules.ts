@@ -12,7 +12,7 @@ import {
   findSecretUses,
   type SecretUse,
 } from '#shared/definitions/secrets/secret-uses.ts'
-import { KINDS_NAMING_SECRETS } from '#shared/definitions/secrets/secret.ts'
+import { kindsNamingSecrets } from '#shared/definitions/secrets/secret.ts'
 import { isInScope, type TokenScope } from '#shared/definitions/token-scope.ts'
 import { shareGroup } from '#shared/base/groups.ts'
 import { allowedGroups } from '#shared/routing/groups/credential-groups.ts'
@@ -149,9 +149,9 @@ export function* referredSecretIssues(
   if (concerned.size === 0) return []
   const written = new Set(changes.map(({ kind, name }) => definitionKey(kind, name)))
   const referrers = [
-    ...KINDS_NAMING_SECRETS.flatMap((kind) => listOf(kind)).filter(
-      ({ kind, name }) => !written.has(definitionKey(kind, name)),
-    ),
+    ...kindsNamingSecrets()
+      .flatMap((kind) => listOf(kind))
+      .filter(({ kind, name }) => !written.has(definitionKey(kind, name))),
     ...changes.flatMap(({ after }) => after?.value ?? []),
   ]
   const issues: CompileIssue[] = []

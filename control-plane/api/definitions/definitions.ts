@@ -23,6 +23,7 @@ import { patchDefinition } from './merge-patch.ts'
 import { sealAll } from './sealing.ts'
 import { findShown, redactorFor, seenBy } from './shown.ts'
 import { runInSlices, sliced } from '#shared/process/slices.ts'
+import { lazy } from '#shared/base/lazy.ts'
 import { invalidParameter } from '../input.ts'
 import type { OperationResult } from '../../ports.ts'
 
@@ -30,27 +31,29 @@ import type { OperationResult } from '../../ports.ts'
 const PATCH_ATTEMPTS_MAX = 100
 
 /** The calls for the definitions of every kind, such as `/v1/apis` and `/v1/apis/{name}`. */
-export const DEFINITION_CALLS: readonly Call[] = kindNames().flatMap((kind) => {
-  // `rollouts.ts` serves this path.
-  if (kind === 'Rollout') return []
-  const contracts = definitionContracts(kind)
-  const writes = [
-    rawCall(contracts.put, (call) => putDefinition(kind, call)),
-    rawCall(contracts.patch, (call) =>
-      runWrite(
-        call,
-        (_call, body) => handlePatch(kind, call, body),
-        definitionKey(kind, call.params.name),
+export const definitionCalls = lazy((): readonly Call[] =>
+  kindNames().flatMap((kind) => {
+    // `rollouts.ts` serves this path.
+    if (kind === 'Rollout') return []
+    const contracts = definitionContracts(kind)
+    const writes = [
+      rawCall(contracts.put, (call) => putDefinition(kind, call)),
+      rawCall(contracts.patch, (call) =>
+        runWrite(
+          call,
+          (_call, body) => handlePatch(kind, call, body),
+          definitionKey(kind, call.params.name),
+        ),
       ),
-    ),
-    rawCall(contracts.delete, (call) => deleteDefinition(kind, call)),
-  ]
-  return [
-    rawCall(contracts.get, (call) => getDefinition(kind, call)),
-    ...(writerOf(kind) === null ? writes : []),
-    rawCall(contracts.list, (call) => listDefinitions(kind, call)),
-  ]
-})
+      rawCall(contracts.delete, (call) => deleteDefinition(kind, call)),
+    ]
+    return [
+      rawCall(contracts.get, (call) => getDefinition(kind, call)),
+      ...(writerOf(kind) === null ? writes : []),
+      rawCall(contracts.list, (call) => listDefinitions(kind, call)),
+    ]
+  }),
+)
 
 type CallOf<Name extends keyof DefinitionContracts> = IncomingCall<DefinitionContracts[Name]>
 

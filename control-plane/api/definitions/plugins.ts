@@ -1,10 +1,10 @@
 import { CONFIG } from '#shared/api/config.ts'
-import { DECLARATIONS } from '#shared/registry/declared.ts'
+import { pluginDeclarations } from '#shared/registry/declared.ts'
 import { localCall } from '../calls.ts'
 
 /** `GET /v1/plugins`. */
 export const PLUGINS_CALL = localCall(CONFIG.listPlugins, () => ({
-  items: [...DECLARATIONS.values()].map(({ name, role, definition, form }) => ({
+  items: [...pluginDeclarations().values()].map(({ name, role, definition, form }) => ({
     name,
     isAuthenticator: role === 'authenticator',
     isMerged: definition?.merge !== undefined,

@@ -12,7 +12,7 @@ import { mergePatchSchema } from '#shared/api/definitions.ts'
 import { ROLES, tokenSpecSchema } from '#shared/definitions/consumers/access.ts'
 import { defaultsSpecSchema } from '#shared/definitions/defaults.ts'
 import { kindNames } from '#shared/definitions/kinds.ts'
-import { SPEC_SCHEMAS } from '#shared/definitions/spec-schemas.ts'
+import { specSchemas } from '#shared/definitions/spec-schemas.ts'
 import { ERROR_CODES, type ErrorCode } from '#shared/base/errors.ts'
 import { VERSION } from '#shared/base/version.ts'
 import { missingRight } from '../../access/rights.ts'
@@ -114,7 +114,7 @@ class Components {
       return schema
     }
     const kinds = kindNames().map((kind) => {
-      const spec = named(`${kind}Spec`, SPEC_SCHEMAS[kind])
+      const spec = named(`${kind}Spec`, specSchemas()[kind])
       const own = { kind: z.literal(kind), name: nameSchema, labels: labelsSchema.optional(), spec }
       // A response may be written back as it is.
       const ignored = z.unknown().optional()

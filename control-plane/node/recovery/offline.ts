@@ -2,6 +2,7 @@ import { createHash, randomBytes } from 'node:crypto'
 import { RaftwayError } from '#shared/base/errors.ts'
 import { REVISION_BUMP } from '#shared/base/bounds.ts'
 import type { Logger } from '#shared/base/logger.ts'
+import { loadSchemas } from '#shared/definitions/spec-schemas.ts'
 import { refoundAlone, type Survivor } from './recover.ts'
 import type { NodeAddress, NodeId } from '../../ports.ts'
 import type { BackupContents } from '../../storage/backup/backup-contents.ts'
@@ -87,6 +88,7 @@ export async function forceNewCluster(options: {
   readonly logger: Logger
   readonly confirm: (survivor: Survivor) => Promise<boolean>
 }): Promise<{ readonly survivor: Survivor; readonly refounded: RefoundResult | null }> {
+  await loadSchemas()
   const { dataDir, logger, confirm, nowMs } = options
   const decide = async (survivor: Survivor): Promise<RefoundPlan | null> => {
     const revision = options.revision ?? survivor.revision + REVISION_BUMP

@@ -1,6 +1,7 @@
 // Converts one OpenAPI document. A large one takes seconds, and must not block consensus. Started by `node.ts`.
 import { parentPort, workerData } from 'node:worker_threads'
 import type { BodyOf } from '#shared/api/contract.ts'
+import { loadSchemas } from '#shared/definitions/spec-schemas.ts'
 import type { Conversion, IMPORTS } from '../contracts.ts'
 import { keptCredentialNotes } from '../kept-credentials.ts'
 import { importOpenapi } from '../openapi/import.ts'
@@ -12,6 +13,7 @@ export type FromOpenApiThread = Conversion | { readonly fault: string }
 
 const FILE = 'document'
 
+await loadSchemas()
 parentPort?.postMessage(convert(workerData), [])
 
 function convert({ document, target }: BodyOf<typeof IMPORTS.convertOpenApi>): FromOpenApiThread {

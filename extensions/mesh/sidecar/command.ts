@@ -1,16 +1,22 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { runGateway, START_OPTIONS, START_SECTIONS, START_TUNING } from '#cli/commands/gateway.ts'
+import {
+  loadStartOptions,
+  runGateway,
+  START_SECTIONS,
+  START_TUNING,
+} from '#cli/commands/gateway.ts'
 import { isGatewayRunning } from '#cli/start/reload-socket.ts'
 import { hasPredecessor } from '#cli/start/successor.ts'
 import { hashPlace } from '#gateway/control/installation.ts'
-import { GATEWAY_OPTIONS } from '#gateway/process/options.ts'
-import { defineCommand } from '#shared/registry/command.ts'
+import { gatewayOptions } from '#gateway/process/options.ts'
+import { defineCommand, type Command } from '#shared/registry/command.ts'
 import { EXIT, type ExitCode } from '#shared/registry/exit-codes.ts'
 import { CommandFailure, UsageError } from '#cli/command/failures.ts'
 import { GROUP_NAME } from '#shared/base/groups.ts'
 import { Invalid, nameOfHost } from '#shared/process/options.ts'
+import { LOG_OPTION } from '#cli/start/log.ts'
 import { Application } from './application.ts'
 import { choosePorts, savePorts } from './ports.ts'
 
@@ -48,107 +54,116 @@ const OWN_OPTIONS = {
   workers: { type: 'number', default: 1, describe: 'worker threads' },
   'log-level': {
     type: 'string',
-    choices: START_OPTIONS['log-level'].choices,
+    choices: LOG_OPTION['log-level'].choices,
     describe: 'log messages from this level up; default info, or warn for a command without --app',
   },
 } as const
 
-/** `raftway sidecar`: `gateway start` with the defaults for one replica of a service. */
-export const SIDECAR_COMMANDS = [
-  defineCommand({
-    usage: 'sidecar <service> [-- command..]',
-    section: 'Run',
-    summary: 'Run a gateway beside one replica of a service, and optionally the application too',
-    examples: [
-      [
-        'raftway sidecar orders --app 3000 -- node server.js',
-        'Run the application too, with PORT and HTTP_PROXY set',
-      ],
-      [
-        'raftway sidecar orders --app 3000 --outbound 127.0.0.1:4140',
-        'For an application that you start yourself, with HTTP_PROXY=http://127.0.0.1:4140',
-      ],
-      [
-        'raftway sidecar reports -- curl -s http://orders/',
-        'Run a job that only makes calls, and exit with its exit code',
-      ],
-      [
-        'raftway sidecar orders --app 3001',
-        'A second replica. An edge API reaches both with "upstream: {discover: {group: orders}}", if "callers" of orders lists the edge\'s group, such as default',
-      ],
-    ],
-    positionals: {
-      service: { describe: 'name of the service, which is its gateway group', required: true },
-    },
-    sections: Object.fromEntries(
-      Object.entries({
-        ...START_SECTIONS,
-        Options: [...START_SECTIONS.Options, 'outbound', 'mesh'],
-      }).map(([heading, names]) => [heading, names.filter((name) => !OMITTED.includes(name))]),
-    ),
-    tuning: [
-      ...START_TUNING.filter((name) => name !== 'outbound-hosts'),
-      ...'workers https listener-ports stream-ports trusted-proxies files redis access-log-format'.split(
-        ' ',
-      ),
-    ],
-    options: {
-      // They come first in the help.
-      ...OWN_OPTIONS,
-      // None of the omitted ones is required.
-      ...(Object.fromEntries(
-        Object.entries(START_OPTIONS).filter(([name]) => !OMITTED.includes(name)),
-      ) as typeof START_OPTIONS),
-      ...OWN_OPTIONS,
-    },
-    run: async (args, terminal) => {
-      const { service, '--': command = [] } = args
-      if (!GROUP_NAME.test(service))
-        throw new UsageError(
-          `a service name has 1 to 63 characters of a-z, 0-9, "." and "-": ${service}`,
-        )
-      if ((args.app ?? args.outbound ?? command[0]) === undefined)
-        throw new UsageError(
-          'specify the port of the application with --app PORT. If it only makes calls, put its command after --, or specify --outbound',
-        )
-      const app = args.app === undefined ? null : readApp(args.app)
-      await using stack = new AsyncDisposableStack()
-      const dataDir =
-        args['data-dir'] ?? (await chooseDataDir(service, app?.host ?? args.outbound, stack))
-      if (!hasPredecessor() && (await isGatewayRunning(dataDir)))
-        throw new CommandFailure(
-          EXIT.conflict,
-          `a sidecar is already running in ${dataDir}: give each replica its own --app port, and its own --data-dir if you set one`,
-        )
-      const ports = await choosePorts(dataDir)
-      const given = {
-        ...args,
-        group: service,
-        name: args.name ?? (await deriveName(service, dataDir)),
-        'data-dir': dataDir,
-        'log-level': args['log-level'] ?? (app === null && command.length > 0 ? 'warn' : 'info'),
-        mesh: args.mesh ?? (app === null ? undefined : ports.mesh),
-        outbound: args.outbound ?? ports.outbound,
-        status: args.status ?? ports.status,
-      }
-      const application = command.length === 0 ? null : new Application(command, app, terminal)
-      const code = await runGateway(given, terminal, {
-        refusal: application === null ? undefined : 'it runs its application. Restart it instead',
-        async extend(server, gateway, logger) {
-          await savePorts(dataDir, gateway, logger)
-          return (
-            application?.attach(server, { gateway, logger, outbound: given.outbound }) ?? server
-          )
-        },
-      })
-      // Programs have more exit codes than our commands.
-      return (application?.exitCode as ExitCode | undefined) ?? code
-    },
-  }),
+const EXAMPLES: Command['examples'] = [
+  [
+    'raftway sidecar orders --app 3000 -- node server.js',
+    'Run the application too, with PORT and HTTP_PROXY set',
+  ],
+  [
+    'raftway sidecar orders --app 3000 --outbound 127.0.0.1:4140',
+    'For an application that you start yourself, with HTTP_PROXY=http://127.0.0.1:4140',
+  ],
+  [
+    'raftway sidecar reports -- curl -s http://orders/',
+    'Run a job that only makes calls, and exit with its exit code',
+  ],
+  [
+    'raftway sidecar orders --app 3001',
+    'A second replica. An edge API reaches both with "upstream: {discover: {group: orders}}", if "callers" of orders lists the edge\'s group, such as default',
+  ],
 ]
 
+const SECTIONS = Object.fromEntries(
+  Object.entries({
+    ...START_SECTIONS,
+    Options: [...START_SECTIONS.Options, 'outbound', 'mesh'],
+  }).map(([heading, names]) => [heading, names.filter((name) => !OMITTED.includes(name))]),
+)
+
+const TUNING = [
+  ...START_TUNING.filter((name) => name !== 'outbound-hosts'),
+  ...'workers https listener-ports stream-ports trusted-proxies files redis access-log-format'.split(
+    ' ',
+  ),
+]
+
+/** `raftway sidecar`: `gateway start` with the defaults for one replica of a service. */
+export async function loadSidecarCommands(): Promise<readonly Command[]> {
+  const startOptions = await loadStartOptions()
+  return [
+    defineCommand({
+      usage: 'sidecar <service> [-- command..]',
+      section: 'Run',
+      summary: 'Run a gateway beside one replica of a service, and optionally the application too',
+      examples: EXAMPLES,
+      positionals: {
+        service: { describe: 'name of the service, which is its gateway group', required: true },
+      },
+      sections: SECTIONS,
+      tuning: TUNING,
+      options: {
+        // They come first in the help.
+        ...OWN_OPTIONS,
+        // None of the omitted ones is required.
+        ...(Object.fromEntries(
+          Object.entries(startOptions).filter(([name]) => !OMITTED.includes(name)),
+        ) as typeof startOptions),
+        ...OWN_OPTIONS,
+      },
+      run: async (args, terminal) => {
+        const { service, '--': command = [] } = args
+        if (!GROUP_NAME.test(service))
+          throw new UsageError(
+            `a service name has 1 to 63 characters of a-z, 0-9, "." and "-": ${service}`,
+          )
+        if ((args.app ?? args.outbound ?? command[0]) === undefined)
+          throw new UsageError(
+            'specify the port of the application with --app PORT. If it only makes calls, put its command after --, or specify --outbound',
+          )
+        const app = args.app === undefined ? null : readApp(args.app)
+        await using stack = new AsyncDisposableStack()
+        const dataDir =
+          args['data-dir'] ?? (await chooseDataDir(service, app?.host ?? args.outbound, stack))
+        if (!hasPredecessor() && (await isGatewayRunning(dataDir)))
+          throw new CommandFailure(
+            EXIT.conflict,
+            `a sidecar is already running in ${dataDir}: give each replica its own --app port, and its own --data-dir if you set one`,
+          )
+        const ports = await choosePorts(dataDir)
+        const given = {
+          ...args,
+          group: service,
+          name: args.name ?? (await deriveName(service, dataDir)),
+          'data-dir': dataDir,
+          'log-level': args['log-level'] ?? (app === null && command.length > 0 ? 'warn' : 'info'),
+          mesh: args.mesh ?? (app === null ? undefined : ports.mesh),
+          outbound: args.outbound ?? ports.outbound,
+          status: args.status ?? ports.status,
+        }
+        const application = command.length === 0 ? null : new Application(command, app, terminal)
+        const code = await runGateway(given, terminal, {
+          refusal: application === null ? undefined : 'it runs its application. Restart it instead',
+          async extend(server, gateway, logger) {
+            await savePorts(dataDir, gateway, logger)
+            return (
+              application?.attach(server, { gateway, logger, outbound: given.outbound }) ?? server
+            )
+          },
+        })
+        // Programs have more exit codes than our commands.
+        return (application?.exitCode as ExitCode | undefined) ?? code
+      },
+    }),
+  ]
+}
+
 function readApp(text: string): URL {
-  const origin = GATEWAY_OPTIONS.app.parse(text)
+  const origin = gatewayOptions().app.parse(text)
   if (origin instanceof Invalid) throw new UsageError(`--app: ${origin.reason}`)
   return new URL(origin)
 }

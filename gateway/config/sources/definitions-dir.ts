@@ -23,6 +23,7 @@ import { servingGroups } from '#shared/routing/groups/references.ts'
 import { GroupIndex, hashed } from '#shared/routing/groups/group-index.ts'
 import { hasGroup, DEFAULT_GROUP } from '#shared/base/groups.ts'
 import { runToEnd } from '#shared/base/steps.ts'
+import { loadSchemas } from '#shared/definitions/spec-schemas.ts'
 
 /** How often the files are compared if they have changed since the start or cannot be watched, and otherwise. */
 const DEFINITIONS_POLL_MS = 2_000
@@ -104,6 +105,7 @@ export class DefinitionsDirectory {
    * INVALID_DEFINITION with every issue.
    */
   async start(): Promise<void> {
+    await loadSchemas()
     await this.#read()
     // Recursive watches miss changes on some systems and network disks. Polling does not.
     const mayChangeElsewhere = this.#variables.files.length + this.#referenced.length > 0

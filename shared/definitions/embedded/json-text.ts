@@ -4,7 +4,7 @@ import { BODY_DEPTH_MAX, DEFINITION_BYTES_MAX } from '../../base/bounds.ts'
 import { boundsIssue } from '../bounds.ts'
 import { documentsIn, pluginsIn } from './documents.ts'
 import { getOwnMember } from '../../text/json.ts'
-import { DECLARATIONS } from '../../registry/declared.ts'
+import { pluginDeclarations } from '../../registry/declared.ts'
 import { listOptionsByFormat } from '../../registry/sections.ts'
 import { foreignDocumentsIn, withPart } from './foreign-documents.ts'
 import { withoutSource, yamlFaults } from '../../text/yaml-message.ts'
@@ -45,7 +45,7 @@ function withSelections(definition: unknown): ReducedValue {
   const notes: Issue[] = []
   for (const { path: at, value: options } of pluginsIn(getOwnMember(definition, 'spec'))) {
     const plugin = at.at(-1) ?? ''
-    const select = DECLARATIONS.get(plugin)?.selectFromDocument
+    const select = pluginDeclarations().get(plugin)?.selectFromDocument
     for (const option of listOptionsByFormat(plugin, 'json', 'text')) {
       const [path, text] = [[...at, option], getOwnMember(options, option)]
       const selection = typeof text === 'string' ? select?.(text, options) : null
@@ -61,7 +61,8 @@ function withSelections(definition: unknown): ReducedValue {
 function withSmallerDocuments(definition: unknown): ReducedValue {
   const documents = documentsIn(getOwnMember(definition, 'spec')).flatMap(
     ({ plugin, path, value: text, isSchema }) => {
-      const shrink = plugin === '' ? withoutIndentation : DECLARATIONS.get(plugin)?.shrinkDocument
+      const shrink =
+        plugin === '' ? withoutIndentation : pluginDeclarations().get(plugin)?.shrinkDocument
       return shrink && !isSchema && typeof text === 'string' ? [{ path, text, shrink }] : []
     },
   )

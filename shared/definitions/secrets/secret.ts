@@ -7,6 +7,7 @@ import type { ManagedStatus } from '../managed-status.ts'
 import { secretSourceSchema } from './source.ts'
 import { parseSocketPath } from '../../addresses/socket-url.ts'
 import { parseSecretHost } from './secret-hosts.ts'
+import { lazy } from '../../base/lazy.ts'
 
 /** The largest secret in UTF-8, sealed and encoded as base64. */
 const SEALED_CHARS_MAX = 3 * SECRET_CHARS_MAX * 2
@@ -14,16 +15,19 @@ const SEALED_CHARS_MAX = 3 * SECRET_CHARS_MAX * 2
 const SECRET_HOSTS_MAX = 64
 
 /** The kinds of definitions that can reference a Secret. */
-export const KINDS_NAMING_SECRETS = [
-  'Api',
-  'Defaults',
-  'Certificate',
-  'Upstream',
-  'Stream',
-  ...(listExtensionKinds().flatMap(([kind, spec]) =>
-    spec.referencesSecrets ? kind : [],
-  ) as (keyof Specs)[]),
-] as const
+export const kindsNamingSecrets = lazy(
+  () =>
+    [
+      'Api',
+      'Defaults',
+      'Certificate',
+      'Upstream',
+      'Stream',
+      ...(listExtensionKinds().flatMap(([kind, spec]) =>
+        spec.referencesSecrets ? kind : [],
+      ) as (keyof Specs)[]),
+    ] as const,
+)
 
 /** The message for an invalid secret. It never quotes the value. */
 export const SECRET_MESSAGE = `must be text of 1 to ${SECRET_CHARS_MAX} characters, or the redacted form from an export`
@@ -81,11 +85,13 @@ export const secretSpecSchema = z
       ),
     usableBy: z
       .strictObject({
-        kinds: z
-          .array(z.enum(KINDS_NAMING_SECRETS))
-          .min(1)
-          .optional()
-          .describe('Default: every kind.'),
+        get kinds() {
+          return z
+            .array(z.enum(kindsNamingSecrets()))
+            .min(1)
+            .optional()
+            .describe('Default: every kind.')
+        },
         labels: labelsSchema
           .optional()
           .describe('Labels that the definition must have. Default none.'),

@@ -22,7 +22,9 @@ const whenSchema = z
   }, `must specify 1 to ${PREDICATES_PER_ROUTE_MAX} headers and cookies (PREDICATES_PER_ROUTE_MAX)`)
 
 const branchSchema = z.strictObject({
-  upstream: upstreamSchema.describe('The name of an Upstream, or its spec.'),
+  get upstream() {
+    return upstreamSchema().describe('The name of an Upstream, or its spec.')
+  },
   weight: z
     .int()
     .min(0)
@@ -54,7 +56,9 @@ export const splitSchema = z
   })
 
 const oneMirrorSchema = z.strictObject({
-  upstream: upstreamSchema.describe('The name of an Upstream, or its spec.'),
+  get upstream() {
+    return upstreamSchema().describe('The name of an Upstream, or its spec.')
+  },
   percent: z
     .number()
     .gt(0)

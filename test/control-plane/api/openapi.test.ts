@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, inject, test } from 'vitest'
 import { call, type Reply } from '../../conformance/api-client.ts'
 import { checkReply } from '../../conformance/described.ts'
-import { apiCalls } from '#control-plane/api/call-table.ts'
+import { apiCalls, loadCalls } from '#control-plane/api/call-table.ts'
 import { openApi } from '#control-plane/api/openapi/document.ts'
 import { CALLS, GATEWAY_CALLS } from './rights-table.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
@@ -18,6 +18,7 @@ afterAll(() => running.close())
 test('a node describes its own API, even before it belongs to a cluster', async () => {
   const { status, text } = await call(running.url(0), 'GET /openapi.json')
   expect(status).toBe(200)
+  await loadCalls()
   const contracts = apiCalls().map(({ contract }) => contract)
   expect(JSON.parse(text)).toEqual(
     openApi(contracts.filter(({ isInternal }) => isInternal !== true)),

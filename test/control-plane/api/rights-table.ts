@@ -1,7 +1,7 @@
 // The rights for each API call, written a second time by hand, so that no new call is forgotten.
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
-import { apiCalls } from '#control-plane/api/call-table.ts'
+import { apiCalls, loadCalls } from '#control-plane/api/call-table.ts'
 import { ROLES } from '#shared/definitions/consumers/access.ts'
 import { kindNames, kindSpecs } from '#shared/definitions/kinds.ts'
 import { NOBODY_ELSE, READERS, WRITERS, type Rights } from './rights.ts'
@@ -101,6 +101,8 @@ export const MAY: Rights = {
   'GET /openapi.json': 'open',
   ...OF_EXTENSIONS,
 }
+
+await loadCalls()
 
 /** Method and path of every call. */
 export const CALLS: readonly string[] = apiCalls().map(({ contract }) => contract.route)

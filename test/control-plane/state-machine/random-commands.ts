@@ -1,3 +1,4 @@
+import '#test/kit/loaded.ts'
 import * as fc from 'fast-check'
 import type { Operation, WriteCommand } from '#control-plane/ports.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'

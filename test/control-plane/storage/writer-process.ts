@@ -1,5 +1,5 @@
 // Writes and applies entries as fast as it can, and prints each acknowledged one, until it is killed.
-import '#bin/modules.ts'
+import '#test/kit/loaded.ts'
 import { openStoreIn } from '#control-plane/storage/open-store.ts'
 import { ReplicatedState } from '#control-plane/state-machine/state.ts'
 import { SILENT } from '#shared/base/logger.ts'

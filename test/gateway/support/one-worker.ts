@@ -49,7 +49,11 @@ export async function startImpatientWorker(
   ...definitions: readonly DefinitionInput[]
 ): Promise<OneWorker> {
   const { options, records, https, trusted, files = {}, sealKeys = [] } = given
-  const usual = readTestOptions({ sealKeys, ...(https && { https: '127.0.0.1:0' }), ...options })
+  const usual = await readTestOptions({
+    sealKeys,
+    ...(https && { https: '127.0.0.1:0' }),
+    ...options,
+  })
   const settings = {
     ...override(usual, { routeDrainMs: 100, ...given }, ['routeDrainMs', 'limitCounters']),
     clients: override(usual.clients, given, Object.keys(usual.clients)),

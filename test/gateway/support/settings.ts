@@ -1,3 +1,4 @@
+import '#test/kit/loaded.ts'
 import {
   readGatewayOptions,
   type GatewayOptions,

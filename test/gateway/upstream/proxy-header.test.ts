@@ -120,8 +120,8 @@ test.each(['v1', 'v2'] as const)(
 
 test('HTTP/2 connections are shared by many clients, so they carry no PROXY header', () => {
   const spec = { targets: [{ url: 'http://a' }], proxyProtocol: 'v1' }
-  expect(upstreamSpecSchema.safeParse(spec).success).toBe(true)
+  expect(upstreamSpecSchema().safeParse(spec).success).toBe(true)
   for (const protocol of ['http2', 'auto']) {
-    expect(upstreamSpecSchema.safeParse({ ...spec, protocol }).success).toBe(false)
+    expect(upstreamSpecSchema().safeParse({ ...spec, protocol }).success).toBe(false)
   }
 })

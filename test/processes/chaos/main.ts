@@ -1,7 +1,7 @@
 // npx node test/processes/chaos/main.ts [--nodes 3|5] [--minutes N] [--seed S] [--history FILE] [--nemesis a,b] [--logs DIR]: runs the
 // faults of chaos.test.ts for longer. With --machines it causes wrong clocks and full disks on nodes and gateways
 // instead, which needs root. Exit codes: 0 no problems, 1 problems found, 2 usage.
-import '#bin/modules.ts'
+import '#test/kit/loaded.ts'
 import { randomInt } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import type { Nemesis } from './nemeses.ts'

@@ -7,7 +7,7 @@ import * as fc from 'fast-check'
 import { request } from 'undici'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { z } from 'zod'
-import { apiCalls } from '#control-plane/api/call-table.ts'
+import { apiCalls, loadCalls } from '#control-plane/api/call-table.ts'
 import { methodAndPath, type Contract } from '#shared/api/contract.ts'
 import { GATEWAYS } from '#shared/api/gateways.ts'
 import { LINK_PROTOCOL } from '#shared/protocols/link-protocol.ts'
@@ -205,6 +205,7 @@ test.each(Object.keys(SENDERS))(
   async (sender) => {
     const before = await victimState()
     const isGateway = sender === 'edge' || sender === 'partner'
+    await loadCalls()
     const contracts = apiCalls().map(({ contract }) => contract)
     const failed: string[] = []
     await Promise.all(

@@ -157,12 +157,14 @@ test.each([
   'unix:/run/a\0',
   'unix:/run/',
 ])('%j is not a target', (url) => {
-  expect(upstreamSpecSchema.safeParse(targets(url)).error?.message).toContain('unix:/run/app.sock')
+  expect(upstreamSpecSchema().safeParse(targets(url)).error?.message).toContain(
+    'unix:/run/app.sock',
+  )
 })
 
 test('a health check of a socket cannot have a port', () => {
   const spec = { ...targets('unix:/run/a.sock'), health: { active: { port: 80 } } }
-  expect(upstreamSpecSchema.safeParse(spec).error?.issues[0]?.path).toContain('port')
+  expect(upstreamSpecSchema().safeParse(spec).error?.issues[0]?.path).toContain('port')
 })
 
 test('a Secret with hosts reaches only the sockets that it lists', () => {

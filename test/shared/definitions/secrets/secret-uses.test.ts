@@ -13,8 +13,8 @@ import {
   type Kind,
 } from '#shared/definitions/kinds.ts'
 import { findSecretUses } from '#shared/definitions/secrets/secret-uses.ts'
-import { KINDS_NAMING_SECRETS, isSecretSchema } from '#shared/definitions/secrets/secret.ts'
-import { SPEC_SCHEMAS } from '#shared/definitions/spec-schemas.ts'
+import { kindsNamingSecrets, isSecretSchema } from '#shared/definitions/secrets/secret.ts'
+import { specSchemas } from '#shared/definitions/spec-schemas.ts'
 import { secretNameSchema } from '#shared/schemas/common.ts'
 
 const SECRET_NAME = secretNameSchema.shape.secret
@@ -63,7 +63,7 @@ function namingAt(kind: Kind, path: readonly string[]): DefinitionInput {
 const FIELDS = kindNames()
   .filter((kind) => writerOf(kind) === null)
   .flatMap((kind) =>
-    [...fieldsOf(SPEC_SCHEMAS[kind], ['spec'])].map((field) => ({ kind, ...field })),
+    [...fieldsOf(specSchemas()[kind], ['spec'])].map((field) => ({ kind, ...field })),
   )
 
 function placeOf({ kind, path }: { kind: Kind; path: readonly string[] }): string {
@@ -73,7 +73,7 @@ function placeOf({ kind, path }: { kind: Kind; path: readonly string[] }): strin
 test('every field that references a Secret is listed with its path', () => {
   const naming = FIELDS.filter(({ schema }) => schema === SECRET_NAME)
   // Only an extension gives Certificates such fields.
-  const kinds = KINDS_NAMING_SECRETS.filter(
+  const kinds = kindsNamingSecrets().filter(
     (kind) => kind !== 'Certificate' || parseKind('AcmeOrder'),
   )
   expect(new Set(naming.map(({ kind }) => kind))).toEqual(new Set(kinds))

@@ -7,7 +7,7 @@ import {
   classifyShape,
 } from '#extensions/console/web/editor/schema/shape.ts'
 import { kindNames, writerOf } from '#shared/definitions/kinds.ts'
-import { SPEC_SCHEMAS } from '#shared/definitions/spec-schemas.ts'
+import { specSchemas } from '#shared/definitions/spec-schemas.ts'
 import { SCHEMAS } from './schemas.ts'
 
 /** Calls `look` with every schema below one, each once. */
@@ -48,7 +48,7 @@ test('a plugin that is added from the list is valid immediately', () => {
   expect(fields.length).toBeGreaterThan(20)
   for (const [name, schema] of fields) {
     const spec = { plugins: { [name]: firstValue(SCHEMAS, schema) } }
-    expect([name, SPEC_SCHEMAS.Defaults.safeParse(spec).error?.issues]).toEqual([name, undefined])
+    expect([name, specSchemas().Defaults.safeParse(spec).error?.issues]).toEqual([name, undefined])
   }
 })
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { pluginText } from '#extensions/console/web/editor/compact/wording.ts'
 import { PLUGIN_GROUPS } from '#shared/registry/plugin.ts'
-import { DECLARATIONS } from '#shared/registry/declared.ts'
+import { pluginDeclarations } from '#shared/registry/declared.ts'
 import { SCHEMAS } from './schemas.ts'
 
 test.each([
@@ -20,6 +20,6 @@ test.each([
 })
 
 test('every built-in plugin is in a group of the catalog', () => {
-  for (const name of DECLARATIONS.keys())
+  for (const name of pluginDeclarations().keys())
     expect(PLUGIN_GROUPS).toContain(SCHEMAS[`plugin.${name}`]?.['x-group'])
 })

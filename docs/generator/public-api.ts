@@ -101,7 +101,7 @@ function listExports(
 
 /** Follows imports and re-exports. */
 function findDeclaration(file: string, name: string): Declaration {
-  const own = findLocal(file, name)
+  const own = findLocal(file, name) ?? findAugmentation(file, name)
   if (own !== null) return own
   for (const statement of parse(file).statements) {
     if (statement.type !== 'ExportNamedDeclaration' && statement.type !== 'ImportDeclaration')
@@ -116,14 +116,27 @@ function findDeclaration(file: string, name: string): Declaration {
   throw new Error(`${file} does not declare ${name}. An entry exports names without renaming them.`)
 }
 
-function findLocal(file: string, name: string): Declaration | null {
+function findLocal(
+  file: string,
+  name: string,
+  statements = parse(file).statements,
+): Declaration | null {
   const module = parse(file)
-  const statement = module.statements.find((each) => nameOf(each) === name)
+  const statement = statements.find((each) => nameOf(each) === name)
   if (statement === undefined) return null
   const docstring = docstringAbove(module, statement)
     .replaceAll(/^\/\*\*\s*(\* )?|\s*\*\/$/g, '')
     .replaceAll(/^ \* ?/gm, '')
   return { file, docstring, signature: formatSignature(module, unwrap(statement)) }
+}
+
+/** Finds an interface whose members the file declares in `declare module`. */
+function findAugmentation(file: string, name: string): Declaration | null {
+  const statements = parse(file).statements.flatMap((each) =>
+    each.type === 'TSModuleDeclaration' ? (each.body?.body ?? []) : [],
+  )
+  const found = findLocal(file, name, statements)
+  return found && { ...found, signature: found.signature.replaceAll(/^ {2}/gm, '') }
 }
 
 function withLocalTypes({ file, signature }: Declaration, seen: Set<string>): string {

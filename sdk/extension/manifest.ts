@@ -23,7 +23,10 @@ import type { OptionTable, SettingsOf } from '#shared/process/options.ts'
 export type { Extension } from '#shared/registry/extension.ts'
 
 declare module '#shared/registry/extension.ts' {
-  /** A large optional part of Raftway. Every process loads its manifest, so all code is loaded on demand. */
+  /**
+   * A large optional part of Raftway. Every process loads its manifest, so all code is loaded on demand. An operator's extension may have
+   * `name`, `needs`, `needsPlugins`, `kinds`, `plugins`, `node`, `supervisor`, `worker` and `commands`. The other members are for built-in ones.
+   */
   interface Extension {
     /** The name of its folder, or of its file. */
     readonly name: string

@@ -1,5 +1,5 @@
 import { RaftwayError } from '../base/errors.ts'
-import type { Plugins } from './registry.ts'
+import { registered, type Plugins } from './registry.ts'
 import { catalog } from './catalog.ts'
 import type { DefinitionRules, LoginRules, OptionFormat, Plugin, References } from './plugin.ts'
 
@@ -19,7 +19,7 @@ export type BuiltIn<Section extends Sections> = Intersection<
 >
 
 /**
- * Returns the entries of one section of all plugins. `faultOf` validates an entry, and sees the entries before it. Throws
+ * Returns the entries of one section of all plugins and extensions. `faultOf` validates an entry, and sees the entries before it. Throws
  * PLUGIN_UNUSABLE for the first invalid one.
  */
 export function declaredIn<Section extends Sections>(
@@ -35,6 +35,7 @@ export function declaredIn<Section extends Sections>(
   const builtIn = [...plugins.keys()].filter((name) => !custom.includes(name)).toSorted()
   const owners: readonly (Pick<Plugin, 'name' | Sections> | undefined)[] = [
     ...builtIn.map((name) => plugins.get(name)),
+    ...registered().extensions,
     ...custom.map((name) => plugins.get(name)),
   ]
   for (const owner of owners) {

@@ -1,6 +1,5 @@
 // Goal: a kind with very many definitions shares files, and everything else stays the same: the files follow the state,
 // are equal on all nodes, are repaired, and gateways and commands can read them.
-// @module-tag slow
 import '#test/kit/test-plugins.ts'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

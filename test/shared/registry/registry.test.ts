@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 
-const ROOT = join(import.meta.dirname, '../..')
+const ROOT = join(import.meta.dirname, '../../..')
 
 /** These build a schema, a table of options or a list of calls from what plugins and extensions load. Do not add to them: use `lazy`. */
 const EAGER = [

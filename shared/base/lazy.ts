@@ -2,7 +2,10 @@ import { assert } from './assert.ts'
 
 /**
  * Returns a function that calls `create` on its first use, and then always returns the same value. Use it for a table that is derived from
- * the plugins or extensions, so that its module can load before they are registered. In a zod object, read it in a getter.
+ * the plugins or extensions, so that its module can load before they are registered.
+ *
+ * A zod object can read it in a getter. Do that only where speed does not matter: zod takes a schema with a nested getter for a recursive
+ * one, and parsing an API then takes 7 % longer.
  */
 export function lazy<T extends object>(create: () => T): () => T {
   let value: T | undefined

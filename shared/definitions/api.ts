@@ -23,6 +23,7 @@ import { patternSchema } from '../schemas/pattern.ts'
 import { PREDICATES_PER_ROUTE_MAX, mirrorSchema, splitSchema } from './upstreams/split.ts'
 import { upstreamSchema } from './upstreams/upstream.ts'
 import { timeoutSchema } from '../schemas/duration-schema.ts'
+import { lazy } from '../base/lazy.ts'
 
 /** Query parameters of one kind that `rewrite` edits. */
 const EDITED_PARAMETERS_MAX = 100
@@ -126,113 +127,119 @@ const rewriteSchema = z
     message: 'must begin with "/": the host comes from `upstream`',
   })
 
-const routeSchema = z
-  .strictObject({
-    path: z
-      .string()
-      .min(1)
-      .max(PATH_CHARS_MAX)
-      .describe(
-        'Depends on `match`: `/pets/` (prefix), `/pets/{id}/toys` (template), `^/v[0-9]+/` (regex, RE2 syntax). The ' +
-          'query is ignored. Unreserved characters are decoded first: `/%61` is `/a`.',
-      ),
-    match: z
-      .enum(MATCHES)
-      .optional()
-      .describe(
-        'prefix (default): whole segments, so /pets matches /pets and /pets/1 but not /petshop. text-prefix: any path ' +
-          'that begins with this text. exact: the whole path. template: {name} is one segment, {name*} the rest. regex: ' +
-          'anywhere in the path, unless anchored.',
-      ),
-    methods: methodsSchema.optional().describe('Omitted: every method.'),
-    implicitHead: z
-      .boolean()
-      .optional()
-      .describe('Whether GET in `methods` also matches HEAD. Omitted: true.'),
-    headers: z
-      .record(headerNameSchema, patternSchema)
-      .refine((headers) => Object.keys(headers).length <= PREDICATES_PER_ROUTE_MAX, {
-        message: `at most ${PREDICATES_PER_ROUTE_MAX} headers (PREDICATES_PER_ROUTE_MAX)`,
-      })
-      .optional()
-      .describe('All of these headers must match: exact text, {prefix}, {regex} or {present}.'),
-    query: z
-      .record(z.string().min(1).max(256), patternSchema)
-      .refine((query) => Object.keys(query).length <= PREDICATES_PER_ROUTE_MAX, {
-        message: `at most ${PREDICATES_PER_ROUTE_MAX} query parameters (PREDICATES_PER_ROUTE_MAX)`,
-      })
-      .optional()
-      .describe(
-        'All of these query parameters must match. If one is repeated, any of its values may match. `*` stands for the whole query.',
-      ),
-    priority: z
-      .int()
-      .min(-PRIORITY_MAX)
-      .max(PRIORITY_MAX)
-      .optional()
-      .describe('If two routes are equally specific, the higher priority wins. Default 0.'),
-    callers: audienceSchema
-      .optional()
-      .describe(
-        'Replaces the `callers` of the API for this route. The API must have `callers` too.',
-      ),
-    rewrite: rewriteSchema
-      .optional()
-      .describe('Changes the address and the method for the target. Omitted: both are unchanged.'),
-    get upstream() {
-      return upstreamSchema().optional().describe('Replaces the setting of the API for this route.')
-    },
-    split: splitSchema
-      .optional()
-      .describe(
-        'Splits requests between several upstreams, by weight or by headers and cookies. For canary releases.',
-      ),
-    mirror: mirrorSchema
-      .optional()
-      .describe(
-        'Sends a copy of requests to another upstream, or to each one in a list. Their responses are dropped.',
-      ),
-    records: recordsSchema.optional().describe('Replaces the setting of the API for this route.'),
-    ambiguousPaths: z
-      .enum(AMBIGUOUS_PATHS)
-      .optional()
-      .describe('Replaces the setting of the API for this route.'),
-    dotSegments: z
-      .enum(['refuse', 'allow'])
-      .optional()
-      .describe(
-        'allow: forward paths with `.` and `..` segments unchanged if they cannot resolve outside this route, as S3 keys require. Default refuse: 400 BAD_REQUEST.',
-      ),
-    bodyBytesMax: z
-      .int()
-      .min(0)
-      .max(BODY_BYTES_BOUND_MAX)
-      .optional()
-      .describe(
-        'The largest request body. A larger one gets 413 BODY_TOO_LARGE. Omitted: any size.',
-      ),
-    timeouts: z
-      .strictObject({
-        request: timeoutSchema
-          .optional()
-          .describe('The timeout for the response, including all retries.'),
-        firstByte: timeoutSchema.optional().describe('The timeout for the head of the response.'),
-        idle: timeoutSchema.optional().describe('The longest pause within a body.'),
-      })
-      .optional()
-      .describe('Replaces the timeouts of the upstream for this route.'),
-    get plugins() {
-      return pluginsOrOffSchema()
+const MATCH_FIELDS = {
+  path: z
+    .string()
+    .min(1)
+    .max(PATH_CHARS_MAX)
+    .describe(
+      'Depends on `match`: `/pets/` (prefix), `/pets/{id}/toys` (template), `^/v[0-9]+/` (regex, RE2 syntax). The ' +
+        'query is ignored. Unreserved characters are decoded first: `/%61` is `/a`.',
+    ),
+  match: z
+    .enum(MATCHES)
+    .optional()
+    .describe(
+      'prefix (default): whole segments, so /pets matches /pets and /pets/1 but not /petshop. text-prefix: any path ' +
+        'that begins with this text. exact: the whole path. template: {name} is one segment, {name*} the rest. regex: ' +
+        'anywhere in the path, unless anchored.',
+    ),
+  methods: methodsSchema.optional().describe('Omitted: every method.'),
+  implicitHead: z
+    .boolean()
+    .optional()
+    .describe('Whether GET in `methods` also matches HEAD. Omitted: true.'),
+  headers: z
+    .record(headerNameSchema, patternSchema)
+    .refine((headers) => Object.keys(headers).length <= PREDICATES_PER_ROUTE_MAX, {
+      message: `at most ${PREDICATES_PER_ROUTE_MAX} headers (PREDICATES_PER_ROUTE_MAX)`,
+    })
+    .optional()
+    .describe('All of these headers must match: exact text, {prefix}, {regex} or {present}.'),
+  query: z
+    .record(z.string().min(1).max(256), patternSchema)
+    .refine((query) => Object.keys(query).length <= PREDICATES_PER_ROUTE_MAX, {
+      message: `at most ${PREDICATES_PER_ROUTE_MAX} query parameters (PREDICATES_PER_ROUTE_MAX)`,
+    })
+    .optional()
+    .describe(
+      'All of these query parameters must match. If one is repeated, any of its values may match. `*` stands for the whole query.',
+    ),
+  priority: z
+    .int()
+    .min(-PRIORITY_MAX)
+    .max(PRIORITY_MAX)
+    .optional()
+    .describe('If two routes are equally specific, the higher priority wins. Default 0.'),
+}
+
+const routeSchema = lazy(() =>
+  z
+    .strictObject({
+      ...MATCH_FIELDS,
+      callers: audienceSchema
+        .optional()
+        .describe(
+          'Replaces the `callers` of the API for this route. The API must have `callers` too.',
+        ),
+      rewrite: rewriteSchema
+        .optional()
+        .describe(
+          'Changes the address and the method for the target. Omitted: both are unchanged.',
+        ),
+      upstream: upstreamSchema()
+        .optional()
+        .describe('Replaces the setting of the API for this route.'),
+      split: splitSchema()
+        .optional()
+        .describe(
+          'Splits requests between several upstreams, by weight or by headers and cookies. For canary releases.',
+        ),
+      mirror: mirrorSchema()
+        .optional()
+        .describe(
+          'Sends a copy of requests to another upstream, or to each one in a list. Their responses are dropped.',
+        ),
+      records: recordsSchema.optional().describe('Replaces the setting of the API for this route.'),
+      ambiguousPaths: z
+        .enum(AMBIGUOUS_PATHS)
+        .optional()
+        .describe('Replaces the setting of the API for this route.'),
+      dotSegments: z
+        .enum(['refuse', 'allow'])
+        .optional()
+        .describe(
+          'allow: forward paths with `.` and `..` segments unchanged if they cannot resolve outside this route, as S3 keys require. Default refuse: 400 BAD_REQUEST.',
+        ),
+      bodyBytesMax: z
+        .int()
+        .min(0)
+        .max(BODY_BYTES_BOUND_MAX)
+        .optional()
+        .describe(
+          'The largest request body. A larger one gets 413 BODY_TOO_LARGE. Omitted: any size.',
+        ),
+      timeouts: z
+        .strictObject({
+          request: timeoutSchema
+            .optional()
+            .describe('The timeout for the response, including all retries.'),
+          firstByte: timeoutSchema.optional().describe('The timeout for the head of the response.'),
+          idle: timeoutSchema.optional().describe('The longest pause within a body.'),
+        })
+        .optional()
+        .describe('Replaces the timeouts of the upstream for this route.'),
+      plugins: pluginsOrOffSchema()
         .optional()
         .describe(
           'Plugins by name. They replace those of the API and of Defaults with the same name. false disables a plugin.',
-        )
-    },
-  })
-  .refine(({ upstream, split }) => upstream === undefined || split === undefined, {
-    path: ['split'],
-    message: 'cannot be combined with `upstream`: give one branch all of the weight instead',
-  })
+        ),
+    })
+    .refine(({ upstream, split }) => upstream === undefined || split === undefined, {
+      path: ['split'],
+      message: 'cannot be combined with `upstream`: give one branch all of the weight instead',
+    }),
+)
 
 const versionSchema = z
   .strictObject({
@@ -257,110 +264,114 @@ const versionSchema = z
     message: 'needs either `header` or `query`',
   })
 
-/** The spec of an API: hosts, routes and upstreams. */
-export const apiSpecSchema = z
-  .strictObject({
-    groups: servingGroupsSchema,
-    callers: audienceSchema
-      .optional()
-      .describe(
-        'The services that may call this API, by their gateway groups. ["*"]: every service. []: none. The API is then served on the mesh ' +
-          'port of its gateways, and on no other port.',
-      ),
-    internal: z
-      .boolean()
-      .optional()
-      .describe(
-        'true: no request from outside reaches this API. Only other APIs do, through `upstream: {api: NAME}`. Default false.',
-      ),
-    hosts: z
-      .array(hostSchema)
-      .min(1)
-      .max(HOSTS_PER_API_MAX)
-      .optional()
-      .describe(
-        'Host names. `.example.com` is example.com and everything below it, `*.example.com` only what is below. Omitted: ' +
-          'any host.',
-      ),
-    ports: servingPortsSchema.describe(
-      'Serve this API only on these ports of a gateway: those of Listeners, --http or --https. Omitted: all ports.',
+const SERVING_FIELDS = {
+  groups: servingGroupsSchema,
+  callers: audienceSchema
+    .optional()
+    .describe(
+      'The services that may call this API, by their gateway groups. ["*"]: every service. []: none. The API is then served on the mesh ' +
+        'port of its gateways, and on no other port.',
     ),
-    routes: z
-      .array(routeSchema)
-      .min(1)
-      .max(ROUTES_PER_API_MAX)
-      .describe('Paths and conditions. The most specific route wins, regardless of their order.'),
-    version: versionSchema
-      .optional()
-      .describe(
-        'Makes this API one of several versions that share hosts and paths. Each version is an API with settings of its ' +
-          'own. Every route gets the condition.',
-      ),
-    get upstream() {
-      return upstreamSchema()
+  internal: z
+    .boolean()
+    .optional()
+    .describe(
+      'true: no request from outside reaches this API. Only other APIs do, through `upstream: {api: NAME}`. Default false.',
+    ),
+  hosts: z
+    .array(hostSchema)
+    .min(1)
+    .max(HOSTS_PER_API_MAX)
+    .optional()
+    .describe(
+      'Host names. `.example.com` is example.com and everything below it, `*.example.com` only what is below. Omitted: ' +
+        'any host.',
+    ),
+  ports: servingPortsSchema.describe(
+    'Serve this API only on these ports of a gateway: those of Listeners, --http or --https. Omitted: all ports.',
+  ),
+}
+
+const ambiguousPathsSchema = z
+  .enum(AMBIGUOUS_PATHS)
+  .optional()
+  .describe(
+    'What to do with a request to another route if a target could read its path as that of a protected route here: ' +
+      '`//admin`, `/Admin`, `/admin%2Fx`. refuse (default): 400 AMBIGUOUS_PATH. count: forward it, and count it in a ' +
+      'metric. allow: forward it.',
+  )
+
+/** The spec of an API: hosts, routes and upstreams. */
+export const apiSpecSchema = lazy(() =>
+  z
+    .strictObject({
+      ...SERVING_FIELDS,
+      routes: z
+        .array(routeSchema())
+        .min(1)
+        .max(ROUTES_PER_API_MAX)
+        .describe('Paths and conditions. The most specific route wins, regardless of their order.'),
+      version: versionSchema
+        .optional()
+        .describe(
+          'Makes this API one of several versions that share hosts and paths. Each version is an API with settings of its ' +
+            'own. Every route gets the condition.',
+        ),
+      upstream: upstreamSchema()
         .optional()
         .describe(
           'The name of an Upstream, its spec, or `app` for the application of the sidecar. Required unless every route has its own.',
-        )
-    },
-    https: z
-      .enum(['optional', 'redirect'])
-      .optional()
-      .describe('redirect: send requests without TLS to https. Default optional.'),
-    ambiguousPaths: z
-      .enum(AMBIGUOUS_PATHS)
-      .optional()
-      .describe(
-        'What to do with a request to another route if a target could read its path as that of a protected route here: ' +
-          '`//admin`, `/Admin`, `/admin%2Fx`. refuse (default): 400 AMBIGUOUS_PATH. count: forward it, and count it in a ' +
-          'metric. allow: forward it.',
-      ),
-    records: recordsSchema
-      .optional()
-      .describe('Which requests get access records. Omitted: the options of the gateway decide.'),
-    get plugins() {
-      return pluginsOrOffSchema()
+        ),
+      https: z
+        .enum(['optional', 'redirect'])
+        .optional()
+        .describe('redirect: send requests without TLS to https. Default optional.'),
+      ambiguousPaths: ambiguousPathsSchema,
+      records: recordsSchema
+        .optional()
+        .describe('Which requests get access records. Omitted: the options of the gateway decide.'),
+      plugins: pluginsOrOffSchema()
         .optional()
         .describe(
           'Plugins by name. They replace those of Defaults with the same name, and a route can replace them. false disables ' +
             'a plugin.',
-        )
-    },
-    errors: apiErrorsSchema
-      .optional()
-      .describe('How errors of the gateway look to clients. Replaces `errors` of Defaults.'),
-  })
-  .refine(({ internal, hosts }) => internal !== true || hosts === undefined, {
-    path: ['hosts'],
-    message: 'is for APIs that clients reach, but this one is `internal`',
-  })
-  .refine(({ internal, ports }) => internal !== true || ports === undefined, {
-    path: ['ports'],
-    message: 'is for APIs that clients reach, but this one is `internal`',
-  })
-  .refine(({ internal, https }) => internal !== true || https === undefined, {
-    path: ['https'],
-    message: 'is for APIs that clients reach, but this one is `internal`',
-  })
-  .superRefine((spec, context) => {
-    const report = (path: (string | number)[], message: string): void =>
-      context.addIssue({ code: 'custom', path, message })
-    for (const field of spec.callers === undefined ? [] : FOR_OTHER_PORTS)
-      if (spec[field] !== undefined)
-        report(
-          [field],
-          'cannot be combined with `callers`, which takes the API off all other ports: remove it, or write a second API',
-        )
-    for (const [at, route] of spec.routes.entries()) {
-      if (route.callers !== undefined && spec.callers === undefined)
-        report(
-          ['routes', at, 'callers'],
-          'needs `callers` of the API: add `callers: []` to its spec, or move this route to another API',
-        )
-    }
-  })
+        ),
+      errors: apiErrorsSchema
+        .optional()
+        .describe('How errors of the gateway look to clients. Replaces `errors` of Defaults.'),
+    })
+    .refine(({ internal, hosts }) => internal !== true || hosts === undefined, {
+      path: ['hosts'],
+      message: 'is for APIs that clients reach, but this one is `internal`',
+    })
+    .refine(({ internal, ports }) => internal !== true || ports === undefined, {
+      path: ['ports'],
+      message: 'is for APIs that clients reach, but this one is `internal`',
+    })
+    .refine(({ internal, https }) => internal !== true || https === undefined, {
+      path: ['https'],
+      message: 'is for APIs that clients reach, but this one is `internal`',
+    })
+    .superRefine((spec, context) => {
+      const report = (path: (string | number)[], message: string): void =>
+        context.addIssue({ code: 'custom', path, message })
+      for (const field of spec.callers === undefined ? [] : FOR_OTHER_PORTS)
+        if (spec[field] !== undefined)
+          report(
+            [field],
+            'cannot be combined with `callers`, which takes the API off all other ports: remove it, or write a second API',
+          )
+      for (const [at, route] of spec.routes.entries()) {
+        if (route.callers !== undefined && spec.callers === undefined)
+          report(
+            ['routes', at, 'callers'],
+            'needs `callers` of the API: add `callers: []` to its spec, or move this route to another API',
+          )
+      }
+    }),
+)
 
-export type ApiSpec = z.infer<typeof apiSpecSchema>
+export type ApiSpec = z.infer<ReturnType<typeof apiSpecSchema>>
 export type ApiVersion = z.infer<typeof versionSchema>
 export type AmbiguousPaths = (typeof AMBIGUOUS_PATHS)[number]
 export type RouteSpec = ApiSpec['routes'][number]

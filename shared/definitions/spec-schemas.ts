@@ -30,13 +30,13 @@ export const specSchemas = loadable(
     ])
     return {
       Upstream: namedUpstreamSchema(),
-      Defaults: defaultsSpecSchema,
-      Api: apiSpecSchema,
+      Defaults: defaultsSpecSchema(),
+      Api: apiSpecSchema(),
       Listener: listenerSpecSchema,
-      Stream: streamSpecSchema,
+      Stream: streamSpecSchema(),
       Plan: planSpecSchema,
       Consumer: consumerSpecSchema,
-      Secret: secretSpecSchema,
+      Secret: secretSpecSchema(),
       Certificate: certificateSpecSchema(),
       Token: tokenSpecSchema,
       Revocation: revocationSpecSchema,

@@ -190,17 +190,17 @@ export const gatewayReportSchema = z.strictObject({
   get extensions() {
     return z.object(extensionReportSchemas()).optional()
   },
-  quarantined: z
-    .array(
-      z.strictObject({
-        get kind() {
-          return z.enum(kindNames() as [Kind, ...Kind[]])
-        },
-        name: z.string().max(64),
-        reason: z.string().max(4_096),
-      }),
-    )
-    .max(QUARANTINED_MAX),
+  get quarantined() {
+    return z
+      .array(
+        z.strictObject({
+          kind: z.enum(kindNames() as [Kind, ...Kind[]]),
+          name: z.string().max(64),
+          reason: z.string().max(4_096),
+        }),
+      )
+      .max(QUARANTINED_MAX)
+  },
 })
 
 export type GatewayReport = z.infer<typeof gatewayReportSchema>

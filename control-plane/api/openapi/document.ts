@@ -91,7 +91,7 @@ class Components {
   constructor() {
     this.#registry.add(problemSchema, { id: 'Problem' })
     for (const [name, options] of Object.entries<z.ZodOptional>(
-      defaultsSpecSchema.shape.plugins.unwrap().shape,
+      defaultsSpecSchema().shape.plugins.unwrap().shape,
     )) {
       this.#registry.add(options.unwrap(), { id: `plugin.${name}` })
     }

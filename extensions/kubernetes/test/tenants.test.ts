@@ -72,7 +72,7 @@ test.each([
     const victim = route('victim', [{ method: 'GET', headers: [{ name: 'x', value: '1' }] }])
     const { definitions } = translated([...BASE, victim, route('other', matches)])
     for (const { spec } of definitions.values().filter(({ kind }) => kind === 'Api')) {
-      expect(apiSpecSchema.safeParse(spec).error).toBeUndefined()
+      expect(apiSpecSchema().safeParse(spec).error).toBeUndefined()
       expect(sizeOfRegexesIn(spec)).toBeLessThanOrEqual(REGEX_SIZE_PER_API_MAX)
     }
   },

@@ -71,50 +71,52 @@ export function isSecretSchema(schema: z.ZodType | undefined): boolean {
 }
 
 /** The spec of a Secret, which other definitions and gateways use by its name. */
-export const secretSpecSchema = z
-  .strictObject({
-    value: secretSchema.optional(),
-    from: secretSourceSchema
-      .optional()
-      .describe('In place of `value`: the leader reads it from a store, and follows changes.'),
-    groups: receivingGroupsSchema,
-    hosts: hostsSchema
-      .optional()
-      .describe(
-        'The only hosts that may get the value, or a token that the gateway obtains or signs with it. []: it never leaves a gateway. Omitted: any host that a definition specifies.',
-      ),
-    usableBy: z
-      .strictObject({
-        get kinds() {
-          return z
+export const secretSpecSchema = lazy(() =>
+  z
+    .strictObject({
+      value: secretSchema.optional(),
+      from: secretSourceSchema
+        .optional()
+        .describe('In place of `value`: the leader reads it from a store, and follows changes.'),
+      groups: receivingGroupsSchema,
+      hosts: hostsSchema
+        .optional()
+        .describe(
+          'The only hosts that may get the value, or a token that the gateway obtains or signs with it. []: it never leaves a gateway. Omitted: any host that a definition specifies.',
+        ),
+      usableBy: z
+        .strictObject({
+          kinds: z
             .array(z.enum(kindsNamingSecrets()))
             .min(1)
             .optional()
-            .describe('Default: every kind.')
-        },
-        labels: labelsSchema
-          .optional()
-          .describe('Labels that the definition must have. Default none.'),
-      })
-      .optional()
-      .describe(
-        'Definitions that may use the Secret even if their author may not write Secrets. Needs `hosts`. Omitted: none.',
-      ),
-    description: z.string().max(DESCRIPTION_CHARS_MAX).optional().describe('A free-form note.'),
-  })
-  .refine(({ value, from }) => value !== undefined || from !== undefined, {
-    path: ['value'],
-    message: 'is required, unless `from` is set',
-  })
-  .refine(({ value, from }) => value === undefined || from === undefined, {
-    path: ['value'],
-    message: 'cannot be used with `from`: remove one of them',
-  })
-  .refine(({ usableBy, hosts }) => usableBy === undefined || hosts !== undefined, {
-    path: ['hosts'],
-    message:
-      'is required with `usableBy`, or anyone who references the Secret could send it to their own server; use [] if it is sent nowhere',
-  })
+            .describe('Default: every kind.'),
+          labels: labelsSchema
+            .optional()
+            .describe('Labels that the definition must have. Default none.'),
+        })
+        .optional()
+        .describe(
+          'Definitions that may use the Secret even if their author may not write Secrets. Needs `hosts`. Omitted: none.',
+        ),
+      description: z.string().max(DESCRIPTION_CHARS_MAX).optional().describe('A free-form note.'),
+    })
+    .refine(({ value, from }) => value !== undefined || from !== undefined, {
+      path: ['value'],
+      message: 'is required, unless `from` is set',
+    })
+    .refine(({ value, from }) => value === undefined || from === undefined, {
+      path: ['value'],
+      message: 'cannot be used with `from`: remove one of them',
+    })
+    .refine(({ usableBy, hosts }) => usableBy === undefined || hosts !== undefined, {
+      path: ['hosts'],
+      message:
+        'is required with `usableBy`, or anyone who references the Secret could send it to their own server; use [] if it is sent nowhere',
+    }),
+)
 
 /** In the stored spec of a Secret with `from`, the leader adds `value` and `status`: see `managed.ts`. */
-export type SecretSpec = z.infer<typeof secretSpecSchema> & { readonly status?: ManagedStatus }
+export type SecretSpec = z.infer<ReturnType<typeof secretSpecSchema>> & {
+  readonly status?: ManagedStatus
+}

@@ -126,7 +126,7 @@ function findLocal(
   if (statement === undefined) return null
   const docstring = docstringAbove(module, statement)
     .replaceAll(/^\/\*\*\s*(\* )?|\s*\*\/$/g, '')
-    .replaceAll(/^ \* ?/gm, '')
+    .replaceAll(/^ +\* ?/gm, '')
   return { file, docstring, signature: formatSignature(module, unwrap(statement)) }
 }
 

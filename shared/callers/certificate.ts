@@ -1,4 +1,4 @@
-import { createHash, X509Certificate } from 'node:crypto'
+import { createHash, type X509Certificate } from 'node:crypto'
 
 /** Common name of every cluster authority. */
 export const AUTHORITY_NAME = 'Raftway cluster authority'

@@ -250,16 +250,16 @@ const RESERVED =
   `clfTime requestLine header id country bucket buckets batch file slot count counts total requests errors
   sent received p50Ms p95Ms p99Ms`.split(/\s+/)
 
-const PLUGIN_FIELDS = declaredIn('fields', findFault).map(({ key, spec, plugin }) =>
-  buildField(key, spec, plugin),
+const pluginFields = lazy(() =>
+  declaredIn('fields', findFault).map(({ key, spec, plugin }) => buildField(key, spec, plugin)),
 )
 
 /** All fields, in the order of JSON lines. Encoders, exports, analytics and the reference page derive from this table. */
 export const recordFields = lazy((): readonly RecordField[] => [
   ...Object.entries(CORE_FIELDS).map(([name, spec]) => buildField(name, spec, null)),
-  ...PLUGIN_FIELDS.filter((field) => !isOfOperator(field)),
+  ...pluginFields().filter((field) => !isOfOperator(field)),
   ...Object.entries(SERVICE_FIELDS).map(([name, spec]) => buildField(name, spec, null)),
-  ...PLUGIN_FIELDS.filter(isOfOperator),
+  ...pluginFields().filter(isOfOperator),
   buildField('stream', STREAM_FIELD.stream, null),
 ])
 

@@ -27,6 +27,7 @@ import { resolveContents } from '../admission/phases.ts'
 import { readBody } from './bodies/body.ts'
 import type { GroupFeeds } from './watch/group-feeds.ts'
 import { ALL_GROUPS } from '#shared/base/groups.ts'
+import { RULES } from '../admission/rule-list.ts'
 
 /** How long a write that waits for gateways may spend querying other nodes for their gateways. */
 const GATEWAYS_QUERY_MS_MAX = 1_000
@@ -225,9 +226,8 @@ async function submitIntent(
   const request = { key, author, origin, message, action, rollout, ...how }
   let written: WriteResponse
   try {
-    const managed =
-      intent.managed ??
-      (await resolveContents(api.services?.findAll('admissionRule') ?? [], action, caller))
+    const rules = [...RULES, ...(api.services?.findAll('admissionRule') ?? [])]
+    const managed = intent.managed ?? (await resolveContents(rules, action, caller))
     written = await api.plane.node.write({ ...request, managed })
   } catch (error) {
     if (intent.retry !== undefined && isRaftwayError(error, 'REVISION_CONFLICT'))

@@ -112,7 +112,7 @@ function tableStage(
 }
 
 function metricsStage({ parsed }: Step, { current, metrics, now, traffic }: SwapParts): void {
-  metrics.configChanged(now(), current)
+  metrics.forgetRemovedSeries(now(), current)
   const written = parsed.puts.map(({ kind }) => kind)
   if (changesRoutes(written, parsed.deletes)) traffic.routesChanged(now())
 }

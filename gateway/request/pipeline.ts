@@ -31,16 +31,18 @@ type Stage = (context: RequestContext, services: RequestServices) => StageResult
 
 /** The stages before forwarding, in order. */
 const STAGES: readonly Stage[] = [
+  // For every request:
   routeStage,
   secureStage,
   secretsStage,
   accessStage,
   rewriteStage,
+  // Only for a request with a body, or on a route with plugins:
   gatherStage,
   respondStage,
   checkTarget,
 ]
-/** Stages after these are only for bodies and for routes with plugins. */
+/** The number of stages that every request passes. */
 const PLAIN_STAGES = STAGES.indexOf(rewriteStage) + 1
 
 const CHECK_FAILED = errorReply('INTERNAL.check')

@@ -41,7 +41,7 @@ export class StreamMetrics {
   }
 
   /** When no series is free, drops those of deleted Streams. */
-  configChanged(nowMs: number, hasStream: HasStream): void {
+  forgetRemovedSeries(nowMs: number, hasStream: HasStream): void {
     if (this.#series?.isFull !== true || nowMs - this.#forgotAtMs < SERIES_FORGET_MS) return
     this.#forgotAtMs = nowMs
     this.#series.forget(this.#isLive(hasStream))

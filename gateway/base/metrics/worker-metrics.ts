@@ -167,7 +167,7 @@ export class WorkerMetrics {
   }
 
   /** The config changed. When no series is free, drops those of deleted names. */
-  configChanged(nowMs: number, names: Names): void {
+  forgetRemovedSeries(nowMs: number, names: Names): void {
     if (nowMs - this.#forgotAtMs < SERIES_FORGET_MS) return
     this.#forgotAtMs = nowMs
     if (this.#routes?.isFull === true) this.#routes.forget(createRouteFilter(names))

@@ -111,7 +111,7 @@ test('series are limited, and deleted names make room for others', () => {
     hasRoute: (id: string) => id === 'old /7',
     hasUpstream: () => true,
   }
-  worker.configChanged(0, names)
+  worker.forgetRemovedSeries(0, names)
   count('new /0')
   expect(requestsOf('new /0')).toBe(1)
   expect(requestsOf('old /7')).toBe(1)
@@ -135,7 +135,7 @@ test('1,700 APIs are created, used and deleted: their series disappear a few col
     worker.requestBegan()
     worker.upstreamResponded(upstream, 200, 1)
     worker.requestEnded({ ...END, route })
-    if (at % 10 === 0) worker.configChanged(at * 1_000, names)
+    if (at % 10 === 0) worker.forgetRemovedSeries(at * 1_000, names)
     there.clear()
   }
   for (let look = 0; look < SERIES_GONE_CHECKS; look++) worker.prune(names)

@@ -27,7 +27,7 @@ export class Quarantine {
   /** Key → why the schemas refuse it. */
   readonly #refused = new Map<string, string>()
   /** Key → last good text of an unusable definition. */
-  readonly #inForce = new Map<string, string>()
+  readonly #lastGood = new Map<string, string>()
   /** Key → the version before a step that the workers have not confirmed yet. */
   readonly #before = new Map<string, string>()
   #uncompiled: readonly QuarantinedDefinition[] = []
@@ -60,7 +60,7 @@ export class Quarantine {
     const { secrets } = this.#replica
     if (secrets !== null) secrets.isComplete = loaded.keyId === secrets.keyId
     for (const [key, text] of loaded.inForce) {
-      if (!isConsumerKey(key)) this.#inForce.set(key, text)
+      if (!isConsumerKey(key)) this.#lastGood.set(key, text)
     }
     for (const [key, text] of check === null ? [] : texts) {
       const reason = check?.(text) ?? null
@@ -72,8 +72,8 @@ export class Quarantine {
       }
     }
     // Definitions with a last good version count as unusable until the workers have tried them.
-    const standIns = [...this.#inForce.keys()].filter((key) => !this.#refused.has(key))
-    this.#uncompiledKeys = new Set(standIns)
+    const uncompiled = [...this.#lastGood.keys()].filter((key) => !this.#refused.has(key))
+    this.#uncompiledKeys = new Set(uncompiled)
   }
 
   /** Converts a step of the replica for the workers. `reasons`: key → why a definition cannot be used. */
@@ -92,8 +92,8 @@ export class Quarantine {
         continue
       }
       this.#refused.set(key, reason)
-      const standing = this.#before.get(key)
-      if (standing !== undefined) this.#inForce.set(key, standing)
+      const previous = this.#before.get(key)
+      if (previous !== undefined) this.#lastGood.set(key, previous)
       if (key === DEFAULTS_KEY) puts.push(UNUSABLE_DEFAULTS)
     }
     for (const name of delta.deletes) {
@@ -117,14 +117,14 @@ export class Quarantine {
     this.#uncompiledKeys = keys
     let isChanged = false
     for (const key of keys) {
-      const standing = this.#before.get(key)
-      if (this.#inForce.has(key) || standing === undefined) continue
-      this.#inForce.set(key, standing)
+      const previous = this.#before.get(key)
+      if (this.#lastGood.has(key) || previous === undefined) continue
+      this.#lastGood.set(key, previous)
       isChanged = true
     }
-    for (const key of this.#inForce.keys()) {
+    for (const key of this.#lastGood.keys()) {
       if (keys.has(key) || this.#refused.has(key)) continue
-      this.#inForce.delete(key)
+      this.#lastGood.delete(key)
       isChanged = true
     }
     this.#before.clear()
@@ -134,7 +134,7 @@ export class Quarantine {
   /** The version of a definition that is in use, except for Consumers. */
   textOf(key: string): string | undefined {
     return (
-      this.#inForce.get(key) ?? (this.#refused.has(key) ? undefined : this.#replica.texts.get(key))
+      this.#lastGood.get(key) ?? (this.#refused.has(key) ? undefined : this.#replica.texts.get(key))
     )
   }
 
@@ -147,13 +147,13 @@ export class Quarantine {
       if (this.#uncompiledKeys.has(key)) heldBack.push(text)
       else puts.push(text)
     }
-    puts.push(...this.#inForce.values())
+    puts.push(...this.#lastGood.values())
     if (this.#refused.has(DEFAULTS_KEY)) {
       // After the last good version, if there is one.
-      const list = this.#inForce.has(DEFAULTS_KEY) ? heldBack : puts
+      const list = this.#lastGood.has(DEFAULTS_KEY) ? heldBack : puts
       list.push(UNUSABLE_DEFAULTS)
     }
-    const gone = [...this.#inForce.keys()].filter((key) => !this.#replica.texts.has(key))
+    const gone = [...this.#lastGood.keys()].filter((key) => !this.#replica.texts.has(key))
     const consumers = this.#replica.consumerStore.slots
     const first = { puts, deletes: [], consumers }
     const deletes = gone.map(nameOfKey)
@@ -165,7 +165,7 @@ export class Quarantine {
   saved(): SavedConfig | null {
     const { clusterId, revision, hash, texts, consumerStore } = this.#replica
     if (revision === null) return null
-    const inForce = new Map([...this.#inForce, ...this.#consumers.inForce()])
+    const inForce = new Map([...this.#lastGood, ...this.#consumers.inForce()])
     const refused = new Map([...this.#refused, ...this.#consumers.refused])
     return {
       clusterId,
@@ -183,7 +183,7 @@ export class Quarantine {
   #remember(key: string, delta: Delta): void {
     if (this.#before.has(key)) return
     const isUnused = this.#refused.has(key) || this.#uncompiledKeys.has(key)
-    const standing = this.#inForce.get(key) ?? (isUnused ? undefined : delta.before.get(key))
-    if (standing !== undefined) this.#before.set(key, standing)
+    const previous = this.#lastGood.get(key) ?? (isUnused ? undefined : delta.before.get(key))
+    if (previous !== undefined) this.#before.set(key, previous)
   }
 }

@@ -107,7 +107,9 @@ export class WorkerPorts {
     this.#listeners.adopt(listeners)
     this.#streams.adopt(streams, listeners)
     this.#listeners.adopt(listeners)
-    this.#metrics.forgetRemovedSeries(this.#dependencies.deadlines.now(), (name) => streams.has(name))
+    this.#metrics.forgetRemovedSeries(this.#dependencies.deadlines.now(), (name) =>
+      streams.has(name),
+    )
   }
 
   /** Runs every SERIES_PRUNE_MS. */

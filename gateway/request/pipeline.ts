@@ -23,7 +23,7 @@ import { accessStage, respondStage } from './access.ts'
 import { matchStage } from './match.ts'
 import { record } from './record.ts'
 import { rewriteStage } from './rewrite.ts'
-import { checkTarget } from './target-address.ts'
+import { checkPathStage } from './target-address.ts'
 import { httpsRedirect } from './https-redirect.ts'
 
 /** Returns a reply to end the request, `undefined` to continue, or something to wait for. */
@@ -40,7 +40,7 @@ const STAGES: readonly Stage[] = [
   // Only for a request with a body, or on a route with plugins:
   gatherStage,
   respondStage,
-  checkTarget,
+  checkPathStage,
 ]
 /** The number of stages that every request passes. */
 const PLAIN_STAGES = STAGES.indexOf(rewriteStage) + 1

@@ -72,11 +72,11 @@ function setAddress(context: RequestContext, path: string, query: string): Reply
   // A plugin may change it again. Then the last stage of the pipeline checks it.
   return path === exchange.path || context.internal.plugins !== null
     ? undefined
-    : checkTarget(context)
+    : checkPathStage(context)
 }
 
 /** Applies the checks of a client's request target to the one that the target will get, whoever has changed it. */
-export function checkTarget({
+export function checkPathStage({
   exchange,
   route,
   outgoing: { path: targetPath },

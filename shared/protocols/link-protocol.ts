@@ -16,7 +16,7 @@ export const LINK_LINE_START = '{"link":'
 /** The part of a report that changes with every config change. */
 export type Progress = Pick<GatewayReport, 'revision' | 'hash' | 'routes'>
 
-/** Whether `report` equals `before`, apart from its progress. */
+/** Whether `report` equals `before`, apart from its progress, and from `pluginLoads`, which can wait for the next full report. */
 export function isSameButProgress(before: GatewayReport | null, report: GatewayReport): boolean {
   if (before === null) return false
   return (

@@ -6,8 +6,7 @@ import type { OutputChunk } from 'rolldown'
  * into dozens of chunks, and each chunk slows down the start. But `setup.ts` of a plugin loads only in a worker, which has them all. So
  * chunks are merged if only such importers distinguish them.
  *
- * The public entries count as one importer: they must not load more of the core
- * than they import, because operators' plugins load before it.
+ * The public entries count as one importer, so that they load no more of the core than they import.
  */
 export function mergeWorkerChunks(
   chunks: readonly OutputChunk[],

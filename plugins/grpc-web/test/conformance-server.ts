@@ -1,6 +1,6 @@
 // The "server under test" of connectrpc/conformance: a gateway with `grpc-web`, in front of the suite's grpc-go server.
 // Both sides exchange one Protocol Buffers message on standard input and output, after its length in four bytes.
-import '#bin/modules.ts'
+import '#test/kit/loaded.ts'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import type { Readable } from 'node:stream'

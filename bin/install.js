@@ -10,8 +10,6 @@ import { isDeepStrictEqual, promisify } from 'node:util'
 /** The development dependencies that a checkout needs to run: Node, and what the console is built with. Packages contain their results. */
 const RUNTIME_TOOLS =
   /^(node|vite|preact|lucide-preact|uplot|minisearch|highlight\.js|codemirror|@codemirror\/.*|@lezer\/.*|@dagrejs\/dagre)$/
-/** The portal serves one prebuilt script of this package, which needs none of its 300 MB of dependencies. */
-const VIEWER = 'node_modules/@scalar/api-reference'
 /** npm's record of what it has installed. It is written last, so it does not list the packages of an interrupted installation. */
 const RECORD = 'node_modules/.package-lock.json'
 const PID_FILE = 'dist/install.pid'
@@ -21,6 +19,8 @@ const PROGRESS_INTERVAL_MS = 2_000
 const manifest = readJson('package.json')
 const lockfile = readJson('package-lock.json')
 const { '': root, ...locked } = lockfile.packages
+/** Only prebuilt files of these packages are used, so their own dependencies, of hundreds of megabytes, are not installed. */
+const prebuilt = (manifest.prebuiltDependencies ?? []).map((name) => `node_modules/${name}`)
 const pinnedNode = resolve(
   `node_modules/node/bin/node${process.platform === 'win32' ? '.exe' : ''}`,
 )
@@ -102,7 +102,8 @@ function listRuntimePackages() {
     paths.delete(null)
   }
   const packages = Object.fromEntries([...paths].map((path) => [path, locked[path]]))
-  return { ...packages, [VIEWER]: { ...locked[VIEWER], dependencies: {} } }
+  for (const path of prebuilt) packages[path] = { ...locked[path], dependencies: {} }
+  return packages
 }
 
 /** Returns the path of the package that Node finds from the package at `from`. Null: the lockfile omits this optional one. */
@@ -146,7 +147,7 @@ function isForThisMachine(path) {
 async function installRuntime(packages) {
   const folder = resolve('dist/install')
   fs.rmSync(folder, { recursive: true, force: true })
-  const isLarge = ([path]) => path === VIEWER || /^node(-bin-setup)?$/.test(nameOf(path))
+  const isLarge = ([path]) => prebuilt.includes(path) || /^node(-bin-setup)?$/.test(nameOf(path))
   const all = Object.entries(packages)
   const parts = [all.filter(isLarge), all.filter((entry) => !isLarge(entry))]
   const ends = await Promise.allSettled(

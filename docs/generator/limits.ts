@@ -4,6 +4,7 @@ import { code, page, table } from './markdown.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
+/** An extension may add sections of its own, which follow these. */
 const SECTIONS = [
   'Definitions',
   'Routing',
@@ -18,7 +19,6 @@ const SECTIONS = [
   'Rollouts',
   'Certificates',
   'Service mesh',
-  'Developer portal',
   'Command line',
 ]
 
@@ -32,13 +32,14 @@ export function limitsPage(): string {
     cwd: ROOT,
   })
   const rows = new Map(SECTIONS.map((section) => [section, new Array<string[]>()]))
-  for (const file of files) {
+  for (const file of files.toSorted()) {
     for (const { groups = {} } of readFileSync(join(ROOT, file), 'utf8').matchAll(LIMIT)) {
       const { about = '', section = '', name = '', value = '' } = groups
       const product = value
         .replaceAll('_', '')
         .split('*')
         .reduce((all, factor) => all * Number(factor), 1)
+      if (/^extensions\b/.test(file) && !rows.has(section)) rows.set(section, [])
       const list = rows.get(section)
       if (list === undefined || Number.isNaN(product)) {
         throw new Error(

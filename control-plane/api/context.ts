@@ -77,26 +77,7 @@ declare module '#shared/registry/extension.ts' {
   interface Services {
     /** In nodes: the state of this node's backups, which it reports to the other members. Null: it creates none. */
     backupStatus: () => BackupReport | null
-    /** In nodes: reads a Consumer's requests from stored access records. `fromMs` is in milliseconds since 1970. */
-    consumerTraffic: (consumer: string, fromMs: number) => Promise<ConsumerTraffic>
   }
-}
-
-/** What a Consumer may know about its own requests. */
-export type ConsumerTraffic = {
-  /** A node did not respond, so requests may be missing. */
-  readonly isPartial: boolean
-  /** Only days with requests, oldest first. `day` is `2026-01-31`, in UTC. */
-  readonly days: readonly { readonly day: string; readonly requests: number }[]
-  /** The latest responses with a status of 400 or more, newest first. */
-  readonly errors: readonly {
-    readonly time: string
-    readonly method: string
-    readonly path: string
-    readonly status: number
-    readonly code: string | null
-    readonly requestId: string | null
-  }[]
 }
 
 /** Issues certificates through the API. */

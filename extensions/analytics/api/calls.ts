@@ -19,6 +19,7 @@ import {
   localCall,
   rawCall,
 } from '#control-plane/api/calls.ts'
+import type { Caller } from '#control-plane/access/caller.ts'
 import { readCurrency } from '#control-plane/api/caller-info.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import { isForwarded } from '#control-plane/api/cluster/forward.ts'
@@ -62,13 +63,15 @@ const SECOND_MS = 1_000
 type TotalsCall = IncomingCall<typeof ANALYTICS.getAnalytics>
 type RecordsCall = IncomingCall<typeof ANALYTICS.listRequests>
 
+/** This node, and the caller for whom it queries the others. */
+type QuerySource = { readonly api: ApiContext; readonly caller: Caller }
+
 /** Adds up the records of all nodes. `parameters` is the same query as the text of a URL, for the other nodes. */
 export async function gatherTotals(
-  { api, request }: Pick<IncomingCall, 'api' | 'request'>,
+  { api, caller }: QuerySource,
   query: TotalsQuery,
   parameters: string,
 ) {
-  const { caller } = api.authenticator.admitted(request)
   const { parts, missing } = await trafficOf(api).gather<PartialTotals>(
     () => trafficOf(api).store.call('totals', query),
     { target: `/v1/analytics/partial?${parameters}`, caller },
@@ -76,10 +79,31 @@ export async function gatherTotals(
   return { ...(await runInSlices(mergeTotals(parts, query))), missing }
 }
 
+/** Returns the latest records of all nodes. `parameters` is as in `gatherTotals`. */
+export async function gatherRecords(
+  { api, caller }: QuerySource,
+  query: RecordsQuery,
+  parameters: string,
+) {
+  const { parts, missing } = await trafficOf(api).gather<{
+    readonly items: readonly ShownRecord[]
+  }>(async () => ({ items: await trafficOf(api).store.call('records', query) }), {
+    target: `/v1/analytics/requests?${parameters}`,
+    caller,
+  })
+  const lists = parts.map(({ items }) => items)
+  return { items: mergeRecords(lists, query.limit), missing }
+}
+
 async function showTotals(call: TotalsCall): Promise<void> {
   const { api, request } = call
   const query = readTotalsQuery(call)
-  const { rows, hasMore, missing } = await gatherTotals(call, query, sameFor(request, query))
+  const { caller } = api.authenticator.admitted(request)
+  const { rows, hasMore, missing } = await gatherTotals(
+    { api, caller },
+    query,
+    sameFor(request, query),
+  )
   await sendLong(call, 'rows', {
     ...shownRange(api, query),
     missing,
@@ -93,20 +117,14 @@ async function showRecords(call: RecordsCall): Promise<void> {
   const { api, request, response } = call
   const query = readRecordsQuery(call)
   const { caller } = api.authenticator.admitted(request)
-  const here = async (): Promise<{ readonly items: readonly ShownRecord[] }> => ({
-    items: await trafficOf(api).store.call('records', query),
-  })
   const { revision } = api.plane.state
   if (isForwarded(request)) {
     trafficOf(api).checkRequest(request)
-    const { items } = await here()
+    const items = await trafficOf(api).store.call('records', query)
     await streamResponse(response, { revision, head: {}, member: 'items', items })
     return
   }
-  const target = `/v1/analytics/requests?${sameFor(request, query)}`
-  const { parts, missing } = await trafficOf(api).gather(here, { target, caller })
-  const lists = parts.map(({ items }) => items)
-  const items = mergeRecords(lists, query.limit)
+  const { items, missing } = await gatherRecords({ api, caller }, query, sameFor(request, query))
   const last = items.length === query.limit ? items.at(-1) : undefined
   const cursor = last === undefined ? null : `${last.time}~${last.requestId ?? ''}`
   const shown = items.map((record) => ({

@@ -28,9 +28,9 @@ import type { Selection } from '../store/traffic-query.ts'
 import { isForwarded } from '#control-plane/api/cluster/forward.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import { ANALYTICS_CALLS } from './calls.ts'
-import { consumerTraffic } from './consumer-traffic.ts'
 import { IMPACT_CALLS } from './impact.ts'
 import { checkApis } from './problems.ts'
+import { createQueryService } from './query-service.ts'
 import { startTraffic, trafficOf } from './traffic.ts'
 import { sameFor, visibleApis } from './scope.ts'
 import { buildSelection, withoutRepeats } from './selection.ts'
@@ -122,7 +122,7 @@ export async function start({
   const job = { dataDir: options.dataDir, logger: api.logger, signal: stopping.signal }
   const adding = sample && addSampleHistory(sample, { ...job, store: traffic.store })
   services.provide('problemCheck', checkApis)
-  services.provide('consumerTraffic', (consumer, fromMs) => consumerTraffic(api, consumer, fromMs))
+  services.provide('accessRecords', createQueryService(api))
   return {
     async [Symbol.asyncDispose]() {
       stopping.abort()

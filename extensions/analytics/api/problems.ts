@@ -112,6 +112,7 @@ async function queryByApi(
     everyMs,
     groupsMax: ROWS_MAX,
   }
-  const { rows } = await gatherTotals({ api, request }, query, parameters.toString())
+  const { caller } = api.authenticator.admitted(request)
+  const { rows } = await gatherTotals({ api, caller }, query, parameters.toString())
   return Map.groupBy(rows, (row) => String(row['api']))
 }

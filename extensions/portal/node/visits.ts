@@ -32,6 +32,7 @@ import { readMailbox, type Mailbox } from './mailbox.ts'
 import { isDeveloper, Refusal, SITE_LABEL, type Consumer, type Portal } from './portals.ts'
 import { findAccountName, findDeveloperPortal } from './renames.ts'
 import { Sessions } from './sessions.ts'
+import { readTraffic } from './traffic.ts'
 import { buildEdit, writeAsPortal } from './writes.ts'
 
 const DAY_MS = 86_400_000
@@ -287,12 +288,6 @@ export class Visits {
     this.#changes.add(name, this.#api.clock.monotonic())
   }
 
-  async #readTraffic(name: string, fromMs: number): Promise<Usage['traffic']> {
-    const read = this.#api.services.find('consumerTraffic')
-    // The rest of the account is still useful.
-    return (await read?.(name, fromMs).catch(() => null)) ?? null
-  }
-
   #newKey({ options }: Portal) {
     const nowMs = this.#api.clock.now()
     const ttlSeconds = toSeconds(options.keys?.lifetime)
@@ -339,7 +334,9 @@ export class Visits {
     const createdMs = Date.parse(consumer.spec.metadata?.[METADATA.createdAt] ?? '') || 0
     const fromMs = Math.max(createdMs, clock.now() - TRAFFIC_DAYS * DAY_MS)
     const isDue = this.#views.add(name, clock.monotonic()) <= TRAFFIC_VIEWS_PER_MINUTE_MAX
-    return { quotas, traffic: isDue ? await this.#readTraffic(name, fromMs) : null }
+    // The rest of the account is useful without the traffic.
+    const traffic = isDue ? await readTraffic(this.#api, name, fromMs).catch(() => null) : null
+    return { quotas, traffic }
   }
 }
 

@@ -15,7 +15,7 @@ import { ISSUES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '#shared/base/bounds.
 import { withUses } from '#shared/callers/token-uses.ts'
 import { isInScope } from '#shared/definitions/token-scope.ts'
 import { mapInSteps } from '#shared/base/steps.ts'
-import { isCreatedByGateway } from '#shared/definitions/creates-consumers.ts'
+import { isCreatedByPlugin } from '#shared/definitions/plugin-uses.ts'
 import type { RequestedOperation, Operation, WriteRequest } from '../ports.ts'
 import { hasManager } from '#shared/definitions/managed-by.ts'
 
@@ -275,8 +275,8 @@ function mayPrune(definition: Definition, scope: WriteRequest['scope']): boolean
   if (scope === undefined) return true
   // It affects the APIs of all teams, regardless of its labels.
   if (definition.kind === 'Defaults') return false
-  // Gateways create these, so they do not appear in any team's files.
-  if (definition.kind === 'Consumer' && isCreatedByGateway(definition.name)) return false
+  // Plugins create these, so they do not appear in any team's files.
+  if (definition.kind === 'Consumer' && isCreatedByPlugin(definition.name)) return false
   return isInScope(scope, definition) && scope.kinds?.includes(definition.kind) !== false
 }
 

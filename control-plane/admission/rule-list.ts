@@ -32,7 +32,6 @@ import {
   referredSecretIssues,
   secretRuleIssues,
 } from './rules/secret-rules.ts'
-import { consumerGrantIssues, offeredPlanIssues } from './rules/sign-up-rules.ts'
 import { targetIssues } from './rules/target-rules.ts'
 
 /** Every rule of the core on a write, in the order in which they run. The first one that finds an issue refuses the write. */
@@ -52,7 +51,6 @@ export const RULES: readonly AdmissionRule[] = [
         isLimited(request) ? openedHostIssues(changes, request, stored) : [],
       (write) =>
         write.request.groups ? groupRuleIssues(write, write.request.groups, write.stored) : [],
-      ({ changes, request }) => (isAdmin(request) ? [] : consumerGrantIssues(changes)),
       (write) => (isAdmin(write.request) ? [] : credentialGroupsIssues(write)),
       ({ changes, request }) => callersIssues(changes, request),
       ({ changes, request, stored }) => serviceGroupIssues(changes, request, stored),
@@ -105,12 +103,11 @@ export const RULES: readonly AdmissionRule[] = [
   { warn: (write) => newServiceWarnings(write, write.request, write.stored)[0] ?? [] },
   { warn: (write) => newServiceWarnings(write, write.request, write.stored)[1] ?? [] },
 
-  // What a definition needs exists: its Secrets, its API, and the `access` of the Plans that it offers.
+  // What a definition needs exists: its Secrets and its API.
   {
     validate: together(
       ({ changes, before }) => missingSecretIssues(changes, before),
       ({ changes, stored }) => ownerIssues(changes, stored),
-      ({ changes, stored }) => offeredPlanIssues(changes, stored),
     ),
   },
   // No two Consumers have the same credential.

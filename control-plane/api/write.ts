@@ -7,7 +7,7 @@ import { unreachable } from '#shared/base/assert.ts'
 import { writerOf, type DefinitionInput, type Kind } from '#shared/definitions/kinds.ts'
 import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { resolveAuthor, callerName, type Caller } from '../access/caller.ts'
-import { createsConsumers } from '#shared/definitions/creates-consumers.ts'
+import { createsConsumers } from '#shared/definitions/plugin-uses.ts'
 import { missingRight } from '../access/rights.ts'
 import type {
   ClusterNode,

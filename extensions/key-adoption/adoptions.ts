@@ -93,7 +93,7 @@ function adoptedSpec(
 }
 
 /** Returns the options of each `key-auth` with `adopt`, in an API or in Defaults. */
-function findAdoptingOptions({ kind, spec }: DefinitionInput): readonly KeyAuthOptions[] {
+export function findAdoptingOptions({ kind, spec }: DefinitionInput): readonly KeyAuthOptions[] {
   if (kind !== 'Api' && kind !== 'Defaults') return []
   return (kind === 'Api' ? [spec, ...spec.routes] : [spec])
     .flatMap(({ plugins }) => plugins?.['key-auth'] || [])

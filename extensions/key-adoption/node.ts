@@ -1,7 +1,9 @@
 import { leaderCall, resolveSender } from '#control-plane/api/calls.ts'
+import type { NodeHost } from '#control-plane/api/extensions.ts'
 import { REVISION_WRITES } from '#control-plane/fleet/gateway-gate.ts'
 import { definitionKey } from '#shared/definitions/changes.ts'
 import { RaftwayError } from '#shared/base/errors.ts'
+import { grantIssues } from './admission.ts'
 import { adoptKey } from './adoptions.ts'
 import { ADOPTIONS } from './contracts.ts'
 
@@ -19,3 +21,8 @@ export const calls = [
     return { revision: await adoptKey(api, sender, adoption) }
   }),
 ]
+
+/** Adds the rule that only an admin decides how keys are adopted. */
+export function start({ services }: NodeHost): void {
+  services.provide('admissionRule', { authorize: grantIssues })
+}

@@ -37,9 +37,8 @@ export const plugin = definePlugin({
     checkApi,
     needsUpstream: () => false,
     notInDefaults: 'a portal belongs to one API: set it there',
-    createsConsumers: { by: 'leader' },
+    createsConsumers: { isEnabled: () => true },
     references: (options) => ({
-      plans: offeredPlans(options),
       urls: [{ path: 'mail.url', url: options.mail?.url }],
       secrets: [
         {
@@ -101,21 +100,6 @@ export const portal = defineExtension({
 export function formatSecretUrl(url: string): string {
   const { protocol, hostname, port } = new URL(url)
   return `https://${hostname}:${port || (protocol === 'smtps:' ? 465 : 587)}`
-}
-
-/** Hidden Plans are left out, because only operators assign them. */
-function offeredPlans({
-  plans = [],
-}: {
-  readonly plans?: readonly (
-    | string
-    | { readonly name: string; readonly access?: string | undefined }
-  )[]
-}): readonly { readonly plan: string; readonly offeredAt: string }[] {
-  return plans.flatMap((each, at) => {
-    const { name, access } = typeof each === 'string' ? { name: each, access: 'open' } : each
-    return access === 'hidden' ? [] : [{ plan: name, offeredAt: `plans.${at}` }]
-  })
 }
 
 /** Reports what would give an API two portals, or a portal links that lead nowhere. */

@@ -16,6 +16,23 @@ export function findNeedForNodes({ kind, spec }: DefinitionInput): string | null
   return used.flatMap(({ rules }) => rules.needsNodes ?? [])[0] ?? null
 }
 
+/** Whether an API or Defaults have a plugin that creates Consumers. */
+export function createsConsumers({ kind, spec }: DefinitionInput): boolean {
+  const places = kind === 'Api' ? [spec, ...spec.routes] : kind === 'Defaults' ? [spec] : []
+  return places.some(({ plugins }) =>
+    listPluginRules(plugins).some(({ rules, options }) =>
+      rules.createsConsumers?.isEnabled(options),
+    ),
+  )
+}
+
+/** Whether the name of a Consumer has the `namePrefix` of a plugin that creates Consumers. */
+export function isCreatedByPlugin(consumer: string): boolean {
+  return catalog()
+    .rules.values()
+    .some(({ createsConsumers: rule }) => rule?.namePrefix && consumer.startsWith(rule.namePrefix))
+}
+
 /** Returns the plugin that the path of an issue ends in, if this process does not have it. Otherwise null. */
 export function findUnknownPlugin(path: string): string | null {
   const name = /(?:^|\.)spec\.(?:routes\.\d+\.)?plugins\.([^.]+)$/.exec(path)?.[1]

@@ -203,11 +203,8 @@ export type References = {
   readonly urls?: readonly { readonly path: string; readonly url: string | undefined }[]
   /** The Secrets that it uses. Default: every `{secret: NAME}`, with no receiver. */
   readonly secrets?: readonly NamedSecret[]
-  /**
-   * The Plans that it gives to callers. With `offeredAt`, the path of its option, anyone can sign up for the Plan, so it must have
-   * `access`. The plugin adds any other Plan to those of a Consumer, so nodes accept the usage of its quotas from the gateways of the API.
-   */
-  readonly plans?: readonly { readonly plan: string; readonly offeredAt?: string }[]
+  /** The Plans that it adds to those of a Consumer. Nodes accept the usage of their quotas from the gateways of the API. */
+  readonly plans?: readonly string[]
   /** It reads `services.consumers`. `with-secrets`: also their HMAC secrets. Authenticators get the Consumers anyway. */
   readonly consumers?: 'without-secrets' | 'with-secrets'
 }
@@ -222,20 +219,12 @@ type LimitRules = {
   readonly isExempt?: true
 }
 
-/** Who creates the Consumers of a plugin. */
-type ConsumerCreation<Options> =
-  /** They belong to no team. Their label `raftway.dev/managed-by` is the name of the plugin. */
-  | { readonly by: 'leader' }
-  /** They get the labels and groups of their API. Gateways create them through a call of an extension. */
-  | {
-      readonly by: 'gateways'
-      /** The options that decide what such Consumers get, or null if it creates none. Only an admin may add or change them. */
-      readonly grant: (options: Options) => object | null
-      /** The names of such Consumers start with it. A token with a scope does not prune them. */
-      readonly namePrefix: string
-      /** The error message for other callers. */
-      readonly adminOnlyMessage: string
-    }
+/** How a plugin creates Consumers, through a call of an extension. */
+type ConsumerCreation<Options> = {
+  readonly isEnabled: (options: Options) => boolean
+  /** If they get the labels of their API: the start of their names, so that a token with a scope does not prune them. */
+  readonly namePrefix?: string
+}
 
 /**
  * `json`: the text of a JSON document, such as an API description. YAML text is converted before it is stored. `json-schema`: a JSON

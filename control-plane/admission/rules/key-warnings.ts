@@ -2,7 +2,6 @@
 import { definitionKey } from '#shared/definitions/changes.ts'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
 import { groupsOutside, groupsText, shareGroup, unionOfGroups } from '#shared/base/groups.ts'
-import { offeredPlans } from '#shared/definitions/creates-consumers.ts'
 import { listPluginRules } from '#shared/registry/sections.ts'
 import {
   allowedGroups,
@@ -52,8 +51,7 @@ export function* findKeyWarnings(
     yield
   }
   for (const api of apis) {
-    const names = [...offeredPlans(api).map(({ plan }) => plan), ...plansAssignedBy(api)]
-    for (const plan of [...new Set(names)].map((name) => config.after('Plan', name)))
+    for (const plan of [...new Set(plansAssignedBy(api))].map((name) => config.after('Plan', name)))
       if (plan?.kind === 'Plan') warnings.push(...unreachedApis(plan, [api.name], config))
     yield
   }
@@ -100,7 +98,7 @@ function warningsOfConsumer(
 }
 
 /** Warns about each of these APIs that is served in none of the groups that may receive the credential. */
-function unreachedApis(
+export function unreachedApis(
   credential: Credential,
   names: readonly string[],
   config: ProposedConfig,

@@ -15,7 +15,6 @@ import { REQUEST_EVENTS } from '#shared/definitions/events.ts'
 import { ALL_GROUPS, DEFAULT_GROUP, hasGroup } from '#shared/base/groups.ts'
 import { servingGroups } from '#shared/routing/groups/references.ts'
 import { ISSUES_MAX } from '#shared/base/bounds.ts'
-import { makesLeaderCreateConsumers } from '#shared/definitions/creates-consumers.ts'
 import { placesOfCalls } from '#shared/routing/compile/api-calls.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange, WriteRequest, WriteScope } from '../../ports.ts'
@@ -98,17 +97,10 @@ export function orphanedNameIssues(
  */
 export function managedByIssues(changes: readonly StoredChange[]): readonly CompileIssue[] {
   const message = `has the label ${MANAGED_BY_LABEL}, so a token with a scope or groups may not write it: change its source, or omit the label`
-  return changes.flatMap(({ kind, name, before, after }) => {
-    if (hasManager(before?.value) || hasManager(after?.value))
-      return { kind, name, path: '', message }
-    return makesLeaderCreateConsumers(after?.value)
-      ? { kind, name, path: '', message: CREATES_CONSUMERS }
-      : []
-  })
+  return changes
+    .filter(({ before, after }) => hasManager(before?.value) || hasManager(after?.value))
+    .map(({ kind, name }) => ({ kind, name, path: '', message }))
 }
-
-const CREATES_CONSUMERS =
-  'has a plugin that creates Consumers for all teams, so a token with a scope or groups may not write it: use one without these limits'
 
 /** The APIs that a subscriber selects by name alone. */
 function apisNamedBy(definition: DefinitionInput, scope: TokenScope): readonly string[] {

@@ -15,6 +15,7 @@ import { counted, listSome } from '#shared/text/phrases.ts'
 import { PORTAL, PORTAL_REQUESTS_MAX } from '../contracts.ts'
 import { listOffers } from '../settings.ts'
 import { emailOf, METADATA, withDecision, withoutPortalGroups } from './account.ts'
+import { SIGN_UP_RULE } from './admission.ts'
 import { deriveEvents } from './events.ts'
 import { Mailer, renderMail } from './mail.ts'
 import { noticeQuota, reviewAccounts } from './notices.ts'
@@ -93,6 +94,7 @@ export function start({ api, services, guard, repeatAsLeader }: NodeHost): Dispo
   SERVICES.set(api, { mailer, visits })
   services.provide('revisionEvents', deriveEvents)
   services.provide('problemCheck', checkRequests)
+  services.provide('admissionRule', SIGN_UP_RULE)
   services.provide('admissionRule', { warn: reviewPublications })
   let reviewedAtMs = -Infinity
   repeatAsLeader('review of portal accounts', 1_000, async () => {

@@ -39,13 +39,8 @@ export default definePlugin({
     impact: { credentials: 'keys' },
     admitsOnlyConsumers: () => true,
     createsConsumers: {
-      by: 'gateways',
-      grant: ({ adopt, emailVerified }: KeyAuthOptions) =>
-        adopt === undefined ? null : { adopt, emailVerified },
+      isEnabled: ({ adopt }: KeyAuthOptions) => adopt !== undefined,
       namePrefix: ADOPTED_PREFIX,
-      adminOnlyMessage:
-        'adopts keys, and only an admin may add or change `adopt`, or change the labels or groups of an API that has it: ' +
-        'use the token of an admin, or remove `adopt`',
     },
     identityHeaders(options: KeyAuthOptions) {
       const { verified, schemes } = keptHeaders(options, 'X-Api-Key')

@@ -159,5 +159,4 @@ export function plansAssignedBy({ kind, spec }: DefinitionInput): readonly strin
   return places
     .flatMap(({ plugins }) => listPluginRules(plugins))
     .flatMap(({ name, options }) => findReferences(name, options).plans ?? [])
-    .flatMap(({ plan, offeredAt }) => (offeredAt === undefined ? plan : []))
 }

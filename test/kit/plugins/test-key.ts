@@ -8,12 +8,7 @@ export default definePlugin({
   load: { options: async () => ({ schema: (await import('../plugin-options.ts')).SCHEMAS.key }) },
   definition: {
     admitsOnlyConsumers: () => true,
-    createsConsumers: {
-      by: 'gateways',
-      grant: ({ adopt }) => adopt ?? null,
-      namePrefix: 'test-adopted-',
-      adminOnlyMessage: 'adopts keys, and only an admin may allow that',
-    },
+    createsConsumers: { isEnabled: ({ adopt }) => adopt !== undefined },
   },
   setup: ({ header = 'x-api-key', query }, { consumers, epochMs }) => ({
     authenticator: {

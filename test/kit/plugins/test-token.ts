@@ -7,7 +7,7 @@ export default definePlugin({
   load: { options: async () => ({ schema: (await import('../plugin-options.ts')).SCHEMAS.token }) },
   definition: {
     references: ({ plans = [], keys = [], clientSecret, url }) => ({
-      plans: plans.map((plan) => ({ plan })),
+      plans,
       secrets: [
         ...keys.map(({ secret }, at) => ({
           path: `keys.${at}`,

@@ -1,22 +1,50 @@
-// Rules for the definitions that make the leader create Consumers for strangers.
-import { catalog } from '#shared/registry/catalog.ts'
+// The rules on writes that follow from the fact that anyone can sign up at a portal.
+import { stagedDefinition, type Overlay } from '#control-plane/admission/overlay.ts'
+import type { AdmissionRule, ProposedWrite } from '#control-plane/admission/rule.ts'
+import { unreachedApis } from '#control-plane/admission/rules/key-warnings.ts'
+import type { StoredChange } from '#control-plane/ports.ts'
 import { definitionKey } from '#shared/definitions/changes.ts'
 import type { DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
 import { MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
-import { offeredPlans, findConsumerGrants } from '#shared/definitions/creates-consumers.ts'
 import { parseAudience } from '#shared/routing/groups/credential-groups.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
-import type { StoredChange } from '../../ports.ts'
-import { stagedDefinition, type Overlay } from '../overlay.ts'
+import { listOffers } from '../settings.ts'
 
 const REMEDY = 'add `access: [{api: NAME}]` to the Plan'
+
+/** Only a token without a scope or groups sets up a portal, and the Plans of a portal never open every API. */
+export const SIGN_UP_RULE: AdmissionRule = {
+  authorize: limitedTokenIssues,
+  *warn(write) {
+    const warnings = []
+    for (const api of write.edited.filter(({ kind }) => kind === 'Api')) {
+      for (const name of new Set(offeredPlans(api).map(({ plan }) => plan))) {
+        const plan = write.after('Plan', name)
+        if (plan?.kind === 'Plan') warnings.push(...unreachedApis(plan, [api.name], write))
+      }
+      yield
+    }
+    return warnings
+  },
+  validate: ({ changes, stored }) => offeredPlanIssues(changes, stored),
+}
+
+/** The Consumers of a portal belong to no team. */
+function limitedTokenIssues({ changes, request }: ProposedWrite): readonly CompileIssue[] {
+  if (request.scope === undefined && request.groups === undefined) return []
+  const message =
+    'has a plugin that creates Consumers for all teams, so a token with a scope or groups may not write it: use one without these limits'
+  return changes
+    .filter(({ after }) => after !== null && listPortalOptions(after.value).length > 0)
+    .map(({ kind, name }) => ({ kind, name, path: '', message }))
+}
 
 /**
  * Issues of a write after which an API would offer a Plan without `access`, which allows every API, or that takes `access` from a Plan
  * that strangers have. Staged versions count too, because canaries serve them.
  * `config` has the definitions from before the changes. Yields after each API.
  */
-export function* offeredPlanIssues(
+function* offeredPlanIssues(
   changes: readonly StoredChange[],
   config: Pick<Overlay, 'get' | 'listOf' | 'listStaged' | 'audiences' | 'consumersIn'>,
 ): Generator<undefined, readonly CompileIssue[]> {
@@ -76,8 +104,7 @@ function* heldPlanIssues(
   for (const consumer of holders) {
     yield
     if (consumer.kind !== 'Consumer' || written.has(consumer.name)) continue
-    const manager = catalog().rules.get(consumer.labels?.[MANAGED_BY_LABEL] ?? '')
-    if (manager?.createsConsumers?.by !== 'leader') continue
+    if (consumer.labels?.[MANAGED_BY_LABEL] !== 'portal') continue
     const held = opened.find(({ name }) => consumer.spec.plans?.includes(name))
     if (held === undefined) continue
     const message = `is required, because the Consumer "${consumer.name}" has this Plan and signed up in public, so its keys would open every API: ${REMEDY}, or first move such Consumers to another Plan`
@@ -90,25 +117,21 @@ function allowsAll(definition: DefinitionInput | undefined): boolean {
   return definition?.kind === 'Plan' && definition.spec.access === undefined
 }
 
-/**
- * Issues of a write by a caller who is not an admin. Gateways create Consumers with what a plugin grants and the labels of its API, so
- * such a caller may keep or remove a grant, but not change it, or its groups.
- */
-export function consumerGrantIssues(changes: readonly StoredChange[]): readonly CompileIssue[] {
-  return changes.flatMap(({ kind, name, before, after }) => {
-    if (kind !== 'Api' && kind !== 'Defaults') return []
-    const granted = listGrants(before?.value).map(({ text }) => text)
-    const added = listGrants(after?.value).find(({ text }) => !granted.includes(text))
-    return added === undefined ? [] : [{ kind, name, path: '', message: added.message }]
-  })
+/** The Plans that visitors can get, with their paths in the API. Hidden Plans are left out, because only operators assign them. */
+function offeredPlans(api: DefinitionInput) {
+  return listPortalOptions(api).flatMap(({ path, options }) =>
+    listOffers(options).flatMap(({ name, access }, at) =>
+      access === 'hidden' ? [] : { path: `${path}.plans.${at}`, plan: name },
+    ),
+  )
 }
 
-/** Definitions are canonical, so equal settings give equal text. */
-function listGrants(definition: DefinitionInput | undefined) {
-  if (definition === undefined) return []
-  const ofApi = definition.kind === 'Api' ? [definition.labels, definition.spec.groups] : null
-  return findConsumerGrants(definition).map(({ plugin, grant, adminOnlyMessage }) => ({
-    text: JSON.stringify([plugin, grant, ofApi]),
-    message: adminOnlyMessage,
-  }))
+/** The options of `portal` in an API and in its routes, with their paths. */
+function listPortalOptions({ kind, spec }: DefinitionInput) {
+  if (kind !== 'Api') return []
+  return [spec, ...spec.routes].flatMap(({ plugins }, at) => {
+    const options = plugins?.portal
+    const place = at === 0 ? 'spec' : `spec.routes.${at - 1}`
+    return options ? { path: `${place}.plugins.portal`, options } : []
+  })
 }

@@ -293,9 +293,7 @@ test('an extension imports only the extensions that it needs, and the list has a
       .flatMap(valuesOf)
       .filter(
         ({ target }) =>
-          !/^(shared\/registry\/extension|sdk\/(define|extension)|.*\/plugin\/plugin)\.ts$/.test(
-            target,
-          ),
+          !/^(shared\/registry\/extension|sdk\/define|.*\/plugin\/plugin)\.ts$/.test(target),
       ),
   ).toEqual([])
 })

@@ -259,9 +259,15 @@ export class DevSession {
       await client.call(CONFIG.transact, { body })
       return true
     } catch (error) {
+      if (!(error instanceof ApiProblem)) throw error
       // Someone else wrote first, so there is a config to serve.
-      if (error instanceof ApiProblem && error.code === 'REVISION_CONFLICT') return true
-      throw error
+      if (error.code === 'REVISION_CONFLICT') return true
+      // An admission rule of an extension may refuse the sample.
+      if (error.code !== 'INVALID_DEFINITION' && error.code !== 'FORBIDDEN') throw error
+      this.#terminal.log(
+        `warning: the sample was refused, so the cluster starts without APIs. To see why: raftway apply -f ${file}`,
+      )
+      return true
     }
   }
 

@@ -56,7 +56,7 @@ export type Proposal = {
 }
 
 /** The effect of a command before it is applied. Without `changes`, it is a repeat or a refusal. */
-type Step = {
+type PendingWrite = {
   readonly command: WriteCommand
   /** The revision after this step. */
   readonly revision: number
@@ -81,11 +81,11 @@ export class Proposer {
   readonly #state: ReplicatedState
   readonly #extensionRules: () => readonly AdmissionRule[]
   readonly #overlay: Overlay
-  #inFlight: Step[] = []
+  #inFlight: PendingWrite[] = []
   /** The first pending step of each idempotency key. */
-  readonly #byKey = new Map<string, Step>()
+  readonly #byKey = new Map<string, PendingWrite>()
   /** `markProposed` uses it if no other write came in between. */
-  #prepared: Step | null = null
+  #prepared: PendingWrite | null = null
   #epoch = 0
 
   /** `extensionRules` run after `RULES` in each phase. */
@@ -189,7 +189,7 @@ export class Proposer {
     yield
 
     // 2. Authorize the changes, and collect warnings.
-    const write = yield* this.#describe(request, transaction.changes)
+    const write = yield* this.#describe(request, context, transaction.changes)
     const found = yield* authorize(rules, write, expanded)
     if (ofAuthor !== null) yield* authorize(rules, { ...write, request: ofAuthor }, expanded)
     const warnings = yield* warn(rules, write, found)
@@ -210,7 +210,7 @@ export class Proposer {
     }
 
     // 4. Validate the config that results.
-    const whole = command === requested ? write : yield* this.#describe(request, changes)
+    const whole = command === requested ? write : yield* this.#describe(request, context, changes)
     yield* validate(rules, whole, expanded)
     const compiled = yield* whole.compile()
     assert(compiled.ok, 'a rule refuses routes that do not compile')
@@ -242,7 +242,7 @@ export class Proposer {
     }
   }
 
-  *#transact(command: WriteCommand): Generator<undefined, Omit<Step, 'command' | 'table'>> {
+  *#transact(command: WriteCommand): Generator<undefined, Omit<PendingWrite, 'command' | 'table'>> {
     const transaction = yield* runTransaction(this.#view(), command)
     if (!transaction.ok) throw refusalError(transaction)
     return transaction
@@ -250,6 +250,7 @@ export class Proposer {
 
   *#describe(
     request: WriteRequest,
+    { atMs }: ProposalContext,
     changes: readonly StoredChange[],
   ): Generator<undefined, ProposedWrite> {
     const config = yield* proposeChanges(changes, this.#overlay)
@@ -258,7 +259,7 @@ export class Proposer {
     function* compile(): Generator<undefined, Compiled> {
       return (compiled ??= yield* steps)
     }
-    return { ...config, request, stored: this.#overlay, compile }
+    return { ...config, request, atMs, stored: this.#overlay, compile }
   }
 
   *#compile(changes: readonly StoredChange[]): Generator<undefined, Compiled> {
@@ -350,7 +351,7 @@ export class Proposer {
     return { command, predicted: { revision, results }, unchanged: false }
   }
 
-  #push(step: Step): void {
+  #push(step: PendingWrite): void {
     this.#inFlight.push(step)
     if (step.changes.length === 0) return
     this.#byKey.set(step.command.key, step)
@@ -358,7 +359,7 @@ export class Proposer {
   }
 
   /** Computes the effect of a command that was not prepared on exactly the current state. */
-  #work(command: WriteCommand): Step {
+  #work(command: WriteCommand): PendingWrite {
     const table = this.#table
     const nothing = { command, revision: this.revision, results: [], changes: [], table }
     if (this.#byKey.has(command.key) || this.#state.findResult(command) !== null) return nothing

@@ -50,6 +50,8 @@ export type AdmissionRule = {
 export type ProposedWrite = ProposedConfig & {
   /** `origin` is omitted if a node makes the write itself, for example to renew a certificate. */
   readonly request: WriteRequest
+  /** The time of the write by the leader's clock, in milliseconds since 1970. */
+  readonly atMs: number
   /** The config before the write, including the earlier writes that are not committed yet. */
   readonly stored: Overlay
   /** Compiles the routing table after the write. Later calls return the same result. */

@@ -100,18 +100,11 @@ test('an admission rule of an extension refuses a write, through any node', asyn
   expect(owned).toMatchObject({ status: 201, body: { revision: 1 } })
 })
 
-test('raftway dev passes the extension to its nodes', async () => {
-  const options = [
-    '--nodes',
-    '1',
-    '--ports',
-    'auto',
-    '--data-dir',
-    'data',
-    '-o',
-    'json',
-    ...PLUGINS,
-  ]
+test('raftway dev passes extensions to its nodes, and starts even if one refuses its sample', async () => {
+  const folder = temporaryFolder()
+  for (const name of ['maintenance.ts', 'require-owner.ts'])
+    writeFileSync(join(folder, name), GUIDE.get(name)!)
+  const options = [...'--nodes 1 --ports auto --data-dir data -o json --plugins'.split(' '), folder]
   const dev = new Command(process.execPath, [LAUNCHER, 'dev', ...options], temporaryFolder())
   onTestFinished(async () => {
     dev.signalGroup('SIGINT')
@@ -119,6 +112,7 @@ test('raftway dev passes the extension to its nodes', async () => {
   })
   const [, port] = await dev.says(/"api": ?(\d+)\D/)
   expect((await call(`http://127.0.0.1:${port}/v1/downtime`)).body).toEqual({ items: [] })
+  expect(dev.said).toContain('the sample was refused')
 })
 
 test('a kind can be written only while all members have it', async () => {

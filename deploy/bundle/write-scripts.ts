@@ -1,5 +1,5 @@
-// A thread of main.ts. It converts chunks to the scripts that the loader runs, because Rolldown has no format for scripts that keeps
-// top-level `await`.
+// A thread of main.ts. It converts chunks to the scripts that the loader runs, because Rolldown's only format for scripts, CommonJS,
+// makes requests slower: see docs/decisions/project.md.
 import { writeFile } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { workerData } from 'node:worker_threads'

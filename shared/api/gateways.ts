@@ -1,7 +1,13 @@
 import { z } from 'zod'
 import { countsReportSchema } from '../protocols/count-protocol.ts'
 import { usageReportSchema, usageResponseSchema } from '../protocols/usage-protocol.ts'
-import { alarmsSchema, gatewayReportSchema } from '../protocols/watch-protocol.ts'
+import {
+  alarmsSchema,
+  gatewayReportSchema,
+  failingTargetsSchema,
+  pluginLoadsSchema,
+  quarantinedSchema,
+} from '../protocols/watch-protocol.ts'
 import { revisionSchema, timeSchema } from './common.ts'
 import { groupSchema } from '../schemas/common.ts'
 import { GATEWAYS_MAX, HOST_CHARS_MAX } from '../base/bounds.ts'
@@ -42,20 +48,14 @@ const gatewaysSchema = z.strictObject({
       source: z.string().nullable(),
       status: z.string().nullable(),
       get quarantined() {
-        return gatewayReportSchema.shape.quarantined.describe(
-          'Definitions that the gateway cannot use, and why.',
-        )
+        return quarantinedSchema().describe('Definitions that the gateway cannot use, and why.')
       },
-      get failing() {
-        return gatewayReportSchema.shape.failing
-          .unwrap()
-          .describe('Targets that fail its requests, or get none because they failed.')
-      },
-      get pluginLoads() {
-        return gatewayReportSchema.shape.pluginLoads
-          .unwrap()
-          .describe('The plugins that took the most time in the last few seconds, by API.')
-      },
+      failing: failingTargetsSchema.describe(
+        'Targets that fail its requests, or get none because they failed.',
+      ),
+      pluginLoads: pluginLoadsSchema.describe(
+        'The plugins that took the most time in the last few seconds, by API.',
+      ),
       alarms: alarmsSchema.describe(
         'Its ongoing faults, such as a full disk or undelivered access records.',
       ),

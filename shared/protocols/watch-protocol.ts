@@ -15,7 +15,7 @@ import { ZONE_NAME } from '../base/zone.ts'
 import type { ComparisonRequest } from './comparison-protocol.ts'
 import type { TestRequestLine } from './test-request-protocol.ts'
 import { COUNTS_LENGTH } from './rollout-protocol.ts'
-import { loadable } from '../base/lazy.ts'
+import { loadable, lazy } from '../base/lazy.ts'
 
 /**
  * One line of `GET /v1/watch`. A stream begins with `snapshot`, or, with `from`, with the changes since then.
@@ -108,6 +108,33 @@ export type PluginLoad = z.infer<typeof pluginLoadSchema>
 /** See `gateway/control/installation.ts`. */
 export const installationSchema = z.string().regex(/^[\w-]{1,32}$/)
 
+/** The targets that fail the requests of a gateway. */
+export const failingTargetsSchema = z
+  .array(
+    z.strictObject({
+      upstream: z.string().max(300),
+      url: z.string().max(2_048),
+      reason: z.string().max(4_096),
+    }),
+  )
+  .max(FAILING_TARGETS_MAX)
+
+/** The plugins that took the most time in a gateway. */
+export const pluginLoadsSchema = z.array(pluginLoadSchema).max(PLUGIN_LOADS_MAX)
+
+/** The definitions that a gateway cannot use. */
+export const quarantinedSchema = lazy(() =>
+  z
+    .array(
+      z.strictObject({
+        kind: z.enum(kindNames() as [Kind, ...Kind[]]),
+        name: z.string().max(64),
+        reason: z.string().max(4_096),
+      }),
+    )
+    .max(QUARANTINED_MAX),
+)
+
 /** The report of a gateway to the node that it watches: `POST /v1/gateways/{name}/report`. */
 export const gatewayReportSchema = z.strictObject({
   /** The highest revision that every worker serves. */
@@ -129,16 +156,7 @@ export const gatewayReportSchema = z.strictObject({
   /** Host and port for requests. `0.0.0.0` or `[::]`: any address of the machine. Omitted with `--http off`. */
   http: z.string().max(300).optional(),
   /** Targets that fail their requests, or get none because they failed. `upstream`: `Upstream/pets`, or `Api/petstore` for its own. */
-  failing: z
-    .array(
-      z.strictObject({
-        upstream: z.string().max(300),
-        url: z.string().max(2_048),
-        reason: z.string().max(4_096),
-      }),
-    )
-    .max(FAILING_TARGETS_MAX)
-    .optional(),
+  failing: failingTargetsSchema.optional(),
   /** The targets that the gateway has called or checked, the worst first. */
   targets: z
     .array(
@@ -170,7 +188,7 @@ export const gatewayReportSchema = z.strictObject({
     .max(FAILING_TARGETS_MAX)
     .optional(),
   /** The busiest plugins of the last few seconds. */
-  pluginLoads: z.array(pluginLoadSchema).max(PLUGIN_LOADS_MAX).optional(),
+  pluginLoads: pluginLoadsSchema.optional(),
   alarms: alarmsSchema.optional(),
   /** Tells gateways with one name apart. A restart or a reload keeps it. */
   installation: installationSchema.optional(),
@@ -191,15 +209,7 @@ export const gatewayReportSchema = z.strictObject({
     return z.object(extensionReportSchemas()).optional()
   },
   get quarantined() {
-    return z
-      .array(
-        z.strictObject({
-          kind: z.enum(kindNames() as [Kind, ...Kind[]]),
-          name: z.string().max(64),
-          reason: z.string().max(4_096),
-        }),
-      )
-      .max(QUARANTINED_MAX)
+    return quarantinedSchema()
   },
 })
 

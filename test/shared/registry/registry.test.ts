@@ -25,3 +25,25 @@ test('no module reads the registry while it loads', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT })
   expect(JSON.parse(stdout)).toEqual([])
 }, 120_000)
+
+const READ_RESPONSES = `
+import '#bin/modules.ts'
+import { z } from 'zod'
+let count = 0
+for (const file of process.argv.slice(1)) {
+  for (const group of Object.values(await import('#' + file))) {
+    for (const contract of group instanceof z.ZodType ? [] : Object.values(group)) {
+      if (!(contract?.response instanceof z.ZodType)) continue
+      z.toJSONSchema(contract.response, { unrepresentable: 'any' })
+      count++
+    }
+  }
+}
+console.log(count)`
+
+test('a command can check the response to any call without loading schemas first', async () => {
+  const files = globSync(['shared/api/*.ts', 'extensions/*/contracts.ts'], { cwd: ROOT })
+  const args = ['--input-type=module', '--eval', READ_RESPONSES, ...files]
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT })
+  expect(Number(stdout)).toBeGreaterThan(30)
+}, 120_000)

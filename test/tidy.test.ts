@@ -225,6 +225,12 @@ test('Raft imports nothing but the lowest layer of shared/', () => {
   ).toEqual([])
 })
 
+test('the error responses of gateways import nothing else of the gateway', () => {
+  const folder = 'gateway/request/errors/'
+  const isOutside = (to: string) => topOf(to) === 'gateway' && !to.startsWith(folder)
+  expect(importsWhere((from, to) => from.startsWith(folder) && isOutside(to))).toEqual([])
+})
+
 /** Whether a file is a part of the console's code for browsers. */
 const isPage = (path: string): boolean => /^extensions\/(console\/web|[^/]+\/console)\//.test(path)
 

@@ -66,7 +66,7 @@ declare module '#shared/definitions/events.ts' {
 /** The developer portal. Gateways serve its pages, and the leader keeps its accounts and sends its mail. */
 export const portal = defineExtension({
   name: 'portal',
-  needs: ['oidc'],
+  needs: ['analytics', 'oidc'],
   needsPlugins: ['authentication'],
   node: () => import('./node/node.ts'),
   worker: () => ({

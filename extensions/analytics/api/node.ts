@@ -30,7 +30,6 @@ import type { ApiContext } from '#control-plane/api/context.ts'
 import { ANALYTICS_CALLS } from './calls.ts'
 import { IMPACT_CALLS } from './impact.ts'
 import { checkApis } from './problems.ts'
-import { createQueryService } from './query-service.ts'
 import { startTraffic, trafficOf } from './traffic.ts'
 import { sameFor, visibleApis } from './scope.ts'
 import { buildSelection, withoutRepeats } from './selection.ts'
@@ -122,7 +121,6 @@ export async function start({
   const job = { dataDir: options.dataDir, logger: api.logger, signal: stopping.signal }
   const adding = sample && addSampleHistory(sample, { ...job, store: traffic.store })
   services.provide('problemCheck', checkApis)
-  services.provide('accessRecords', createQueryService(api))
   return {
     async [Symbol.asyncDispose]() {
       stopping.abort()

@@ -1,42 +1,38 @@
+import { localCaller } from '#control-plane/access/caller.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
+import { gatherRecords, gatherTotals } from '#extensions/analytics/api/calls.ts'
+import { filterSchema, withoutRepeats } from '#extensions/analytics/api/selection.ts'
 import type { Usage } from '../contracts.ts'
 
 const DAY_MS = 86_400_000
 const ERRORS_MAX = 20
 
-type Range = { readonly fromMs: number; readonly toMs: number; readonly filters: readonly string[] }
-type Found = {
-  readonly items: readonly Readonly<Record<string, unknown>>[]
-  readonly missing: readonly string[]
-}
-
-declare module '#shared/registry/extension.ts' {
-  interface Services {
-    /** A service of `analytics`, which a build may lack. So its type is repeated here, and the compiler checks that both agree. */
-    accessRecords: {
-      readonly totals: (range: Range, everyMs: number) => Promise<Found>
-      readonly latest: (range: Range, limit: number) => Promise<Found>
-    }
-  }
-}
-
-/** Reads what a developer may know about their own requests. Null without `analytics`. Rejects if the records cannot be read. */
+/** Reads what a developer may know about their own requests. Rejects with ANALYTICS_OFF, or if no node responds. */
 export async function readTraffic(
-  { services, clock }: ApiContext,
+  api: ApiContext,
   consumer: string,
   fromMs: number,
 ): Promise<Usage['traffic']> {
-  const records = services.find('accessRecords')
-  if (records === null) return null
-  const own = { fromMs, toMs: Math.max(clock.now(), fromMs) + 1, filters: [`consumer:${consumer}`] }
+  const source = { api, caller: localCaller('') }
+  const range = { fromMs, toMs: Math.max(api.clock.now(), fromMs) + 1 }
+  const own = select(range, [`consumer:${consumer}`])
+  const failed = select(range, [`consumer:${consumer}`, '!outcome:ok'])
   const [days, errors] = await Promise.all([
-    records.totals(own, DAY_MS),
-    records.latest({ ...own, filters: [...own.filters, '!outcome:ok'] }, ERRORS_MAX),
+    gatherTotals(
+      source,
+      { ...own.query, by: [], everyMs: DAY_MS, groupsMax: 1 },
+      `${own.parameters}&every=${DAY_MS / 1_000}`,
+    ),
+    gatherRecords(
+      source,
+      { ...failed.query, limit: ERRORS_MAX, before: null },
+      `${failed.parameters}&limit=${ERRORS_MAX}`,
+    ),
   ])
   const text = (value: unknown): string | null => (typeof value === 'string' ? value : null)
   return {
     isPartial: days.missing.length + errors.missing.length > 0,
-    days: days.items
+    days: days.rows
       .map((row) => ({ day: String(row['time']).slice(0, 10), requests: Number(row['requests']) }))
       .filter(({ requests }) => requests > 0),
     errors: errors.items.map((record) => ({
@@ -47,5 +43,19 @@ export async function readTraffic(
       code: text(record['code']),
       requestId: text(record['requestId']),
     })),
+  }
+}
+
+/** Returns the query for this node, and the same as parameters for the others. */
+function select(
+  range: { readonly fromMs: number; readonly toMs: number },
+  texts: readonly string[],
+) {
+  const filters = texts.map((text) => filterSchema.parse(text))
+  const [from, to] = [range.fromMs, range.toMs].map((ms) => new Date(ms).toISOString())
+  const conditions = texts.map((text) => `&filter=${encodeURIComponent(text)}`)
+  return {
+    query: withoutRepeats({ ...range, apis: null, filters }),
+    parameters: `from=${from}&to=${to}${conditions.join('')}`,
   }
 }

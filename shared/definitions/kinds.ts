@@ -130,6 +130,9 @@ export const subscriberKinds = lazy((): readonly Kind[] =>
 type NamedDefinition<K extends Kind, Spec> = {
   readonly kind: K
   readonly name: string
+  /** Omitted in a write: its present team, or that of the writer. Omitted in a stored definition: the default team. */
+  readonly team?: string
+  readonly sharedWith?: readonly string[]
   readonly labels?: Readonly<Record<string, string>>
   readonly spec: Spec
 }

@@ -18,7 +18,7 @@ export { describeError, ERROR_CODES, type ErrorCode } from '#shared/base/errors.
 export { suggest } from '#shared/text/suggest.ts'
 
 // Threads and long work
-export { FairQueue } from '#gateway/request/scheduling/fair-queue.ts'
+export { FairQueue, type SchedulingKey } from '#gateway/request/scheduling/fair-queue.ts'
 export { getSchedulingKey } from '#gateway/request/scheduling/scheduler.ts'
 export { Preparation, whenReady } from './util/preparation.ts'
 export { startThread } from './util/start-thread.ts'

@@ -19,7 +19,7 @@ import { mergeWorkerChunks } from './worker-chunks.ts'
 const MAINS = [
   'bin/{main,modules,plugin-thread,thread}.ts',
   'gateway/process/worker-thread.ts',
-  '{control-plane,extensions,plugins}/**/*-{thread,process}.ts',
+  '{control-plane,extensions,plugins,shared}/**/*-{thread,process}.ts',
 ]
 /** The modules that operators' plugins can import. Each gets an ES module of the same name in the folder `sdk`. */
 const ENTRIES = [

@@ -88,7 +88,7 @@ export const portal = defineExtension({
       summary: 'An entry in the catalog of developer portals: an API and its OpenAPI document.',
       bytesMax: PUBLICATION_BYTES_MAX,
       belongsToApi: true,
-      documents: { openapi: async () => (await import('./document-check.ts')).checkDocument },
+      formats: { openapi: 'json' },
       schema: async () => (await import('./publication.ts')).publicationSchema,
     },
   },

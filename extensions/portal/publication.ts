@@ -1,6 +1,12 @@
 import { z } from 'zod'
+import { sizeOfJson } from '#sdk/content/json-size.ts'
+import { readRoot } from '#sdk/openapi/document.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 import { nameSchema, remoteUrlSchema } from '#shared/schemas/common.ts'
 import { headerNameSchema } from '#shared/schemas/key-source.ts'
+
+/** Arrays and objects in the OpenAPI document of a Publication. @limit Developer portal */
+const SHOWN_OPENAPI_LISTS_MAX = 400_000
 
 /** The spec of a Publication. Everything in it is public, except the `servers` of the document. */
 export const publicationSchema = z.strictObject({
@@ -27,6 +33,9 @@ export const publicationSchema = z.strictObject({
     ),
   openapi: z
     .string()
+    .superRefine((text, context) => {
+      for (const message of checkDocument(text)) context.addIssue({ code: 'custom', message })
+    })
     .meta({ contentMediaType: 'application/yaml' })
     .optional()
     .describe(
@@ -41,4 +50,13 @@ declare module '#shared/registry/kind-spec.ts' {
   interface Specs {
     Publication: z.infer<typeof publicationSchema>
   }
+}
+
+/** Checks only the syntax and the version of an OpenAPI document. That is enough for one that is shown to people, and routes no requests. */
+function checkDocument(text: string): readonly string[] {
+  if (sizeOfJson(Buffer.from(text)).lists > SHOWN_OPENAPI_LISTS_MAX)
+    return [`has more than ${SHOWN_OPENAPI_LISTS_MAX} lists and objects (SHOWN_OPENAPI_LISTS_MAX)`]
+  const read = runToEnd(readRoot(text))
+  if (read.ok) return []
+  return read.issues.map(({ path, message }) => (path === '' ? message : `${path}: ${message}`))
 }

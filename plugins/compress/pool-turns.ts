@@ -9,7 +9,7 @@ const BLOCK_OVERHEAD_BYTES = 1_024
 /** Starts work in the pool. It must call `release` when the work has ended or paused, and may call it again. */
 type Start = (release: () => void) => void
 
-/** Lets the blocks of streamed bodies enter the thread pool in turns by API and caller, weighted by their size. */
+/** Lets the blocks of streamed bodies enter the thread pool in turns by team, API and caller, weighted by their size. */
 export class PoolTurns {
   readonly #queue = new FairQueue<{ readonly bytes: number; readonly start: Start }>()
   #inPoolBytes = 0
@@ -18,7 +18,7 @@ export class PoolTurns {
   /** A body may have one block waiting. `start` must not throw. */
   add(context: RequestContext, blockBytes: number, start: Start): void {
     const bytes = blockBytes + BLOCK_OVERHEAD_BYTES
-    this.#queue.add(context.route?.api ?? '', getSchedulingKey(context), { bytes, start })
+    this.#queue.add(getSchedulingKey(context), { bytes, start })
     this.#startNext()
   }
 

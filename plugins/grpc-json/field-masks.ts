@@ -16,6 +16,10 @@ const PATH = /(?:`[^`]*`|[^,])+/g
 const STEP = /(?:`[^`]*`|[^.])+/g
 const STRUCT = 'google.protobuf.Struct'
 
+/** Each path of a mask may be tried against this many types of the fields of a message. */
+const NESTED_TYPES_MAX = 32
+const NESTED_TYPES = new WeakMap<DescMessage, readonly DescMessage[]>()
+
 type Spelling = 'name' | 'jsonName'
 
 /** Returns the types that a mask in this field may describe, the likeliest first. `others` are those of the method. */
@@ -24,8 +28,13 @@ export function maskSubjects(
   others: readonly DescMessage[],
 ): readonly DescMessage[] {
   const holders = parent === undefined ? others : [parent, ...others]
-  const nested = holders.flatMap(({ fields }) => fields.flatMap(({ message }) => message ?? []))
-  return [...others, ...nested.filter((type) => !hasOwnFormat(type)), ...holders]
+  const nested = holders.flatMap((holder) => getOrCreate(NESTED_TYPES, holder, listNestedTypes))
+  return [...others, ...nested, ...holders]
+}
+
+function listNestedTypes({ fields }: DescMessage): readonly DescMessage[] {
+  const types = new Set(fields.flatMap(({ message }) => message ?? []))
+  return [...types].filter((type) => !hasOwnFormat(type)).slice(0, NESTED_TYPES_MAX)
 }
 
 /** Splits a mask from a client, and spells its paths as the .proto file does. Throws InvalidField. */

@@ -1,10 +1,15 @@
 // Lookups in message descriptors.
 import type { DescField, DescMessage, ScalarType } from '@bufbuild/protobuf'
-import { FIELD_MASK } from './descriptors.ts'
 import { protobuf } from './library.ts'
 
 /** The type whose JSON is that of another message, with the member `@type`. */
 export const ANY = 'google.protobuf.Any'
+
+/**
+ * Replaces google.protobuf.FieldMask, and has the same encoding. The library converts the paths of a real one without the descriptor,
+ * which changes map keys, and fails for names such as `address_line_1`.
+ */
+export const FIELD_MASK = 'raftway.FieldMask'
 
 const FIELDS = new WeakMap<DescMessage, ReadonlyMap<string, DescField>>()
 

@@ -9,9 +9,10 @@ import type {
   Registry,
 } from '@bufbuild/protobuf'
 import { isObject, parseJsonBody, type JsonObject } from 'raftway/content'
-import { FIELD_MASK } from './descriptors.ts'
+import { getOrCreate } from 'raftway/util'
+import type { Budget } from './budget.ts'
 import { maskSubjects, parseMask } from './field-masks.ts'
-import { ANY, findField, hasOwnFormat, typeNameOf } from './fields.ts'
+import { ANY, FIELD_MASK, findField, hasOwnFormat, typeNameOf } from './fields.ts'
 import { InvalidField } from './invalid-field.ts'
 import { protobuf } from './library.ts'
 import { LongNumber, wireTypeOf, writeScalar, type Writer } from './scalars.ts'
@@ -22,6 +23,9 @@ const { BinaryWriter, fromJson, isWrapperDesc, ScalarType, toBinary, WireType } 
 const LONG_NUMBER = /(?:^|[:,[])\s*-?\d{16}/
 /** A writer that has grown beyond this is not used again. */
 const REUSED_BYTES_MAX = 64 * 1_024
+/** What the library needs for a well-known type, besides a step for each character. */
+const WELL_KNOWN_STEPS = 8
+const MESSAGE_STEPS = 4
 const TIMESTAMP = 'google.protobuf.Timestamp'
 const NULL_VALUE = 'google.protobuf.NullValue'
 
@@ -46,15 +50,22 @@ function keepDigits(_key: string, value: unknown, context?: { source?: string })
   return isLarge || hasFraction ? new LongNumber(context?.source ?? '') : value
 }
 
-/** The types that an Any may contain, and those that field masks may describe besides their neighbors. */
-export type KnownTypes = { readonly registry: Registry; readonly subjects: readonly DescMessage[] }
+/** What the encodings of one request share. */
+export type Encoding = {
+  /** The types that an Any may contain. */
+  readonly registry: Registry
+  /** The types that field masks may describe, besides their neighbors. */
+  readonly subjects: readonly DescMessage[]
+  readonly budget: Budget
+}
 
-/** Encodes the JSON of a message. Ignores unknown fields. Throws InvalidField. */
-export function encodeJson(type: DescMessage, json: unknown, known: KnownTypes): Uint8Array {
+/** Encodes the JSON of a message. Ignores unknown fields. Throws InvalidField or BudgetExceeded. */
+export function encodeJson(type: DescMessage, json: unknown, encoding: Encoding): Uint8Array {
   const writer = spare ?? new BinaryWriter()
   spare = null
-  new JsonEncoder(writer, known).message(type, json)
+  new JsonEncoder(writer, encoding).message(type, json)
   const bytes = writer.finish()
+  encoding.budget.spend(0, bytes.length)
   if (bytes.length <= REUSED_BYTES_MAX) spare = writer
   return bytes
 }
@@ -66,11 +77,11 @@ export function isJsonObject(json: unknown): json is JsonObject {
 
 class JsonEncoder {
   readonly #writer: Writer
-  readonly #known: KnownTypes
+  readonly #encoding: Encoding
 
-  constructor(writer: Writer, known: KnownTypes) {
+  constructor(writer: Writer, encoding: Encoding) {
     this.#writer = writer
-    this.#known = known
+    this.#encoding = encoding
   }
 
   message(type: DescMessage, json: unknown): void {
@@ -78,6 +89,7 @@ class JsonEncoder {
     if (!isJsonObject(json)) throw new InvalidField('must be an object')
     let oneofs: Map<DescOneof, string> | undefined
     for (const key in json) {
+      this.#encoding.budget.spend(1)
       const field = findField(type, key)
       if (field === undefined) continue
       const value = json[key]
@@ -98,11 +110,11 @@ class JsonEncoder {
     if (type.typeName === ANY) return this.#any(json)
     if (type.typeName === TIMESTAMP && hasImpossibleDay(json))
       throw new InvalidField(`must be a valid ${TIMESTAMP}`)
+    // A Struct contains only doubles, so the digits of large numbers are not needed.
+    const text = JSON.stringify(json ?? null)
+    this.#encoding.budget.spend(WELL_KNOWN_STEPS + text.length)
     try {
-      // A Struct contains only doubles, so the digits of large numbers are not needed.
-      const plain = (
-        typeof json === 'object' ? JSON.parse(JSON.stringify(json)) : json
-      ) as JsonValue
+      const plain = (typeof json === 'object' ? JSON.parse(text) : json) as JsonValue
       this.#writer.raw(toBinary(type, fromJson(type, plain)))
     } catch {
       // The library's message quotes the value, which does not belong in an access record.
@@ -114,7 +126,7 @@ class JsonEncoder {
     if (!isJsonObject(json)) throw new InvalidField('must be an object')
     if (Object.keys(json).length === 0) return
     const url = typeof json['@type'] === 'string' ? json['@type'] : ''
-    const type = this.#known.registry.getMessage(typeNameOf(url))
+    const type = this.#encoding.registry.getMessage(typeNameOf(url))
     if (type === undefined) throw new InvalidField('must have a known type in @type')
     this.#writer.tag(1, WireType.LengthDelimited).string(url)
     this.#writer.tag(2, WireType.LengthDelimited).fork()
@@ -173,6 +185,7 @@ class JsonEncoder {
       writer.tag(number, wireTypeOf(scalar))
       return this.#scalar(field, json)
     }
+    this.#encoding.budget.spend(MESSAGE_STEPS)
     const isGroup = 'delimitedEncoding' in field && field.delimitedEncoding
     if (isGroup) writer.tag(number, WireType.StartGroup)
     else writer.tag(number, WireType.LengthDelimited).fork()
@@ -183,13 +196,16 @@ class JsonEncoder {
   }
 
   #scalar({ enum: values, scalar = ScalarType.INT32 }: DescField, json: unknown): void {
+    this.#encoding.budget.spend(1)
     const value = values === undefined ? json : enumNumber(values, json)
     writeScalar(this.#writer, scalar, value, 'must be a valid')
   }
 
   #mask(field: DescField, json: unknown): void {
     if (typeof json !== 'string') throw new InvalidField('must be a string of field names')
-    for (const path of parseMask(json, maskSubjects(field, this.#known.subjects)))
+    const subjects = maskSubjects(field, this.#encoding.subjects)
+    this.#encoding.budget.spend(subjects.length * (1 + json.length / 2))
+    for (const path of parseMask(json, subjects))
       this.#writer.tag(1, WireType.LengthDelimited).string(path)
   }
 }
@@ -213,12 +229,24 @@ function claim(oneofs: Map<DescOneof, string>, oneof: DescOneof, key: string): v
   oneofs.set(oneof, key)
 }
 
-function enumNumber({ open, typeName, values }: DescEnum, json: unknown): unknown {
+function enumNumber(type: DescEnum, json: unknown): unknown {
+  const { open, typeName, values } = type
   if (json === null && typeName === NULL_VALUE) return 0
   if (open && typeof json === 'number') return json
-  const value = values.find(
-    ({ jsonName, name, number }) => json === name || json === jsonName || json === number,
-  )
-  if (value !== undefined) return value.number
+  const number = getOrCreate(ENUM_NUMBERS, type, indexValues).get(json)
+  if (number !== undefined) return number
   throw new InvalidField(`must be one of ${values.map(({ name }) => name).join(', ')}`)
+}
+
+/** By each spelling of a value. */
+const ENUM_NUMBERS = new WeakMap<DescEnum, ReadonlyMap<unknown, number>>()
+
+function indexValues({ values }: DescEnum): ReadonlyMap<unknown, number> {
+  return new Map(
+    values
+      .toReversed()
+      .flatMap(({ jsonName, name, number }) =>
+        [jsonName, name, number].map((key) => [key, number] as const),
+      ),
+  )
 }

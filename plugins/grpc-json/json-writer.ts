@@ -2,15 +2,20 @@ import type { DescField, DescMessage, Message, Registry } from '@bufbuild/protob
 import type { Any } from '@bufbuild/protobuf/wkt'
 import { asObject, getOwnMember, isObject, setOwn } from 'raftway/content'
 import { getOrCreate } from 'raftway/util'
-import { bundledRegistry, FIELD_MASK } from './descriptors.ts'
+import { Budget } from './budget.ts'
+import { bundledRegistry } from './descriptors.ts'
 import { formatMask, maskSubjects } from './field-masks.ts'
-import { ANY, hasOwnFormat, nestedMessage, scalarOf, typeNameOf } from './fields.ts'
+import { ANY, FIELD_MASK, hasOwnFormat, nestedMessage, scalarOf, typeNameOf } from './fields.ts'
 import { protobuf } from './library.ts'
+import { chargeForMessage } from './message-cost.ts'
 
-const { create, fromBinary, ScalarType, toJson, isWrapperDesc } = protobuf()
+const { create, fromBinary, ScalarType, toBinary, toJson, isWrapperDesc } = protobuf()
 
 /** How messages become JSON. */
 export type WriteOptions = { readonly registry: Registry; readonly alwaysEmitImplicit: boolean }
+
+/** A field from which more fields can be reached counts as one that needs correction. */
+const SEARCHED_FIELDS_MAX = 100
 
 /** By type, the fields in which `correct` may find something to change. */
 const CORRECTED = new WeakMap<DescMessage, readonly DescField[]>()
@@ -37,8 +42,10 @@ export function writeDetails(base64: string, options: WriteOptions): readonly un
   } catch {
     return []
   }
+  const budget = new Budget(1)
   return details.map((detail) => {
     try {
+      chargeForMessage(any, toBinary(any, detail), options, budget)
       return writeJson(any, detail, [], options)
     } catch {
       return { '@type': detail.typeUrl, value: Buffer.from(detail.value).toString('base64') }
@@ -100,14 +107,18 @@ function shortestFloat(value: number): number {
 }
 
 function listCorrected(type: DescMessage): readonly DescField[] {
-  return type.fields.filter((field) => mayNeedCorrection(field, new Set()))
+  return type.fields.filter(mayNeedCorrection)
 }
 
-function mayNeedCorrection(field: DescField, seen: Set<DescMessage>): boolean {
-  const { message } = field
-  if (scalarOf(field) === ScalarType.FLOAT) return true
-  if (message === undefined || seen.has(message)) return false
-  if (message.typeName === ANY || message.typeName === FIELD_MASK) return true
-  seen.add(message)
-  return message.fields.some((each) => mayNeedCorrection(each, seen))
+function mayNeedCorrection(field: DescField): boolean {
+  // The loop also visits the fields that it adds.
+  const fields = new Set([field])
+  for (const each of fields) {
+    const { typeName, fields: inner = [] } = each.message ?? {}
+    if (scalarOf(each) === ScalarType.FLOAT || typeName === ANY || typeName === FIELD_MASK)
+      return true
+    if (fields.size + inner.length > SEARCHED_FIELDS_MAX) return true
+    for (const next of inner) fields.add(next)
+  }
+  return false
 }

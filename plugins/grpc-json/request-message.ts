@@ -1,9 +1,9 @@
 import { unescape } from 'node:querystring'
 import type { DescField, Registry } from '@bufbuild/protobuf'
 import { asObject, getOwnMember, isObject, setOwn } from 'raftway/content'
-import { FIELD_MASK } from './descriptors.ts'
+import type { Budget } from './budget.ts'
 import { checkMaskedBody, deriveMask } from './field-masks.ts'
-import { findFieldPath, isHttpBody, nestedMessage, scalarOf } from './fields.ts'
+import { FIELD_MASK, findFieldPath, isHttpBody, nestedMessage, scalarOf } from './fields.ts'
 import { InvalidField } from './invalid-field.ts'
 import { encodeJson, isJsonObject, parseBody } from './json-encoder.ts'
 import { spansSegments } from './path-template.ts'
@@ -23,19 +23,30 @@ type Members = Record<string, unknown>
 
 /** Fields in the name of a query parameter, such as `size.width`. A recursive type allows any number. */
 const PARAMETER_DEPTH_MAX = 32
+/** What it costs to copy a member of an object. */
+const COPY_STEPS = 4
 /** The spellings that Go's `strconv.ParseBool` accepts. */
 const TRUE = /^(?:1|t|T|true|True|TRUE)$/
 const FALSE = /^(?:0|f|F|false|False|FALSE)$/
 const MAP_ENTRY = /^([^[]+)\[(.*)\]$/s
 
-/** Builds and encodes the message of a call. Throws InvalidField, whose path starts with `query`, `body` or `path`. */
-export function encodeRequest(match: Match, parts: RequestParts, registry: Registry): Uint8Array {
+/** Builds and encodes the message of a call. Throws BudgetExceeded, or InvalidField with a path that starts with `query`, `body` or `path`. */
+export function encodeRequest(
+  match: Match,
+  parts: RequestParts,
+  registry: Registry,
+  budget: Budget,
+): Uint8Array {
   const { binding } = match
   const { input, output } = binding.method
-  const known = { registry, subjects: [binding.body?.at(-1)?.message ?? [], output].flat() }
+  const encoding = {
+    registry,
+    budget,
+    subjects: [binding.body?.at(-1)?.message ?? [], output].flat(),
+  }
   // The values of the URL are encoded alone first, so that an error has the right place.
   const checked = (json: Members): Members => {
-    encodeJson(input, json, known)
+    encodeJson(input, json, encoding)
     return json
   }
   const hasQuery = parts.query !== '' && binding.body?.length !== 0
@@ -46,12 +57,12 @@ export function encodeRequest(match: Match, parts: RequestParts, registry: Regis
   const body = within('body', () => readBody(binding, parts))
   within('body', () => addMask(binding, query, body))
   let json: unknown = query
-  if (body !== undefined) json = overlay(json, binding.body ?? [], body)
+  if (body !== undefined) json = overlay(json, binding.body ?? [], body, budget)
   // Last, so that they win: access rules have seen only the path.
   for (const [at, fields] of binding.variables.entries())
-    json = overlay(json, fields, fields.reduce<unknown>(readMember, variables[at]))
+    json = overlay(json, fields, fields.reduce<unknown>(readMember, variables[at]), budget)
   try {
-    return encodeJson(input, json, known)
+    return encodeJson(input, json, encoding)
   } catch (error) {
     if (error instanceof InvalidField) error.dropSteps(binding.body?.length ?? 0)
     throw InvalidField.within('body', error)
@@ -71,17 +82,23 @@ function readMember(json: unknown, { jsonName, name }: DescField): unknown {
 }
 
 /** Returns JSON with a value at the end of `fields`. It replaces both spellings of each field, and the other members of its oneof. */
-function overlay(json: unknown, [field, ...rest]: readonly DescField[], value: unknown): unknown {
+function overlay(
+  json: unknown,
+  [field, ...rest]: readonly DescField[],
+  value: unknown,
+  budget: Budget,
+): unknown {
   if (field === undefined) return value
   const given = json ?? {}
   // The encoder reports it.
   if (!isJsonObject(given)) return json
-  const replaced = (field.oneof?.fields ?? [field]).flatMap(({ jsonName, name }) => [
-    jsonName,
-    name,
-  ])
-  const others = Object.entries(given).filter(([key]) => !replaced.includes(key))
-  const inner = overlay(readMember(given, field), rest, value)
+  const replaced = new Set(
+    (field.oneof?.fields ?? [field]).flatMap(({ jsonName, name }) => [jsonName, name]),
+  )
+  const members = Object.entries(given)
+  budget.spend(replaced.size + COPY_STEPS * members.length)
+  const others = members.filter(([key]) => !replaced.has(key))
+  const inner = overlay(readMember(given, field), rest, value, budget)
   return Object.fromEntries([...others, [field.jsonName, inner]])
 }
 

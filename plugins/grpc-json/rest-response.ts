@@ -1,6 +1,6 @@
 import { unescape } from 'node:querystring'
 import type { DescField } from '@bufbuild/protobuf'
-import { decompressSync, getOwnMember, type BodyRules } from 'raftway/content'
+import { decompressSync, getOwnMember, workScale, type BodyRules } from 'raftway/content'
 import {
   encodeHeaderValue,
   HttpHeaders,
@@ -13,9 +13,11 @@ import {
 } from 'raftway/plugin'
 import type { ResponseHandler, ResponseWriter } from 'raftway/routing'
 import { describeError } from 'raftway/util'
+import { Budget, BudgetExceeded } from './budget.ts'
 import { ownError } from './error-messages.ts'
 import { isHttpBody, nestedMessage } from './fields.ts'
 import { writeDetails, writeJson, type WriteOptions } from './json-writer.ts'
+import { chargeForMessage } from './message-cost.ts'
 import { MessageReader, type GrpcMessage } from './message-reader.ts'
 import type { Binding } from './rules.ts'
 import { protobuf } from './library.ts'
@@ -171,17 +173,25 @@ export class RestResponse implements ResponseWriter {
 
   #convert(bytes: Buffer): Content | Reply {
     const { method, responseBody } = this.#dependencies.binding
+    const { limits, json: options } = this.#rules
     try {
+      const budget = new Budget(workScale(bytes.length, limits.bytesMax))
+      chargeForMessage(method.output, bytes, options, budget)
       const message = fromBinary(method.output, bytes)
       if (this.#isRaw)
         return readHttpBody(
           responseBody.reduce<unknown>((part, field) => readField(part, field), message),
         )
-      const json = JSON.stringify(writeJson(method.output, message, responseBody, this.#rules.json))
+      const json = JSON.stringify(writeJson(method.output, message, responseBody, options))
       return this.#isStream
         ? { contentType: LINES_TYPE, bytes: Buffer.from(`{"result":${json}}\n`) }
         : { contentType: JSON_TYPE, bytes: Buffer.from(json) }
     } catch (error) {
+      if (error instanceof BudgetExceeded)
+        return withReason(
+          limits.responseTooLarge,
+          `the gRPC response ${error.message}. Return fewer items, or raise bodyBytesMax`,
+        )
       return badResponse(`${describeError(error)}. The descriptors may be out of date`)
     }
   }

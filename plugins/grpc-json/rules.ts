@@ -1,7 +1,7 @@
 import type { DescField, DescMessage, DescMethod, DescService, Registry } from '@bufbuild/protobuf'
-import { assert, BoundedMap, describeError, ISSUES_MAX, suggest } from 'raftway/util'
-import { bundledRegistry, FIELD_MASK, readDescriptors } from './descriptors.ts'
-import { findFieldPath, nestedMessage, scalarOf } from './fields.ts'
+import { assert, BoundedMap, describeError, getOrCreate, ISSUES_MAX, suggest } from 'raftway/util'
+import { bundledRegistry, readDescriptors } from './descriptors.ts'
+import { FIELD_MASK, findFieldPath, nestedMessage, scalarOf } from './fields.ts'
 import {
   compareTemplates,
   matchTemplate,
@@ -46,6 +46,14 @@ type HttpRule = Partial<Record<(typeof METHODS)[number] | 'body' | 'responseBody
 }
 
 const METHODS = ['get', 'put', 'post', 'delete', 'patch'] as const
+/** HTTP rules in the chosen services of `grpc-json`, including additional bindings. @limit Other plugins */
+const GRPC_RULES_MAX = 5_000
+/** Characters in the path, the `body` or the `response_body` of such a rule. @limit Other plugins */
+const GRPC_RULE_CHARS_MAX = 512
+/** Each unknown service is compared with all others, so only this many are reported. */
+const UNKNOWN_SERVICES_MAX = 3
+/** A service that is not among the first ones is not suggested. */
+const SUGGESTED_MAX = 100
 /** The field number of the method option `google.api.http`. */
 const HTTP_OPTION = 72_295_728
 
@@ -59,12 +67,17 @@ export function compileRules({ descriptors, services }: Options): Compiled {
   if (typeof registry === 'string')
     return { issues: [{ path: ['descriptors'], message: registry }] }
   const all = [...registry].filter((type) => type.kind === 'service')
-  const issues = (services ?? []).flatMap((name, at) => checkService(name, at, all))
+  const issues = checkServices(services ?? [], all)
+  const chosen = new Set(services)
   const problems: string[] = []
   const bindings = all
-    .filter(({ typeName }) => services?.includes(typeName) !== false)
+    .filter(({ typeName }) => services === undefined || chosen.has(typeName))
     .flatMap(({ methods }) => methods.flatMap((method) => listBindings(method, problems)))
-    .toSorted(compareBindings)
+  if (bindings.length > GRPC_RULES_MAX) {
+    const message = `has more than ${GRPC_RULES_MAX} HTTP rules (GRPC_RULES_MAX): choose some services in \`services\``
+    return { issues: [{ path: ['descriptors'], message }] }
+  }
+  bindings.sort(compareBindings)
   if (bindings.length + issues.length + problems.length === 0)
     problems.push(
       'has no method with an HTTP rule: add `option (google.api.http) = { get: "/PATH" };` to one, and create the file again',
@@ -98,12 +111,17 @@ function compareBindings(a: Binding, b: Binding): number {
   return byPath || Number(a.httpMethod === '*') - Number(b.httpMethod === '*')
 }
 
-function checkService(name: string, at: number, all: readonly DescService[]): OptionIssue[] {
+function checkServices(services: readonly string[], all: readonly DescService[]): OptionIssue[] {
   const names = all.map(({ typeName }) => typeName)
-  if (names.includes(name)) return []
-  const meant = names.find((each) => each.endsWith(`.${name}`)) ?? suggest(name, names)
-  const remedy = meant ? `write ${meant}` : `it has ${names.slice(0, 10).join(', ') || 'none'}`
-  return [{ path: ['services', at], message: `is not a service in descriptors: ${remedy}` }]
+  const known = new Set(names)
+  const unknown = [...services.entries()].filter(([, name]) => !known.has(name))
+  return unknown.slice(0, UNKNOWN_SERVICES_MAX).map(([at, name]) => {
+    const meant =
+      names.find((each) => each.endsWith(`.${name}`)) ??
+      suggest(name, names.slice(0, SUGGESTED_MAX))
+    const remedy = meant ? `write ${meant}` : `it has ${names.slice(0, 10).join(', ') || 'none'}`
+    return { path: ['services', at], message: `is not a service in descriptors: ${remedy}` }
+  })
 }
 
 function listBindings(method: DescMethod, problems: string[]): readonly Binding[] {
@@ -144,6 +162,8 @@ function compileBinding(method: DescMethod, rule: HttpRule): Binding | string {
   const httpMethod = (standard ?? rule.custom?.kind ?? '').toUpperCase()
   if (!/^(?:[A-Z-]+|\*)$/.test(httpMethod)) return 'it has no HTTP method'
   const path = (standard === undefined ? rule.custom?.path : rule[standard]) ?? ''
+  if ([path, rule.body, rule.responseBody].some((text = '') => text.length > GRPC_RULE_CHARS_MAX))
+    return `it has a path of more than ${GRPC_RULE_CHARS_MAX} characters (GRPC_RULE_CHARS_MAX)`
   const template = parseTemplate(path)
   if (typeof template === 'string') return `the path "${path}" ${template}`
   const variables = []
@@ -175,8 +195,14 @@ function fitsInPath(field: DescField | undefined): boolean {
 }
 
 /** As in grpc-gateway, the request's only mask. Among several, `update_mask`. */
-function findUpdateMask({ fields }: DescMessage, body: DescField | undefined): DescField | null {
+function findUpdateMask(input: DescMessage, body: DescField | undefined): DescField | null {
   if (body === undefined || nestedMessage(body) === null) return null
+  return getOrCreate(UPDATE_MASKS, input, findMask)
+}
+
+const UPDATE_MASKS = new WeakMap<DescMessage, DescField | null>()
+
+function findMask({ fields }: DescMessage): DescField | null {
   const masks = fields.filter(
     (field) => field.fieldKind === 'message' && field.message.typeName === FIELD_MASK,
   )
@@ -192,7 +218,12 @@ function findConflicts(bindings: readonly Binding[]): readonly string[] {
     .filter(([, same]) => same.length > 1)
     .map(
       ([request, same]) =>
-        `has several rules for ${request}, in ${same.map(({ method }) => fullName(method)).join(' and ')}: change a path and run protoc or buf again, or choose one service in \`services\``,
+        `has several rules for ${request}, in ${same
+          .slice(0, 10)
+          .map(({ method }) => fullName(method))
+          .join(
+            ' and ',
+          )}: change a path and run protoc or buf again, or choose one service in \`services\``,
     )
 }
 

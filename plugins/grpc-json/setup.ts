@@ -4,6 +4,7 @@ import {
   getOwnMember,
   isKnownCoding,
   parseContentEncoding,
+  workScale,
 } from 'raftway/content'
 import { encodeEnvelope, isJsonType, isRpc, parseMediaType } from 'raftway/http'
 import {
@@ -18,6 +19,7 @@ import {
   type Setup,
   type StageResult,
 } from 'raftway/plugin'
+import { Budget, BudgetExceeded } from './budget.ts'
 import { ownError } from './error-messages.ts'
 import { InvalidField } from './invalid-field.ts'
 import type plugin from './plugin.ts'
@@ -122,13 +124,19 @@ function startCall(
   context: RequestContext,
   match: Match,
   parts: RequestParts,
-  { rules }: Route,
+  { rules, limits }: Route,
 ): Reply | undefined {
   const { outgoing, request, response } = context
   const { method } = match.binding
+  const budget = new Budget(workScale(parts.body.length, limits.bytesMax))
   try {
-    outgoing.body = encodeEnvelope(0, encodeRequest(match, parts, rules.registry))
+    outgoing.body = encodeEnvelope(0, encodeRequest(match, parts, rules.registry, budget))
   } catch (error) {
+    if (error instanceof BudgetExceeded)
+      return withReason(
+        limits.requestTooLarge,
+        `the request ${error.message}. Send fewer items, or raise bodyBytesMax`,
+      )
     if (!(error instanceof InvalidField)) throw error
     return invalidReply({ path: error.path, message: error.message })
   }

@@ -1,12 +1,14 @@
 import { Script } from 'node:vm'
 import { z } from 'zod'
-import { bodyOptions } from 'raftway/schemas'
+import { bodyOptions, nameSchema } from 'raftway/schemas'
 
 /** The sandbox runs scripts in strict mode. */
 const STRICT = "'use strict';"
 
 /** Length of a script. @limit Other plugins */
 const SCRIPT_CHARS_MAX = 64 * 1_024
+/** Entries in `upstreams` of `script`. @limit Other plugins */
+const SCRIPT_UPSTREAMS_MAX = 64
 
 /** The options of the plugin. */
 export const schema = z.strictObject({
@@ -22,6 +24,13 @@ export const schema = z.strictObject({
     .describe(
       'JavaScript with functions named request, requestHead, requestBody, responseHead, responseBody or done. ' +
         'It runs in a sandbox, with time and memory limits.',
+    ),
+  upstreams: z
+    .array(nameSchema)
+    .max(SCRIPT_UPSTREAMS_MAX)
+    .optional()
+    .describe(
+      "The Upstreams that the script may call with `fetch('http://NAME/path')`. They must exist. Default: none.",
     ),
   ...bodyOptions,
 })

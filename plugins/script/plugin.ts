@@ -1,5 +1,5 @@
 import { definePlugin } from 'raftway/define'
-import { hostsInScript, secretsInScript, upstreamsInScript } from './names.ts'
+import { secretsInScript } from './names.ts'
 
 export default definePlugin({
   name: 'script',
@@ -17,15 +17,9 @@ export default definePlugin({
     SCRIPT_BUSY: { status: 503, message: 'too many requests are waiting for the plugin `script`' },
   },
   definition: {
-    references: ({ source }: { readonly source: string }) => ({
-      upstreams: [
-        ...upstreamsInScript(source).map((upstream) => ({ path: 'source', upstream })),
-        ...hostsInScript(source).map((upstream) => ({
-          path: 'source',
-          upstream,
-          isOptional: true as const,
-        })),
-      ],
+    formats: { source: 'text' },
+    references: ({ source, upstreams = [] }) => ({
+      upstreams: upstreams.map((upstream, at) => ({ path: `upstreams.${at}`, upstream })),
       secrets: secretsInScript(source).map((secret) => ({ path: 'source', secret })),
     }),
   },

@@ -70,14 +70,14 @@ export class RouteScript {
   readonly #states = new RequestState<ScriptState>()
 
   constructor(
-    source: string,
+    { source, upstreams }: Pick<Script, 'source' | 'upstreams'>,
     { api, addTime }: PluginSite,
     bodies: BodyRules,
     services: PluginServices,
   ) {
     this.bodies = bodies
     this.#addTime = addTime
-    const { script, ready } = services.service(service).open(source, api)
+    const { script, ready } = services.service(service).open({ api, source, upstreams })
     this.#services = services
     this.#script = script
     this.#ready = ready
@@ -134,7 +134,8 @@ export class RouteScript {
       isForTarget: response === undefined,
     }
     const result = await this.#services.service(service).call(this.#script, given, id, {
-      caller: getSchedulingKey(context),
+      key: getSchedulingKey(context),
+      upstreams: this.#script.upstreams,
       hasLeft,
       onRun: (ms) => this.#addTime(context, ms),
     })

@@ -17,7 +17,6 @@ import {
   type Requester,
 } from './sandbox/script-runner.ts'
 import { encodeHeaders } from './edits.ts'
-import { hostsInScript } from './names.ts'
 
 const SCRIPT = { plugin: 'script', reply: errorReply('PLUGIN_UNUSABLE.secret') }
 
@@ -49,6 +48,8 @@ export type Script = {
   /** Name of the API, for logs. */
   readonly api: string
   readonly source: string
+  /** The Upstreams that it may call. */
+  readonly upstreams: readonly string[]
   /** Null until `ready`. */
   functions: ReadonlySet<ScriptFunction> | null
   /** Why it cannot be called, or null. */
@@ -76,7 +77,7 @@ export class Scripts {
   constructor(services: PluginServices) {
     this.#services = services
     const parts: ConstructorParameters<typeof ScriptRunner>[0] = {
-      fetch: (request, source) => fetchForScript(request, source, services),
+      fetch: (request, upstreams) => fetchForScript(request, upstreams, services),
       log: ({ script, api, level, text }) => {
         const line = this.#countLogLine(script)
         const more =
@@ -91,12 +92,14 @@ export class Scripts {
   }
 
   /** Registers a script. The thread compiles it immediately. */
-  open(source: string, api: string): { readonly script: Script; readonly ready: Promise<void> } {
+  open(given: Pick<Script, 'api' | 'source' | 'upstreams'>): {
+    readonly script: Script
+    readonly ready: Promise<void>
+  } {
     this.#last += 1
     const script: Script = {
       id: this.#last,
-      api,
-      source,
+      ...given,
       functions: null,
       fault: null,
       slowUntilMs: 0,
@@ -156,7 +159,7 @@ export class Scripts {
 /** Sends a script's `fetch` to an Upstream. Never rejects: the script receives a failure as an error. */
 async function fetchForScript(
   request: ScriptRequest,
-  source: string,
+  upstreams: readonly string[],
   services: PluginServices,
 ): Promise<FetchResponse> {
   const { id, method, path, upstream: name } = request
@@ -165,11 +168,12 @@ async function fetchForScript(
     body: null,
   })
   // Nodes have checked that the author may use these Upstreams, but not the others of the gateway.
-  const upstream = hostsInScript(source).includes(name) ? findUpstream(services, name) : null
-  if (upstream === null)
+  if (!upstreams.includes(name))
     return refused(
-      `there is no Upstream "${name}": scripts reach only Upstreams whose URL they contain as text, such as 'http://NAME/'`,
+      `the script may not call "${name}": add this Upstream to the option \`upstreams\``,
     )
+  const upstream = findUpstream(services, name)
+  if (upstream === null) return refused(`there is no Upstream "${name}"`)
   if (upstream.spec.targets?.some(({ url }) => /^tcp:/i.test(url)))
     return refused(`"${name}" is not an HTTP upstream`)
   const secrets = new RequestSecrets(services)

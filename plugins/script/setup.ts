@@ -9,7 +9,12 @@ import type plugin from './plugin.ts'
 
 /** Runs the functions of a script in the corresponding phases. */
 export const setup: Setup<typeof plugin> = ({ source, ...options }, host) => {
-  const script = new RouteScript(source, host, bodyRules('script', options), host)
+  const script = new RouteScript(
+    { source, upstreams: options.upstreams ?? [] },
+    host,
+    bodyRules('script', options),
+    host,
+  )
   return {
     effects: { requestEdits: [source, options], runsCode: true },
     async request(context) {

@@ -16,5 +16,8 @@ export default definePlugin({
       message: 'the response of the target cannot be transformed',
     },
   },
-  definition: { impact: { protects: false } },
+  definition: {
+    formats: { 'request.template': 'text', 'response.template': 'text' },
+    impact: { protects: false },
+  },
 })

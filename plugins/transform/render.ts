@@ -125,6 +125,7 @@ class Renderer {
         return this.#input.valueOf(of.variable)
       case 'path': {
         let value = of.variable === null ? dot : this.#variables.get(of.variable)
+        this.#spend(Math.floor(of.names.length / NAMES_PER_STEP))
         for (const name of of.names) value = readField(value, name, this.#input.data.isXml)
         return value
       }
@@ -132,7 +133,7 @@ class Renderer {
         const values = of.values.map((each) => this.#value(each, dot))
         return callFunction(of.name, values, {
           isXml: this.#input.data.isXml,
-          spend: (chars) => this.#spend(chars / CHARS_PER_STEP),
+          spend: this.#spendChars,
         })
       }
     }
@@ -143,7 +144,7 @@ class Renderer {
     const format = this.#format
     if (value instanceof RawText && value.format === format && !isQuoted) return value.text
     if (format === 'json' && !isQuoted) return this.#counted(toJson(value))
-    if (format === 'xml' && isObject(value)) return this.#counted(toXml(value), XML_COST)
+    if (format === 'xml' && isObject(value)) return toXml(value, this.#spendChars)
     const isMarkup = format === 'xml' || format === 'html'
     const text = this.#counted(toText(value), isMarkup ? XML_COST : 1)
     if (format === 'form') return encodeURIComponent(text.toWellFormed()).replaceAll('%20', '+')
@@ -164,6 +165,8 @@ class Renderer {
     }
   }
 
+  readonly #spendChars = (chars: number): void => this.#spend(chars / CHARS_PER_STEP)
+
   #spend(steps: number): void {
     this.#steps += steps
     if (this.#steps > this.#stepsMax) {
@@ -176,6 +179,8 @@ class Renderer {
 
 /** String functions cost one step per this many characters. */
 const CHARS_PER_STEP = 16
+/** A path costs one more step per this many names. */
+const NAMES_PER_STEP = 4
 
 type Call = {
   readonly isXml: boolean
@@ -232,7 +237,7 @@ function callFunction(name: FunctionName, values: readonly unknown[], call: Call
     case 'json':
       return new RawText('json', counted(toJson(first), call))
     default:
-      return new RawText('xml', counted(toXml(first), call, XML_COST))
+      return new RawText('xml', toXml(first, call.spend))
   }
 }
 
@@ -272,8 +277,8 @@ function replaced([old, by]: readonly [string, string], text: string, { spend }:
   return pieces.join(by)
 }
 
-function counted(text: string, { spend }: Call, cost = 1): string {
-  spend(text.length * cost)
+function counted(text: string, { spend }: Call): string {
+  spend(text.length)
   return text
 }
 
@@ -284,20 +289,23 @@ function toJson(value: unknown): string {
   return value === undefined ? 'null' : JSON.stringify(value)
 }
 
-/** The members of a value as XML elements. Members that begin with "-" become attributes. */
-function toXml(value: unknown): string {
-  if (!isObject(value)) return escapeValue(toText(value), 'xml', false)
-  if (Array.isArray(value)) return value.map((item) => element('item', item)).join('')
+/**
+ * The members of a value as XML elements. Members that begin with "-" become attributes. Each part is counted when it is written,
+ * because the items of a list repeat its name.
+ */
+function toXml(value: unknown, spend: Call['spend']): string {
+  if (!isObject(value)) return countedXml(escapeValue(toText(value), 'xml', false), spend)
+  if (Array.isArray(value)) return value.map((item) => element('item', item, spend)).join('')
   return Object.entries(value)
     .map(([name, member]) => {
-      if (name === TEXT) return toXml(member)
-      return name.startsWith(ATTRIBUTE) ? '' : element(name, member)
+      if (name === TEXT) return toXml(member, spend)
+      return name.startsWith(ATTRIBUTE) ? '' : element(name, member, spend)
     })
     .join('')
 }
 
-function element(given: string, value: unknown): string {
-  if (Array.isArray(value)) return value.map((item) => element(given, item)).join('')
+function element(given: string, value: unknown, spend: Call['spend']): string {
+  if (Array.isArray(value)) return value.map((item) => element(given, item, spend)).join('')
   const name = elementName(given)
   const attributes = isObject(value)
     ? Object.entries(value)
@@ -308,7 +316,13 @@ function element(given: string, value: unknown): string {
         )
         .join('')
     : ''
-  return `<${name}${attributes}>${toXml(value)}</${name}>`
+  const start = countedXml(`<${name}${attributes}>`, spend)
+  return start + toXml(value, spend) + countedXml(`</${name}>`, spend)
+}
+
+function countedXml(text: string, spend: Call['spend']): string {
+  spend(text.length * XML_COST)
+  return text
 }
 
 /** JSON allows any text as a name, XML does not. */

@@ -1,22 +1,10 @@
 import type { Issue } from '../base/errors.ts'
-import { documentsIn, kindDocuments } from './embedded/documents.ts'
+import { documentsIn } from './embedded/documents.ts'
 import type { DocumentCheck } from '../registry/plugin.ts'
 import { pluginDeclarations } from '../registry/declared.ts'
-import { loadable } from '../base/lazy.ts'
-
-/** The checks of the documents in specs, by the name of their member. */
-export const kindChecks = loadable(
-  'loadSchemas()',
-  async () =>
-    new Map(
-      await Promise.all(
-        Array.from(kindDocuments(), async ([name, load]) => [name, await load()] as const),
-      ),
-    ),
-)
 
 /**
- * Lets the kind and the plugins of a definition check their documents and JSON Schemas. `at` is the path of its `spec`. Yields, because
+ * Lets the plugins of a definition check their documents and JSON Schemas. `at` is the path of its `spec`. Yields, because
  * large documents would block a node for too long. Tolerated flaws are added to `notes`.
  */
 export function* documentIssues(
@@ -28,10 +16,7 @@ export function* documentIssues(
   const checks = new Map<string, DocumentCheck>()
   for (const document of documentsIn(spec, [at])) {
     const { path, plugin } = document
-    const check =
-      plugin === ''
-        ? kindChecks().get(path.at(-1) ?? '')
-        : (checks.get(plugin) ?? pluginDeclarations().get(plugin)?.createDocumentCheck?.())
+    const check = checks.get(plugin) ?? pluginDeclarations().get(plugin)?.createDocumentCheck?.()
     if (check === undefined) continue
     checks.set(plugin, check)
     const flaws: Issue[] = []

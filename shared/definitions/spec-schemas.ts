@@ -16,18 +16,12 @@ import { rolloutSpecSchema, stagedChangeSpecSchema } from './rollout.ts'
 import { loadable } from '../base/lazy.ts'
 import { pluginDeclarations } from '../registry/declared.ts'
 import { providerSchemas } from './upstreams/discovery.ts'
-import { kindChecks } from './document-issues.ts'
 
 /** The schema of `spec`, by kind. */
 export const specSchemas = loadable(
   'loadSchemas()',
   async (): Promise<Readonly<Record<Kind, z.ZodType>>> => {
-    await Promise.all([
-      pluginDeclarations.load(),
-      providerSchemas.load(),
-      issuerRules.load(),
-      kindChecks.load(),
-    ])
+    await Promise.all([pluginDeclarations.load(), providerSchemas.load(), issuerRules.load()])
     return {
       Upstream: namedUpstreamSchema(),
       Defaults: defaultsSpecSchema(),

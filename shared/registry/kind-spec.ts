@@ -1,6 +1,5 @@
 import type { z } from 'zod'
 import type { Feature } from '../base/features.ts'
-import type { DocumentCheck } from './plugin.ts'
 
 /** Metadata for one kind of definition. */
 export type KindSpec = {
@@ -27,10 +26,10 @@ export type KindSpec = {
    */
   readonly writtenBy?: string
   /**
-   * The members of `spec` that contain the text of a JSON document, each with a loader of its check. YAML text is converted before it
-   * is stored. No kind may use these names for anything else, because the body of a write need not state its kind.
+   * The members of `spec` that contain documents, as in `definition.formats` of a plugin. The schema of the kind checks them. No kind may
+   * use these names for anything else, because the body of a write need not state its kind.
    */
-  readonly documents?: Readonly<Record<string, () => Promise<DocumentCheck>>>
+  readonly formats?: Readonly<Record<string, 'json'>>
   /** Names that no definition of the kind may have. */
   readonly reservedNames?: readonly string[]
   /** The only name that a definition of the kind may have. */

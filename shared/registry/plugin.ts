@@ -164,7 +164,10 @@ export type DefinitionRules<Options = never> = {
   readonly regexes?: (
     options: Options,
   ) => readonly { readonly path: string; readonly regex: string }[]
-  /** The format of each option that contains a document or a file, by the name of the option. */
+  /**
+   * The format of each option that contains a document or a file, by the name of the option. `text` also accepts a path, such as
+   * `request.template`. Nodes validate a definition with such an option in another process, with limits on time and memory.
+   */
   readonly formats?: Readonly<Record<string, OptionFormat>>
   /** Merges options with those inherited from Defaults or the Api. Default, or if it returns `own`: they replace them. */
   readonly merge?: (inherited: Options, own: Options) => unknown
@@ -190,12 +193,8 @@ export type DefinitionRules<Options = never> = {
  * omitted member has its own default, whatever the other members are.
  */
 export type References = {
-  /** The Upstreams that it calls. Unless one is optional, it must exist, and cannot be deleted while the plugin refers to it. */
-  readonly upstreams?: readonly {
-    readonly path: string
-    readonly upstream: string
-    readonly isOptional?: true
-  }[]
+  /** The Upstreams that it calls. Each must exist, and cannot be deleted while the plugin refers to it. */
+  readonly upstreams?: readonly { readonly path: string; readonly upstream: string }[]
   /**
    * The URLs that it connects to, other than through Upstreams. The `targets` of a token must allow them. Default: none for a built-in
    * plugin, and every URL in the options for an operator's.
@@ -379,7 +378,7 @@ export type DocumentRules = {
   ) => { readonly text: string; readonly kept: string } | null
 }
 
-/** Returns the issues of one document, and adds tolerated flaws to `notes`. Yields often, so that a node stays responsive. */
+/** Returns the issues of one document, and adds tolerated flaws to `notes`. Yields often: the time without a pause is limited. */
 export type DocumentCheck = (
   document: { readonly value: unknown; readonly isSchema: boolean; readonly options: unknown },
   notes: Issue[],

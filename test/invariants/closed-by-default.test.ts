@@ -279,7 +279,7 @@ test('no definition lends the address of a gateway to a client, or reads a statu
         return { status: 200, body: await (await fetch('http://far/status', { headers })).text() }
       }`
       const plugins = {
-        script: { script: { source } },
+        script: { script: { source, upstreams: ['far'] } },
         'forward-auth': { 'forward-auth': { url: `${url}/status` }, reply: { body: 'payroll' } },
         'health check': { reply: { body: '' } },
       }[end]

@@ -29,8 +29,6 @@ const oauth = (at: string) => ({
 const split = (at: string) => ({
   split: { branches: [{ upstream: OWN }, { upstream: targets(`http://${at}`) }] },
 })
-const script = (source: string): Written =>
-  plugin('script', { source: `function requestHead() { ${source} }` })
 
 /** Splits `HOST:PORT`. */
 function partsOf(at: string): { readonly host: string; readonly port: number } {
@@ -94,8 +92,7 @@ export const DIALLERS: Readonly<Record<string, (at: string) => Written>> = {
       providers: { p: { upstream: 'theirs' } },
       models: { m: [{ provider: 'p' }] },
     }),
-  fetch: () => script("fetch('http://theirs/')"),
-  'fetch of a variable': () => script("const url = 'http://theirs/'; fetch(url)"),
+  fetch: () => plugin('script', { source: 'function request() {}', upstreams: ['theirs'] }),
   portal: (at) =>
     plugin('portal', {
       title: 'APIs',

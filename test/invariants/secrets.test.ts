@@ -186,7 +186,9 @@ test('no option of an upstream or a route sends a Secret to another destination'
       api(name, `/${name}`, name, { plugins: USES }),
     ]),
     api('split', '/', 'host', { routes: [{ path: '/split', split: { branches } }], plugins: USES }),
-    api('fetch', '/fetch', targets(allowed.url), { plugins: { script: { source: fetching } } }),
+    api('fetch', '/fetch', targets(allowed.url), {
+      plugins: { script: { source: fetching, upstreams: ['discovery', 'sni', 'open'] } },
+    }),
     upstream(targets(allowed.url), 'open'),
     api('plain', '/plain', 'open', { plugins: USES }),
   )

@@ -3,6 +3,7 @@
 import { join } from 'node:path'
 import { addCustomPlugins } from '#shared/registry/catalog.ts'
 import code from './plugins/test-code.ts'
+import document from './plugins/test-document.ts'
 import guard from './plugins/test-guard.ts'
 import headers from './plugins/test-headers.ts'
 import key from './plugins/test-key.ts'
@@ -15,5 +16,18 @@ import token from './plugins/test-token.ts'
 import wait from './plugins/test-wait.ts'
 
 // In alphabetical order, as `--plugins` loads them.
-addCustomPlugins([code, guard, headers, key, limit, login, quota, reply, signature, token, wait])
+addCustomPlugins([
+  code,
+  document,
+  guard,
+  headers,
+  key,
+  limit,
+  login,
+  quota,
+  reply,
+  signature,
+  token,
+  wait,
+])
 process.env['RAFTWAY_PLUGINS'] = join(import.meta.dirname, 'plugins')

@@ -41,7 +41,7 @@ const documentNames = lazy(() => {
       ? plugin
       : listOptionsByFormat(plugin, 'json'),
   )
-  const names = [...kindDocuments().keys(), ...ofPlugins].map((name) => RegExp.escape(name))
+  const names = [...kindDocuments(), ...ofPlugins].map((name) => RegExp.escape(name))
   return new RegExp(`"(${names.join('|')})"`)
 })
 

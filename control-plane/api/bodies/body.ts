@@ -72,7 +72,8 @@ export async function readBytes(
   }
 }
 
-function bodyBytesMax({ bounds }: ApiContext, path: string): number {
+/** Returns the largest body that an authenticated caller may send to a path. */
+export function bodyBytesMax({ bounds }: ApiContext, path: string): number {
   if (CALLS_WITH_LONG_BODIES.has(path)) return bounds.bodyBytesMax
   if (largeKinds().some((collection) => path.startsWith(collection))) return bounds.bodyBytesMax
   return Math.min(bounds.bodyBytesMax, API_CALL_BODY_BYTES_MAX)

@@ -9,7 +9,6 @@ import {
   type DefinitionInput,
   type Kind,
 } from '#shared/definitions/kinds.ts'
-import { parseDefinitionInSteps } from '#shared/definitions/parse.ts'
 import { StoredDefinition } from '../../base/stored-definition.ts'
 import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { sealSecret } from '#shared/definitions/secrets/seal.ts'
@@ -20,9 +19,10 @@ import { type Call, type IncomingCall, rawCall, sendLong } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { type WriteIntent, type WriteHandler, runWrite } from '../write.ts'
 import { patchDefinition } from './merge-patch.ts'
+import { parseForCaller } from './parsing.ts'
 import { sealAll } from './sealing.ts'
 import { findShown, redactorFor, seenBy } from './shown.ts'
-import { runInSlices, sliced } from '#shared/process/slices.ts'
+import { sliced } from '#shared/process/slices.ts'
 import { lazy } from '#shared/base/lazy.ts'
 import { invalidParameter } from '../input.ts'
 import type { OperationResult } from '../../ports.ts'
@@ -86,7 +86,7 @@ async function handlePut(
     params: { name },
     headers,
   } = call
-  const definition = await readDefinition(api, { kind, name }, body)
+  const definition = await readDefinition(call, { kind, name }, body)
   const guard = headers['If-None-Match'] === undefined ? parseGuard(headers['If-Match']) : 0
   const ifRevision = await resolveRevisionGuard(api, guard, kind, name)
   const operations = [{ op: 'put', definition, ifRevision }] as const
@@ -160,7 +160,7 @@ async function readPatched(
     })
   }
   const shown = toDefinitionInput(redactorFor(api, request)(current))
-  return readDefinition(api, { kind, name }, patchDefinition(shown, patch))
+  return readDefinition({ api, request }, { kind, name }, patchDefinition(shown, patch))
 }
 
 /** Identifies the repeats of a PATCH. Its digest is stored, so secrets are sealed: they could be guessed otherwise. */
@@ -178,16 +178,16 @@ function describePatch(
 
 /** Validates the body of a PUT, and seals its secrets. */
 async function readDefinition(
-  api: ApiContext,
+  call: Pick<IncomingCall, 'api' | 'request'>,
   { kind, name }: { readonly kind: Kind; readonly name: string },
   body: unknown,
 ): Promise<DefinitionInput> {
-  const parsed = await runInSlices(parseDefinitionInSteps(namedBody(body, kind, name)))
+  const parsed = await parseForCaller(call, namedBody(body, kind, name), '')
   if (!parsed.ok) {
     const detail = `${kind} ${name} is not valid; nothing was changed.`
     throw new RaftwayError('INVALID_DEFINITION', detail, { issues: parsed.issues })
   }
-  const [definition = parsed.value] = await sealAll(api, [parsed.value], () => '')
+  const [definition = parsed.value] = await sealAll(call.api, [parsed.value], () => '')
   return definition
 }
 

@@ -2,10 +2,9 @@ import type { z } from 'zod'
 import { CONFIG, deletedSchema, operationSchema } from '#shared/api/config.ts'
 import type { WrittenMany } from '#shared/api/common.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { parseDefinitionInSteps } from '#shared/definitions/parse.ts'
 import { ISSUES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '#shared/base/bounds.ts'
 import { mayHoldSecrets, withOpenSecrets } from '../../access/seal-definition.ts'
-import { runInSlices, sliced } from '#shared/process/slices.ts'
+import { sliced } from '#shared/process/slices.ts'
 import { rawCall, sendLong, type Call, type IncomingCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { manyWritten, runWrite, type WriteIntent } from '../write.ts'
@@ -17,6 +16,7 @@ import {
   type CredentialTerm,
 } from '#shared/definitions/consumers/consumer-access.ts'
 import type { Issue } from '#shared/base/errors.ts'
+import { parseForCaller } from './parsing.ts'
 import { sealAll } from './sealing.ts'
 import { seenBy, shownTo, type Sees } from './shown.ts'
 
@@ -53,11 +53,12 @@ export const TRANSACTION_CALLS: readonly Call[] = [
 
 /** Plans the operations in a body. `head` has its other members. Throws INVALID_DEFINITION with all issues. */
 export async function readTransaction<Head extends z.output<typeof CONFIG.transact.body>>(
-  { api, request }: IncomingCall,
+  call: Pick<IncomingCall, 'api' | 'request'>,
   body: unknown,
   schema: z.ZodType<Head>,
 ): Promise<{ readonly intent: WriteIntent<WrittenMany>; readonly head: Head }> {
-  const { head, items } = await parseBatch(schema, body, 'operations', parseOperation)
+  const { api, request } = call
+  const { head, items } = await parseOperations(call, schema, body)
   // Sealing also restores redacted hashes, so it comes first.
   const operations = await withSealed(api, items)
   if (head.refuseRevoked === true) {
@@ -72,11 +73,16 @@ export async function readTransaction<Head extends z.output<typeof CONFIG.transa
 }
 
 async function replaceConfig(
-  { api }: IncomingCall,
+  call: Pick<IncomingCall, 'api' | 'request'>,
   body: unknown = {},
 ): Promise<WriteIntent<WrittenMany>> {
-  const { head, items } = await parseBatch(CONFIG.replaceConfig.body, body, 'definitions', parseOne)
-  const definitions = await sealAll(api, items, (at) => `definitions.${at}`)
+  const { head, items } = await parseBatch(
+    CONFIG.replaceConfig.body,
+    body,
+    'definitions',
+    (...item) => parseOne(call, ...item),
+  )
+  const definitions = await sealAll(call.api, items, (at) => `definitions.${at}`)
   const { message, ifConfigRevision } = head
   return {
     action: { type: 'replace', definitions },
@@ -86,11 +92,20 @@ async function replaceConfig(
   }
 }
 
+/** Validates a body with `operations`. `head` has its other members. Throws INVALID_DEFINITION with all issues. */
+export function parseOperations<Head>(
+  call: Pick<IncomingCall, 'api' | 'request'>,
+  schema: z.ZodType<Head>,
+  body: unknown,
+): Promise<{ readonly head: Head; readonly items: readonly RequestedOperation[] }> {
+  return parseBatch(schema, body, 'operations', (...item) => parseOperation(call, ...item))
+}
+
 /**
  * Validates a body with a long list in `member`. The body may have 64 MiB, so the schema sees only its top level, and
  * the items are parsed in slices. Throws INVALID_DEFINITION with all issues.
  */
-export async function parseBatch<Head, Item>(
+async function parseBatch<Head, Item>(
   schema: z.ZodType<Head>,
   body: unknown,
   member: string,
@@ -121,18 +136,20 @@ export async function parseBatch<Head, Item>(
 }
 
 async function parseOne(
+  call: Pick<IncomingCall, 'api' | 'request'>,
   issues: Issues,
   input: unknown,
   at: string,
 ): Promise<DefinitionInput | null> {
-  const parsed = await runInSlices(parseDefinitionInSteps(input, at))
+  const parsed = await parseForCaller(call, input, at)
   if (parsed.ok) return parsed.value
   for (const { path, message } of parsed.issues) issues.add(path, message)
   return null
 }
 
 /** Validates one operation of a transaction. Returns null if it has added issues. */
-export async function parseOperation(
+async function parseOperation(
+  call: Pick<IncomingCall, 'api' | 'request'>,
   issues: Issues,
   input: unknown,
   at: string,
@@ -146,7 +163,7 @@ export async function parseOperation(
   if (head === null) return null
   const { ifRevision = null } = head
   if (head.op === 'put') {
-    const definition = await parseOne(issues, rest, at)
+    const definition = await parseOne(call, issues, rest, at)
     return (
       definition && { op: 'put', definition, ifRevision, ...(ifChanged === true && { ifChanged }) }
     )

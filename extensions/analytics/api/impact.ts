@@ -7,7 +7,7 @@ import { parseBody } from '#control-plane/api/bodies/body-syntax.ts'
 import { localCall, rawCall, sendLong, type Call } from '#control-plane/api/calls.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import { findShown, seenBy } from '#control-plane/api/definitions/shown.ts'
-import { parseBatch, parseOperation } from '#control-plane/api/definitions/transactions.ts'
+import { parseOperations } from '#control-plane/api/definitions/transactions.ts'
 import { RaftwayError } from '#shared/base/errors.ts'
 import { runInSlices, sliced } from '#shared/process/slices.ts'
 import { asObject } from '#shared/text/json.ts'
@@ -88,10 +88,11 @@ export const IMPACT_CALLS: readonly Call[] = [
   }),
 ]
 
-async function readProposal<Head>({ api, request }: IncomingCall, schema: z.ZodType<Head>) {
+async function readProposal<Head>(call: IncomingCall, schema: z.ZodType<Head>) {
+  const { api, request } = call
   using body = await readBody(api, request)
   const json = await parseBody(body.bytes, body.syntax)
-  const { head, items } = await parseBatch(schema, json ?? {}, 'operations', parseOperation)
+  const { head, items } = await parseOperations(call, schema, json ?? {})
   const viewer = {
     sees: seenBy(api, request),
     isLimited: isLimited({ api, request }),

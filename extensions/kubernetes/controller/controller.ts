@@ -13,6 +13,7 @@ import { areHeaders } from '../ingress/references.ts'
 import { resourcePath, RESOURCES, type DataObject, type Objects } from '../objects.ts'
 import type { Output } from '../translate/output.ts'
 import { Translator } from '../translate/translator.ts'
+import { CheckedPlugins } from './checked-plugins.ts'
 import { DataPlanes, DEPLOYMENTS, GROUP_LABEL, type Deployment } from './data-planes.ts'
 import { DefinitionWriter } from './definitions.ts'
 import { whileLeading } from './lease.ts'
@@ -129,6 +130,12 @@ export class Controller {
     /** When the definitions were last read. Null after a failure: the state of the nodes is then unknown. */
     let knownAtMs: number | null = null
     const translator = new Translator()
+    const plugins = new CheckedPlugins({
+      onChecked: () => this.#translation.wake(),
+      onError: (reason) =>
+        this.#options.logger.warn({ reason }, 'a RoutePlugins cannot be checked; retrying'),
+      signal,
+    })
     return async () => {
       let readAtMs = knownAtMs
       knownAtMs = null
@@ -137,7 +144,8 @@ export class Controller {
         translator.retry()
         readAtMs = performance.now()
       }
-      const output = translator.translate(this.#objects)
+      const RoutePlugins = await plugins.select(this.#objects.RoutePlugins)
+      const output = translator.translate({ ...this.#objects, RoutePlugins })
       await definitions.write(output.definitions, signal)
       knownAtMs = readAtMs
       return output

@@ -2,6 +2,7 @@ import type { ControlClient } from '#cli/client/control-client.ts'
 import { listAll } from '#cli/definitions.ts'
 import { CONFIG } from '#shared/api/config.ts'
 import { ApiProblem } from '#cli/command/failures.ts'
+import { listDocumentPaths } from '#shared/definitions/embedded/documents.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import type { Issue } from '#shared/base/errors.ts'
 import { getOrCreate } from '#shared/base/get-or-create.ts'
@@ -150,7 +151,9 @@ export class DefinitionWriter {
     return [...puts.sort((a, b) => rank(a) - rank(b)), ...deletes.sort((a, b) => rank(b) - rank(a))]
   }
 
-  #isValid({ text }: DesiredDefinition): boolean {
+  #isValid({ spec, text }: DesiredDefinition): boolean {
+    // The nodes check it within their limits, which this thread does not have.
+    if (listDocumentPaths(spec).length > 0) return true
     const parsed = parseDefinition(JSON.parse(text))
     if (!parsed.ok) this.#refused.set(text, issueText(parsed.issues[0]))
     return parsed.ok

@@ -1,4 +1,6 @@
 import { BoundedMap } from '#shared/base/bounded-map.ts'
+import { listDocumentPaths } from '#shared/definitions/embedded/documents.ts'
+import { withPart } from '#shared/definitions/embedded/foreign-documents.ts'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
 import { compileApi } from '#shared/routing/compile/compile-api.ts'
 import { runToEnd } from '#shared/base/steps.ts'
@@ -153,7 +155,7 @@ function describeFault({ kind, name, spec }: UncheckedDefinition): string {
   const key = uniqueName(kind, spec)
   const known = CHECKED.get(key)
   if (known !== undefined) return known
-  const parsed = parseDefinition(JSON.parse(JSON.stringify({ kind, name, spec })))
+  const parsed = parseDefinition(withoutDocuments(JSON.parse(JSON.stringify({ kind, name, spec }))))
   const definition = parsed.ok
     ? withRevision(parsed.value, { revision: 1, createdRevision: 1 })
     : null
@@ -163,4 +165,12 @@ function describeFault({ kind, name, spec }: UncheckedDefinition): string {
     .join('; ')
   CHECKED.set(key, fault)
   return fault
+}
+
+/** Replaces the plugins with documents, which were checked with their RoutePlugins. The route of `reply` may have no upstream. */
+function withoutDocuments(definition: UncheckedDefinition): unknown {
+  return listDocumentPaths(definition.spec).reduce<unknown>((rest, path) => {
+    const plugin = path.slice(0, path.indexOf('plugins') + 2)
+    return withPart(rest, plugin, plugin.at(-1) === 'reply' && { status: 200 })
+  }, definition)
 }

@@ -1,5 +1,6 @@
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import { getOrCreate } from '#shared/base/get-or-create.ts'
+import type { CheckResult } from '#shared/definitions/issues.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { referencedKeys } from '#shared/routing/groups/references.ts'
 import { createsConsumers } from '#shared/definitions/plugin-uses.ts'
@@ -10,11 +11,26 @@ import { readSecretValue } from './references.ts'
 /** Plugins by name, with their options. */
 export type Plugins = Readonly<Record<string, unknown>>
 
-/** `files` reads the gateway's pod. A script can compute the name of another namespace's Upstream, and call it. */
+/** `files` reads the gateway's pod. Scripts are code, which namespaces must not run in a shared gateway. */
 const OPERATORS_ONLY = ['files', 'script']
 
-/** The options do not depend on other objects, and validating them may take milliseconds. */
-const CHECKED = new WeakMap<RoutePlugins, Fault | null>()
+/** Why the options are invalid, or null. They do not depend on other objects, and validating them may take milliseconds. */
+const CHECKED = new WeakMap<RoutePlugins, string | null>()
+
+/** Returns an API with only the plugins of a RoutePlugins, to validate them. */
+export function toApi({ spec }: RoutePlugins): Readonly<Record<'kind' | 'name' | 'spec', unknown>> {
+  return { kind: 'Api', name: 'plugins', spec: { plugins: spec?.plugins, routes: [{ path: '/' }] } }
+}
+
+/** Records the result of validating `toApi(object)`, so that a translation does not compile its documents. */
+export function rememberCheck(object: RoutePlugins, checked: CheckResult<unknown>): void {
+  CHECKED.set(object, describeIssues(checked))
+}
+
+function describeIssues(checked: CheckResult<unknown>): string | null {
+  if (checked.ok) return null
+  return checked.issues.map(({ path, message }) => `${path} ${message}`).join('; ')
+}
 
 /**
  * Reads the plugins of a RoutePlugins. The controller may use every definition, so a namespace must not borrow its rights: `{secret: NAME}`
@@ -32,15 +48,9 @@ export function resolvePlugins(
   const invalid = (message: string): Fault =>
     new Fault('UnsupportedValue', `the RoutePlugins ${name} is invalid: ${message}`)
   const given = object.spec?.plugins
-  const fault = getOrCreate(CHECKED, object, () => {
-    if (given === undefined) return invalid('spec.plugins is required')
-    const spec = { plugins: given, routes: [{ path: '/' }] }
-    const checked = parseDefinition({ kind: 'Api', name: 'plugins', spec })
-    return checked.ok
-      ? null
-      : invalid(checked.issues.map(({ path, message }) => `${path} ${message}`).join('; '))
-  })
-  if (fault !== null) return fault
+  if (given === undefined) return invalid('spec.plugins is required')
+  const fault = getOrCreate(CHECKED, object, () => describeIssues(parseDefinition(toApi(object))))
+  if (fault !== null) return invalid(fault)
   const secrets = new Map<string, string>()
   const secretName = (own: string): string => {
     const mapped = uniqueName(`${namespace}.${own}`, 'Secret')

@@ -3,6 +3,9 @@ import { hashText } from '../../upstream/balance.ts'
 /** Each step of the queue looks at every caller of an API. Beyond this many, new ones are hashed into as many groups. */
 const CALLERS_MAX = 128
 
+/** Whose turns an item uses. */
+export type SchedulingKey = { readonly team: string; readonly api: string; readonly caller: string }
+
 /** Something that waits, and the memory that it holds. */
 type SizedItem = { readonly bytes: number }
 
@@ -10,11 +13,12 @@ type SizedItem = { readonly bytes: number }
 type Share<Waiting> = { usedMs: number; bytes: number; readonly waiting: Waiting }
 
 /**
- * Orders work by API, and within an API by caller. The party that has used the least time is next, and one that starts to wait begins
- * where the others are, so it cannot save up time. Source: start-time fair queueing, Goyal, Vin and Cheng 1996.
+ * Orders work by team, within a team by API, and within an API by caller. The party that has used the least time is next, and one that
+ * starts to wait begins where the others are, so it cannot save up time.
+ * Source: start-time fair queueing, Goyal, Vin and Cheng 1996.
  */
 export class FairQueue<Item extends SizedItem> {
-  readonly #apis = new Shares<Shares<Item[]>>()
+  readonly #teams = new Shares<Shares<Shares<Item[]>>>()
   #bytes = 0
 
   get isEmpty(): boolean {
@@ -27,47 +31,53 @@ export class FairQueue<Item extends SizedItem> {
   }
 
   /** `item.bytes` must be above 0. */
-  add(apiName: string, callerName: string, item: Item): void {
-    const api = this.#apis.join(apiName, () => new Shares())
+  add({ team: teamName, api: apiName, caller: callerName }: SchedulingKey, item: Item): void {
+    const team = this.#teams.join(teamName, () => new Shares())
+    const api = team.waiting.join(apiName, () => new Shares())
     const { byName } = api.waiting
     const isSeparate = byName.size < CALLERS_MAX || byName.has(callerName)
     const name = isSeparate ? callerName : ` ${hashText(callerName) % CALLERS_MAX}`
     const caller = api.waiting.join(name, () => [])
     caller.waiting.push(item)
-    this.#count(api, caller, item.bytes)
+    this.#count(team, api, caller, item.bytes)
   }
 
   /** Removes the next item. Call `charge` with the time that it took, before the next `dequeue`. Null: nothing waits. */
   dequeue(): { readonly item: Item; readonly charge: (ms: number) => void } | null {
-    const api = this.#apis.next()
+    const team = this.#teams.next()
+    const api = team?.waiting.next()
     const caller = api?.waiting.next()
     const item = caller?.waiting.shift()
-    if (!api || !caller || item === undefined) return null
-    this.#count(api, caller, -item.bytes)
+    if (!team || !api || !caller || item === undefined) return null
+    this.#count(team, api, caller, -item.bytes)
     return {
       item,
       charge: (ms) => {
+        team.usedMs += ms
         api.usedMs += ms
         caller.usedMs += ms
         api.waiting.dropIdle()
-        this.#apis.dropIdle()
+        team.waiting.dropIdle()
+        this.#teams.dropIdle()
       },
     }
   }
 
-  /** Removes the newest item of the caller that holds the most memory, in the API that holds the most. Null: it may not be removed. */
+  /** Removes the newest item of the caller that holds the most memory, in the API and team that hold the most. Null: it may not be removed. */
   evict(mayEvict: (item: Item) => boolean): Item | null {
-    const api = this.#apis.lowest(({ bytes }) => -bytes)
+    const team = this.#teams.lowest(({ bytes }) => -bytes)
+    const api = team?.waiting.lowest(({ bytes }) => -bytes)
     const caller = api?.waiting.lowest(({ bytes }) => -bytes)
     const item = caller?.waiting.findLast(mayEvict)
-    if (!api || !caller || item === undefined) return null
+    if (!team || !api || !caller || item === undefined) return null
     caller.waiting.splice(caller.waiting.lastIndexOf(item), 1)
-    this.#count(api, caller, -item.bytes)
+    this.#count(team, api, caller, -item.bytes)
     return item
   }
 
-  #count(api: Share<unknown>, caller: Share<unknown>, bytes: number): void {
+  #count(team: Share<unknown>, api: Share<unknown>, caller: Share<unknown>, bytes: number): void {
     this.#bytes += bytes
+    team.bytes += bytes
     api.bytes += bytes
     caller.bytes += bytes
   }

@@ -1,4 +1,4 @@
-// Keeps one API's plugins from blocking a worker. Every call into a plugin is timed. A step that is known to be expensive runs only
+// Keeps the plugins of one team or API from blocking a worker. Every call into a plugin is timed. A step that is known to be expensive runs only
 // while the current iteration of the event loop has time left, and otherwise waits for its turn. Sockets are served between iterations.
 import type { WorkerMetrics } from '../../base/metrics/worker-metrics.ts'
 import { errorReply, withReason, type Reply, type StageResult } from '../../http/reply.ts'
@@ -7,7 +7,7 @@ import { isIdempotent } from '../../upstream/retry-policy.ts'
 import type { RequestContext, RouteLoad } from '../context.ts'
 import { networkText } from '../limits/compiled-limit.ts'
 import { PLUGIN_SCOPE } from '../phases/plugin-scope.ts'
-import { FairQueue } from './fair-queue.ts'
+import { FairQueue, type SchedulingKey } from './fair-queue.ts'
 
 /** A cheaper step never waits. It costs less than proxying its request. */
 const EXPENSIVE_MS = 0.05
@@ -15,7 +15,7 @@ const EXPENSIVE_MS = 0.05
 const SLICE_MS = 1
 /** Time that a worker spends on other expensive steps while one waits. Its request then gets 503. @limit Other plugins */
 const PLUGIN_WAIT_MS_MAX = 2_000
-/** Memory of the requests that wait for expensive steps in one worker. Beyond it, the API that holds the most gets 503. @limit Other plugins */
+/** Memory of the requests that wait for expensive steps in one worker. Beyond it, the team that holds the most gets 503. @limit Other plugins */
 const PLUGIN_WAITING_BYTES_MAX = 64 * 1_024 * 1_024
 /** The most that one turn adds to the wait of others. A single long step, or a pause of the process, is not their overload. */
 const TURN_WAIT_MS_MAX = PLUGIN_WAIT_MS_MAX / 4
@@ -181,14 +181,11 @@ export class Scheduler {
     },
   ): Promise<T | Reply> {
     const { context, size, step, reservedMs, work } = given
-    const {
-      route,
-      response: { status },
-    } = context
+    const { status } = context.response
     const waited = new Promise<unknown>((resolve) => {
       const [bytes, isResponse, sinceMs] = [size + REQUEST_BYTES, status !== 0, this.#workMs]
       const item = { step, context, size, bytes, isResponse, sinceMs, reservedMs, work, resolve }
-      this.#queue.add(route?.api ?? '', getSchedulingKey(context), item)
+      this.#queue.add(getSchedulingKey(context), item)
     })
     while (this.#queue.bytes > PLUGIN_WAITING_BYTES_MAX) {
       const evicted = this.#queue.evict((each) => this.#mayRefuse(each))
@@ -287,8 +284,14 @@ function isAbandoned({
   return step.kind === 'body' ? status === 0 && (isResponse || isOver) : isOver
 }
 
-/** Returns the party whose turns a request uses. All keys of a Consumer share its turns, and so do the addresses of one IPv6 network. */
-export function getSchedulingKey({ exchange, identity }: RequestContext): string {
+/** Returns the parties whose turns a request uses. */
+export function getSchedulingKey(context: RequestContext): SchedulingKey {
+  const { route } = context
+  return { team: route?.traits.team ?? '', api: route?.api ?? '', caller: identifyCaller(context) }
+}
+
+/** All keys of a Consumer share its turns, and so do the addresses of one IPv6 network. */
+function identifyCaller({ exchange, identity }: RequestContext): string {
   // All clients without credentials may be one anonymous Consumer, whose identity has no key.
   if (identity === null || identity.key === '') return networkText(exchange.clientAddress)
   return identity.consumer?.name ?? identity.key

@@ -42,6 +42,18 @@ test.for<[string, string]>([
   ['is larger than 720 KiB', 'A'.repeat(1_000_000)],
   ['shop.Admin/Reset: the path "a" must start with /', withRule('a')],
   ['is malformed at "/{id"', withRule('/a/{id')],
+  ['GRPC_RULE_CHARS_MAX', withRule('/a'.repeat(257))],
+  [
+    'GRPC_NAME_CHARS_MAX',
+    changed(({ file }) => Object.assign(file[0] ?? {}, { package: 'a'.repeat(513) })),
+  ],
+  [
+    'has two fields with the number',
+    changed(({ file }) => {
+      const fields = file.at(-1)?.messageType[0]?.field ?? []
+      fields.push(...fields.slice(0, 1))
+    }),
+  ],
   ['has more than one **', withRule('/**/a/**')],
   ['{name} is not a field of shop.Item', withRule('/a/{name}')],
   ['{tags} is a list, a map or a message', withRule('/a/{tags}')],

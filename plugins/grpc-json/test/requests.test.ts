@@ -13,6 +13,7 @@ import {
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { Budget } from '../budget.ts'
 import { encodeJson } from '../json-encoder.ts'
 import { DESCRIPTORS, startGateway, startShop } from './shop-server.ts'
 
@@ -273,7 +274,7 @@ test('valid JSON of any kind of field becomes the same message as with the libra
   fc.assert(
     fc.property(messages, messages, (outer, child) => {
       const json = JSON.parse(JSON.stringify({ ...outer, child })) as JsonValue
-      const bytes = encodeJson(type, json, { registry, subjects: [] })
+      const bytes = encodeJson(type, json, { registry, subjects: [], budget: new Budget(1) })
       expect(toJson(type, fromBinary(type, bytes))).toEqual(toJson(type, fromJson(type, json)))
     }),
   )

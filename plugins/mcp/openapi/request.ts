@@ -139,11 +139,7 @@ function buildPath(
     const start = explode === true && isRecord(value) ? ';' : `;${encode(name)}=`
     return start + parts.join(explode === true ? start : ',')
   }
-  const path = splitPath(operation.path)
-    .path.split(/\{([^{}]*)\}/)
-    .map((part, at) => (at % 2 === 1 ? fill(part) : literal(part)))
-    .join('')
-  if (path.length > TARGET_LINE_BYTES_MAX) throw tooLong()
+  const path = fillTemplate(splitPath(operation.path).path, fill)
   if (values.length > 0 && isOtherOperation(path, operation.path, paths.get(operation.method)))
     throw new BadArguments(`The path ${path} belongs to another operation. Use other values.`)
   return literal(base) + path
@@ -156,10 +152,17 @@ function fixedQuery(
 ): string {
   const fill = (name: string): string =>
     serializeSimple(values.find(([each]) => each['name'] === name)?.[1] ?? '', false, encode).join()
-  return splitPath(operation.path)
-    .query.split(/\{([^{}]*)\}/)
-    .map((part, at) => (at % 2 === 1 ? fill(part) : literal(part)))
-    .join('')
+  return fillTemplate(splitPath(operation.path).query, fill)
+}
+
+/** Stops as soon as the result is too long, because a template may repeat a large argument. */
+function fillTemplate(template: string, fill: (name: string) => string): string {
+  let text = ''
+  for (const [at, part] of template.split(/\{([^{}]*)\}/).entries()) {
+    text += at % 2 === 1 ? fill(part) : literal(part)
+    if (text.length > TARGET_LINE_BYTES_MAX) throw tooLong()
+  }
+  return text
 }
 
 function literal(text: string): string {

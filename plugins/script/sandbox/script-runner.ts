@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { BoundedMap, describeError, FairQueue, startThread } from 'raftway/util'
+import { BoundedMap, describeError, FairQueue, startThread, type SchedulingKey } from 'raftway/util'
 import type { Worker } from 'node:worker_threads'
 import {
   OUT_OF_TIME,
@@ -37,17 +37,17 @@ type CompileResult =
 
 /** The dependencies of a runner. */
 type RunnerDependencies = {
-  /** Never rejects: failures are returned as results. */
-  /** `source` is that of the calling script. */
-  readonly fetch: (request: ScriptRequest, source: string) => Promise<FetchResponse>
+  /** Never rejects: failures are returned as results. `upstreams` are those of the requester. */
+  readonly fetch: (request: ScriptRequest, upstreams: readonly string[]) => Promise<FetchResponse>
   readonly log: (line: Extract<FromScripts, { type: 'log' }>) => void
   readonly warn: (fields: object, message: string) => void
 }
 
 /** Who a call is for. */
 export type Requester = {
-  /** Within an API, callers take turns. */
-  readonly caller: string
+  readonly key: SchedulingKey
+  /** The Upstreams that the call may fetch from. */
+  readonly upstreams: readonly string[]
   /** True: nobody waits for the result, so a call that has not started is dropped. */
   readonly hasLeft: () => boolean
   /** Gets the CPU time of each run. */
@@ -98,10 +98,15 @@ const EXPECTED_MS_MIN = SCRIPTS_BATCH_MS / 64
 const KNOWN_SCRIPTS_MAX = 10_000
 const LATEST_WEIGHT = 1 / 8
 
-const ANONYMOUS: Requester = { caller: '', hasLeft: () => false, onRun: () => {} }
+const ANONYMOUS: Requester = {
+  key: { team: '', api: '', caller: '' },
+  upstreams: [],
+  hasLeft: () => false,
+  onRun: () => {},
+}
 
 /**
- * Runs scripts in a thread. Calls take turns by API and caller, weighted by their time, and go to the thread in batches. A slow
+ * Runs scripts in a thread. Calls take turns by team, API and caller, weighted by their time, and go to the thread in batches. A slow
  * script moves to the `slower` runner with all its calls. If a run hangs, its thread is terminated,
  * and a new thread takes over all other calls.
  */
@@ -184,7 +189,7 @@ export class ScriptRunner {
   #enqueue(pending: PendingCall, fetched: Turn['fetched']): void {
     const { given, requester } = pending
     const bytes = OVERHEAD_BYTES + ((fetched ?? given).body?.length ?? 0)
-    this.#queue.add(given.api, requester.caller, { pending, fetched, bytes })
+    this.#queue.add(requester.key, { pending, fetched, bytes })
     this.#flushSoon()
   }
 
@@ -319,8 +324,9 @@ export class ScriptRunner {
   #fetch(call: number, request: ScriptRequest): void {
     const pending = this.#calls[call]
     if (pending === undefined) return
-    const { fetched, given } = pending
-    const response = fetched.get(request.id) ?? this.#dependencies.fetch(request, given.source)
+    const { fetched, requester } = pending
+    const response =
+      fetched.get(request.id) ?? this.#dependencies.fetch(request, requester.upstreams)
     fetched.set(request.id, response)
     // Never rejects.
     void this.#deliverResponse(call, pending, response)

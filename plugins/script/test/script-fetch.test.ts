@@ -14,6 +14,7 @@ import { CALLS_WAITING_PER_TARGET_MAX } from '#gateway/upstream/connections/wait
 
 await shareEngine()
 
+const upstreams = ['login']
 const closing: (() => Promise<void>)[] = []
 
 afterEach(async () => {
@@ -59,7 +60,7 @@ test('a script calls an Upstream by name, with a Secret that it never sees', asy
     }`
   await using gateway = await testPlugin(
     script,
-    { source },
+    { source, upstreams },
     { definitions: [login.upstream, secret('s3"cret')] },
   )
   expect((await gateway.get()).status).toBe(200)
@@ -84,7 +85,7 @@ test('a request that a full queue refuses does not count against the health of t
       return Promise.all(calls).then(() => ({ status: 204 }), (error) => ({ status: 503, body: error.message }))
     }`
   const definitions = [{ kind: 'Upstream', name: 'slow', spec }] as const
-  await using gateway = await testPlugin(script, { source }, { definitions })
+  await using gateway = await testPlugin(script, { source, upstreams: ['slow'] }, { definitions })
   // One call gets the connection, the queue fills, and the last few calls are refused.
   const length = Math.ceil((CALLS_WAITING_PER_TARGET_MAX + 2) / SCRIPT_FETCHES_MAX)
   const bodies = Array.from({ length }, async () => (await gateway.fetch('/')).text())
@@ -105,7 +106,11 @@ test('several requests, concurrently and sequentially', async () => {
       const last = await fetch('http://login/c')
       request.headers.set('X-All', [...both, last].map(({ status }) => status).join())
     }`
-  await using gateway = await testPlugin(script, { source }, { definitions: [login.upstream] })
+  await using gateway = await testPlugin(
+    script,
+    { source, upstreams },
+    { definitions: [login.upstream] },
+  )
   await gateway.get()
   expect(gateway.target.requests[0]?.raw).toContain('X-All: 200,200,200\r\n')
   expect(login.asked.map((line) => line.slice(5, 6)).toSorted()).toEqual(['a', 'b', 'c'])
@@ -114,8 +119,8 @@ test('several requests, concurrently and sequentially', async () => {
 test('a failed fetch is an error that the script can catch', async () => {
   const login = await loginServer('x'.repeat(2_000_000))
   const urls = {
-    'http://elsewhere/': 'there is no Upstream "elsewhere"',
-    'http://127.0.0.1:80/': 'there is no Upstream "127.0.0.1:80"',
+    'http://elsewhere/': 'may not call "elsewhere": add this Upstream to the option `upstreams`',
+    'http://127.0.0.1:80/': 'may not call "127.0.0.1:80"',
     'login/token': 'is not a URL',
     'http://login/': 'larger than',
   }
@@ -124,21 +129,25 @@ test('a failed fetch is an error that the script can catch', async () => {
       try { await fetch(${JSON.stringify(Object.keys(urls))}[path.slice(1)]) }
       catch (error) { return { body: error.message } }
     }`
-  await using gateway = await testPlugin(script, { source }, { definitions: [login.upstream] })
+  await using gateway = await testPlugin(
+    script,
+    { source, upstreams },
+    { definitions: [login.upstream] },
+  )
   for (const [at, reason] of Object.values(urls).entries()) {
     expect((await gateway.send(`GET /${at} HTTP/1.1\r\n`)).body).toContain(reason)
   }
 })
 
-test('a script cannot compute the name of an Upstream', async () => {
+test('a script cannot call an Upstream that it does not list', async () => {
   const login = await loginServer()
   const source = `
     async function request() {
-      try { await fetch('http://log' + 'in/') }
+      try { await fetch('http://login/') }
       catch (error) { return { body: error.message } }
     }`
   await using gateway = await testPlugin(script, { source }, { definitions: [login.upstream] })
-  expect((await gateway.send('GET / HTTP/1.1\r\n')).body).toContain('there is no Upstream "login"')
+  expect((await gateway.send('GET / HTTP/1.1\r\n')).body).toContain('may not call "login"')
   expect(login.asked).toEqual([])
 })
 
@@ -156,7 +165,7 @@ test('a Secret reaches only its hosts, and never a client', async () => {
     const source = `async function request(request) { ${use} }`
     await using gateway = await testPlugin(
       script,
-      { source },
+      { source, upstreams },
       { definitions: [login.upstream, secret('s3cret', ['https://elsewhere.example'])] },
     )
     const { code, body } = await gateway.get()
@@ -177,7 +186,11 @@ test('a call that waits for a response survives the end of its thread', async ()
       if (path === '/stuck') new Array(2 ** 32 - 1).join('')
       headers.set('X-Said', await (await fetch('http://login/', { method: 'POST' })).text())
     }`
-  await using gateway = await testPlugin(script, { source }, { definitions: [login.upstream] })
+  await using gateway = await testPlugin(
+    script,
+    { source, upstreams },
+    { definitions: [login.upstream] },
+  )
   const waiting = gateway.get()
   await expect.poll(() => login.asked.length).toBe(1)
   expect((await gateway.send('GET /stuck HTTP/1.1\r\n')).code).toBe('SCRIPT_FAILED')
@@ -206,7 +219,7 @@ test('no error reveals a Secret to a script', async () => {
     }`
   await using gateway = await testPlugin(
     script,
-    { source },
+    { source, upstreams },
     { definitions: [login.upstream, secret('s3cret')] },
   )
   const { status, body } = await gateway.get()

@@ -27,7 +27,7 @@ function start() {
     const given = { script, api, source: SOURCE, input, body: null, secrets: {} }
     const { type } = await runner.call(
       { ...given, bodyBytesMax: 1_024, isForTarget: true },
-      { caller, hasLeft: () => false, onRun: () => {} },
+      { key: { team: '', api, caller }, upstreams: [], hasLeft: () => false, onRun: () => {} },
     )
     expect(type).toBe('done')
     ended.push(api + caller)

@@ -147,3 +147,12 @@ test('a body that is nested too deeply never ends the process', () => {
   for (let at = 0; at < 100_000; at++) body = [body]
   expect(fill('{{.}}', body, 'xml')).toBe('is nested too deeply')
 })
+
+test('the names that XML repeats, and those of a long path, count as steps', () => {
+  const repeated = { ['a'.repeat(100_000)]: Array.from({ length: 100_000 }, () => 0) }
+  expect(fill('{{.}}', repeated, 'xml')).toContain('BODY_TEMPLATE_STEPS_MAX')
+  const items = Array.from({ length: 1_000 }, () => 0)
+  expect(fill(`{{range .}}{{${'.a'.repeat(5_000)}}}{{end}}`, items)).toContain(
+    'BODY_TEMPLATE_STEPS_MAX',
+  )
+})

@@ -3,10 +3,10 @@ import { listOptionsByFormat } from '../../registry/sections.ts'
 import { getOwnMember } from '../../text/json.ts'
 import { extensionKinds } from '../kinds.ts'
 
-/** The loaders of the checks in `documents` of all kinds, by the name of the member. */
-export const kindDocuments = lazy(
-  () => new Map(extensionKinds().flatMap(([, { documents = {} }]) => Object.entries(documents))),
-)
+/** The members of `spec` that are in `formats` of any kind. */
+export const kindDocuments = lazy(() => [
+  ...new Set(extensionKinds().flatMap(([, { formats = {} }]) => Object.keys(formats))),
+])
 
 /** A JSON document or a JSON Schema in a definition. */
 type GivenDocument = {
@@ -26,13 +26,25 @@ export function documentsIn(
   path: readonly string[] = ['spec'],
 ): readonly GivenDocument[] {
   const ofPlugins = pluginsIn(spec, path).flatMap(listDocuments)
-  const ofKind = [...kindDocuments().keys()].flatMap((name) => {
+  const ofKind = kindDocuments().flatMap((name) => {
     const value = getOwnMember(spec, name)
     return value === undefined
       ? []
       : [{ path: [...path, name], plugin: '', value, options: spec, isSchema: false }]
   })
   return [...ofKind, ...ofPlugins]
+}
+
+/** Returns the paths of all documents in a `spec`, whatever their format. The `spec` need not be valid. */
+export function listDocumentPaths(spec: unknown): readonly (readonly string[])[] {
+  const ofPlugins = pluginsIn(spec).flatMap(({ path, value }) =>
+    listOptionsByFormat(path.at(-1) ?? '', 'json', 'json-schema', 'text', 'base64')
+      .map((name) => name.split('.'))
+      .filter((steps) => steps.reduce<unknown>(getOwnMember, value) !== undefined)
+      .map((steps) => [...path, ...steps]),
+  )
+  const ofKind = kindDocuments().filter((name) => getOwnMember(spec, name) !== undefined)
+  return [...ofKind.map((name) => ['spec', name]), ...ofPlugins]
 }
 
 type Part = { readonly value: unknown; readonly path: readonly string[] }

@@ -55,15 +55,16 @@ export function notesByPlugins(
   return [...new Set(notes)].filter((note) => typeof note === 'string')
 }
 
-/** Lists the Upstreams that some plugins call, without the optional ones. `at` is the path of the plugins. */
+/** Lists the Upstreams that some plugins call. `at` is the path of the plugins. */
 export function upstreamsOfPlugins(
   plugins: PluginsOrOff | undefined,
   at: string,
 ): readonly { readonly path: string; readonly upstream: string }[] {
   return listPluginRules(plugins).flatMap(({ name, options }) =>
-    (findReferences(name, options).upstreams ?? []).flatMap(({ path, upstream, isOptional }) =>
-      isOptional ? [] : { path: `${at}.${name}.${path}`, upstream },
-    ),
+    (findReferences(name, options).upstreams ?? []).map(({ path, upstream }) => ({
+      path: `${at}.${name}.${path}`,
+      upstream,
+    })),
   )
 }
 

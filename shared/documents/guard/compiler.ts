@@ -1,0 +1,119 @@
+import { fork, type ChildProcess } from 'node:child_process'
+import { RaftwayError } from '../../base/errors.ts'
+import { entryFile, withModules } from '../../registry/entry-file.ts'
+import { MIB } from './bounds.ts'
+import type { CompileRequest, CompileResult, FromCompiler } from './protocol.ts'
+
+/** Size of the requests of one team that wait for their documents to be compiled. More get 503. @limit Definitions */
+const DOCUMENTS_WAITING_BYTES_MAX = 64 * MIB
+/** What a request counts as, at least. */
+const REQUEST_BYTES_MIN = DOCUMENTS_WAITING_BYTES_MAX / 256
+/** The process exits after being idle for this long. Starting it takes half a second. */
+const IDLE_MS = 10_000
+
+/** Who waits for a definition. Tenants take turns. `bytes` is the memory that the request holds meanwhile. */
+export type Requester = { readonly tenant: string; readonly bytes: number }
+
+type Job = PromiseWithResolvers<CompileResult> & {
+  readonly request: CompileRequest
+  readonly bytes: number
+}
+
+/** Runs `compile-process.ts` while there is work for it, with one definition at a time. */
+export class Compiler {
+  /** By tenant, in the order of their turns. A job stays until it has ended. */
+  readonly #jobs = new Map<string, Job[]>()
+  #process: ChildProcess | null = null
+  #idleTimer: NodeJS.Timeout | undefined
+
+  /** Rejects with OVERLOADED if too much of the tenant is waiting, or if the process fails for another reason than a limit. */
+  async compile(request: CompileRequest, { tenant, bytes }: Requester): Promise<CompileResult> {
+    const jobs = this.#jobs.get(tenant) ?? []
+    const job = {
+      ...Promise.withResolvers<CompileResult>(),
+      request,
+      bytes: Math.max(bytes, REQUEST_BYTES_MIN),
+    }
+    const waitingBytes = jobs.reduce((sum, each) => sum + each.bytes, job.bytes)
+    if (jobs.length > 0 && waitingBytes > DOCUMENTS_WAITING_BYTES_MAX) {
+      const detail = `${jobs.length} of your requests are waiting for their documents to be compiled (DOCUMENTS_WAITING_BYTES_MAX): send fewer at a time.`
+      throw new RaftwayError('OVERLOADED', detail)
+    }
+    const wasIdle = this.#jobs.size === 0
+    jobs.push(job)
+    this.#jobs.set(tenant, jobs)
+    // It never rejects.
+    if (wasIdle) void this.#runAll()
+    return job.promise
+  }
+
+  async #runAll(): Promise<void> {
+    clearTimeout(this.#idleTimer)
+    // The loop also visits the entries that are added meanwhile.
+    for (const [tenant, jobs] of this.#jobs) {
+      const [job] = jobs
+      if (job !== undefined) await this.#run(job.request).then(job.resolve, job.reject)
+      jobs.shift()
+      this.#jobs.delete(tenant)
+      if (jobs.length > 0) this.#jobs.set(tenant, jobs)
+    }
+    this.#process?.unref()
+    this.#process?.channel?.unref()
+    this.#idleTimer = setTimeout(() => this.#stop(), IDLE_MS).unref()
+  }
+
+  async #run(request: CompileRequest): Promise<CompileResult> {
+    const child = this.#process?.connected === true ? this.#process : await this.#start()
+    child.ref()
+    child.channel?.ref()
+    // If it fails, the process has ended, which `receive` reports.
+    child.send(request, () => {})
+    const message = await receive(child)
+    if (typeof message === 'object') {
+      if (message.isSpent) this.#stop()
+      return message.result
+    }
+    this.#stop()
+    // V8 aborts, or the kernel kills, a process that cannot get memory.
+    if (/^SIG(?:ABRT|TRAP|KILL)$/.test(message)) return { type: 'exceeded', limit: 'memory' }
+    throw failed(message)
+  }
+
+  async #start(): Promise<ChildProcess> {
+    const { main, argv } = withModules(entryFile('./compile-thread.ts', import.meta.url))
+    const child = fork(entryFile('./compile-process.ts', import.meta.url), [main.href, ...argv], {
+      serialization: 'advanced',
+      execArgv: [],
+      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+    })
+    // `receive` reports errors. An idle process has nobody to report them to.
+    child.on('error', () => {})
+    const message = await receive(child)
+    if (message !== 'ready') throw failed(String(message))
+    return (this.#process = child)
+  }
+
+  #stop(): void {
+    this.#process?.kill('SIGKILL')
+    this.#process = null
+  }
+}
+
+/** Resolves with the next message of the process, or with the reason why it has ended. */
+function receive(child: ChildProcess): Promise<FromCompiler | string> {
+  return new Promise((resolve) => {
+    const end = (result: FromCompiler | string): void => {
+      child.off('message', end).off('exit', onExit).off('error', onError)
+      resolve(result)
+    }
+    const onExit = (code: number | null, signal: string | null): void =>
+      end(signal ?? `exit code ${code}`)
+    const onError = ({ message }: Error): void => end(message)
+    child.on('message', end).on('exit', onExit).on('error', onError)
+  })
+}
+
+function failed(reason: string): RaftwayError {
+  const detail = `The process that compiles documents has ended (${reason}): try again, or see the log.`
+  return new RaftwayError('OVERLOADED', detail)
+}

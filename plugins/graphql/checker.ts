@@ -1,14 +1,14 @@
 import { hash } from 'node:crypto'
 import type { JsonObject } from 'raftway/content'
 import type { RequestContext } from 'raftway/plugin'
-import { BoundedMap } from 'raftway/util'
+import { BoundedMap, getOrCreate } from 'raftway/util'
 import { analyze, tooManyTokens, type Analysis, type AnalysisSettings } from './analysis.ts'
 import { computeCost, COUNT_MAX } from './cost.ts'
 import type { GraphqlOptions } from './options.ts'
 import { editsFor, readParameters, type Parameters } from './parameters.ts'
 import { checkLimit, checkOperation, compilePolicies, type Policy } from './policy.ts'
 import { badRequest, Refusal } from './refusal.ts'
-import { readSchema } from './schema.ts'
+import { readSchema, type Schema } from './schema.ts'
 
 /** Characters in all GraphQL queries of a request. Variables do not count. @limit Other plugins */
 const GRAPHQL_QUERY_CHARS_MAX = 128 * 1_024
@@ -42,6 +42,9 @@ export type Findings = {
   batchSize?: number
 }
 
+/** Routes share the options of their API. */
+const SCHEMAS = new WeakMap<GraphqlOptions, Schema>()
+
 /** Checks the operations of requests against the options of the plugin. */
 export class Checker {
   readonly #id = checkers++
@@ -63,7 +66,8 @@ export class Checker {
       sizeArguments = ['first', 'last', 'limit'],
       persistedQueries,
     } = options
-    const schema = options.schema === undefined ? null : readSchema(options.schema)
+    const { schema: text } = options
+    const schema = text === undefined ? null : getOrCreate(SCHEMAS, options, () => readSchema(text))
     this.#settings = { tokensMax, schema, sizePaths: sizeArguments.map((path) => path.split('.')) }
     this.#policyOf = compilePolicies(options, schema)
     this.#batchMax = options.batchMax ?? 10

@@ -19,6 +19,7 @@ import {
   type Setup,
   type StageResult,
 } from 'raftway/plugin'
+import { getOrCreate } from 'raftway/util'
 import { Budget, BudgetExceeded } from './budget.ts'
 import { ownError } from './error-messages.ts'
 import { InvalidField } from './invalid-field.ts'
@@ -36,6 +37,8 @@ import {
 
 type Route = ResponseRules & { readonly rules: Rules }
 
+/** Routes share the options of their API. */
+const RULES = new WeakMap<Parameters<typeof compileRules>[0], ReturnType<typeof compileRules>>()
 const BINDINGS = new RequestState<Binding>()
 const NO_BODY = Buffer.alloc(0)
 const IDEMPOTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE', 'QUERY'])
@@ -61,7 +64,7 @@ const TRANSFORMED = withReason(
  * the method, path and query that a rewrite has produced. RPC clients pass unchanged.
  */
 export const setup: Setup<typeof plugin> = (options, { plugins, schedule }) => {
-  const rules = compileRules(options)
+  const rules = getOrCreate(RULES, options, compileRules)
   if ('issues' in rules) throw new Error(`grpc-json is invalid: ${rules.issues[0]?.message}`)
   const limits = bodyRules('grpc-json', options)
   const json = { registry: rules.registry, alwaysEmitImplicit: options.emitDefaults === true }

@@ -23,6 +23,7 @@ import {
   type Setup,
   type WholeBody,
 } from 'raftway/plugin'
+import { getOrCreate } from 'raftway/util'
 import type { ResponseWriter } from 'raftway/routing'
 import { parseBodyTemplate } from './template/parse.ts'
 import { renderBodyTemplate } from './render.ts'
@@ -147,12 +148,15 @@ type Refuse = (fault: Fault) => Reply
 type Transform = (context: RequestContext, source: Source, refuse: Refuse) => WholeBody
 
 function compileTransform(
-  { template: text, contentType = CONTENT_TYPE_DEFAULT }: BodyOptions,
+  options: BodyOptions,
   limit: Required<Omit<WholeBody, 'whole'>>,
   services: PluginServices,
   site: PluginSite,
 ): Transform {
-  const parsed = parseBodyTemplate(text, outputFormat(contentType))
+  const { template: text, contentType = CONTENT_TYPE_DEFAULT } = options
+  const parsed = getOrCreate(TEMPLATES, options, () =>
+    parseBodyTemplate(text, outputFormat(contentType)),
+  )
   const values = new Map<TemplateVariable, CompiledValue>()
   const valueOf = (variable: TemplateVariable, context: RequestContext): string | null => {
     let value = values.get(variable)
@@ -204,3 +208,6 @@ function withoutLength(out: ResponseWriter): ResponseWriter {
     abort: () => out.abort(),
   }
 }
+
+/** Routes share the options of their API. */
+const TEMPLATES = new WeakMap<BodyOptions, ReturnType<typeof parseBodyTemplate>>()

@@ -12,7 +12,7 @@ import {
   type Setup,
   toMilliseconds,
 } from 'raftway/plugin'
-import { Preparation, VERSION, whenReady } from 'raftway/util'
+import { getOrCreate, Preparation, VERSION, whenReady } from 'raftway/util'
 import { MCP_FREE_BYTES_MAX, MCP_NAME_CHARS_MAX } from '../call.ts'
 import type { McpOperation } from '../operation.ts'
 import { hasAllowedOrigin } from '../origin.ts'
@@ -34,7 +34,7 @@ import {
 } from './protocol.ts'
 import { buildRequest, type ToolRequest } from './request.ts'
 import { toToolResult, toolError, type ToolResult } from './result.ts'
-import { readTools, type Catalog } from './tools.ts'
+import { readTools, type Catalog, type CatalogResult } from './tools.ts'
 import type plugin from './plugin.ts'
 
 /** Size of a message to `mcp-from-openapi`. @limit Other plugins */
@@ -47,6 +47,9 @@ const TIMEOUT_MS_DEFAULT = 50_000
 /** A client that a limit refuses while it connects falls back to an old version permanently. */
 const HANDSHAKE = ['server/discover', 'initialize', 'ping']
 const ORIGIN_DENIED = errorReply('ORIGIN_DENIED')
+
+/** Routes share the options of their API. By the names of their credentials. */
+const CATALOGS = new WeakMap<McpFromOpenapiOptions, Map<string, Preparation<CatalogResult>>>()
 
 /** One request of an MCP client. */
 type Call = {
@@ -62,8 +65,13 @@ type Call = {
 export const setup: Setup<typeof plugin> = (options, host) => {
   const calls = new RequestState<Call>()
   let server: Preparation<Server> | null = null
-  function* prepare(envelope: Envelope): Generator<undefined, Server> {
-    const read = yield* readTools(options, envelope.credentialNames())
+  async function prepare(envelope: Envelope): Promise<Server> {
+    const credentials = envelope.credentialNames()
+    const read = await getOrCreate(
+      getOrCreate(CATALOGS, options, () => new Map<string, Preparation<CatalogResult>>()),
+      JSON.stringify(credentials),
+      () => new Preparation(() => readTools(options, credentials)),
+    ).run()
     // Nodes have checked it, but a node of another version may accept more.
     if (!read.ok) throw new Error(`the OpenAPI document ${read.issues[0]?.message}`)
     return new Server(read, { options, services: host, site: host })

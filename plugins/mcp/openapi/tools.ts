@@ -53,7 +53,9 @@ type ToolOptions = {
 }
 type CredentialNames = Readonly<Record<'headers' | 'parameters', readonly string[]>>
 type KnownPath = { readonly method: string; readonly path: string; readonly template: PathTemplate }
-type CatalogResult =
+
+/** The tools of a document, or its issues. */
+export type CatalogResult =
   | ({ readonly ok: true } & Catalog)
   | { readonly ok: false; readonly issues: readonly Issue[] }
 

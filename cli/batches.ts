@@ -5,7 +5,7 @@ import { parseDefinition } from '#shared/definitions/parse.ts'
 import { definitionKey } from '#shared/definitions/changes.ts'
 import { compileLoaded } from './documents/load-definitions.ts'
 import type { PlacedDefinition } from '#shared/documents/placed-definitions.ts'
-import type { Comparable } from '#shared/text/comparable.ts'
+import type { Comparable } from '#shared/definitions/comparable.ts'
 
 /** One operation of a transaction, as it is sent. */
 export type WrittenOperation =

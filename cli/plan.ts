@@ -1,5 +1,5 @@
 import { definitionKey } from '#shared/definitions/changes.ts'
-import { isSame, type Comparable } from '#shared/text/comparable.ts'
+import { isSame, type Comparable } from '#shared/definitions/comparable.ts'
 
 /** The effect of applying files to one definition. `before` or `after` is null where it does not exist. */
 export type PlannedChange = {

@@ -7,7 +7,7 @@ import {
 } from '#shared/definitions/secrets/secret-values.ts'
 import { withStoredAccess } from '#shared/definitions/consumers/consumer-access.ts'
 import { definitionKey } from '#shared/definitions/changes.ts'
-import type { Comparable } from '#shared/text/comparable.ts'
+import type { Comparable } from '#shared/definitions/comparable.ts'
 import type { SecretPath } from '#shared/registry/kind-spec.ts'
 
 /** Shown for a secret that the cluster does not have yet. */

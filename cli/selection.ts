@@ -1,7 +1,7 @@
 import { isLeftAlone, parseKind, type Kind } from '#shared/definitions/kinds.ts'
 import type { ArgumentsOf, OptionSpecs } from '#shared/registry/command.ts'
 import { readKind } from './parse/kind-argument.ts'
-import type { Comparable } from '#shared/text/comparable.ts'
+import type { Comparable } from '#shared/definitions/comparable.ts'
 import { hasManager } from '#shared/definitions/managed-by.ts'
 
 /** Options that select definitions. */

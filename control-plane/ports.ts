@@ -2,7 +2,6 @@ import type { Alarm } from '#shared/base/alarms.ts'
 import type { SharedCount } from '#shared/protocols/count-sum.ts'
 import type { Definition, DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
 import type { ManagedFields } from '#shared/definitions/managed.ts'
-import type { TokenScope } from '#shared/definitions/token-scope.ts'
 import type { Progress } from '#shared/protocols/link-protocol.ts'
 import type { GatewayReport, WatchLine } from '#shared/protocols/watch-protocol.ts'
 import type { RequestedOperation, OperationResult, Origin } from './ports/commands.ts'
@@ -27,14 +26,8 @@ export type * from './ports/state.ts'
 export type * from './ports/usage.ts'
 export type { ConfState, Entry, HardState, Message, NodeId, SnapshotMeta } from './raft/messages.ts'
 
-/** The definitions that a caller may write. `kinds` null allows all kinds. */
-export type WriteScope = TokenScope & { readonly kinds: readonly string[] | null }
-
-/** The only groups whose config a caller may change. `receiving` returns the groups that receive the definition with a key now. */
-export type WriteGroups = {
-  readonly allowed: readonly string[]
-  readonly receiving: (key: string) => readonly string[]
-}
+/** The definitions that the token of a team may write. `kinds` null allows all kinds. */
+export type WriteScope = { readonly team: string; readonly kinds: readonly string[] | null }
 
 export type WriteRequest = {
   /** The client's Idempotency-Key. Null: the node creates one. */
@@ -86,18 +79,8 @@ export type WriteRequest = {
   readonly managed?: ReadonlyMap<string, ManagedFields> | undefined
   /** Starts a rollout of the action's changes. Omitted: all gateways get them at once. */
   readonly rollout?: RolloutOptions | undefined
-  /** Whether the caller may write Secrets, and so may refer to any of them. Omitted: only to Secrets that allow it. */
-  readonly mayWriteSecrets?: boolean
-  /** Whether the caller may write Consumers, and so may bring them to further groups through their Plans. Omitted: it may. */
-  readonly mayWriteConsumers?: boolean
-  /** Omitted: the caller may write all definitions. */
+  /** Omitted: the caller may write the definitions of all teams. */
   readonly scope?: WriteScope | undefined
-  /** Omitted: the caller may change the config of all gateway groups. */
-  readonly groups?: WriteGroups | undefined
-  /** The `targets` of the caller's token. Omitted: its definitions may connect to anything. */
-  readonly targets?: readonly string[] | undefined
-  /** As in `WriteGroups`, for warnings, and for the rights of a rollout's author. */
-  readonly receiving?: WriteGroups['receiving']
   readonly ifConfigRevision: number | null
   /** Validates the write and returns its result, without changing anything. */
   readonly dryRun: boolean

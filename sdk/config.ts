@@ -26,7 +26,11 @@ export type Definition<Kind extends keyof KindSpecs = keyof KindSpecs> = {
     readonly kind: Each
     /** 1 to 63 of a-z, 0-9, "." and "-". Unique within its kind. */
     readonly name: Each extends 'Defaults' ? 'default' : string
-    /** Pairs of text to select definitions by: `-l team=shop`. */
+    /** The team that owns it. Omitted: its present team, or that of the token that writes it, or `default`. */
+    readonly team?: string
+    /** For an API, an Upstream, a Plan or a Secret: the other teams that may refer to it. `['*']`: all. */
+    readonly sharedWith?: readonly string[]
+    /** Pairs of text to select definitions by: `-l app=shop`. */
     readonly labels?: Readonly<Record<string, string>>
     readonly spec: KindSpecs[Each]
   }

@@ -1,5 +1,5 @@
 import type { Terminal, OptionSpecs } from '#shared/registry/command.ts'
-import type { Comparable } from '#shared/text/comparable.ts'
+import type { Comparable } from '#shared/definitions/comparable.ts'
 import { EXIT, type ExitCode } from '#shared/registry/exit-codes.ts'
 
 /** Prints one JSON value on stdout, indented, with a final newline. */

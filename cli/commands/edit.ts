@@ -15,7 +15,7 @@ import { printResult } from '../command/output.ts'
 import { isAccessKind, writerOf } from '#shared/definitions/kinds.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import type { PlacedIssue } from '#shared/documents/placed-definitions.ts'
-import { isSame, userPart } from '#shared/text/comparable.ts'
+import { isSame, userPart } from '#shared/definitions/comparable.ts'
 import { definitionYaml } from '#shared/text/definition-yaml.ts'
 import { loadSchemas } from '#shared/definitions/spec-schemas.ts'
 import { withClient } from '../client/client-options.ts'
@@ -134,7 +134,7 @@ async function write(edit: Edit, text: string): Promise<TransactionResponse | nu
     const message = `the file must contain only ${kind} "${name}"; create others with "raftway apply"`
     throw new InvalidInput([{ place: edited.place('name'), path: '', message }])
   }
-  if (isSame(edited.definition, original)) return null
+  if (isSame(original, edited.definition)) return null
   const body = {
     operations: [{ op: 'put', ...userPart(edited.definition), ifRevision: revision } as const],
     refuseRevoked: args.access !== true,

@@ -5,7 +5,6 @@ import { GATEWAYS, type Gateway } from '#shared/api/gateways.ts'
 import { definitionContracts } from '#shared/api/definitions.ts'
 import { ROLES, tokenSpecSchema, type TokenSpec } from '#shared/definitions/consumers/access.ts'
 import { BOOTSTRAP_NAME } from '#shared/definitions/kinds.ts'
-import { labelsText, type TokenScope } from '#shared/definitions/token-scope.ts'
 import {
   formatToken,
   hashOfSecret,
@@ -37,10 +36,7 @@ const CREATE = defineCommand({
       'raftway token create --role viewer --kinds Api,Upstream --description "status page"',
       'For a viewer restricted to some kinds',
     ],
-    [
-      'raftway token create --only-label team=a --hosts b.example/shop/ --targets 10.1.0.0/16',
-      'For a team: limited to definitions with this label, to these paths, and to targets in this network',
-    ],
+    ['raftway token create --role editor --team shop', 'For the definitions of one Team'],
     ['raftway token create --role node --founding > founding.token', 'For the first nodes'],
     ['raftway token create --role gateway --ttl 90d > gw1.token', 'For one gateway, in a file'],
     ["raftway token create --role gateway --names 'edge-*' > edge.token", 'For many gateways'],
@@ -54,8 +50,7 @@ const CREATE = defineCommand({
     role: {
       type: 'string',
       choices: ROLES,
-      describe:
-        'admin: everything; editor: read and write; viewer: read; gateway, node: join; default editor with --only-label',
+      describe: 'admin: everything; editor: read and write; viewer: read; gateway, node: join',
     },
     name: { type: 'string', describe: 'name of the token; default: generated from the role' },
     ttl: { type: 'string', describe: 'how long it is valid: 90d, 12h, 30m; default forever' },
@@ -63,20 +58,10 @@ const CREATE = defineCommand({
       type: 'string',
       describe: 'the only kinds that an editor may write or a viewer may read, separated by commas',
     },
-    'only-label': {
-      type: 'list',
+    team: {
+      type: 'string',
       describe:
-        'KEY=VALUE: an editor writes, sees and prunes only definitions with this label, a viewer sees only those; may be repeated',
-    },
-    hosts: {
-      type: 'list',
-      describe:
-        'with --only-label: the only hosts that an editor may serve, separated by commas; example.com/shop/ allows only these paths',
-    },
-    targets: {
-      type: 'list',
-      describe:
-        'the only destinations that the definitions of an editor may connect to, separated by commas: hosts, HOST:PORT, *.example.com, networks, unix:SOCKET or unix:FOLDER/; default: any',
+        'the only Team whose definitions an editor or a viewer may see and write; default: all teams',
     },
     names: {
       type: 'string',
@@ -86,7 +71,7 @@ const CREATE = defineCommand({
     groups: {
       type: 'list',
       describe:
-        'gateway groups, separated by commas, that a gateway may join (default: the group "default"), or whose definitions an editor may write (default: all)',
+        'gateway groups, separated by commas, that a gateway may join; default: the group "default"',
     },
     'max-uses': { type: 'number', describe: 'how many nodes or gateways may join with it' },
     description: { type: 'string', describe: 'who has the token, and why' },
@@ -98,8 +83,8 @@ const CREATE = defineCommand({
     ...OPTIONS,
   },
   run: async (args, terminal) => {
-    const role = args.role ?? (args['only-label'] === undefined ? null : 'editor')
-    if (role === null) throw new UsageError(`--role is required: ${ROLES.join(', ')}`)
+    const { role, team } = args
+    if (role === undefined) throw new UsageError(`--role is required: ${ROLES.join(', ')}`)
     if (args.founding === true) {
       if (role !== 'node') throw new UsageError('--founding requires --role node')
       const { makeFoundingToken } = await import('#control-plane/cluster/founding-token.ts')
@@ -107,7 +92,6 @@ const CREATE = defineCommand({
     }
     const secret = randomBytes(TOKEN_SECRET_BYTES).toString('base64url')
     const name = args.name ?? `${role}-${randomBytes(4).toString('hex')}`
-    const scope = buildScope(args['only-label'], args.hosts)
     const expiresAt =
       args.ttl === undefined
         ? undefined
@@ -118,10 +102,9 @@ const CREATE = defineCommand({
       lastFour: secret.slice(-4),
       expiresAt,
       kinds: args.kinds?.split(',').map((each) => readKind(each.trim())),
-      scope,
+      team,
       names: args.names?.split(',').map((each) => each.trim()),
       groups: readGroups(args.groups),
-      targets: args.targets?.flatMap((text) => text.split(',')).map((each) => each.trim()),
       maxUses: args['max-uses'],
       description: args.description,
     }
@@ -135,6 +118,8 @@ const CREATE = defineCommand({
     const token = formatToken({ letter, name, secret, fingerprint })
     const more = { name, role, expiresAt: expiresAt ?? null }
     const exit = printToken(terminal, args.output, { token, ...more })
+    if ((role === 'editor' || role === 'viewer') && team === undefined)
+      terminal.log('this token covers all teams: --team NAME limits it to one')
     if (role === 'gateway' && args.output === 'text') terminal.log(startText(url, spec))
     return exit
   },
@@ -332,26 +317,6 @@ async function find(client: ControlClient, name: string): Promise<DefinitionResp
 /** `raftway token …`: manages who may call the API. */
 export const TOKEN_COMMANDS = [CREATE, LIST, REVOKE]
 
-/** Returns the scope of a token. Undefined: all definitions. Throws UsageError. */
-function buildScope(
-  labels: readonly string[] | undefined,
-  hosts: readonly string[] | undefined,
-): TokenScope | undefined {
-  if (labels === undefined) {
-    if (hosts === undefined) return undefined
-    throw new UsageError(
-      '--hosts requires --only-label, which selects the definitions that the token owns',
-    )
-  }
-  const pairs = labels.map((text) => {
-    const [, key = '', value = ''] = /^([^=]+)=(.*)$/.exec(text) ?? []
-    if (key === '') throw new UsageError(`--only-label must be KEY=VALUE, not ${text}`)
-    return [key, value] as const
-  })
-  const places = hosts?.flatMap((text) => text.split(',')).map((each) => each.trim())
-  return { labels: Object.fromEntries(pairs), ...(places === undefined ? {} : { hosts: places }) }
-}
-
 function tokenState(
   token: DefinitionResponse,
   revoked: ReadonlySet<string>,
@@ -373,11 +338,8 @@ function describeSubjects(token: DefinitionResponse): string {
   const spec = parseTokenSpec(token)
   if (spec === null) return ''
   if (spec.role === 'node' || spec.role === 'gateway') return namesOfToken(spec)
-  const { kinds = [], scope, targets } = spec
-  const labels = scope === undefined ? [] : [`with ${labelsText(scope)}`]
-  const hosts = scope?.hosts === undefined ? [] : [`on ${scope.hosts.join(', ')}`]
-  const to = targets === undefined ? [] : [`to ${targets.join(', ') || 'no targets'}`]
-  return [kinds.join(', '), ...labels, ...hosts, ...to].filter((part) => part !== '').join(' ')
+  const { kinds = [], team } = spec
+  return [kinds.join(', '), team === undefined ? '' : `team ${team}`].filter(Boolean).join(' of ')
 }
 
 /** Lists the groups that a token is limited to. Empty if it has no such limit. */

@@ -40,12 +40,11 @@ export function printSecret(terminal: Terminal, secret: string, what: string): v
   terminal.log(`${what}: store it now, it cannot be shown again`)
 }
 
-/** The option for `spec.groups` of a Consumer or a Plan. */
+/** The option for `spec.groups` of a Consumer. */
 export const GROUPS_OPTION = {
   groups: {
     type: 'list',
-    describe:
-      'gateway groups that may receive it, separated by commas; default: those of its plans, or credentialGroups of Defaults',
+    describe: 'the only gateway groups in which it is valid, separated by commas; default: all',
   },
 } as const satisfies OptionSpecs
 

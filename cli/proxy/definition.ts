@@ -1,4 +1,4 @@
-import type { Comparable } from '#shared/text/comparable.ts'
+import type { Comparable } from '#shared/definitions/comparable.ts'
 import { UsageError } from '../command/failures.ts'
 import { readListenAddress } from '../start/option-values.ts'
 import type { HostPort } from '#shared/process/options.ts'

@@ -1,4 +1,4 @@
-import type { Comparable } from '#shared/text/comparable.ts'
+import type { Comparable } from '#shared/definitions/comparable.ts'
 import { definitionYaml } from '#shared/text/definition-yaml.ts'
 import { diffLines, withContext } from '#shared/text/line-diff.ts'
 import type { Colours } from '../command/colour.ts'

@@ -1,11 +1,8 @@
 import { z } from 'zod'
 import { AUTHOR_CHARS_MAX } from '#shared/api/common.ts'
 import { ROLES, sessionMarkSchema } from '#shared/definitions/consumers/access.ts'
-import { tokenScopeSchema } from '#shared/definitions/token-scope.ts'
 import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '#shared/base/bounds.ts'
 import { tryParseJson } from '#shared/text/json.ts'
-import { groupsSchema } from '#shared/schemas/common.ts'
-import { tokenTargetsSchema } from '#shared/definitions/token-targets.ts'
 
 /** Header with the caller of a forwarded call. Only nodes of this cluster may send it. */
 export const CALLER_HEADER = 'raftway-caller'
@@ -18,11 +15,7 @@ const callerSchema = z.strictObject({
   role: z.enum(ROLES),
   kinds: z.array(z.string().max(NAME_CHARS_MAX)).max(64).nullable(),
   /** See `TokenHolder`. */
-  scope: tokenScopeSchema.optional(),
-  /** See `TokenHolder`. Only for editors. */
-  groups: groupsSchema.optional(),
-  /** See `TokenHolder`. */
-  targets: tokenTargetsSchema.optional(),
+  team: z.string().max(NAME_CHARS_MAX).optional(),
   /** The group of a caller that is a gateway, or acts as one. */
   group: z.string().max(NAME_CHARS_MAX).optional(),
   /** For a gateway with a certificate: the token that it enrolled with. */

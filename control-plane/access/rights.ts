@@ -1,7 +1,6 @@
 import type { RequiredRight, Right } from '#shared/api/contract.ts'
 import type { Role } from '#shared/definitions/consumers/access.ts'
 import { isAccessKind, writerOf, type Kind } from '#shared/definitions/kinds.ts'
-import { labelsText, type TokenScope } from '#shared/definitions/token-scope.ts'
 
 const ROLE_RIGHTS: Readonly<Record<Role, readonly Right[]>> = {
   admin: [
@@ -24,33 +23,38 @@ const ROLE_RIGHTS: Readonly<Record<Role, readonly Right[]>> = {
   node: ['discover'],
 }
 
-/** The caller whose rights are checked. `kinds`, `scope`: see `TokenHolder`. */
+/** The caller whose rights are checked. `kinds`, `team`: see `TokenHolder`. */
 export type RightsHolder = {
   readonly role: Role
   readonly kinds: readonly string[] | null
-  readonly scope?: TokenScope | undefined
+  readonly team?: string | undefined
 }
 
 /**
- * Describes the missing right, or returns null if the call is allowed. Scopes are applied to single definitions elsewhere, where the
+ * Describes the missing right, or returns null if the call is allowed. Teams are compared with single definitions elsewhere, where the
  * definitions are known.
  */
 export function missingRight(holder: RightsHolder, need: RequiredRight): string | null {
   if (need === 'open') return null
-  const { role, kinds, scope } = holder
+  const { role, kinds, team } = holder
   const { right, kind } = need
   if (!ROLE_RIGHTS[role].includes(right))
     return `the role ${role} is not allowed to ${describePermission(need)}`
-  if (kind !== undefined && right === 'write' && isAccessKind(kind) && role !== 'admin')
+  if (
+    kind !== undefined &&
+    right === 'write' &&
+    (kind === 'Team' || isAccessKind(kind)) &&
+    role !== 'admin'
+  )
     return `only an admin may write a ${kind}`
   const writer = kind === undefined || right !== 'write' ? null : writerOf(kind)
   if (writer !== null)
     return `only ${writer} writes ${/^[AEIOU]/.test(kind ?? '') ? 'an' : 'a'} ${kind}`
-  if (scope !== undefined && (right === 'watch' || right === 'rollback'))
-    return outOfScope(right, scope)
+  if (team !== undefined && (right === 'watch' || right === 'rollback'))
+    return describeTeamLimit(right, team)
   if (kinds === null) return null
-  // With a scope, `replace` only replaces definitions within the scope.
-  if (role === 'editor' && scope === undefined && (right === 'replace' || right === 'rollback'))
+  // With a team, `replace` only replaces its definitions.
+  if (role === 'editor' && team === undefined && (right === 'replace' || right === 'rollback'))
     return 'this token may write only some kinds, so it cannot replace all of them'
   if (role === 'viewer' && right === 'watch')
     return 'this token may read only some kinds, so it cannot watch all of them'
@@ -65,8 +69,8 @@ export function mayRead(holder: RightsHolder, kind: Kind): boolean {
   return missingRight(holder, { right: 'read', kind }) === null
 }
 
-function outOfScope(right: 'watch' | 'rollback', scope: TokenScope): string {
-  const only = `this token is for definitions with ${labelsText(scope)} only`
+function describeTeamLimit(right: 'watch' | 'rollback', team: string): string {
+  const only = `this token is for the definitions of the team ${team} only`
   if (right === 'watch') return `${only}, and so cannot watch all of them`
   return `${only}, and so cannot roll back the whole config; \`raftway get all --revision N | raftway apply --prune -f -\` restores its own definitions`
 }

@@ -1,9 +1,7 @@
 import { timingSafeEqual } from 'node:crypto'
 import type { Role, RevocationSpec, TokenSpec } from '#shared/definitions/consumers/access.ts'
 import { BOOTSTRAP_NAME, type Definition, type Kind } from '#shared/definitions/kinds.ts'
-import type { TokenScope } from '#shared/definitions/token-scope.ts'
 import { hashOfSecret, parseToken } from '#shared/callers/token-text.ts'
-import { ALL_GROUPS } from '#shared/base/groups.ts'
 
 /** Read access to tokens, independent of where they are stored. */
 export type AccessView = {
@@ -19,12 +17,8 @@ export type TokenHolder = {
   readonly role: Role
   /** The only kinds that an editor may write or a viewer may read; null for all. */
   readonly kinds: readonly string[] | null
-  /** The only definitions that the token may see or write; undefined for all. */
-  readonly scope?: TokenScope | undefined
-  /** The only gateway groups whose config an editor may change; undefined for all. */
-  readonly groups?: string[] | undefined
-  /** The only destinations that an editor's definitions may connect to; undefined for all. */
-  readonly targets?: string[] | undefined
+  /** The only team whose definitions the token may see or write; undefined for all. */
+  readonly team?: string | undefined
   readonly hash: string
   /** Milliseconds since 1970; null if the token does not expire. */
   readonly expiresAtMs: number | null
@@ -78,8 +72,8 @@ export function stillHolds(
 }
 
 /** Definitions are canonical, so equal rights give equal text. */
-function rightsText({ role, kinds, scope, groups, targets }: TokenHolder): string {
-  return JSON.stringify([role, kinds, scope, groups, targets])
+function rightsText({ role, kinds, team }: TokenHolder): string {
+  return JSON.stringify([role, kinds, team])
 }
 
 /** An uncached view that reads definitions on each call. For callers that check tokens rarely. */
@@ -114,10 +108,9 @@ export function findTokenHolder(view: AccessView, name: string): TokenHolder | n
   }
   const spec = view.token(name)
   if (spec === undefined) return null
-  const { role, hash, kinds, scope, targets, expiresAt } = spec
+  const { role, hash, kinds, team, expiresAt } = spec
   const expiresAtMs = expiresAt === undefined ? null : Date.parse(expiresAt)
-  const groups = role === 'editor' && !spec.groups?.includes(ALL_GROUPS) ? spec.groups : undefined
-  return { name, role, kinds: kinds ?? null, scope, groups, targets, hash, expiresAtMs }
+  return { name, role, kinds: kinds ?? null, team, hash, expiresAtMs }
 }
 
 function findRefusal(view: AccessView, holder: TokenHolder, nowMs: number): TokenRefusal | null {

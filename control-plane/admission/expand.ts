@@ -13,7 +13,7 @@ import { managerOf, withManaged, withStoredContents } from '#shared/definitions/
 import { RaftwayError, type Issue } from '#shared/base/errors.ts'
 import { ISSUES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '#shared/base/bounds.ts'
 import { withUses } from '#shared/callers/token-uses.ts'
-import { isInScope } from '#shared/definitions/token-scope.ts'
+import { DEFAULT_TEAM, teamOf } from '#shared/definitions/ownership.ts'
 import { mapInSteps } from '#shared/base/steps.ts'
 import { isCreatedByPlugin } from '#shared/definitions/plugin-uses.ts'
 import type { RequestedOperation, Operation, WriteRequest } from '../ports.ts'
@@ -62,12 +62,15 @@ export function* expandAction(
   switch (action.type) {
     case 'operations':
       return withinBound(
-        yield* wanted(config, yield* storedOperations(config, action.operations, managed)),
+        yield* wanted(
+          config,
+          yield* storedOperations(config, action.operations, { scope, managed }),
+        ),
         yield* collectPaths(action.operations.map(subject), 'operations'),
       )
     case 'edit': {
       const current = config.get(action.kind, action.name)
-      const definition = action.change(current)
+      const definition = withOwner(action.change(current), current, scope)
       const isSame =
         current !== undefined && serializeContent(current) === serializeContent(definition)
       const ifRevision = current?.revision ?? 0
@@ -80,7 +83,9 @@ export function* expandAction(
       const paths = yield* collectPaths(action.definitions, 'definitions')
       // An exported config may contain such definitions. They are left unchanged.
       const own = action.definitions.filter(({ kind }) => writerOf(kind) === null)
-      const definitions = yield* mapInSteps(own, (each) => asStored(config, each, managed))
+      const definitions = yield* mapInSteps(own, (each) =>
+        asStored(config, withOwner(each, config.get(each.kind, each.name), scope), managed),
+      )
       return withinBound(yield* difference(config, definitions, scope), paths)
     }
     case 'rollback': {
@@ -116,21 +121,30 @@ function withinBound(
   throw new RaftwayError('INVALID_REQUEST', detail)
 }
 
-const KINDS_WITH_STORED_DATA: readonly Kind[] = ['Token', 'Consumer', 'Secret', 'Certificate']
-
 /** Adds to each put what the cluster itself has stored in the definition. Yields after each operation. */
 function* storedOperations(
   config: ConfigView,
   operations: readonly RequestedOperation[],
-  managed?: WriteRequest['managed'],
+  { scope, managed }: Pick<WriteRequest, 'scope' | 'managed'>,
 ): Generator<undefined, readonly RequestedOperation[]> {
-  if (!operations.some((each) => KINDS_WITH_STORED_DATA.includes(subject(each).kind)))
-    return operations
-  return yield* mapInSteps(operations, (each) =>
-    each.op === 'delete'
-      ? each
-      : { ...each, definition: asStored(config, each.definition, managed) },
-  )
+  return yield* mapInSteps(operations, (each) => {
+    if (each.op === 'delete') return each
+    const { kind, name } = each.definition
+    const owned = withOwner(each.definition, config.get(kind, name), scope)
+    const definition = asStored(config, owned, managed)
+    return definition === each.definition ? each : { ...each, definition }
+  })
+}
+
+/** Sets `team` as it is stored: the given one, else the present one, else that of the writer. The default team is omitted. */
+export function withOwner(
+  definition: DefinitionInput,
+  current: DefinitionInput | undefined,
+  writer: { readonly team?: string | undefined } | undefined,
+): DefinitionInput {
+  const owner = definition.team ?? teamOf(current ?? writer ?? {})
+  const team = owner === DEFAULT_TEAM ? undefined : owner
+  return team === definition.team ? definition : toDefinitionInput({ ...definition, team })
 }
 
 /** Keeps data that the cluster adds itself if the new definition omits it: the users of a token, a Consumer's access, and managed contents. */
@@ -238,7 +252,7 @@ function* difference(
 /**
  * The earlier config, without changes to access:
  *
- * - Secrets stay as they are
+ * - Secrets stay as they are, and so does a definition that belongs to another team now. `sharedWith` is never restored
  * - no Consumer is added or deleted, and each keeps its credentials
  * - a Consumer that was created later stays as it is with its Plans, even under the name of an earlier one. So does a managed one
  *
@@ -267,17 +281,21 @@ function* rolledBack(
       (kind === 'Plan' && plans.has(name) && !former.has(definitionKey(kind, name))),
   )
   const restored = then.filter(({ kind }) => kind !== 'Secret' && kind !== 'Consumer')
-  return [...restored, ...consumers, ...kept].map(toDefinitionInput)
+  return [...restored, ...consumers, ...kept].map((each) => {
+    const now = config.get(each.kind, each.name)
+    if (now !== undefined && teamOf(now) !== teamOf(each)) return toDefinitionInput(now)
+    return toDefinitionInput({ ...each, sharedWith: now?.sharedWith })
+  })
 }
 
 function mayPrune(definition: Definition, scope: WriteRequest['scope']): boolean {
   if (hasManager(definition)) return false
   if (scope === undefined) return true
-  // It affects the APIs of all teams, regardless of its labels.
+  // It affects the APIs of all teams.
   if (definition.kind === 'Defaults') return false
   // Plugins create these, so they do not appear in any team's files.
   if (definition.kind === 'Consumer' && isCreatedByPlugin(definition.name)) return false
-  return isInScope(scope, definition) && scope.kinds?.includes(definition.kind) !== false
+  return teamOf(definition) === scope.team && scope.kinds?.includes(definition.kind) !== false
 }
 
 function isReplaced({ kind }: Subject): boolean {
@@ -285,6 +303,6 @@ function isReplaced({ kind }: Subject): boolean {
 }
 
 /** The user's part of a definition as text. Definitions are canonical, so equal content gives equal text. */
-export function serializeContent({ labels, spec }: DefinitionInput): string {
-  return JSON.stringify([labels ?? null, spec])
+export function serializeContent({ team, sharedWith, labels, spec }: DefinitionInput): string {
+  return JSON.stringify([team, sharedWith, labels, spec])
 }

@@ -1,6 +1,6 @@
 import { definitionKey } from '#shared/definitions/changes.ts'
 import { type Definition, type DefinitionInput, type Kind } from '#shared/definitions/kinds.ts'
-import { extractAudienceKey } from '#shared/routing/groups/credential-groups.ts'
+import { extractAudienceKey } from '#shared/routing/groups/audience.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import type { StoredChange } from '../ports.ts'
 import type { ReplicatedState } from '../state-machine/state.ts'

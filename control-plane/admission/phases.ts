@@ -2,7 +2,7 @@
 import { definitionKey } from '#shared/definitions/changes.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { managerOf, type ManagedFields } from '#shared/definitions/managed.ts'
-import { isInScope } from '#shared/definitions/token-scope.ts'
+import { teamOf } from '#shared/definitions/ownership.ts'
 import { RaftwayError, type Issue } from '#shared/base/errors.ts'
 import { ISSUES_MAX } from '#shared/base/bounds.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
@@ -97,7 +97,7 @@ function listWarnings(
 ): readonly string[] {
   const visible = byRule.map((warnings) =>
     warnings.flatMap(({ subject, text }) =>
-      scope === undefined || isInScope(scope, subject) ? text : [],
+      scope === undefined || teamOf(subject) === scope.team ? text : [],
     ),
   )
   const first = visible.flatMap((texts) => texts.slice(0, WARNINGS_MAX / byRule.length))

@@ -16,12 +16,7 @@ import { expandAction, serializeContent, type ExpandedAction } from './expand.ts
 import { Overlay } from './overlay.ts'
 import { authorize, validate, warn } from './phases.ts'
 import { proposeChanges } from './proposed-config.ts'
-import {
-  authorsRequest,
-  checkHaltingRollouts,
-  endingOperations,
-  startingOperations,
-} from './rollouts.ts'
+import { checkHaltingRollouts, endingOperations, startingOperations } from './rollouts.ts'
 import { RULES } from './rule-list.ts'
 import type { AdmissionRule, Compiled, ProposedWrite } from './rule.ts'
 
@@ -143,9 +138,7 @@ export class Proposer {
     const repeat = this.#findRepeat(context)
     if (repeat !== null) return repeat
     const { action, scope, rollout, managed } = request
-    const ofAuthor = authorsRequest(request, this.#overlay)
-    for (const each of [request, ...(ofAuthor === null ? [] : [ofAuthor])])
-      for (const { screen } of this.#listRules()) if (screen) yield* screen(each, this.#overlay)
+    for (const { screen } of this.#listRules()) if (screen) yield* screen(request, this.#overlay)
     const expanded =
       action.type === 'end-rollout'
         ? {
@@ -157,7 +150,7 @@ export class Proposer {
     const [proposal, checked] = yield* checkHaltingRollouts(
       requested,
       this.#overlay,
-      (operations) => this.#admit(request, context, { ...expanded, operations }, ofAuthor),
+      (operations) => this.#admit(request, context, { ...expanded, operations }),
     )
     if (rollout === undefined || proposal.command === null) return proposal
     // The change is valid as a whole. Now only its start is written.
@@ -166,17 +159,16 @@ export class Proposer {
     const operations = yield* startingOperations({ ...request, rollout }, write, this.#overlay)
     if (operations === null) return proposal
     const message = rolloutMessage(String(revision), 'started', request.message)
-    const start = { ...request, message, groups: undefined }
+    const start = { ...request, message, rollout: undefined }
     const started = yield* this.#admit(start, context, { ...expanded, operations })
     return { ...started, warnings: proposal.warnings ?? [] }
   }
 
-  /** Runs the rules on the operations of a request, and creates their command. `ofAuthor`: see `authorsRequest`. */
+  /** Runs the rules on the operations of a request, and creates their command. */
   *#admit(
     request: WriteRequest,
     context: ProposalContext,
     expanded: ExpandedAction,
-    ofAuthor: WriteRequest | null = null,
   ): Generator<undefined, Proposal> {
     const rules = this.#listRules()
 
@@ -191,7 +183,6 @@ export class Proposer {
     // 2. Authorize the changes, and collect warnings.
     const write = yield* this.#describe(request, context, transaction.changes)
     const found = yield* authorize(rules, write, expanded)
-    if (ofAuthor !== null) yield* authorize(rules, { ...write, request: ofAuthor }, expanded)
     const warnings = yield* warn(rules, write, found)
 
     // 3. Add the operations that follow from them.

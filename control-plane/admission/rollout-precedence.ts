@@ -12,6 +12,8 @@ export type Rival = {
   readonly author: RolloutSpec['startedWith']
   /** Milliseconds since 1970. */
   readonly atMs: number
+  /** It stops sharing something, or changes a Team. That never waits. */
+  readonly takesAway?: boolean
   /** The groups of the rollout that it starts. Omitted: it conflicts with a staged change. */
   readonly groups?: readonly string[]
 }
@@ -22,9 +24,11 @@ export type Rival = {
  */
 export function reasonToYield(
   { spec }: Extract<Definition, { kind: 'Rollout' }>,
-  { author, atMs, groups }: Rival,
+  { author, atMs, groups, takesAway = false }: Rival,
   config: Pick<Overlay, 'get'>,
 ): string | null {
+  if (takesAway)
+    return 'a Team, or the `team` or `sharedWith` of a definition that it uses, has changed. Start it again'
   if (!isLimited(spec.startedWith, config)) return null
   if (!isLimited(author, config))
     return `it conflicted with a change by ${author ? `token:${author.token}` : 'the cluster'}, which takes precedence. Start it again`
@@ -36,10 +40,9 @@ export function reasonToYield(
   return null
 }
 
-/** Whether a token may write only some labels, groups or kinds. */
+/** Whether a token may write only the definitions of one team, or only some kinds. */
 function isLimited(author: RolloutSpec['startedWith'], config: Pick<Overlay, 'get'>): boolean {
   const token = author ? config.get('Token', author.token) : undefined
   if (token?.kind !== 'Token') return false
-  const { scope, kinds, groups = [ALL_GROUPS] } = token.spec
-  return scope !== undefined || kinds !== undefined || !groups.includes(ALL_GROUPS)
+  return (token.spec.team ?? token.spec.kinds) !== undefined
 }

@@ -8,6 +8,7 @@ import {
   type Definition,
   type DefinitionInput,
   type Kind,
+  toDefinitionInput,
 } from '#shared/definitions/kinds.ts'
 import {
   managerOf,
@@ -17,7 +18,6 @@ import {
 } from '#shared/definitions/managed.ts'
 import { withRevision } from '#shared/definitions/parse.ts'
 import type { RolloutSpec, StagedChangeSpec } from '#shared/definitions/rollout.ts'
-import { findSecretUses } from '#shared/definitions/secrets/secret-uses.ts'
 import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { ALL_GROUPS, hasGroup, shareGroup } from '#shared/base/groups.ts'
 import { NAME_CHARS_MAX } from '#shared/base/bounds.ts'
@@ -28,9 +28,9 @@ import { authorFault, identifyAuthor } from '../base/rollout-author.ts'
 import { runningRollout, underRollout } from '../base/running-rollout.ts'
 import type { Operation, StoredChange, WriteRequest } from '../ports.ts'
 import { serializeContent } from './expand.ts'
-import { stagedDefinition, type Overlay } from './overlay.ts'
-import { mayOutliveSecret, teamScopes } from './rules/secret-rules.ts'
+import type { Overlay } from './overlay.ts'
 import { reasonToYield, type Rival } from './rollout-precedence.ts'
+import { changesOwnership } from './rules/team-rules.ts'
 
 /** Ended rollouts that are still listed. */
 const ROLLOUTS_KEPT_MAX = 20
@@ -99,7 +99,7 @@ export function* startingOperations(
     isNew: apis?.every((name) => config.find('Api', name) === undefined) ?? false,
     needs: findNeededDefinitions(moved, changes),
   }
-  const labels = sharedLabels(changes)
+  const owner = findOwner(changes)
   const forgotten = rollouts
     .filter((each) => each.spec.state !== 'running')
     .sort((a, b) => b.createdRevision - a.createdRevision)
@@ -111,11 +111,11 @@ export function* startingOperations(
       put({
         kind: 'StagedChange',
         name: stagedName(each.definition, each.op),
-        ...labels,
+        ...owner,
         spec: each,
       }),
     ),
-    put({ kind: 'Rollout', name: id, ...labels, spec }),
+    put({ kind: 'Rollout', name: id, ...owner, spec }),
     ...forgotten.map(deletion),
   ])
 }
@@ -146,7 +146,8 @@ export function* checkHaltingRollouts<T>(
         action.type === 'end-rollout'
           ? runningRollout(action.id, config.get('Rollout', action.id)).spec.startedWith
           : identifyAuthor(origin, config)
-      const halts = haltingOperations(String(error.extra['rollout']), { author, atMs }, config)
+      const rival = { author, atMs, takesAway: error.extra['mustYield'] === true }
+      const halts = haltingOperations(String(error.extra['rollout']), rival, config)
       if (halts === null) throw error
       operations = lastOfEach([...operations, ...halts])
     }
@@ -192,44 +193,15 @@ export function endingOperations(
   return [
     ...(state === 'promoted' ? staged.flatMap(toOperations).map(withNewestContents) : []),
     ...staged.map(deletion),
-    put({ kind: 'Rollout', name: id, ...(rollout.labels && { labels: rollout.labels }), spec }),
+    put(toDefinitionInput({ ...rollout, spec })),
   ]
-}
-
-/**
- * The request with which a rollout's author would make its changes directly now. A promotion must pass the rules for it, because others
- * may have started to use a staged definition. Null for other actions, and if the author's token has no limits.
- */
-export function authorsRequest(
-  request: WriteRequest,
-  config: Pick<Config, 'get' | 'listOf'>,
-): WriteRequest | null {
-  const { action, receiving = () => [] } = request
-  if (action.type !== 'end-rollout' || action.state !== 'promoted') return null
-  const rollout = config.get('Rollout', action.id)
-  const name = rollout?.kind === 'Rollout' ? rollout.spec.startedWith?.token : undefined
-  const token = config.get('Token', name ?? '')
-  if (token?.kind !== 'Token' || token.spec.role === 'admin') return null
-  const { role, scope, kinds = null, groups = [ALL_GROUPS], targets } = token.spec
-  const operations = stagedIn(config)
-    .filter(({ spec }) => spec.rollout === action.id)
-    .flatMap(toOperations)
-  return {
-    ...request,
-    action: { type: 'operations', operations },
-    origin: { caller: `token:${name}`, role, address: '' },
-    scope: scope && { ...scope, kinds },
-    groups: groups.includes(ALL_GROUPS) ? undefined : { allowed: groups, receiving },
-    targets,
-    mayWriteSecrets: kinds?.includes('Secret') ?? true,
-    mayWriteConsumers: kinds?.includes('Consumer') ?? true,
-  }
 }
 
 /** Throws ROLLOUT_RUNNING if a write changes a definition that is under a rollout, unless it ends that rollout. */
 export function assertNotStaged(changes: readonly StoredChange[], config: Config): void {
   const ended = endedBy(changes)
-  for (const { kind, name, before, after } of changes) {
+  for (const change of changes) {
+    const { kind, name, before, after } = change
     // A renewal must not wait. Canaries use the new contents too.
     if (
       before &&
@@ -241,7 +213,9 @@ export function assertNotStaged(changes: readonly StoredChange[], config: Config
       continue
     const found = isStaged(kind) && config.get('StagedChange', stagedName({ kind, name }))
     if (found && found.kind === 'StagedChange' && !ended.has(found.name))
-      throw underRollout(found.spec.rollout, `${kind} "${name}" is under`)
+      throw underRollout(found.spec.rollout, `${kind} "${name}" is under`, {
+        mustYield: changesOwnership(change),
+      })
   }
 }
 
@@ -251,40 +225,19 @@ export function* assertStagedValid(
   table: RoutingTable,
   config: Config,
 ): Generator<undefined, void> {
-  if (changes.every(({ kind }) => kind !== 'Secret' && !isStaged(kind))) return
+  if (changes.every(({ kind }) => !isStaged(kind))) return
   const ended = endedBy(changes)
   const staged = stagedIn(config).filter(({ name }) => !ended.has(name))
-  const deleted = changes.filter(({ kind, after }) => kind === 'Secret' && after === null)
   for (const [id, own] of Map.groupBy(staged, ({ spec }) => spec.rollout)) {
     const numbers = { revision: Number(id), createdRevision: Number(id) }
     const wanted = own.flatMap(toOperations).map((each): DefinitionChange => {
       if (each.op === 'delete') return each
       return { op: 'put', definition: withRevision(each.definition, numbers) }
     })
-    const used = deleted.find(({ before }) =>
-      own.some((each) => needsSecret(each, before?.value, config)),
-    )
-    if (used !== undefined) throw underRollout(id, `Secret "${used.name}" is needed by`)
     // The reason is not given: it may describe the definitions of another team.
     if (!(yield* applyInSteps(table, wanted)).ok)
       throw underRollout(id, 'This write conflicts with a route or a reference of')
   }
-}
-
-/** A rollout whose groups have lost a Secret does not keep the owner from deleting it. */
-function needsSecret(
-  staged: StagedDefinition,
-  secret: Definition | undefined,
-  config: Config,
-): boolean {
-  const groups = { allowed: [], receiving: () => staged.spec.groups }
-  const find = (kind: Kind, name: string) => config.get(kind, name)
-  const caller = { groups, find, teams: teamScopes(config.listOf('Token')) }
-  return stagedDefinition(staged).some((referrer) =>
-    findSecretUses(referrer).some(
-      (use) => use.secret === secret?.name && !mayOutliveSecret(use, referrer, caller),
-    ),
-  )
 }
 
 /** Throws INVALID_REQUEST if a Consumer, which is written at once, would have a Plan that only canaries know. */
@@ -299,16 +252,11 @@ function assertPlansExist(changes: readonly StoredChange[], config: Config): voi
   }
 }
 
-/** The labels that all changed definitions have, before and after. A team's token sees the rollout if it has the team's labels. */
-function sharedLabels(changes: readonly StoredChange[]): Pick<DefinitionInput, 'labels'> {
-  const all = changes
-    .flatMap(({ before, after }) => [before?.value ?? [], after?.value ?? []].flat())
-    // Defaults affect all teams, regardless of their labels.
-    .map(({ kind, labels = {} }) => (kind === 'Defaults' ? {} : labels))
-  const shared = Object.entries(all[0] ?? {}).filter(([key, value]) =>
-    all.every((labels) => labels[key] === value),
-  )
-  return shared.length === 0 ? {} : { labels: Object.fromEntries(shared) }
+/** A rollout belongs to a team if all its changes do. Defaults concern all teams. */
+function findOwner(changes: readonly StoredChange[]): Pick<DefinitionInput, 'team'> {
+  const [team] = new Set(changes.map(({ before, after }) => (after ?? before)?.value.team))
+  const isOfOne = changes.every(({ before, after }) => (after ?? before)?.value.team === team)
+  return isOfOne && team !== undefined ? { team } : {}
 }
 
 function endedBy(changes: readonly StoredChange[]): ReadonlySet<string> {

@@ -32,8 +32,7 @@ export type AdmissionRule = {
   /** Checks the request as it was sent, before any other error can tell its caller about the config. */
   readonly screen?: (request: WriteRequest, stored: Overlay) => Generator<undefined, void>
   /**
-   * Checks what depends on who writes. An issue refuses the write with FORBIDDEN. For the promotion of a rollout, it runs again with the
-   * rights of the rollout's author.
+   * Checks what the writer, or the team of a definition, may do. An issue refuses the write with FORBIDDEN.
    */
   readonly authorize?: Check<Finding>
   /** Returns warnings for the response. */

@@ -386,7 +386,7 @@ export class Authenticator {
   }
 
   #holding(request: RequestHead, holder: TokenHolder): AdmittedCaller {
-    const { name, role, kinds, scope, groups, targets } = holder
+    const { name, role, kinds, team } = holder
     const address = resolveClientAddress(request)
     return {
       caller: {
@@ -394,9 +394,7 @@ export class Authenticator {
         name,
         role,
         kinds: kinds === null ? null : [...kinds],
-        scope,
-        ...(groups !== undefined && { groups }),
-        ...(targets !== undefined && { targets }),
+        team,
         ...(role === 'gateway' && this.#certified(request)),
         address,
       },

@@ -207,22 +207,9 @@ async function submitIntent(
   if (!isAllowed) assertMayWriteKinds(caller, collectKinds(action))
   const author = resolveAuthor(caller, options.author)
   const origin = { caller: callerName(caller), role: caller.role, address: caller.address }
-  const mayWriteSecrets = missingRight(caller, { right: 'write', kind: 'Secret' }) === null
-  const isWhole = caller.scope === undefined || isAllowed
-  const scope = isWhole ? undefined : { ...caller.scope, kinds: caller.kinds }
-  const mayWriteConsumers = missingRight(caller, { right: 'write', kind: 'Consumer' }) === null
-  const { groups: feeds } = api.hub
-  if (caller.groups !== undefined || action.type === 'end-rollout') await feeds.settled()
-  const receiving = (name: string) => feeds.index.groupsOf(name)
-  const groups = caller.groups && { allowed: caller.groups, receiving }
-  const rights = { mayWriteSecrets, mayWriteConsumers, scope, groups, targets: caller.targets }
-  const how = {
-    ifConfigRevision,
-    dryRun,
-    isForwarded,
-    receiving,
-    ...rights,
-  }
+  const { team, kinds } = caller
+  const scope = team === undefined || isAllowed ? undefined : { team, kinds }
+  const how = { ifConfigRevision, dryRun, isForwarded, scope }
   const request = { key, author, origin, message, action, rollout, ...how }
   let written: WriteResponse
   try {
@@ -355,7 +342,7 @@ function groupsTouched(
     // A changed Consumer has touched all its groups.
     const found =
       changed === null ? plane.state.get('Consumer', key.slice('Consumer/'.length)) : null
-    return found?.kind === 'Consumer' ? feeds.index.groupsOfConsumer(found.spec) : []
+    return found?.kind === 'Consumer' ? feeds.index.groupsOfConsumer(found) : []
   })
   return [...new Set([...(changed ?? []), ...receiving])]
 }

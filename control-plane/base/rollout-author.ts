@@ -47,6 +47,6 @@ export function authorFault(
 /** Changes with the secret and the permissions of a token. Gateways receive it, so it must reveal neither. */
 function digestToken(token: Definition | undefined): string {
   if (token?.kind !== 'Token') return ''
-  const { hash: secret, role, kinds, scope, groups, targets } = token.spec
-  return hash('sha256', JSON.stringify([secret, role, kinds, scope, groups, targets]), 'base64url')
+  const { hash: secret, role, kinds, team } = token.spec
+  return hash('sha256', JSON.stringify([secret, role, kinds, team]), 'base64url')
 }

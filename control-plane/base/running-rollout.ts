@@ -9,10 +9,16 @@ export function runningRollout(id: string, found: Definition | undefined) {
   throw new RaftwayError('ROLLOUT_ENDED', `Rollout ${id} is already ${found.spec.state}.`)
 }
 
-/** The error for a write that must wait for a rollout. `subject` is followed by "rollout ID". */
-export function underRollout(id: string, subject: string): RaftwayError {
+/** The error for a write that must wait for a rollout. `subject` is followed by "rollout ID". With `mustYield`, the leader halts the rollout instead. */
+export function underRollout(
+  id: string,
+  subject: string,
+  { mustYield = false } = {},
+): RaftwayError {
   const detail = `${subject} rollout ${id}. Wait for its end, or ask its author to run: raftway rollout abort ${id}`
-  return new RaftwayError('ROLLOUT_RUNNING', detail, { extra: { rollout: id } })
+  return new RaftwayError('ROLLOUT_RUNNING', detail, {
+    extra: { rollout: id, ...(mustYield && { mustYield }) },
+  })
 }
 
 /** Describes an event of a rollout for the history. */

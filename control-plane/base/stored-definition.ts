@@ -8,8 +8,8 @@ import { inputText } from '#shared/definitions/text.ts'
 type Numbers = { readonly revision: number; readonly createdRevision: number }
 
 /**
- * A definition without revisions, of which only kind and name are parsed. `text` has exactly the members kind, name,
- * optionally labels, and spec, in this order.
+ * A definition without revisions, of which only kind and name are parsed. `text` has exactly the members of
+ * `toDefinitionInput`, in their order.
  */
 export class UnreadInput {
   readonly kind: Kind

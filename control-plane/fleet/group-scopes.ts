@@ -1,16 +1,20 @@
 import { BoundedMap } from '#shared/base/bounded-map.ts'
 import { definitionKey } from '#shared/definitions/changes.ts'
-import type { Definition, DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
+import {
+  type Definition,
+  type DefinitionInput,
+  type Kind,
+  kindNames,
+} from '#shared/definitions/kinds.ts'
 import { hasGroup } from '#shared/base/groups.ts'
 import { runInSlices } from '#shared/process/slices.ts'
-import { GroupIndex, hashed, type MovedKey } from '#shared/routing/groups/group-index.ts'
 import {
-  allowedGroups,
-  extractAudienceKey,
-  isCredential,
-  parseAudience,
-  type FindDefinition,
-} from '#shared/routing/groups/credential-groups.ts'
+  GroupIndex,
+  hashed,
+  type MovedKey,
+  type HashedDefinition,
+} from '#shared/routing/groups/group-index.ts'
+import { extractAudienceKey, parseAudience } from '#shared/routing/groups/audience.ts'
 import { CONSUMERS, servingGroups, plansAssignedBy } from '#shared/routing/groups/references.ts'
 import { quotasGivenBy } from '#shared/callers/quota-count.ts'
 import type { Clock } from '../base/clock.ts'
@@ -38,7 +42,7 @@ type FormerDefinition = DefinitionInput & { readonly createdRevision?: number }
 type GroupScopesOptions = {
   readonly plane: { readonly state: StateReader }
   readonly clock: Pick<Clock, 'monotonic' | 'now'>
-  readonly index: () => Pick<GroupIndex, 'groupsOf' | 'definitionsOf' | 'find'>
+  readonly index: () => Pick<GroupIndex, 'groupsOf' | 'definitionsOf' | 'groupsOfConsumer'>
 }
 
 /** What the gateways of each group may report on: the definitions that the group has, stable or staged, or recently had. */
@@ -76,13 +80,15 @@ export class GroupScopes {
         yield version
   }
 
-  /** A Consumer also counts if the group has recently lost it through a change of its Plans or of Defaults. */
+  /** A Consumer also counts if the group has recently lost it through a change of its Plans or of APIs. */
   #receives(group: string, definition: Definition): boolean {
     const index = this.#options.index()
-    const { kind, name, spec } = definition
+    const { kind, name } = definition
     if (kind !== 'Consumer') return hasGroup(index.groupsOf(definitionKey(kind, name)), group)
-    if (hasGroup(allowedGroups(spec, index.find), group)) return true
-    return this.#retained(group, audienceKey(extractAudienceKey(JSON.stringify(spec)))).length > 0
+    if (hasGroup(index.groupsOfConsumer(definition), group)) return true
+    return (
+      this.#retained(group, audienceKey(extractAudienceKey(JSON.stringify(definition)))).length > 0
+    )
   }
 
   /** The Plans that plugins in a group add to those of a Consumer, such as by the scopes of a token. */
@@ -149,27 +155,31 @@ export class GroupScopes {
       before = record.revision
       left -= 1 + record.changes.length
     }
-    // Placing the replaced definitions in an index of their own shows which groups referred to what.
+    // Placing the oldest replaced versions in an index of their own shows which groups referred to what.
     const earlier = new GroupIndex()
-    const puts = replaced
-      .toReversed()
-      .map(({ definition }) => ({ op: 'put', definition: hashed(definition) }) as const)
-    for (const { key, after } of await runInSlices(earlier.apply(puts)))
+    const versions = replaced.flatMap(({ definition }) =>
+      definition.kind === 'Consumer' ? [] : hashed(definition),
+    )
+    const current = (versions.length === 0 ? [] : kindNames()).flatMap((kind) =>
+      kind === 'Consumer'
+        ? []
+        : [...plane.state.view(kind)].flatMap(({ name }) => plane.state.find(kind, name) ?? []),
+    )
+    const put = (definition: HashedDefinition) => ({ op: 'put', definition }) as const
+    await runInSlices(earlier.apply(current.map(put)))
+    for (const { key, after } of await runInSlices(earlier.apply(versions.map(put))))
       if (after.groups.length > 0) this.#retain(key, { text: '', groups: after.groups })
-    const findEarlier: FindDefinition = (kind, name) =>
-      earlier.find(kind, name) ?? index().find(kind, name)
     for (const key of plane.state.consumers.audiences.keys()) {
-      const audience = parseAudience(key)
-      const groups = allowedGroups(audience, findEarlier)
-      if (groups.join() !== allowedGroups(audience, index().find).join())
-        this.#retain(audienceKey(key), { text: '', groups })
+      const groups = earlier.groupsOfConsumer(parseAudience(key))
+      if (groups.length > 0) this.#retain(audienceKey(key), { text: '', groups })
     }
     for (const { definition, ageMs } of replaced.toReversed()) {
       const key = definitionKey(definition.kind, definition.name)
       const referring = [...index().groupsOf(key), ...earlier.groupsOf(key)]
-      const groups = isCredential(definition)
-        ? allowedGroups(definition.spec, findEarlier)
-        : (servingGroups(definition) ?? referring)
+      const groups =
+        definition.kind === 'Consumer'
+          ? [index(), earlier].flatMap((each) => each.groupsOfConsumer(definition))
+          : (servingGroups(definition) ?? referring)
       this.#retain(key, { text: JSON.stringify(definition), groups }, ageMs)
       const staged = stagedIn(definition)
       if (staged !== null) this.#retain(staged.key, staged.version, ageMs)

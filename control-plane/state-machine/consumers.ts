@@ -1,5 +1,5 @@
 import { keyHashesIn } from '#shared/callers/consumer-text.ts'
-import { extractAudienceKey } from '#shared/routing/groups/credential-groups.ts'
+import { extractAudienceKey } from '#shared/routing/groups/audience.ts'
 import { NameTable } from './name-table.ts'
 import type { StoredChange, RestoredConsumers } from '../ports.ts'
 import { listCredentials, DIGEST_CHARS } from './credentials.ts'

@@ -22,7 +22,7 @@ export const REMEDIES: Readonly<Record<ErrorCode, string>> = {
   UNAUTHENTICATED:
     'Provide a valid token: `--token`, RAFTWAY_TOKEN or `Authorization: Bearer`. `detail` reports whether it has expired or was revoked.',
   FORBIDDEN:
-    '`detail` reports the missing permission: use a token with another role, or with more kinds. A token limited to labels, hosts or targets can write only those: `issues` lists each location and what to change. A gateway may act only under its own name: `detail` reports whose token or certificate it presented. If a definition may not reference a Secret, or send it to its destination, `issues` lists the location and what to set in the Secret (`usableBy`, `hosts`).',
+    "`detail` reports the missing permission: use a token with another role, or with more kinds. The token of a team can write only that team's definitions: `issues` lists each location and what to change. A gateway may act only under its own name: `detail` reports whose token or certificate it presented. If a definition may not send a Secret to its destination, `issues` lists the location and what to add to its `hosts`.",
   TOKEN_USED_UP:
     'Create another token; `detail` explains how. A token admits only the first node or gateway that uses it, unless `names` or `maxUses` allow more.',
   TOO_MANY_ATTEMPTS:
@@ -145,8 +145,9 @@ export const REMEDIES: Readonly<Record<ErrorCode, string>> = {
     'Start again from the original page: the login took too long, was started in another browser, or was rejected by the provider.',
   PLUGIN_UNUSABLE:
     '`quarantined` in `/status` lists the Secret (or the Consumer with a secret) that was sealed with another key or is not allowed for a host. If it lists none, the Secret is shorter than 32 bytes, its `hosts` lack the token endpoint of an OpenID provider, or the `anonymous` Consumer does not exist.',
-  SECRET_UNAVAILABLE:
-    'The `reason` of the access record names the Secret. Create it, or add the group of the gateway to its `groups`.',
+  ROUTE_CLOSED:
+    'A definition is no longer shared with the team of the API, or its Team was narrowed. `raftway doctor` and the `reason` of the access record name the cause.',
+  SECRET_UNAVAILABLE: 'The `reason` of the access record names the Secret. Create it.',
   CONSUMER_DISABLED: '`enabled` of the consumer is false.',
   CONSUMER_EXPIRED: '`expiresAt` of the consumer has passed.',
   ACCESS_DENIED:

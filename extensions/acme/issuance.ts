@@ -283,12 +283,22 @@ export async function reportError(
 }
 
 /**
- * The name of the account for a Certificate. An authority remembers the hosts that an account has validated, so each set of groups has
- * its own: a team that is limited to one group cannot get the certificates of another.
+ * The name of the account for a Certificate. An authority remembers the hosts that an account has validated, so each team and set of groups has
+ * its own: a team cannot get the certificates of another.
  */
-export function accountName({ spec: { acme, groups = [DEFAULT_GROUP] } }: Certificate): string {
+export function accountName({
+  team,
+  spec: { acme, groups = [DEFAULT_GROUP] },
+}: Certificate): string {
   const { directory = ACME_DIRECTORY_DEFAULT, email, externalAccount, dns } = acme ?? {}
-  return computeDigest([directory, groups.toSorted(), email, externalAccount, dns?.authorization])
+  return computeDigest([
+    directory,
+    groups.toSorted(),
+    email,
+    externalAccount,
+    dns?.authorization,
+    ...(team === undefined ? [] : [team]),
+  ])
 }
 
 /** Commits a write of this extension. Rejects as `plane.node.write`. */
@@ -300,7 +310,7 @@ export function write(
 ) {
   const action = { type: 'operations', operations } as const
   // The rights of the Certificate's author were checked when it was written.
-  const how = { key: null, mayWriteSecrets: true, ifConfigRevision: null, dryRun: false }
+  const how = { key: null, ifConfigRevision: null, dryRun: false }
   return plane.node.write({ author: 'raftway', message, action, managed, ...how })
 }
 

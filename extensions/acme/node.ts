@@ -9,7 +9,6 @@ import { definitionKey } from '#shared/definitions/changes.ts'
 import { toDefinitionInput } from '#shared/definitions/kinds.ts'
 import { managerOf } from '#shared/definitions/managed.ts'
 import { RaftwayError } from '#shared/base/errors.ts'
-import { DEFAULT_GROUP, groupsText } from '#shared/base/groups.ts'
 import { canonical } from '#shared/text/canonical-json.ts'
 import { ACME } from './contracts.ts'
 import { parseRecord } from './issuance.ts'
@@ -66,13 +65,6 @@ const renewCertificate: WriteHandler<typeof ACME.renewCertificate, unknown> = as
     throw new RaftwayError(
       'INVALID_REQUEST',
       `The Certificate ${name} has no \`acme\`, so the cluster cannot renew it.`,
-    )
-  const { groups } = api.authenticator.admitted(request).caller
-  const served = spec.groups ?? [DEFAULT_GROUP]
-  if (groups !== undefined && !served.every((group) => groups.includes(group)))
-    throw new RaftwayError(
-      'FORBIDDEN',
-      `The Certificate ${name} is served by ${groupsText(served)}, but this token is limited to ${groupsText(groups)}.`,
     )
   return {
     action: {

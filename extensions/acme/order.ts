@@ -26,6 +26,7 @@ import {
   validate,
 } from './validation.ts'
 import { createKey, createRequest, computeRenewalId } from './x509.ts'
+import { teamOf } from '#shared/definitions/ownership.ts'
 
 const PROPAGATION_SECONDS_DEFAULT = 60
 
@@ -102,7 +103,7 @@ async function logIn({ api, issuance }: Attempt, client: AcmeClient): Promise<vo
     const secrets = { state: api.plane.state, sealKeys: api.sealKeys }
     try {
       const key = resolveAuthorization(
-        { authorization: external?.key, url: directory, groups: issuance.groups },
+        { authorization: external?.key, url: directory, team: teamOf(issuance.certificate) },
         secrets,
       )
       return external === undefined || key === null ? null : { keyId: external.keyId, key }

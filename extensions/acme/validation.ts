@@ -10,6 +10,7 @@ import { AcmeError, AUTHORIZATION, problemText, type AcmeClient } from './client
 import { poll, type Attempt } from './attempt.ts'
 import type { PendingOrder } from './kinds.ts'
 import { createKey, createProof, toServerName } from './x509.ts'
+import { teamOf } from '#shared/definitions/ownership.ts'
 
 /** How long one attempt waits for gateways. */
 const GATEWAYS_WAIT_MS = 5_000
@@ -169,7 +170,7 @@ export async function callDnsWebhook(
   for (const record of records) {
     try {
       const authorization = resolveAuthorization(
-        { ...dns, groups: issuance.groups },
+        { ...dns, team: teamOf(issuance.certificate) },
         { state: api.plane.state, sealKeys: api.sealKeys },
       )
       const headers = {

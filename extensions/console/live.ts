@@ -42,8 +42,8 @@ function streamChanges(api: ApiContext, request: Request, response: Response): v
   const { plane, clock } = api
   const reported = new Map<string, { readonly kind: string; readonly name: string }>()
   let isAll = false
-  const { scope, kinds } = api.authenticator.admitted(request).caller
-  const hidesNames = scope !== undefined || kinds !== null
+  const { team, kinds } = api.authenticator.admitted(request).caller
+  const hidesNames = team !== undefined || kinds !== null
   const add = (kind: string, name = ''): void => {
     const change = { kind, name: hidesNames ? '' : name }
     reported.set(`${kind}/${change.name}`, change)

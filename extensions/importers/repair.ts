@@ -2,7 +2,7 @@ import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import { HOSTS_PER_API_MAX } from '#shared/base/bounds.ts'
 import { compileRegex } from '#shared/routing/compile/regex.ts'
 import { DEFAULT_GROUP, hasGroup, shareGroup } from '#shared/base/groups.ts'
-import { groupsField, withCredentialGroups } from './parts/groups.ts'
+import { groupsField } from './parts/groups.ts'
 import { Names } from './parts/names.ts'
 import { refusal } from './parts/refusal.ts'
 import { PLACE, type ImportedDefinition, type ImportOutput, type WithLocation } from './source.ts'
@@ -33,7 +33,6 @@ export function repairRefused(output: ImportOutput): ImportOutput {
     for (const issue of issues) repair.add(issue)
     definitions = repair.definitions()
   }
-  definitions = withCredentialGroups(definitions, validate(definitions).parsed)
   return { ...output, definitions, losses: [...output.losses, ...remarks.losses] }
 }
 

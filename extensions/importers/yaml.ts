@@ -1,5 +1,5 @@
 import { Document, isMap, isNode, isScalar } from 'yaml'
-import { userPart } from '#shared/text/comparable.ts'
+import { userPart } from '#shared/definitions/comparable.ts'
 import { escapePlaceholders } from '#shared/text/placeholders.ts'
 import type { ImportedComment, ImportedDefinition } from './source.ts'
 

@@ -4,11 +4,11 @@ import type { CompileIssue } from '#shared/routing/types.ts'
 import { findAdoptingOptions } from './adoptions.ts'
 
 const ADMIN_ONLY =
-  'adopts keys, and only an admin may add or change `adopt`, or change the labels or groups of an API that has it: ' +
+  'adopts keys, and only an admin may add or change `adopt`, or change the team, labels or groups of an API that has it: ' +
   'use the token of an admin, or remove `adopt`'
 
 /**
- * Issues of a write by a caller who is not an admin. Adopted Consumers get what `adopt` grants, and the labels and groups of their API.
+ * Issues of a write by a caller who is not an admin. Adopted Consumers get what `adopt` grants, and the team, labels and groups of their API.
  * So such a caller may keep or remove a grant, but not change it.
  */
 export function grantIssues({ changes, request }: ProposedWrite): readonly CompileIssue[] {
@@ -24,7 +24,8 @@ export function grantIssues({ changes, request }: ProposedWrite): readonly Compi
 /** Definitions are canonical, so equal settings give equal text. */
 function listGrants(definition: DefinitionInput | undefined): readonly string[] {
   if (definition === undefined) return []
-  const ofApi = definition.kind === 'Api' ? [definition.labels, definition.spec.groups] : null
+  const ofApi =
+    definition.kind === 'Api' ? [definition.team, definition.labels, definition.spec.groups] : null
   return findAdoptingOptions(definition).map(({ adopt, emailVerified }) =>
     JSON.stringify([{ adopt, emailVerified }, ofApi]),
   )

@@ -5,7 +5,6 @@ import { ADOPTED_PREFIX } from '#plugins/auth/key-auth/plugin.ts'
 import type { KeyAuthOptions } from '#plugins/auth/key-auth/options.ts'
 import type { Adoption } from '#plugins/auth/key-auth/adoption-protocol.ts'
 import { hasGroup } from '#shared/base/groups.ts'
-import { allowedGroups } from '#shared/routing/groups/credential-groups.ts'
 import { servingGroups } from '#shared/routing/groups/references.ts'
 import type { Clock } from '#control-plane/base/clock.ts'
 import type { ControlPlane } from '#control-plane/ports.ts'
@@ -19,7 +18,7 @@ const HASH_CHARS = 32
 /**
  * Stores a key that an old gateway accepts. Gateways may not write definitions, so this only creates a Consumer for one key, with the
  * Plans in `key-auth.adopt` of the API, and only until the time given there. Call it on the leader. Returns the revision from which
- * gateways know the key, or null if it was revoked, or is valid only in other groups.
+ * gateways know the key, or null if it was revoked, or is valid only for other teams or groups.
  */
 export async function adoptKey(
   { plane, clock }: { readonly plane: ControlPlane; readonly clock: Clock },
@@ -38,8 +37,9 @@ export async function adoptKey(
   const current = plane.state.get('Consumer', name)
   if (current === undefined) checkRoom(plane.state)
   if (current?.kind === 'Consumer') {
-    const valid = allowedGroups(current.spec, (kind, each) => plane.state.get(kind, each))
-    return hasKey(current, adoption) && hasGroup(valid, gateway.group) ? current.revision : null
+    const isValid =
+      current.team === own?.team && hasGroup(current.spec.groups ?? [gateway.group], gateway.group)
+    return isValid && hasKey(current, adoption) ? current.revision : null
   }
   try {
     const { revision } = await plane.node.write({
@@ -52,8 +52,7 @@ export async function adoptKey(
         name,
         asked: { call: 'adopt', hash: adoption.hash },
         // Another gateway may have been faster.
-        change: (standing) =>
-          standing ?? buildConsumer({ name, ...(labels !== undefined && { labels }), spec }),
+        change: (standing) => standing ?? buildConsumer({ name, team: own?.team, labels, spec }),
       },
       ifConfigRevision: null,
       dryRun: false,

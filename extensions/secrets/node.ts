@@ -19,6 +19,8 @@ import { LocalCopies } from './local-copies.ts'
 import { Sources, type Contents } from './sources.ts'
 import { StoreDown } from './vault.ts'
 import { assert } from '#shared/base/assert.ts'
+import { teamOf } from '#shared/definitions/ownership.ts'
+import { withOwner } from '#control-plane/admission/expand.ts'
 
 /** Reads that run at the same time. */
 const READS_MAX = 8
@@ -63,11 +65,16 @@ function readNewSources(
   return async (written, caller) => {
     if (written.every(({ definition }) => definition.spec.from === undefined)) return []
     await api.plane.node.readBarrier(api.bounds.catchUpMs)
-    const changed = written.filter(
-      ({ definition }) =>
-        definition.spec.from !== undefined &&
-        !sharesSource(definition, api.plane.state.get(definition.kind, definition.name)),
-    )
+    const findStored = ({ kind, name }: Subject) => api.plane.state.get(kind, name)
+    const owned = (each: Subject): Subject => ({
+      ...each,
+      team: withOwner(each, findStored(each), caller).team,
+    })
+    const changed = written.filter(({ definition }) => {
+      const stored = findStored(definition)
+      const isKept = sharesSource(definition, stored) && owned(definition).team === stored?.team
+      return definition.spec.from !== undefined && !isKept
+    })
     const issuesOf = (reasons: readonly (string | null)[]): Issue[] =>
       changed
         .flatMap(({ path }, at) =>
@@ -81,14 +88,16 @@ function readNewSources(
     refuse(
       'FORBIDDEN',
       issuesOf(
-        changed.map(({ definition }) => sources.refusal(definition.spec.from ?? {}, caller)),
+        changed.map(({ definition }) =>
+          sources.refusal(definition.spec.from ?? {}, teamOf(owned(definition))),
+        ),
       ),
     )
     if (changed.length > 0 && api.sealKeys.length === 0)
       throw sealingFailed(issuesOf([NO_SEAL_KEY]), true)
     const results = await readAll(
       sources,
-      changed.map(({ definition }) => definition),
+      changed.map(({ definition }) => owned(definition)),
     )
     refuse(
       'INVALID_DEFINITION',
@@ -316,9 +325,9 @@ async function readAll(
   definitions: readonly Subject[],
 ): Promise<readonly (Contents | Error)[]> {
   const down = new Map<string | undefined, StoreDown>()
-  const read = async (kind: Subject['kind'], from: SecretSource): Promise<Contents | Error> => {
+  const read = async ({ kind, team, spec: { from = {} } }: Subject): Promise<Contents | Error> => {
     // The operator may have removed a rule since the definition was written.
-    const refusal = sources.refusal(from, {})
+    const refusal = sources.refusal(from, teamOf({ team }))
     if (refusal !== null) return new Error(`\`from\` ${refusal}`)
     try {
       return down.get(from.vault?.store) ?? (await sources.read(kind, from))
@@ -330,8 +339,7 @@ async function readAll(
   const results: (Contents | Error)[] = []
   const queue = definitions.entries()
   const work = async (): Promise<void> => {
-    for (const [at, { kind, spec }] of queue)
-      results[at] = uncovered(spec, await read(kind, spec.from ?? {}))
+    for (const [at, each] of queue) results[at] = uncovered(each.spec, await read(each))
   }
   await Promise.all(Array.from({ length: READS_MAX }, work))
   return results

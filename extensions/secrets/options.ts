@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { z } from 'zod'
-import { groupsSchema, labelsSchema, remoteUrlSchema } from '#shared/schemas/common.ts'
+import { nameSchema, remoteUrlSchema } from '#shared/schemas/common.ts'
 import { check } from '#shared/definitions/issues.ts'
 import { describeFileError, type Issue } from '#shared/base/errors.ts'
 import { Invalid, type OptionTable } from '#shared/process/options.ts'
@@ -42,8 +42,7 @@ function settingsSchema(folder: string) {
     login,
   })
   const rule = z.strictObject({
-    labels: labelsSchema.optional(),
-    groups: groupsSchema.optional(),
+    team: nameSchema.optional(),
     vault: patterns,
     files: patterns,
     env: patterns,

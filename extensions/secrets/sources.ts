@@ -1,12 +1,10 @@
 import { isUtf8 } from 'node:buffer'
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Caller } from '#control-plane/access/caller.ts'
 import { pairFault } from '#shared/definitions/certificate-checks.ts'
 import type { SecretSource } from '#shared/definitions/secrets/source.ts'
-import { isInScope } from '#shared/definitions/token-scope.ts'
+import { DEFAULT_TEAM, teamOf } from '#shared/definitions/ownership.ts'
 import { describeFileError } from '#shared/base/errors.ts'
-import { hasGroup } from '#shared/base/groups.ts'
 import { CERTIFICATE_CHARS_MAX, SECRET_CHARS_MAX } from '#shared/base/bounds.ts'
 import { allowedPath } from '#shared/process/allowed-path.ts'
 import type { Stores } from './options.ts'
@@ -14,9 +12,6 @@ import { Vault } from './vault.ts'
 
 const FILE_BYTES_MAX = 1024 * 1024
 const PEM_BLOCK = /-----BEGIN ([A-Z ]+)-----[^-]*-----END \1-----/g
-
-/** The limits of a token. */
-type Holder = Pick<Caller, 'scope' | 'groups'>
 
 /** What was read for a Secret or a Certificate, in plain text. */
 export type Contents =
@@ -39,11 +34,8 @@ export class Sources {
     )
   }
 
-  /**
-   * Returns why a token may not refer to a source, or null. A rule is for the tokens with its labels and within its groups. Tokens
-   * without limits may use all rules. The labels of the definition do not count, because a team can add any.
-   */
-  refusal({ vault, file, env }: SecretSource, { scope, groups }: Holder): string | null {
+  /** Returns why the definitions of a team may not refer to a source, or null. A rule without `team` is for the default team. */
+  refusal({ vault, file, env }: SecretSource, team: string): string | null {
     if (this.#stores === null)
       return 'needs a secret store: start all nodes with --secret-stores FILE'
     const [list, name] = vault
@@ -51,20 +43,14 @@ export class Sources {
       : file
         ? (['files', file] as const)
         : (['env', env ?? ''] as const)
-    const isLimited = scope !== undefined || groups !== undefined
-    const isForHolder = (rule: Stores['allow'][number]): boolean =>
-      (rule.labels !== undefined || rule.groups !== undefined) &&
-      (rule.labels === undefined ||
-        (scope !== undefined && isInScope({ labels: rule.labels }, scope))) &&
-      (rule.groups === undefined || groups?.every((group) => hasGroup(rule.groups, group)) === true)
     const isAllowed = this.#stores.allow
-      .filter((rule) => !isLimited || isForHolder(rule))
+      .filter((rule) => teamOf(rule) === team)
       .flatMap((rule) => rule[list] ?? [])
       .some((pattern) =>
         pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern,
       )
     if (isAllowed) return null
-    return `refers to ${name}, which is not allowed${isLimited ? ' for this token' : ''}: an operator can add it to \`${list}\` of a rule in --secret-stores of the nodes`
+    return `refers to ${name}, which is not allowed${team === DEFAULT_TEAM ? '' : ` for the team ${team}`}: an operator can add it to \`${list}\` of a rule in --secret-stores of the nodes`
   }
 
   /** Reads and checks the contents for a kind. Rejects with StoreDown, or with an Error about this source. */

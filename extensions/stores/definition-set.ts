@@ -2,10 +2,7 @@ import { createsConsumers, findNeedForNodes } from '#shared/definitions/plugin-u
 import { compileLoaded } from '#cli/documents/load-definitions.ts'
 import { StoredDefinition } from '#control-plane/base/stored-definition.ts'
 import { findClashes } from '#control-plane/state-machine/credentials.ts'
-import {
-  missingSecretIssues,
-  secretRuleIssues,
-} from '#control-plane/admission/rules/secret-rules.ts'
+import { secretHostIssues } from '#control-plane/admission/rules/secret-rules.ts'
 import { definitionKey } from '#shared/definitions/changes.ts'
 import { InvalidInput } from '#cli/command/failures.ts'
 import { pairFault } from '#shared/definitions/certificate-checks.ts'
@@ -23,7 +20,8 @@ import { withRevision } from '#shared/definitions/parse.ts'
 import { openSecret, sealSecret, type SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { isRedacted, isSealed, mapSecrets } from '#shared/definitions/secrets/secret-values.ts'
 import { placeIssues, type PlacedDefinition } from '#shared/documents/placed-definitions.ts'
-import { checkSecretDelivery } from '#control-plane/admission/rules/delivery-rules.ts'
+import { Teams } from '#shared/routing/teams/teams.ts'
+import { findEnforced } from '#control-plane/admission/rules/team-rules.ts'
 import { proposeChanges } from '#control-plane/admission/proposed-config.ts'
 import { GroupIndex, hashed } from '#shared/routing/groups/group-index.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
@@ -60,7 +58,10 @@ export function prepareSet(loaded: readonly PlacedDefinition[], keys: SealKeys):
 function checkWithoutNodes(definition: DefinitionInput, report: Report): boolean {
   const manager = managerOf(definition)
   const need = findNeedForNodes(definition)
-  if (isLeftAlone(definition.kind) || owningApiOf(definition) !== null)
+  if (
+    (isLeftAlone(definition.kind) && definition.kind !== 'Team') ||
+    owningApiOf(definition) !== null
+  )
     report('kind', `${definition.kind} needs nodes: remove the definition`)
   else if (manager !== null)
     report(
@@ -118,10 +119,17 @@ function issuesAmong(definitions: readonly Definition[]): readonly CompileIssue[
   })
   const find = (): undefined => undefined
   const config = runToEnd(proposeChanges(changes, { get: find, listOf: () => [] }))
+  const teams = { teams: new Teams(definitions), find: config.after }
   return [
-    ...runToEnd(secretRuleIssues(changes, { mayWriteSecrets: true, find })),
-    ...missingSecretIssues(changes, find),
-    ...runToEnd(checkSecretDelivery(config)).issues,
+    ...definitions.flatMap((each) =>
+      findEnforced(each, teams).map(({ path, message }) => ({
+        kind: each.kind,
+        name: each.name,
+        path,
+        message,
+      })),
+    ),
+    ...runToEnd(secretHostIssues(config)),
     ...runToEnd(findClashes(changes, () => null)),
   ]
 }
@@ -135,8 +143,8 @@ function withGroups(definitions: readonly Definition[]): readonly Line[] {
     const isConsumer = value.kind === 'Consumer'
     return {
       key,
-      groups: isConsumer ? index.groupsOfConsumer(value.spec) : index.groupsOf(key),
-      text,
+      groups: isConsumer ? index.groupsOfConsumer(value) : index.groupsOf(key),
+      text: index.placementOf(key).definition?.text ?? text,
     }
   })
 }

@@ -34,7 +34,7 @@ const STAGES: readonly Stage[] = [
   // For every request:
   routeStage,
   secureStage,
-  secretsStage,
+  availableStage,
   accessStage,
   rewriteStage,
   // Only for a request with a body, or on a route with plugins:
@@ -46,6 +46,7 @@ const STAGES: readonly Stage[] = [
 const PLAIN_STAGES = STAGES.indexOf(rewriteStage) + 1
 
 const CHECK_FAILED = errorReply('INTERNAL.check')
+const CLOSED = errorReply('ROUTE_CLOSED')
 const NO_SECRET = errorReply('SECRET_UNAVAILABLE')
 const NO_UPSTREAM = errorReply('INTERNAL.no-upstream')
 
@@ -205,17 +206,16 @@ function secureStage(context: RequestContext, { tls }: RequestServices): StageRe
   return tls.certificates.clientOf(exchange) === null ? MISDIRECTED : undefined
 }
 
-/** Refuses the routes that need a Secret which this gateway lacks. A cached token or an open connection must not outlive its withdrawal. */
-function secretsStage(
+/** Refuses closed routes, and those that need a Secret which this gateway lacks. A cached token or an open connection must not outlive its withdrawal. */
+function availableStage(
   { route }: RequestContext,
   { current, secrets }: RequestServices,
 ): StageResult {
-  const missing = route === null ? null : secrets.findMissing(current.table, route)
+  if (route === null) return undefined
+  if (route.traits.closedBecause !== null) return withReason(CLOSED, route.traits.closedBecause)
+  const missing = secrets.findMissing(current.table, route)
   if (missing === null) return undefined
-  return withReason(
-    NO_SECRET,
-    `the Secret "${missing}" does not exist, or its \`groups\` lack the group of this gateway`,
-  )
+  return withReason(NO_SECRET, `the Secret "${missing}" does not exist`)
 }
 
 /** Notified when the client has disconnected, or when the request must end now. */

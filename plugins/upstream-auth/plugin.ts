@@ -87,6 +87,6 @@ function listSecrets(
     { path: `${at}aws.accessKeyId`, secret: keyId, sentTo },
     { path: `${at}aws.secretAccessKey`, secret: aws?.secretAccessKey?.secret, sentTo },
     { path: `${at}aws.sessionToken`, secret: aws?.sessionToken?.secret, sentTo },
-    { path: `${at}jwt.key`, secret: jwt?.key.secret, sentTo, signsLogins: true },
+    { path: `${at}jwt.key`, secret: jwt?.key.secret, sentTo, isSigningKey: true },
   ]
 }

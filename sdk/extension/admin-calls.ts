@@ -20,8 +20,6 @@ import type { ExitCode } from '#shared/registry/exit-codes.ts'
 import type { Kind } from '#shared/definitions/kinds.ts'
 import { RaftwayError } from '#shared/base/errors.ts'
 
-const WRITING: readonly string[] = ['write', 'replace', 'rollback']
-
 /** Describes a call. `query` has a zod schema for each parameter, and `body` and `response` are zod schemas. */
 type CallSpec = Pick<
   Contract,
@@ -74,17 +72,13 @@ export function defineCall<const Spec extends CallSpec>(
   }
 }
 
-/** The core cannot tell which definitions a handler uses, so it cannot apply the labels or groups of a token. Throws FORBIDDEN. */
+/** The core cannot tell which definitions a handler uses, so it cannot apply the team of a token. Throws FORBIDDEN. */
 function refuseLimitedCaller(
-  { need, isScoped }: CallSpec,
-  { scope, groups }: { readonly scope?: unknown; readonly groups?: unknown },
+  { isScoped }: CallSpec,
+  { team }: { readonly team?: string | undefined },
 ): void {
-  const mayWrite = typeof need === 'function' || (need !== 'open' && WRITING.includes(need.right))
-  const limit =
-    (scope !== undefined && isScoped !== true && 'a label') ||
-    (groups !== undefined && mayWrite && 'gateway groups')
-  if (limit === false) return
-  const detail = `This call concerns all definitions, but the token is limited to ${limit}: use one without that limit.`
+  if (team === undefined || isScoped === true) return
+  const detail = `This call concerns all definitions, but the token is for the team ${team}: use one without a team.`
   throw new RaftwayError('FORBIDDEN', detail)
 }
 

@@ -63,6 +63,8 @@ export const definitionSchema = z.strictObject({
     return kindSchema()
   },
   name: z.string(),
+  team: z.string().optional().describe('Omitted: `default`.'),
+  sharedWith: z.array(z.string()).optional(),
   labels: z.record(z.string(), z.string()).optional(),
   spec: z.unknown(),
   revision: revisionSchema,

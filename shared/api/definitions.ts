@@ -36,6 +36,8 @@ const deletionSchema = definitionSchema.pick({
 
 /** The body of a PATCH, for the OpenAPI document. Nodes validate the patched definition instead. */
 export const mergePatchSchema = z.strictObject({
+  team: z.string().optional().describe('The new owner.'),
+  sharedWith: z.array(z.string()).nullish().describe('The teams that may refer to it. Null: none.'),
   labels: z
     .record(z.string(), z.string().nullable())
     .nullish()

@@ -213,6 +213,12 @@ export const ACCESS_ERRORS = {
     retry: 'same',
     title: 'A plugin is misconfigured',
   },
+  ROUTE_CLOSED: {
+    status: 503,
+    blame: 'raftway',
+    retry: 'same',
+    title: 'The route uses what its team may no longer use',
+  },
   SECRET_UNAVAILABLE: {
     status: 503,
     blame: 'raftway',

@@ -2,7 +2,6 @@ import { z } from 'zod'
 import { DEFAULT_CURRENCY } from '../schemas/model-counts.ts'
 import { pluginsSchema } from '../registry/schema.ts'
 import { apiErrorsSchema } from './api-errors.ts'
-import { groupsSchema } from '../schemas/common.ts'
 import { lazy } from '../base/lazy.ts'
 
 /** The spec of Defaults: settings that apply to every API unless it overrides them. */
@@ -18,12 +17,6 @@ export const defaultsSpecSchema = lazy(() =>
       .optional()
       .describe(
         'How errors of the gateway look to clients of APIs without `errors`, and to those whose request matches no API.',
-      ),
-    credentialGroups: groupsSchema
-      .optional()
-      .describe(
-        'The gateway groups that may receive Secrets, Consumers and Plans without `groups`. ["*"] suits a cluster with one team. ' +
-          'Only an admin may change it. Omitted: [default].',
       ),
     currency: z
       .string()

@@ -18,7 +18,7 @@ export function parseDestination(text: string): Destination | null {
   return { host, port: url.port === '' ? (DEFAULT_PORTS[url.protocol] ?? null) : Number(url.port) }
 }
 
-/** Returns a test for a list of hosts, networks and sockets, such as the `targets` of a token. An entry without a port or a scheme allows every port. Names are not resolved. */
+/** Returns a test for a list of hosts, networks and sockets, such as the `targets` of a Team. An entry without a port or a scheme allows every port. Names are not resolved. */
 export function compileTargets(targets: readonly string[]): (destination: Destination) => boolean {
   const networks = new Networks(targets)
   const hosts = targets.flatMap((text) => {
@@ -39,4 +39,10 @@ export function compileTargets(targets: readonly string[]): (destination: Destin
             (each.port === 'any' || each.port === port) &&
             (each.isBelow ? host.endsWith(`.${each.host}`) : host === each.host),
         )
+}
+
+/** Splits an entry of the `hosts` of a Team at its first slash. */
+export function splitPath(text: string): { readonly host: string; readonly path: string } {
+  const at = text.indexOf('/')
+  return at === -1 ? { host: text, path: '/' } : { host: text.slice(0, at), path: text.slice(at) }
 }

@@ -14,6 +14,7 @@ import type { PlanSpec } from './consumers/plan.ts'
 import type { RolloutSpec, StagedChangeSpec } from './rollout.ts'
 import type { SecretSpec } from './secrets/secret.ts'
 import type { StreamSpec } from './stream.ts'
+import type { TeamSpec } from './team.ts'
 import type { UpstreamSpec } from './upstreams/upstream.ts'
 
 /** The name of the token that the first leader creates. Definitions may not use it. */
@@ -33,6 +34,10 @@ const certificateSecrets = lazy((): readonly SecretPath[] => [
 
 /** The kinds that exist without extensions. */
 export const CORE_KINDS = {
+  Team: {
+    plural: 'teams',
+    summary: 'An owner of definitions, and the groups, hosts and targets that they may use.',
+  },
   Upstream: {
     plural: 'upstreams',
     summary: 'A named group of targets that APIs send requests to.',
@@ -131,14 +136,15 @@ type NamedDefinition<K extends Kind, Spec> = {
   readonly kind: K
   readonly name: string
   /** Omitted in a write: its present team, or that of the writer. Omitted in a stored definition: the default team. */
-  readonly team?: string
-  readonly sharedWith?: readonly string[]
+  readonly team?: string | undefined
+  readonly sharedWith?: readonly string[] | undefined
   readonly labels?: Readonly<Record<string, string>>
   readonly spec: Spec
 }
 
 /** A definition as users write it, validated. It has no revisions yet. */
 export type DefinitionInput =
+  | NamedDefinition<'Team', TeamSpec>
   | NamedDefinition<'Defaults', DefaultsSpec>
   | NamedDefinition<'Api', ApiSpec>
   | NamedDefinition<'Upstream', UpstreamSpec>
@@ -163,6 +169,16 @@ export type Definition = DefinitionInput & {
   readonly revision: number
   /** The revision that created it. A replacement keeps it, a deletion does not. */
   readonly createdRevision: number
+  /** Only in what gateways receive: the routes of an API that break a rule for teams, by index. They respond with 503. */
+  readonly closed?: { readonly routes: readonly number[]; readonly reason: string }
+}
+
+/** The kinds that can have `sharedWith`. */
+export const SHARED_KINDS: readonly Kind[] = ['Api', 'Upstream', 'Plan', 'Secret']
+
+/** Whether the definitions of a kind can belong to another team than the default one. */
+export function isOwnedByTeams(kind: Kind): boolean {
+  return kind !== 'Team' && kind !== 'Defaults' && !isAccessKind(kind)
 }
 
 /** Gateways and commands also get kinds that they lack, from a newer node or from an operator's extension. */
@@ -180,9 +196,9 @@ export function writerOf(kind: Kind): string | null {
   return findSpec(kind).writtenBy ?? null
 }
 
-/** Whether replacing the whole config, rolling back, exports and pruning leave definitions of the kind alone. */
+/** Whether replacing the whole config, rolling back and pruning leave definitions of the kind alone. */
 export function isLeftAlone(kind: Kind): boolean {
-  return isAccessKind(kind) || writerOf(kind) !== null
+  return kind === 'Team' || isAccessKind(kind) || writerOf(kind) !== null
 }
 
 /** The function that divides definitions of the kind among gateway groups. Null: they are not divided. */
@@ -228,10 +244,11 @@ export function parseKind(text: string): Kind | null {
   )
 }
 
-/** The part of a stored definition that can be written again. */
-export function toDefinitionInput({ kind, name, labels, spec }: Definition): DefinitionInput {
+/** The members of a definition that users write, in their canonical order. */
+export function toDefinitionInput(definition: DefinitionInput): DefinitionInput {
+  const { kind, name, team, sharedWith, labels, spec } = definition
   // TypeScript cannot follow the union of kinds here.
-  return (
-    labels === undefined ? { kind, name, spec } : { kind, name, labels, spec }
-  ) as DefinitionInput
+  if ((team ?? sharedWith ?? labels) === undefined) return { kind, name, spec } as DefinitionInput
+  const owner = { ...(team !== undefined && { team }), ...(sharedWith && { sharedWith }) }
+  return { kind, name, ...owner, ...(labels && { labels }), spec } as DefinitionInput
 }

@@ -30,3 +30,33 @@ export function isUsableBy(definition: Ownership, team: string): boolean {
 export function isBuiltInTeam(team: string): boolean {
   return team === DEFAULT_TEAM || team === KUBERNETES_TEAM
 }
+
+/** Whether two versions of a definition have the same owner, and are shared with the same teams. */
+export function hasSameOwnership(a: Ownership, b: Ownership): boolean {
+  return teamOf(a) === teamOf(b) && (a.sharedWith ?? []).join() === (b.sharedWith ?? []).join()
+}
+
+/** The team that a definition is visible to. A Team is visible to its own tokens. */
+export function viewingTeamOf(
+  definition: Ownership & { readonly kind: string; readonly name?: string },
+): string {
+  return definition.kind === 'Team' ? (definition.name ?? DEFAULT_TEAM) : teamOf(definition)
+}
+
+/** The teams whose Consumers are valid at the APIs of a team, given `accept` of its Team. */
+export function acceptedTeams(team: string, accept: readonly string[] = []): readonly string[] {
+  return [team, ...(team === KUBERNETES_TEAM ? [DEFAULT_TEAM] : []), ...accept]
+}
+
+/**
+ * Whether a Consumer is valid at the APIs of a team. Every namespace of Kubernetes writes as one team, so there a Consumer must also
+ * list its `groups`.
+ */
+export function isAcceptedBy(
+  consumer: Ownership & { readonly spec: { readonly groups?: unknown } },
+  team: string,
+  accept: readonly string[] | undefined,
+): boolean {
+  if (team === KUBERNETES_TEAM && consumer.spec.groups === undefined) return false
+  return acceptedTeams(team, accept).includes(teamOf(consumer))
+}

@@ -14,12 +14,23 @@ import { findSecretUses } from './secrets/secret-uses.ts'
 import { isSealed } from './secrets/secret-values.ts'
 import { check, type CheckResult } from './issues.ts'
 import type { KindSpec } from '../registry/kind-spec.ts'
-import { kindNames, kindSpecs, type Definition, type DefinitionInput, type Kind } from './kinds.ts'
+import {
+  kindNames,
+  kindSpecs,
+  type Definition,
+  type DefinitionInput,
+  type Kind,
+  isOwnedByTeams,
+  SHARED_KINDS,
+  toDefinitionInput,
+} from './kinds.ts'
 import { specSchemas } from './spec-schemas.ts'
 import { documentIssues } from './document-issues.ts'
 import { rememberInput } from './text.ts'
+import { DEFAULT_TEAM } from './ownership.ts'
+import { ownerSchema, sharedWithSchema } from './team.ts'
 
-const MEMBERS = ['kind', 'name', 'labels', 'spec']
+const MEMBERS = ['kind', 'name', 'team', 'sharedWith', 'labels', 'spec']
 const NEEDED_MEMBERS = ['kind', 'name', 'spec']
 /** Members that exports contain, so that an export can be applied unchanged. */
 const IGNORED_MEMBERS = ['revision', 'createdRevision']
@@ -67,6 +78,7 @@ function* parseBounded(
   const isFlat = kind !== null && given['spec'] === undefined
   for (const member in given) {
     if (MEMBERS.includes(member) || IGNORED_MEMBERS.includes(member)) continue
+    if (member === 'closed' && 'revision' in given) continue
     if (issues.length >= ISSUES_MAX) return { ok: false, issues }
     issues.push({ path: join(at, member), message: strangeWords(member, kind) })
   }
@@ -78,6 +90,7 @@ function* parseBounded(
   const spec =
     kind === null ? null : withoutStoredContents(kind, withoutShortForms(kind, given['spec']))
   if (kind !== null) {
+    checkOwnership(kind, given, at, issues)
     checkWith(specSchemas()[kind], spec, join(at, 'spec'), issues)
     if (issues.length === 0) issues.push(...findRuleIssues(kind, spec, join(at, 'spec')))
     const found = yield* documentIssues(spec, join(at, 'spec'))
@@ -94,14 +107,9 @@ function* parseBounded(
   }
   if (issues.length > 0) return { ok: false, issues }
 
-  const labels = given['labels'] === undefined ? {} : { labels: canonical(given['labels']) }
   // Every member was checked against its schema above.
-  const value = {
-    kind,
-    name: given['name'],
-    ...labels,
-    spec: canonical(spec),
-  } as DefinitionInput
+  const labels = given['labels'] === undefined ? undefined : canonical(given['labels'])
+  const value = toDefinitionInput({ ...given, labels, spec: canonical(spec) } as DefinitionInput)
   const text = JSON.stringify(value)
   const { bytesMax = DEFINITION_BYTES_MAX }: KindSpec = kindSpecs()[value.kind]
   // A StagedChange contains a whole definition.
@@ -120,15 +128,8 @@ export function withRevision(
   input: DefinitionInput,
   numbers: { readonly revision: number; readonly createdRevision: number },
 ): Definition {
-  const { kind, name, labels, spec } = input
-  const named = labels === undefined ? { kind, name, spec } : { kind, name, labels, spec }
-  // TypeScript does not keep the union of kinds through the spread.
-  const definition = {
-    ...named,
-    revision: numbers.revision,
-    createdRevision: numbers.createdRevision,
-  } as Definition
-  return definition
+  const { revision, createdRevision } = numbers
+  return { ...toDefinitionInput(input), revision, createdRevision }
 }
 
 function notOne(at: string): { readonly ok: false; readonly issues: readonly Issue[] } {
@@ -143,6 +144,29 @@ function strangeWords(member: string, kind: Kind | null): string {
   const place = kind === null ? null : placeOfField(specSchemas()[kind], member)
   if (place === null) return unknownField(member, MEMBERS)
   return `belongs in "${place === '' ? 'spec' : `spec.${place}`}"`
+}
+
+function checkOwnership(
+  kind: Kind,
+  { team, sharedWith, spec }: Readonly<Record<string, unknown>>,
+  at: string,
+  issues: Issue[],
+): void {
+  const report = (path: string, message: string) => issues.push({ path: join(at, path), message })
+  if (team !== undefined && isOwnedByTeams(kind))
+    checkWith(ownerSchema, team, join(at, 'team'), issues)
+  else if (team !== undefined && team !== DEFAULT_TEAM)
+    report('team', kind === 'Token' ? 'belongs in "spec"' : `remove it: ${kind} concerns all teams`)
+  if (sharedWith === undefined) return
+  if (SHARED_KINDS.includes(kind))
+    checkWith(sharedWithSchema, sharedWith, join(at, 'sharedWith'), issues)
+  else report('sharedWith', `remove it: only these kinds can be shared: ${SHARED_KINDS.join(', ')}`)
+  const isShared = Array.isArray(sharedWith) && sharedWith.length > 0
+  if (kind === 'Secret' && isShared && isObject(spec) && spec['hosts'] === undefined)
+    report(
+      'spec.hosts',
+      'is required with `sharedWith`, or another team could send the Secret to its own server; use [] if it is sent nowhere',
+    )
 }
 
 function checkName(name: unknown, at: string, issues: Issue[]): void {

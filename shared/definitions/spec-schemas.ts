@@ -11,12 +11,13 @@ import { streamSpecSchema } from './stream.ts'
 import { namedUpstreamSchema } from './upstreams/upstream.ts'
 import { labelsSchema, nameSchema } from '../schemas/common.ts'
 import type { KindSpec } from '../registry/kind-spec.ts'
-import { extensionKinds, kindSpecs, type Kind } from './kinds.ts'
+import { extensionKinds, kindSpecs, type Kind, isOwnedByTeams, SHARED_KINDS } from './kinds.ts'
 import { rolloutSpecSchema, stagedChangeSpecSchema } from './rollout.ts'
 import { loadable } from '../base/lazy.ts'
 import { pluginDeclarations } from '../registry/declared.ts'
 import { providerSchemas } from './upstreams/discovery.ts'
 import { kindChecks } from './document-issues.ts'
+import { ownerSchema, sharedWithSchema, teamSpecSchema } from './team.ts'
 
 /** The schema of `spec`, by kind. */
 export const specSchemas = loadable(
@@ -29,6 +30,7 @@ export const specSchemas = loadable(
       kindChecks.load(),
     ])
     return {
+      Team: teamSpecSchema,
       Upstream: namedUpstreamSchema(),
       Defaults: defaultsSpecSchema(),
       Api: apiSpecSchema(),
@@ -59,6 +61,15 @@ export async function loadSchemas(): Promise<void> {
   await specSchemas.load()
 }
 
+/** The optional members of a definition, beside `kind`, `name` and `spec`. */
+export function metadataShape(kind: Kind) {
+  return {
+    ...(isOwnedByTeams(kind) && { team: ownerSchema.optional() }),
+    ...(SHARED_KINDS.includes(kind) && { sharedWith: sharedWithSchema.optional() }),
+    labels: labelsSchema.optional(),
+  }
+}
+
 /** What users may write in a definition of this kind, as JSON Schema (draft 2020-12). */
 export function kindSchema(kind: Kind): z.core.JSONSchema.BaseSchema {
   const { onlyName }: KindSpec = kindSpecs()[kind]
@@ -66,7 +77,7 @@ export function kindSchema(kind: Kind): z.core.JSONSchema.BaseSchema {
     .strictObject({
       kind: z.literal(kind),
       name: onlyName === undefined ? nameSchema : z.literal(onlyName),
-      labels: labelsSchema.optional(),
+      ...metadataShape(kind),
       spec: specSchemas()[kind],
     })
     .meta({ title: kind, description: kindSpecs()[kind].summary })

@@ -1,4 +1,4 @@
-import type { DefinitionInput } from './kinds.ts'
+import { toDefinitionInput, type DefinitionInput } from './kinds.ts'
 
 /** Characters of cached definition texts: enough for all writes in progress between log, watchers and disk. */
 export const DEFINITION_TEXTS_CHARS_KEPT = 1024 * 1024
@@ -9,16 +9,14 @@ let older = new WeakMap<DefinitionInput, string>()
 let newerChars = 0
 
 /**
- * Returns the exact text of a definition without revisions, on one line: kind, name, optionally labels, and spec, in
- * this order.
+ * Returns the exact text of a definition without revisions, on one line, with the members of `toDefinitionInput`.
  *
  * Validation creates the text. Logging, hashing and storing need it moments later, so it is cached for that long.
  */
 export function inputText(input: DefinitionInput): string {
   const known = newer.get(input) ?? older.get(input)
   if (known !== undefined) return known
-  const { kind, name, labels, spec } = input
-  return JSON.stringify({ kind, name, labels, spec })
+  return JSON.stringify(toDefinitionInput(input))
 }
 
 /** Caches the text of a definition. The definition must not change any more. */

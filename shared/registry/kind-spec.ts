@@ -37,11 +37,11 @@ export type KindSpec = {
   readonly onlyName?: string
   /** Size of one definition as JSON. Default DEFINITION_BYTES_MAX. It must fit into a transaction. */
   readonly bytesMax?: number
-  /** Each definition belongs to the API in `spec.api`. That API must exist, and only a caller who may write it may write them. */
+  /** Each definition belongs to the API in `spec.api`. That API must exist, and belong to the same team. */
   readonly belongsToApi?: true
   /**
    * For a kind with one definition that concerns many APIs: divides its `spec`, so that a gateway group receives only the parts for
-   * its APIs, and the one without an API. The call in `writtenBy` must check the groups of the caller.
+   * its APIs, and the one without an API. The call in `writtenBy` must check the team of the caller.
    */
   readonly splitByApi?: (
     spec: never,
@@ -57,13 +57,13 @@ export type ExtensionKindSpec<Spec = never> = KindSpec &
 
 /** What the core derives from the definitions of an extension's kind. Each function gets a valid `spec`. Paths begin at the definition. */
 export type KindRules<Spec = never> = {
-  /** The servers that a definition connects to. The `targets` of a token and the `hosts` of a Secret limit them. Default for an operator's kind: tokens limit every URL in `spec`. */
+  /** The servers that a definition connects to. The `targets` of a Team and the `hosts` of a Secret limit them. Default for an operator's kind: Teams limit every URL in `spec`. */
   readonly targets?: (spec: Spec) => readonly KindTarget[]
   /** The spec may contain `{secret: NAME}` anywhere. `existing`: a write is refused if such a Secret does not exist. */
   readonly referencesSecrets?: 'any' | 'existing'
   /** The gateway groups that receive a definition. `['*']`: all. Default: only those whose plugins list the kind in `definition.kinds`. */
   readonly groups?: (spec: Spec) => readonly string[]
-  /** What a definition receives. That decides which gateway groups get it, and which teams may write it. */
+  /** What a definition receives. That decides which gateway groups get it. Unless its team is `default`, it covers only the APIs of that team. */
   readonly subscription?: (spec: Spec) => Subscription
   /** The columns of `raftway get`, by heading. `abbreviate` joins the first items of a list. Default: the labels. */
   readonly columns?: Readonly<

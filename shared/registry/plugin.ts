@@ -197,7 +197,7 @@ export type References = {
     readonly isOptional?: true
   }[]
   /**
-   * The URLs that it connects to, other than through Upstreams. The `targets` of a token must allow them. Default: none for a built-in
+   * The URLs that it connects to, other than through Upstreams. The `targets` of a Team must allow them. Default: none for a built-in
    * plugin, and every URL in the options for an operator's.
    */
   readonly urls?: readonly { readonly path: string; readonly url: string | undefined }[]
@@ -222,7 +222,7 @@ type LimitRules = {
 /** How a plugin creates Consumers, through a call of an extension. */
 type ConsumerCreation<Options> = {
   readonly isEnabled: (options: Options) => boolean
-  /** If they get the labels of their API: the start of their names, so that a token with a scope does not prune them. */
+  /** The start of their names, so that the token of a team does not prune them. */
   readonly namePrefix?: string
 }
 
@@ -287,11 +287,15 @@ export type NamedSecret = {
   readonly secret: string | undefined
   /** Only nodes use the value, so gateways do not receive it. */
   readonly isForNodes?: true
-  /** Anyone who sets the value can log in as any user, so a write of the Secret must not take over the references of others. */
-  readonly signsLogins?: true
-  /** The recipient of the value: the route's targets, a URL, or an Upstream. Omitted: it stays in the gateway, or is checked when sent. */
+  /** It signs contents that the options choose, and `sentTo` receives only the signature. The Secret must be the team's own. */
+  readonly isSigningKey?: true
+  /**
+   * The recipient of the value: the route's targets, the requests that the plugin decides to make, a URL, or an Upstream. Omitted: it
+   * stays in the gateway, and must be the team's own.
+   */
   readonly sentTo?:
     | 'targets'
+    | 'requests'
     | ({ readonly path: string } & (
         | { readonly url: string | undefined }
         | { readonly upstream: string }

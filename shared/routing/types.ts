@@ -244,6 +244,10 @@ export type CompiledRoute = {
 /** A route's settings other than its path, upstream and plugins. Routes with equal settings share one object, even across APIs. */
 export type RouteSettings = {
   readonly match: Match
+  /** The team that owns the API. */
+  readonly team: string
+  /** Why the route responds with 503: see `closed` of a definition. It then has no upstream. Null: it is open. */
+  readonly closedBecause: string | null
   /** The ports of a gateway on which the route is served. Null: all. */
   readonly ports: readonly number[] | null
   /** The services that may call the route, on the mesh port. Null: it is served on the other ports. */

@@ -63,13 +63,6 @@ export const servingGroupsSchema = groupsSchema
   .optional()
   .describe('The gateway groups that serve it. ["*"]: all groups. Omitted: [default].')
 
-/** The `groups` field of a Secret or a Plan. */
-export const receivingGroupsSchema = audienceSchema
-  .optional()
-  .describe(
-    'The gateway groups that may receive it. ["*"]: all groups. []: none. Omitted: `credentialGroups` of Defaults, or [default].',
-  )
-
 /** Ports in `ports` of one API or Certificate. @limit Definitions */
 const SERVING_PORTS_MAX = 256
 

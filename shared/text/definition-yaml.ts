@@ -1,5 +1,5 @@
 import { stringify } from 'yaml'
-import { userPart, type Comparable } from './comparable.ts'
+import { userPart, type Comparable } from '../definitions/comparable.ts'
 import { escapePlaceholders } from './placeholders.ts'
 
 /** Prints a definition as users write it: YAML without revisions, which can be applied unchanged. */

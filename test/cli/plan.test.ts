@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { planChanges } from '#cli/plan.ts'
-import { userPart } from '#shared/text/comparable.ts'
+import { userPart } from '#shared/definitions/comparable.ts'
 
 const definition = (name: string, url: string, more: object = {}) => ({
   kind: 'Upstream',

@@ -240,7 +240,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
   {
     name: 'place-compared-as-text',
     fatal: 'a team that may serve /shop/ takes the requests to /shopping',
-    file: 'control-plane/base/served-paths.ts',
+    file: 'shared/routing/teams/served-hosts.ts',
     text: `if (first.startsWith(\`\${beginning}/\`)) return true`,
     replacement: `if (first.startsWith(beginning)) return true`,
     suites: ['test/control-plane/base/served-paths.test.ts'],

@@ -7,7 +7,7 @@ import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
 import { withClient } from '../../client/client-options.ts'
 import { defineCommand } from '#shared/registry/command.ts'
 import { createDefinition } from '../../consumers/edit.ts'
-import { GROUPS_OPTION, readGroups } from '../../consumers/options.ts'
+import { readGroups } from '../../consumers/options.ts'
 import { UsageError } from '../../command/failures.ts'
 import { formatDuration } from '#shared/text/duration.ts'
 import { WRITE_OPTIONS, reportWrite } from '../../propagation.ts'
@@ -46,7 +46,6 @@ export const CREATE_PLAN = defineCommand({
       describe: 'an API that may be called, or API=METHOD,METHOD; default all; may be repeated',
     },
     role: { type: 'list', describe: 'a role that consumers get with the plan; may be repeated' },
-    ...GROUPS_OPTION,
     priority: {
       type: 'number',
       describe: 'if several plans have the same limit, the highest priority wins',
@@ -61,7 +60,6 @@ export const CREATE_PLAN = defineCommand({
       ...(args.quota === undefined ? {} : { quotas: args.quota.map(readQuota) }),
       ...(args.api === undefined ? {} : { access: args.api.map(readRule) }),
       ...(args.role === undefined ? {} : { roles: [...args.role] }),
-      ...(args.groups === undefined ? {} : { groups: readGroups(args.groups) }),
       ...(priority === undefined ? {} : { priority }),
       ...(description === undefined ? {} : { description }),
     }

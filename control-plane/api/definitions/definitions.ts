@@ -26,6 +26,7 @@ import { runInSlices, sliced } from '#shared/process/slices.ts'
 import { lazy } from '#shared/base/lazy.ts'
 import { invalidParameter } from '../input.ts'
 import type { OperationResult } from '../../ports.ts'
+import { withOwner } from '../../admission/expand.ts'
 
 /** One of the concurrent writes to a definition succeeds in each round, so this many clients can patch it at once. */
 const PATCH_ATTEMPTS_MAX = 100
@@ -95,7 +96,7 @@ async function handlePut(
     hiddenPath: 'operations.0',
     async buildResponse({ revision, results: [result] }) {
       if (result === undefined) throw new RaftwayError('INTERNAL', 'The write returned no result.')
-      const written = await writtenAs(api, definition, result)
+      const written = await writtenAs(call, definition, result)
       return { ...showWritten(call, written), status: result.created ? 201 : 200, revision }
     },
   }
@@ -139,7 +140,7 @@ async function handlePatch(
       if (stored !== null) return { ...showWritten(call, stored), status: 200, revision }
       if (isRefused) throw definition
       if (result === undefined) throw new RaftwayError('INTERNAL', 'The write returned no result.')
-      const written = await writtenAs(api, definition, result)
+      const written = await writtenAs(call, definition, result)
       return { ...showWritten(call, written), status: 200, revision }
     },
   }
@@ -332,7 +333,7 @@ async function resolveRevisionGuard(
 
 /** The definition as this put wrote it. A later write may already have changed it. */
 async function writtenAs(
-  api: ApiContext,
+  { api, request }: Pick<IncomingCall, 'api' | 'request'>,
   definition: DefinitionInput,
   result: OperationResult,
 ): Promise<StoredDefinition> {
@@ -340,7 +341,8 @@ async function writtenAs(
   const current = api.plane.state.find(kind, name)
   if (current?.revision === revision) return current
   const createdRevision = await createdAt(api, result)
-  return StoredDefinition.written(definition, { revision, createdRevision })
+  const owned = withOwner(definition, current?.value, api.authenticator.admitted(request).caller)
+  return StoredDefinition.written(owned, { revision, createdRevision })
 }
 
 /** The revision that created a written definition. Later writes may already have replaced it. */

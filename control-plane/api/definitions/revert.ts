@@ -4,7 +4,7 @@ import { definitionKey } from '#shared/definitions/changes.ts'
 import { withAccessFrom } from '#shared/definitions/consumers/consumer-access.ts'
 import {
   toDefinitionInput,
-  isAccessKind,
+  writerOf,
   isLeftAlone,
   type Definition,
 } from '#shared/definitions/kinds.ts'
@@ -16,6 +16,8 @@ import { manyWritten, type WriteHandler } from '../write.ts'
 import { seenBy, type Sees } from './shown.ts'
 import { withoutManaged } from '#shared/definitions/managed.ts'
 import { hasManager } from '#shared/definitions/managed-by.ts'
+import { hasSameOwnership, teamOf } from '#shared/definitions/ownership.ts'
+import { commonGroups } from '#shared/base/groups.ts'
 
 /** What the reverted revisions did to one definition. `revision` is the last of them that changed it. */
 type RevertedChange = HistoryChange & { readonly revision: number }
@@ -25,6 +27,7 @@ type RevertedChange = HistoryChange & { readonly revision: number }
  * definitions has changed since.
  *
  * Like a rollback, it never restores access: revoked keys stay revoked, deleted Consumers stay deleted, and Secrets stay as they are.
+ * Teams stay too, and no definition goes back to an earlier team, or is shared again.
  * It skips definitions that another program manages.
  */
 export const handleRevert: WriteHandler<typeof CONFIG.revert> = async ({ api, request }, body) => {
@@ -60,7 +63,8 @@ export function isSame(a: Definition, b: Definition): boolean {
   if (a.revision === b.revision && a.createdRevision === b.createdRevision) return true
   return (
     JSON.stringify(withoutManaged(a).spec) === JSON.stringify(withoutManaged(b).spec) &&
-    JSON.stringify(a.labels ?? {}) === JSON.stringify(b.labels ?? {})
+    JSON.stringify(a.labels ?? {}) === JSON.stringify(b.labels ?? {}) &&
+    hasSameOwnership(a, b)
   )
 }
 
@@ -147,13 +151,21 @@ function undoing({ plane }: ApiContext, change: HistoryChange): readonly Operati
   if (before === null) return after === null ? [] : [{ op: 'delete', kind, name, ifRevision }]
   const definition = restored(before, after)
   if (definition === null || isUnchanged(definition, after)) return []
-  return [{ op: 'put', definition: toDefinitionInput(definition), ifRevision }]
+  // A deleted definition returns to its own team.
+  const owned = toDefinitionInput({
+    ...definition,
+    ...(after === null && { team: teamOf(definition) }),
+  })
+  return [{ op: 'put', definition: owned, ifRevision }]
 }
 
 /** The earlier definition with the access of the later one. Null: it is not restored. */
 function restored(before: Definition, after: Definition | null): Definition | null {
-  if (before.kind === 'Secret') return null
-  if (before.kind !== 'Consumer') return before
+  if (before.kind === 'Secret' || (after !== null && teamOf(after) !== teamOf(before))) return null
+  // Sharing can be undone, but it is never restored.
+  const sharedWith =
+    before.sharedWith && after?.sharedWith && commonGroups(before.sharedWith, after.sharedWith)
+  if (before.kind !== 'Consumer') return { ...before, sharedWith }
   if (after?.kind !== 'Consumer') return null
   return { ...before, spec: withAccessFrom(before.spec, after.spec) }
 }
@@ -164,8 +176,14 @@ function isManaged({ before, after }: HistoryChange): boolean {
 
 /** Whether the change stays, at least in part. */
 function isKept({ kind, before, after }: HistoryChange): boolean {
-  if (isLeftAlone(kind)) return isAccessKind(kind)
-  return before !== null && !isDeepStrictEqual(restored(before, after)?.spec, before.spec)
+  if (isLeftAlone(kind)) return writerOf(kind) === null
+  if (before === null) return false
+  const result = restored(before, after)
+  return (
+    result === null ||
+    !isDeepStrictEqual(result.spec, before.spec) ||
+    !hasSameOwnership(result, before)
+  )
 }
 
 function isUnchanged(a: Definition | null, b: Definition | null): boolean {

@@ -1,7 +1,7 @@
 import type { Alarm } from '#shared/base/alarms.ts'
-import { parseKind, type Definition, type Kind } from '#shared/definitions/kinds.ts'
+import { parseKind, type Definition, type Kind, isOwnedByTeams } from '#shared/definitions/kinds.ts'
 import { redact } from '../../access/redact.ts'
-import { isInScope } from '#shared/definitions/token-scope.ts'
+import { viewingTeamOf } from '#shared/definitions/ownership.ts'
 import { RaftwayError } from '#shared/base/errors.ts'
 import { mayRead, missingRight } from '../../access/rights.ts'
 import { createHashRedactor } from '../../access/shown-hashes.ts'
@@ -9,16 +9,24 @@ import type { ApiContext } from '../context.ts'
 import type { RequestHead } from '../request-head.ts'
 
 /** Whether the caller may see a definition. */
-export type Sees = (definition: Pick<Definition, 'kind' | 'labels'>) => boolean
+export type Sees = (
+  definition: Pick<Definition, 'kind' | 'team'> & { readonly name?: string },
+) => boolean
 
 /** Returns a function that decides which definitions the caller may see. */
 export function seenBy(api: Pick<ApiContext, 'authenticator'>, request: RequestHead): Sees {
   const { caller } = api.authenticator.admitted(request)
-  const { kinds, role, scope } = caller
+  const { kinds, role, team } = caller
   // Most callers may see all definitions.
-  if (scope === undefined && (kinds === null || role !== 'viewer')) return () => true
+  if (team === undefined && (kinds === null || role !== 'viewer')) return () => true
   return (definition) =>
-    mayRead(caller, definition.kind) && (scope === undefined || isInScope(scope, definition))
+    mayRead(caller, definition.kind) &&
+    (team === undefined || (isOwned(definition.kind) && viewingTeamOf(definition) === team))
+}
+
+/** Defaults and Tokens concern all teams. */
+function isOwned(kind: Kind): boolean {
+  return kind === 'Team' || isOwnedByTeams(kind)
 }
 
 /** Like `seenBy`, for definitions by name. */
@@ -27,7 +35,12 @@ export function seenByName(
   request: RequestHead,
 ): (kind: Kind, name: string) => boolean {
   const sees = seenBy(api, request)
-  return (kind, name) => sees(api.plane.state.get(kind, name) ?? { kind })
+  const { team } = api.authenticator.admitted(request).caller
+  return (kind, name) => {
+    const found = api.plane.state.get(kind, name)
+    // A deleted definition may have been that of any team.
+    return found === undefined ? team === undefined && sees({ kind }) : sees(found)
+  }
 }
 
 /** Omits the alarms of definitions that the caller may not see. Such an alarm is named `KIND/NAME`. */
@@ -70,10 +83,7 @@ function isOfKind<K extends Kind>(
 /** Whether the caller sees the hashes of keys and passwords: only callers that may write every Consumer that they see. */
 export function seesHashes(api: Pick<ApiContext, 'authenticator'>, request: RequestHead): boolean {
   const { caller } = api.authenticator.admitted(request)
-  return (
-    caller.groups === undefined &&
-    missingRight(caller, { right: 'write', kind: 'Consumer' }) === null
-  )
+  return missingRight(caller, { right: 'write', kind: 'Consumer' }) === null
 }
 
 /** Returns a function that redacts secrets, and also hashes if the caller may not see them. */

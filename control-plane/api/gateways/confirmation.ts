@@ -110,7 +110,7 @@ async function review(
     const found = state.get(kind, name)
     const groups =
       found?.kind === 'Consumer'
-        ? feeds.index.groupsOfConsumer(found.spec)
+        ? feeds.index.groupsOfConsumer(found)
         : feeds.index.groupsOf(definitionKey(kind, name))
     if (found === undefined || !hasGroup(groups, group)) {
       if (isServed) differences.push({ effect: 'lost', kind, name })

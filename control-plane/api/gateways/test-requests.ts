@@ -2,17 +2,15 @@ import { randomInt, randomUUID } from 'node:crypto'
 import type { BodyOf } from '#shared/api/contract.ts'
 import { TEST_REQUESTS, type SentTestRequest, type TestResult } from '#shared/api/test-requests.ts'
 import { RaftwayError } from '#shared/base/errors.ts'
-import { DEFAULT_GROUP, groupsText, hasGroup } from '#shared/base/groups.ts'
+import { DEFAULT_GROUP } from '#shared/base/groups.ts'
 import { runInSlices } from '#shared/process/slices.ts'
 import {
   TEST_REQUEST_MS_MAX,
   type TestRequestLine,
 } from '#shared/protocols/test-request-protocol.ts'
 import { encodeLine } from '#shared/protocols/watch-protocol.ts'
-import { servingGroups } from '#shared/routing/groups/references.ts'
 import type { RequestView } from '#shared/routing/types.ts'
 import type { GatewayStatus } from '../../ports.ts'
-import { findUnservedParts, readPlaces } from '../../base/served-paths.ts'
 import { localCall, type Call, type IncomingCall } from '../calls.ts'
 import { isForwarded } from '../cluster/forward.ts'
 import { NodeCalls } from '../cluster/node-calls.ts'
@@ -102,23 +100,15 @@ function buildRequestView({ method, target, headers }: TestRequestLine): Request
 
 /** The request comes from the gateway's own address, which an API may trust. So the caller must be allowed to change that API. */
 async function authorize({ api, request }: TestCall, view: RequestView, group: string) {
-  const { groups, scope } = api.authenticator.admitted(request).caller
-  if (groups !== undefined && !hasGroup(groups, group)) {
-    throw new RaftwayError('FORBIDDEN', `This token is limited to ${groupsText(groups)}.`)
-  }
-  if (scope === undefined && groups === undefined) return
+  if (api.authenticator.admitted(request).caller.team === undefined) return
   const { state } = api.plane
   const { matched } = await runInSlices(state.explain({ ...view, atMs: api.clock.now() }, group))
-  if (matched === null && scope === undefined) return
   const found = state.get('Api', matched?.api ?? '')
   const mayChange =
     found?.kind === 'Api' &&
     // Only the gateway knows the port of the request. Another API may match on it.
     found.spec.ports === undefined &&
-    seenByName(api, request)('Api', found.name) &&
-    (groups === undefined ||
-      (servingGroups(found) ?? []).every((each) => hasGroup(groups, each))) &&
-    (scope?.hosts === undefined || findUnservedParts(found, readPlaces(scope.hosts)).length === 0)
+    seenByName(api, request)('Api', found.name)
   if (mayChange) return
   const detail =
     'This token may test only the APIs that it may change, and the request matches none of them.'
@@ -139,9 +129,9 @@ function chooseGateway({ api, request }: TestCall, asked: TestRequest): GatewayS
   const current = connected.filter(
     (status) => groups.isCurrent(status, groups.revision) && !isCanary(api, status),
   )
-  // With another config, the request could reach an API outside the token's scope.
+  // With another config, the request could reach an API of another team.
   const { caller } = api.authenticator.admitted(request)
-  const isScoped = caller.scope !== undefined || caller.groups !== undefined
+  const isScoped = caller.team !== undefined
   const best = [current.filter(isHere), current, isScoped ? [] : connected].find(
     ({ length }) => length > 0,
   )

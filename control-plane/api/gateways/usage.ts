@@ -1,12 +1,10 @@
 import { CONSUMERS } from '#shared/api/consumers.ts'
 import { RaftwayError } from '#shared/base/errors.ts'
 import { fromParts, toParts } from '#shared/schemas/model-counts.ts'
-import { countOwner, quotasGivenBy, readCounted } from '#shared/callers/quota-count.ts'
+import { quotasGivenBy, readCounted } from '#shared/callers/quota-count.ts'
 import { findAmountIssue } from '#shared/schemas/counted.ts'
 import type { QuotaSpec } from '#shared/schemas/quota.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
-import { ALL_GROUPS, groupsOutside, groupsText } from '#shared/base/groups.ts'
-import { allowedGroups } from '#shared/routing/groups/credential-groups.ts'
 import { consumerUsage, resolveEntitlements } from '../../fleet/consumer-usage.ts'
 import type { ControlPlane } from '../../ports.ts'
 import { type Call, type IncomingCall, leaderCall, localCall } from '../calls.ts'
@@ -34,17 +32,6 @@ async function adjust(
   amount: number | null,
 ) {
   const found = findShown(api, request, { kind: 'Consumer', name: consumer })
-  const { groups = [ALL_GROUPS] } = api.authenticator.admitted(request).caller
-  // Consumers of any group may share a count by their labels.
-  const isShared = countOwner(consumer, quota) !== consumer
-  const owners = isShared
-    ? [ALL_GROUPS]
-    : allowedGroups(found.spec, (kind, name) => api.plane.state.get(kind, name))
-  const others = groupsOutside(owners, groups)
-  if (others.length > 0) {
-    const detail = `The quota ${quota} of ${consumer} counts in ${groupsText(others)}, but this token is limited to ${groupsText(groups)}.`
-    throw new RaftwayError('FORBIDDEN', detail)
-  }
   const count = findQuota(api.plane.state, found, quota)?.count
   const issue = findAmountIssue(amount ?? 0, count)
   if (issue !== null) throw new RaftwayError('INVALID_REQUEST', `The amount ${issue}.`)

@@ -12,11 +12,11 @@ import { mergePatchSchema } from '#shared/api/definitions.ts'
 import { ROLES, tokenSpecSchema } from '#shared/definitions/consumers/access.ts'
 import { defaultsSpecSchema } from '#shared/definitions/defaults.ts'
 import { kindNames } from '#shared/definitions/kinds.ts'
-import { specSchemas } from '#shared/definitions/spec-schemas.ts'
+import { specSchemas, metadataShape } from '#shared/definitions/spec-schemas.ts'
 import { ERROR_CODES, type ErrorCode } from '#shared/base/errors.ts'
 import { VERSION } from '#shared/base/version.ts'
 import { missingRight } from '../../access/rights.ts'
-import { labelsSchema, nameSchema } from '#shared/schemas/common.ts'
+import { nameSchema } from '#shared/schemas/common.ts'
 
 /** An OpenAPI Schema Object. */
 type JsonSchema = Readonly<Record<string, unknown>>
@@ -115,7 +115,7 @@ class Components {
     }
     const kinds = kindNames().map((kind) => {
       const spec = named(`${kind}Spec`, specSchemas()[kind])
-      const own = { kind: z.literal(kind), name: nameSchema, labels: labelsSchema.optional(), spec }
+      const own = { kind: z.literal(kind), name: nameSchema, ...metadataShape(kind), spec }
       // A response may be written back as it is.
       const ignored = z.unknown().optional()
       const input = z.strictObject({ ...own, revision: ignored, createdRevision: ignored })

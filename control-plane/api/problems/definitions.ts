@@ -43,8 +43,8 @@ export const DEFINITION_CHECKS: readonly Check[] = [
 
 /** Reads the definitions that the caller may see. The console asks every few seconds, and there may be a million, so this is cached. */
 export async function scanDefinitions(api: ApiContext, request: RequestHead): Promise<Scan> {
-  const { role, kinds, scope } = api.authenticator.admitted(request).caller
-  const rights = JSON.stringify([role, kinds, scope])
+  const { role, kinds, team } = api.authenticator.admitted(request).caller
+  const rights = JSON.stringify([role, kinds, team])
   const scans = SCANS.get(api) ?? new BoundedMap<string, KeptScan>(SCANS_MAX)
   SCANS.set(api, scans)
   const { revision } = api.plane.state

@@ -5,7 +5,7 @@ import {
   extractAudienceKey,
   parseAudience,
   type Audience,
-} from '#shared/routing/groups/credential-groups.ts'
+} from '#shared/routing/groups/audience.ts'
 import type { ConsumerAudiences } from '../../ports/state.ts'
 
 /** Consumers that are hashed in one step of `load`. */
@@ -29,8 +29,8 @@ export type RegroupedConsumers = {
 }
 
 /**
- * Knows which gateway groups receive the Consumers, and their part of each group's config hash. Consumers with the same `groups`, or
- * with the same Plans, are handled together. The cost of a change therefore does not depend on the number of Consumers.
+ * Knows which gateway groups receive the Consumers, and their part of each group's config hash. Consumers with the same team,
+ * `groups` and Plans are handled together. The cost of a change therefore does not depend on the number of Consumers.
  */
 export class ConsumerPlacement {
   readonly #groupsOf: (audience: Audience) => readonly string[]

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { DEFAULTS_KEY, definitionKey, type DefinitionChange } from '#shared/definitions/changes.ts'
+import { definitionKey, type DefinitionChange } from '#shared/definitions/changes.ts'
 import { ConfigHash } from '#shared/definitions/config-hash.ts'
 import { kindNames } from '#shared/definitions/kinds.ts'
 import { deriveSealKey, type SealKey, type SealKeys } from '#shared/definitions/secrets/seal.ts'
@@ -10,7 +10,7 @@ import {
   type HashedDefinition,
   type MovedKey,
 } from '#shared/routing/groups/group-index.ts'
-import { CONSUMER_SECRETS, CONSUMERS } from '#shared/routing/groups/references.ts'
+import { CONSUMER_KEYS, CONSUMER_SECRETS } from '#shared/routing/groups/references.ts'
 import { resealText } from '#shared/definitions/secrets/opened-secret.ts'
 import type { AppliedChange, StateReader } from '../../ports/state.ts'
 import {
@@ -97,7 +97,7 @@ export class GroupFeeds {
     this.reload()
   }
 
-  get index(): Pick<GroupIndex, 'groupsOf' | 'groupsOfConsumer'> {
+  get index(): Pick<GroupIndex, 'groupsOf' | 'groupsOfConsumer' | 'find'> {
     return this.#index
   }
 
@@ -299,8 +299,8 @@ export class GroupFeeds {
     const former = replaced
       .filter(({ kind }) => kind === 'Consumer')
       .map((each) => ({ name: each.name, text: each.text, groups: this.#consumers.remove(each) }))
-    const mayRegroup = moved.some(
-      ({ key }) => key === CONSUMERS || key === DEFAULTS_KEY || key.startsWith('Plan/'),
+    const mayRegroup = moved.some(({ key }) =>
+      [CONSUMER_KEYS, 'Plan/', 'StagedChange/'].some((start) => key.startsWith(start)),
     )
     const regrouped = mayRegroup ? this.#consumers.regroup() : []
     this.scopes.record(moved, former, regrouped)

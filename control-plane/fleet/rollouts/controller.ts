@@ -130,16 +130,11 @@ export class RolloutController {
     message: string,
     action: WriteRequest['action'],
   ): Promise<void> {
-    const { groups, plane } = this.#options
-    await groups.settled()
-    await plane.node.write({
+    await this.#options.plane.node.write({
       key: null,
       author: spec.author,
       message,
       action,
-      // A promotion is also checked with the rights of the author.
-      receiving: (key) => groups.index.groupsOf(key),
-      mayWriteSecrets: true,
       ifConfigRevision: null,
       dryRun: false,
     })

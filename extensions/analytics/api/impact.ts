@@ -93,6 +93,7 @@ async function readProposal<Head>({ api, request }: IncomingCall, schema: z.ZodT
   const json = await parseBody(body.bytes, body.syntax)
   const { head, items } = await parseBatch(schema, json ?? {}, 'operations', parseOperation)
   const viewer = {
+    team: api.authenticator.admitted(request).caller.team,
     sees: seenBy(api, request),
     isLimited: isLimited({ api, request }),
     nowMs: api.clock.now(),
@@ -103,8 +104,8 @@ async function readProposal<Head>({ api, request }: IncomingCall, schema: z.ZodT
 
 /** Whether there may be definitions that the caller does not see. */
 function isLimited({ api, request }: IncomingCall): boolean {
-  const { scope, role, kinds } = api.authenticator.admitted(request).caller
-  return scope !== undefined || (role === 'viewer' && kinds !== null)
+  const { team, role, kinds } = api.authenticator.admitted(request).caller
+  return team !== undefined || (role === 'viewer' && kinds !== null)
 }
 
 function scanRange({ api }: IncomingCall, from: string): { from: string; to: string } {

@@ -8,7 +8,7 @@ import { trafficOf } from './traffic.ts'
 /** The APIs whose records the caller may see. Null: all records, including those that belong to no API. */
 export function visibleApis(api: ApiContext, request: Request): readonly VisibleApi[] | null {
   const { caller } = api.authenticator.admitted(request)
-  if (caller.scope === undefined && mayRead(caller, 'Api')) return null
+  if (caller.team === undefined && mayRead(caller, 'Api')) return null
   const sees = seenBy(api, request)
   return [...api.plane.state.view('Api')]
     .filter(sees)

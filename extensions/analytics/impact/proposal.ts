@@ -8,6 +8,7 @@ import { RaftwayError } from '#shared/base/errors.ts'
 import { applyInSteps, type RoutingTable } from '#shared/routing/table.ts'
 import { referencedKeys } from '#shared/routing/groups/references.ts'
 import type { Impact } from '../contracts.ts'
+import { withOwner } from '#control-plane/admission/expand.ts'
 
 /** The definition of a Consumer. */
 export type Consumer = Extract<Definition, { kind: 'Consumer' }>
@@ -37,7 +38,12 @@ export type Proposal = {
 }
 
 /** Who asks. `isLimited`: there may be definitions that they do not see. */
-type Viewer = { readonly sees: Sees; readonly isLimited: boolean; readonly nowMs: number }
+type Viewer = {
+  readonly sees: Sees
+  readonly team?: string | undefined
+  readonly isLimited: boolean
+  readonly nowMs: number
+}
 
 const HIDDEN_ISSUE = 'does not fit the other definitions: `raftway apply --dry-run` shows why'
 
@@ -45,13 +51,13 @@ const HIDDEN_ISSUE = 'does not fit the other definitions: `raftway apply --dry-r
 export function* propose(
   state: StateReader,
   operations: readonly RequestedOperation[],
-  { sees, isLimited, nowMs }: Viewer,
+  { sees, team, isLimited, nowMs }: Viewer,
 ): Generator<undefined, Proposal> {
   const changes: DefinitionChange[] = []
   const places = new Map<string, string>()
   const consumers = new Map<string, Consumer | undefined>()
   for (const [at, operation] of operations.entries()) {
-    const change = toChange(state, operation, sees)
+    const change = toChange(state, operation, { sees, team })
     const { kind, name } = change.op === 'put' ? change.definition : change
     changes.push(change)
     places.set(definitionKey(kind, name), `operations.${at}`)
@@ -97,16 +103,20 @@ function findOpened(state: StateReader, change: DefinitionChange): Proposal['ope
   return hadCallers && isPublic ? [{ api: name }] : []
 }
 
-function toChange(state: StateReader, operation: RequestedOperation, sees: Sees): DefinitionChange {
+function toChange(
+  state: StateReader,
+  operation: RequestedOperation,
+  { sees, team }: Pick<Viewer, 'sees' | 'team'>,
+): DefinitionChange {
   const { kind, name } = operation.op === 'put' ? operation.definition : operation
   const current = state.get(kind, name)
   if (operation.op === 'delete') {
     if (current !== undefined && sees(current)) return { op: 'delete', kind, name }
     throw new RaftwayError('DEFINITION_NOT_FOUND', `There is no ${kind} named ${name}.`)
   }
-  const given = operation.definition
+  const given = withOwner(operation.definition, current, { team })
   if (!sees(given) || !sees(current ?? given)) {
-    const detail = `${kind} "${name}" is outside the scope of this token: check its labels, or use another token.`
+    const detail = `${kind} "${name}" is not among the definitions that this token may see: choose another name, or use another token.`
     throw new RaftwayError('FORBIDDEN', detail)
   }
   const revision = state.revision + 1

@@ -32,7 +32,7 @@ export default definePlugin({
           secret: clientSecret?.secret,
           sentTo: { path: 'issuer', url: issuer },
         },
-        { path: 'sessionSecret', secret: sessionSecret?.secret, signsLogins: true },
+        { path: 'sessionSecret', secret: sessionSecret?.secret },
       ],
     }),
     returnPaths: {

@@ -1,12 +1,11 @@
 // The rules on writes that follow from the fact that anyone can sign up at a portal.
 import { stagedDefinition, type Overlay } from '#control-plane/admission/overlay.ts'
 import type { AdmissionRule, ProposedWrite } from '#control-plane/admission/rule.ts'
-import { unreachedApis } from '#control-plane/admission/rules/key-warnings.ts'
 import type { StoredChange } from '#control-plane/ports.ts'
 import { definitionKey } from '#shared/definitions/changes.ts'
 import type { DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
 import { MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
-import { parseAudience } from '#shared/routing/groups/credential-groups.ts'
+import { parseAudience } from '#shared/routing/groups/audience.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import { listOffers } from '../settings.ts'
 
@@ -15,23 +14,12 @@ const REMEDY = 'add `access: [{api: NAME}]` to the Plan'
 /** Only a token without a scope or groups sets up a portal, and the Plans of a portal never open every API. */
 export const SIGN_UP_RULE: AdmissionRule = {
   authorize: limitedTokenIssues,
-  *warn(write) {
-    const warnings = []
-    for (const api of write.edited.filter(({ kind }) => kind === 'Api')) {
-      for (const name of new Set(offeredPlans(api).map(({ plan }) => plan))) {
-        const plan = write.after('Plan', name)
-        if (plan?.kind === 'Plan') warnings.push(...unreachedApis(plan, [api.name], write))
-      }
-      yield
-    }
-    return warnings
-  },
   validate: ({ changes, stored }) => offeredPlanIssues(changes, stored),
 }
 
 /** The Consumers of a portal belong to no team. */
 function limitedTokenIssues({ changes, request }: ProposedWrite): readonly CompileIssue[] {
-  if (request.scope === undefined && request.groups === undefined) return []
+  if (request.scope === undefined) return []
   const message =
     'has a plugin that creates Consumers for all teams, so a token with a scope or groups may not write it: use one without these limits'
   return changes
@@ -99,7 +87,7 @@ function* heldPlanIssues(
   const holders = config
     .audiences()
     .keys()
-    .filter((key) => opened.some(({ name }) => parseAudience(key).plans?.includes(name)))
+    .filter((key) => opened.some(({ name }) => parseAudience(key).spec.plans?.includes(name)))
     .flatMap((key) => config.consumersIn(key))
   for (const consumer of holders) {
     yield

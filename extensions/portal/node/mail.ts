@@ -139,7 +139,7 @@ export class Mailer {
     const [host, port] = [server.hostname.replace(/^\[(.*)\]$/, '$1'), Number(server.port || 443)]
     const { plane, sealKeys } = this.#api
     const pass = resolveAuthorization(
-      { authorization: password, url: secretUrl },
+      { authorization: password, url: secretUrl, team: 'default' },
       { state: plane.state, sealKeys },
     )
     const { createTransport } = await import('nodemailer')

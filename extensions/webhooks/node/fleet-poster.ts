@@ -95,7 +95,10 @@ export class FleetPoster {
       const wanted = changed.events.filter(({ event }) => spec.events.includes(event))
       const events = [...due.events, ...wanted]
       const dropped = due.dropped + changed.dropped
-      const authorization = resolveAuthorization(spec, { ...this.#options, state: plane.state })
+      const authorization = resolveAuthorization(
+        { ...spec, team: 'default' },
+        { ...this.#options, state: plane.state },
+      )
       const body = { webhook: this.#name, events, dropped }
       if (events.length + dropped > 0)
         await sendWebhook(guard, () => ({ url, authorization, body }))

@@ -26,11 +26,14 @@ function postAlerts(alerts: readonly object[], api: NodeHost['api'], sender: Ale
   const at = new Date(clock.now()).toISOString()
   const events = alerts.slice(0, EVENTS_WAITING_MAX).map((alert) => ({ ...alert, at }))
   const dropped = alerts.length - events.length
-  for (const { kind, name, spec } of plane.state.view('Webhook')) {
+  for (const { kind, name, team = 'default', spec } of plane.state.view('Webhook')) {
     if (kind !== 'Webhook' || !spec.events.includes(QUOTA_EVENT)) continue
     const about = { webhook: name, alerts: alerts.length }
     try {
-      const authorization = resolveAuthorization(spec, { state: plane.state, sealKeys })
+      const authorization = resolveAuthorization(
+        { ...spec, team },
+        { state: plane.state, sealKeys },
+      )
       sender.send({ url: spec.url, authorization, body: { webhook: name, events, dropped }, about })
     } catch (error) {
       logger.warn({ ...about, reason: describeError(error) }, 'quota alerts cannot be sent')

@@ -296,7 +296,7 @@ export function textsOfGroup(definitions: readonly Definition[], group: string):
   const others = definitions.filter(({ kind }) => kind !== 'Consumer')
   runToEnd(index.apply(others.map((each) => ({ op: 'put', definition: hashed(each) }))))
   const consumers = definitions.filter(
-    (each) => each.kind === 'Consumer' && hasGroup(index.groupsOfConsumer(each.spec), group),
+    (each) => each.kind === 'Consumer' && hasGroup(index.groupsOfConsumer(each), group),
   )
   return [
     ...index.definitionsOf(group).map(({ text }) => text),

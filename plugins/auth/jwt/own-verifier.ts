@@ -132,17 +132,8 @@ export class OwnVerifier {
     return state.untilMs <= this.#dependencies.epochMs()
   }
 
-  /**
-   * Whether one of these groups may receive a Consumer. A Plan that only other groups receive is unknown here, so it counts for them:
-   * the binding proves that they had the Consumer when they issued the token.
-   */
-  #isValidIn(groups: readonly string[], { spec }: Consumer): boolean {
-    const { plans, defaults } = this.#dependencies.current.table
-    const usual = defaults.definition?.spec.credentialGroups ?? ['default']
-    const inherited = spec.plans?.flatMap((name) =>
-      plans.has(name) ? (plans.get(name)?.groups ?? usual) : groups,
-    )
-    const allowed = spec.groups ?? (spec.plans?.length ? inherited : usual) ?? usual
+  /** Whether the `groups` of a Consumer include one of these. */
+  #isValidIn(groups: readonly string[], { spec: { groups: allowed = ['*'] } }: Consumer): boolean {
     return allowed.some((group) => group === '*' || groups.includes('*') || groups.includes(group))
   }
 }

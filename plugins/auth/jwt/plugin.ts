@@ -49,9 +49,8 @@ function listSecrets({ keys = [] }: JwtOptions): readonly NamedSecret[] {
     ...all.map(({ issuer, jwks, token }, at) => ({
       path: `keys.${at}.token`,
       secret: token?.secret,
-      signsLogins: true as const,
       sentTo: { path: `keys.${at}.${jwks === undefined ? 'issuer' : 'jwks'}`, url: jwks ?? issuer },
     })),
-    ...all.map(({ secret }, at) => ({ path: `keys.${at}`, secret, signsLogins: true as const })),
+    ...all.map(({ secret }, at) => ({ path: `keys.${at}`, secret })),
   ]
 }

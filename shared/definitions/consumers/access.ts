@@ -1,16 +1,12 @@
 import { z } from 'zod'
 import { DESCRIPTION_CHARS_MAX, HOST_CHARS_MAX, TOKEN_USES_MAX } from '../../base/bounds.ts'
 import { momentSchema, nameSchema, groupsSchema } from '../../schemas/common.ts'
-import { tokenScopeSchema } from '../token-scope.ts'
-import { tokenTargetsSchema } from '../token-targets.ts'
 
 /** Names or name patterns of one token. */
 const TOKEN_NAMES_MAX = 100
-/** Groups of an editor's token. Nodes forward them in a header of each call. */
-const EDITOR_GROUPS_MAX = 100
 
 /**
- * The rights of a token. admin: everything. editor: read, and write all kinds but Token and Revocation. viewer: read.
+ * The rights of a token. admin: everything. editor: read, and write all kinds but Team, Token and Revocation. viewer: read.
  * gateway: watch and report. node: enrol a node, nothing on the API.
  */
 export const ROLES = ['admin', 'editor', 'viewer', 'gateway', 'node'] as const
@@ -31,7 +27,7 @@ export const tokenSpecSchema = z
     role: z
       .enum(ROLES)
       .describe(
-        'admin: everything. editor: read, and write everything except Tokens and Revocations. viewer: read. ' +
+        'admin: everything. editor: read, and write everything except Teams, Tokens and Revocations. viewer: read. ' +
           'gateway: watch and report. node: enrol a node.',
       ),
     hash: z
@@ -52,21 +48,14 @@ export const tokenSpecSchema = z
       .describe(
         'editor: the only kinds that it may write. viewer: the only kinds that it may read.',
       ),
-    scope: tokenScopeSchema
+    team: nameSchema
       .optional()
-      .describe('For editor and viewer: limits the token to some definitions. Omitted: all.'),
+      .describe(
+        'For editor and viewer: the only team whose definitions it may read or write. Omitted: all teams.',
+      ),
     groups: groupsSchema
       .optional()
-      .describe(
-        'gateway: the groups that it may join; omitted: [default]. editor: the only groups whose definitions it may write; ' +
-          'omitted: all.',
-      ),
-    targets: tokenTargetsSchema
-      .optional()
-      .describe(
-        'editor: the only destinations that its definitions may connect to: `shop.internal`, `*.shop.internal:8443`, `10.1.0.0/16`. ' +
-          'Omitted: any.',
-      ),
+      .describe('For gateway: the groups that it may join. Omitted: [default].'),
     names: z
       .array(
         z
@@ -109,25 +98,14 @@ export const tokenSpecSchema = z
     path: ['kinds'],
     message: 'is for editors and viewers only',
   })
-  .refine(({ role, scope }) => scope === undefined || role === 'editor' || role === 'viewer', {
-    path: ['scope'],
+  .refine(({ role, team }) => team === undefined || role === 'editor' || role === 'viewer', {
+    path: ['team'],
     message: 'is for editors and viewers only',
   })
-  .refine(({ role, scope }) => scope?.hosts === undefined || role === 'editor', {
-    path: ['scope', 'hosts'],
-    message: 'is for editors only: viewers serve nothing',
-  })
-  .refine(({ role, targets }) => targets === undefined || role === 'editor', {
-    path: ['targets'],
-    message: 'is for editors only',
-  })
-  .refine(({ role, groups }) => groups === undefined || role === 'editor' || role === 'gateway', {
+  .refine(({ role, groups }) => groups === undefined || role === 'gateway', {
     path: ['groups'],
-    message: 'is for editors and gateways only',
-  })
-  .refine(({ role, groups = [] }) => role !== 'editor' || groups.length <= EDITOR_GROUPS_MAX, {
-    path: ['groups'],
-    message: `may list at most ${EDITOR_GROUPS_MAX} groups for an editor (EDITOR_GROUPS_MAX)`,
+    message:
+      'is for gateways only: to limit an editor to some groups, list them in a Team, and give the token that team',
   })
   .refine(({ role, maxUses }) => maxUses === undefined || role === 'node' || role === 'gateway', {
     path: ['maxUses'],

@@ -144,7 +144,7 @@ export const consumerSpecSchema = z.strictObject({
   groups: audienceSchema
     .optional()
     .describe(
-      'The gateway groups in which it is valid. ["*"]: all groups. []: none. Omitted: those of its Plans, else `credentialGroups` of Defaults, or [default].',
+      'The only gateway groups in which it is valid. []: none. Omitted: all, except for the APIs of the Kubernetes controller.',
     ),
   roles: z
     .array(roleSchema)

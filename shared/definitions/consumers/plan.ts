@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { DESCRIPTION_CHARS_MAX, PRIORITY_MAX, ROLES_MAX } from '../../base/bounds.ts'
 import { accessRulesSchema } from '../../schemas/access-rule.ts'
-import { receivingGroupsSchema, roleSchema } from '../../schemas/common.ts'
+import { roleSchema } from '../../schemas/common.ts'
 import { quotasSchema } from '../../schemas/quota.ts'
 import { rateLimitsSchema, replaceLimitsSchema } from '../../schemas/rate-limit.ts'
 
@@ -15,7 +15,6 @@ export const planSpecSchema = z.strictObject({
     .describe(
       'If several Plans have a limit of the same name, the highest priority wins, then the first by name. Default 0.',
     ),
-  groups: receivingGroupsSchema,
   access: accessRulesSchema
     .optional()
     .describe(

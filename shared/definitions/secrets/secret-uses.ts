@@ -19,8 +19,10 @@ export type SecretUse = {
   readonly sentTo: SentTo | null
   /** Only nodes use the value, so no gateway receives it for this reference. */
   readonly isForNodes?: true
-  /** Anyone who sets the value can log in as any user. */
-  readonly signsLogins?: true
+  /** See `NamedSecret`. */
+  readonly isSigningKey?: true
+  /** The receiver is known only when the value is sent. */
+  readonly isCheckedWhenSent?: true
   /** A plugin sends the value to the targets of whichever route it runs on. */
   readonly isForTargets?: true
 }
@@ -64,6 +66,12 @@ export function findSecretUses(definition: Definition | DefinitionInput): readon
     collectPlugins(root, targetsOfRoute(route, path, spec), uses)
   }
   return uses
+}
+
+/** Whether a use only sends the value to a server that the `hosts` of the Secret allow. Other teams may not do more with it. */
+export function isOnlySent(use: SecretUse): boolean {
+  const isSent = use.sentTo !== null || (use.isForTargets ?? use.isCheckedWhenSent) === true
+  return isSent && use.isSigningKey !== true
 }
 
 /** Like `findSecretUses`, without the Secrets that only nodes use. */
@@ -142,9 +150,10 @@ function collectPlugins(
     if (named === undefined) collectAll({ value, path: at }, uses)
     for (const { path: inner, secret, sentTo, ...traits } of named ?? []) {
       if (secret === undefined) continue
-      const servers = sentTo === 'targets' ? targets : listServers(sentTo, at)
       const use = { secret, path: `${at}.${inner}`, sentTo: null, ...traits }
-      sendTo(servers, [sentTo === 'targets' ? { ...use, isForTargets: true } : use], uses)
+      if (sentTo === 'requests') uses.push({ ...use, isCheckedWhenSent: true })
+      else if (sentTo === 'targets') sendTo(targets, [{ ...use, isForTargets: true }], uses)
+      else sendTo(listServers(sentTo, at), [use], uses)
     }
   }
 }

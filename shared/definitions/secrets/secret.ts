@@ -1,8 +1,5 @@
 import { z } from 'zod'
 import { DESCRIPTION_CHARS_MAX, HOST_CHARS_MAX, SECRET_CHARS_MAX } from '../../base/bounds.ts'
-import { labelsSchema, receivingGroupsSchema } from '../../schemas/common.ts'
-import type { Specs } from '../../registry/kind-spec.ts'
-import { listExtensionKinds } from '../../registry/registry.ts'
 import type { ManagedStatus } from '../managed-status.ts'
 import { secretSourceSchema } from './source.ts'
 import { parseSocketPath } from '../../addresses/socket-url.ts'
@@ -13,21 +10,6 @@ import { lazy } from '../../base/lazy.ts'
 const SEALED_CHARS_MAX = 3 * SECRET_CHARS_MAX * 2
 /** Hosts that one Secret may be sent to. @limit Definitions */
 const SECRET_HOSTS_MAX = 64
-
-/** The kinds of definitions that can reference a Secret. */
-export const kindsNamingSecrets = lazy(
-  () =>
-    [
-      'Api',
-      'Defaults',
-      'Certificate',
-      'Upstream',
-      'Stream',
-      ...(listExtensionKinds().flatMap(([kind, spec]) =>
-        spec.referencesSecrets ? kind : [],
-      ) as (keyof Specs)[]),
-    ] as const,
-)
 
 /** The message for an invalid secret. It never quotes the value. */
 export const SECRET_MESSAGE = `must be text of 1 to ${SECRET_CHARS_MAX} characters, or the redacted form from an export`
@@ -78,26 +60,10 @@ export const secretSpecSchema = lazy(() =>
       from: secretSourceSchema
         .optional()
         .describe('In place of `value`: the leader reads it from a store, and follows changes.'),
-      groups: receivingGroupsSchema,
       hosts: hostsSchema
         .optional()
         .describe(
           'The only hosts that may get the value, or a token that the gateway obtains or signs with it. []: it never leaves a gateway. Omitted: any host that a definition specifies.',
-        ),
-      usableBy: z
-        .strictObject({
-          kinds: z
-            .array(z.enum(kindsNamingSecrets()))
-            .min(1)
-            .optional()
-            .describe('Default: every kind.'),
-          labels: labelsSchema
-            .optional()
-            .describe('Labels that the definition must have. Default none.'),
-        })
-        .optional()
-        .describe(
-          'Definitions that may use the Secret even if their author may not write Secrets. Needs `hosts`. Omitted: none.',
         ),
       description: z.string().max(DESCRIPTION_CHARS_MAX).optional().describe('A free-form note.'),
     })
@@ -108,11 +74,6 @@ export const secretSpecSchema = lazy(() =>
     .refine(({ value, from }) => value === undefined || from === undefined, {
       path: ['value'],
       message: 'cannot be used with `from`: remove one of them',
-    })
-    .refine(({ usableBy, hosts }) => usableBy === undefined || hosts !== undefined, {
-      path: ['hosts'],
-      message:
-        'is required with `usableBy`, or anyone who references the Secret could send it to their own server; use [] if it is sent nowhere',
     }),
 )
 

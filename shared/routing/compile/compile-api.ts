@@ -16,6 +16,7 @@ import { listUpstreamLocations } from '../../definitions/upstreams/upstream-loca
 import { sameJson } from '../same-json.ts'
 import { NOT_FOR_APIS, tcpTargetAt } from './tcp-targets.ts'
 import { allocateUpstreamKey } from './upstream-keys.ts'
+import { DEFAULT_TEAM, teamOf } from '../../definitions/ownership.ts'
 
 export type ApiDefinition = Extract<Definition, { kind: 'Api' }>
 export type UpstreamDefinition = Extract<Definition, { kind: 'Upstream' }>
@@ -71,7 +72,8 @@ export function* compileApi(
   definition: ApiDefinition,
   before: CompiledApi | undefined,
 ): Generator<undefined, { readonly api: CompiledApi; readonly issues: readonly CompileIssue[] }> {
-  const { name, spec } = definition
+  const { name } = definition
+  const { spec, isClosed } = withoutClosedUpstreams(definition)
   const issues: CompileIssue[] = []
   const report: Report = (path, message) => {
     issues.push({ kind: 'Api', name, path: `spec.${path}`, message })
@@ -79,7 +81,13 @@ export function* compileApi(
   checkPlugins(spec.plugins, report)
   checkHosts(spec, report)
   const ownPlugins = ownPluginsOfApi(spec, before)
-  const settings = compileSettings(definition, before)
+  const open = compileSettings(definition, before)
+  const closed = definition.closed && {
+    ...open,
+    closedBecause: definition.closed.reason,
+    upstreamKey: '',
+    traits: new Map(),
+  }
   const inlines = new Map<string, UpstreamSpec>()
   if (isInline(spec.upstream)) inlines.set(definitionKey('Api', name), spec.upstream)
   const pluginsBefore = indexPlugins(before)
@@ -88,6 +96,7 @@ export function* compileApi(
   const compiled: (RouteEntry | null)[] = Array.from(routeSpecs, () => null)
   let regexSize = sizeOfRegexesIn(spec.plugins)
   for (const [at, route] of routeSpecs.entries()) {
+    const settings = closed && isClosed(at) ? closed : open
     const isPlain = hasOnlyPath(route)
     if (!isPlain || at % ROUTES_AT_ONCE === ROUTES_AT_ONCE - 1) yield
     if (!isPlain) regexSize += sizeOfRegexesIn(route) + sizeOfPath(route)
@@ -122,14 +131,37 @@ export function* compileApi(
     api: {
       definition,
       ownPlugins,
-      ownErrors: settings.ownErrors,
+      ownErrors: open.ownErrors,
       routes,
       upstreams,
-      references: namesIn(spec),
+      references: namesIn(spec, isClosed),
       calls: calledApis(upstreams),
     },
     issues,
   }
+}
+
+type IsClosed = (at: number) => boolean
+
+const isNeverClosed: IsClosed = () => false
+
+/** Returns the spec of an API without the upstreams that only its closed routes use, so that nothing connects to them. */
+function withoutClosedUpstreams({ spec, closed }: ApiDefinition): {
+  spec: ApiSpec
+  isClosed: IsClosed
+} {
+  if (closed === undefined) return { spec, isClosed: isNeverClosed }
+  const indexes = new Set(closed.routes)
+  const routes = spec.routes.map((route, at) =>
+    indexes.has(at)
+      ? { ...route, upstream: undefined, split: undefined, mirror: undefined }
+      : route,
+  )
+  const isInherited = routes.some(
+    ({ upstream, split }, at) => !indexes.has(at) && !(upstream ?? split),
+  )
+  const upstream = isInherited ? spec.upstream : undefined
+  return { spec: { ...spec, upstream, routes }, isClosed: (at) => indexes.has(at) }
 }
 
 /** Returns the previous object if nothing changed, so that caches keyed by it stay valid. */
@@ -175,8 +207,15 @@ export function listUpstreamReferences(
 
 const NO_NAMES: readonly string[] = []
 
-function namesIn(spec: ApiSpec): readonly string[] {
-  const references = listUpstreamReferences(spec)
+/** The gateway does not receive the Upstreams that only the plugins of closed routes call. */
+function namesIn(spec: ApiSpec, isClosed: IsClosed): readonly string[] {
+  const references = listUpstreamReferences(spec).filter(({ path }) => {
+    if (isClosed === isNeverClosed) return true
+    const [, member, name = ''] = path.split('.')
+    if (member === 'routes') return !isClosed(Number(name))
+    const inherits = ({ plugins = {} }: RouteSpec) => !(name in plugins)
+    return member !== 'plugins' || spec.routes.some((route, at) => !isClosed(at) && inherits(route))
+  })
   if (references.length === 0) return NO_NAMES
   return [...new Set(references.map(({ upstream }) => upstream))]
 }
@@ -201,7 +240,9 @@ function compileSettings(definition: ApiDefinition, before: CompiledApi | undefi
   const { name, spec } = definition
   const { ambiguousPaths, errors, https, ports, records, upstream, version } = spec
   const callers = spec.callers ?? null
+  const team = teamOf(definition)
   const isPlain =
+    team === DEFAULT_TEAM &&
     callers === null &&
     ambiguousPaths === undefined &&
     errors === undefined &&
@@ -211,6 +252,8 @@ function compileSettings(definition: ApiDefinition, before: CompiledApi | undefi
     version === undefined
   return {
     name,
+    team,
+    closedBecause: null,
     upstreamKey:
       typeof upstream === 'string'
         ? definitionKey('Upstream', upstream)
@@ -241,6 +284,8 @@ function reused(
   if (before === undefined || old === undefined) return null
   const isSame =
     old.upstreamKey === upstreamKey &&
+    old.traits.team === api.team &&
+    old.traits.closedBecause === api.closedBecause &&
     keys.every((key) => key === upstreamKey || isBranchOrMirror(old, key)) &&
     old.traits.recordSample === (route.records?.sample ?? api.recordSample) &&
     old.traits.isHttpsOnly === api.isHttpsOnly &&

@@ -19,6 +19,8 @@ const SHARED_TRAITS_MAX = 256
 /** The settings that all routes inherit from their API. */
 export type ApiSettings = {
   readonly name: string
+  readonly team: string
+  readonly closedBecause: string | null
   /** Null: the API has no upstream. */
   readonly upstreamKey: string | null
   readonly ports: readonly number[] | null
@@ -102,6 +104,8 @@ function compileTraits(
   const { version } = api
   return {
     match: spec.match ?? 'prefix',
+    team: api.team,
+    closedBecause: api.closedBecause,
     ports: api.ports,
     callers: spec.callers ?? api.callers,
     end: compiledPath.end,

@@ -1,31 +1,32 @@
-import { catalog } from '../../registry/catalog.ts'
 import { hash } from 'node:crypto'
+import { ALL_GROUPS, commonGroups, DEFAULT_GROUP, unionOfGroups } from '../../base/groups.ts'
 import { DEFAULTS_KEY, definitionKey, type DefinitionChange } from '../../definitions/changes.ts'
 import { ConfigHash } from '../../definitions/config-hash.ts'
 import {
+  SHARED_KINDS,
   splitterOf,
+  writerOf,
   type Definition,
   type DefinitionInput,
   type Kind,
 } from '../../definitions/kinds.ts'
-import { ALL_GROUPS, commonGroups } from '../../base/groups.ts'
+import { DEFAULT_TEAM, hasSameOwnership, isUsableBy, teamOf } from '../../definitions/ownership.ts'
+import { catalog } from '../../registry/catalog.ts'
+import { toServedVersion } from '../teams/served-version.ts'
+import { Teams } from '../teams/teams.ts'
+import { listReferences, type TeamConfig } from '../teams/violations.ts'
+import type { Audience } from './audience.ts'
 import {
-  allowedGroups,
-  defaultCredentialGroups,
-  isCredential,
-  type Audience,
-  type FindDefinition,
-} from './credential-groups.ts'
-import {
+  apiSelector,
   bucketKey,
-  CONSUMERS,
+  consumerKeys,
+  isolateRoute,
   keysOfPlugins,
   kindKey,
   referencedKeys,
-  apiSelector,
   selects,
-  type ApiSelector,
   servingGroups,
+  type ApiSelector,
 } from './references.ts'
 
 /** A definition with its canonical text, and the SHA-256 of that text as `ConfigHash` needs it. */
@@ -52,6 +53,9 @@ export type MovedKey = {
 
 type Entry = {
   readonly key: string
+  /** As it was written. */
+  stored: HashedDefinition | null
+  /** As gateways get it: see `toServedVersion`. */
   definition: HashedDefinition | null
   /** The groups that the definition itself specifies. */
   roots: readonly string[]
@@ -75,8 +79,8 @@ const NOWHERE: Placement = { definition: null, groups: NONE }
  * result depends only on the current definitions, so all nodes agree. References are counted, so the cost of a change does not
  * depend on the size of a group. Counting is exact because references never form a cycle.
  *
- * A Secret or a Plan, stable or staged, reaches only the groups that its owner allows, whoever needs it. There may be a million
- * Consumers, so the index does not store them: `groupsOfConsumer` applies the same rule.
+ * A reference counts only if the rules for teams allow it. There may be a million Consumers, so the index does not store them: see
+ * `groupsOfConsumer`.
  */
 export class GroupIndex {
   /** The config hash of all definitions except Consumers, whether or not a group receives them. */
@@ -85,36 +89,74 @@ export class GroupIndex {
   readonly #members = new Map<string, Members>()
   readonly #selectors = new Map<string, ApiSelector>()
   readonly #apis = new Set<Entry>()
-  /** The keys of the kinds that a group may need as a whole. */
-  readonly #keysByKind = new Map(
+  /** The definitions of the kinds that a group may need as a whole, and the teams for which one has. */
+  readonly #wholeKinds = new Map(
     [
       'Plan',
       ...catalog()
         .rules.values()
         .flatMap(({ kinds = [] }) => kinds),
-    ].map((kind) => [kind, new Set<string>()]),
+    ].map((kind) => [
+      kind,
+      { entries: new Set<Entry>(), teams: new Set<string>(), isStale: false },
+    ]),
   )
   readonly #dirty = new Set<Entry>()
   /** The keys of the parts of divided definitions, by kind. */
   readonly #partKeys = new Map<Kind, readonly string[]>()
-
-  constructor() {
-    this.#setNeeds(this.#entry(CONSUMERS), [kindKey('Plan')])
+  readonly #teams = new Map<string, DefinitionInput>()
+  /** The Plans that running rollouts would write, by the name of their StagedChange. */
+  readonly #stagedPlans = new Map<string, DefinitionInput>()
+  /** The number of definitions with a `team`. Without any, no rule for teams can be broken. */
+  #ownedCount = 0
+  /** Includes the changes that are being applied. */
+  #config: TeamConfig = {
+    teams: new Teams([]),
+    find: (kind, name) => this.#entries.get(definitionKey(kind, name))?.stored?.value,
   }
 
   /** The groups that receive a key. */
   groupsOf(key: string): readonly string[] {
-    return this.#entries.get(key)?.placement.groups ?? NONE
+    return this.placementOf(key).groups
   }
 
-  /** The groups that receive a Consumer: those in which it is valid, if they authenticate clients. */
+  /** The groups that receive a Consumer: those with an API that it may call, as far as its own `groups` allow. */
   groupsOfConsumer(consumer: Audience): readonly string[] {
-    return commonGroups(this.groupsOf(CONSUMERS), allowedGroups(consumer, this.find))
+    const team = teamOf(consumer)
+    const { groups: own, plans = [] } = consumer.spec
+    const versions = [
+      ...plans.flatMap((name) => this.find('Plan', name) ?? []),
+      ...this.#stagedPlans.values(),
+    ]
+    const access = versions.flatMap((plan) =>
+      plan.kind === 'Plan' && plans.includes(plan.name) && isUsableBy(plan, team)
+        ? [plan.spec.access]
+        : [],
+    )
+    const mayCallAll = plans.length === 0 || access.includes(undefined)
+    const groups = (own === undefined ? (['all'] as const) : (['all', 'named'] as const)).flatMap(
+      (which) => {
+        const { all, any, of } = consumerKeys(team, which)
+        if (mayCallAll) return this.groupsOf(all)
+        const keys = [any, ...access.flatMap((rules = []) => rules.map(({ api }) => of(api)))]
+        // Without teams and groups, a key that may call nothing is still known, and gets 403.
+        const usual =
+          team === DEFAULT_TEAM ? commonGroups(this.groupsOf(all), [DEFAULT_GROUP]) : NONE
+        return [...usual, ...keys.flatMap((key) => this.groupsOf(key))]
+      },
+    )
+    return commonGroups(unionOfGroups(groups.toSorted()), own ?? EVERY_GROUP)
   }
 
-  /** Returns a definition as it is after the last complete change. */
-  readonly find: FindDefinition = (kind, name) =>
-    this.#entries.get(definitionKey(kind, name))?.placement.definition?.value
+  /** Returns a definition as gateways get it after the last complete change. */
+  find(kind: Kind, name: string): Definition | undefined {
+    return this.placementOf(definitionKey(kind, name)).definition?.value
+  }
+
+  /** The definition with a key as gateways get it, and their groups. */
+  placementOf(key: string): Placement {
+    return this.#entries.get(key)?.placement ?? NOWHERE
+  }
 
   /** The groups whose routes count in a bucket of rate limits: an API or a named bucket. May contain duplicates. */
   groupsOfBucket(bucket: string): readonly string[] {
@@ -137,21 +179,107 @@ export class GroupIndex {
 
   /** Applies the changes of one revision, and yields in between. Queries return the old state until the last step. */
   *apply(changes: Iterable<DefinitionChange<HashedDefinition>>): Generator<undefined, MovedKey[]> {
+    const written = new Set<Entry>()
+    /** The keys of the definitions that other teams may use now than before. */
+    const reowned = new Set<string>()
+    const hadOwners = this.#ownedCount > 0
     for (const change of changes) {
       const { kind, name } = change.op === 'put' ? change.definition : change
       if (kind === 'Consumer') continue
-      const definition = change.op === 'put' ? change.definition : null
       const entry = this.#entry(definitionKey(kind, name))
-      if (entry.definition !== null) this.total.removeDigest(entry.definition.digest)
-      if (definition !== null) this.total.addDigest(definition.digest)
-      yield* this.#put(entry, definition, definition && apiSelector(definition.value))
-      if (splitterOf(kind) !== null) yield* this.#putParts(kind, definition?.value)
-      const keys = this.#keysByKind.get(kind)
-      keys?.[definition === null ? 'delete' : 'add'](entry.key)
-      if (keys !== undefined) this.#setNeeds(this.#entry(kindKey(kind)), [...keys])
+      const [old, now] = [entry.stored, change.op === 'put' ? change.definition : null]
+      this.#store(entry, { kind, name }, now)
+      written.add(entry)
+      if (SHARED_KINDS.includes(kind) && !(old && now && hasSameOwnership(old.value, now.value)))
+        reowned.add(entry.key)
+      if (splitterOf(kind) !== null) yield* this.#putParts(kind, now?.value)
       yield
     }
+    if (!hadOwners && this.#ownedCount === 0) reowned.clear()
+    yield* this.#placeAffected(written, reowned)
+    this.#updateWholeKinds()
     return this.#publish()
+  }
+
+  #store(
+    entry: Entry,
+    { kind, name }: Pick<Definition, 'kind' | 'name'>,
+    now: HashedDefinition | null,
+  ): void {
+    const { stored: old } = entry
+    entry.stored = now
+    if (old !== null) this.total.removeDigest(old.digest)
+    if (now !== null) this.total.addDigest(now.digest)
+    this.#ownedCount +=
+      Number(now?.value.team !== undefined) - Number(old?.value.team !== undefined)
+    this.#wholeKinds.get(kind)?.entries[now === null ? 'delete' : 'add'](entry)
+    if (kind !== 'Team' && kind !== 'StagedChange') return
+    const [known, value] =
+      kind === 'Team' ? [this.#teams, now?.value] : [this.#stagedPlans, stagedPlan(now)]
+    if (value === undefined) known.delete(name)
+    else known.set(name, value)
+  }
+
+  /** Places the written definitions, and those whose violations or needs may have changed with them. */
+  *#placeAffected(written: ReadonlySet<Entry>, reowned: Set<string>): Generator<undefined, void> {
+    const changesTeams = written.values().some(({ key }) => key.startsWith('Team/'))
+    if (changesTeams) this.#config = { ...this.#config, teams: new Teams(this.#teams.values()) }
+    const isAffected = (entry: Entry | undefined): boolean =>
+      entry !== undefined &&
+      (written.has(entry) ||
+        (entry.stored !== null && (changesTeams || refersTo(entry.stored, reowned))))
+    const listAffected = (): Entry[] =>
+      changesTeams || reowned.size > 0
+        ? [...this.#entries.values().filter(isAffected)]
+        : [...written]
+    // What refers to an Upstream shares its violations.
+    for (const entry of listAffected().filter(isUpstream)) {
+      const wasWithheld = isWithheld(entry)
+      yield* this.#place(entry)
+      if (this.#ownedCount > 0 && wasWithheld !== isWithheld(entry)) reowned.add(entry.key)
+    }
+    const heirs = isAffected(this.#entries.get(DEFAULTS_KEY)) ? this.#apis : []
+    for (const entry of new Set([...listAffected(), ...heirs]))
+      if (!isUpstream(entry)) yield* this.#place(entry)
+  }
+
+  *#place(entry: Entry): Generator<undefined, void> {
+    const served = entry.stored && this.#serve(entry.stored)
+    const definition = served?.text === entry.definition?.text ? entry.definition : served
+    const whole = this.#wholeKinds.get(entry.key.slice(0, entry.key.indexOf('/')))
+    if (whole !== undefined) whole.isStale = true
+    yield* this.#put(entry, definition, definition && apiSelector(definition.value))
+    yield
+  }
+
+  #serve(stored: HashedDefinition): HashedDefinition | null {
+    if (this.#ownedCount === 0) return stored
+    try {
+      const value = toServedVersion(stored.value, this.#config)
+      return value === stored.value ? stored : value && hashed(value)
+    } catch {
+      // See `#listNeeds`.
+      return stored
+    }
+  }
+
+  /** The default team gets all definitions of a kind, except for Plans. So does everyone if nodes write the kind. */
+  #updateWholeKinds(): void {
+    for (const [kind, whole] of this.#wholeKinds) {
+      for (const team of whole.isStale ? whole.teams : NONE) {
+        const getsAll =
+          kind !== 'Plan' && (team === DEFAULT_TEAM || writerOf(kind as Kind) !== null)
+        const usable = [...whole.entries].filter(
+          ({ definition }) =>
+            definition !== null && (getsAll || isUsableBy(definition.value, team)),
+        )
+        this.#setNeeds(
+          this.#entry(kindKey(kind, team)),
+          usable.map(({ key }) => key),
+        )
+      }
+      whole.isStale = false
+    }
   }
 
   *#put(
@@ -175,15 +303,14 @@ export class GroupIndex {
     if (selector === null || selector === 'all') this.#selectors.delete(key)
     else this.#selectors.set(key, selector)
     selectors.push(this.#selectors.get(key))
-    for (const api of this.#apisAffected(key, selectors)) {
+    for (const api of this.#apisAffected(selectors)) {
       this.#setNeeds(api, this.#listNeeds(api.definition?.value))
       yield
     }
   }
 
   /** The APIs whose needs may change with a definition, given its old and new selector. */
-  #apisAffected(key: string, selectors: readonly (ApiSelector | undefined)[]): Iterable<Entry> {
-    if (key === DEFAULTS_KEY) return this.#apis
+  #apisAffected(selectors: readonly (ApiSelector | undefined)[]): Iterable<Entry> {
     return selectors.flatMap((selector) => {
       if (selector === undefined) return []
       const named = selector.apis?.flatMap(
@@ -215,16 +342,31 @@ export class GroupIndex {
     }
   }
 
+  /** All groups get Defaults, but what these refer to goes only with the APIs that inherit it. */
   #findNeeds(definition: Definition): readonly string[] {
-    const needs = referencedKeys(definition)
-    if (definition.kind === 'Api') {
-      const defaults = this.#entries.get(DEFAULTS_KEY)?.definition?.value
-      const inherited = defaults?.kind === 'Defaults' ? defaults.spec.plugins : undefined
-      needs.push(...keysOfPlugins(definition.spec, inherited))
-      for (const [key, selector] of this.#selectors)
-        if (selects(selector, definition)) needs.push(key)
-    }
-    return needs.length === 0 ? NONE : [...new Set(needs)]
+    if (definition.kind === 'Defaults') return NONE
+    if (definition.kind !== 'Api') return unique(referencedKeys(definition))
+    const { closed, spec } = definition
+    const routes = closed ? spec.routes.filter((_, at) => !closed.routes.includes(at)) : spec.routes
+    if (routes.length === 0) return NONE
+    const defaults = this.#config.find('Defaults', 'default')
+    const inherits = defaults !== undefined && listReferences(defaults).length > 0
+    // One route for each set of plugins shows what the API inherits.
+    const samples = inherits ? new Map(routes.map((each) => [each.plugins, each])).values() : []
+    const isolated = [...(closed ? routes : samples)].map((each) =>
+      isolateRoute(definition, each, defaults),
+    )
+    const needs = [
+      ...[...(closed ? [] : [definition]), ...isolated].flatMap(referencedKeys),
+      ...keysOfPlugins(
+        { ...definition, spec: { ...spec, routes } },
+        defaults?.kind === 'Defaults' ? defaults.spec.plugins : undefined,
+        this.#config.teams.acceptedBy(teamOf(definition)),
+      ),
+    ]
+    for (const [key, selector] of this.#selectors)
+      if (selects(selector, definition)) needs.push(key)
+    return unique(needs)
   }
 
   #setNeeds(entry: Entry, needs: readonly string[]): void {
@@ -257,27 +399,35 @@ export class GroupIndex {
   #entry(key: string): Entry {
     const known = this.#entries.get(key)
     if (known !== undefined) return known
+    const [kind = '', team] = key.split('/*/')
+    const whole = team === undefined ? undefined : this.#wholeKinds.get(kind)
+    if (team !== undefined && whole?.teams.has(team) === false) {
+      whole.teams.add(team)
+      whole.isStale = true
+    }
     const counts = new Map<string, number>()
-    const entry = { key, definition: null, roots: NONE, needs: NONE, counts, placement: NOWHERE }
+    const entry = {
+      key,
+      stored: null,
+      definition: null,
+      roots: NONE,
+      needs: NONE,
+      counts,
+      placement: NOWHERE,
+    }
     this.#entries.set(key, entry)
     return entry
   }
 
   #publish(): MovedKey[] {
-    const defaults = this.#entries.get(DEFAULTS_KEY)?.definition?.value
-    const fallback = defaultCredentialGroups(defaults)
-    if (fallback.join() !== defaultCredentialGroups(this.find('Defaults', 'default')).join())
-      for (const entry of this.#entries.values())
-        if (credentialIn(entry.definition) !== null) this.#dirty.add(entry)
     const moved: MovedKey[] = []
     for (const entry of this.#dirty) {
       const { key, definition, counts, needs, placement: before } = entry
-      const needing = counts.has(ALL_GROUPS) ? EVERY_GROUP : [...counts.keys()]
-      const credential = credentialIn(definition)
-      const groups = credential ? commonGroups(needing, credential.groups ?? fallback) : needing
+      const groups = counts.has(ALL_GROUPS) ? EVERY_GROUP : [...counts.keys()]
       const after = { definition, groups }
       entry.placement = after
-      if (definition === null && counts.size + needs.length === 0) this.#entries.delete(key)
+      if ((entry.stored ?? definition) === null && counts.size + needs.length === 0)
+        this.#entries.delete(key)
       this.#remove(before)
       this.#add(after)
       moved.push({ key, before, after })
@@ -313,13 +463,34 @@ export function hashed(value: Definition): HashedDefinition {
   return { kind: value.kind, name: value.name, text, digest: hash('sha256', text, 'latin1'), value }
 }
 
-/** The spec of a Secret or a Plan, stable or staged. Null for anything else. */
-function credentialIn(definition: HashedDefinition | null): Audience | null {
-  const value = definition?.value
-  const isStaged = value?.kind === 'StagedChange' && value.spec.op === 'put'
-  // A staged definition was validated when its rollout started.
-  const subject = isStaged ? (value.spec.definition as DefinitionInput) : value
-  return isCredential(subject) ? subject.spec : null
+function unique(keys: readonly string[]): readonly string[] {
+  return keys.length === 0 ? NONE : [...new Set(keys)]
+}
+
+function isUpstream({ key }: Entry): boolean {
+  return key.startsWith('Upstream/')
+}
+
+function isWithheld({ definition }: Entry): boolean {
+  return definition === null
+}
+
+function refersTo({ value }: HashedDefinition, keys: ReadonlySet<string>): boolean {
+  try {
+    return keys.size > 0 && listReferences(value).some(({ key }) => keys.has(key))
+  } catch {
+    // See `#listNeeds`.
+    return false
+  }
+}
+
+function stagedPlan(change: HashedDefinition | null): DefinitionInput | undefined {
+  const value = change?.value
+  if (value?.kind !== 'StagedChange' || value.spec.op !== 'put') return undefined
+  // It was validated when its rollout started.
+  return value.spec.definition.kind === 'Plan'
+    ? (value.spec.definition as DefinitionInput)
+    : undefined
 }
 
 /** The definitions that canaries need besides the staged ones, each with a group. */

@@ -3,7 +3,12 @@ import { catalog } from '../../registry/catalog.ts'
 import { listRateLimits } from '../../callers/plugin-limits.ts'
 import { definitionKey } from '../../definitions/changes.ts'
 import type { ApiSpec, RouteSpec } from '../../definitions/api.ts'
-import { kindRules, subscriptionOf, type DefinitionInput } from '../../definitions/kinds.ts'
+import {
+  kindRules,
+  subscriptionOf,
+  type DefinitionInput,
+  type Kind,
+} from '../../definitions/kinds.ts'
 import { findGatewaySecretUses } from '../../definitions/secrets/secret-uses.ts'
 import { fleetEvents, QUOTA_EVENT } from '../../definitions/events.ts'
 import { findReferences, listPluginRules } from '../../registry/sections.ts'
@@ -13,26 +18,42 @@ import { inheritedPlugins, mergePlugins } from '../compile/compile-plugins.ts'
 import { DEFAULT_GROUP } from '../../base/groups.ts'
 import { APP } from '../../definitions/upstreams/application.ts'
 import { placesOfStream } from '../../definitions/upstreams/upstream-locations.ts'
+import { DEFAULT_TEAM, KUBERNETES_TEAM, teamOf } from '../../definitions/ownership.ts'
+import { upstreamsOfPlugins } from '../compile/plugin-rules.ts'
 
-/** The key that stands for all Consumers. A group that needs it receives the Consumers and Plans that allow the group. */
+/** A group needs this key if it authenticates clients. `consumerKeys` decides which Consumers it receives. */
 export const CONSUMERS = 'Consumer/*'
 
 /** The key that stands for the secrets of all Consumers, which only some plugins need. */
 export const CONSUMER_SECRETS = 'Consumer/*/secrets'
 
-/** The key that stands for all definitions of a kind. */
-export function kindKey(kind: string): string {
-  return definitionKey(kind, '*')
+/** The key that stands for all definitions of a kind that a team may use. */
+export function kindKey(kind: string, team: string): string {
+  return definitionKey(kind, `*/${team}`)
 }
 
-/** Selects the APIs that have one of the names and all of the labels. An omitted field selects all. */
+/** How all keys of `consumerKeys` begin. */
+export const CONSUMER_KEYS = 'consumers/'
+
+/**
+ * The keys that stand for the Consumers of a team. An API that accepts them needs `all`, and either `of` its name or `any`. With `any`,
+ * it also gets the Consumers whose Plans do not allow it. `named`: only those that list their `groups`.
+ */
+export function consumerKeys(team: string, which: 'all' | 'named') {
+  const all = `${CONSUMER_KEYS}${team}/${which}`
+  return { all, any: `${all}/*`, of: (api: string) => `${all}/${api}` }
+}
+
+/** Selects the APIs of the team that have one of the names and all of the labels. An omitted field selects all. */
 export type ApiSelector = {
+  readonly team?: string | undefined
   readonly apis?: readonly string[] | undefined
   readonly labels?: Readonly<Record<string, string>> | undefined
 }
 
 /** Whether a selector selects an API. */
-export function selects({ apis, labels }: ApiSelector, api: DefinitionInput): boolean {
+export function selects({ team, apis, labels }: ApiSelector, api: DefinitionInput): boolean {
+  if (team !== undefined && team !== teamOf(api)) return false
   if (apis?.includes(api.name) === false) return false
   for (const key in labels) if (api.labels?.[key] !== labels[key]) return false
   return true
@@ -60,26 +81,24 @@ export function referencedKeys(definition: DefinitionInput): string[] {
   const secrets = findGatewaySecretUses(definition).map(({ secret }) =>
     definitionKey('Secret', secret),
   )
-  return [...secrets, ...calledKeys(definition)]
+  return [...secrets, ...listCalls(definition).map(({ kind, name }) => definitionKey(kind, name))]
 }
 
-/** Returns the keys of the Upstreams and internal APIs that a definition calls. May contain duplicates. */
-export function calledKeys({ kind, spec }: DefinitionInput): string[] {
-  const keys: string[] = []
-  const add = (upstreams: readonly { readonly upstream: string }[]): void => {
-    for (const { upstream } of upstreams)
-      if (upstream !== APP) keys.push(definitionKey('Upstream', upstream))
-  }
-  if (kind === 'Stream') {
-    for (const { upstream } of placesOfStream(spec))
-      if (typeof upstream === 'string') add([{ upstream }])
-  }
-  if (kind === 'Defaults') add(listPluginUpstreams(spec))
-  if (kind !== 'Api') return keys
-  for (const each of [spec, ...spec.routes]) add(listPluginUpstreams(each))
-  add(listUpstreamReferences(spec))
-  for (const { api } of placesOfCalls(spec)) keys.push(definitionKey('Api', api))
-  return keys
+/** A definition that another one names at a path. */
+type NamedAt = { readonly kind: Kind; readonly name: string; readonly path: string }
+
+/** Lists the Upstreams and internal APIs that a definition calls. May contain duplicates. */
+export function listCalls({ kind, spec }: DefinitionInput): readonly NamedAt[] {
+  const named = (places: readonly { readonly path: string; readonly upstream: unknown }[]) =>
+    places.flatMap(({ path, upstream: name }): NamedAt[] =>
+      typeof name === 'string' && name !== APP ? [{ kind: 'Upstream', name, path }] : [],
+    )
+  if (kind === 'Stream')
+    return named(placesOfStream(spec).map((each) => ({ ...each, path: `spec.${each.path}` })))
+  if (kind === 'Defaults') return named(upstreamsOfPlugins(spec.plugins, 'spec.plugins'))
+  if (kind !== 'Api') return []
+  const apis = placesOfCalls(spec).map(({ path, api: name }) => ({ kind, name, path }))
+  return [...named(listUpstreamReferences(spec)), ...apis]
 }
 
 /** Returns an API with only one of its routes and what that route inherits, so that its references are those of the route. */
@@ -99,17 +118,21 @@ export function isolateRoute(
   return { kind: 'Api', name, spec: isolated }
 }
 
-/** Includes the optional ones. */
-function listPluginUpstreams({ plugins }: Pick<ApiSpec, 'plugins'>) {
-  return listPluginRules(plugins).flatMap(
-    ({ name, options }) => findReferences(name, options).upstreams ?? [],
-  )
-}
-
-/** Returns the keys of what the plugins of an API use, including inherited plugins: Consumers, whole kinds, and named buckets of limits. */
-export function keysOfPlugins(spec: ApiSpec, defaults: ApiSpec['plugins']): string[] {
+/**
+ * Returns the keys of what the plugins of an API use, including inherited plugins: Consumers, whole kinds, and named buckets of limits.
+ * `accepted` lists the teams whose Consumers are valid there.
+ */
+export function keysOfPlugins(
+  api: Extract<DefinitionInput, { kind: 'Api' }>,
+  defaults: ApiSpec['plugins'],
+  accepted: readonly string[],
+): string[] {
+  const { spec } = api
+  const team = teamOf(api)
   const inherited = { ...(spec.internal === true ? {} : defaults), ...spec.plugins }
   const keys: string[] = []
+  // A request can pass although its Consumer is unknown, so the gateway must also know those that it has to refuse.
+  let needsAny = spec.internal === true
   // Many routes inherit the same options, and a plugin may search a long text for its references.
   const lastOptions = new Map<string, unknown>()
   for (const own of new Set(spec.routes.map(({ plugins }) => plugins))) {
@@ -117,16 +140,26 @@ export function keysOfPlugins(spec: ApiSpec, defaults: ApiSpec['plugins']): stri
     for (const [name, options] of Object.entries(plugins)) {
       if (!options || lastOptions.get(name) === options) continue
       lastOptions.set(name, options)
-      keys.push(...(catalog().rules.get(name)?.kinds ?? []).map(kindKey))
+      const rules = catalog().rules.get(name)
+      keys.push(...(rules?.kinds ?? []).map((kind) => kindKey(kind, team)))
+      needsAny ||= rules?.login !== undefined
       const { consumers } = findReferences(name, options)
-      if (consumers !== undefined || catalog().authenticators.some((each) => each === name))
-        keys.push(CONSUMERS)
-      if (consumers === 'with-secrets') keys.push(CONSUMER_SECRETS)
+      if (consumers === undefined && !catalog().authenticators.some((each) => each === name))
+        continue
+      keys.push(CONSUMERS, ...(consumers === 'with-secrets' ? [CONSUMER_SECRETS] : []))
+      const given = options as never // The rules of a plugin accept its options.
+      needsAny ||=
+        !rules?.admitsOnlyConsumers?.(given) || rules.createsConsumers?.isEnabled(given) === true
     }
     for (const { bucket } of listRateLimits(plugins))
       if (bucket !== undefined) keys.push(bucketKey(bucket))
   }
-  return keys
+  if (!keys.includes(CONSUMERS)) return keys
+  for (const each of accepted) {
+    const { all, any, of } = consumerKeys(each, team === KUBERNETES_TEAM ? 'named' : 'all')
+    keys.push(all, needsAny ? any : of(api.name), kindKey('Plan', each))
+  }
+  return [...keys, definitionKey('Team', team)]
 }
 
 /** The key that stands for the counters in a named bucket. */
@@ -144,19 +177,29 @@ export function apiSelector(definition: DefinitionInput): ApiSelector | 'all' | 
   if (definition.kind === 'Defaults') return 'all'
   const subscription = subscriptionOf(definition)
   if (subscription === null) return null
-  const { apis } = subscription
-  if (subscription.type === 'records') {
-    const { labels } = subscription
-    return apis === undefined && labels === undefined ? 'all' : { apis, labels }
-  }
-  if (subscription.events.every((event) => nodeEvents().includes(event))) return null
-  return apis === undefined ? 'all' : { apis }
+  const isOfRecords = subscription.type === 'records'
+  if (!isOfRecords && subscription.events.every((event) => nodeEvents().includes(event)))
+    return null
+  const team = teamOf(definition) === DEFAULT_TEAM ? undefined : teamOf(definition)
+  const [apis, labels] = [subscription.apis, isOfRecords ? subscription.labels : undefined]
+  return (team ?? apis ?? labels) === undefined ? 'all' : { team, apis, labels }
+}
+
+/** Lists the Plans of a Consumer, or those that the plugins of an API or of Defaults add to them. May contain duplicates. */
+export function listPlans({ kind, spec }: DefinitionInput): readonly NamedAt[] {
+  if (kind === 'Consumer')
+    return (spec.plans ?? []).map((name, at) => ({ kind: 'Plan', name, path: `spec.plans.${at}` }))
+  const places = kind === 'Api' ? [spec, ...spec.routes] : kind === 'Defaults' ? [spec] : []
+  return places.flatMap(({ plugins }, at) =>
+    listPluginRules(plugins).flatMap(({ name: plugin, options }) => {
+      const path = `spec${at === 0 ? '' : `.routes.${at - 1}`}.plugins.${plugin}`
+      const names = findReferences(plugin, options).plans ?? []
+      return names.map((name) => ({ kind: 'Plan', name, path }) as const)
+    }),
+  )
 }
 
 /** The Plans that the plugins of an API or of Defaults add to those of a Consumer. May contain duplicates. */
-export function plansAssignedBy({ kind, spec }: DefinitionInput): readonly string[] {
-  const places = kind === 'Api' ? [spec, ...spec.routes] : kind === 'Defaults' ? [spec] : []
-  return places
-    .flatMap(({ plugins }) => listPluginRules(plugins))
-    .flatMap(({ name, options }) => findReferences(name, options).plans ?? [])
+export function plansAssignedBy(definition: DefinitionInput): readonly string[] {
+  return definition.kind === 'Consumer' ? [] : listPlans(definition).map(({ name }) => name)
 }

@@ -100,6 +100,7 @@ export function isStricter(
   // A redirect forwards no request, so `/admin` may redirect to a protected `/admin/`.
   if (listPluginRules(own).some(({ rules, options }) => rules.fixedResponse?.(options)?.isRedirect))
     return false
+  if (other.traits.closedBecause !== null) return true
   if (isNarrower(other.traits.callers, chosen.traits.callers)) return true
   if (other.traits.isHttpsOnly && !chosen.traits.isHttpsOnly) return true
   if (

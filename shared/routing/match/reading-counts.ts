@@ -59,6 +59,7 @@ function hasUnusualPath({ path, traits: { match } }: RouteEntry): boolean {
 
 /** Whether a route can refuse requests by its own settings. */
 export function isGuardItself({ ownPlugins, traits }: CompiledRoute): boolean {
+  if (traits.closedBecause !== null) return true
   if (traits.bodyBytesMax !== null || traits.isHttpsOnly || traits.callers !== null) return true
   return ownPlugins.merged !== null && canRefuse(ownPlugins.merged)
 }

@@ -4,7 +4,7 @@
 import '../../kit/test-plugins.ts'
 import * as fc from 'fast-check'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { findUnservedParts, readPlaces } from '#control-plane/base/served-paths.ts'
+import { findUnservedParts, readPlaces } from '#shared/routing/teams/served-hosts.ts'
 import { MATCHES, type RouteSpec } from '#shared/definitions/api.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'

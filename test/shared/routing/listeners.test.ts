@@ -2,7 +2,7 @@ import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
 import { portOfUrl } from '#shared/routing/listeners.ts'
-import { findUnservedParts, readPlaces } from '#control-plane/base/served-paths.ts'
+import { findUnservedParts, readPlaces } from '#shared/routing/teams/served-hosts.ts'
 import {
   applyChanges,
   compileTable,

@@ -1,5 +1,5 @@
 import { definitionYaml } from '#shared/text/definition-yaml.ts'
-import type { Comparable } from '#shared/text/comparable.ts'
+import type { Comparable } from '#shared/definitions/comparable.ts'
 import { diffLines, withContext } from '#shared/text/line-diff.ts'
 import { inDocumentedOrder } from '../editor/schema/key-order.ts'
 import { loadSchemas } from '../editor/schema/load-schemas.ts'

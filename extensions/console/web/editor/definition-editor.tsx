@@ -1,6 +1,6 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { WrittenMany } from '#shared/api/common.ts'
-import { isSame, userPart, type Comparable } from '#shared/text/comparable.ts'
+import { isSame, userPart, type Comparable } from '#shared/definitions/comparable.ts'
 import { kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
 import { DEFINITION_BYTES_MAX } from '#shared/base/bounds.ts'
 import { Notice, Problem, Waiting } from '../components/notice.tsx'

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { History } from '#shared/api/config.ts'
-import { userPart, type Comparable } from '#shared/text/comparable.ts'
+import { userPart, type Comparable } from '#shared/definitions/comparable.ts'
 import { kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
 import { DefinitionDiff } from '../../components/diff.tsx'
 import { Dialog } from '../../components/dialog.tsx'

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { WrittenMany } from '#shared/api/common.ts'
-import type { Comparable } from '#shared/text/comparable.ts'
+import type { Comparable } from '#shared/definitions/comparable.ts'
 import { DefinitionDiff } from '../../components/diff.tsx'
 import { Dialog } from '../../components/dialog.tsx'
 import { TextField } from '../../components/field.tsx'

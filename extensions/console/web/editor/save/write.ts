@@ -1,6 +1,6 @@
 import type { WrittenMany } from '#shared/api/common.ts'
 import type { Kind } from '#shared/definitions/kinds.ts'
-import type { Comparable } from '#shared/text/comparable.ts'
+import type { Comparable } from '#shared/definitions/comparable.ts'
 import { call, type ApiError, type Issue } from '../../shell/api.ts'
 import { announce } from '../../shell/live.ts'
 import { isObject, asObject } from '#shared/text/json.ts'

@@ -1,4 +1,4 @@
-import { userPart, type Comparable } from '#shared/text/comparable.ts'
+import { userPart, type Comparable } from '#shared/definitions/comparable.ts'
 import { isObject } from '#shared/text/json.ts'
 import type { Edit } from '../text/edit-text.ts'
 import {

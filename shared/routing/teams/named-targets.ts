@@ -1,17 +1,17 @@
-import { catalog } from '#shared/registry/catalog.ts'
-import { isCustomKind } from '#shared/registry/custom-kinds.ts'
-import { findReferences } from '#shared/registry/sections.ts'
-import { certificateIssuers } from '#shared/definitions/certificate-issuers.ts'
-import type { QuotaSpec } from '#shared/schemas/quota.ts'
-import { kindRules, type DefinitionInput } from '#shared/definitions/kinds.ts'
-import { findMember } from '#shared/definitions/spec-member.ts'
-import { discoveryProviders } from '#shared/definitions/upstreams/discovery-providers.ts'
+import { catalog } from '../../registry/catalog.ts'
+import { isCustomKind } from '../../registry/custom-kinds.ts'
+import { findReferences } from '../../registry/sections.ts'
+import { certificateIssuers } from '../../definitions/certificate-issuers.ts'
+import type { QuotaSpec } from '../../schemas/quota.ts'
+import { kindRules, type DefinitionInput } from '../../definitions/kinds.ts'
+import { findMember } from '../../definitions/spec-member.ts'
+import { discoveryProviders } from '../../definitions/upstreams/discovery-providers.ts'
 import {
   listUpstreamLocations,
   placesOfStream,
-} from '#shared/definitions/upstreams/upstream-locations.ts'
-import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
-import { SERVICE_PROVIDER } from '#shared/definitions/service-identity.ts'
+} from '../../definitions/upstreams/upstream-locations.ts'
+import type { UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
+import { SERVICE_PROVIDER } from '../../definitions/service-identity.ts'
 
 /** A place where a definition makes a gateway or a node connect to something. */
 export type NamedTarget = { readonly path: string } & (

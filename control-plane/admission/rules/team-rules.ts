@@ -1,0 +1,324 @@
+// A write may not add a violation of the rules in `shared/routing/teams/violations.ts`. The exception is a write that takes something
+// away: an owner can always stop sharing, and an administrator can always narrow a Team. It gets warnings instead.
+import { RaftwayError } from '#shared/base/errors.ts'
+import { filterInSteps } from '#shared/base/steps.ts'
+import { DEFAULTS_KEY, definitionKey } from '#shared/definitions/changes.ts'
+import {
+  extensionKinds,
+  isLeftAlone,
+  kindNames,
+  kindRules,
+  SHARED_KINDS,
+  type DefinitionInput,
+  type Kind,
+} from '#shared/definitions/kinds.ts'
+import { hasSameOwnership, teamOf } from '#shared/definitions/ownership.ts'
+import { extractAudienceKey, parseAudience } from '#shared/routing/groups/audience.ts'
+import { describeViolation } from '#shared/routing/teams/served-version.ts'
+import { Teams } from '#shared/routing/teams/teams.ts'
+import {
+  findBlocking,
+  findViolations,
+  listAffectedRoutes,
+  listReferences,
+  type TeamConfig,
+  type Violation,
+} from '#shared/routing/teams/violations.ts'
+import { underRollout } from '../../base/running-rollout.ts'
+import type { StoredChange } from '../../ports.ts'
+import { stagedDefinition } from '../overlay.ts'
+import type { Finding, ProposedWrite } from '../rule.ts'
+
+/** Routes that one warning names. */
+const ROUTES_LISTED_MAX = 10
+
+/** A write, with the config before and after it, and its changes of what others may refer to, by key. */
+type Context = {
+  readonly write: ProposedWrite
+  readonly before: TeamConfig
+  readonly after: TeamConfig
+  readonly changed: ReadonlyMap<string, StoredChange>
+}
+
+/** A definition after the write. A Consumer without a name stands for `count` Consumers with the same team and Plans. */
+type Referrer = { readonly definition: DefinitionInput; readonly count?: number }
+
+/** Whether a change gives a definition to another team, shares it with other teams than before, or changes a Team. */
+export function changesOwnership({ kind, before, after }: StoredChange): boolean {
+  if (kind === 'Team') return true
+  return before !== null && after !== null && !hasSameOwnership(before.value, after.value)
+}
+
+/** Returns the violations that a write adds as issues, and those that follow from what it takes away as warnings. Yields after each definition. */
+export function* checkTeams(write: ProposedWrite): Generator<undefined, readonly Finding[]> {
+  const context = describe(write)
+  const findings: Finding[] = []
+  for (const definition of write.edited) {
+    yield
+    findings.push(...checkEdited(definition, context))
+  }
+  for (const referrer of yield* listAffected(context)) {
+    yield
+    findings.push(...checkReferrer(referrer, context))
+  }
+  // Many definitions may keep one from being deleted.
+  const keyOf = (each: Finding, at: number) =>
+    'path' in each && each.path === '' ? definitionKey(each.kind, each.name) : at
+  return [...Map.groupBy(findings, keyOf).values()].flatMap((same) => same.slice(0, 1))
+}
+
+function describe(write: ProposedWrite): Context {
+  const teams = new Teams(write.stored.listOf('Team'))
+  const changesTeams = write.changes.some(({ kind }) => kind === 'Team')
+  const changed = write.changes.filter((change) => {
+    const { kind, before, after } = change
+    if (kind === 'Team' || kind === 'Defaults') return after === null || write.isEdited(change)
+    if (!SHARED_KINDS.includes(kind)) return false
+    // Only references to Secrets and Plans can come before the definition.
+    if (before === null)
+      return (
+        (kind === 'Secret' || kind === 'Plan') &&
+        (!teams.isEmpty || after?.value.team !== undefined)
+      )
+    return after === null || changesOwnership(change)
+  })
+  return {
+    write,
+    before: { teams, find: write.before },
+    after: { teams: changesTeams ? new Teams(write.listOf('Team')) : teams, find: write.after },
+    changed: new Map(changed.map((each) => [definitionKey(each.kind, each.name), each])),
+  }
+}
+
+function checkEdited(definition: DefinitionInput, { write, after }: Context): readonly Finding[] {
+  const all = findEnforced(definition, after)
+  if (all.length === 0) return []
+  const { kind, name } = definition
+  // Canaries get a staged definition as it is.
+  const old = write.request.rollout === undefined ? write.before(kind, name) : undefined
+  const kept = old && teamOf(old) === teamOf(definition) ? findViolations(old, after) : []
+  const added = without(all, kept)
+  if (added.length > 0) return added.map(({ path, message }) => ({ kind, name, path, message }))
+  const blocking = all.filter(({ type }) => type !== 'missing')
+  return blocking.length === 0
+    ? []
+    : [{ subject: definition, text: warningText({ definition }, blocking) }]
+}
+
+/**
+ * Lists the violations for which a new definition is refused. Without Teams, most Secrets and Plans may be created after what refers to
+ * them, and the compiler reports missing Upstreams.
+ */
+export function findEnforced(
+  definition: DefinitionInput,
+  config: TeamConfig,
+): readonly Violation[] {
+  const { kind } = definition
+  const needsSecrets =
+    kind === 'Certificate' || kindRules().get(kind)?.referencesSecrets === 'existing'
+  return findViolations(definition, config).filter(
+    ({ type, subject, path }) =>
+      type !== 'missing' ||
+      !config.teams.isEmpty ||
+      path === 'spec.api' ||
+      (needsSecrets && subject.startsWith('Secret/')),
+  )
+}
+
+function without(violations: readonly Violation[], known: readonly Violation[]): Violation[] {
+  const idOf = ({ type, subject }: Violation) => `${type} ${subject}`
+  const ids = new Set(known.map(idOf))
+  return violations.filter((each) => !ids.has(idOf(each)))
+}
+
+/** Lists the definitions whose violations may differ because of changes to others. */
+function* listAffected(context: Context): Generator<undefined, readonly Referrer[]> {
+  const { write, changed, after } = context
+  if (changed.size === 0) return []
+  const changes = [...changed.values()]
+  const keys = new Set(changed.keys())
+  const refers = (each: DefinitionInput) => listReferences(each).some(({ key }) => keys.has(key))
+  const changesTeams = changes.some(({ kind }) => kind === 'Team')
+  const defaults = write.after('Defaults', 'default')
+  // Deleting APIs and Upstreams is common. Within one team, the compiler finds those that call them.
+  const isOfOneTeam = ({ kind, before, after: now }: StoredChange): boolean =>
+    (kind === 'Api' || kind === 'Upstream') &&
+    now === null &&
+    after.teams.isEmpty &&
+    !before?.value.sharedWith
+  const kinds = changes.every(isOfOneTeam)
+    ? extensionKinds().flatMap(([kind, { belongsToApi }]) => (belongsToApi ? (kind as Kind) : []))
+    : kindNames().filter((kind) => kind !== 'Consumer' && !isLeftAlone(kind))
+  const all = kinds.flatMap((kind) => write.listOf(kind))
+  // What refers to an Upstream shares its violations.
+  for (const { kind, name } of yield* filterInSteps(
+    all,
+    (each) => each.kind === 'Upstream' && refers(each),
+  ))
+    keys.add(definitionKey(kind, name))
+  const affectsHeirs =
+    defaults !== undefined &&
+    listReferences(defaults).length > 0 &&
+    (keys.has(DEFAULTS_KEY) || refers(defaults))
+  const affected = yield* filterInSteps(
+    all,
+    (each) => changesTeams || (affectsHeirs && each.kind === 'Api') || refers(each),
+  )
+  const consumers = changes.some(({ kind }) => kind === 'Plan') ? listConsumers(write) : []
+  return [...affected.map((definition) => ({ definition })), ...consumers]
+}
+
+/** The Consumers after a write, by their team, groups and Plans. */
+export function listConsumers({ stored, changes }: ProposedWrite): readonly Required<Referrer>[] {
+  const counted = new Map(stored.audiences())
+  for (const { kind, before, after } of changes) {
+    for (const [version, step] of kind === 'Consumer'
+      ? ([
+          [before, -1],
+          [after, 1],
+        ] as const)
+      : []) {
+      const key = version && extractAudienceKey(version.text)
+      if (key !== null) counted.set(key, (counted.get(key) ?? 0) + step)
+    }
+  }
+  return [...counted].flatMap(([key, count]) =>
+    count > 0 ? { definition: parseAudience(key), count } : [],
+  )
+}
+
+function checkReferrer(referrer: Referrer, context: Context): readonly Finding[] {
+  const { definition } = referrer
+  const { write, before, after, changed } = context
+  const [old, now] = [findViolations(definition, before), findViolations(definition, after)]
+  const isVisible = (write.request.scope?.team ?? teamOf(definition)) === teamOf(definition)
+  const who = isVisible ? describeReferrer(referrer) : 'a definition of another team'
+  const refuse = ({ kind, name }: StoredChange, message: string) => [
+    { kind, name, path: '', message },
+  ]
+  for (const { key, kind, path } of listReferences(definition)) {
+    const change = changed.get(key)
+    const had = old.find(({ subject }) => subject === key)
+    const isCall = kind === 'Upstream' || (kind === 'Api' && path !== 'spec.api')
+    // A team that may no longer use a Secret or a Plan cannot keep it from being deleted.
+    if (change?.after === null && (isCall ? !isVisible : had === undefined))
+      return refuse(
+        change,
+        `is still used by ${who}${isVisible ? remedyFor(referrer, key, path) : ': stop sharing it, or ask that team to remove the reference'}`,
+      )
+    const isTakenOver =
+      change?.before === null &&
+      change.after !== null &&
+      teamOf(change.after.value) !== teamOf(definition)
+    if (
+      isTakenOver &&
+      !write.isEdited(definition) &&
+      (!isVisible || now.some(({ subject }) => subject === key))
+    )
+      return refuse(
+        change,
+        `is already referenced by ${who}, which means another one: choose another name`,
+      )
+  }
+  const added = without(now, old).filter(({ type }) => type !== 'missing')
+  const [first] = added
+  if (first === undefined || definition.kind === 'Defaults' || write.isEdited(definition)) return []
+  const cause = findCause(first, definition, changed)
+  if (cause === undefined) return []
+  const isTakenAway =
+    cause.kind === 'Team'
+      ? first.type !== 'host' || cause.name === teamOf(definition)
+      : cause.kind !== 'Defaults'
+  if (!isTakenAway)
+    return refuse(cause, `cannot be written, because then ${who}: ${describeViolation(first)}`)
+  const subject = (cause.after ?? cause.before)?.value ?? definition
+  return [{ subject, text: warningText(referrer, added) }]
+}
+
+function findCause(violation: Violation, definition: DefinitionInput, changed: Context['changed']) {
+  const all = [...changed.values()]
+  return (
+    changed.get(violation.subject) ??
+    (violation.inheritedBy && changed.get(DEFAULTS_KEY)) ??
+    changed.get(definitionKey('Team', teamOf(definition))) ??
+    all.find(({ kind }) => kind === (violation.type === 'host' ? 'Team' : 'Secret')) ??
+    all.find(({ kind }) => kind === 'Team')
+  )
+}
+
+function describeReferrer({ definition, count }: Referrer): string {
+  if (count === undefined) return `${definition.kind} "${definition.name}"`
+  return `${count} ${count === 1 ? 'Consumer' : 'Consumers'}`
+}
+
+function remedyFor({ count }: Referrer, key: string, path: string): string {
+  if (count === undefined) return ` at ${path}: remove the reference first, or in the same request`
+  return `: give them another Plan, or delete them, first or in the same request. See \`raftway consumer list --plan ${key.slice('Plan/'.length)}\``
+}
+
+function warningText({ definition, count }: Referrer, violations: readonly Violation[]): string {
+  const problems = violations.slice(0, 1).map(describeViolation).join()
+  if (count !== undefined)
+    return `${describeReferrer({ definition, count })} of the team ${teamOf(definition)} will lose ${violations.map(({ subject }) => subject).join(', ')}. Without any Plan, a Consumer may call nothing`
+  const key = definitionKey(definition.kind, definition.name)
+  if (definition.kind !== 'Api') return `${key}: ${problems}. Until then, that part has no effect`
+  const routes = listAffectedRoutes(definition, violations).map(
+    (at) => definition.spec.routes[at]?.path,
+  )
+  const more =
+    routes.length > ROUTES_LISTED_MAX ? ` and ${routes.length - ROUTES_LISTED_MAX} more` : ''
+  return `${key}: ${problems}. Until then, these routes respond with 503: ${routes.slice(0, ROUTES_LISTED_MAX).join(', ') || 'none'}${more}`
+}
+
+/** Throws INVALID_REQUEST for a rollout that changes who owns or may use something. */
+export function refuseStagedOwnership({ request, changes }: ProposedWrite): readonly Finding[] {
+  const change = request.rollout === undefined ? undefined : changes.find(changesOwnership)
+  if (change === undefined) return []
+  const what =
+    change.kind === 'Team'
+      ? 'A Team'
+      : `\`team\` or \`sharedWith\` of ${change.kind} "${change.name}"`
+  const detail = `${what} grants and revokes access, so it cannot be rolled out. Change it first, without a rollout.`
+  throw new RaftwayError('INVALID_REQUEST', detail)
+}
+
+/**
+ * Throws ROLLOUT_RUNNING if the canaries of a rollout would have a violation that the stable config lacks. The rollout must yield if the
+ * write takes something away. Yields after each definition.
+ */
+export function* refuseStagedViolations(
+  write: ProposedWrite,
+): Generator<undefined, readonly Finding[]> {
+  if (!write.stored.mayHaveRollouts) return []
+  const { before, after, changed } = describe(write)
+  const running = write
+    .listOf('StagedChange')
+    .flatMap((each) => (each.kind === 'StagedChange' ? each : []))
+  for (const [id, own] of Map.groupBy(running, ({ spec }) => spec.rollout)) {
+    const staged = new Map(
+      own.flatMap(stagedDefinition).map((each) => [definitionKey(each.kind, each.name), each]),
+    )
+    const withStaged = ({ teams, find }: TeamConfig): TeamConfig => ({
+      teams,
+      find: (kind, name) => staged.get(definitionKey(kind, name)) ?? find(kind, name),
+    })
+    const heirs = !staged.has(DEFAULTS_KEY)
+      ? []
+      : changed.size > 0
+        ? write.listOf('Api')
+        : write.edited
+    for (const each of [...(changed.size > 0 ? staged.values() : []), ...heirs]) {
+      yield
+      const isStaged = staged.get(definitionKey(each.kind, each.name)) === each
+      const [added] = isStaged
+        ? without(findViolations(each, withStaged(after)), findViolations(each, withStaged(before)))
+        : without(findBlocking(each, withStaged(after)), findBlocking(each, after))
+      if (added === undefined) continue
+      if (added.type === 'missing')
+        throw underRollout(id, `${added.subject.replace('/', ' "')}" is needed by`)
+      const mustYield = !write.isEdited(each) && write.changes.some(changesOwnership)
+      throw underRollout(id, 'This write conflicts with a reference of', { mustYield })
+    }
+  }
+  return []
+}

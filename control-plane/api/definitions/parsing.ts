@@ -13,5 +13,5 @@ export function parseForCaller(
 ): Promise<CheckResult<DefinitionInput>> {
   const { caller } = api.authenticator.admitted(request)
   const bytes = Number(request.headers['content-length'] ?? bodyBytesMax(api, request.path))
-  return parseGuarded(input, at, { tenant: callerName(caller), bytes })
+  return parseGuarded(input, at, { tenant: caller.team ?? callerName(caller), bytes })
 }

@@ -94,6 +94,7 @@ async function readProposal<Head>(call: IncomingCall, schema: z.ZodType<Head>) {
   const json = await parseBody(body.bytes, body.syntax)
   const { head, items } = await parseOperations(call, schema, json ?? {})
   const viewer = {
+    team: api.authenticator.admitted(request).caller.team,
     sees: seenBy(api, request),
     isLimited: isLimited({ api, request }),
     nowMs: api.clock.now(),
@@ -104,8 +105,8 @@ async function readProposal<Head>(call: IncomingCall, schema: z.ZodType<Head>) {
 
 /** Whether there may be definitions that the caller does not see. */
 function isLimited({ api, request }: IncomingCall): boolean {
-  const { scope, role, kinds } = api.authenticator.admitted(request).caller
-  return scope !== undefined || (role === 'viewer' && kinds !== null)
+  const { team, role, kinds } = api.authenticator.admitted(request).caller
+  return team !== undefined || (role === 'viewer' && kinds !== null)
 }
 
 function scanRange({ api }: IncomingCall, from: string): { from: string; to: string } {

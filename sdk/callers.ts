@@ -9,13 +9,10 @@ export { basicCredentials } from './callers/basic-credentials.ts'
 export { keepCredential, unverifiedRemover, type CredentialLocation } from './callers/unverified.ts'
 
 // Consumers
+export type { TeamConsumers as Consumers } from '#gateway/callers/consumers/team-consumers.ts'
 export { authorize } from './callers/authorize.ts'
 export type { Consumer } from '#gateway/callers/consumers/consumer.ts'
-export {
-  Consumers,
-  type HmacSecret,
-  type ApiKeyCredential,
-} from '#gateway/callers/consumers/consumers.ts'
+export { type HmacSecret, type ApiKeyCredential } from '#gateway/callers/consumers/consumers.ts'
 export type { Entitlements } from '#gateway/callers/consumers/grants.ts'
 export { consumerValidUntil, type Validity } from '#gateway/callers/consumers/identity.ts'
 export { Referers } from '#gateway/callers/consumers/referers.ts'

@@ -9,6 +9,7 @@ import {
   missingTeamIssues,
   overlappingHostIssues,
   serviceIssues,
+  sharedGroupFindings,
   subscriptionIssues,
 } from './rules/team-lists.ts'
 import { checkTeams, refuseStagedOwnership, refuseStagedViolations } from './rules/team-rules.ts'
@@ -27,7 +28,9 @@ export const RULES: readonly AdmissionRule[] = [
   },
   // A definition stays within the lists of its Team, and refers only to what is the team's own or shared with it. What is in use stays.
   { code: 'INVALID_DEFINITION', authorize: together<Finding>(checkTeams, subscriptionIssues) },
-  // The same holds for the canaries of each running rollout.
+  // A team does not take hosts from the built-in teams.
+  { code: 'INVALID_DEFINITION', authorize: sharedGroupFindings },
+  // The rules for teams also hold for the canaries of each running rollout.
   { authorize: refuseStagedViolations },
   // A Secret is sent only where it may go.
   { authorize: secretHostIssues },

@@ -5,7 +5,11 @@ import { fromParts, toParts } from '#shared/schemas/model-counts.ts'
 import { countOwner, readCounted, sharedName } from '#shared/callers/quota-count.ts'
 import { calendarStart, isFuture, periodEnd } from '#shared/callers/quota-period.ts'
 import type { ControlPlane, PeriodUsage, QuotaUsage } from '../ports.ts'
-import { mergeEntitlements, type MergedEntitlements } from '#shared/callers/entitlements.ts'
+import {
+  mergeEntitlements,
+  type MergedEntitlements,
+  toOwnedPlan,
+} from '#shared/callers/entitlements.ts'
 import { HeldLimits, type HeldLimit } from './held-limits.ts'
 import { EVERYWHERE } from '#shared/callers/merge-limits.ts'
 import { sliced } from '#shared/process/slices.ts'
@@ -29,7 +33,7 @@ export function quotaUsage(
   consumer: Consumer,
 ): ConsumerUsage['quotas'] {
   return resolveEntitlements(state, consumer).quotas.map(({ quota, from }) => {
-    const counted = sharedName(quota.name, quota, consumer.labels)
+    const counted = sharedName(quota.name, quota, consumer)
     const used = usage.of(countOwner(consumer.name, counted))?.quotas ?? {}
     const names = Object.keys(used).filter((name) => readCounted(name).quota === quota.name)
     const shown = names.length > 0 || quota.by === 'key' ? names : [counted]
@@ -40,13 +44,13 @@ export function quotaUsage(
 /** Merges what a Consumer and its Plans allow. */
 export function resolveEntitlements(
   state: Pick<ControlPlane['state'], 'get'>,
-  { spec }: Consumer,
+  { team, spec }: Consumer,
 ): MergedEntitlements {
   const plans = (spec.plans ?? []).flatMap((name) => {
     const plan = state.get('Plan', name)
-    return plan?.kind === 'Plan' ? [[name, plan.spec] as const] : []
+    return plan?.kind === 'Plan' ? [[name, toOwnedPlan(plan)] as const] : []
   })
-  return mergeEntitlements(spec, new Map(plans))
+  return mergeEntitlements({ ...spec, team }, new Map(plans))
 }
 
 /** The current usage of a quota, or of one key's part of it. Usage of other periods does not count. */

@@ -54,12 +54,9 @@ function* listQuotaSources(
   }
 }
 
-function namesOfCounts(
-  counted: string,
-  quota: QuotaSpec,
-  { name, labels, spec }: Consumer,
-): string[] {
-  if (quota.by !== 'key') return [sharedName(counted, quota, labels)]
+function namesOfCounts(counted: string, quota: QuotaSpec, consumer: Consumer): string[] {
+  const { name, spec } = consumer
+  if (quota.by !== 'key') return [sharedName(counted, quota, consumer)]
   // A service that authenticates for the gateway may identify the Consumer by its name.
   return [...credentialNames(spec), name].map((credential) => `${counted}/${credential}`)
 }

@@ -83,7 +83,8 @@ export function swap(
 }
 
 /** Switches to the Consumers of this step. They are already in shared memory. */
-function consumersStage({ consumers: slots, to }: Step, { consumers }: SwapParts): void {
+function consumersStage({ consumers: slots, parsed, to }: Step, { consumers }: SwapParts): void {
+  consumers.adoptTeams(parsed)
   if (slots !== null) consumers.adopt(to.step, slots)
 }
 

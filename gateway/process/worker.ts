@@ -48,6 +48,8 @@ import { WorkerListeners } from './worker-listeners.ts'
 import { WorkerPorts } from './worker-ports.ts'
 import type { Addresses, WorkerCalls, WorkerStart } from './worker-protocol.ts'
 import { connectRecorder } from './worker-records.ts'
+import { DEFAULT_TEAM } from '#shared/definitions/ownership.ts'
+import { TeamConsumers } from '../callers/consumers/team-consumers.ts'
 
 /** How often workers check for series of removed names, and for how many consecutive checks a name must be missing. */
 const SERIES_PRUNE_MS = 60_000
@@ -181,7 +183,14 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>, given: Rep
     ...given,
   })
   const { counters, events, limitStore, sharedCounts, usage } = counts
-  const callers = { affinityKey, consumers, counters, limitStore, sharedCounts, usage }
+  const callers = {
+    affinityKey,
+    consumers: new TeamConsumers(consumers, DEFAULT_TEAM),
+    counters,
+    limitStore,
+    sharedCounts,
+    usage,
+  }
   const system = { ...clocks, log }
   const services = new WorkerServices(
     loaded.pluginServices,
@@ -202,7 +211,7 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>, given: Rep
   )
   const plugins = new Plugins(services.services, loaded.pluginCode)
 
-  const revocations = new RevocationCheck({ consumers, plugins, epochMs })
+  const revocations = new RevocationCheck({ consumers: callers.consumers, plugins, epochMs })
   const later = given.delayRecords ?? after
   const drainMs = settings.routeDrainMs
   const routeDrain = new RouteDrain(current, { deadlines, drainMs, callers: revocations })

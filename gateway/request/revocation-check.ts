@@ -1,11 +1,11 @@
 import type { CompiledRoute } from '#shared/routing/types.ts'
-import type { Consumers } from '../callers/consumers/consumers.ts'
+import type { TeamConsumers } from '../callers/consumers/team-consumers.ts'
 import type { Identity } from '../callers/consumers/identity.ts'
 import type { Plugins } from './phases/route-plugins.ts'
 import type { RequestContext } from './context.ts'
 
 type RevocationCheckDependencies = {
-  readonly consumers: Consumers
+  readonly consumers: TeamConsumers
   readonly plugins: Pick<Plugins, 'isRevoked'>
   /** Milliseconds since 1970. */
   readonly epochMs: () => number
@@ -33,7 +33,7 @@ export class RevocationCheck {
     const { plugins, consumers, epochMs } = this.#dependencies
     return callers.every(
       (caller) =>
-        caller.isGood(consumers, epochMs()) &&
+        caller.isGood(consumers, route, epochMs()) &&
         (route === null || !plugins.isRevoked(route, caller.identity, context)),
     )
   }
@@ -50,7 +50,7 @@ export class Caller {
     this.identity = identity
   }
 
-  isGood(consumers: Consumers, nowMs: number): boolean {
+  isGood(consumers: TeamConsumers, route: CompiledRoute | null, nowMs: number): boolean {
     const { consumer } = this.identity
     if (consumer !== null && this.#version !== consumers.version) {
       this.#version = consumers.version
@@ -58,6 +58,7 @@ export class Caller {
       // Tens of thousands of streams may be open, and most changes concern other Consumers.
       if (stamp !== this.#stamp) this.#untilMs = this.identity.validity(this.identity)
       this.#stamp = stamp
+      if (route !== null && !consumers.of(route.traits.team).includes(consumer)) this.#untilMs = 0
     }
     return nowMs < this.#untilMs
   }

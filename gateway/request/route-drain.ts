@@ -140,7 +140,10 @@ export class RouteDrain {
     } else if (hold.endsAtMs === Number.POSITIVE_INFINITY) {
       hold.endsAtMs = nowMs + this.#drainMs
     }
-    return route !== null && isCallerRevoked(context, route)
+    if (route === null) return false
+    // What a team may no longer use is not drained.
+    const isTaken = route.api === context.route?.api && route.traits.closedBecause !== null
+    return isTaken || isCallerRevoked(context, route)
   }
 
   /** Returns the key under which a route has the upstream of a request. A rename or an edit of the route may have changed it. */

@@ -64,12 +64,14 @@ export class Quota {
   }
 
   /** Returns the owner that it is charged to, given the credential. */
-  owner({ name: consumer, labels }: Consumer, { credential }: Identity): QuotaOwner {
+  owner(consumer: Consumer, { credential }: Identity): QuotaOwner {
     const { spec } = this
     // Key names are unique within a Consumer.
     const name =
-      spec.by === 'key' ? `${this.#name}/${credential ?? ''}` : sharedName(this.#name, spec, labels)
-    return { consumer, name }
+      spec.by === 'key'
+        ? `${this.#name}/${credential ?? ''}`
+        : sharedName(this.#name, spec, consumer)
+    return { consumer: consumer.name, name }
   }
 }
 

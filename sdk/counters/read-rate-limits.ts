@@ -6,7 +6,7 @@ import { countByGroups } from '#gateway/request/limits/client-groups.ts'
 import type { CompiledLimit } from '#gateway/request/limits/compiled-limit.ts'
 import { limitNamespace } from '#gateway/request/limits/limit-namespace.ts'
 import { MergedLimits } from '#gateway/request/limits/merged-limits.ts'
-import type { PluginServices } from '#gateway/request/phases/plugin.ts'
+import type { PluginServices, PluginSite } from '#gateway/request/phases/plugin.ts'
 import { KeyHash } from '#gateway/callers/limits/key-hash.ts'
 import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
 
@@ -20,7 +20,7 @@ export type LimitUsage = {
 /** Returns a function that reads the limits that `rateLimit` with the same options applies to a request. It counts nothing. */
 export function rateLimitReader(
   options: { readonly limits?: readonly RateLimitSpec[] | undefined; readonly bucket: string },
-  host: PluginServices,
+  host: PluginServices & Pick<PluginSite, 'team'>,
 ): (context: RequestContext) => Promise<readonly LimitUsage[]> {
   const { counters, steadyMs, limitStore: store } = host
   const limits = new MergedLimits(options.limits ?? [], limitNamespace(options.bucket, host))

@@ -3,6 +3,7 @@ import type { AccessRule } from '../schemas/access-rule.ts'
 import type { PlanSpec } from '../definitions/consumers/plan.ts'
 import type { QuotaSpec } from '../schemas/quota.ts'
 import type { RateLimitSpec } from '../schemas/rate-limit.ts'
+import { isUsableBy, teamOf, type Ownership } from '../definitions/ownership.ts'
 
 /** Where an entitlement comes from: the Consumer itself, or one of its Plans. */
 export type Source =
@@ -11,7 +12,7 @@ export type Source =
 
 /** Everything a Consumer may do, merged from itself and its Plans, with the source of each part. */
 export type MergedEntitlements = {
-  /** By priority, then by name. `plan` is null if the Plan does not exist; it then grants nothing. */
+  /** By priority, then by name. `plan` is null if the Plan does not exist, or is not shared; it then grants nothing. */
   readonly plans: readonly { readonly name: string; readonly plan: PlanSpec | null }[]
   readonly roles: readonly { readonly role: string; readonly from: Source }[]
   /** One per name. */
@@ -24,10 +25,21 @@ export type MergedEntitlements = {
 }
 
 /** The fields of a Consumer that matter here. Null for a caller who has Plans but is not a Consumer. */
-type OwnEntitlements = Pick<
-  ConsumerSpec,
-  'roles' | 'limits' | 'replaceLimits' | 'quotas' | 'plans'
-> | null
+type OwnEntitlements =
+  | (Pick<ConsumerSpec, 'roles' | 'limits' | 'replaceLimits' | 'quotas' | 'plans'> & Ownership)
+  | null
+
+/** The spec of a Plan, with its `team` and `sharedWith`. */
+export type OwnedPlan = PlanSpec & Ownership
+
+/** Returns what `mergeEntitlements` needs of a Plan. */
+export function toOwnedPlan({
+  team,
+  sharedWith,
+  spec,
+}: Ownership & { readonly spec: PlanSpec }): OwnedPlan {
+  return (team ?? sharedWith) === undefined ? spec : { ...spec, team, sharedWith }
+}
 
 /**
  * Merges a Consumer's own entitlements with those of its Plans. Roles and access rules are combined. If several limits or quotas share
@@ -36,11 +48,17 @@ type OwnEntitlements = Pick<
  */
 export function mergeEntitlements(
   consumer: OwnEntitlements,
-  plans: ReadonlyMap<string, PlanSpec>,
+  plans: ReadonlyMap<string, OwnedPlan>,
   planNames: readonly string[] = consumer?.plans ?? [],
 ): MergedEntitlements {
+  const findPlan = (name: string): PlanSpec | null => {
+    const plan = plans.get(name)
+    // A Plan that a plugin assigns is a reference of its API, and is checked there.
+    const isOwn = consumer?.plans?.includes(name) === true
+    return plan === undefined || (isOwn && !isUsableBy(plan, teamOf(consumer))) ? null : plan
+  }
   const ordered = planNames
-    .map((name) => ({ name, plan: plans.get(name) ?? null }))
+    .map((name) => ({ name, plan: findPlan(name) }))
     .toSorted(
       (a, b) => (b.plan?.priority ?? 0) - (a.plan?.priority ?? 0) || (a.name < b.name ? -1 : 1),
     )

@@ -1,4 +1,5 @@
 import type { RateLimitSpec } from '../schemas/rate-limit.ts'
+import { DEFAULT_TEAM } from '../definitions/ownership.ts'
 
 /** The bucket of limits that only Consumers and Plans have. No API can have this name. */
 export const EVERYWHERE = '*'
@@ -43,4 +44,9 @@ export function mergeLimits(
   })
   const further = [...given.values()].filter(({ name }) => !names.has(name))
   return [...replaced, ...further.map((limit) => ({ limit, bucket: EVERYWHERE, takenBy: null }))]
+}
+
+/** The name under which nodes know a named bucket. Each team has its own. */
+export function bucketOfTeam(bucket: string, team: string): string {
+  return team === DEFAULT_TEAM ? bucket : `${team}/${bucket}`
 }

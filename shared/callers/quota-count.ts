@@ -2,19 +2,22 @@ import { listQuotas } from './plugin-limits.ts'
 import type { ConsumerSpec } from '../definitions/consumers/consumer.ts'
 import type { QuotaSpec } from '../schemas/quota.ts'
 import type { DefinitionInput } from '../definitions/kinds.ts'
+import { DEFAULT_TEAM } from '../definitions/ownership.ts'
+import type { Labelled } from '../definitions/managed-by.ts'
 
 /**
  * Returns the name under which a Consumer's use of a quota is counted. Consumers that share a count by label get
- * `name:label=value`, such as `calls:org=acme`. A Consumer without the label counts alone.
+ * `name:label=value`, such as `calls:org=acme`. Those of another team than the default one get `calls:shop:org=acme`.
+ * A Consumer without the label counts alone.
  */
 export function sharedName(
   name: string,
   { by }: QuotaSpec,
-  labels: Readonly<Record<string, string>> | undefined,
+  { team = DEFAULT_TEAM, labels }: Pick<DefinitionInput, 'team'> & Labelled,
 ): string {
   if (typeof by !== 'object' || labels === undefined || !Object.hasOwn(labels, by.label))
     return name
-  return `${name}:${by.label}=${labels[by.label]}`
+  return `${name}:${team === DEFAULT_TEAM ? '' : `${team}:`}${by.label}=${labels[by.label]}`
 }
 
 /** The name of a certificate, for quotas that count each credential separately. Other credentials have their own names. */

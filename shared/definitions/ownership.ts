@@ -58,5 +58,5 @@ export function isAcceptedBy(
   accept: readonly string[] | undefined,
 ): boolean {
   if (team === KUBERNETES_TEAM && consumer.spec.groups === undefined) return false
-  return acceptedTeams(team, accept).includes(teamOf(consumer))
+  return teamOf(consumer) === team || acceptedTeams(team, accept).includes(teamOf(consumer))
 }

@@ -293,6 +293,8 @@ export type OwnPlugins = {
   readonly merged: PluginSet | null
   /** Whether Defaults do not apply here, because they were already applied to the API that calls this internal one. */
   readonly isInternal: boolean
+  /** Plugins are set up for one team. */
+  readonly team: string
   /** Those of the API and of all its routes, without Defaults. */
   readonly identityHeaders: IdentityHeaders
 }

@@ -13,8 +13,10 @@ import { overlap, parseServedHost } from '#shared/routing/teams/served-hosts.ts'
 import { Teams } from '#shared/routing/teams/teams.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import { stagedDefinition } from '../overlay.ts'
-import type { ProposedWrite } from '../rule.ts'
+import type { Finding, ProposedWrite } from '../rule.ts'
 import { listConsumers } from './team-rules.ts'
+import { lazy } from '#shared/base/lazy.ts'
+import { findViolations } from '#shared/routing/teams/violations.ts'
 
 /** Issues of Teams whose `hosts` overlap with those of another one. Yields after each host. */
 export function* overlappingHostIssues(
@@ -132,6 +134,47 @@ export function serviceIssues(write: ProposedWrite): readonly CompileIssue[] {
           `would make ${groupsText(groups)} a service, but ${other} also uses it: use a group of your own, or have that one changed`,
         ]
     return { kind, name, path: 'spec.groups', message }
+  })
+}
+
+/**
+ * A team may serve any host in a group that no other Team lists. If a built-in team serves something there, a write may not add such a
+ * host. In the other order, the built-in team gets a warning: it has entered the group of that Team.
+ */
+export function sharedGroupFindings(write: ProposedWrite): readonly Finding[] {
+  const edited = write.edited.filter((each) => listServedGroups(each).length > 0)
+  const all = edited.length === 0 ? [] : write.listOf('Team')
+  if (all.length === 0) return []
+  const teams = new Teams(all)
+  const everywhere = new Teams([...all, { kind: 'Team', name: '', spec: { groups: [ALL_GROUPS] } }])
+  const listHosts = (each: DefinitionInput | undefined) =>
+    (each ? findViolations(each, { teams: everywhere, find: write.after }) : []).filter(
+      ({ type, subject, path }) => type === 'host' && subject !== path,
+    )
+  const getBuiltIn = lazy(() =>
+    [...write.listOf('Api'), ...write.listOf('Stream')].filter((each) =>
+      isBuiltInTeam(teamOf(each)),
+    ),
+  )
+  return edited.flatMap((definition): Finding[] => {
+    const { kind, name } = definition
+    const [groups, old] = [listServedGroups(definition), write.before(kind, name)]
+    const added = groups.filter((group) => !old || !listServedGroups(old).includes(group))
+    if (isBuiltInTeam(teamOf(definition)))
+      return added.flatMap((group) => {
+        const other = teams.findOtherIn(group, teamOf(definition)) ?? DEFAULT_TEAM
+        if (isBuiltInTeam(other) || teams.findOtherIn(group, other) !== undefined) return []
+        const text = `${kind}/${name} is in the group ${group}, where the team ${other} may serve any host: to share the group, list it in a Team named ${teamOf(definition)}`
+        return { subject: definition, text }
+      })
+    const known = new Set(
+      listHosts(added.length === 0 ? old : undefined).map(({ subject }) => subject),
+    )
+    const outside = listHosts(definition).filter(({ subject }) => !known.has(subject))
+    const isShared =
+      outside.length > 0 &&
+      getBuiltIn().some((each) => listServedGroups(each).some((group) => groups.includes(group)))
+    return isShared ? outside.map(({ path, message }) => ({ kind, name, path, message })) : []
   })
 }
 

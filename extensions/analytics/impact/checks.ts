@@ -119,7 +119,10 @@ export function resolveVisits(
     const plugins = enforcedOn(side, route)
     const isIdentified = hasProof && hasLogin(plugins)
     const consumer = side.consumer((isIdentified ? name : findLoginRules(plugins)?.anonymous) ?? '')
-    const entitled = mergeEntitlements(consumer?.spec ?? null, side.table.plans)
+    const entitled = mergeEntitlements(
+      consumer ? { ...consumer.spec, team: consumer.team } : null,
+      side.table.plans,
+    )
     const isReplaced = isIdentified || findLoginRules(plugins)?.anonymous !== undefined
     const service = isReplaced ? null : calling
     return { route, plugins, isIdentified, service, consumer, entitled }

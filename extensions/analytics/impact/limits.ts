@@ -148,7 +148,7 @@ function listQuotaCharges(visit: Visit, sender: Sender): readonly Charge[] {
     const isGiven = given.includes(spec)
     const base = isGiven ? name : `${name}@${route.api}`
     const counted =
-      spec.by === 'key' ? `${base}/${sender.credential}` : sharedName(base, spec, consumer.labels)
+      spec.by === 'key' ? `${base}/${sender.credential}` : sharedName(base, spec, consumer)
     return {
       title: `quota "${name}"`,
       isGiven,

@@ -6,6 +6,7 @@ import { Referers } from './referers.ts'
 /** A Consumer in the form that requests use. Immutable: a change of the definition creates a new one. */
 export type Consumer = {
   readonly name: string
+  readonly team: string
   readonly isEnabled: boolean
   /** Milliseconds since 1970. Infinity: never. */
   readonly expiresAtMs: number
@@ -25,10 +26,11 @@ export function createConsumer(
   labels: Readonly<Record<string, string>> | undefined,
   grants: Grants,
 ): Consumer {
-  const { spec } = grants
+  const { spec, team } = grants
   const { ips, referers } = spec.allow ?? {}
   return {
     name,
+    team,
     isEnabled: spec.enabled ?? true,
     expiresAtMs: parseTimeMs(spec.expiresAt),
     labels: labels ?? NO_LABELS,

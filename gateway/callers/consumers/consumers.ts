@@ -21,6 +21,8 @@ import {
 import { ConsumerSearch, type ConsumerSlots } from './consumer-index.ts'
 import { Grants } from './grants.ts'
 import { Identity, consumerValidUntil, type Validity } from './identity.ts'
+import { teamOf } from '#shared/definitions/ownership.ts'
+import type { ParsedChange } from '../../base/definition-text.ts'
 
 /** Recently used API keys that a worker remembers. A multiple of 2. */
 const KNOWN_KEYS_MAX = 16_384
@@ -68,7 +70,8 @@ type ParsedConsumer = {
 }
 
 /**
- * The Consumers that a worker knows, by name and by credential. Their definitions are in memory that all workers share.
+ * The Consumers that a worker knows, by name and by credential. Plugins see them through `TeamConsumers`.
+ * Their definitions are in memory that all workers share.
  * Parsed ones are cached for Consumers in frequent use.
  */
 export class Consumers {
@@ -91,13 +94,16 @@ export class Consumers {
   /** Spec as JSON → entitlements. Consumers with equal specs share them, and whatever plugins compile for them. */
   readonly #grants = new BoundedMap<string, Grants>(CONSUMERS_UNPACKED_MAX)
   readonly #validities = validitiesIn(this)
+  /** `accept` of each Team. */
+  readonly #accepts = new Map<string, readonly string[] | undefined>()
   #version = 0
+  #teamsVersion = 0
 
   constructor(memory: ConsumerMemory) {
     this.#view = new ConsumerView(memory)
   }
 
-  /** Changes whenever any Consumer changes. Cached results are then invalid. */
+  /** Changes whenever any Consumer or Team changes. Cached results are then invalid. */
   get version(): number {
     return this.#version
   }
@@ -109,9 +115,26 @@ export class Consumers {
     this.#keys.clear()
   }
 
-  /** Changes whenever the Consumer with this name changes. Cheaper than a lookup. */
+  /** Takes over the Teams in a change. */
+  adoptTeams({ puts, deletes }: ParsedChange): void {
+    const deleted = deletes.filter(({ kind }) => kind === 'Team')
+    const written = puts.filter((each) => each.kind === 'Team')
+    if (deleted.length + written.length === 0) return
+    for (const { name } of deleted) this.#accepts.delete(name)
+    for (const { name, spec } of written) this.#accepts.set(name, spec.accept)
+    this.#version += 1
+    this.#teamsVersion += 1
+  }
+
+  /** Returns `accept` of a Team. */
+  acceptOf(team: string): readonly string[] | undefined {
+    return this.#accepts.get(team)
+  }
+
+  /** Changes whenever the Consumer with this name, or a Team, changes. Cheaper than a lookup. */
   stampOf(name: string): number {
-    let stamp = 0
+    // Steps have 32 bits.
+    let stamp = this.#teamsVersion * 2 ** 34
     // In rare cases another name has the same hash. Then a change of either one counts.
     for (let place = this.#view.first('name', name); place !== 0; place = this.#view.next()) {
       stamp += this.#view.since(place)
@@ -161,9 +184,9 @@ export class Consumers {
     return false
   }
 
-  #resolveGrants(spec: Consumer['spec']): Grants {
-    const text = JSON.stringify(spec)
-    return this.#grants.get(text) ?? this.#grants.set(text, new Grants(spec))
+  #resolveGrants(spec: Consumer['spec'], team: string): Grants {
+    const text = team + JSON.stringify(spec)
+    return this.#grants.get(text) ?? this.#grants.set(text, new Grants(spec, team))
   }
 
   /** Finds a `basic` credential by its user name. */
@@ -189,9 +212,14 @@ export class Consumers {
   }
 
   /** Finds a Consumer by the subject of a token. Subjects of this issuer win over those without an issuer. */
-  bySubject(issuer: string, subject: string): Consumer | null {
+  bySubject(
+    issuer: string,
+    subject: string,
+    isValid = (_consumer: Consumer) => true,
+  ): Consumer | null {
     const of = (wanted: string | undefined): Consumer | null =>
       this.#find('subject', subject, ({ consumer, subjects }) =>
+        isValid(consumer) &&
         subjects.some((each) => each.subject === subject && each.issuer === wanted)
           ? consumer
           : null,
@@ -217,7 +245,7 @@ export class Consumers {
     const since = this.#view.since(place)
     const known = this.#unpacked.get(slot)
     if (known !== undefined && known.place === place && known.since === since) return known
-    const grantsOf = (spec: Consumer['spec']): Grants => this.#resolveGrants(spec)
+    const grantsOf = (spec: Consumer['spec'], team: string) => this.#resolveGrants(spec, team)
     const parts = { validities: this.#validities, grantsOf }
     const unpacked = unpack(this.#view.text(place), { place, since }, parts)
     // Cache a Consumer only at its second use. With a million one-time Consumers, each cached one would live just long
@@ -235,7 +263,7 @@ function slotIndex(place: number, slots: number): number {
 
 type UnpackParts = {
   readonly validities: Validities
-  readonly grantsOf: (spec: Consumer['spec']) => Grants
+  readonly grantsOf: (spec: Consumer['spec'], team: string) => Grants
 }
 
 function unpack(
@@ -244,14 +272,15 @@ function unpack(
   { validities, grantsOf }: UnpackParts,
 ): ParsedConsumer {
   // The schemas have validated this text, here or in a node with the same schemas.
-  const { name, labels, spec, createdRevision } = JSON.parse(text) as {
+  const { name, team, labels, spec, createdRevision } = JSON.parse(text) as {
     createdRevision: number
     name: string
+    team?: string
     labels?: Record<string, string>
     spec: ConsumerSpec
   }
   const { credentials = {}, ...rest } = spec
-  const consumer = createConsumer(name, labels, grantsOf(rest))
+  const consumer = createConsumer(name, labels, grantsOf(rest, teamOf({ team })))
   const { keys, basic, hmac, certificates, subjects } = credentials
   return {
     ...record,

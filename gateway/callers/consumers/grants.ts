@@ -1,9 +1,9 @@
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { AccessRule } from '#shared/schemas/access-rule.ts'
-import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
+import { DEFAULT_TEAM } from '#shared/definitions/ownership.ts'
 import type { QuotaSpec } from '#shared/schemas/quota.ts'
 import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
-import { mergeEntitlements } from '#shared/callers/entitlements.ts'
+import { mergeEntitlements, type OwnedPlan } from '#shared/callers/entitlements.ts'
 
 /** The combined entitlements of a client's Consumer and Plans. */
 export type Entitlements = {
@@ -24,33 +24,37 @@ export type Entitlements = {
 /** The source of a client's entitlements: its Consumer and the names of its Plans. The result is cached. */
 export class Grants {
   readonly spec: GrantingSpec
+  /** The team of the Consumer. It has only those of its Plans that this team may use. */
+  readonly team: string
   readonly #plans: readonly string[]
   readonly #granting: readonly string[] | undefined
   #entitlements: Entitlements | null = null
-  #entitledBy: ReadonlyMap<string, PlanSpec> | null = null
+  #entitledBy: ReadonlyMap<string, OwnedPlan> | null = null
 
   /** `plans` replaces the Plans of the definition. With `granting`, only those Plans grant access and roles. */
   constructor(
     spec: GrantingSpec,
+    team = DEFAULT_TEAM,
     plans: readonly string[] = spec.plans ?? [],
     granting?: readonly string[],
   ) {
     this.#granting = granting
     this.spec = spec
+    this.team = team
     this.#plans = plans
   }
 
   /** Returns the same grants with more Plans. */
   with(plans: readonly string[], granting?: readonly string[]): Grants {
-    return new Grants(this.spec, [...new Set([...this.#plans, ...plans])], granting)
+    return new Grants(this.spec, this.team, [...new Set([...this.#plans, ...plans])], granting)
   }
 
   /** Returns the entitlements for the current Plans. */
-  entitlements(plans: ReadonlyMap<string, PlanSpec>): Entitlements {
+  entitlements(plans: ReadonlyMap<string, OwnedPlan>): Entitlements {
     if (this.#entitlements === null || this.#entitledBy !== plans) {
-      const all = compileEntitlements(this.spec, this.#plans, plans)
+      const all = compileEntitlements(this, this.#plans, plans)
       const { access, roles } = this.#granting
-        ? compileEntitlements(this.spec, this.#granting, plans)
+        ? compileEntitlements(this, this.#granting, plans)
         : all
       this.#entitlements = { ...all, access, roles }
       this.#entitledBy = plans
@@ -63,11 +67,11 @@ type GrantingSpec = Omit<ConsumerSpec, 'credentials'>
 
 /** Converts the result of `mergeEntitlements` into the form that requests use. */
 function compileEntitlements(
-  spec: GrantingSpec,
+  { spec, team }: Grants,
   planNames: readonly string[],
-  plans: ReadonlyMap<string, PlanSpec>,
+  plans: ReadonlyMap<string, OwnedPlan>,
 ): Entitlements {
-  const entitled = mergeEntitlements(spec, plans, planNames)
+  const entitled = mergeEntitlements({ ...spec, team }, plans, planNames)
   return {
     roles: new Set(entitled.roles.map(({ role }) => role)),
     plans: new Set(entitled.plans.flatMap(({ name, plan }) => (plan === null ? [] : name))),

@@ -1,4 +1,4 @@
-import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
+import type { OwnedPlan } from '#shared/callers/entitlements.ts'
 import type { Consumer } from './consumer.ts'
 import { Grants, type Entitlements } from './grants.ts'
 import type { ReadonlyHeaders } from '../../http/headers.ts'
@@ -58,7 +58,7 @@ export class Identity {
   }
 
   /** Returns the entitlements for the current Plans. */
-  entitlements(plans: ReadonlyMap<string, PlanSpec>): Entitlements {
+  entitlements(plans: ReadonlyMap<string, OwnedPlan>): Entitlements {
     return this.#grants.entitlements(plans)
   }
 }
@@ -87,7 +87,7 @@ export function consumerValidUntil(
   now: Consumer | null | undefined,
 ): number {
   // Compare names: each lookup may return a new object.
-  if (consumer?.name !== now?.name) return 0
+  if (consumer?.name !== now?.name || consumer?.team !== now?.team) return 0
   if (now === null || now === undefined) return Infinity
   return now.isEnabled ? now.expiresAtMs : 0
 }

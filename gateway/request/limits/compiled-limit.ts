@@ -19,6 +19,8 @@ import { toMilliseconds } from '#shared/text/duration.ts'
 import { isFor } from './limit-scope.ts'
 import type { CounterRule } from '../../callers/limits/rules.ts'
 import { findCallerPart } from '../../callers/limits/store-key.ts'
+import { DEFAULT_TEAM } from '#shared/definitions/ownership.ts'
+import { bucketOfTeam, EVERYWHERE } from '#shared/callers/merge-limits.ts'
 
 /** A limit, compiled for requests. */
 export type CompiledLimit = {
@@ -52,6 +54,8 @@ export type CompiledLimit = {
 
 /** Where a limit counts. `bucket` is the default for limits that specify none. */
 export type LimitNamespace = {
+  /** The team of the API. */
+  readonly team: string
   readonly bucket: string
   /** Separates counters with scope `worker` from those of other workers. */
   readonly worker: number
@@ -68,7 +72,7 @@ export function compileLimit(spec: RateLimitSpec, place: LimitNamespace): Compil
   const rule = compileRule(spec)
   const scope = spec.scope ?? 'gateway'
   const concerns = compileConcern(spec)
-  const bucket = spec.bucket ?? place.bucket
+  const bucket = spec.bucket === undefined ? place.bucket : bucketOfTeam(spec.bucket, place.team)
   const beginning = hashPrefix(spec, rule, { ...place, bucket })
   return {
     name: spec.name,
@@ -193,6 +197,12 @@ function hashPrefix(
   const hash = new KeyHash()
   hash.start(...(spec.scope === 'cluster' ? place.sharedSeed : place.seed))
   hash.text(place.bucket)
+  // The limit of a Consumer counts at all APIs that accept it. Addresses, labels and headers mean something else to each team.
+  const isByCaller = [spec.by ?? 'consumer']
+    .flat()
+    .some((part) => part === 'consumer' || part === 'key')
+  const isShared = place.bucket === EVERYWHERE && isByCaller
+  if (!isShared && place.team !== DEFAULT_TEAM) hash.text(place.team)
   hash.text(spec.name)
   hash.text(JSON.stringify([spec.by ?? 'consumer', rule.algorithm, rule.windowMs]))
   if (hasFractions(spec.count)) hash.text('parts')

@@ -5,7 +5,7 @@ import {
   fromParts,
 } from '#shared/schemas/model-counts.ts'
 import type { RateLimitSpec } from '#shared/schemas/rate-limit.ts'
-import type { PluginServices } from '../phases/plugin.ts'
+import type { PluginServices, PluginSite } from '../phases/plugin.ts'
 import { KeyHash } from '../../callers/limits/key-hash.ts'
 import { PAGE_FULL, type Charge, type Counters } from '../../callers/limits/counters.ts'
 import type { SharedCounts } from '../../callers/limits/shared-counts.ts'
@@ -56,7 +56,10 @@ type RateLimitOptions = {
  * const check = rateLimit({ limits, bucket: host.bucket, isAlone: true }, host)
  * return { request: (context) => (context.request.path === '/export' ? check(context) : undefined) }
  */
-export function rateLimit(options: RateLimitOptions, dependencies: PluginServices): Check {
+export function rateLimit(
+  options: RateLimitOptions,
+  dependencies: PluginServices & Pick<PluginSite, 'team'>,
+): Check {
   const {
     counters,
     steadyMs,

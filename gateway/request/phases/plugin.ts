@@ -3,7 +3,7 @@ import type { ServiceRegistry } from '#shared/registry/extension.ts'
 import type { MetricHandles } from '../../base/metrics/plugin-metrics.ts'
 import type { z } from 'zod'
 import type { PluginSet } from '#shared/registry/schema.ts'
-import type { Consumers } from '../../callers/consumers/consumers.ts'
+import type { TeamConsumers } from '../../callers/consumers/team-consumers.ts'
 import type { Identity } from '../../callers/consumers/identity.ts'
 import type { UsageBook } from '../../callers/quotas/usage-book.ts'
 import type { Counters } from '../../callers/limits/counters.ts'
@@ -62,7 +62,8 @@ export type PluginServices = Omit<SharedServices, 'metrics'> & {
   readonly service: <Part>(definition: { readonly inWorker: (...args: never[]) => Part }) => Part
   /** Returns the service with this name that an extension provides in this worker. Null: none does. */
   readonly findService: ServiceRegistry['find']
-  readonly consumers: Consumers
+  /** The Consumers that are valid at the API. For a service, those of the default team. */
+  readonly consumers: TeamConsumers
   readonly secrets: Secrets
   /** A key that all gateways of a cluster share. It signs which target a client's session belongs to. */
   readonly affinityKey: AffinityMemory
@@ -141,6 +142,8 @@ export type PluginSite = PluginWork & {
   readonly plugins: PluginSet
   /** Name of the API. */
   readonly api: string
+  /** The team that owns the API. */
+  readonly team: string
   /** Default bucket for limits: the API, or the route if it has limits of its own. */
   readonly bucket: string
   /** The authenticators of these plugins. */

@@ -28,6 +28,7 @@ import { shedLoad } from './shed-load.ts'
 import { isEnforced } from '#shared/registry/enforce.ts'
 import { unenforced } from './unenforced.ts'
 import { Scheduler } from '../scheduling/scheduler.ts'
+import { DEFAULT_TEAM } from '#shared/definitions/ownership.ts'
 
 /** The compiled plugins of a route. */
 type RoutePlugins = RoutePhases & { readonly authenticators: readonly Authenticator[] }
@@ -90,7 +91,7 @@ export class Plugins {
 
   /** Returns the plugin of an upstream's protocol. */
   ofUpstream(name: string): CompiledPlugin {
-    const site = { plugins: {}, api: '', bucket: '', authenticators: [] }
+    const site = { plugins: {}, api: '', team: DEFAULT_TEAM, bucket: '', authenticators: [] }
     const compile = (): CompiledPlugin => this.#setUp(name, {}, site)
     const plugin = this.#ofUpstreams.get(name) ?? guarded(name, compile, this.#guards)
     this.#ofUpstreams.set(name, plugin)
@@ -117,6 +118,7 @@ export class Plugins {
     return setup(options, {
       ...this.#services,
       ...site,
+      consumers: this.#services.consumers.of(site.team),
       ...pluginWork(name, this.#guards),
       metrics: this.#services.workerMetrics.of(plugin),
       refuse: (code, reason) =>
@@ -134,7 +136,7 @@ export class Plugins {
     if (known !== undefined) return known
     const set = effectivePlugins(defaults, route)
     const bucket = ownPlugins.route?.[catalog().limiter] === undefined ? route.api : route.name
-    const place = { plugins: set ?? {}, api: route.api, bucket }
+    const place = { plugins: set ?? {}, api: route.api, team: route.traits.team, bucket }
     const plugins = this.#compile(place, this.#before.get(ownPlugins), ownPlugins)
     const own = {
       fields: [...plugins.values()].flatMap(({ authenticator }) => authenticator?.fields ?? []),
@@ -167,7 +169,10 @@ export class Plugins {
           ([name]) => catalog().plugins.get(name)?.appliesWithoutRoute,
         ),
       )
-      const compiled = this.#compile({ plugins: set, api: '', bucket: '' }, undefined)
+      const compiled = this.#compile(
+        { plugins: set, api: '', team: DEFAULT_TEAM, bucket: '' },
+        undefined,
+      )
       this.#ofNoRoute = this.#byPhase(compiled, null)
     }
     return this.#ofNoRoute

@@ -29,10 +29,13 @@ export const setup: Setup<typeof plugin> = (_options, host) => ({
  * Responds instead of the target: the client's limits and quotas on this route, and what is left of them. Counts
  * nothing.
  */
-function usage({ api, bucket, plugins: set }: PluginSite, dependencies: PluginServices): Check {
+function usage(
+  { api, team, bucket, plugins: set }: PluginSite,
+  dependencies: PluginServices,
+): Check {
   const readLimits = rateLimitReader(
     { limits: ifEnforced(set['rate-limit'])?.limits, bucket },
-    dependencies,
+    { ...dependencies, team },
   )
   const quotasOf = compileQuotas(ifEnforced(set.quota)?.quotas ?? [], api)
 

@@ -36,6 +36,7 @@ import { NOT_FOR_APIS, tcpTargetAt } from './tcp-targets.ts'
 import { upstreamsOfPlugins } from './plugin-rules.ts'
 import { shareGroup } from '../../base/groups.ts'
 import { portConflicts, sharePort } from '../listeners.ts'
+import { toOwnedPlan } from '../../callers/entitlements.ts'
 
 /**
  * The table after a transaction, or every reason to refuse it. `upstreamsChanged` has the keys that were added, changed
@@ -156,7 +157,7 @@ export function isSelfContained(definition: Definition): definition is SelfConta
 export function putSelfContained(draft: TableDraft, definition: SelfContained): void {
   const { kind, name } = definition
   if (kind === 'Listener') draft.replaceListener(name, definition)
-  else if (kind === 'Plan') draft.replacePlan(name, definition.spec)
+  else if (kind === 'Plan') draft.replacePlan(name, toOwnedPlan(definition))
   else
     draft.replaceUpstream(definitionKey(kind, name), compileNamedUpstream(definition, draft.table))
 }

@@ -80,7 +80,7 @@ export function* compileApi(
   }
   checkPlugins(spec.plugins, report)
   checkHosts(spec, report)
-  const ownPlugins = ownPluginsOfApi(spec, before)
+  const ownPlugins = ownPluginsOfApi(spec, teamOf(definition), before)
   const open = compileSettings(definition, before)
   const closed = definition.closed && {
     ...open,

@@ -30,6 +30,7 @@ export function checkPlugins(plugins: RouteSpec['plugins'], report: Report): voi
 /** Returns an API's own plugin settings. Returns the previous object if they are unchanged, so that caches stay valid. */
 export function ownPluginsOfApi(
   { internal: isInternal = false, plugins, routes }: ApiSpec,
+  team: string,
   before: { readonly ownPlugins: OwnPlugins } | undefined,
 ): OwnPlugins {
   const known = before?.ownPlugins
@@ -37,10 +38,11 @@ export function ownPluginsOfApi(
     (found, route) => withIdentityHeaders(found, route.plugins),
     withIdentityHeaders(NO_IDENTITY_HEADERS, plugins),
   )
-  const isSame = known?.isInternal === isInternal && sameJson(known.api, plugins)
+  const isSame =
+    known?.isInternal === isInternal && known.team === team && sameJson(known.api, plugins)
   if (isSame && sameJson(known.identityHeaders, identityHeaders)) return known
   const merged = mergePlugins(null, plugins)
-  return { api: plugins, route: undefined, merged, isInternal, identityHeaders }
+  return { api: plugins, route: undefined, merged, isInternal, team, identityHeaders }
 }
 
 /** Returns the plugin settings of a route and its API. Returns the previous object if they are unchanged. */
@@ -53,6 +55,7 @@ export function ownPluginsOfRoute(
   const isOfApi =
     before?.api === api.api &&
     before?.isInternal === api.isInternal &&
+    before.team === api.team &&
     before.identityHeaders === api.identityHeaders
   if (before !== undefined && isOfApi && sameJson(before.route, plugins)) return before
   return { ...api, route: plugins, merged: mergePlugins(api.merged, plugins) }

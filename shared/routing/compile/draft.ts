@@ -1,6 +1,6 @@
 import { definitionKey, splitKey } from '../../definitions/changes.ts'
 import type { ApiSpec } from '../../definitions/api.ts'
-import type { PlanSpec } from '../../definitions/consumers/plan.ts'
+import type { OwnedPlan } from '../../callers/entitlements.ts'
 import { APP_KEY, applicationUpstream } from '../../definitions/upstreams/application.ts'
 import type { UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
 import { hashText } from '../bytes.ts'
@@ -60,7 +60,7 @@ export type RoutingTable = {
   /** By name. */
   readonly streams: ReadonlyMap<string, CompiledStream>
   /** By name. The map is replaced when a Plan changes, and only then. */
-  readonly plans: ReadonlyMap<string, PlanSpec>
+  readonly plans: ReadonlyMap<string, OwnedPlan>
   /** Quarantined changes by definition key. Only tables of gateways have any. */
   readonly pending: HashMap<QuarantinedChange>
   /** Caches lookups in `upstreams`. Starts empty with each table. */
@@ -157,7 +157,7 @@ export class TableDraft {
   /** Null until a Listener changes. */
   #listeners: Map<string, ListenerDefinition> | null = null
   /** Null until a Plan changes. */
-  #plans: Map<string, PlanSpec> | null = null
+  #plans: Map<string, OwnedPlan> | null = null
 
   constructor(table: RoutingTable) {
     this.#table = { ...table }
@@ -255,7 +255,7 @@ export class TableDraft {
   }
 
   /** Replaces a Plan, or removes it if `after` is null. */
-  replacePlan(name: string, after: PlanSpec | null): void {
+  replacePlan(name: string, after: OwnedPlan | null): void {
     const table = this.#table
     const before = table.plans.get(name) ?? null
     if (after === before || (after !== null && sameJson(before, after))) return

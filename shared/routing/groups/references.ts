@@ -20,6 +20,7 @@ import { APP } from '../../definitions/upstreams/application.ts'
 import { placesOfStream } from '../../definitions/upstreams/upstream-locations.ts'
 import { DEFAULT_TEAM, KUBERNETES_TEAM, teamOf } from '../../definitions/ownership.ts'
 import { upstreamsOfPlugins } from '../compile/plugin-rules.ts'
+import { bucketOfTeam } from '../../callers/merge-limits.ts'
 
 /** A group needs this key if it authenticates clients. `consumerKeys` decides which Consumers it receives. */
 export const CONSUMERS = 'Consumer/*'
@@ -152,7 +153,7 @@ export function keysOfPlugins(
         !rules?.admitsOnlyConsumers?.(given) || rules.createsConsumers?.isEnabled(given) === true
     }
     for (const { bucket } of listRateLimits(plugins))
-      if (bucket !== undefined) keys.push(bucketKey(bucket))
+      if (bucket !== undefined) keys.push(bucketKey(bucketOfTeam(bucket, team)))
   }
   if (!keys.includes(CONSUMERS)) return keys
   for (const each of accepted) {

@@ -46,6 +46,11 @@ export function callerName({ via, name }: Caller): string {
   return via === 'local' ? name : `${via}:${name}`
 }
 
+/** Whose turns a caller uses in the queues of a node: those of its team, or its own. */
+export function tenantOf(caller: Caller): string {
+  return caller.team ?? callerName(caller)
+}
+
 /** The author that history shows. It keeps the name that the client claims, but always adds the authenticated name. */
 export function resolveAuthor(caller: Caller, claimed: string | null): string {
   if (caller.via === 'local') return claimed ?? 'anonymous'

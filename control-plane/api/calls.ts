@@ -134,7 +134,7 @@ export async function runOnLeader<C extends Contract>(
     async local() {
       const result = await handler(
         call,
-        parseContractBody(contract, await parseBody(body.bytes, body.syntax)),
+        parseContractBody(contract, await parseBody(body.bytes, body.syntax, body.tenant)),
       )
       return buildContent(contract, api.plane.state.revision, result)
     },
@@ -148,7 +148,7 @@ export async function readInput<C extends Contract>({
   request,
 }: IncomingCall<C>): Promise<BodyOf<C>> {
   using body = await readBody(api, request)
-  return parseContractBody(contract, await parseBody(body.bytes, body.syntax))
+  return parseContractBody(contract, await parseBody(body.bytes, body.syntax, body.tenant))
 }
 
 /** Sends a response whose last member is a long array, which is encoded while it is sent. */

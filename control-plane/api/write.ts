@@ -116,7 +116,7 @@ export async function runWrite<C extends WriteContract>(
   // 1. Read the body. Only the leader parses it.
   using body = await readBody(api, request)
   const readIntent = async () =>
-    (await handler(call, await parseBody(body.bytes, body.syntax))) as WriteIntent
+    (await handler(call, await parseBody(body.bytes, body.syntax, body.tenant))) as WriteIntent
 
   // 2. Meanwhile, find all gateways that are connected when the write starts.
   const gatewaysKnown = waits

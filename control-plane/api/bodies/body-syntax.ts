@@ -6,6 +6,7 @@ import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { RaftwayError, type Issue } from '#shared/base/errors.ts'
 import { runInSlices } from '#shared/process/slices.ts'
+import { TenantQueue } from '#shared/process/tenant-queue.ts'
 import { BadJson, parseJsonInSteps } from '#shared/text/json-in-steps.ts'
 import { kindDocuments } from '#shared/definitions/embedded/documents.ts'
 import { foreignDocumentsIn, withPart } from '#shared/definitions/embedded/foreign-documents.ts'
@@ -16,17 +17,17 @@ export type BodySyntax = 'json' | 'yaml'
 
 /**
  * Parses the bytes of a body. Returns undefined for an empty one. Throws MALFORMED_BODY with line and column, also for
- * invalid UTF-8, repeated members, and nesting deeper than BODY_DEPTH_MAX.
+ * invalid UTF-8, repeated members, and nesting deeper than BODY_DEPTH_MAX. YAML waits for the turn of `tenant`.
  */
-export async function parseBody(bytes: Buffer, syntax: BodySyntax): Promise<unknown> {
+export async function parseBody(bytes: Buffer, syntax: BodySyntax, tenant = ''): Promise<unknown> {
   if (!isUtf8(bytes)) throw new RaftwayError('MALFORMED_BODY', 'The body is not UTF-8.')
   const given = bytes.toString('utf8')
   const text = given.startsWith('\uFEFF') ? given.slice(1) : given
   if (text.trim() === '') return undefined
-  const json = syntax === 'json' ? text : await convertToJson(text)
+  const json = syntax === 'json' ? text : await convertToJson(text, tenant)
   try {
     const value = await runInSlices(parseJsonInSteps(json))
-    return documentNames().test(json) ? await withJsonDocuments(value) : value
+    return documentNames().test(json) ? await withJsonDocuments(value, tenant) : value
   } catch (error) {
     if (!(error instanceof BadJson)) throw error
     const { at, message } = error
@@ -45,8 +46,8 @@ const documentNames = lazy(() => {
   return new RegExp(`"(${names.join('|')})"`)
 })
 
-async function convertToJson(yaml: string): Promise<string> {
-  const read = await readYaml(yaml, 'short')
+async function convertToJson(yaml: string, tenant: string): Promise<string> {
+  const read = await readYaml(yaml, 'short', tenant)
   if ('json' in read) return read.json
   throw 'faults' in read ? malformed(read.faults) : refused(read.refusal)
 }
@@ -85,12 +86,12 @@ function refused(message: string): RaftwayError {
  * Turns the documents and JSON Schemas in a body from YAML into JSON, in another thread. Rejects with INVALID_DEFINITION if one is
  * not well-formed, and with BODY_TOO_LARGE if one is too long for YAML.
  */
-async function withJsonDocuments(body: unknown): Promise<unknown> {
+async function withJsonDocuments(body: unknown, tenant: string): Promise<unknown> {
   let value = body
   const issues: Issue[] = []
   for (const document of foreignDocumentsIn(body)) {
     const { path, text, isSchema } = document
-    const read = await readYaml(text, 'lines')
+    const read = await readYaml(text, 'lines', tenant)
     if ('json' in read) {
       const part = isSchema ? await runInSlices(parseJsonInSteps(read.json)) : read.json
       value = withPart(value, path, part)
@@ -115,7 +116,7 @@ function describeSyntaxError(
  * @limit Cluster and admin API
  */
 const YAML_BODY_BYTES_MAX = 128 * 1024
-/** Time limit for parsing one body, and the number of bodies that may be queued. */
+/** Time limit for parsing one body, and the number of bodies of one team that may be queued. */
 const YAML_BODY_MS_MAX = 10_000
 const YAML_BODIES_WAITING_MAX = 16
 
@@ -125,31 +126,25 @@ const THREAD_REST_MS = 10_000
 
 let thread: Worker | null = null
 let rest: NodeJS.Timeout | undefined
-let newest: Promise<unknown> = Promise.resolve()
-let waiting = 0
+const QUEUE = new TenantQueue(YAML_BODIES_WAITING_MAX)
 
 /**
  * Converts a YAML text to JSON in another thread, one text at a time: the largest allowed body may take seconds.
  * Rejects with BODY_TOO_LARGE or OVERLOADED.
  */
-async function readYaml(text: string, layout: ToYamlThread['layout']): Promise<FromYamlThread> {
+async function readYaml(
+  text: string,
+  layout: ToYamlThread['layout'],
+  tenant: string,
+): Promise<FromYamlThread> {
   if (Buffer.byteLength(text) > YAML_BODY_BYTES_MAX) {
     const detail = `A YAML body must not exceed ${YAML_BODY_BYTES_MAX} bytes (YAML_BODY_BYTES_MAX); send larger bodies as JSON.`
     throw new RaftwayError('BODY_TOO_LARGE', detail)
   }
-  if (waiting >= YAML_BODIES_WAITING_MAX) {
-    const detail = `${YAML_BODIES_WAITING_MAX} YAML bodies are waiting to be parsed (YAML_BODIES_WAITING_MAX); send JSON, or try again.`
-    throw new RaftwayError('OVERLOADED', detail)
-  }
-  waiting++
-  const read = newest.then(() => readInThread({ text, layout }))
-  // The next text does not depend on this result.
-  newest = read.catch(() => {})
-  try {
-    return await read
-  } finally {
-    waiting--
-  }
+  const read = QUEUE.add(tenant, 1, () => readInThread({ text, layout }))
+  if (read !== null) return read
+  const detail = `${YAML_BODIES_WAITING_MAX} YAML bodies are waiting to be parsed (YAML_BODIES_WAITING_MAX); send JSON, or try again.`
+  throw new RaftwayError('OVERLOADED', detail)
 }
 
 async function readInThread(message: ToYamlThread): Promise<FromYamlThread> {

@@ -5,13 +5,19 @@ import type { KindSpec } from '#shared/registry/kind-spec.ts'
 import { yieldToEventLoop } from '#shared/process/slices.ts'
 import { kindSpecs } from '#shared/definitions/kinds.ts'
 import { RaftwayError } from '#shared/base/errors.ts'
+import { tenantOf } from '../../access/caller.ts'
 import { isIdentified } from '../authenticator.ts'
 import type { IncomingBody } from './body-budget.ts'
 import type { BodySyntax } from './body-syntax.ts'
 import type { ApiContext } from '../context.ts'
 import { API_CALL_BODY_BYTES_MAX, API_LINGER_MS_MAX } from '../bounds.ts'
 
-const NOTHING: RawBody = { bytes: Buffer.alloc(0), syntax: 'json', [Symbol.dispose]() {} }
+const NOTHING: RawBody = {
+  bytes: Buffer.alloc(0),
+  syntax: 'json',
+  tenant: '',
+  [Symbol.dispose]() {},
+}
 /** Calls that write many definitions at once. */
 const CALLS_WITH_LONG_BODIES = new Set(['/v1/config', '/v1/transactions'])
 /** The collections of kinds with their own size limit. */
@@ -25,7 +31,11 @@ const largeKinds = lazy(() =>
 const ANONYMOUS_BODY_BYTES_MAX = 1024
 
 /** The body of a request before parsing. It counts against the body budget until it is disposed. */
-type RawBody = Disposable & { readonly bytes: Buffer; readonly syntax: BodySyntax }
+type RawBody = Disposable & {
+  readonly bytes: Buffer
+  readonly syntax: BodySyntax
+  readonly tenant: string
+}
 
 /**
  * Reads the body of an admitted request. Rejects with:
@@ -45,7 +55,11 @@ export async function readBody(api: ApiContext, request: Request): Promise<RawBo
   const syntax = detectSyntax(request)
   if (isAnonymous && syntax !== 'json')
     throw new RaftwayError('UNSUPPORTED_MEDIA_TYPE', 'This endpoint accepts only application/json.')
-  return { ...(await readBytes(api, request, bytesMax)), syntax }
+  return {
+    ...(await readBytes(api, request, bytesMax)),
+    syntax,
+    tenant: tenantOf(api.authenticator.admitted(request).caller),
+  }
 }
 
 /** Like `readBody`, for a body that is neither JSON nor YAML. */
@@ -53,7 +67,7 @@ export async function readBytes(
   api: ApiContext,
   request: Request,
   bytesMax: number,
-): Promise<Omit<RawBody, 'syntax'>> {
+): Promise<Omit<RawBody, 'syntax' | 'tenant'>> {
   if (Number(request.headers['content-length'] ?? 0) > bytesMax) throw tooLarge(bytesMax)
   if (!hasBody(request)) return NOTHING
   const length = request.headers['content-length']

@@ -1,7 +1,7 @@
 import type { CheckResult } from '#shared/definitions/issues.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseGuarded } from '#shared/documents/guard/guard.ts'
-import { callerName } from '../../access/caller.ts'
+import { tenantOf } from '../../access/caller.ts'
 import { bodyBytesMax } from '../bodies/body.ts'
 import type { IncomingCall } from '../calls.ts'
 
@@ -13,5 +13,5 @@ export function parseForCaller(
 ): Promise<CheckResult<DefinitionInput>> {
   const { caller } = api.authenticator.admitted(request)
   const bytes = Number(request.headers['content-length'] ?? bodyBytesMax(api, request.path))
-  return parseGuarded(input, at, { tenant: caller.team ?? callerName(caller), bytes })
+  return parseGuarded(input, at, { tenant: tenantOf(caller), bytes })
 }

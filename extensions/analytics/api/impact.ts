@@ -91,7 +91,7 @@ export const IMPACT_CALLS: readonly Call[] = [
 async function readProposal<Head>(call: IncomingCall, schema: z.ZodType<Head>) {
   const { api, request } = call
   using body = await readBody(api, request)
-  const json = await parseBody(body.bytes, body.syntax)
+  const json = await parseBody(body.bytes, body.syntax, body.tenant)
   const { head, items } = await parseOperations(call, schema, json ?? {})
   const viewer = {
     team: api.authenticator.admitted(request).caller.team,

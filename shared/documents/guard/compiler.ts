@@ -1,5 +1,6 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { RaftwayError } from '../../base/errors.ts'
+import { TenantQueue } from '../../process/tenant-queue.ts'
 import { entryFile, withModules } from '../../registry/entry-file.ts'
 import { MIB } from './bounds.ts'
 import type { CompileRequest, CompileResult, FromCompiler } from './protocol.ts'
@@ -14,55 +15,25 @@ const IDLE_MS = 10_000
 /** Who waits for a definition. Tenants take turns. `bytes` is the memory that the request holds meanwhile. */
 export type Requester = { readonly tenant: string; readonly bytes: number }
 
-type Job = PromiseWithResolvers<CompileResult> & {
-  readonly request: CompileRequest
-  readonly bytes: number
-}
-
 /** Runs `compile-process.ts` while there is work for it, with one definition at a time. */
 export class Compiler {
-  /** By tenant, in the order of their turns. A job stays until it has ended. */
-  readonly #jobs = new Map<string, Job[]>()
+  readonly #queue = new TenantQueue(DOCUMENTS_WAITING_BYTES_MAX)
   #process: ChildProcess | null = null
   #idleTimer: NodeJS.Timeout | undefined
 
   /** Rejects with OVERLOADED if too much of the tenant is waiting, or if the process fails for another reason than a limit. */
   async compile(request: CompileRequest, { tenant, bytes }: Requester): Promise<CompileResult> {
-    const jobs = this.#jobs.get(tenant) ?? []
-    const job = {
-      ...Promise.withResolvers<CompileResult>(),
-      request,
-      bytes: Math.max(bytes, REQUEST_BYTES_MIN),
-    }
-    const waitingBytes = jobs.reduce((sum, each) => sum + each.bytes, job.bytes)
-    if (jobs.length > 0 && waitingBytes > DOCUMENTS_WAITING_BYTES_MAX) {
-      const detail = `${jobs.length} of your requests are waiting for their documents to be compiled (DOCUMENTS_WAITING_BYTES_MAX): send fewer at a time.`
-      throw new RaftwayError('OVERLOADED', detail)
-    }
-    const wasIdle = this.#jobs.size === 0
-    jobs.push(job)
-    this.#jobs.set(tenant, jobs)
-    // It never rejects.
-    if (wasIdle) void this.#runAll()
-    return job.promise
-  }
-
-  async #runAll(): Promise<void> {
-    clearTimeout(this.#idleTimer)
-    // The loop also visits the entries that are added meanwhile.
-    for (const [tenant, jobs] of this.#jobs) {
-      const [job] = jobs
-      if (job !== undefined) await this.#run(job.request).then(job.resolve, job.reject)
-      jobs.shift()
-      this.#jobs.delete(tenant)
-      if (jobs.length > 0) this.#jobs.set(tenant, jobs)
-    }
-    this.#process?.unref()
-    this.#process?.channel?.unref()
-    this.#idleTimer = setTimeout(() => this.#stop(), IDLE_MS).unref()
+    const weight = Math.max(bytes, REQUEST_BYTES_MIN)
+    const result = this.#queue.add(tenant, weight, () =>
+      this.#run(request).finally(() => this.#rest()),
+    )
+    if (result !== null) return result
+    const detail = `Your team's requests that wait for their documents to be compiled exceed ${DOCUMENTS_WAITING_BYTES_MAX} bytes (DOCUMENTS_WAITING_BYTES_MAX): send fewer at a time.`
+    throw new RaftwayError('OVERLOADED', detail)
   }
 
   async #run(request: CompileRequest): Promise<CompileResult> {
+    clearTimeout(this.#idleTimer)
     const child = this.#process?.connected === true ? this.#process : await this.#start()
     child.ref()
     child.channel?.ref()
@@ -91,6 +62,12 @@ export class Compiler {
     const message = await receive(child)
     if (message !== 'ready') throw failed(String(message))
     return (this.#process = child)
+  }
+
+  #rest(): void {
+    this.#process?.unref()
+    this.#process?.channel?.unref()
+    this.#idleTimer = setTimeout(() => this.#stop(), IDLE_MS).unref()
   }
 
   #stop(): void {

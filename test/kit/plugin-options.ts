@@ -5,16 +5,8 @@ import { quotasSchema, rateLimitsSchema, secretNameSchema } from 'raftway/schema
 const headers = z.record(z.string(), z.string())
 const edits = z.strictObject({ set: headers, add: headers }).partial()
 
-/** Never returns for the texts `loop` and `buffers`. The buffers are outside the heap. */
-function compileDocument(text: string): boolean {
-  const kept: Buffer[] = []
-  if (text === 'loop') for (;;);
-  if (text === 'buffers') for (;;) if (kept.length < 64) kept.push(Buffer.alloc(16 * 2 ** 20, 1))
-  return true
-}
-
 export const SCHEMAS = {
-  document: z.strictObject({ text: z.string().refine(compileDocument) }),
+  document: z.strictObject({ text: z.string() }),
   guard: z
     .strictObject({
       role: z.string(),

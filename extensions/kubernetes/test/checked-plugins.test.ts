@@ -22,11 +22,11 @@ test('the previous version stays in use until a document is refused', async () =
     const objects = { RoutePlugins: await checks.select(new Map(given)) } as unknown as Objects
     return ['a', 'b'].map((namespace) => resolvePlugins(objects, new Output(), namespace, 'p'))
   }
-  const fine = { 'test-document': { text: 'fine' } }
+  const fine = { 'test-document': { text: '{"is":"fine"}' } }
   expect((await resolve(plugins('a', fine)))[0]).toEqual(fine)
   checked = Promise.withResolvers()
   const plain = { 'test-reply': { status: 204 } }
-  const next = [plugins('a', { 'test-document': { text: 'loop' } }), plugins('b', plain)]
+  const next = [plugins('a', { 'test-document': { text: '{"is":"loop"}' } }), plugins('b', plain)]
   expect(await resolve(...next)).toEqual([fine, plain])
   await checked.promise
   expect(await resolve(...next)).toMatchObject([

@@ -7,7 +7,8 @@ import { addToken } from '#test/nodes/tokens.ts'
 
 const PATH = 'spec.plugins.test-document.text'
 
-function specWith(text: string) {
+function specWith(is: string) {
+  const text = JSON.stringify({ is })
   const upstream = 'http://127.0.0.1:9'
   return { routes: [{ path: '/' }], upstream, plugins: { 'test-document': { text } } }
 }
@@ -29,7 +30,7 @@ test.for([
 test('every call that accepts definitions has the guard', async () => {
   const { admin } = await startGroups()
   await admin('PUT /v1/apis/a', { spec: specWith('fine') })
-  const definition = { kind: 'Api', name: 'a', spec: specWith('buffers') }
+  const definition = { kind: 'Api', name: 'a', spec: specWith('slow rule') }
   const operations = [{ op: 'put', ...definition }]
   for (const [line, json, at] of [
     ['PATCH /v1/apis/a', { spec: { plugins: definition.spec.plugins } }, ''],
@@ -40,7 +41,7 @@ test('every call that accepts definitions has the guard', async () => {
     const { body } = await admin(line, json)
     expect(body.issues, line).toContainEqual({
       path: at + PATH,
-      message: expect.stringContaining('DOCUMENTS_MIB_MAX'),
+      message: expect.stringContaining('DOCUMENTS_RULES_MS_MAX'),
     })
   }
 })

@@ -16,6 +16,8 @@ import { startImpatientWorker } from '../../support/one-worker.ts'
 import { startTarget } from '../../support/target.ts'
 
 const BACKLOG = 30
+/** The APIs of one team. */
+const MANY = Array.from({ length: 20 }, (_, at) => `many-${at}`)
 const CELL = new Int32Array(new SharedArrayBuffer(4))
 
 /** Blocks the thread like a computation, but uses no processor time. */
@@ -69,6 +71,10 @@ async function start(plugin: Plugin, stepMs = 4) {
   const worker = await startImpatientWorker(
     { pluginCode, now: () => performance.now() + skippedMs },
     ...['busy', 'other'].map((name) => api(name, `/${name}`, targets(target.url), { plugins })),
+    ...MANY.map((name) => ({
+      ...api(name, `/${name}`, targets(target.url), { plugins }),
+      team: 'many',
+    })),
     api('plain', '/plain', targets(target.url)),
     api('public', '/public', targets(target.url), {
       plugins: { ...plugins, 'test-key': {}, 'test-login': { anonymous: 'guest' } },
@@ -246,4 +252,17 @@ test('the API whose waiting requests hold the most memory gets 503', async () =>
     [200, 200, 200, 503, 503],
   ])
   expect(worker.allRecords().find(({ status }) => status === 503)?.reason).toContain('memory')
+})
+
+test('a team with many APIs gets no more turns than a team with one', async () => {
+  const { open, steps } = await start(inCheck)
+  const [{ flood }, neighbour] = [await open(), await open()]
+  const floodAll = (count: number) => Promise.all(MANY.map((name) => flood(`/${name}`, count)))
+  // Shows what the plugin costs.
+  await Promise.all([floodAll(1), neighbour.send('/other')])
+  steps.length = 0
+  await Promise.all([floodAll(4), neighbour.flood('/other', 8)])
+  const isOther = (step: string): boolean => step.startsWith('other')
+  // In turns by API, it would wait for all 80 steps of the team.
+  expect(steps.findLastIndex(isOther) - steps.findIndex(isOther)).toBeLessThan(50)
 })

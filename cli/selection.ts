@@ -3,10 +3,12 @@ import type { ArgumentsOf, OptionSpecs } from '#shared/registry/command.ts'
 import { readKind } from './parse/kind-argument.ts'
 import type { Comparable } from '#shared/definitions/comparable.ts'
 import { hasManager } from '#shared/definitions/managed-by.ts'
+import { teamOf } from '#shared/definitions/ownership.ts'
 
 /** Options that select definitions. */
 export const SELECTION_OPTIONS = {
   kinds: { type: 'string', describe: 'only these kinds: Api,Upstream' },
+  team: { type: 'string', isFlagOnly: true, describe: 'only the definitions of this team' },
   label: {
     type: 'list',
     alias: 'l',
@@ -25,6 +27,11 @@ export const PRUNE_OPTIONS = {
     type: 'string',
     describe:
       'with --prune: delete only these kinds, which may include Consumer and Secret: Api,Consumer',
+  },
+  team: {
+    type: 'string',
+    isFlagOnly: true,
+    describe: 'with --prune: only the definitions of this team',
   },
   label: {
     type: 'list',
@@ -49,15 +56,15 @@ export function parseKinds({
   return new Set(kinds.split(',').map((each) => readKind(each.trim())))
 }
 
-/** Selects definitions by kind and label. Throws UsageError. */
+/** Selects definitions by kind, team and label. Throws UsageError. */
 export function parseSelection(args: SelectionArguments): Selection {
   const kinds = parseKinds(args)
-  return (definition) => (kinds?.has(definition.kind) ?? true) && hasLabels(definition, args.label)
+  return (definition) => (kinds?.has(definition.kind) ?? true) && isSelected(definition, args)
 }
 
 /**
  * Selects what pruning may delete. These are the kinds in `--kinds`, or otherwise the kinds in the files except
- * Consumers and Secrets. All must have the requested labels. Tokens and Revocations are deleted only if `--kinds` names
+ * Consumers and Secrets. All must have the requested team and labels. Teams, Tokens and Revocations are deleted only if `--kinds` names
  * them. Definitions that another program manages are never deleted.
  */
 export function prunable(args: SelectionArguments, files: readonly Comparable[]): Selection {
@@ -68,8 +75,12 @@ export function prunable(args: SelectionArguments, files: readonly Comparable[])
     const known = parseKind(kind)
     const isKept = known === null || isLeftAlone(known) || NOT_FROM_FILES.includes(known)
     const isMeant = named === null ? usual.has(kind) && !isKept : named.has(kind)
-    return isMeant && !hasManager(definition) && hasLabels(definition, args.label)
+    return isMeant && !hasManager(definition) && isSelected(definition, args)
   }
+}
+
+function isSelected(definition: Comparable, { team, label }: SelectionArguments): boolean {
+  return (team === undefined || teamOf(definition) === team) && hasLabels(definition, label)
 }
 
 /** Whether something has all the labels of `--label`. */

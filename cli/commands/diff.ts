@@ -7,7 +7,7 @@ import { EXIT, type ExitCode } from '#shared/registry/exit-codes.ts'
 import { UsageError } from '../command/failures.ts'
 import { countWords, printJson, OUTPUT_OPTION } from '../command/output.ts'
 import { planChanges } from '../plan.ts'
-import { userPart, type Comparable } from '#shared/definitions/comparable.ts'
+import { userPart, type Comparable, withPresentTeam } from '#shared/definitions/comparable.ts'
 import { colours } from '../command/colour.ts'
 import { prunable, PRUNE_OPTIONS, parseSelection, type SelectionArguments } from '../selection.ts'
 import { withoutSecrets } from '../secrets.ts'
@@ -147,7 +147,15 @@ async function againstFiles(
   ).flatMap(({ change, kind, name, before, after }): readonly DefinitionDifference[] =>
     change === 'unchanged'
       ? []
-      : [{ op: ops[change], kind, name, before: bare(before), after: bare(after) }],
+      : [
+          {
+            op: ops[change],
+            kind,
+            name,
+            before: bare(before),
+            after: bare(before && after ? withPresentTeam(before, after) : after),
+          },
+        ],
   )
   const uncompared = [...wanted.unsure].flatMap(({ kind, name }) => (kind === 'Secret' ? name : []))
   return { from: standing.revision, to: 'files', changes, given, uncompared }

@@ -139,10 +139,15 @@ async function showKind(get: Get, kind: Kind, name: string | undefined): Promise
   const found = await (name === undefined
     ? listAll(client, kind, { label, consistency })
     : client.call(definitionContracts(kind).get, { params: { name }, query: { consistency } }))
-  if (output === 'json') return printJson(terminal, found)
-  const items = 'items' in found ? found.items : [found]
+  const items = 'items' in found ? found.items.filter(parseSelection({ team: args.team })) : [found]
+  if (output === 'json') return printJson(terminal, 'items' in found ? { ...found, items } : found)
   if (items.length > 0) await printDefinitions(get, items, output, consistency)
-  else terminal.log(label === undefined ? `there is no ${kind} yet` : `no ${kind} has these labels`)
+  else
+    terminal.log(
+      (label ?? args.team) === undefined
+        ? `there is no ${kind} yet`
+        : `no ${kind} has ${label ? 'these labels' : 'this team'}`,
+    )
 }
 
 /** Prints the config without what cannot or should not be applied elsewhere. */

@@ -15,13 +15,13 @@ export function createDefinition(
   made: {
     readonly kind: 'Consumer' | 'Plan'
     readonly name: string
+    readonly team?: string | undefined
     readonly labels?: Readonly<Record<string, string>> | undefined
     readonly spec: unknown
   },
   args: WaitArguments,
 ): Promise<DefinitionResponse> {
-  const { kind, name, labels, spec } = made
-  const body = labels === undefined ? { spec } : { labels, spec }
+  const { kind, name, ...body } = made
   const headers = { 'If-None-Match': '*' }
   return writeAndWait(
     context,

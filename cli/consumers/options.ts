@@ -40,6 +40,15 @@ export function printSecret(terminal: Terminal, secret: string, what: string): v
   terminal.log(`${what}: store it now, it cannot be shown again`)
 }
 
+/** The option for `team` of a new Consumer or Plan. */
+export const TEAM_OPTION = {
+  team: {
+    type: 'string',
+    isFlagOnly: true,
+    describe: 'the team that owns it; default: that of the token, or "default"',
+  },
+} as const satisfies OptionSpecs
+
 /** The option for `spec.groups` of a Consumer. */
 export const GROUPS_OPTION = {
   groups: {

@@ -14,6 +14,7 @@ import {
 import { DEFAULT_GROUP } from '#shared/base/groups.ts'
 import { asObject } from '#shared/text/json.ts'
 import { renderTable } from './table.ts'
+import { teamOf } from '#shared/definitions/ownership.ts'
 
 /** What nodes report about a Certificate, or a Secret with `from`. */
 export type Status = Partial<CertificateStatus>
@@ -25,6 +26,10 @@ type Column = {
 
 /** The columns between name and revision, by kind. A kind without an entry shows its labels. */
 const COLUMNS: Readonly<Partial<Record<Kind, readonly Column[]>>> = {
+  Team: ['groups', 'hosts', 'targets', 'accept'].map((list) => ({
+    head: list.toUpperCase(),
+    cell: ({ spec }) => few(listAt(spec, list).map(String)),
+  })),
   Api: [
     { head: 'HOSTS', cell: ({ spec }) => formatHosts(spec) },
     { head: 'ROUTES', cell: ({ spec }) => few(listAt(spec, 'routes').map(routeText)) },
@@ -114,6 +119,10 @@ const LABELS: readonly Column[] = [
   },
 ]
 
+const TEAM: Column = { head: 'TEAM', cell: teamOf }
+
+const SHARED: Column = { head: 'SHARED WITH', cell: ({ sharedWith = [] }) => few(sharedWith) }
+
 const SOURCE: Column = { head: 'SOURCE', cell: (_, { source = '' }) => source }
 
 const STATE: Column = {
@@ -155,10 +164,14 @@ export function definitionTable(
     ? [SOURCE, STATE]
     : []
   const hasGroups =
-    kind !== 'Token' && definitions.some(({ spec }) => listAt(spec, 'groups').length > 0)
+    kind !== 'Token' &&
+    kind !== 'Team' &&
+    definitions.some(({ spec }) => listAt(spec, 'groups').length > 0)
   const hasCallers =
     kind === 'Api' && definitions.some(({ spec }) => memberAt(spec, 'callers') !== undefined)
   const usual = [
+    ...(definitions.some(({ team }) => team !== undefined) ? [TEAM] : []),
+    ...(definitions.some(({ sharedWith }) => sharedWith !== undefined) ? [SHARED] : []),
     ...(hasGroups ? [GROUPS] : []),
     ...managed,
     ...selectColumns(kind),

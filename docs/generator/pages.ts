@@ -86,7 +86,8 @@ function recordsPage(): string {
 }
 
 const NAMES = '1 to 63 of a-z, 0-9, "." and "-".'
-const LABELS = '`labels`: up to 64 pairs of text, to select definitions by (`-l team=shop`).'
+const LABELS =
+  '`labels`: up to 64 pairs of text, to select definitions by (`-l app=shop`). `team` and `sharedWith`: see [Teams](../../operate/access-control.md#teams).'
 
 /** A page for each kind of definition, by file name. */
 function definitionPages(): ReadonlyMap<string, string> {

@@ -13,7 +13,7 @@ const O_PATH = 0o10_000_000
  * denied. `path` must be absolute and normalized. Throws the system's error for an allowed path that does not exist.
  *
  * A symbolic link may only lead to a socket in or below its own folder. Otherwise an application could link to the socket of another
- * team, and get around the `--targets` of its token.
+ * team, and get around the `targets` of its Team.
  */
 export function connectIfAllowed(
   path: string,

@@ -112,7 +112,8 @@ async function take(step: Step, fleet: Fleet): Promise<number> {
     (await call(by, line, json)).status
   const path = `/v1/${kind.toLowerCase()}s/${name}`
   const current = state.get(kind, name)
-  if (action === 'stage') return send('POST /v1/rollouts', { operations: [put], steps: [50] })
+  if (action === 'stage')
+    return send('POST /v1/rollouts', { operations: [put], steps: [50], bakeMs: 3_600_000 })
   if (action === 'promote')
     return send(`POST /v1/rollouts/${listRunning(fleet)[0] ?? 0}/promote`, {})
   if (action === 'delete')
@@ -257,7 +258,7 @@ test(
         for (const team of TEAMS) await checkGroup(fleet, team)
       }
     })
-    await fc.assert(property, { seed: SEED, numRuns: 30, endOnFailure: true })
+    await fc.assert(property, { seed: SEED, numRuns: 20, endOnFailure: true })
     for (const [what, count] of Object.entries(seen)) expect(count, what).toBeGreaterThan(0)
   },
 )

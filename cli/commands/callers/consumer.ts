@@ -9,6 +9,7 @@ import {
   readGroups,
   readPairs,
   printSecret,
+  TEAM_OPTION,
 } from '../../consumers/options.ts'
 import { EXIT } from '#shared/registry/exit-codes.ts'
 import { printJson, printYaml } from '../../command/output.ts'
@@ -35,6 +36,7 @@ const CREATE = defineCommand({
   options: {
     plan: { type: 'list', describe: 'a plan for the consumer; may be repeated' },
     role: { type: 'list', describe: 'a role of the consumer; may be repeated' },
+    ...TEAM_OPTION,
     ...GROUPS_OPTION,
     label: { type: 'list', describe: 'KEY=VALUE; may be repeated' },
     metadata: { type: 'list', describe: 'KEY=VALUE, for headers and templates; may be repeated' },
@@ -63,7 +65,7 @@ const CREATE = defineCommand({
       const wait = { ...args, wait: args.wait === true && !hasKey }
       const consumer = await createDefinition(
         context,
-        { kind: 'Consumer', name, labels, spec },
+        { kind: 'Consumer', name, team: args.team, labels, spec },
         wait,
       )
       const created = `Consumer/${name} created`

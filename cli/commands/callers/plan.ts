@@ -11,6 +11,7 @@ import { UsageError } from '../../command/failures.ts'
 import { formatDuration } from '#shared/text/duration.ts'
 import { WRITE_OPTIONS, reportWrite } from '../../propagation.ts'
 import { readDuration } from '../../start/option-values.ts'
+import { TEAM_OPTION } from '../../consumers/options.ts'
 
 const NAME = { name: { describe: 'the plan', required: true } } as const
 
@@ -45,6 +46,7 @@ export const CREATE_PLAN = defineCommand({
       describe: 'an API that may be called, or API=METHOD,METHOD; default all; may be repeated',
     },
     role: { type: 'list', describe: 'a role that consumers get with the plan; may be repeated' },
+    ...TEAM_OPTION,
     priority: {
       type: 'number',
       describe: 'if several plans have the same limit, the highest priority wins',
@@ -63,7 +65,7 @@ export const CREATE_PLAN = defineCommand({
       ...(description === undefined ? {} : { description }),
     }
     const plan = await withClient(args, terminal, (client) =>
-      createDefinition({ client, terminal }, { kind: 'Plan', name, spec }, args),
+      createDefinition({ client, terminal }, { kind: 'Plan', name, team: args.team, spec }, args),
     )
     return reportWrite(args, terminal, plan, `Plan/${name} created`)
   },

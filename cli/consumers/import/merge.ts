@@ -3,6 +3,7 @@ import { canonicalJson } from '#shared/text/canonical-json.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import { consumerSpec } from '../edit.ts'
 import type { Row } from './rows.ts'
+import { teamOf } from '#shared/definitions/ownership.ts'
 
 /** The result of merging a row with the current Consumer. */
 export type MergeResult = {
@@ -34,6 +35,7 @@ export function mergeRow(row: Row, standing: DefinitionResponse | undefined): Me
       ? undefined
       : { ...standing.labels, ...row.labels }
   const isSame =
+    (row.team ?? teamOf(standing)) === teamOf(standing) &&
     canonicalJson([standing.labels ?? {}, before]) === canonicalJson([labels ?? {}, spec])
   return {
     change: isSame ? 'unchanged' : 'changed',

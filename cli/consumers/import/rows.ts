@@ -28,6 +28,7 @@ export type Row = {
   /** From 1. */
   readonly line: number
   readonly name: string
+  readonly team: string | undefined
   readonly labels: Readonly<Record<string, string>> | undefined
   readonly spec: ConsumerSpec
   /** Name of the key to create. Null: none. */
@@ -52,6 +53,7 @@ type RawRow = {
 
 const COLUMNS = [
   'name',
+  'team',
   'plans',
   'roles',
   'groups',
@@ -157,6 +159,7 @@ function parseRow({ line, members }: RawRow, keys: KeyForm, issues: RowIssue[]):
   const input = {
     kind: members['kind'] ?? 'Consumer',
     name,
+    ...optional('team', members['team']),
     ...optional('labels', together(members, 'label', members['labels'])),
     spec: { ...buildSpec(members), ...optional('credentials', credentials) },
   }
@@ -180,6 +183,7 @@ function parseRow({ line, members }: RawRow, keys: KeyForm, issues: RowIssue[]):
   return {
     line,
     name: value.name,
+    team: value.team,
     labels: value.labels,
     spec: value.spec,
     keyName: isMade ? (keyName.data ?? null) : null,

@@ -90,11 +90,12 @@ function splitIntoBatches(writes: readonly Write[]): Batch[] {
 
 function toOperation({ row, merged }: Write): object {
   const { labels, spec, ifRevision } = merged
-  const { name } = row
+  const { name, team } = row
   return {
     op: 'put',
     kind: 'Consumer',
     name,
+    team,
     ...(labels === undefined ? {} : { labels }),
     spec,
     ifRevision,

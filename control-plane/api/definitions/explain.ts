@@ -24,6 +24,7 @@ import type { Replicas } from '../gateways/replica-registry.ts'
 type Viewer = {
   readonly sees: (api: string) => boolean
   readonly listReplicas: (group: string) => Replicas
+  readonly findClosed: (api: string) => Definition['closed']
 }
 
 /** `GET /v1/explain`: the route that a request would match, or the Stream for a connection, and why the next candidates do not match. */
@@ -48,7 +49,9 @@ export const EXPLAIN_CALL = localCall(CONFIG.explain, async ({ api, request, que
   const viewer: Viewer = {
     sees: (name) => sees('Api', name),
     listReplicas: (group) => registry?.list(group, seenBy(api, request)),
+    findClosed: (name) => (isCurrent ? api.hub.groups.index.find('Api', name)?.closed : undefined),
   }
+  await api.hub.groups.settled()
   return { revision, ...shownDecision(explained, viewer) }
 })
 
@@ -66,7 +69,7 @@ function withStaged(config: readonly Definition[], rollout: string | undefined) 
   return [...byKey.values()]
 }
 
-/** Explains under the definitions of an earlier revision. Their labels at that time decide who may see them. */
+/** Explains under the definitions of an earlier revision. Their teams at that time decide who may see them. */
 function pastConfig(definitions: readonly Definition[], isSeen: Sees) {
   const state: Pick<ApiContext['plane']['state'], 'routingTable' | 'explainStream'> = {
     *routingTable() {
@@ -111,6 +114,11 @@ function shownRoutes({ matched, candidates }: Explanation, viewer: Viewer): Rout
     return { matched: null, hidden: true, candidates: nameless }
   }
   const { next, stricter, ...rest } = matched
+  const closed = viewer.findClosed(matched.api)
+  if (closed?.routes.includes(matched.route) === true) {
+    const notes = [`the route is closed, and responds with 503: ${closed.reason}`]
+    return { matched: { ...rest, notes }, candidates: shown }
+  }
   const isShown = stricter === undefined || sees(stricter.api)
   const other = isShown
     ? stricter

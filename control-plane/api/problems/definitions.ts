@@ -1,7 +1,7 @@
 import type { CertificateStatus } from '#shared/api/certificates.ts'
 import { BoundedMap } from '#shared/base/bounded-map.ts'
 import { definitionKey } from '#shared/definitions/changes.ts'
-import type { Definition } from '#shared/definitions/kinds.ts'
+import { type Definition, isOwnedByTeams, kindNames } from '#shared/definitions/kinds.ts'
 import { getOrCreate } from '#shared/base/get-or-create.ts'
 import { sliced } from '#shared/process/slices.ts'
 import { describeLending, LENDING_REMEDY } from '#shared/routing/lent-credentials.ts'
@@ -12,6 +12,9 @@ import { listCertificates, listSecrets } from '../definitions/certificate-status
 import { seenBy, type Sees } from '../definitions/shown.ts'
 import type { RequestHead } from '../request-head.ts'
 import { formatKey, RELATED_MAX, type Check, type Finding, type Installation } from './check.ts'
+import { Teams } from '#shared/routing/teams/teams.ts'
+import { findBlocking } from '#shared/routing/teams/violations.ts'
+import { describeViolation } from '#shared/routing/teams/served-version.ts'
 
 const DAY_MS = 86_400_000
 const TOKEN_EXPIRING_MS = 14 * DAY_MS
@@ -77,7 +80,7 @@ async function runScan({ plane: { state } }: ApiContext, sees: Sees): Promise<Sc
     for await (const each of sliced(state.view(kind)))
       if (sees(each)) config.set(definitionKey(kind, each.name), each)
   }
-  const findings: Finding[] = []
+  const findings = await findTeamProblems(state, sees)
   for await (const [subject, definition] of sliced(config)) {
     const lending = describeLending(definition, config)
     if (lending === null) continue
@@ -103,6 +106,28 @@ async function runScan({ plane: { state } }: ApiContext, sees: Sees): Promise<Sc
     })
   }
   return { definitions: [...config.values()], findings, count }
+}
+
+/** Reports what has stopped working because a definition is no longer shared, or a Team was narrowed. */
+async function findTeamProblems(
+  state: ApiContext['plane']['state'],
+  sees: Sees,
+): Promise<Finding[]> {
+  const config = { teams: new Teams(state.view('Team')), find: state.get.bind(state) }
+  const findings: Finding[] = []
+  for (const kind of kindNames().filter((each) => each !== 'Consumer' && isOwnedByTeams(each))) {
+    for await (const each of sliced(state.view(kind))) {
+      const mayViolate = !config.teams.isEmpty || each.team !== undefined
+      const [violation] = mayViolate && sees(each) ? findBlocking(each, config) : []
+      if (violation === undefined) continue
+      const subject = definitionKey(kind, each.name)
+      const effect = kind === 'Api' ? 'has routes that respond with 503' : 'is not fully in use'
+      const message = `${formatKey(subject)} ${effect}: ${describeViolation(violation)}.`
+      const remedy = 'Change the definition, its Team, or `sharedWith` of what it refers to.'
+      findings.push({ code: 'NOT_ALLOWED_FOR_TEAM', severity: 'error', subject, message, remedy })
+    }
+  }
+  return findings
 }
 
 function* checkServed({ definitions, gateways }: Installation): Generator<Finding> {

@@ -100,7 +100,8 @@ class CostReader {
     const any = type.typeName === ANY ? new Map<string, Uint8Array>() : null
     let seen: Set<FieldCost> | undefined
     let previous: FieldCost | undefined
-    while (end < 0 || reader.pos < end) {
+    const limit = end < 0 ? Infinity : end
+    while (reader.pos < limit) {
       const [number, wireType] = reader.tag()
       if (wireType === END_GROUP && number === -end) break
       const field = type.fields.get(number) ?? this.#findExtension(type, number)
@@ -126,7 +127,7 @@ class CostReader {
         budget.spend(1)
       } else this.#readField(field, reader, wireType, { number, depth })
     }
-    if (end >= 0 && reader.pos > end) throw new Error(`a field exceeds its ${type.typeName}`)
+    if (reader.pos > limit) throw new Error(`a field exceeds its ${type.typeName}`)
     if (any !== null) this.#readAny(any, depth)
   }
 

@@ -39,7 +39,7 @@ test('every call that accepts definitions has the guard', async () => {
     ['PUT /v1/config', { definitions: [definition] }, 'definitions.0.'],
   ] as const) {
     const { body } = await admin(line, json)
-    expect(body.issues, line).toContainEqual({
+    expect(body.issues).toContainEqual({
       path: at + PATH,
       message: expect.stringContaining('DOCUMENTS_RULES_MS_MAX'),
     })

@@ -19,8 +19,11 @@ type RedisLimitsDependencies = {
   readonly leaseMs?: number
 }
 
-/** A charge with its position in the request. `lease` is a lease id, 'spent' or ''. */
+/** A charge with its position in the request. `lease` is a lease id, 'spent', 'reserved' or ''. */
 type Item = { readonly charge: StoreCharge; readonly at: number; readonly lease: string }
+
+/** The charges that one script has counted. `atMs` is the time by the Redis clock. */
+type Counted = { readonly group: readonly Item[]; readonly atMs: number }
 
 /** The result of one script. `atMs` is the time by the Redis clock. */
 type Outcome = Omit<StoreDecision, 'release'> & { readonly atMs: number }
@@ -61,7 +64,12 @@ export class RedisLimits implements LimitStore {
       } else this.#forget(item)
     }
     if (decision.states.every((state) => state === null)) return null
-    return held.length === 0 ? decision : { ...decision, release: () => this.#release(held) }
+    if (held.length === 0) return decision
+    const release = (): void => {
+      this.#release(held)
+      decision.release?.()
+    }
+    return { ...decision, release }
   }
 
   close(): void {
@@ -79,7 +87,7 @@ export class RedisLimits implements LimitStore {
     const sorted = items.toSorted((a, b) => a.charge.rule.limit - b.charge.rule.limit)
     const groups = [...Map.groupBy(sorted, ({ charge }) => link.slotOf(charge.key)).values()]
     const states: StoreDecision['states'][number][] = items.map(() => null)
-    const counted: { readonly group: readonly Item[]; readonly atMs: number }[] = []
+    const counted: Counted[] = []
     /** The first limit that is exceeded, and the first that fails closed. */
     let [exceeded, closed, waitMs] = [Infinity, Infinity, 0]
     const run = async (group: Item[], action: string): Promise<Outcome | null | typeof SPLIT> => {
@@ -102,12 +110,23 @@ export class RedisLimits implements LimitStore {
       } else if (action === 'count') counted.push({ group, atMs: outcome.atMs })
     }
     const refusing = exceeded === Infinity ? closed : exceeded
-    if (refusing === Infinity) return { refusing: -1, waitMs, states, release: null }
+    if (refusing === Infinity)
+      return { refusing: -1, waitMs, states, release: this.#canceller(counted) }
     // One key at a time, which also works while a slot is migrating.
     await Promise.all(
       counted.flatMap(({ group, atMs }) => group.map((item) => run([item], `${atMs}`))),
     )
     return { refusing, waitMs: Math.max(1, waitMs), states, release: null }
+  }
+
+  /** Returns a function that reverts the reservations among the charges. Null if there are none. */
+  #canceller(counted: readonly Counted[]): (() => void) | null {
+    const reserved = counted.flatMap(({ group, atMs }) =>
+      group.flatMap((item) => (item.lease === 'reserved' ? { item, atMs } : [])),
+    )
+    if (reserved.length === 0) return null
+    // `#run` never rejects.
+    return () => reserved.forEach(({ item, atMs }) => void this.#run([item], `${atMs}`))
   }
 
   #run(items: readonly Item[], action: string): Promise<unknown> {
@@ -128,7 +147,8 @@ export class RedisLimits implements LimitStore {
     return [epochMs === null ? '' : `${epochMs()}`, `${this.#leaseMs}`]
   }
 
-  #leaseFor({ key, rule, isSpent }: StoreCharge): string {
+  #leaseFor({ key, rule, isSpent, isReserved }: StoreCharge): string {
+    if (isReserved === true) return 'reserved'
     if (rule.algorithm !== 'concurrency') return isSpent ? 'spent' : ''
     const lease = `${this.#parts.owner}${this.#nextLease++}`
     getOrCreate(this.#leases, key, () => new Map()).set(lease, 'asked')

@@ -23,7 +23,8 @@ local leaseMs = tonumber(ARGV[2])
  *
  *     KEYS    one per counter
  *     ARGV    now or '', milliseconds of a lease, and 'count', 'check' (counts nothing) or the time of a decision to revert;
- *             for each counter: algorithm, limit, windowMs, burst, cost, lease id or 'spent', which is never refused
+ *             for each counter: algorithm, limit, windowMs, burst, cost, and a lease id, 'spent', which is never refused, or
+ *             'reserved', which passes while anything is left
  *     result  which one refuses (0: none), milliseconds to wait (-1: forever), now;
  *             for each counter: what is left, milliseconds to its reset
  *
@@ -186,7 +187,7 @@ for i, key in ipairs(KEYS) do
   end
   c.rule.load(c)
   local cost = c.cost
-  c.cost = max(1, cost)
+  c.cost = c.lease == 'reserved' and 1 or max(1, cost)
   local wait = c.lease == 'spent' and 0 or c.rule.wait(c)
   c.cost = cost
   if wait > 0 and refusing == 0 then refusing = i end
@@ -203,7 +204,7 @@ for _, c in ipairs(counters) do
       redis.call('SET', c.key, struct.pack('<ddd', c.a, c.b, c.c), 'PX', max(1, ceil(expires - now)))
     end
   end
-  answer[#answer + 1] = max(0, c.rule.left(c))
+  answer[#answer + 1] = max(0, c.rule.left(c) + (change == 'count' and c.lease == 'reserved' and c.cost or 0))
   answer[#answer + 1] = c.rule.reset(c)
 end
 return answer

@@ -8,6 +8,7 @@ import { PLUGIN_SCOPE } from '../request/phases/plugin-scope.ts'
 import { RequestEvents } from '../request/request-events.ts'
 import type { Supervisor } from './supervisor-link.ts'
 import type { WorkerStart } from './worker-protocol.ts'
+import { QuotaReservations } from '../callers/quotas/quota-reservations.ts'
 
 /** How often a worker reports usage, while there is any. */
 export const USAGE_REPORT_MS = 100
@@ -41,7 +42,11 @@ export class WorkerCounts {
     this.counters = new Counters(start.counters, start.index)
     this.sharedCounts = new SharedCounts(this.counters.seed, reportSoon)
     this.limitStore = limitStore
-    this.usage = new UsageBook(this.counters.seed, reportSoon)
+    this.usage = new UsageBook(
+      this.counters.seed,
+      reportSoon,
+      new QuotaReservations(this.counters, steadyMs),
+    )
     this.events = new RequestEvents(start.events, reportSoon)
   }
 

@@ -95,6 +95,7 @@ export class RequestContext {
       states: null,
       fields: null,
       charges: null,
+      reserved: null,
       limited: null,
       watchers: null,
       upstreamKey: null,
@@ -161,7 +162,7 @@ export class RequestContext {
    *
    * - `query-cost` is charged in advance: call it in `beforeLimits`, and the request passes only if the whole amount is left. In a
    *   tunnel, call it for each message, and await the refusal, if any, before the next one.
-   * - Tokens and `cost` are counted after the phase `done`, even beyond the limit. Charge at least 0 in `beforeLimits`, so that these limits apply.
+   * - Tokens and `cost` are counted after the phase `done`, even beyond the limit. Call `reserve`, or charge 0, in `beforeLimits`, so that these limits apply.
    *
    * Amounts are rounded up, but `cost` to the nearest billionth. Throws for a negative amount, and for a charge in advance of a request that was already sent.
    */
@@ -178,9 +179,19 @@ export class RequestContext {
     }
     if (isPrepaid(unit) && (this.attempt.count > 0 || this.response.status !== 0))
       throw new Error(`it is too late to charge ${unit}: the limits have been counted`)
-    const sum = (charges[unit] ?? 0) + Math.ceil(toParts(amount, unit))
-    charges[unit] = Math.min(sum, hasFractions(unit) ? Number.MAX_SAFE_INTEGER : CHARGE_MAX)
+    charges[unit] = addAmount(charges[unit], amount, unit)
     return undefined
+  }
+
+  /**
+   * Reserves the likely amount of tokens or `cost`: call it in `beforeLimits`. Limits and quotas treat it as used until the request ends,
+   * so that parallel requests cannot spend the same remainder. Then they count what was charged instead. Throws like `charge`.
+   */
+  reserve(unit: Exclude<Unit, 'query-cost'>, amount: number): void {
+    if (!(amount >= 0)) throw new RangeError('reserve() needs an amount of at least 0')
+    void this.charge(unit, 0)
+    const reserved = (this.internal.reserved ??= {})
+    reserved[unit] = addAmount(reserved[unit], amount, unit)
   }
 
   /** Sets fields of the access record. Throws for a field that no manifest declares, and for a value of the wrong type. */
@@ -325,6 +336,8 @@ type Internal = HeaderState & {
   states: Map<object, unknown> | null
   /** What plugins have charged, by unit. */
   charges: Partial<Record<Unit, number>> | null
+  /** What plugins have reserved, by unit. */
+  reserved: Partial<Record<Unit, number>> | null
   /** See `isLimitedBy`. */
   limited: CountedUnit['count'][] | null
   /** The record fields that plugins have set. */
@@ -455,9 +468,23 @@ export function markLimited({ internal }: RequestContext, { count }: CountedUnit
 
 /** Returns what plugins have charged in the unit of a limit or quota, in its parts (`toParts`). Null: nothing, or it counts requests. */
 export function findCharged(
-  { internal: { charges } }: RequestContext,
+  { internal }: RequestContext,
   count: CountedUnit['count'],
 ): number | null {
+  return selectAmount(internal.charges, count)
+}
+
+/** Like `findCharged`, for what plugins have reserved. 0: nothing. */
+export function findReserved({ internal }: RequestContext, count: CountedUnit['count']): number {
+  return selectAmount(internal.reserved, count) ?? 0
+}
+
+function addAmount(parts: number | undefined, amount: number, unit: Unit): number {
+  const sum = (parts ?? 0) + Math.ceil(toParts(amount, unit))
+  return Math.min(sum, hasFractions(unit) ? Number.MAX_SAFE_INTEGER : CHARGE_MAX)
+}
+
+function selectAmount(charges: Internal['charges'], count: CountedUnit['count']): number | null {
   if (charges === null || count === undefined || count === 'requests') return null
   if (count !== 'tokens') return charges[count] ?? null
   const { 'input-tokens': input, 'output-tokens': output } = charges

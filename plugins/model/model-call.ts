@@ -36,6 +36,7 @@ import plugin from './plugin.ts'
 import { ProviderResponse } from './provider-response.ts'
 import { readState, accountTag, type CallState } from './provider-state.ts'
 import { estimateInput, NO_USAGE, type Usage } from './usage.ts'
+import type { ExpectedOutput } from './expected-output.ts'
 
 /** Settings shared by all calls of one plugin. */
 export type CallSettings = {
@@ -43,6 +44,7 @@ export type CallSettings = {
   readonly providers: Providers
   readonly prices: ReadonlyMap<string, Price>
   readonly teamLabel: string
+  readonly expectedOutput: ExpectedOutput
   readonly services: PluginServices
 }
 
@@ -94,6 +96,8 @@ export class ModelCall implements CalledModel {
   #keyNames: readonly string[] = []
   /** The current provider has refused the call, which costs nothing. */
   #isDeclined = false
+  /** What the call is likely to use. */
+  #reserved = { input: 0, output: 0, cost: 0 }
 
   constructor(context: RequestContext, settings: CallSettings) {
     const labels = context.identity?.consumer?.labels ?? {}
@@ -126,15 +130,42 @@ export class ModelCall implements CalledModel {
     if (this.#choicesFor(body.model).length === 0)
       this.#refusal = body.isStoredPrompt ? NO_PROMPT : NO_MODEL
     else if (this.#choicesForAll(body.model).length === 0) this.#refusal = NO_OTHER_MODEL
-    else this.#nameModels(body)
+    else {
+      this.#nameModels(body)
+      this.#reserve(body)
+    }
+  }
+
+  /** Reserves the likely tokens, and their cost at the most expensive provider that may get the call. */
+  #reserve(body: CallBody): void {
+    const { expectedOutput, prices } = this.#settings
+    const type = this.endpoint?.type
+    if (type !== 'free') {
+      const input = estimateInput(body.bytes)
+      const output = type === 'embeddings' ? 0 : expectedOutput.of(body)
+      const usage = {
+        ...NO_USAGE,
+        ...body.tiers,
+        input,
+        output,
+        webSearches: Number(body.searchesWeb),
+      }
+      const named = this.#choicesForAll(body.model).flatMap((each) => this.#namedPairs(body, each))
+      this.#reserved = {
+        input,
+        output,
+        cost: priceCall(usage, { named, served: null }, prices).amount,
+      }
+    }
+    this.#context.reserve('input-tokens', this.#reserved.input)
+    this.#context.reserve('output-tokens', this.#reserved.output)
+    this.#context.reserve('cost', this.#reserved.cost)
   }
 
   /** Sets the names by which limits select the call. */
   #nameModels({ isStoredPrompt, model, otherModels }: CallBody): void {
     const isUnlisted = this.#settings.providers.choices === null
     this.name = model
-    this.#charge(0, 0)
-    void this.#context.charge('cost', 0)
     this.otherNames = [...otherModels, ...[model, ...otherModels].map(undated)]
     // With `"fallbacks": "default"`, Anthropic chooses.
     this.mayUseAnyModel = isUnlisted && (isStoredPrompt || otherModels.includes('default'))
@@ -275,7 +306,7 @@ export class ModelCall implements CalledModel {
     const estimate = this.endpoint?.type === 'embeddings' ? 0 : (reading?.estimate ?? 0)
     // Some providers send zeros until the end. llama.cpp reports the usage of one choice only.
     const isTooLow = usage.input === 0 || (body.hasSeveralChoices && this.endpoint?.type === 'chat')
-    const input = isTooLow || usage.input === null ? estimateInput(body.bytes) : 0
+    const input = isTooLow || usage.input === null ? this.#reserved.input : 0
     const isOutputKnown =
       usage.output !== null &&
       (usage.output > 0 || this.response?.isStream !== true) &&
@@ -283,12 +314,19 @@ export class ModelCall implements CalledModel {
       reading?.isCut !== true
     const inputTokens = Math.max(usage.input ?? 0, input)
     const outputTokens = Math.max(usage.output ?? 0, isOutputKnown ? 0 : estimate)
-    this.#charge(inputTokens, outputTokens)
     this.#count('inputTokens', inputTokens)
     this.#count('outputTokens', outputTokens)
     context.record({ inputTokens, outputTokens })
     const used = { ...usage, input: inputTokens, output: outputTokens }
-    this.#recordCost(body, used, reading?.model ?? null)
+    const cost = this.#recordCost(body, used, reading?.model ?? null)
+    if (isOutputKnown) this.#settings.expectedOutput.add(body, outputTokens)
+    // The provider also bills what the gateway has not seen, such as reasoning. So disconnecting must not be cheaper than waiting.
+    const least =
+      context.response.status === 0 && !isOutputKnown ? this.#reserved : { output: 0, cost: 0 }
+    // Only a charge in a tunnel returns a refusal.
+    void context.charge('input-tokens', inputTokens)
+    void context.charge('output-tokens', Math.max(outputTokens, least.output))
+    void context.charge('cost', Math.max(cost, least.cost))
   }
 
   #count(metric: 'cost' | 'inputTokens' | 'outputTokens', amount: number): void {
@@ -296,14 +334,8 @@ export class ModelCall implements CalledModel {
     this.#settings.services.workerMetrics.of(plugin)[metric].add(amount, { route })
   }
 
-  #charge(inputTokens: number, outputTokens: number): void {
-    // Only a charge in a tunnel returns a refusal.
-    void this.#context.charge('input-tokens', inputTokens)
-    void this.#context.charge('output-tokens', outputTokens)
-  }
-
-  /** `served` is the model that the response names. */
-  #recordCost(body: CallBody, reported: Usage, served: string | null): void {
+  /** Returns the cost. `served` is the model that the response names. */
+  #recordCost(body: CallBody, reported: Usage, served: string | null): number {
     const usage = {
       ...reported,
       webSearches: Math.max(reported.webSearches, Number(body.searchesWeb)),
@@ -318,15 +350,15 @@ export class ModelCall implements CalledModel {
       speed: usage.speed ?? tiers.speed,
     }
     const { amount: cost, missingPrice } = priceCall(billed, { named, served }, prices)
-    void this.#context.charge('cost', cost)
     this.#count('cost', cost)
     this.#context.record({
       cost,
       missingPrice: missingPrice?.slice(0, MODEL_NAME_CHARS_MAX) ?? null,
     })
-    if (missingPrice === null) return
+    if (missingPrice === null) return cost
     services.workerMetrics.of(plugin).unpriced.add(1)
     if (prices.size > 0) services.warn({ plugin: 'model', api }, UNPRICED)
+    return cost
   }
 
   get #isSplit(): boolean {

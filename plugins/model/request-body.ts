@@ -25,6 +25,10 @@ export type CallBody = {
   readonly isStreamed: boolean
   /** It has `n` above 1, or a list of prompts. */
   readonly hasSeveralChoices: boolean
+  /** How many outputs it asks for, at least 1. */
+  readonly choices: number
+  /** The most tokens of each output. Null: it sets no valid maximum. */
+  readonly outputTokensMax: number | null
   /** If the gateway asks for the usage of the stream, the client does not expect it. */
   readonly hidesUsage: boolean
   /** The body for a provider, with its names for the models, and with `stream_options` if it accepts them. All other bytes stay. */
@@ -40,6 +44,15 @@ type Edit = Pick<Member, 'from' | 'to'> & { readonly text: string }
 
 /** Members that decide what is counted. */
 const DECIDING = new Set(['model', 'stream', 'stream_options', 'background', 'n', 'prompt'])
+
+/** The members that limit the output. A provider ignores those of other formats. */
+const OUTPUT_LIMITS: Partial<Record<Endpoint['type'], readonly string[]>> = {
+  chat: ['max_tokens', 'max_completion_tokens'],
+  messages: ['max_tokens'],
+  responses: ['max_output_tokens'],
+}
+/** Outputs of one call for which tokens are reserved. It is the highest `n` of OpenAI. */
+const CHOICES_MAX = 128
 
 const NO_OBJECT = ownError('BAD_REQUEST.model-body')
 const NO_MODEL = ownError('BAD_REQUEST.model-name')
@@ -97,6 +110,8 @@ export function readBody(
     ),
     isStreamed,
     hasSeveralChoices: isList || (n !== undefined && n.value !== 1 && n.value !== null),
+    choices: type === 'chat' ? countChoices(bytes, scanned.found, isList ? prompt : undefined) : 1,
+    outputTokensMax: findOutputLimit(scanned.found, OUTPUT_LIMITS[type] ?? []),
     hidesUsage: needsQuery && memberOf(options?.value, 'include_usage') !== true,
     forProvider: (other, { acceptsStreamOptions }, rename) =>
       edited(bytes, [
@@ -107,6 +122,33 @@ export function readBody(
           : [setMember('model', other, named, scanned.endsAt)]),
       ]),
   }
+}
+
+/** Providers resolve duplicates and other spellings differently, so the highest value counts. */
+function findOutputLimit(members: readonly Member[], names: readonly string[]): number | null {
+  const limits = members.filter(({ name }) => names.includes(foldCase(name)))
+  const values = limits.map(({ value }) => (typeof value === 'number' && value >= 1 ? value : NaN))
+  const highest = Math.ceil(Math.max(...values))
+  return limits.some(({ name }) => names.includes(name)) && highest >= 1 ? highest : null
+}
+
+/** A list of prompts is counted by the commas between its strings or lists, without parsing it. */
+function countChoices(
+  bytes: Buffer,
+  members: readonly Member[],
+  prompts: Member | undefined,
+): number {
+  const each = members
+    .filter(({ name }) => ['n', 'best_of'].includes(foldCase(name)))
+    .map(({ value }) => Math.ceil(Number(typeof value === 'object' ? 1 : value)) || 1)
+  const text = prompts === undefined ? '' : bytes.toString('latin1', prompts.from, prompts.to)
+  const count =
+    1 +
+    text
+      .matchAll(/["\]]\s*,\s*["[]/g)
+      .take(CHOICES_MAX)
+      .toArray().length
+  return Math.min(Math.max(1, ...each) * count, CHOICES_MAX)
 }
 
 /** Undefined: the member has no id, or a provider could read another one. */

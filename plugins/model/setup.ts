@@ -5,6 +5,7 @@ import { ModelCall, type CallSettings } from './model-call.ts'
 import { providerError } from './own-responses.ts'
 import { compileProviders, usesCallersAccount } from './providers.ts'
 import type plugin from './plugin.ts'
+import { ExpectedOutput } from './expected-output.ts'
 
 /** The default for the plugin's `bodyBytesMax`: the largest request body of a model call. */
 const MODEL_BODY_BYTES_DEFAULT = 32 * 1_024 * 1_024
@@ -27,6 +28,7 @@ export const setup: Setup<typeof plugin> = (options, host) => {
     providers,
     prices: new Map(Object.entries(prices)),
     teamLabel,
+    expectedOutput: new ExpectedOutput(),
     services: host,
   }
   const listed = [

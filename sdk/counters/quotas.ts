@@ -2,7 +2,12 @@ import type { Consumer } from '#gateway/callers/consumers/consumer.ts'
 import type { Entitlements } from '#gateway/callers/consumers/grants.ts'
 import type { Identity } from '#gateway/callers/consumers/identity.ts'
 import type { QuotaOwner } from '#gateway/callers/quotas/usage-book.ts'
-import { findCharged, markLimited, type RequestContext } from '#gateway/request/context.ts'
+import {
+  findCharged,
+  findReserved,
+  markLimited,
+  type RequestContext,
+} from '#gateway/request/context.ts'
 import { fitsModel, fitsUnit, isFor } from '#gateway/request/limits/limit-scope.ts'
 import { countsAfterwards, countsCharges, isForModels } from '#shared/schemas/model-counts.ts'
 import { sharedName } from '#shared/callers/quota-count.ts'
@@ -56,6 +61,11 @@ export class Quota {
   cost(context: RequestContext, requestCost: number): number {
     const { spec } = this
     return countsCharges(spec) ? (findCharged(context, spec.count) ?? 0) : requestCost
+  }
+
+  /** Returns what plugins have reserved, in parts of its unit. */
+  reserved(context: RequestContext): number {
+    return findReserved(context, this.spec.count)
   }
 
   /** Notifies plugins that it will count the request when it ends: see `isLimitedBy`. */

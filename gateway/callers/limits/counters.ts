@@ -34,6 +34,8 @@ const GIVE_BACK_TRIES_MAX = 10
 export type Charge = {
   rule: CounterRule
   cost: number
+  /** Counted in addition if the request passes, even beyond the limit. `remaining` omits it, and `cancel` reverts it. */
+  reserved: number
   /** The request passes if no counter is free. */
   isOpen: boolean
   a: number
@@ -116,6 +118,7 @@ export class Counters {
     this.#count += 1
     charge.rule = rule
     charge.cost = cost
+    charge.reserved = 0
     charge.isOpen = isOpen
     this.#name(charge, key)
   }
@@ -239,6 +242,34 @@ export class Counters {
     this.#unlockAll()
   }
 
+  /** Reverts what a charge of an earlier decision has reserved. */
+  cancel(counted: Charge, countedAtMs: number, nowMs: number): void {
+    if (counted.reserved > 0)
+      this.refund([{ ...counted, cost: counted.reserved }], countedAtMs, nowMs)
+  }
+
+  /**
+   * Replaces a number that the workers share, and returns the result. It is 0 at first, and again `keptMs` after its last change. If the
+   * page is full or its lock is busy, the result is not stored.
+   */
+  update(
+    key: Pick<KeyHash, 'a' | 'b'>,
+    change: (value: number) => number,
+    { nowMs, keptMs }: { readonly nowMs: number; readonly keptMs: number },
+  ): number {
+    this.clear()
+    this.charge(NO_RULE, 0, key, true)
+    if (!this.#lockAll()) return change(0)
+    const charge = this.at(0)
+    const place = this.#find(charge, nowMs)
+    const at = numberAt(charge.page, place)
+    const before = place < 0 ? 0 : (this.#numbers[at + 1] ?? 0)
+    const value = change(before)
+    if (place >= 0 && value !== before) this.#numbers.set([nowMs + keptMs, value], at)
+    this.#unlockAll()
+    return value
+  }
+
   /** Releases the hold of a finished request. Call it once for each hold. */
   release(hold: number): void {
     const held = this.#holds[hold] ?? 0
@@ -284,6 +315,7 @@ export class Counters {
     }
     charge.remaining = remaining(rule, this.#numbers, at, nowMs)
     charge.resetMs = resetMs(rule, this.#numbers, at, nowMs)
+    if (isCounted && charge.reserved > 0) count({ rule, cost: charge.reserved }, this.#numbers, at)
   }
 
   #hold(page: number, place: number): number {
@@ -432,6 +464,7 @@ function noCharge(): Charge {
   return {
     rule: NO_RULE,
     cost: 1,
+    reserved: 0,
     isOpen: true,
     a: 1,
     b: 0,

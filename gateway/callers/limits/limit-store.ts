@@ -7,6 +7,8 @@ export type StoreCharge = {
   readonly cost: number
   /** The cost is spent already, so it counts even beyond the limit. Not for concurrency. */
   readonly isSpent?: true
+  /** The request passes while anything is left. The cost counts even beyond the limit, until `release`. Not for concurrency. */
+  readonly isReserved?: boolean
   /** Refuses the request if its part of the store does not respond, while another part does. */
   readonly isClosed?: boolean
 }
@@ -19,7 +21,7 @@ export type StoreDecision = {
   readonly waitMs: number
   /** Null for a limit whose part of the store did not respond. */
   readonly states: readonly ({ readonly remaining: number; readonly resetMs: number } | null)[]
-  /** Releases the concurrency limits after the request. Call it once. Null if there are none. */
+  /** Releases the concurrency limits and reservations after the request. Call it once. Null if there are none. */
   readonly release: (() => void) | null
 }
 

@@ -6,6 +6,7 @@ import type { UsageCount, UsageTotal } from '#shared/protocols/usage-protocol.ts
 import { KeyHash } from '../limits/key-hash.ts'
 import { toMilliseconds } from '#shared/text/duration.ts'
 import { EVERY, HANDED, KNOWN, PENDING, START, USED_AT, UsageTable } from './usage-table.ts'
+import type { QuotaReservations } from './quota-reservations.ts'
 
 /** How often a worker asks for the total of an active quota. */
 export const USAGE_POLL_MS = 500
@@ -73,10 +74,16 @@ export class UsageBook {
   /** Callbacks that wait for totals, with the batch that requests them. */
   readonly #awaitingTotals = new Map<() => void, number>()
   readonly #onDue: () => void
+  readonly #reservations: QuotaReservations | null
   #batch = 0
 
   /** `seed` prevents names that are chosen to collide. `onDue` is called while `collect` may have more to return. */
-  constructor(seed: readonly [number, number], onDue = (): void => {}) {
+  constructor(
+    seed: readonly [number, number],
+    onDue = (): void => {},
+    reservations: QuotaReservations | null = null,
+  ) {
+    this.#reservations = reservations
     this.#onDue = onDue
     this.#seed = seed
   }
@@ -96,6 +103,7 @@ export class UsageBook {
         this.#onDue()
         return known
       }
+      this.#reservations?.updateTotal(this.#hash, () => 0)
       table.leave(known)
     }
     const at = table.make(this.#hash, nowMs)
@@ -106,10 +114,29 @@ export class UsageBook {
 
   /** What is left of a quota, in parts of its unit (`toParts`), like all amounts here. Negative if more was used. */
   left(at: number, { limit, count }: QuotaSpec): number {
-    const table = this.#table
-    return (
-      toParts(limit, count) - table.get(at, KNOWN) - table.get(at, PENDING) - table.get(at, HANDED)
-    )
+    return toParts(limit, count) - this.#total(at)
+  }
+
+  /** Like `left`, and includes what other workers have just counted with `settle`. */
+  leftOnGateway(at: number, quota: QuotaSpec): number {
+    const shared = this.#reservations?.updateTotal(this.#table.keyOf(at), (total) => total) ?? 0
+    return Math.min(this.left(at, quota), toParts(quota.limit, quota.count) - shared)
+  }
+
+  /**
+   * Reserves an amount in all workers, for a request that is counted when it ends. Returns a function that cancels the reservation, or
+   * null if other requests have reserved all that is `left`.
+   */
+  reserveOnGateway(at: number, amount: number, left: number): (() => void) | null {
+    if (this.#reservations === null) return () => {}
+    return this.#reservations.reserve(this.#table.keyOf(at), amount, left)
+  }
+
+  /** Like `use`, for a request that has ended. Other workers see it at once. */
+  settle(at: number, cost: number, owner: QuotaOwner): void {
+    const own = this.#total(at)
+    this.#reservations?.updateTotal(this.#table.keyOf(at), (total) => Math.max(total, own) + cost)
+    this.use(at, cost, owner)
   }
 
   /** When the period of an entry ends. Infinity while that is unknown. */
@@ -202,9 +229,16 @@ export class UsageBook {
         if (at < 0) continue
         table.set(at, START, startMs)
       }
+      // After a reset or a top-up, the shared total is too high.
+      if (used < table.get(at, KNOWN)) this.#reservations?.updateTotal(table.keyOf(at), () => 0)
       table.set(at, KNOWN, used)
     }
     for (const [heard, batch] of this.#awaitingTotals) if (batch <= through) heard()
+  }
+
+  #total(at: number): number {
+    const table = this.#table
+    return table.get(at, KNOWN) + table.get(at, PENDING) + table.get(at, HANDED)
   }
 
   #watch(at: number, owner: QuotaOwner): WatchedOwner {

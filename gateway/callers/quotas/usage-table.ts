@@ -60,6 +60,10 @@ export class UsageTable {
     this.#numbers[at * WIDTH + number] = this.get(at, number) + value
   }
 
+  keyOf(at: number): Pick<KeyHash, 'a' | 'b'> {
+    return { a: this.#word(at, KEY_A), b: this.#word(at, KEY_B) }
+  }
+
   watchedAt(at: number): number {
     return this.#word(at, WATCHED)
   }

@@ -10,7 +10,13 @@ import { KeyHash } from '../../callers/limits/key-hash.ts'
 import { PAGE_FULL, type Charge, type Counters } from '../../callers/limits/counters.ts'
 import type { SharedCounts } from '../../callers/limits/shared-counts.ts'
 import { StoreKey } from '../../callers/limits/store-key.ts'
-import { findCharged, markLimited, type Check, type RequestContext } from '../context.ts'
+import {
+  findCharged,
+  findReserved,
+  markLimited,
+  type Check,
+  type RequestContext,
+} from '../context.ts'
 import type { LimitStore, StoreCharge, StoreDecision } from '../../callers/limits/limit-store.ts'
 import type { WorkerMetrics } from '../../base/metrics/worker-metrics.ts'
 import { errorReply, withReason, type Reply } from '../../http/reply.ts'
@@ -104,6 +110,7 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
       if (!limit.hashKey(context, hash)) continue
       charged[counters.charged] = limit
       counters.charge(limit.rule, limit.costOf(context), hash, limit.isOpen)
+      counters.at(counters.charged - 1).reserved = findReserved(context, limit.count)
     }
     const states = createStates(all, counters.charged)
     if (states.length === 0 && stored === null) return undefined
@@ -186,8 +193,8 @@ type AdmittingLimits = {
 }
 
 /**
- * Counts units such as tokens when the request ends, even beyond the limits. Call it right after the decision: `here` has the limit
- * of each charge in the counters.
+ * Counts units such as tokens when the request ends, even beyond the limits, in place of what was reserved. Call it right after the
+ * decision: `here` has the limit of each charge in the counters.
  */
 function countAfterwards(
   context: RequestContext,
@@ -199,7 +206,8 @@ function countAfterwards(
   if (isEnforced(options)) for (const { limit } of later) markLimited(context, limit)
   const spent = (limit: CompiledLimit): number =>
     countsAfterwards(limit) ? (findCharged(context, limit.count) ?? 0) : 0
-  const keys = here.map(({ limit }, at) => ({ limit, a: counters.at(at).a, b: counters.at(at).b }))
+  const keys = here.map(({ limit }, at) => ({ ...counters.at(at), limit }))
+  const admittedAtMs = steadyMs()
   const store = async (charges: readonly StoreCharge[]): Promise<void> => {
     const decision = await limitStore?.decide(charges)
     if (decision !== undefined) countUndecided(decision, charges, metrics)
@@ -208,9 +216,10 @@ function countAfterwards(
     for (const key of keys) {
       const { a, b, limit } = key
       const cost = spent(limit)
-      if (cost === 0) continue
-      counters.countElsewhere(limit.rule, cost, key, steadyMs())
-      if (limit.scope === 'cluster') sharedCounts.add(a, b, limit, cost)
+      // In this order, so that other workers never find the amount free.
+      if (cost > 0) counters.countElsewhere(limit.rule, cost, key, steadyMs())
+      counters.cancel(key, admittedAtMs, steadyMs())
+      if (cost > 0 && limit.scope === 'cluster') sharedCounts.add(a, b, limit, cost)
     }
     const charges = (stored ?? [])
       .map(({ key, limit, rule }) => ({ key, rule, cost: spent(limit), isSpent: true }) as const)
@@ -390,7 +399,9 @@ const storeKey = new StoreKey()
 function storedLimit(context: RequestContext, limit: CompiledLimit): StoredLimit | null {
   if (!limit.hashKey(context, storeKey)) return null
   const { rule, isOpen } = limit
-  return { limit, rule, cost: limit.costOf(context), key: storeKey.of(limit), isClosed: !isOpen }
+  const reserved = findReserved(context, limit.count)
+  const cost = reserved || limit.costOf(context)
+  return { limit, rule, cost, isReserved: reserved > 0, key: storeKey.of(limit), isClosed: !isOpen }
 }
 
 /** Keeps the names that plugins have removed before. */

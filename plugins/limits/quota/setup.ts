@@ -55,13 +55,18 @@ function quotaCheck(
       const needed = countsAfterwards ? 1 : cost
       const owner = merged.owner(identity.consumer, identity)
       const entry = usage.entry(owner, spec, nowMs)
-      const left = usage.left(entry, spec)
+      const left = countsAfterwards ? usage.leftOnGateway(entry, spec) : usage.left(entry, spec)
       // A free request passes, even if the gateways together have exceeded the limit.
       if (spec.onExceeded !== 'count' && left < needed && needed > 0) {
         usage.watch(entry, owner)
         return refusal(context, headers ? left : null, buildInfo(usage, entry, spec, nowMs))
       }
-      checked[count++] = { quota: merged, owner, entry, left, cost }
+      const state = { quota: merged, owner, entry, left, cost, isUsed: false }
+      if (countsAfterwards && !reserveUntilOver(context, state, services)) {
+        usage.watch(entry, owner)
+        return reservedRefusal(spec)
+      }
+      checked[count++] = state
     }
     return undefined
   }
@@ -71,7 +76,8 @@ function quotaCheck(
     for (let at = 0; at < count; at++) {
       const one = checked[at] as QuotaState // `at` is within bounds.
       usage.use(one.entry, one.cost, one.owner)
-      if (one.quota.countsAfterwards) useAfterwards(context, one, options, services)
+      one.isUsed = true
+      if (one.quota.countsAfterwards && isEnforced(options)) one.quota.announce(context)
       if (tightest === null || amountLeft(one) < amountLeft(tightest)) tightest = one
     }
     if (headers && tightest !== null) {
@@ -112,19 +118,33 @@ function countedQuotas(options: QuotaOptions, api: string): ReturnType<typeof co
   return (entitlements) => all(entitlements).filter(({ isConsumers }) => !isConsumers)
 }
 
-/** Counts a unit such as tokens in the period in which the request ends, even beyond the quota. */
-function useAfterwards(
+/**
+ * Reserves the likely amount of a unit such as tokens. The real one counts in the period in which the request ends, even beyond the
+ * quota. Returns false if other requests have reserved all that is left.
+ */
+function reserveUntilOver(
   context: RequestContext,
-  { owner, quota }: QuotaState,
-  options: QuotaOptions,
+  state: QuotaState,
   { epochMs, usage }: PluginServices,
-): void {
-  if (isEnforced(options)) quota.announce(context)
+): boolean {
+  const { entry, left, owner, quota } = state
+  const available = quota.spec.onExceeded === 'count' ? Infinity : left
+  const cancel = usage.reserveOnGateway(entry, quota.reserved(context), available)
+  if (cancel === null) return false
   context.whenOver({
     requestOver() {
-      usage.use(usage.entry(owner, quota.spec, epochMs()), quota.cost(context, 0), owner)
+      if (state.isUsed)
+        usage.settle(usage.entry(owner, quota.spec, epochMs()), quota.cost(context, 0), owner)
+      cancel()
     },
   })
+  return true
+}
+
+/** The requests in progress may use less than they have reserved, so a retry can succeed soon. */
+function reservedRefusal({ name }: Quota['spec']): Reply {
+  const reason = `the rest of the quota "${name}" is reserved for requests in progress`
+  return withHeaders(withReason(OVER_QUOTA, reason), retryAfterHeaders(1))
 }
 
 type QuotaState = {
@@ -134,6 +154,8 @@ type QuotaState = {
   readonly left: number
   /** The amount charged immediately. */
   readonly cost: number
+  /** No other quota or limit has refused the request. */
+  isUsed: boolean
 }
 
 function amountLeft({ left, quota }: QuotaState): number {

@@ -10,6 +10,7 @@ import { planSpecSchema } from '#shared/definitions/consumers/plan.ts'
 import type { PluginSet } from '#shared/registry/schema.ts'
 import { modelBench, statuses, STREAMS } from './support.ts'
 import { respondWell, thinksOn } from './stand-in.ts'
+import { until } from '#test/kit/until.ts'
 
 const HOUR = { name: 'hour', window: '1h', count: 'cost' } as const
 const MONTH = { name: 'month', period: 'month', count: 'cost' } as const
@@ -18,6 +19,7 @@ const prices = {
   small: { input: 0.4, output: 2 / 3 },
   large: { input: 1e6, output: 0, webSearch: 10, tiers: { flex: { input: 1, output: 1 } } },
   vectors: { input: 1 },
+  wordy: { input: 0, output: 1_000 },
 }
 
 type Fields = {
@@ -55,6 +57,56 @@ describe.each<readonly [string, (fields: Fields, enforce?: false) => PluginSet]>
     bench.first.respond = respondWell
     expect(await statuses(bench, ['bob', 'eve'])).toBe('429 200')
   })
+
+  test.each([
+    ['/v1/chat/completions', { max_tokens: 300 }, 4],
+    ['/v1/chat/completions', { max_completion_tokens: 100, n: 3 }, 4],
+    ['/v1/chat/completions', { max_tokens: 100, prompt: ['a', 'b', 'c'] }, 4],
+    ['/v1/messages', { max_tokens: 300, stream: true }, 4],
+    ['/v1/responses', { max_output_tokens: 300 }, 4],
+    ['/v1/responses', { max_tokens: 1 }, 1],
+    ['/v1/chat/completions', {}, 1],
+  ])('reserves for parallel calls to %s with %j, and admits %i', async (path, body, count) => {
+    const bench = await modelBench({ ...budget({ limit: 1 }), model: { prices } })
+    const held: (() => void)[] = []
+    bench.first.respond = (...call) => void held.push(() => respondWell(...call))
+    const calls = Array.from({ length: 20 }, () => bench.post(path, { model: 'wordy', ...body }))
+    await until('the decisions', () => held.length + bench.worker.records().length === 20)
+    expect(held).toHaveLength(count)
+    for (const respond of held) respond()
+    await Promise.all(calls.map(async (call) => (await call).text()))
+    await bench.records(20)
+    bench.first.respond = respondWell
+    // Each call has cost 0.012, and the rest is free again.
+    const { headers } = await bench.post(path, { model: 'wordy' })
+    const left = headers.get('x-quota-remaining') ?? headers.get('x-ratelimit-remaining')
+    expect(Number(left ?? /r=([\d.]+)/.exec(headers.get('ratelimit') ?? '')?.[1])).toBeCloseTo(
+      1 - count * 0.012,
+      3,
+    )
+  })
+
+  test.each([true, false])(
+    'keeps the reservation of a client that leaves (stream: %s)',
+    async (stream) => {
+      const bench = await modelBench({ ...budget({ limit: 1 }), model: { prices } })
+      const body = JSON.stringify({ model: 'wordy', max_tokens: 500, stream })
+      for (const count of [1, 2]) {
+        const client = new AbortController()
+        bench.first.respond = stream ? thinksOn : () => client.abort()
+        const init = {
+          method: 'POST',
+          headers: { 'X-Api-Key': 'key-of-ann' },
+          signal: client.signal,
+        }
+        await fetch(`${bench.worker.url}/v1/chat/completions`, { ...init, body }).catch(() => {})
+        client.abort()
+        await bench.records(count)
+      }
+      bench.first.respond = respondWell
+      expect(await statuses(bench, ['ann wordy'])).toBe('429')
+    },
+  )
 
   test.each<readonly [string, object]>([
     ['huge', { model: 'huge' }],

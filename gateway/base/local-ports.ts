@@ -1,4 +1,4 @@
-// Some ports on loopback are only for the application beside a gateway. Other gateways identify themselves in HTTP requests, but a Stream
+// Some ports on loopback are only for the application beside a gateway, or for its operators. Other gateways identify themselves in HTTP requests, but a Stream
 // cannot. So the owner of such a port also listens on an abstract Unix socket, which has the same scope as loopback: the network namespace.
 // Only Linux has these.
 import { once } from 'node:events'

@@ -57,6 +57,11 @@ export class ListenerPorts {
     this.#reconcile()
   }
 
+  /** Whether a Listener has this port open, or is opening it for the first time. */
+  listensOn(port: number): boolean {
+    return this.#ports.has(port) && !this.#failures.has(port)
+  }
+
   /** Whether every new port was tried, and every old one is closed. */
   get isSettled(): boolean {
     return (

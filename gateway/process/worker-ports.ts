@@ -14,6 +14,7 @@ import type { DrainTimes } from '../downstream/http1.ts'
 import { ListenerPorts, type ListenerPortsDependencies } from '../downstream/listener-ports.ts'
 import { computeDrainTimes } from './drain.ts'
 import type { AppliedConfig } from '../config/change-queue.ts'
+import type { OwnPort } from '#shared/addresses/denied-targets.ts'
 
 /** The dependencies of a worker's Listeners and Streams. */
 export type WorkerPortsDependencies = {
@@ -40,6 +41,8 @@ export class WorkerPorts {
   /** The ports that the Streams of the current table request. */
   #streamPorts: ReadonlySet<number> = new Set()
   readonly #own: Set<number>
+  /** The ports that the gateway's options open. */
+  #fixed: readonly OwnPort[] = []
   /** The applied step that is not reported yet. */
   #untold: AppliedConfig | null = null
   #whenTried: (() => void) | null = null
@@ -57,6 +60,7 @@ export class WorkerPorts {
       deadlines,
       upstreams,
       guard,
+      findOwnPorts: (port) => this.#findOwnPorts(port),
       metrics: this.#metrics,
       record: (record, ms) => records.addConnection(record, ms),
       host: network.streamHost,
@@ -89,8 +93,15 @@ export class WorkerPorts {
    * tried.
    */
   async open({ http, https, others = {} }: Ports, isShared: boolean): Promise<void> {
-    for (const port of [http, https, ...Object.values(others)])
-      if (port !== null) this.#own.add(port)
+    const { settings } = this.#dependencies.start
+    const addresses = new Map(
+      Object.entries({ http: settings.http, https: settings.https, ...settings.extensionPorts }),
+    )
+    this.#fixed = Object.entries({ http, https, ...others }).flatMap(([name, port]) => {
+      const host = addresses.get(name)?.host ?? '::'
+      return port === null ? [] : { host, port, name: `the ${name} port of this gateway` }
+    })
+    for (const { port } of this.#fixed) this.#own.add(port)
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#whenTried = resolve
     this.#streams.open(isShared)
@@ -134,8 +145,16 @@ export class WorkerPorts {
     return this.#streams.isSettled && this.#listeners.isSettled
   }
 
+  #findOwnPorts(port: number): readonly OwnPort[] {
+    const fixed = this.#fixed.filter((each) => each.port === port)
+    if (!this.#streams.listensOn(port) && !this.#listeners.listensOn(port)) return fixed
+    const host = this.#dependencies.start.settings.network.streamHost
+    return [...fixed, { host, port, name: 'a Listener or Stream of this gateway' }]
+  }
+
   #onPortsTried(): void {
     if (!this.#isSettled) return
+    this.#streams.checkTargets()
     this.#whenTried?.()
     this.#notify()
   }

@@ -2,6 +2,7 @@ import { mustBe, type OptionRow } from '../process/options.ts'
 import { parseAddress } from './ip-address.ts'
 import { isNetwork, Networks } from './networks.ts'
 import { canonical, isOwnAddress, type Machine } from './own-hosts.ts'
+import { BoundedMap } from '../base/bounded-map.ts'
 
 /** Trusted networks of one gateway. */
 export const TRUSTED_NETWORKS_MAX = 256
@@ -33,7 +34,7 @@ export function deniedNetworks(given: readonly string[]): readonly string[] {
   })
 }
 
-/** A port on which this process serves its operators. */
+/** A port on which this process listens. */
 export type OwnPort = {
   /** An address or a host name. A name stands for every address of this machine. */
   readonly host: string
@@ -60,6 +61,7 @@ export type DenyList = {
   readonly sockets?: SocketRules
 }
 
+const OWN_ADDRESSES_MAX = 256
 const ANY_ADDRESS = new Networks(['0.0.0.0', '::'])
 
 /**
@@ -69,6 +71,8 @@ const ANY_ADDRESS = new Networks(['0.0.0.0', '::'])
 export class DeniedTargets {
   readonly #ownPorts: readonly OwnPort[]
   readonly #addedPorts: OwnPort[] = []
+  /** See `noteOwnAddress`. */
+  readonly #ownAddresses = new BoundedMap<string, true>(OWN_ADDRESSES_MAX)
   readonly #networks: Networks
   readonly #machine: Pick<Machine, 'networkInterfaces'>
 
@@ -83,13 +87,18 @@ export class DeniedTargets {
     this.#addedPorts.push(...ports)
   }
 
-  /** Returns why an IP address and port may not be called, or null if they may. */
-  denialReason(address: string, port: number): string | null {
+  /** Notes an address of this machine. Node does not list those of an interface without a link, although they accept local connections. */
+  noteOwnAddress(address: string): void {
+    this.#ownAddresses.set(canonical(address), true)
+  }
+
+  /** Returns why an IP address and port may not be called, or null if they may. `more` are denied for this call only. */
+  denialReason(address: string, port: number, more: readonly OwnPort[] = []): string | null {
     // The operating system connects such an address to loopback.
     if (ANY_ADDRESS.hasText(address)) {
-      return this.denialReason('127.0.0.1', port) ?? this.denialReason('::1', port)
+      return this.denialReason('127.0.0.1', port, more) ?? this.denialReason('::1', port, more)
     }
-    const own = [...this.#ownPorts, ...this.#addedPorts].find(
+    const own = [...this.#ownPorts, ...this.#addedPorts, ...more].find(
       (each) => each.port === port && this.#leadsTo(address, each),
     )
     if (own !== undefined) return `${address}:${port} is ${own.name}`
@@ -100,7 +109,7 @@ export class DeniedTargets {
   #leadsTo(address: string, { host }: OwnPort): boolean {
     const isAnywhere = parseAddress(host) === null || ANY_ADDRESS.hasText(host)
     if (!isAnywhere) return canonical(address) === canonical(host)
-    return isOwnAddress(this.#machine, address)
+    return this.#ownAddresses.get(canonical(address)) ?? isOwnAddress(this.#machine, address)
   }
 }
 

@@ -43,14 +43,27 @@ export class TargetGuard {
 
   /**
    * Returns the options that `connect` of node:net and node:tls needs in addition to host and port. Throws UPSTREAM_DENIED for a
-   * denied address. If a name resolves only to denied addresses, the connection fails with that error.
+   * denied address. If a name resolves only to denied addresses, the connection fails with that error. `more` are denied for this
+   * connection only.
    */
-  dialOptions(host: string, port: number): { readonly lookup: LookupFunction } {
+  dialOptions(
+    host: string,
+    port: number,
+    more: readonly OwnPort[] = [],
+  ): { readonly lookup: LookupFunction } {
     const name = host.replace(/^\[(.*)\]$/, '$1')
     const target = `${host}:${port}`
-    const reason = isIP(name) === 0 ? null : this.#denied.denialReason(name, port)
+    const reason = isIP(name) === 0 ? null : this.#denied.denialReason(name, port, more)
     if (reason !== null) throw this.#refusal(target, reason)
-    return { lookup: (...asked) => this.#lookUp({ target, port }, ...asked) }
+    return { lookup: (...asked) => this.#lookUp({ target, port, more }, ...asked) }
+  }
+
+  /** Returns why an open connection would not be allowed now, or null. `more`: see `dialOptions`. */
+  checkConnection(socket: Socket, more: readonly OwnPort[]): string | null {
+    const { localAddress, remoteAddress, remotePort = 0 } = socket
+    if (remoteAddress === undefined) return null
+    if (remoteAddress === localAddress) this.#denied.noteOwnAddress(remoteAddress)
+    return this.#denied.denialReason(remoteAddress, remotePort, more)
   }
 
   /** Denies further ports of this process. */
@@ -80,12 +93,16 @@ export class TargetGuard {
   }
 
   #lookUp(
-    { target, port }: { readonly target: string; readonly port: number },
+    {
+      target,
+      port,
+      more,
+    }: { readonly target: string; readonly port: number; readonly more: readonly OwnPort[] },
     ...[name, options, callback]: Parameters<LookupFunction>
   ): void {
     lookup(name, { ...options, all: true }, (error, found) => {
       if (error !== null) return callback(error, [])
-      const reasons = found.map(({ address }) => this.#denied.denialReason(address, port))
+      const reasons = found.map(({ address }) => this.#denied.denialReason(address, port, more))
       // Names on a local network often resolve to a link-local address too.
       const permitted = found.filter((_each, at) => reasons[at] === null)
       const [first] = permitted

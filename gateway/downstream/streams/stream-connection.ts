@@ -23,6 +23,7 @@ import {
   type LiveUpstreams,
 } from '../../upstream/live-upstreams.ts'
 import { callBegan, callEnded } from '../../upstream/target-state.ts'
+import type { OwnPort } from '#shared/addresses/denied-targets.ts'
 
 const CONNECT_TIMEOUT: UpstreamFailure = {
   code: 'UPSTREAM_TIMEOUT',
@@ -31,7 +32,7 @@ const CONNECT_TIMEOUT: UpstreamFailure = {
 
 const LOCAL_PORT: UpstreamFailure = {
   code: 'UPSTREAM_DENIED',
-  detail: 'the port belongs to another gateway, and is only for its application',
+  detail: 'the port belongs to another gateway, and is only for its application or its operators',
 }
 
 /** The dependencies that all stream connections of a worker share. */
@@ -39,6 +40,8 @@ export type StreamConnectionDependencies = {
   readonly deadlines: Deadlines
   readonly upstreams: LiveUpstreams
   readonly guard: TargetGuard
+  /** Returns the gateway's ports with this number. A Stream must not reach them: its client would get the gateway's address. */
+  readonly findOwnPorts: (port: number) => readonly OwnPort[]
   readonly metrics: StreamMetrics
   /** Writes the record of a finished connection. Null: no records. */
   readonly record: ((record: ConnectionRecord, durationMs: number) => void) | null
@@ -130,6 +133,16 @@ export class StreamConnection implements SpliceOwner {
     this.#deadline.set(withinMs)
   }
 
+  /** Resets the connection if its target has become a port of this gateway. Another worker may have opened that port first. */
+  checkTarget(): void {
+    const reason = this.#dialled && this.#findDenial(this.#dialled)
+    if (reason === null) return
+    this.#reason = reason
+    this.#code = 'UPSTREAM_DENIED'
+    if (this.#splice === null) this.#close()
+    else this.#splice.breakOff()
+  }
+
   onDeadline(): void {
     if (this.#ending !== null) {
       this.#code = this.#ending
@@ -182,6 +195,8 @@ export class StreamConnection implements SpliceOwner {
     socket.once('connect', () => {
       if (socket !== this.#dialled) return
       this.#live.selector.responded(target, 200, nowMs, this.#dependencies.deadlines.now())
+      const detail = this.#findDenial(socket)
+      if (detail !== null) return this.#attemptFailed({ code: 'UPSTREAM_DENIED', detail })
       const check = leadsToLocalPort(socket)
       if (check === null) return this.#connected(socket, target)
       // The check never rejects.
@@ -197,11 +212,17 @@ export class StreamConnection implements SpliceOwner {
     })
   }
 
+  #findDenial(socket: Socket): string | null {
+    const { guard, findOwnPorts } = this.#dependencies
+    return guard.checkConnection(socket, findOwnPorts(socket.remotePort ?? 0))
+  }
+
   /** Connects to a target. Returns null if that is not allowed; another attempt may already have started. */
   #dial(target: CompiledTarget): Socket | null {
     try {
       const options = { noDelay: true, keepAlive: true, allowHalfOpen: true }
-      return connectPlain(target, this.#dependencies.guard, options)
+      const { guard, findOwnPorts } = this.#dependencies
+      return connectPlain(target, guard, options, findOwnPorts(target.port))
     } catch (error) {
       this.#attemptFailed(toFailure(error))
       return null

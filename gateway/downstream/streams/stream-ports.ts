@@ -109,6 +109,17 @@ export class StreamPorts {
     return this.#listeners.has(port)
   }
 
+  /** Like `has`, but not for a port that could not be opened, which may belong to another process. */
+  listensOn(port: number): boolean {
+    return this.#listeners.has(port) && !this.#failures.has(port)
+  }
+
+  /** Resets the connections that lead to a port of this gateway. Call it when ports have opened. */
+  checkTargets(): void {
+    for (const connections of this.#connections.values())
+      for (const connection of connections) connection.checkTarget()
+  }
+
   /** Whether every port was tried. */
   get isSettled(): boolean {
     return [...this.#listeners].every(([port, { isOpen }]) => isOpen || this.#failures.has(port))

@@ -12,6 +12,7 @@ import type { CompiledTarget } from '#shared/routing/types.ts'
 import type { TargetTls } from './target-tls.ts'
 import type { DialedTarget } from './transport.ts'
 import type { UpstreamFailure } from './upstream-connection.ts'
+import type { OwnPort } from '#shared/addresses/denied-targets.ts'
 
 /** How to connect to a target. */
 export type DialOptions = {
@@ -74,9 +75,10 @@ export function connectPlain(
   { host, port, socketPath }: CompiledTarget,
   guard: TargetGuard,
   options: SocketConstructorOpts,
+  deniedPorts: readonly OwnPort[] = [],
 ): Socket {
   if (socketPath === undefined)
-    return connectTcp({ ...options, host, port, ...guard.dialOptions(host, port) })
+    return connectTcp({ ...options, host, port, ...guard.dialOptions(host, port, deniedPorts) })
   return guard.withSocketPath(socketPath, (path) => connectTcp({ ...options, path }))
 }
 

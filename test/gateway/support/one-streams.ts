@@ -62,6 +62,7 @@ export async function startStreams(
     deadlines,
     upstreams,
     guard,
+    findOwnPorts: () => [],
     metrics: new StreamMetrics(memory, 0),
     record: (record) => records.push(record),
     host: '127.0.0.1',

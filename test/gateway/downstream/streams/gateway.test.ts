@@ -2,7 +2,7 @@
 // `startGateway`, as the command line calls it, with a real node.
 // @module-tag slow
 import { readFile } from 'node:fs/promises'
-import { createServer } from 'node:net'
+import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
@@ -128,4 +128,33 @@ test('a gateway without the option opens no Stream ports, and never its own', as
   await node.apply(stream('own', await freePort(), [await echo()]))
   const shown = JSON.stringify((await status(gateway))['quarantined'])
   expect(shown).toContain('started without --stream-ports')
+})
+
+test('a Stream reaches no port of its gateway, by any name, and no status port of another', async () => {
+  const [port, inner, listener] = [await freePort(), await freePort(), await freePort()]
+  const streamPorts = [String(port), String(inner)]
+  const network = { streamPorts, listenerPorts: [String(listener)], streamHost: '0.0.0.0' }
+  const gateway = await start({ network })
+  const other = await start({ name: 'gw2', dataDir: temporaryFolder(), workers: 1 })
+  await node.apply(stream('inner', inner, [await echo()]), {
+    kind: 'Listener',
+    name: 'extra',
+    spec: { port: listener, protocol: 'http' },
+  })
+  const own = [gateway.httpPort, gateway.statusPort, other.statusPort, listener, inner, port]
+  const targets = own.flatMap((each) =>
+    ['127.0.0.1', 'localhost', '0.0.0.0', '[::ffff:127.0.0.1]'].map((host) => `${host}:${each}`),
+  )
+  for (const target of [...targets, `127.0.0.9:${inner}`]) {
+    const upstream = { targets: [{ url: `tcp://${target}` }] }
+    await node.apply({ kind: 'Stream', name: 'outer', spec: { port, upstream } })
+    const socket = connect(port, '127.0.0.1').on('error', () => {})
+    socket.write('GET /status HTTP/1.0\r\n\r\n')
+    const received = await new Promise((resolve) =>
+      socket.once('data', resolve).once('close', () => resolve(null)),
+    )
+    socket.destroy()
+    expect([target, received]).toEqual([target, null])
+  }
+  await greets(inner)
 })

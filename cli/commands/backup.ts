@@ -11,6 +11,7 @@ import { nameOfHost, hostPortText } from '#shared/process/options.ts'
 import type { Founder, BackupContents } from '#control-plane/node/recovery/offline.ts'
 import { describeNextSteps } from '../recovery.ts'
 import { renderTable } from '../render/table.ts'
+import { checkPaths } from '../command/local-paths.ts'
 
 const FILE = { describe: 'the backup', required: true } as const
 /** Where an existing backup is read from. */
@@ -37,6 +38,7 @@ const SAVE = defineCommand({
     ...OUTPUT_OPTION,
   },
   run: async (args, terminal) => {
+    checkPaths([args.file])
     const { BackupCheck, saveBackup } = await import('#control-plane/node/recovery/offline.ts')
     const contents = await withClient(args, terminal, (client) =>
       offline(async () => {

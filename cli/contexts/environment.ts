@@ -4,6 +4,7 @@ import { EXIT } from '#shared/registry/exit-codes.ts'
 import { asUsageError, CommandFailure, UsageError } from '../command/failures.ts'
 import { readVariables } from '#shared/documents/variables.ts'
 import { allContexts, readControlUrls, type Context, type Contexts } from './context-file.ts'
+import { checkPaths } from '../command/local-paths.ts'
 
 const FOLDER = 'environments'
 
@@ -15,12 +16,12 @@ export type EnvironmentArguments = {
 }
 
 /** Returns the files of `--environment` and `--variables`, the weakest first. Throws UsageError for an unknown environment. */
-export function listVariableFiles({
-  environment,
-  variables = [],
-}: EnvironmentArguments): readonly string[] {
+export function listVariableFiles(args: EnvironmentArguments): readonly string[] {
+  const { environment, variables = [] } = args
+  checkPaths(variables, args['allow-files'])
   if (environment === undefined) return variables
   const file = join(FOLDER, `${environment}.env`)
+  checkPaths([file], args['allow-files'])
   if (environment === basename(environment) && existsSync(file)) return [file, ...variables]
   const names = globSync(`${FOLDER}/*.env`).map((each) => parse(each).name)
   const remedy =

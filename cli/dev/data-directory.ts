@@ -7,6 +7,7 @@ import { CommandFailure } from '../command/failures.ts'
 import { makeDirectory } from '#shared/process/own-directory.ts'
 import { asObject } from '#shared/text/json.ts'
 import { isGatewayRunning } from '../start/reload-socket.ts'
+import { checkFolder } from '../command/local-paths.ts'
 
 /** The stored plan. It also marks a folder as created by `raftway dev`. */
 export const PLAN_FILE = 'raftway-dev.json'
@@ -15,6 +16,7 @@ const LOCK = 'dev.lock'
 
 /** Creates the data directory of `raftway dev`, and locks it until the result is disposed of. Throws a failure if it is in use (exit 4). */
 export async function lockDataDirectory(dataDir: string): Promise<AsyncDisposable> {
+  await checkFolder(dataDir)
   await makeDirectory(dataDir)
   const lock = await tryLock(join(dataDir, LOCK))
   if (lock === null) throw inUse(`another "raftway dev" is running in ${dataDir}`)

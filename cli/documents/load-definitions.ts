@@ -28,6 +28,7 @@ import { documentIssues } from '#shared/definitions/document-issues.ts'
 import { documentsIn } from '#shared/definitions/embedded/documents.ts'
 import { loadSchemas } from '#shared/definitions/spec-schemas.ts'
 import { statSync } from 'node:fs'
+import { checkPaths } from '../command/local-paths.ts'
 
 /** The arguments that allow definitions to read variables and files. */
 export type FileArguments = EnvironmentArguments & { readonly env?: string | undefined }
@@ -50,6 +51,7 @@ export async function loadDefinitions(
 ): Promise<readonly PlacedDefinition[]> {
   if (paths.filter((path) => path === '-').length > 1)
     throw new UsageError('standard input (-f -) can be read only once')
+  checkPaths(paths, args['allow-files'])
   await loadSchemas()
   const variables = await loadVariables(args, terminal.env ?? {})
   const options = {

@@ -4,6 +4,7 @@ import { dirname, resolve } from 'node:path'
 import { EXIT } from '#shared/registry/exit-codes.ts'
 import { CommandFailure } from '../command/failures.ts'
 import { describeFileError } from '#shared/base/errors.ts'
+import { checkPaths } from '../command/local-paths.ts'
 
 /**
  * Creates files and their folders: all of them, or none. `files` maps paths below `directory` to their contents. Throws CommandFailure
@@ -16,6 +17,7 @@ export async function writeNewFiles(
   const texts = new Map(
     Object.entries(files).map(([path, text]) => [resolve(directory, path), text]),
   )
+  checkPaths([...texts.keys()].map(dirname))
   const created: string[] = []
   try {
     const existing = [...texts.keys()].filter((path) => lstatSync(path, { throwIfNoEntry: false }))

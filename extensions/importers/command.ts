@@ -45,6 +45,7 @@ import { validate } from './validate.ts'
 import { escapePlaceholders } from '#shared/text/placeholders.ts'
 import { loadSchemas } from '#shared/definitions/spec-schemas.ts'
 import { importedYaml } from './yaml.ts'
+import { checkPaths } from '#cli/command/local-paths.ts'
 
 const DOCUMENTS_MAX = 50
 const DOCUMENT_BYTES_MAX = 16 * 2 ** 20
@@ -177,6 +178,7 @@ export const IMPORT_COMMANDS = [
       const { out } = args
       if (out === undefined) terminal.out(text)
       else {
+        checkPaths([out, `${out}.new`])
         await offline(() => replaceFile(out, text))
         terminal.log(`${out}: ${counted(definitions.length, 'definition')}`)
       }
@@ -266,6 +268,7 @@ async function readOriginal(
     })
     return { files: [{ name: path, text }], read: () => undefined }
   }
+  checkPaths([path], allowFiles)
   try {
     const isFolder = await stat(path).then(
       (found) => found.isDirectory(),

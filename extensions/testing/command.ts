@@ -17,6 +17,7 @@ import { listMissingSecrets } from './offline-config.ts'
 import { findTestFiles, readSuites, type LoadedSuite } from './read-suites.ts'
 import { createReport, formatJunit, formatText, type SuiteRun } from './report.ts'
 import type { RunOptions } from './test-gateway.ts'
+import { checkPaths } from '#cli/command/local-paths.ts'
 
 /** `raftway test`: checks how definitions treat requests, without a cluster. */
 export const TEST_COMMANDS = [
@@ -55,6 +56,7 @@ export const TEST_COMMANDS = [
     },
     run: async (args, terminal) => {
       const paths = requireFiles(args.file)
+      checkPaths([args.junit ?? ''])
       const loaded = await loadDefinitions(paths, terminal, args)
       const table = compileLoaded(loaded)
       const definitions = loaded.map(({ definition }) => definition)
@@ -62,7 +64,7 @@ export const TEST_COMMANDS = [
         statSync(path, { throwIfNoEntry: false })?.isDirectory(),
       )
       const suites = await readSuites(
-        await findTestFiles(args.tests.length > 0 ? args.tests : folders),
+        await findTestFiles(args.tests.length > 0 ? args.tests : folders, args['allow-files']),
         definitions,
         await loadVariables(args, terminal.env),
       )

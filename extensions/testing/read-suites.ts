@@ -18,6 +18,8 @@ import type { Issue } from '#shared/base/errors.ts'
 import { hasGroup } from '#shared/base/groups.ts'
 import { servingGroups } from '#shared/routing/groups/references.ts'
 import { suiteSchema, type Suite, type TestCase } from './suite.ts'
+import { checkPaths } from '#cli/command/local-paths.ts'
+import { AllowedFiles } from '#shared/documents/allowed-files.ts'
 
 /** A valid suite. `definitions` are those of the files, together with its own. */
 export type LoadedSuite = {
@@ -29,8 +31,18 @@ export type LoadedSuite = {
 }
 
 /** Lists the files themselves, and the test files in the folders. Throws UsageError. */
-export async function findTestFiles(paths: readonly string[]): Promise<readonly string[]> {
-  const lists = await Promise.all(paths.map((path) => readable(findFiles(path, TEST_FILES))))
+export async function findTestFiles(
+  paths: readonly string[],
+  allowFiles?: string,
+): Promise<readonly string[]> {
+  checkPaths(paths, allowFiles)
+  const allowed = new AllowedFiles(paths, allowFiles)
+  const list = async (path: string): Promise<readonly string[]> => {
+    const files = await findFiles(path, TEST_FILES)
+    for (const file of files) if (file !== path) allowed.check(file)
+    return files
+  }
+  const lists = await Promise.all(paths.map((path) => readable(list(path))))
   return [...new Set(lists.flat())]
 }
 

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import {
+  checkPaths,
   colours,
   defineCommand,
   EXIT,
@@ -88,6 +89,7 @@ export const SCRIPT_COMMANDS = [
 ]
 
 async function readScript(path: string): Promise<string> {
+  checkPaths([path])
   try {
     return await readFile(path, 'utf8')
   } catch (error) {

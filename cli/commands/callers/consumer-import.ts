@@ -13,6 +13,7 @@ import { readRows, type Row, type RowIssue } from '../../consumers/import/rows.t
 import { sendRows } from '../../consumers/import/send.ts'
 import { counted, printJson } from '../../command/output.ts'
 import { reportPropagation, WRITE_OPTIONS, type WaitArguments } from '../../propagation.ts'
+import { checkPaths } from '../../command/local-paths.ts'
 
 /** Rows of one Consumer import. @limit Command line */
 const IMPORT_ROWS_MAX = 1_000_000
@@ -77,6 +78,7 @@ export async function loadImportCommand(): Promise<Command> {
     run: async (args, terminal) => {
       if ((args.keys === 'generate') !== (args.out !== undefined))
         throw new UsageError('--keys generate and --out FILE go together')
+      checkPaths([args.file, args.out ?? ''])
       const reading = args.file === '-' ? readStream(terminal.stdin) : readText(args.file)
       const input = await reading.catch(asUsageError)
       const name = args.format ?? (/\.(nd)?jsonl?$/i.test(args.file) ? 'ndjson' : 'csv')

@@ -15,6 +15,7 @@ import { followRequests, type ListedRecord } from './follow.ts'
 import { missingNote, SELECTION_OPTIONS, selectionQuery } from './selection.ts'
 import { describeSample, SAMPLE_GATEWAY } from '../sample/label.ts'
 import { ANALYTICS } from '../contracts.ts'
+import { checkPaths } from '#cli/command/local-paths.ts'
 
 /** How long nodes may prepare an export. */
 const EXPORT_MS_MAX = 15 * 60_000
@@ -40,6 +41,7 @@ const SAVE = defineCommand({
     if (format === undefined) throw new UsageError(`${file} must end with .csv, .jsonl or .parquet`)
     const query = { ...selectionQuery(args), format }
     const part = `${file}.part`
+    checkPaths([file, part])
     const missing = await withClient(args, terminal, (client) =>
       terminal.progress.aside(
         () => `saving ${file}`,

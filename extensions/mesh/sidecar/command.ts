@@ -19,6 +19,7 @@ import { Invalid, nameOfHost } from '#shared/process/options.ts'
 import { LOG_OPTION } from '#cli/start/log.ts'
 import { Application } from './application.ts'
 import { choosePorts, savePorts } from './ports.ts'
+import { checkFolder } from '#cli/command/local-paths.ts'
 
 /** A sidecar's group is its service, and its definitions come from the nodes. */
 const OMITTED = ['group', 'definitions', 'variables', 'env']
@@ -129,6 +130,7 @@ export async function loadSidecarCommands(): Promise<readonly Command[]> {
         await using stack = new AsyncDisposableStack()
         const dataDir =
           args['data-dir'] ?? (await chooseDataDir(service, app?.host ?? args.outbound, stack))
+        if (args['data-dir'] === undefined) await checkFolder(dataDir)
         if (!hasPredecessor() && (await isGatewayRunning(dataDir)))
           throw new CommandFailure(
             EXIT.conflict,

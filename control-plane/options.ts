@@ -173,7 +173,7 @@ const OWN_OPTIONS = {
     min: '0s',
     max: '30d',
     description:
-      'how long a node without a leader accepts enrolled gateways and reusable tokens; 0s switches that off',
+      'how long a node without a leader serves enrolled gateways, reusable tokens and --stale reads; 0s switches that off',
   },
   tickMs: {
     type: 'duration',

@@ -489,10 +489,13 @@ export class Authenticator {
   #admitForwarded(request: RequestHead, header: string, node: string): AdmittedCaller {
     const caller = decodeCaller(header)
     if (caller === null) throw this.#failed(request, 'malformed')
+    // The forwarding node may not have applied a revocation yet.
+    const token = caller.via === 'token' ? caller.name : caller.role === 'gateway' && caller.token
     return {
       caller,
       vouchedBy: { name: node, address: resolveClientAddress(request) },
-      refusal: null,
+      refusal: () =>
+        token && this.#view.isRevoked(token) ? describeRefusal('revoked', token) : null,
     }
   }
 

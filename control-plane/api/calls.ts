@@ -1,5 +1,11 @@
 import type { Request, Response } from 'express'
-import { type BodyOf, type Contract, type ResponseOf, successStatus } from '#shared/api/contract.ts'
+import {
+  type BodyOf,
+  type Contract,
+  type ResponseOf,
+  type Right,
+  successStatus,
+} from '#shared/api/contract.ts'
 import { parseBody } from './bodies/body-syntax.ts'
 import type { ApiContext } from './context.ts'
 import { type Head, parseQueryParameters, parseContractBody, parseHead } from './input.ts'
@@ -11,6 +17,7 @@ import { readBody } from './bodies/body.ts'
 import { DEFAULT_GROUP } from '#shared/base/groups.ts'
 import type { Sender } from '../fleet/rate-budget.ts'
 import { readPoint } from './definitions/reads.ts'
+import { verifyCaller } from './verify-caller.ts'
 
 /** A contract with its handler. Create one with `localCall`, `leaderCall`, `writeCall` or `rawCall`. */
 export type Call = {
@@ -41,6 +48,9 @@ const FORWARDED_HEADERS = [
   'raftway-author',
 ]
 
+/** The calls with these rights show why a node has no leader, so it always serves them. */
+const DIAGNOSTIC_RIGHTS: readonly Right[] = ['discover', 'metrics']
+
 /** What a gateway is charged for a body of unknown length. */
 const CHUNKED_BYTES = 1024 * 1024
 
@@ -65,6 +75,7 @@ export async function runCall(
   try {
     const admitted = api.authenticator.admit(request, need)
     if (admitted instanceof Promise) await admitted
+    if (need !== 'open' && !DIAGNOSTIC_RIGHTS.includes(need.right)) await verifyCaller(api, request)
   } catch (error) {
     auditRefusal(api, request, { action: route, error })
     throw error
@@ -97,8 +108,10 @@ export function rawCall<C extends Contract>(
     contract,
     async handle(api, request, response) {
       const head = parseHead(contract, request)
-      if (isRead)
-        await readPoint(api, parseQueryParameters(request.url).get('consistency') === 'stale')
+      if (isRead && parseQueryParameters(request.url).get('consistency') !== 'stale') {
+        await readPoint(api, false)
+        await verifyCaller(api, request)
+      }
       await handler({ ...head, api, contract, request, response })
     },
   }

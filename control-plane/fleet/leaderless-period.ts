@@ -22,7 +22,7 @@ type LeaderlessPeriodOptions = {
 }
 
 /**
- * The time during which a node without a leader still accepts gateways. Such a node has a whole config, but may have missed that a token
+ * The time during which a node without a leader still serves gateways and other callers. Such a node has a whole config, but may have missed that a token
  * or a key was revoked. The period counts from its last contact with a leader, so a restart does not extend it.
  */
 export class LeaderlessPeriod {
@@ -53,16 +53,16 @@ export class LeaderlessPeriod {
     if (this.#options.plane.identity !== null) await this.#options.file.write([this.#ledAtMs])
   }
 
-  /** Admits the watch of a gateway. Waits for an election only if the period is over. Rejects like `admitEnrolment`. */
-  async admitWatch(): Promise<void> {
-    if (this.#options.clock.now() >= this.#endMs) await this.admitEnrolment()
+  /** Whether this node has no leader, and the period has ended. */
+  get isOver(): boolean {
+    return this.#isLeaderless && this.#options.clock.now() >= this.#endMs
   }
 
   /**
    * Waits for an election in progress. Resolves with null if there is a leader, and otherwise with the end of the period, in
    * milliseconds since 1970. Rejects with NO_LEADER if it has ended.
    */
-  async admitEnrolment(): Promise<number | null> {
+  async admit(): Promise<number | null> {
     const { plane, clock, leaderWaitMs } = this.#options
     const leftMs = this.#ledAt + CHECK_MS + leaderWaitMs - clock.monotonic()
     if (this.#isLeaderless && leftMs > 0) {
@@ -108,7 +108,7 @@ export class LeaderlessPeriod {
     const effect =
       clock.now() < this.#endMs
         ? `Until ${end} (--leaderless-grace), it accepts enrolled gateways and reusable tokens`
-        : 'It accepts no gateways, because --leaderless-grace has ended'
+        : 'It accepts no gateways and serves no data, because --leaderless-grace has ended'
     return (
       `${plane.self.name} has had no leader since ${since}, and may have missed revocations. ${effect}. Reconnect it to a majority ` +
       'of the voters. If they are permanently lost, use "raftway server recover".'

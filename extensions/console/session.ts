@@ -16,6 +16,7 @@ import { sendResponse } from '#control-plane/api/response.ts'
 import { assertOwnPage, deliverSession, sessionCookies, readSession } from './session-cookie.ts'
 import { CONSOLE } from './contracts.ts'
 import { stateOf } from './state.ts'
+import { verifyCaller } from '#control-plane/api/verify-caller.ts'
 
 /** Calls with which the console signs in and out. */
 export const SESSION_CALLS: readonly Call[] = [
@@ -31,6 +32,7 @@ async function signIn(call: IncomingCall<typeof CONSOLE.signIn>): Promise<void> 
   assertOwnPage(request)
   const { token } = await readInput(call)
   const { caller } = await api.authenticator.admitToken(request, token.trim())
+  await verifyCaller(api, request)
   const session = stateOf(api).sessions.beginForToken(caller.name)
   const to = { request, response, identity: api.plane.identity, isSecure: isSecure(request) }
   const key = session === null ? undefined : deliverSession(session, to)

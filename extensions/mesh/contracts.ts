@@ -98,6 +98,7 @@ export const MESH = defineContracts('Gateways', {
         .string()
         .describe('The certificate, and those that link it to earlier roots, as PEM.'),
       renewAfterMs: z.number(),
+      isLeaderless: z.boolean().describe('It expires with `--leaderless-grace` at the latest.'),
     }),
     errors: ['OVERLOADED'],
   },

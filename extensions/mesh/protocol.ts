@@ -40,6 +40,8 @@ export type Trust = {
   readonly grants: readonly string[]
   /** `gateway/NAME` and `certificate/HEX`. */
   readonly revoked: readonly string[]
+  /** Set by the gateway: the last revision at which it saw a revocation or a new root. */
+  readonly narrowedRevision?: number
 }
 
 /** A message from a node, on the watch of a gateway that reports to be part of the mesh. */

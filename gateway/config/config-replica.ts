@@ -59,6 +59,8 @@ export class ConfigReplica {
   #clusterId: string | null = null
   #revision: number | null = null
   #changedRevision = 0
+  /** The last change that extensions have received, by cluster id. */
+  readonly #otherChanges = new Map<string | null, number>()
   #hash = EMPTY_HASH
   #texts = new Map<string, string>()
   #incoming: IncomingConfig | null = null
@@ -82,6 +84,22 @@ export class ConfigReplica {
   /** No later revision has changed the config. 0 without one. */
   get changedRevision(): number {
     return this.#changedRevision
+  }
+
+  /** The revision that a restored cluster must contain, so that following it undoes nothing. */
+  get requiredRevision(): number {
+    return Math.max(this.#changedRevision, this.#otherChanges.get(this.#clusterId) ?? 0)
+  }
+
+  /** Notes a change that is not part of the config, such as a revocation in the mesh. */
+  noteChange({
+    clusterId,
+    revision,
+  }: {
+    readonly clusterId: string
+    readonly revision: number
+  }): void {
+    this.#otherChanges.set(clusterId, Math.max(revision, this.#otherChanges.get(clusterId) ?? 0))
   }
 
   get hash(): string {

@@ -48,6 +48,8 @@ export type SupervisorHost = GatewayHost & {
   readonly sendReport: (when?: 'later') => void
   /** Runs `--ready-check`. Resolves with the reason why the application is not ready, or null. Null without that option. */
   readonly checkApplication: (() => Promise<string | null>) | null
+  /** Notes the last change that the extension has received apart from the config. A restored cluster that lacks it needs a confirmation. */
+  readonly noteChange: (change: { readonly clusterId: string; readonly revision: number }) => void
   /** Whether a reload has passed the data directory on to another process. */
   readonly isReplaced: () => boolean
 }

@@ -82,7 +82,10 @@ export class Supervisor {
         port: statusPort,
         name: 'the status port of this gateway',
       })
-      await this.#localPorts.add(listLocalPorts(settings, inherited?.ports))
+      await this.#localPorts.add([
+        { port: statusPort },
+        ...listLocalPorts(settings, inherited?.ports),
+      ])
       await records?.open()
       if (pipeline.lastGood !== null) await makeOwnDirectory(settings.dataDir, logger)
       await affinityKey.open()
@@ -288,6 +291,7 @@ function startExtensions(parts: Parts, handover: Handover): Promise<void> {
     node: settings.definitionSource === null ? parts.uplink.createCalls() : null,
     sendReport: (when) => parts.monitor.report(when),
     checkApplication: parts.checkApplication,
+    noteChange: (change) => parts.pipeline.replica.noteChange(change),
     isReplaced: () => handover.isComplete,
   })
 }

@@ -14,6 +14,7 @@ import {
 } from '../calls.ts'
 import type { ApiContext, CertificateService } from '../context.ts'
 import { isForwarded } from './forward.ts'
+import { verifyCaller } from '../verify-caller.ts'
 
 /** The authority's certificate is public. Issuing a certificate needs a token or an older certificate. */
 export const ENROLMENT_CALLS: readonly Call[] = [
@@ -25,7 +26,7 @@ export const ENROLMENT_CALLS: readonly Call[] = [
     const { api, request, response } = call
     const { caller, validToMs = 0 } = api.authenticator.admitted(request)
     const isOwnGateway = caller.role === 'gateway' && !isForwarded(request)
-    const untilMs = isOwnGateway ? await api.leaderless.admitEnrolment() : null
+    const untilMs = isOwnGateway ? await verifyCaller(api, request, 'issue') : null
     // A renewal writes nothing, so it is not forwarded.
     if (caller.via !== 'certificate' && untilMs === null)
       return sendResponse(response, await runOnLeader(call, enrol))

@@ -9,6 +9,8 @@ export type Replicas = NonNullable<RouteExplanation['call']>['replicas']
 type ReplicaRegistry = {
   /** The replicas of the service with this gateway group. */
   list(group: string, sees: Sees): Replicas
+  /** Whether a service exists, and a gateway group is neither that service nor among its callers. */
+  isForbidden(group: string, service: string): boolean
   /** Adds the replicas to the targets that gateways report, and corrects their states. `group`: the caller asks only for this one. */
   mergeTargets(targets: readonly FleetTarget[], sees: Sees, group?: string): FleetTarget[]
 }

@@ -26,6 +26,7 @@ import { resolveClientAddress } from '../authenticator.ts'
 import { isLoopbackHost } from '#shared/addresses/loopback-host.ts'
 import type { WatchStart } from './recent-changes.ts'
 import { gatewayId } from '../../fleet/gateway-id.ts'
+import { verifyCaller } from '../verify-caller.ts'
 
 /** `GET /v1/watch`: newline-delimited JSON, defined in `shared/protocols/watch-protocol.ts`. */
 export const WATCH_CALL = rawCall(CONFIG.watch, (call) => {
@@ -145,14 +146,13 @@ async function wantedBy(
   }: WatchCall['query'],
 ): Promise<WantedWatch> {
   const { group = null } = api.authenticator.admitted(request).caller
-  if (group !== null) await api.leaderless.admitWatch()
   if (gateway !== undefined) await catchUpForGateway(api)
   const isForeign =
     from !== undefined && cluster !== undefined && cluster !== api.plane.identity?.clusterId
-  const start = isForeign ? ({ type: 'reset' } as const) : await watchStart(api, from)
-  const wanted = { gateway, installation, labels, group, wantsMembers: members === true }
-  if (group === null) return { ...wanted, start }
-  return { ...wanted, start: await api.hub.groups.resolveStart(group, start, hash) }
+  const asked = isForeign ? ({ type: 'reset' } as const) : await watchStart(api, from)
+  const start = group === null ? asked : await api.hub.groups.resolveStart(group, asked, hash)
+  await verifyCaller(api, request)
+  return { gateway, installation, labels, group, start, wantsMembers: members === true }
 }
 
 /** Throws STOPPING or OVERLOADED. */

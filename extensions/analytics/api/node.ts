@@ -9,7 +9,7 @@ import type { NodeHost } from '#control-plane/api/extensions.ts'
 import { parseClickhouseSettings } from '../options.ts'
 import { addSampleHistory, readSamplePlan } from '../sample/history.ts'
 import type { Sender } from '#control-plane/fleet/rate-budget.ts'
-import type { BatchScope } from '../store/record-references.ts'
+import { SERVICE_KEY, type BatchScope } from '../store/record-references.ts'
 import type { StoreClient } from '../store/store-client.ts'
 import { HOST_CHARS_MAX } from '#shared/base/bounds.ts'
 import { decodeRecords, RECORDS_BODY_BYTES_MAX } from '#shared/records/codec.ts'
@@ -236,7 +236,12 @@ async function checkScope(api: ApiContext, sender: Sender, bytes: Uint8Array): P
     ANALYTICS.sendRecords.route,
     count * RECORD_BYTES + keys.length * KEY_BYTES,
   )
-  const foreign = await gate.findForeign(keys, (key) => gate.isKeyInScope(sender, key))
+  const registry = api.services.find('replicaRegistry')
+  const foreign = await gate.findForeign(keys, (key) =>
+    key.startsWith(SERVICE_KEY)
+      ? registry?.isForbidden(sender.group, key.slice(SERVICE_KEY.length)) !== true
+      : gate.isKeyInScope(sender, key),
+  )
   const scope = { group: sender.group, foreignKeys: [...foreign] }
   if (foreign.size > 0)
     gate.countDropped('records', count - (await store.call('references', { bytes, scope })).count)

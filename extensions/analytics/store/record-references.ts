@@ -11,11 +11,17 @@ export type BatchScope = {
   readonly foreignKeys: readonly string[]
 }
 
+/** The start of the key for a called service. It is not a definition: a record only loses a foreign `calledService`. */
+export const SERVICE_KEY = 'Service/'
+
 /** Lists what the records of a batch refer to. */
 export function listReferences(records: RecordColumns): References {
   const keys = new Set<string>()
-  for (let row = 0; row < records.count; row++)
+  for (let row = 0; row < records.count; row++) {
     for (const key of keysOfRecord(records, row)) keys.add(key)
+    const service = findServiceKey(records, row)
+    if (service !== null) keys.add(service)
+  }
   return { keys: [...keys], count: records.count }
 }
 
@@ -26,10 +32,14 @@ export function withoutReferences(records: RecordColumns, keys: readonly string[
   const isKept = Array.from({ length: records.count }, (_, row) =>
     keysOfRecord(records, row).every((key) => !foreign.has(key)),
   )
+  const unlessForeign = (service: unknown, row: number): unknown =>
+    foreign.has(findServiceKey(records, row) ?? SERVICE_KEY) ? null : service
   const kept = Object.entries(records.columns).map(
     ([name, values]: [string, readonly unknown[]]) => [
       name,
-      values.filter((_, row) => isKept[row]),
+      (name === 'calledService' ? values.map(unlessForeign) : values).filter(
+        (_, row) => isKept[row],
+      ),
     ],
   )
   // The columns are the same.
@@ -39,6 +49,16 @@ export function withoutReferences(records: RecordColumns, keys: readonly string[
 
 /** No name of a definition is this long. Many records may share one long text, which must not be copied for each. */
 const KEY_CHARS_MAX = 100
+
+/** Null for a call that was denied, which any gateway may report. */
+function findServiceKey(records: RecordColumns, row: number): string | null {
+  const columns: Readonly<Record<string, readonly unknown[] | undefined>> = records.columns
+  const service = columns['calledService']?.[row]
+  const isDenied = columns['status']?.[row] === 403 && columns['outcome']?.[row] !== 'failed'
+  return typeof service !== 'string' || isDenied
+    ? null
+    : SERVICE_KEY + service.slice(0, KEY_CHARS_MAX)
+}
 
 function keysOfRecord({ columns }: RecordColumns, row: number): string[] {
   const { api, stream, route, consumer, upstream } = columns

@@ -111,10 +111,18 @@ export class Agent {
     const isOlder =
       trust?.clusterId === this.#trust?.clusterId &&
       (trust?.revision ?? 0) < (this.#trust?.revision ?? 0)
-    if (trust !== undefined && !isOlder) this.#send({ trust: (this.#trust = trust) })
+    if (trust !== undefined && !isOlder) this.#adoptTrust(trust)
     if (tokenId !== undefined) this.#renewer.tokenId = tokenId
     if ((trust ?? tokenId) !== undefined && this.#trust !== null) this.#renewer.check(this.#trust)
     if (services !== undefined) this.#send({ services: this.#merge(services) })
+  }
+
+  /** Revocations are not part of the config, but a restored cluster that lacks one needs a confirmation too. */
+  #adoptTrust(trust: Trust): void {
+    const narrowedRevision = findNarrowedRevision(this.#trust, trust)
+    this.#host.noteChange({ clusterId: trust.clusterId, revision: narrowedRevision })
+    this.#trust = { ...trust, narrowedRevision }
+    this.#send({ trust: this.#trust })
   }
 
   /** Returns the changes with the complete list of replicas for each service. */
@@ -164,4 +172,13 @@ function keepUnmentioned(
     replicas: [...replicas, ...known.filter(({ address }) => !mentioned.has(address))],
     timeoutMs,
   }
+}
+
+function findNarrowedRevision(before: Trust | null, after: Trust): number {
+  if (before?.clusterId !== after.clusterId) return after.narrowedRevision ?? 0
+  const isNarrowed =
+    before.roots.at(-1) !== after.roots.at(-1) ||
+    !new Set(before.grants).isSubsetOf(new Set(after.grants)) ||
+    !new Set(after.revoked).isSubsetOf(new Set(before.revoked))
+  return isNarrowed ? after.revision : (before.narrowedRevision ?? 0)
 }

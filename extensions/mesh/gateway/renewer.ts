@@ -57,7 +57,7 @@ export class Renewer {
   check(trust: Trust): void {
     this.#trust = trust
     if (this.#isRenewing || this.#isStopped) return
-    if (this.#isDue(trust)) return void this.#renew() // It handles its own failures.
+    if (this.#isDue(trust)) return void this.#renew(trust) // It handles its own failures.
     this.#attempts = 0
     this.#host.alarms.clear('mesh-certificate')
     this.#checkIn((this.credential?.renewAtMs ?? 0) - Date.now())
@@ -69,14 +69,18 @@ export class Renewer {
   }
 
   #isDue(trust: Trust): boolean {
+    return Date.now() >= (this.credential?.renewAtMs ?? 0) || this.#isOutdated(trust)
+  }
+
+  #isOutdated(trust: Trust): boolean {
     const identity = this.#identity
-    if (identity === null || Date.now() >= (this.credential?.renewAtMs ?? 0)) return true
+    if (identity === null) return true
     if (this.tokenId !== null && this.tokenId !== identity.credential) return true
     const signer = new X509Certificate(trust.roots.at(-1) ?? '')
     return !identity.certificate.checkIssued(signer) || isRevoked(identity, toRevocationList(trust))
   }
 
-  async #renew(): Promise<void> {
+  async #renew(trust: Trust): Promise<void> {
     const { alarms, logger, node } = this.#host
     this.#isRenewing = true
     try {
@@ -85,9 +89,13 @@ export class Renewer {
         publicKeyEncoding: { type: 'spki', format: 'pem' },
         privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
       })
-      const { chain, renewAfterMs } = asObject(
+      const { chain, renewAfterMs, isLeaderless } = asObject(
         await node?.post('mesh-certificate', { publicKey }, BOUNDS),
       )
+      const validToMs = new X509Certificate(String(chain)).validToDate.getTime()
+      const isShorter = validToMs <= (this.#identity?.validToMs ?? 0)
+      if (isLeaderless === true && isShorter && !this.#isOutdated(trust))
+        throw new Error('only a leader can extend it, and the node has none (--leaderless-grace)')
       const waitMs = Number(renewAfterMs) * (1 - JITTER_SHARE * Math.random())
       const credential = { key, chain: String(chain), renewAtMs: Date.now() + waitMs }
       const { uri, certificate } = this.#adopt(credential)

@@ -17,6 +17,8 @@ import { Publisher } from './publisher.ts'
 import { ServiceRegistry } from './registry.ts'
 import { sumTraffic } from './traffic.ts'
 import { listRoots, TrustKeeper } from './trust.ts'
+import { verifyCaller } from '#control-plane/api/verify-caller.ts'
+import { hasGroup } from '#shared/base/groups.ts'
 
 /** What a certificate costs in the budget of its gateway and token. Signing takes as long as reading a message of this size. */
 const CERTIFICATE_BYTES = 32 * 1024
@@ -44,13 +46,18 @@ export const calls = [
   })),
   localCall(MESH.getServiceTraffic, ({ api, request }) => {
     const shown = meshOf(api).open().registry.list(seenBy(api, request))
-    return sumTraffic(api.gateways.statuses(), new Set(shown.map(({ name }) => name)))
+    return sumTraffic(api.gateways.statuses(), shown)
   }),
-  localCall(MESH.issueMeshCertificate, ({ api, contract, request, params }, { publicKey }) => {
-    const sender = resolveSender(api, request, params.name)
-    api.gate.chargeCall(sender, contract.route, CERTIFICATE_BYTES)
-    return meshOf(api).open().trust.issue(sender, publicKey)
-  }),
+  localCall(
+    MESH.issueMeshCertificate,
+    async ({ api, contract, request, params }, { publicKey }) => {
+      const sender = resolveSender(api, request, params.name)
+      api.gate.chargeCall(sender, contract.route, CERTIFICATE_BYTES)
+      const untilMs = await verifyCaller(api, request, 'issue')
+      const issued = await meshOf(api).open().trust.issue(sender, publicKey, untilMs)
+      return { ...issued, isLeaderless: untilMs !== null }
+    },
+  ),
   rawCall(MESH.rotateMeshRoot, (call) =>
     runWrite(call, rotateRoot, definitionKey('MeshAuthority', 'default')),
   ),
@@ -62,8 +69,7 @@ export function addMetrics(registers: Registry[], api: ApiContext | null): void 
     if (api === null || !meshOf(api).isOpen()) return null
     const { registry } = meshOf(api).open()
     const services = registry.list(() => true)
-    const names = new Set(services.map(({ name }) => name))
-    return { services, traffic: sumTraffic(api.gateways.statuses(), names) }
+    return { services, traffic: sumTraffic(api.gateways.statuses(), services) }
   })
 }
 
@@ -88,6 +94,8 @@ export function start({ api, options, services }: NodeHost): AsyncDisposable {
         .find(({ name }) => name === group)
       return service?.replicas.map(({ gateway, address, ready }) => ({ gateway, address, ready }))
     },
+    isForbidden: (group, service) =>
+      group !== service && !hasGroup(open().registry.find(service)?.callers ?? [group], group),
     mergeTargets: (targets, sees, group) =>
       parts === null ? [...targets] : reviseTargets(targets, parts.registry, { api, sees, group }),
   })

@@ -25,7 +25,7 @@ export function* checkServices(
   const registry = openRegistry()
   const sees = seenBy(api, request)
   const services = registry.list(sees)
-  const traffic = sumTraffic(api.gateways.statuses(), new Set(services.map(({ name }) => name)))
+  const traffic = sumTraffic(api.gateways.statuses(), services)
   const upstreams = definitions.flatMap(({ kind, name, spec }) =>
     kind === 'Upstream' && spec.discover?.group !== undefined
       ? { name, to: spec.discover.group }
@@ -133,7 +133,7 @@ export function reviseTargets(
   }: Pick<Installation, 'api'> & { readonly sees: Sees; readonly group: string | undefined },
 ): FleetTarget[] {
   const services = registry.list(() => true)
-  const { calls } = sumTraffic(api.gateways.statuses(), new Set(registry.names))
+  const { calls } = sumTraffic(api.gateways.statuses(), services)
   const victims = new Set(calls.flatMap((each) => (each.failedPerSecond > 0 ? each.from : [])))
   const serviceAt = new Map<string, string>(
     services.flatMap(({ name, replicas }) =>

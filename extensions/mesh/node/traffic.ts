@@ -1,18 +1,20 @@
 import type { GatewayStatus } from '#control-plane/ports.ts'
 import type { ResponseOf } from '#shared/api/contract.ts'
-import { DEFAULT_GROUP } from '#shared/base/groups.ts'
+import { DEFAULT_GROUP, hasGroup } from '#shared/base/groups.ts'
 import { isHighErrorRate } from '#shared/records/outcome.ts'
-import type { MESH, Traffic } from '../contracts.ts'
+import type { MESH, Service, Traffic } from '../contracts.ts'
 import { addCounts, countsOfPair, fromLatencyBucket, type CallCounts } from '../protocol.ts'
 
 /**
  * Adds up the calls that connected gateways have reported, for the services that are `shown`. The called sidecar counts the calls that it
- * serves, and the caller those that no sidecar has served. A gateway is believed only about calls from or to its own group.
+ * serves, and the caller those that no sidecar has served. A gateway is believed only about calls from or to its own group. Of its
+ * calls to a service that does not list it in `callers`, only the denied ones count.
  */
 export function sumTraffic(
   statuses: readonly GatewayStatus[],
-  shown: ReadonlySet<string>,
+  shown: readonly Pick<Service, 'name' | 'callers'>[],
 ): ResponseOf<typeof MESH.getServiceTraffic> {
+  const callersOf = new Map(shown.map(({ name, callers }) => [name, callers]))
   const [pairs, services] = [new Map<string, CallCounts>(), new Map<string, CallCounts>()]
   // Both kinds of sums again, as numbers of calls instead of rates.
   const totals = new Map<string, CallCounts>()
@@ -20,8 +22,11 @@ export function sumTraffic(
     const { calls = [], windowMs = Infinity } = (connected && report?.extensions?.mesh) || {}
     for (const reported of calls) {
       const { from, to } = reported
-      if (!shown.has(to) || (from !== group && to !== group)) continue
-      const counts = to === group ? reported : { ...reported, ok: 0, latency: {} }
+      const callers = callersOf.get(to)
+      if (callers === undefined || (from !== group && to !== group)) continue
+      const unserved = { ...reported, ok: 0, latency: {} }
+      const ofCaller = hasGroup(callers, group) ? unserved : { ...unserved, refused: 0, failed: 0 }
+      const counts = to === group ? reported : ofCaller
       addCounts(countsOfPair(pairs, from, to), counts, 1_000 / windowMs)
       addCounts(countsOfPair(services, '', to), counts, 1_000 / windowMs)
       for (const caller of [from, '']) addCounts(countsOfPair(totals, caller, to), counts)

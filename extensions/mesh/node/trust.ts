@@ -79,8 +79,15 @@ export class TrustKeeper {
     return this.#tokens.get(token ?? '')?.credential
   }
 
-  /** Issues a certificate for the group of a gateway. Rejects with INVALID_REQUEST, FORBIDDEN, NOT_FORMED or OVERLOADED. */
-  async issue(sender: Sender, pem: string): Promise<{ chain: string; renewAfterMs: number }> {
+  /**
+   * Issues a certificate for the group of a gateway. It expires by `untilMs`, in milliseconds since 1970. Rejects with INVALID_REQUEST,
+   * FORBIDDEN, NOT_FORMED or OVERLOADED.
+   */
+  async issue(
+    sender: Sender,
+    pem: string,
+    untilMs: number | null,
+  ): Promise<{ chain: string; renewAfterMs: number }> {
     const publicKey = parsePublicKey(pem)
     if (this.#waiting >= WAITING_MAX)
       throw new RaftwayError('OVERLOADED', 'This node is issuing many certificates. Try again.')
@@ -88,12 +95,14 @@ export class TrustKeeper {
     // One at a time: after a rotation the whole fleet asks, and consensus must keep running.
     const chain = this.#signing
       .then(() => yieldToEventLoop())
-      .then(() => this.#sign(sender, publicKey))
+      .then(() => this.#sign(sender, publicKey, untilMs ?? Infinity))
     this.#signing = chain.catch(() => {}).finally(() => (this.#waiting -= 1))
-    return { chain: await chain, renewAfterMs: this.#options.certificateLifetimeMs * RENEWAL_SHARE }
+    const leftMs = (untilMs ?? Infinity) - this.#api.clock.now()
+    const lifetimeMs = Math.min(this.#options.certificateLifetimeMs, leftMs)
+    return { chain: await chain, renewAfterMs: Math.max(0, lifetimeMs) * RENEWAL_SHARE }
   }
 
-  async #sign(sender: Sender, publicKey: KeyObject): Promise<string> {
+  async #sign(sender: Sender, publicKey: KeyObject, untilMs: number): Promise<string> {
     this.#openRoots()
     const authority = await this.#authority?.opened
     const { clock, plane } = this.#api
@@ -114,7 +123,7 @@ export class TrustKeeper {
       revision: plane.state.revision,
       publicKey,
       nowMs,
-      validToMs: nowMs + this.#options.certificateLifetimeMs,
+      validToMs: Math.min(nowMs + this.#options.certificateLifetimeMs, untilMs),
     })
   }
 

@@ -12,6 +12,7 @@ import { ANALYTICS } from '#extensions/analytics/test/store/store-options.ts'
 import { callThrough } from './applications.ts'
 import { TestMesh, type Sidecar } from './test-mesh.ts'
 import { ROUTED_HEADER } from '#gateway/request/mesh/hop-headers.ts'
+import { encodeRecords } from '#shared/records/codec.ts'
 
 let mesh: TestMesh
 let orders: Sidecar
@@ -234,4 +235,22 @@ test('an API that fails is an error, but only a warning as soon as it is repaire
   await respondWith(500, /error API_FAILING/)
   await respondWith(200, /warning API_FAILING: .* Its latest requests are fine/)
   expect((await run('doctor')).out).not.toMatch(/error API_FAILING: API flaky/)
+})
+
+test('the records of a gateway count for a service only if it may call it', async () => {
+  for (const [group, calledService] of [
+    ['stranger', null],
+    ['orders', 'payments'],
+  ] as const) {
+    const requestId = `reported-by-${group}`
+    const unrouted = { api: null, route: null, upstream: null, consumer: null }
+    const record = accessRecord({ ...unrouted, time: Date.now(), requestId, status: 502 })
+    const response = await fetch(`${mesh.cluster.url(0)}/v1/gateways/${group}/records`, {
+      method: 'POST',
+      headers: { Authorization: `Bearer ${await mesh.tokenOf(group)}`, 'Raftway-Batch': requestId },
+      body: encodeRecords([{ ...record, calledService: 'payments' }]),
+    })
+    expect([response.status, await response.text()]).toEqual([204, ''])
+    await expect.poll(() => list(`requestId:${requestId}`)).toMatchObject([{ calledService }])
+  }
 })

@@ -17,7 +17,7 @@ type ClusterGuardOptions = {
   readonly dataDir: string
   readonly replica: Pick<
     ConfigReplica,
-    'clusterId' | 'revision' | 'changedRevision' | 'isOfOtherCluster'
+    'clusterId' | 'revision' | 'requiredRevision' | 'isOfOtherCluster'
   >
   readonly alarms: Alarms
   readonly logger: Logger
@@ -60,7 +60,7 @@ export class ClusterGuard {
         ? replica.clusterId !== STORE_ORIGIN && revision > served
         : ancestors.some(
             (each) =>
-              each.clusterId === replica.clusterId && each.revision >= replica.changedRevision,
+              each.clusterId === replica.clusterId && each.revision >= replica.requiredRevision,
           )
     return clusterId === this.#confirmed || (isAhead && !this.#refused.includes(clusterId))
   }
@@ -84,8 +84,8 @@ export class ClusterGuard {
     if (restored !== undefined && replica.clusterId !== STORE_ORIGIN) {
       return (
         `The nodes were restored or recovered from revision ${restored.revision}, and may lack changes that this gateway has. It keeps ` +
-        `serving revision ${replica.revision}, and applies no changes, not even revocations. To see the differences and to switch, ` +
-        `run "raftway gateway confirm ${name}".`
+        `serving revision ${replica.revision}, and applies no changes, not even revocations. Revoke again the tokens and ` +
+        `gateways that you revoked since then. To see the differences and to switch, run "raftway gateway confirm ${name}".`
       )
     }
     const situation =

@@ -37,6 +37,7 @@ async function startInstallation() {
   return {
     cluster,
     node,
+    asAdmin: (line: string) => send(admin, line),
     watch: (by: Credentials, name: string) => send(by, `HEAD /v1/watch?gateway=${name}`),
     alarms: () => node.plane.status().members.find(({ name }) => name === 'n2')?.alarms,
     async createToken(spec: object): Promise<Credentials & { token: string }> {
@@ -118,5 +119,8 @@ test('nothing is served after the period, which a restart does not renew', async
     expect((await site.watch({ pair }, 'edge-1')).status).toBe(503)
     const detail = expect.stringContaining('--leaderless-grace')
     expect(await site.enrol(reusable, 'edge-2')).toMatchObject({ status: 503, detail })
+    for (const path of ['watch', 'snapshot?consistency=stale', 'config?consistency=stale'])
+      expect(await site.asAdmin(`GET /v1/${path}`)).toMatchObject({ status: 503, body: { detail } })
+    expect((await site.asAdmin('GET /v1/cluster')).status).toBe(200)
   }
 })

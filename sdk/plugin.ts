@@ -37,7 +37,7 @@ export { privateCookie } from '#gateway/request/private-cookies.ts'
 // Callers
 export { Identity } from '#gateway/callers/consumers/identity.ts'
 export type { Authenticator } from '#gateway/request/phases/plugin.ts'
-export { isLimitedBy } from '#gateway/request/context.ts'
+export { isLimitedBy, reserveCharge } from '#gateway/request/context.ts'
 
 // Replies and errors
 export {

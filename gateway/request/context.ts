@@ -162,7 +162,7 @@ export class RequestContext {
    *
    * - `query-cost` is charged in advance: call it in `beforeLimits`, and the request passes only if the whole amount is left. In a
    *   tunnel, call it for each message, and await the refusal, if any, before the next one.
-   * - Tokens and `cost` are counted after the phase `done`, even beyond the limit. Call `reserve`, or charge 0, in `beforeLimits`, so that these limits apply.
+   * - Tokens and `cost` are counted after the phase `done`, even beyond the limit. Call `reserveCharge`, or charge 0, in `beforeLimits`, so that these limits apply.
    *
    * Amounts are rounded up, but `cost` to the nearest billionth. Throws for a negative amount, and for a charge in advance of a request that was already sent.
    */
@@ -181,17 +181,6 @@ export class RequestContext {
       throw new Error(`it is too late to charge ${unit}: the limits have been counted`)
     charges[unit] = addAmount(charges[unit], amount, unit)
     return undefined
-  }
-
-  /**
-   * Reserves the likely amount of tokens or `cost`: call it in `beforeLimits`. Limits and quotas treat it as used until the request ends,
-   * so that parallel requests cannot spend the same remainder. Then they count what was charged instead. Throws like `charge`.
-   */
-  reserve(unit: Exclude<Unit, 'query-cost'>, amount: number): void {
-    if (!(amount >= 0)) throw new RangeError('reserve() needs an amount of at least 0')
-    void this.charge(unit, 0)
-    const reserved = (this.internal.reserved ??= {})
-    reserved[unit] = addAmount(reserved[unit], amount, unit)
   }
 
   /** Sets fields of the access record. Throws for a field that no manifest declares, and for a value of the wrong type. */
@@ -458,6 +447,21 @@ export function isLimitedBy(
   count: NonNullable<CountedUnit['count']>,
 ): boolean {
   return internal.limited?.includes(count) === true
+}
+
+/**
+ * Reserves the likely amount of tokens or `cost`: call it in `beforeLimits`. Limits and quotas treat it as used until the request ends,
+ * so that parallel requests cannot spend the same remainder. Then they count what was charged instead. Throws like `context.charge`.
+ */
+export function reserveCharge(
+  context: RequestContext,
+  unit: Exclude<Unit, 'query-cost'>,
+  amount: number,
+): void {
+  if (!(amount >= 0)) throw new RangeError('reserveCharge() needs an amount of at least 0')
+  void context.charge(unit, 0)
+  const reserved = (context.internal.reserved ??= {})
+  reserved[unit] = addAmount(reserved[unit], amount, unit)
 }
 
 /** Notes that an enforced limit or quota will count a request when it ends. */

@@ -1,6 +1,6 @@
 import { parseContentEncoding } from 'raftway/content'
 import { MODEL_NAME_CHARS_MAX, type CalledModel } from 'raftway/counters'
-import { isLimitedBy } from 'raftway/plugin'
+import { isLimitedBy, reserveCharge } from 'raftway/plugin'
 import {
   HttpHeaders,
   NO_HEADERS,
@@ -157,9 +157,9 @@ export class ModelCall implements CalledModel {
         cost: priceCall(usage, { named, served: null }, prices).amount,
       }
     }
-    this.#context.reserve('input-tokens', this.#reserved.input)
-    this.#context.reserve('output-tokens', this.#reserved.output)
-    this.#context.reserve('cost', this.#reserved.cost)
+    reserveCharge(this.#context, 'input-tokens', this.#reserved.input)
+    reserveCharge(this.#context, 'output-tokens', this.#reserved.output)
+    reserveCharge(this.#context, 'cost', this.#reserved.cost)
   }
 
   /** Sets the names by which limits select the call. */

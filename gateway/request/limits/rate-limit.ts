@@ -109,8 +109,7 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
       }
       if (!limit.hashKey(context, hash)) continue
       charged[counters.charged] = limit
-      counters.charge(limit.rule, limit.costOf(context), hash, limit.isOpen)
-      counters.at(counters.charged - 1).reserved = findReserved(context, limit.count)
+      addCharge(counters, limit, hash, context)
     }
     const states = createStates(all, counters.charged)
     if (states.length === 0 && stored === null) return undefined
@@ -138,6 +137,16 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
     shareCounts(states, counters, sharedCounts)
     return undefined
   }
+}
+
+function addCharge(
+  counters: Counters,
+  limit: CompiledLimit,
+  key: KeyHash,
+  context: RequestContext,
+): void {
+  counters.charge(limit.rule, limit.costOf(context), key, limit.isOpen)
+  counters.at(counters.charged - 1).reserved = findReserved(context, limit.count)
 }
 
 type CachedStates = {

@@ -86,29 +86,33 @@ function quotaCheck(
     }
   }
 
-  /** Waits for the rate limits in Redis. Meanwhile other requests are checked, so this one's share is reserved. */
-  async function wait(
-    context: RequestContext,
-    limited: Promise<Reply | undefined>,
-    checked: readonly QuotaState[],
-  ): Promise<Reply | undefined> {
-    for (const { cost, entry } of checked) usage.reserve(entry, cost)
-    const reply = await limited
-    for (const { cost, entry } of checked) usage.reserve(entry, -cost)
-    // If the client disconnected while waiting, nothing is used.
-    if (reply === undefined && !context.isOver) use(context, checked, checked.length)
-    return reply
-  }
-
   return (context) => {
     if (context.access.isExempt) return undefined
     const refused = checkQuotas(context)
     if (refused !== undefined) return refused
     const limited = limits?.(context)
-    if (limited instanceof Promise) return wait(context, limited, checked.slice(0, count))
+    if (limited instanceof Promise) {
+      const own = checked.slice(0, count)
+      // If the client disconnected while waiting, nothing is used.
+      return awaitLimits(limited, own, usage, () => context.isOver || use(context, own, own.length))
+    }
     if (limited === undefined) use(context, checked, count)
     return limited
   }
+}
+
+/** Waits for the rate limits in Redis. Meanwhile other requests are checked, so this one's share is reserved. */
+async function awaitLimits(
+  limited: Promise<Reply | undefined>,
+  checked: readonly QuotaState[],
+  usage: PluginServices['usage'],
+  onPassed: () => unknown,
+): Promise<Reply | undefined> {
+  for (const { cost, entry } of checked) usage.reserve(entry, cost)
+  const reply = await limited
+  for (const { cost, entry } of checked) usage.reserve(entry, -cost)
+  if (reply === undefined) onPassed()
+  return reply
 }
 
 /** A trial of the route's quotas omits those of Consumers and Plans, which are enforced and counted separately. */

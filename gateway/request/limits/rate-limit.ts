@@ -66,13 +66,8 @@ export function rateLimit(
   options: RateLimitOptions,
   dependencies: PluginServices & Pick<PluginSite, 'team'>,
 ): Check {
-  const {
-    counters,
-    steadyMs,
-    limitStore: store,
-    workerMetrics: metrics,
-    sharedCounts,
-  } = dependencies
+  const { counters, steadyMs, sharedCounts } = dependencies
+  const { limitStore: store, workerMetrics: metrics } = dependencies
   const isTrial = !isEnforced(options) && options.limits !== undefined
   const place = { ...limitNamespace(options.bucket, dependencies), isTrial }
   const limits = new MergedLimits(options.limits ?? [], place)

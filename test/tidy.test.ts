@@ -225,9 +225,10 @@ test('Raft imports nothing but the lowest layer of shared/', () => {
   ).toEqual([])
 })
 
-test('the error responses of gateways import nothing else of the gateway', () => {
+test('the error responses of gateways import nothing else of the gateway but its parser of header lists', () => {
   const folder = 'gateway/request/errors/'
-  const isOutside = (to: string) => topOf(to) === 'gateway' && !to.startsWith(folder)
+  const isOutside = (to: string) =>
+    topOf(to) === 'gateway' && !to.startsWith(folder) && !to.endsWith('/quoted-lists.ts')
   expect(importsWhere((from, to) => from.startsWith(folder) && isOutside(to))).toEqual([])
 })
 

@@ -25,7 +25,7 @@ export async function printYaml(
   definitions: readonly Comparable[],
 ): Promise<void> {
   // Loaded only on demand, because the YAML library has 72 files.
-  const { definitionYaml } = await import('#shared/text/definition-yaml.ts')
+  const { definitionYaml } = await import('#shared/definitions/definition-yaml.ts')
   terminal.out(definitions.map((definition) => definitionYaml(definition)).join('---\n'))
 }
 

@@ -30,7 +30,7 @@ export const PROXY_COMMANDS = [
     options: { ...OUTPUT_OPTION, 'log-level': { ...LOG_OPTION['log-level'], default: 'warn' } },
     run: async (args, terminal) => {
       const plan = planProxy(args.port, args.target)
-      const { definitionYaml } = await import('#shared/text/definition-yaml.ts')
+      const { definitionYaml } = await import('#shared/definitions/definition-yaml.ts')
       const yaml = definitionYaml(plan.definition)
       const dataDir = await mkdtemp(join(tmpdir(), 'raftway-proxy-'))
       const definitionSource = join(dataDir, 'proxy.yaml')

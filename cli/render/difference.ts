@@ -1,5 +1,5 @@
 import type { Comparable } from '#shared/definitions/comparable.ts'
-import { definitionYaml } from '#shared/text/definition-yaml.ts'
+import { definitionYaml } from '#shared/definitions/definition-yaml.ts'
 import { diffLines, withContext } from '#shared/text/line-diff.ts'
 import type { Colours } from '../command/colour.ts'
 import { printable } from '../command/output.ts'

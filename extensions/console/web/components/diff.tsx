@@ -1,4 +1,4 @@
-import { definitionYaml } from '#shared/text/definition-yaml.ts'
+import { definitionYaml } from '#shared/definitions/definition-yaml.ts'
 import type { Comparable } from '#shared/definitions/comparable.ts'
 import { diffLines, withContext } from '#shared/text/line-diff.ts'
 import { inDocumentedOrder } from '../editor/schema/key-order.ts'

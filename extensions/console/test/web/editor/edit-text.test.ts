@@ -4,7 +4,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parse, stringify } from 'yaml'
-import { definitionYaml } from '#shared/text/definition-yaml.ts'
+import { definitionYaml } from '#shared/definitions/definition-yaml.ts'
 import { readDraft } from '#extensions/console/web/editor/text/draft.ts'
 import { editText, rewriteText } from '#extensions/console/web/editor/text/edit-text.ts'
 

@@ -1,6 +1,6 @@
 import { stringify } from 'yaml'
-import { userPart, type Comparable } from '../definitions/comparable.ts'
-import { escapePlaceholders } from './placeholders.ts'
+import { userPart, type Comparable } from './comparable.ts'
+import { escapePlaceholders } from '../text/placeholders.ts'
 
 /** Prints a definition as users write it: YAML without revisions, which can be applied unchanged. */
 export function definitionYaml(definition: Comparable): string {

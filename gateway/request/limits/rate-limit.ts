@@ -10,7 +10,13 @@ import { KeyHash } from '../../callers/limits/key-hash.ts'
 import { PAGE_FULL, type Charge, type Counters } from '../../callers/limits/counters.ts'
 import type { SharedCounts } from '../../callers/limits/shared-counts.ts'
 import { StoreKey } from '../../callers/limits/store-key.ts'
-import { findCharged, markLimited, type Check, type RequestContext } from '../context.ts'
+import {
+  findCharged,
+  findReserved,
+  markLimited,
+  type Check,
+  type RequestContext,
+} from '../context.ts'
 import type { LimitStore, StoreCharge, StoreDecision } from '../../callers/limits/limit-store.ts'
 import type { WorkerMetrics } from '../../base/metrics/worker-metrics.ts'
 import { errorReply, withReason, type Reply } from '../../http/reply.ts'
@@ -60,13 +66,8 @@ export function rateLimit(
   options: RateLimitOptions,
   dependencies: PluginServices & Pick<PluginSite, 'team'>,
 ): Check {
-  const {
-    counters,
-    steadyMs,
-    limitStore: store,
-    workerMetrics: metrics,
-    sharedCounts,
-  } = dependencies
+  const { counters, steadyMs, sharedCounts } = dependencies
+  const { limitStore: store, workerMetrics: metrics } = dependencies
   const isTrial = !isEnforced(options) && options.limits !== undefined
   const place = { ...limitNamespace(options.bucket, dependencies), isTrial }
   const limits = new MergedLimits(options.limits ?? [], place)
@@ -106,7 +107,7 @@ export function rateLimit(
       }
       if (!limit.hashKey(context, hash)) continue
       charged[counters.charged] = limit
-      counters.charge(limit.rule, limit.costOf(context), hash, limit.isOpen)
+      addCharge(counters, limit, hash, context)
     }
     const states = createStates(all, counters.charged)
     if (states.length === 0 && stored === null) return undefined
@@ -134,6 +135,16 @@ export function rateLimit(
     shareCounts(states, counters, sharedCounts)
     return undefined
   }
+}
+
+function addCharge(
+  counters: Counters,
+  limit: CompiledLimit,
+  key: KeyHash,
+  context: RequestContext,
+): void {
+  counters.charge(limit.rule, limit.costOf(context), key, limit.isOpen)
+  counters.at(counters.charged - 1).reserved = findReserved(context, limit.count)
 }
 
 type CachedStates = {
@@ -189,8 +200,8 @@ type AdmittingLimits = {
 }
 
 /**
- * Counts units such as tokens when the request ends, even beyond the limits. Call it right after the decision: `here` has the limit
- * of each charge in the counters.
+ * Counts units such as tokens when the request ends, even beyond the limits, in place of what was reserved. Call it right after the
+ * decision: `here` has the limit of each charge in the counters.
  */
 function countAfterwards(
   context: RequestContext,
@@ -202,7 +213,8 @@ function countAfterwards(
   if (isEnforced(options)) for (const { limit } of later) markLimited(context, limit)
   const spent = (limit: CompiledLimit): number =>
     countsAfterwards(limit) ? (findCharged(context, limit.count) ?? 0) : 0
-  const keys = here.map(({ limit }, at) => ({ limit, a: counters.at(at).a, b: counters.at(at).b }))
+  const keys = here.map(({ limit }, at) => ({ ...counters.at(at), limit }))
+  const admittedAtMs = steadyMs()
   const store = async (charges: readonly StoreCharge[]): Promise<void> => {
     const decision = await limitStore?.decide(charges)
     if (decision !== undefined) countUndecided(decision, charges, metrics)
@@ -211,9 +223,10 @@ function countAfterwards(
     for (const key of keys) {
       const { a, b, limit } = key
       const cost = spent(limit)
-      if (cost === 0) continue
-      counters.countElsewhere(limit.rule, cost, key, steadyMs())
-      if (limit.scope === 'cluster') sharedCounts.add(a, b, limit, cost)
+      // In this order, so that other workers never find the amount free.
+      if (cost > 0) counters.countElsewhere(limit.rule, cost, key, steadyMs())
+      counters.cancel(key, admittedAtMs, steadyMs())
+      if (cost > 0 && limit.scope === 'cluster') sharedCounts.add(a, b, limit, cost)
     }
     const charges = (stored ?? [])
       .map(({ key, limit, rule }) => ({ key, rule, cost: spent(limit), isSpent: true }) as const)
@@ -393,7 +406,9 @@ const storeKey = new StoreKey()
 function storedLimit(context: RequestContext, limit: CompiledLimit): StoredLimit | null {
   if (!limit.hashKey(context, storeKey)) return null
   const { rule, isOpen } = limit
-  return { limit, rule, cost: limit.costOf(context), key: storeKey.of(limit), isClosed: !isOpen }
+  const reserved = findReserved(context, limit.count)
+  const cost = reserved || limit.costOf(context)
+  return { limit, rule, cost, isReserved: reserved > 0, key: storeKey.of(limit), isClosed: !isOpen }
 }
 
 /** Keeps the names that plugins have removed before. */

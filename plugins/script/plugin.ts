@@ -20,7 +20,11 @@ export default definePlugin({
     formats: { source: 'text' },
     references: ({ source, upstreams = [] }) => ({
       upstreams: upstreams.map((upstream, at) => ({ path: `upstreams.${at}`, upstream })),
-      secrets: secretsInScript(source).map((secret) => ({ path: 'source', secret })),
+      secrets: secretsInScript(source).map((secret) => ({
+        path: 'source',
+        secret,
+        sentTo: 'requests',
+      })),
     }),
   },
 })

@@ -66,12 +66,13 @@ export class RouteScript {
   readonly #addTime: PluginSite['addTime']
   readonly #script: Script
   readonly #ready: Promise<void>
+  readonly #team: string
   readonly #secretNames: readonly string[]
   readonly #states = new RequestState<ScriptState>()
 
   constructor(
     { source, upstreams }: Pick<Script, 'source' | 'upstreams'>,
-    { api, addTime }: PluginSite,
+    { api, team, addTime }: PluginSite,
     bodies: BodyRules,
     services: PluginServices,
   ) {
@@ -81,6 +82,7 @@ export class RouteScript {
     this.#services = services
     this.#script = script
     this.#ready = ready
+    this.#team = team
     this.#secretNames = secretsInScript(source)
   }
 
@@ -131,6 +133,10 @@ export class RouteScript {
       body: body ?? null,
       bodyBytesMax: this.bodies.bytesMax,
       secrets: this.#secrets(),
+      // A Secret can change its owner while the script stays.
+      shared: this.#secretNames.filter(
+        (name) => this.#services.secrets.ownerOf(name) !== this.#team,
+      ),
       isForTarget: response === undefined,
     }
     const result = await this.#services.service(service).call(this.#script, given, id, {

@@ -85,7 +85,12 @@ function listSecrets(
     { path: `${at}oauth.clientSecret`, secret: oauth?.clientSecret.secret, sentTo: issuer },
     { path: `${at}oauth.clientSecret`, secret: oauth?.clientSecret.secret, sentTo },
     { path: `${at}aws.accessKeyId`, secret: keyId, sentTo },
-    { path: `${at}aws.secretAccessKey`, secret: aws?.secretAccessKey?.secret, sentTo },
+    {
+      path: `${at}aws.secretAccessKey`,
+      secret: aws?.secretAccessKey?.secret,
+      sentTo,
+      isSigningKey: true,
+    },
     { path: `${at}aws.sessionToken`, secret: aws?.sessionToken?.secret, sentTo },
     { path: `${at}jwt.key`, secret: jwt?.key.secret, sentTo, isSigningKey: true },
   ]

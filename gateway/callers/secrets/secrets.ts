@@ -1,5 +1,6 @@
 import { DEFAULTS_KEY } from '#shared/definitions/changes.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
+import { teamOf } from '#shared/definitions/ownership.ts'
 import type { SealKeys, SecretLocation } from '#shared/definitions/secrets/seal.ts'
 import { maySendTo, toSecretHost } from '#shared/definitions/secrets/secret-hosts.ts'
 import {
@@ -53,6 +54,11 @@ export class Secrets {
    */
   get(name: string): string | null {
     return this.#opened.get(name)?.text ?? null
+  }
+
+  /** Returns the team that owns a Secret, or null if `get` does. The options of other teams may only have it sent. */
+  ownerOf(name: string): string | null {
+    return this.#opened.get(name)?.team ?? null
   }
 
   /** Returns a Secret to send to a URL. Null also if its `hosts` lack that host, or a name that is sent in Host or SNI. */
@@ -129,7 +135,7 @@ export class Secrets {
     }
     for (const definition of puts) {
       if (definition.kind === 'Secret') {
-        this.#put(definition.name, definition.spec)
+        this.#put(definition.name, definition.spec, teamOf(definition))
         isChanged = true
       } else if (KINDS_OF_TRAFFIC.includes(definition.kind)) {
         const uses = mentioningSecrets?.has(definition) === false ? [] : secretsNeeded(definition)
@@ -146,13 +152,13 @@ export class Secrets {
     return this.#quarantined
   }
 
-  #put(name: string, spec: SecretSpec): void {
+  #put(name: string, spec: SecretSpec, team: string): void {
     this.#forget(name)
     this.#version += 1
     try {
       const place = { kind: 'Secret', name, path: 'spec.value' }
       const text = decryptSecret(this.#keys, place, spec.value)
-      this.#opened.set(name, { text, hosts: spec.hosts })
+      this.#opened.set(name, { text, hosts: spec.hosts, team })
     } catch (error) {
       // The previous version is not used: it may have been replaced because it leaked.
       this.#unusable.set(name, describeError(error))
@@ -190,7 +196,7 @@ export class Secrets {
 
   #whyUnusable({ secret, sentTo }: SecretUse): string | null {
     if (this.#missing.has(secret))
-      return `"${secret}", which does not exist, or whose \`groups\` lack the group of this gateway`
+      return `"${secret}", which does not exist, or which this gateway may not receive`
     if (!this.#opened.has(secret)) return `"${secret}", which cannot be used here`
     // The destination of a named Upstream is only known at request time.
     if (sentTo === null || sentTo.url.startsWith(NAMED_UPSTREAM)) return null
@@ -202,6 +208,7 @@ export class Secrets {
 type DecryptedSecret = {
   readonly text: string
   readonly hosts: SecretSpec['hosts']
+  readonly team: string
 }
 
 /** Empty for an invalid definition. */

@@ -1,7 +1,7 @@
 import { createHash, createHmac, randomUUID } from 'node:crypto'
 import { Placeholders } from 'raftway/callers'
 import { SCRIPT_FETCHES_MAX, SCRIPT_LOG_CHARS_MAX, SCRIPT_LOG_LINES_MAX } from './bounds.ts'
-import type { ScriptRequest } from './protocol.ts'
+import type { ScriptCall, ScriptRequest } from './protocol.ts'
 import { fieldFault } from './read-output.ts'
 import type { HostResult, ScriptBody } from './sandbox.ts'
 
@@ -26,7 +26,11 @@ export class CallHost {
   /** A script gets placeholders, so it cannot log a Secret, return it to a client, or send it in another form. */
   readonly secrets = new Placeholders()
   readonly #values: Readonly<Record<string, string>>
-  /** Placeholders by the names and the text that they replace. Equal texts must compare equal in a script. */
+  readonly #shared: readonly string[]
+  /**
+   * Placeholders by the call that returned them, so that equal calls compare equal in a script. Not by their values:
+   * `btoa(key + guess) === btoa(guess + key)` would then test a guess.
+   */
   readonly #known = new Map<string, string>()
   readonly #effects: CallEffects
   #fetches = 0
@@ -34,8 +38,12 @@ export class CallHost {
   /** The call's fetches in flight. */
   openFetches = 0
 
-  constructor(secrets: Readonly<Record<string, string>>, effects: CallEffects) {
+  constructor(
+    { secrets, shared = [] }: Pick<ScriptCall, 'secrets' | 'shared'>,
+    effects: CallEffects,
+  ) {
     this.#values = secrets
+    this.#shared = shared
     this.#effects = effects
   }
 
@@ -71,7 +79,8 @@ export class CallHost {
 
   #secret(name: string): HostResult {
     const text = Object.hasOwn(this.#values, name) ? this.#values[name] : undefined
-    if (text !== undefined) return { text: this.#createPlaceholder(text, [name]) }
+    if (text !== undefined)
+      return { text: this.#createPlaceholder(`secret ${name}`, { text, names: [name] }) }
     return {
       error: `the script does not reference the Secret "${name}": write secret('NAME') with the name as plain text`,
     }
@@ -82,12 +91,11 @@ export class CallHost {
     const names = new Set(this.secrets.findIn(text).flatMap(([, value]) => value.names))
     if (names.size === 0) return undefined
     const encoded = Buffer.from(this.secrets.open(text)).toString('base64')
-    return { text: this.#createPlaceholder(encoded, [...names]) }
+    return { text: this.#createPlaceholder(`btoa ${text}`, { text: encoded, names: [...names] }) }
   }
 
-  #createPlaceholder(text: string, names: readonly string[]): string {
-    const key = `${names.join()} ${text}`
-    const placeholder = this.#known.get(key) ?? this.secrets.add({ text, names })
+  #createPlaceholder(key: string, value: Parameters<Placeholders['add']>[0]): string {
+    const placeholder = this.#known.get(key) ?? this.secrets.add(value)
     this.#known.set(key, placeholder)
     return placeholder
   }
@@ -102,6 +110,14 @@ export class CallHost {
     if (written === undefined) return { error: `${what}: use one of ${ENCODINGS.join(', ')}` }
     if (data === null || data === undefined) return { error: `${what}: there is no text to read` }
     if (what === 'hmac' && !key) return { error: 'hmac: there is no key' }
+    const shared = [toText(key), toText(data)]
+      .flatMap((text) => this.secrets.findIn(text))
+      .flatMap(([, { names }]) => names)
+      .find((name) => this.#shared.includes(name))
+    if (shared !== undefined)
+      return {
+        error: `${what}: the Secret "${shared}" belongs to another team, so you may only have it sent to its \`hosts\`. Use one of your own`,
+      }
     const digest = what === 'hash' ? createHash(known) : createHmac(known, this.#opened(key ?? ''))
     return { text: digest.update(this.#opened(data)).digest(written) }
   }

@@ -43,6 +43,8 @@ export type ScriptCall = {
   readonly bodyBytesMax: number
   /** By name. They stay outside the sandbox. */
   readonly secrets: Readonly<Record<string, string>>
+  /** The names of those that belong to another team. The script may only have them sent. */
+  readonly shared?: readonly string[]
   /** The changes are for a target, which may receive Secrets. Clients may not. */
   readonly isForTarget: boolean
 }

@@ -160,7 +160,7 @@ function compile(
 }
 
 function begin(sandbox: Sandbox, call: number, given: ScriptCall): TurnTime {
-  const { api, script, input, body, secrets } = given
+  const { api, script, input, body } = given
   const isCompiled = compiled.get(script) !== undefined
   const ready = compile(sandbox, given)
   const compileMs = isCompiled ? 0 : sandbox.runCpuMs
@@ -168,7 +168,7 @@ function begin(sandbox: Sandbox, call: number, given: ScriptCall): TurnTime {
     post({ type: 'failed', call, reason: describeReason(ready), cpuMs: 0 })
     return [compileMs, compileMs]
   }
-  const host = new CallHost(secrets, {
+  const host = new CallHost(given, {
     fetch: (request) => post({ type: 'fetch', call, ...request }),
     log: (level, text) => post({ type: 'log', script, api, level, text }),
   })

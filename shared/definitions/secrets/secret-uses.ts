@@ -94,7 +94,14 @@ function collectUpstream(upstream: ApiPart['upstream'], path: string, uses: Secr
   }))
   sendTo(
     targets,
-    [{ secret: certificate.secret, path: `${path}.tls.clientCertificate`, sentTo: null }],
+    [
+      {
+        secret: certificate.secret,
+        path: `${path}.tls.clientCertificate`,
+        sentTo: null,
+        isCheckedWhenSent: true,
+      },
+    ],
     uses,
   )
 }

@@ -1,14 +1,22 @@
 import type { ControlClient } from '#cli/client/control-client.ts'
 import { listAll } from '#cli/definitions.ts'
 import { CONFIG } from '#shared/api/config.ts'
+import { definitionContracts } from '#shared/api/definitions.ts'
+import { PROBLEMS } from '#shared/api/problems.ts'
 import { ApiProblem } from '#cli/command/failures.ts'
 import { listDocumentPaths } from '#shared/definitions/embedded/documents.ts'
+import { managedBy } from '#shared/definitions/managed-by.ts'
+import { KUBERNETES_TEAM, teamOf } from '#shared/definitions/ownership.ts'
+import { catalog } from '#shared/registry/catalog.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import type { Issue } from '#shared/base/errors.ts'
 import { getOrCreate } from '#shared/base/get-or-create.ts'
 import { API_BODY_BYTES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '#shared/base/bounds.ts'
-import { MANAGED_LABELS, type TranslatedDefinition } from '../translate/output.ts'
-import { withSecretGroups } from '../translate/secret-groups.ts'
+import {
+  MANAGED_LABELS,
+  withoutUnusedSecrets,
+  type TranslatedDefinition,
+} from '../translate/output.ts'
 
 /** In the order in which they may refer to each other. */
 const KINDS = ['Secret', 'Upstream', 'Certificate', 'Listener', 'Api', 'Stream'] as const
@@ -30,7 +38,10 @@ type Operation = {
   readonly stored: StoredDefinition | undefined
 }
 
-/** Makes the nodes' managed definitions equal to a translation. A definition that they refuse never holds back the others. */
+/**
+ * Makes the managed definitions of the team `kubernetes` equal to a translation, and leaves those of other teams alone, whatever its
+ * token may do. A definition that the nodes refuse never holds back the others.
+ */
 export class DefinitionWriter {
   /** By owner: why one of its definitions is not served as written. */
   faults: ReadonlyMap<string, string> = new Map()
@@ -40,6 +51,8 @@ export class DefinitionWriter {
   readonly #revisions = new Map<string, number>()
   /** By text: why it is refused. */
   readonly #refused = new Map<string, string>()
+  /** By key: why the nodes withhold a stored definition from gateways, such as a Secret of Defaults that is no longer shared. */
+  #withheld = new Map<string, string>()
 
   constructor(client: ControlClient) {
     this.#client = client
@@ -60,7 +73,8 @@ export class DefinitionWriter {
     const stored = new Map<string, StoredDefinition>()
     const label = Object.entries(MANAGED_LABELS).map((pair) => pair.join('='))
     for (const kind of KINDS) {
-      for (const { name, revision } of (await listAll(this.#client, kind, { label })).items) {
+      const { items } = await listAll(this.#client, kind, { label })
+      for (const { name, revision } of items.filter((each) => teamOf(each) === KUBERNETES_TEAM)) {
         const known = this.#stored.get(`${kind}/${name}`)
         stored.set(
           `${kind}/${name}`,
@@ -68,6 +82,12 @@ export class DefinitionWriter {
         )
       }
     }
+    const problems = (await this.#client.call(PROBLEMS.listProblems, { query: {} })).items
+    this.#withheld = new Map(
+      problems.flatMap(({ code, subject, message }) =>
+        code === 'NOT_ALLOWED_FOR_TEAM' ? [[subject, message]] : [],
+      ),
+    )
     this.#stored = stored
     this.#refused.clear()
     const owners = new Set(Array.from(stored.values(), ({ owner, group }) => `${owner} ${group}`))
@@ -80,7 +100,7 @@ export class DefinitionWriter {
     signal: AbortSignal,
   ): Promise<void> {
     const all = new Map(
-      Array.from(withSecretGroups(definitions), ([key, each]) => [
+      Array.from(withoutUnusedSecrets(definitions), ([key, each]) => [
         key,
         getOrCreate(WITH_TEXT, each, withText),
       ]),
@@ -101,6 +121,10 @@ export class DefinitionWriter {
   #usable(all: ReadonlyMap<string, DesiredDefinition>): ReadonlyMap<string, DesiredDefinition> {
     const faults = new Map<string, string>()
     this.faults = faults
+    for (const [key, reason] of this.#withheld) {
+      const { owner = '', text } = all.get(key) ?? {}
+      if (owner !== '' && this.#stored.get(key)?.text === text) faults.set(owner, reason)
+    }
     if (this.#refused.size === 0) return all
     const usable = new Map(all)
     /** By the name of a shared definition. */
@@ -173,7 +197,11 @@ export class DefinitionWriter {
     const message = `Kubernetes: ${owners[0] ?? 'clean up'}${owners.length > 1 ? ` and ${owners.length - 1} more` : ''}`
     const written = await this.#client
       .call(CONFIG.transact, { body: { operations, message } })
-      .catch((error: unknown) => this.#noteRefusal(batch, error))
+      .catch((error: unknown) =>
+        error instanceof ApiProblem && error.code === 'REVISION_CONFLICT'
+          ? this.#noteTakenName(batch, error)
+          : this.#noteRefusal(batch, error),
+      )
     if (written === null) return
     const changed = new Set(written.results.map(({ kind, name }) => `${kind}/${name}`))
     for (const { key, wanted, stored } of batch) {
@@ -196,12 +224,26 @@ export class DefinitionWriter {
     }
   }
 
+  /** Reading again resolves a conflict only if the definition is the controller's own. */
+  async #noteTakenName(batch: readonly Operation[], conflict: ApiProblem): Promise<null> {
+    const { wanted } =
+      batch.find(({ wanted: each }) =>
+        conflict.message.includes(`${each?.kind} "${each?.name}"`),
+      ) ?? {}
+    if (!wanted) throw conflict
+    const { kind, name, text } = wanted
+    const found = await this.#client.call(definitionContracts(kind).get, { params: { name } })
+    if (teamOf(found) === KUBERNETES_TEAM && managedBy(found)?.manager === 'kubernetes')
+      throw conflict
+    this.#stored.delete(`${kind}/${name}`)
+    const message = `${kind} "${name}" exists, but does not belong to the controller: have it deleted, or rename this object`
+    this.#refused.set(text, issueText({ message }))
+    return null
+  }
+
   #noteRefusal(batch: readonly Operation[], error: unknown): null {
     const known = this.#refused.size
-    for (const { path, message } of error instanceof ApiProblem &&
-    error.code !== 'REVISION_CONFLICT'
-      ? error.issues
-      : []) {
+    for (const { path, message } of error instanceof ApiProblem ? error.issues : []) {
       const [, at, rest = path] = /^operations\.(\d+)\.?(.*)$/.exec(path) ?? []
       // The nodes may blame a definition that the batch does not contain. Then the message names the cause.
       const cause =
@@ -221,7 +263,10 @@ const WITH_TEXT = new WeakMap<TranslatedDefinition, DesiredDefinition>()
 
 function withText(definition: TranslatedDefinition): DesiredDefinition {
   const { kind, name, labels, spec } = definition
-  return { ...definition, text: JSON.stringify({ kind, name, labels, spec }) }
+  return {
+    ...definition,
+    text: JSON.stringify({ kind, name, team: KUBERNETES_TEAM, labels, spec }),
+  }
 }
 
 function closedSpec(api: TranslatedDefinition) {
@@ -242,11 +287,13 @@ function closedSpec(api: TranslatedDefinition) {
     query,
     priority,
   }))
-  return { ...spec, routes: closed, plugins: { reply: { status: 500 } } }
+  // The refusal may be about a plugin of Defaults.
+  const off = Object.fromEntries(catalog().names.map((name) => [name, false]))
+  return { ...spec, routes: closed, plugins: { ...off, reply: { status: 500 } } }
 }
 
 function issueText({ path = '', message = '' }: Partial<Issue> = {}): string {
-  return `Raftway refuses its translation: ${path} ${message}`
+  return `Raftway refuses its translation: ${`${path} ${message}`.trim()}`
 }
 
 /** Nearly always all operations: a route that moves between two APIs needs one transaction. */

@@ -3,8 +3,10 @@
 import { objectKey } from '../../discovery/kubernetes/informer.ts'
 import { hostSchema } from '#shared/schemas/common.ts'
 import { compileCachedRegex } from '../translate/precedence.ts'
+import { describeReserved } from '../translate/references.ts'
 import { ALL_PATHS, matchOfExpression } from './addresses.ts'
 import { PREFIX, type Problem } from './annotations.ts'
+import type { HostClaims } from './claims.ts'
 import { isRoot, pathsOn, type IngressPath } from './paths.ts'
 import { PLUGINS_ANNOTATION } from './plugins.ts'
 import type { Warn } from './surroundings.ts'
@@ -28,11 +30,28 @@ export type Host = {
 type Sites = {
   readonly byHost: Map<string, readonly IngressPath[]>
   readonly originals: Map<string, string>
+  readonly claims: HostClaims
 }
 
-/** Groups paths by their host, adds aliases, and applies the annotations for whole hosts. `all` are ordered by age. */
-export function groupByHost(all: readonly IngressPath[], warn: Warn): ReadonlyMap<string, Host> {
-  const sites: Sites = { byHost: Map.groupBy(all, ({ host }) => host), originals: new Map() }
+/**
+ * Groups paths by their host, without those on hosts that another namespace has reserved. Adds aliases, and applies the annotations for
+ * whole hosts. `given` are ordered by age.
+ */
+export function groupByHost(
+  given: readonly IngressPath[],
+  claims: HostClaims,
+  warn: Warn,
+): ReadonlyMap<string, Host> {
+  const all = given.filter(({ source, host }) => {
+    const owner = claims.findOwner(source, host)
+    if (owner !== undefined) warn(source, 'Conflict', describeReserved(host, owner))
+    return owner === undefined
+  })
+  const sites: Sites = {
+    byHost: Map.groupBy(all, ({ host }) => host),
+    originals: new Map(),
+    claims,
+  }
   const mains = all.filter(({ settings }) => !settings.canary)
   for (const path of firstOfEachIngress(mains)) addAliases(path, sites, warn)
   for (const path of mains) if (path.settings.redirectsWww) addWwwRedirect(path, sites)
@@ -65,7 +84,7 @@ function firstOfEachIngress(paths: readonly IngressPath[]): readonly IngressPath
 }
 
 /** An alias gets all paths that this namespace has on the host. */
-function addAliases(first: IngressPath, { byHost, originals }: Sites, warn: Warn): void {
+function addAliases(first: IngressPath, { byHost, originals, claims }: Sites, warn: Warn): void {
   const { source, host, settings } = first
   if (settings.aliases === undefined) return
   const all = byHost.get(host) ?? []
@@ -89,6 +108,7 @@ function addAliases(first: IngressPath, { byHost, originals }: Sites, warn: Warn
       ignore('is not a host name, and is ignored')
     else if (skipsChecks)
       ignore(`would bypass the checks that another namespace has for ${host}, and is ignored`)
+    else if (claims.findOwner(source, alias)) ignore('belongs to another namespace, and is ignored')
     else if (byHost.has(alias)) ignore('is already a host of this class, and is ignored')
     else {
       byHost.set(
@@ -102,10 +122,10 @@ function addAliases(first: IngressPath, { byHost, originals }: Sites, warn: Warn
 
 function addWwwRedirect(
   { source, host, settings }: IngressPath,
-  { byHost, originals }: Sites,
+  { byHost, originals, claims }: Sites,
 ): void {
   const from = host.startsWith('www.') ? host.slice('www.'.length) : `www.${host}`
-  if (!/^[^*]/.test(host) || byHost.has(from)) return
+  if (!/^[^*]/.test(host) || byHost.has(from) || claims.findOwner(source, from)) return
   const reply = { status: 308, redirect: `{{request.scheme}}://${host}{{request.uri}}` }
   byHost.set(from, [
     {

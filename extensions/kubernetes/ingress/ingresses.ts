@@ -1,6 +1,7 @@
 import { objectKey } from '../../discovery/kubernetes/informer.ts'
 import { NAME_CHARS_MAX } from '#shared/base/bounds.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
+import { coveringWildcard } from '#shared/routing/client-rules.ts'
 import { INGRESS_CONTROLLER, type Ingress, type IngressClass, type Objects } from '../objects.ts'
 import {
   type Candidate,
@@ -16,6 +17,7 @@ import { isHostname } from '../translate/references.ts'
 import { addUpstream } from '../translate/upstreams.ts'
 import { ALL_PATHS } from './addresses.ts'
 import { addCertificates } from './certificates.ts'
+import { HostClaims } from './claims.ts'
 import { groupByHost } from './hosts.ts'
 import { isRoot, listPaths, rankPaths, type IngressPath } from './paths.ts'
 import { buildAction, errorAction, findBackend } from './routes.ts'
@@ -49,16 +51,36 @@ export function translateIngresses(objects: Objects, output: Output): void {
       .map((ingress): Source<Ingress> => ({ kind: 'Ingress', object: ingress }))
     const group = addPlane(object, sources, output)
     for (const source of sources) output.setStatus(source, { addressesOf: group })
+    const claims = new HostClaims(sources, { objects, warn })
     const hosts = groupByHost(
       sources.flatMap((source) => listPaths(source.object)),
+      claims,
       warn,
     )
-    const hasTls = addCertificates({ object, group, sources, hosts }, { objects, output, warn })
+    const { hasTls, httpOnly } = addCertificates(
+      { object, group, sources, hosts, claims },
+      { objects, output, warn },
+    )
     for (const { passthrough } of hosts.values())
       if (passthrough !== undefined) addStream(passthrough, group, { objects, output })
     const paths = [...hosts.values()].flatMap((host) => host.paths)
-    addApis(output, group, buildCandidates(paths, { objects, output, warn, hasTls }))
+    const candidates = buildCandidates(paths, claims, { objects, output, warn, hasTls })
+    addApis(output, group, withoutHttps(candidates, httpOnly))
   }
+}
+
+/** Keeps the candidates of these hosts on the port for HTTP. Their HTTPS requests get 404, and do not continue with a wildcard. */
+function withoutHttps(all: readonly Candidate[], hosts: ReadonlySet<string>): readonly Candidate[] {
+  if (hosts.size === 0) return all
+  return [...Map.groupBy(all, ({ host }) => host)].flatMap(([host, own]) => {
+    const [first] = own
+    if (first === undefined || !hosts.has(host)) return own
+    const notFound = buildCandidate({ ...first, path: '/' }, ALL_PATHS, NOT_FOUND)
+    return [
+      ...own.map((each) => ({ ...each, port: PORTS.http })),
+      { ...notFound, port: PORTS.https },
+    ]
+  })
 }
 
 /** Returns the name of the group. */
@@ -99,7 +121,11 @@ function addStream(
 }
 
 /** The paths of each host are ordered by age. */
-function buildCandidates(all: readonly IngressPath[], around: Surroundings): readonly Candidate[] {
+function buildCandidates(
+  all: readonly IngressPath[],
+  claims: HostClaims,
+  around: Surroundings,
+): readonly Candidate[] {
   const { warn } = around
   for (const { source, settings } of all)
     for (const { reason, message, closes } of settings.problems)
@@ -115,26 +141,50 @@ function buildCandidates(all: readonly IngressPath[], around: Surroundings): rea
     ({ role, source }) => role === 'default' && !source.object.spec.rules?.length,
   )
   const hasCatchAll = anyHost.some((path) => path !== common)
-  return Array.from(byHost).flatMap(([host, own]) => {
+  const guarded = findGuardedHosts(byHost, claims)
+  return [...byHost, ...guarded].flatMap(([host, own]) => {
     const hasRoot = own.some((path) => path.role !== 'default' && isRoot(path))
     const served = own.filter(({ role }) => role !== 'default' || !hasRoot)
     const candidates = rankPaths(served).flatMap(([path, match, priority]) => {
       const action = buildAction(path, canaries.get(path), around)
-      return action === null ? [] : buildCandidate(path, match, { ...action, priority })
+      return action === null
+        ? []
+        : buildCandidate({ ...path, host }, match, { ...action, priority })
     })
     // Raftway would continue with the routes of a less specific host. In ingress-nginx, only the default backend follows.
     const wildcard = host.replace(/^[^.]+/, '*')
-    const isCovered = host !== '' && (hasCatchAll || (wildcard !== host && byHost.has(wildcard)))
-    const owner = common ?? own[0]
-    if (!isCovered || !isHostname(host) || served.some(isRoot) || owner === undefined)
+    const last = common && claims.findOwner(common.source, host) === undefined ? common : undefined
+    const isCovered =
+      host !== '' && (hasCatchAll || last !== common || (wildcard !== host && byHost.has(wildcard)))
+    const { source } = last ?? own[0] ?? claims.certificates.get(host) ?? {}
+    if (!isCovered || !isHostname(host) || served.some(isRoot) || source === undefined)
       return candidates
-    const action = common && buildAction(common, canaries.get(common), around)
-    return [...candidates, buildCandidate({ ...owner, host }, ALL_PATHS, action ?? NOT_FOUND)]
+    const action = last && buildAction(last, canaries.get(last), around)
+    return [
+      ...candidates,
+      buildCandidate({ source, host, path: '/' }, ALL_PATHS, action ?? NOT_FOUND),
+    ]
+  })
+}
+
+/**
+ * A host with a certificate but without rules gets the paths of a wildcard, or those for any host. Finds the hosts where some of these
+ * are from a later namespace, each with the paths that remain.
+ */
+function findGuardedHosts(
+  byHost: ReadonlyMap<string, readonly IngressPath[]>,
+  claims: HostClaims,
+): readonly (readonly [string, readonly IngressPath[]])[] {
+  return [...claims.certificates.keys()].flatMap((host) => {
+    if (byHost.has(host)) return []
+    const inherited = byHost.get(coveringWildcard(host)) ?? byHost.get('') ?? []
+    const allowed = inherited.filter(({ source }) => claims.findOwner(source, host) === undefined)
+    return allowed.length === inherited.length ? [] : [[host, allowed] as const]
   })
 }
 
 function buildCandidate(
-  { source, host, path }: IngressPath,
+  { source, host, path }: Pick<Candidate, 'source' | 'host'> & { readonly path: string },
   match: IngressPath['match'],
   action: object,
 ): Candidate {

@@ -179,8 +179,9 @@ test('a definition of users that a change would break holds back no other route'
   const listed = await (await fetch(`${cluster.url(0)}/v1/upstreams`)).text()
   const [upstream] = /default\.lent-\w+/.exec(listed) ?? []
   const spec = { groups: ['default.edge'], routes: [{ path: '/hidden' }], upstream }
+  const json = { team: 'kubernetes', spec }
   // Of two equal routes, the nodes blame the one whose API has the later name.
-  await call(cluster.url(0), 'PUT /v1/apis/written-by-hand', { json: { spec } })
+  await call(cluster.url(0), 'PUT /v1/apis/written-by-hand', { json })
   await api.call('DELETE', 'HTTPRoute', 'lender')
   await api.apply(`${routeText('hidden')}\n---\n${routeText('next')}`)
   await condition('next', 'Programmed', 'True')

@@ -1,6 +1,8 @@
 // Goal: the objects of one namespace cannot break those of another, and a faulty rule never fails open.
 import { expect, test } from 'vitest'
-import { withSecretGroups } from '../translate/secret-groups.ts'
+import { withoutUnusedSecrets } from '../translate/output.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { referencedKeys } from '#shared/routing/groups/references.ts'
 import { apiSpecSchema } from '#shared/definitions/api.ts'
 import { REGEX_SIZE_PER_API_MAX } from '#shared/base/bounds.ts'
 import { sizeOfRegexesIn } from '#shared/routing/compile/regex-size.ts'
@@ -122,6 +124,7 @@ spec:
 
 test.each([
   { script: { source: `function request() { return fetch('http:/' + '/other.web-0/') }` } },
+  { 'oauth-server': { issuer: 'https://a.example.com', audiences: ['a'] } },
   { 'upstream-auth': { aws: { service: 's3', region: 'eu-central-1' } } },
 ])('a RoutePlugins cannot use what belongs to the gateway: %j', (plugins) => {
   expect(outcome([guard(plugins), route('own', [{}], { filters: [GUARD] })], '/')).toBe('own 500')
@@ -179,7 +182,7 @@ test.each([
   },
 )
 
-test('a Secret gets the groups of the Gateways whose routes use it, and no others', () => {
+test('a Secret is referenced only in the groups of the Gateways whose routes use it', () => {
   const gateway = BASE.find(({ kind }) => kind === 'Gateway') as Manifest
   const manifests = [
     ...BASE,
@@ -189,12 +192,116 @@ test('a Secret gets the groups of the Gateways whose routes use it, and no other
     route('guarded', [{}], { filters: [GUARD] }),
   ]
   const secretsOf = (all: readonly Manifest[]) =>
-    [...withSecretGroups(translated(all).definitions).values()].filter(
+    [...withoutUnusedSecrets(translated(all).definitions).values()].filter(
       ({ kind }) => kind === 'Secret',
     )
   const name = secretsOf(manifests)[0]?.name ?? ''
   const set = [{ name: 'a', value: `{{secret.${name}}}` }]
   const filters = [{ type: 'RequestHeaderModifier', requestHeaderModifier: { set } }]
   const mentioning = route('mentioning', [{}], { filters }, { parentRefs: [{ name: 'other' }] })
-  expect(secretsOf([...manifests, mentioning])).toMatchObject([{ spec: { groups: ['shop.edge'] } }])
+  const users = [...translated([...manifests, mentioning]).definitions.values()].filter((each) =>
+    referencedKeys(each as DefinitionInput).includes(`Secret/${name}`),
+  )
+  expect(users.map(({ group }) => group)).toEqual(['shop.edge'])
+  expect(secretsOf(manifests.slice(0, -1))).toEqual([])
 })
+
+test('a RoutePlugins cannot use the Upstreams, Secrets or buckets of another namespace', () => {
+  const limited = {
+    'rate-limit': { limits: [{ name: 'a', limit: 1, window: '1s', bucket: 'all' }] },
+  }
+  const plugins = { ...limited, headers: { request: { set: { a: '{{secret.token}}' } } } }
+  const secret = {
+    kind: 'Secret',
+    metadata: { name: 'token', namespace: 'shop' },
+    data: { value: btoa('v') },
+  }
+  const victim = [
+    secret,
+    guard(plugins),
+    route('own', [{ path: { value: '/own' } }], { filters: [GUARD] }),
+  ]
+  const { definitions } = translated([...BASE, ...victim])
+  const text = JSON.stringify([...definitions.values()])
+  const nameOf = (kind: string) =>
+    definitions.values().find((each) => each.kind === kind)?.name ?? ''
+  const bucket = /"bucket":"([^"]+)"/.exec(text)?.[1] ?? ''
+  expect([nameOf('Upstream'), nameOf('Secret'), bucket]).not.toContain('')
+  for (const stolen of [
+    { headers: { request: { set: { a: `{{secret.${nameOf('Secret')}}}` } } } },
+    { 'basic-auth': { htpasswd: { secret: nameOf('Secret') } } },
+    { 'rate-limit': { limits: [{ name: 'a', limit: 1, window: '1s', bucket }] } },
+    { model: { providers: { a: { upstream: nameOf('Upstream') } } } },
+    { script: { source: 'function request() {}', upstreams: [nameOf('Upstream')] } },
+  ]) {
+    const thief = [guard(stolen), route('thief', [{}], { filters: [GUARD] })].map(inOther)
+    const own = [...translated([...BASE, ...victim, ...thief]).definitions.values()].filter(
+      ({ owner }) => owner.endsWith('/thief'),
+    )
+    expect(own).toHaveLength(1)
+    for (const name of [nameOf('Upstream'), nameOf('Secret'), bucket])
+      expect(JSON.stringify(own)).not.toMatch(new RegExp(`(?<!other\\.)${name}`))
+  }
+})
+
+/** Moves an object to the namespace `other`. A route stays attached to the Gateway of `shop`. */
+function inOther({ metadata, spec, ...rest }: Manifest): Manifest {
+  const parentRefs = rest.kind === 'HTTPRoute' ? [{ name: 'edge', namespace: 'shop' }] : undefined
+  return {
+    ...rest,
+    metadata: { ...metadata, namespace: 'other' },
+    spec: { ...(spec as object), parentRefs },
+  } as Manifest
+}
+
+test.each([
+  ['wide', 'a.example.com', '', 'wide'],
+  ['wide', '*.example.com', '', 'wide'],
+  ['wide', 'a.example.com', 'third, other', 'guest'],
+  ['guest', 'a.example.com', '', 'guest'],
+])(
+  'a wildcard route keeps its hosts from later namespaces: %s is older, %s, shared with "%s"',
+  (older, host, sharedWith, winner) => {
+    const plain = route('wide', [{}], {}, { hostnames: ['*.example.com'] })
+    const annotations = { 'raftway.dev/share-hosts-with': sharedWith }
+    const wide = { ...plain, metadata: { ...plain.metadata, annotations } }
+    const guest = inOther(route('guest', [{ path: { value: '/pay' } }], {}, { hostnames: [host] }))
+    const all = older === 'wide' ? [wide, guest] : [guest, wide]
+    expect(outcome(all, '/pay').split(' ')[0]).toBe(winner)
+    const status = JSON.stringify(
+      translated([...BASE, ...all]).statuses.get('HTTPRoute other/guest')?.status,
+    )
+    expect(status.includes('HTTPRoute shop/wide has reserved it')).toBe(winner === 'wide')
+  },
+)
+
+test.each([
+  ['Gateway', 80, 'HostnameConflict'],
+  ['ListenerSet', 8080, 'HostnameConflict'],
+  ['Gateway', 8080, 'Accepted'],
+])(
+  'below the HTTP wildcard of a %s, a listener of another namespace on port %i gets %s',
+  (kind, port, reason) => {
+    const parentRef = { name: 'edge', namespace: 'shop' }
+    const wide = { name: 'wide', port: 80, protocol: 'HTTP', hostname: '*.example.com' }
+    const set = (namespace: string, listener: object): Manifest => ({
+      kind: 'ListenerSet',
+      metadata: { name: 'set', namespace },
+      spec: { parentRef, listeners: [listener] },
+    })
+    const spec = {
+      gatewayClassName: 'raftway',
+      allowedListeners: { namespaces: { from: 'All' } },
+      listeners: [kind === 'Gateway' ? wide : { name: 'http', port: 81, protocol: 'HTTP' }],
+    }
+    const { statuses } = translated([
+      ...BASE,
+      { kind: 'Gateway', metadata: parentRef, spec },
+      ...(kind === 'Gateway' ? [] : [set('shop', wide)]),
+      set('other', { ...wide, port, hostname: 'pay.example.com' }),
+    ])
+    expect(
+      statuses.get('ListenerSet other/set')?.status.listeners?.[0]?.conditions[0]?.reason,
+    ).toBe(reason)
+  },
+)

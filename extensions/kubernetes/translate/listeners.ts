@@ -16,7 +16,14 @@ import {
   type Source,
   type Status,
 } from './output.ts'
-import { isHostname, resolveAuthorities, resolvePair, type Pair } from './references.ts'
+import {
+  describeReserved,
+  isHostname,
+  resolveAuthorities,
+  resolvePair,
+  sharesHosts,
+  type Pair,
+} from './references.ts'
 
 /** The ports of each gateway's own endpoints. */
 const RESERVED_PORTS = [19_000, 19_001]
@@ -128,32 +135,29 @@ function findConflict(spec: ListenerSpec, rivals: readonly ListenerSpec[]): Faul
 }
 
 /**
- * The more specific hostname wins a handshake. So a listener with TLS must not be below the wildcard of an earlier one from another
- * namespace. A listener without a hostname keeps the hosts of its certificates.
+ * The more specific hostname wins a request or a handshake. So a listener must not be below the wildcard of an earlier one from another
+ * namespace. A listener without a hostname keeps the hosts of its certificates. A ListenerSet keeps its hosts on all ports, and a Gateway
+ * only on its own: it may redirect HTTP for the hosts that its ListenerSets serve with HTTPS.
  */
 function findWildcardConflict(
-  { port, protocol, hostname = '' }: ListenerSpec,
-  { object: { metadata } }: Source,
+  { port, hostname = '' }: ListenerSpec,
+  { object }: Source,
   earlier: readonly Listener[],
 ): Fault | undefined {
-  if (hostname === '' || (protocol !== 'HTTPS' && protocol !== 'TLS')) return undefined
+  if (hostname === '') return undefined
   const losesHost = ({ hostname: own, pairs }: Listener): boolean => {
     if (own !== '') return includesHost(own, hostname)
     return pairs
       .flatMap((pair) => getOrCreate(HOSTS_OF_PAIRS, pair, () => hostsOfCertificate(pair)))
       .some((host) => includesHost(host, hostname) || includesHost(hostname, host))
   }
-  const isTaken = earlier.some(
+  const first = earlier.find(
     (each) =>
-      each.port === port &&
-      each.owner.object.metadata.namespace !== metadata.namespace &&
+      (each.port === port || each.owner.kind === 'ListenerSet') &&
+      !sharesHosts(each.owner.object, object) &&
       losesHost(each),
   )
-  if (!isTaken) return undefined
-  return new Fault(
-    'HostnameConflict',
-    `a listener of another namespace already serves ${hostname} on port ${port}: attach your routes to that listener, or choose another hostname`,
-  )
+  return first && new Fault('HostnameConflict', describeReserved(hostname, first.owner))
 }
 
 /** In the Gateway API, a wildcard matches any number of labels. */

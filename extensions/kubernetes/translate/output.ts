@@ -1,4 +1,6 @@
 import { hash } from 'node:crypto'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { referencedKeys } from '#shared/routing/groups/references.ts'
 import type { PatternSpec } from '#shared/schemas/pattern.ts'
 import { objectKey, type KubeObject } from '../../discovery/kubernetes/informer.ts'
 import { NAME_CHARS_MAX } from '#shared/base/bounds.ts'
@@ -158,6 +160,24 @@ export class Output {
 
   setStatus(source: Source, status: Status): void {
     this.statuses.set(objectId(source), { ...source, status })
+  }
+}
+
+/** Leaves out the Secrets that no definition uses, such as those of a rule that has turned out to be invalid. */
+export function withoutUnusedSecrets(
+  all: ReadonlyMap<string, TranslatedDefinition>,
+): ReadonlyMap<string, TranslatedDefinition> {
+  if (!all.values().some(({ kind }) => kind === 'Secret')) return all
+  const used = new Set(all.values().flatMap(listReferencedKeys))
+  return new Map([...all].filter(([key, { kind }]) => kind !== 'Secret' || used.has(key)))
+}
+
+/** Validating thousands of routes again would be slow. One whose references cannot be read is invalid, and is never written. */
+function listReferencedKeys(definition: TranslatedDefinition): readonly string[] {
+  try {
+    return referencedKeys(definition as DefinitionInput) // Only its references are read.
+  } catch {
+    return []
   }
 }
 

@@ -11,8 +11,11 @@ import { readSecretValue } from './references.ts'
 /** Plugins by name, with their options. */
 export type Plugins = Readonly<Record<string, unknown>>
 
-/** `files` reads the gateway's pod. Scripts are code, which namespaces must not run in a shared gateway. */
-const OPERATORS_ONLY = ['files', 'script']
+/**
+ * `files` reads the gateway's pod. Scripts are code, which namespaces must not run in a shared gateway. Only an administrator may
+ * introduce an issuer, and the controller may have the token of one.
+ */
+const OPERATORS_ONLY = ['files', 'script', 'oauth-server']
 
 /** Why the options are invalid, or null. They do not depend on other objects, and validating them may take milliseconds. */
 const CHECKED = new WeakMap<RoutePlugins, string | null>()
@@ -33,7 +36,7 @@ function describeIssues(checked: CheckResult<unknown>): string | null {
 }
 
 /**
- * Reads the plugins of a RoutePlugins. The controller may use every definition, so a namespace must not borrow its rights: `{secret: NAME}`
+ * Reads the plugins of a RoutePlugins. All namespaces write as one team, so none may refer to what that team owns: `{secret: NAME}`
  * means the key `value` of a Secret in the same namespace, and references to other definitions are refused.
  */
 export function resolvePlugins(

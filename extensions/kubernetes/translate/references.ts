@@ -10,7 +10,10 @@ import {
   type Ref,
   type Selector,
 } from '../objects.ts'
-import { Fault, type Source } from './output.ts'
+import { Fault, objectId, type Source } from './output.ts'
+
+/** On an object with a wildcard or a certificate: the other namespaces that may serve its hosts, separated by commas. `*`: all. */
+const SHARED_ANNOTATION = 'raftway.dev/share-hosts-with'
 
 /** A certificate chain and its key, as PEM. */
 export type Pair = { readonly certificate: string; readonly key: string }
@@ -117,6 +120,19 @@ export function allowsNamespace(
     return from === 'All' || (from === 'Same' && namespace === owner.metadata.namespace)
   const found = objects.Namespace.get(`/${namespace}`)
   return found !== undefined && selects(selector, found.metadata.labels ?? {})
+}
+
+/** Whether `other` may serve the hosts that `owner` has reserved with a wildcard or a certificate. */
+export function sharesHosts({ metadata: owner }: KubeObject, other: KubeObject): boolean {
+  const { namespace } = other.metadata
+  if (namespace === owner.namespace) return true
+  const listed = owner.annotations?.[SHARED_ANNOTATION]?.split(',') ?? []
+  return listed.some((each) => each.trim() === '*' || each.trim() === namespace)
+}
+
+/** Explains why a host is not served, for an object that `sharesHosts` refuses. */
+export function describeReserved(host: string, owner: Source): string {
+  return `${host} is ignored, because the older ${objectId(owner)} has reserved it: choose another host, or have your namespace added to its annotation ${SHARED_ANNOTATION}`
 }
 
 function selects(

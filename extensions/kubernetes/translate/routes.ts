@@ -15,7 +15,14 @@ import {
   type Source,
 } from './output.ts'
 import { addApis } from './precedence.ts'
-import { allowsNamespace, covers, isHostname, hostnameSpecificity } from './references.ts'
+import {
+  allowsNamespace,
+  covers,
+  describeReserved,
+  isHostname,
+  hostnameSpecificity,
+  sharesHosts,
+} from './references.ts'
 import type { RouteContext } from './filters.ts'
 import { readRules, type RuleMatch } from './rules.ts'
 import { addUpstream } from './upstreams.ts'
@@ -34,13 +41,18 @@ export type ServedGateway = {
   readonly clientSecret: string | Fault | undefined
 }
 
-/** A host that a route gets on a listener. `tier` ranks the route's own hostname. */
-type Attachment = { readonly listener: Listener; readonly host: string; readonly tier: number }
+/** A host that a route gets on a listener. `name` is the route's own hostname, and `tier` ranks it. */
+type Attachment = {
+  readonly listener: Listener
+  readonly host: string
+  readonly name: string
+  readonly tier: number
+}
 
 /** A route on one Gateway. */
 type Binding = {
   readonly route: Source<Route>
-  readonly attachments: Attachment[]
+  attachments: Attachment[]
   readonly unresolved: Fault[]
   readonly invalid: Fault[]
   /** What other routes take away from it. */
@@ -107,6 +119,7 @@ export function addRoutes(
   )
   for (const gateway of new Set(parents.values())) {
     const own = [...(bindings.get(gateway)?.values() ?? [])]
+    reserveWildcards(own)
     const contextOf = (binding: Binding) =>
       routeContext({ objects, output, policies }, gateway, binding)
     const requests = own.filter((each) => !isStream(each))
@@ -174,7 +187,7 @@ function attach(
         : covers(name, listener.hostname)
           ? listener.hostname
           : null
-      return host === null ? [] : { listener, host, tier: hostnameSpecificity(name) }
+      return host === null ? [] : { listener, host, name, tier: hostnameSpecificity(name) }
     })
     return own.filter(({ host }, at) => own.findIndex((each) => each.host === host) === at)
   })
@@ -192,6 +205,36 @@ function isServed({ listener, host }: Attachment, { listeners }: ServedGateway):
     covers(each.hostname, host) &&
     hostnameSpecificity(each.hostname) > hostnameSpecificity(listener.hostname)
   return listener.isValid && !listeners.some(isCloser)
+}
+
+/**
+ * The more specific hostname wins. So a route loses the hostnames that are below the wildcard of an older route from another namespace on
+ * that listener, unless its namespace had them first. Who may use the listener and its certificate is the decision of `allowedRoutes`.
+ */
+function reserveWildcards(bindings: readonly Binding[]): void {
+  const claims = new Map<Listener, { wildcards: Map<string, Source>; held: Set<string> }>()
+  for (const binding of bindings.toSorted((a, b) => byAge(a.route.object, b.route.object))) {
+    const { route } = binding
+    binding.attachments = binding.attachments.filter(({ listener, name }) => {
+      const { wildcards, held } = getOrCreate(claims, listener, () => ({
+        wildcards: new Map(),
+        held: new Set(),
+      }))
+      const key = `${route.object.metadata.namespace} ${name}`
+      if (held.has(key)) return true
+      // The closest wildcard decides: `*.eu.example.com` before `*.example.com`.
+      const [owner] = Array.from(name.matchAll(/\./g)).flatMap(
+        ({ index }) => wildcards.get(`*${name.slice(index)}`) ?? [],
+      )
+      if (owner !== undefined && !sharesHosts(owner.object, route.object)) {
+        binding.shadowed.add(describeReserved(name, owner))
+        return false
+      }
+      held.add(key)
+      if (name.startsWith('*.') && !wildcards.has(name)) wildcards.set(name, route)
+      return true
+    })
+  }
 }
 
 function routeContext(

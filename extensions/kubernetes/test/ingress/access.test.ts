@@ -3,6 +3,7 @@
 // Goal: logins and TLS settings protect exactly their own Ingress. Method: as in ingresses.test.ts.
 import { hash } from 'node:crypto'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { referencedKeys } from '#shared/routing/groups/references.ts'
 import { startSecureTarget } from '#test/gateway/support/secure-target.ts'
 import { TestAuthority } from '#test/gateway/support/test-authority.ts'
 import {
@@ -95,10 +96,13 @@ describe('basic login', () => {
   })
 
   test('its hashes reach only the gateways of its class, and no RoutePlugins', () => {
-    const [secret] = translate(USERS, ingress('one', ['x /'], basic('users'))).definitions.filter(
-      ({ kind }) => kind === 'Secret',
+    const { definitions } = translate(USERS, ingress('one', ['x /'], basic('users')))
+    const secret = definitions.find(({ kind }) => kind === 'Secret')
+    expect(secret?.spec).toMatchObject({ hosts: [] })
+    const users = definitions.filter((each) =>
+      referencedKeys(each).includes(`Secret/${secret?.name}`),
     )
-    expect(secret?.spec).toMatchObject({ groups: ['ingress-raftway'], hosts: [] })
+    expect(users).toMatchObject([{ spec: { groups: ['ingress-raftway'] } }])
     const plugins = { headers: { request: { set: { A: `{{secret.${secret?.name}}}` } } } }
     const { events } = translate(
       USERS,
@@ -221,7 +225,7 @@ describe('client certificates', async () => {
   test('cannot be avoided through the alias of another namespace', async () => {
     const { expectResponses, events } = await serve(
       ...given,
-      ingress('one', ['x /'], required, tls),
+      ingress('one', ['x /'], { ...required, 'raftway.dev/share-hosts-with': 'other' }, tls),
       ingress('guest@other', ['x /guest'], { 'server-alias': 'alias' }),
     )
     await expectResponses({ 'https://x/guest': '401', 'alias/guest': '404' })
@@ -233,7 +237,7 @@ describe('client certificates', async () => {
       ...given,
       dataObject('Secret', 'revoking', { 'ca.crt': issuer.pem, 'ca.crl': 'list' }),
       dataObject('Secret', 'ca@other', { 'ca.crt': stranger.pem }),
-      ingress('plain', ['x /', 'y /', 'z /'], {}, tls),
+      ingress('plain', ['x /', 'y /', 'z /'], { 'raftway.dev/share-hosts-with': '*' }, tls),
       ingress('revoking', ['x /a'], { 'auth-tls-secret': 'revoking' }),
       ingress('borrowing', ['y /a'], { 'auth-tls-secret': 'other/ca' }),
       ingress('foreign@other', ['z /a'], { 'auth-tls-secret': 'other/ca' }),
@@ -311,7 +315,7 @@ test('ssl-passthrough takes its host from port 443, unless that bypasses a check
       ...passthrough,
       'allowlist-source-range': '10.0.0.1',
     }),
-    ingress('wide', ['*.test /'], passthrough),
+    ingress('wide', ['*.wide.test /'], passthrough),
     ingress('older', ['taken.test /a']),
     ingress('thief@other', ['taken.test /'], passthrough),
   )

@@ -5,8 +5,7 @@ import { text } from 'node:stream/consumers'
 import { afterAll, expect, onTestFinished } from 'vitest'
 import { translateIngresses } from '../../ingress/ingresses.ts'
 import { INGRESS_CONTROLLER, RESOURCES, type Objects } from '../../objects.ts'
-import { Output } from '../../translate/output.ts'
-import { withSecretGroups } from '../../translate/secret-groups.ts'
+import { Output, withoutUnusedSecrets } from '../../translate/output.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
 import { objectKey, type KubeObject } from '#extensions/discovery/kubernetes/informer.ts'
@@ -130,7 +129,7 @@ export function translate(...given: readonly Given[]) {
   const output = new Output()
   translateIngresses(Object.fromEntries(maps) as Objects, output)
   const definitions = Array.from(
-    withSecretGroups(output.definitions).values(),
+    withoutUnusedSecrets(output.definitions).values(),
     ({ kind, name, labels, spec }) => {
       const parsed = parseDefinition(JSON.parse(JSON.stringify({ kind, name, labels, spec })))
       if (!parsed.ok) throw new Error(JSON.stringify(parsed.issues))
@@ -142,7 +141,7 @@ export function translate(...given: readonly Given[]) {
   )
   expect(compiled.ok ? [] : compiled.issues).toEqual([])
   const events = output.events.map(({ object, reason }) => `${object.metadata.name} ${reason}`)
-  return { output, definitions, events }
+  return { output, definitions, events, compiled }
 }
 
 function withTargets(definition: DefinitionInput): DefinitionInput {

@@ -41,9 +41,9 @@ const isChanged = ({ type, changes = [], isAll = false }: Line): boolean =>
 const next = async (lines: AsyncGenerator<Line>): Promise<Line | undefined> =>
   (await lines.next()).value as Line | undefined
 
-test('lists the changed definitions, except to a scoped token', async () => {
-  const scope = { labels: { team: 'a' } }
-  const limited = await addToken(running, 'team-a', { role: 'viewer', scope })
+test('lists the changed definitions, except to the token of a team', async () => {
+  await callAs(running.adminToken, running.url(0), 'PUT /v1/teams/a', { json: { spec: {} } })
+  const limited = await addToken(running, 'team-a', { role: 'viewer', team: 'a' })
   const [all, some] = [follow(running.adminToken), follow(limited)]
   expect([await next(all), await next(some)]).toMatchObject([{ type: 'hello' }, { type: 'hello' }])
   const spec = { targets: [{ url: 'http://127.0.0.1:9' }] }

@@ -51,20 +51,6 @@ test(
   },
 )
 
-test(
-  'a new Consumer gets the groups of the API that its key is for',
-  needs('chromium'),
-  async () => {
-    const page = await browser.open(`${api}/console/#/consumers`)
-    await page.getByRole('link', { name: 'Add a Consumer' }).first().click()
-    await page.getByLabel('Name of the Consumer').fill('ada')
-    await page.getByLabel('Valid for').selectOption('shop')
-    await page.getByRole('button', { name: 'Add the Consumer and create a key' }).click()
-    await page.getByText('API key of ada').waitFor()
-    expect((await call(`${api}/v1/consumers/ada`)).body['spec']).toMatchObject({ groups: ['shop'] })
-  },
-)
-
 test('gateways and tokens show their groups', needs('chromium'), async () => {
   const page = await browser.open(`${api}/console/#/gateways`)
   await page.getByRole('row', { name: /gw2 shop/ }).waitFor()

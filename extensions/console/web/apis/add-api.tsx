@@ -13,6 +13,7 @@ import { draftApi, buildExample, nameFrom, type NewApi } from './new-api.ts'
 import { useAction, useLoaded } from '../components/hooks.ts'
 import { Tabs } from '../components/tabs.tsx'
 import { listExtensions, type Page } from '../shell/extensions.tsx'
+import { TeamField } from '../definitions/ownership.tsx'
 import { ADD } from './paths.ts'
 
 const EMPTY: NewApi = { name: '', address: '', target: '', access: 'open' }
@@ -20,6 +21,7 @@ const EMPTY: NewApi = { name: '', address: '', target: '', access: 'open' }
 /** Maps the node's issues to the form fields that they concern. */
 const PLACES: readonly (readonly [keyof NewApi, RegExp])[] = [
   ['name', /^name/],
+  ['team', /^team/],
   ['address', /^spec\.(hosts|routes)/],
   ['target', /^spec\.upstream/],
   ['groups', /^spec\.groups/],
@@ -149,6 +151,7 @@ function NewApiForm({ api, set, issueOf, isBusy, save, children }: NewApiFormPro
           { value: 'key', title: 'API key' },
         ]}
       />
+      <TeamField value={api.team ?? ''} error={issueOf('team')} onInput={(team) => set({ team })} />
       <GroupsField {...{ api, set, issueOf }} />
       {example === null ? null : (
         <p class="muted example">

@@ -17,6 +17,7 @@ import { isForClients } from './api-summary.ts'
 import { TargetHealth } from './target-health.tsx'
 import { TestRequest } from './test-request.tsx'
 import { isReadOnly, ManagedNotice, ManagedProvider } from '../definitions/managed.tsx'
+import { Owner } from '../definitions/ownership.tsx'
 
 const TABS = {
   '': 'Overview',
@@ -65,6 +66,7 @@ export function ApiPage({ name, part, query }: PartProps & { readonly name: stri
           </div>
         )}
       </div>
+      {isGone ? null : <Owner definition={data} />}
       {isGone ? null : <ManagedNotice definition={data} />}
       {isGone ? (
         <Gone kind="Api" name={name} />

@@ -1,4 +1,5 @@
 import type { ApiSpec } from '#shared/definitions/api.ts'
+import { splitList } from '../components/format.ts'
 
 /** The inputs of the form that adds an API. */
 export type NewApi = {
@@ -10,11 +11,14 @@ export type NewApi = {
   readonly access: 'open' | 'key'
   /** Gateway groups, separated by commas. Omitted or empty: the default group. */
   readonly groups?: string
+  /** Omitted or empty: that of the user's token, or the default one. */
+  readonly team?: string
 }
 
 export type ApiDraft = {
   readonly kind: 'Api'
   readonly name: string
+  readonly team?: string
   readonly spec: ApiSpec
 }
 
@@ -27,13 +31,21 @@ export function nameFrom(text: string): string {
 }
 
 /** Builds the definition from the inputs. The node validates it. */
-export function draftApi({ name, address, target, access, groups: list = '' }: NewApi): ApiDraft {
-  const groups = list.split(/[\s,]+/).filter((group) => group !== '')
+export function draftApi({
+  name,
+  address,
+  target,
+  access,
+  groups: list = '',
+  team = '',
+}: NewApi): ApiDraft {
+  const groups = splitList(list)
   const { host, path } = splitAddress(address, name)
   const { origin, prefix } = splitTarget(target)
   return {
     kind: 'Api',
     name,
+    ...(team === '' ? {} : { team }),
     spec: {
       ...(groups.length === 0 ? {} : { groups }),
       ...(host === '' ? {} : { hosts: [host] }),

@@ -208,7 +208,7 @@ function tokenState({ isRevoked, expiresAt }: Row) {
   return <span class="badge good">until {formatTime(expiresAt)}</span>
 }
 
-function limitsText({ kinds = [], groups = [], scope }: Row): string {
-  const labels = Object.entries(scope?.labels ?? {}).map(([key, value]) => `${key}=${value}`)
-  return [...kinds, ...labels, ...groups.map((group) => `group ${group}`)].join(', ')
+function limitsText({ kinds = [], groups = [], team }: Row): string {
+  const teams = team === undefined ? [] : [`team ${team}`]
+  return [...teams, ...kinds, ...groups.map((group) => `group ${group}`)].join(', ')
 }

@@ -4,23 +4,19 @@ import type { CLUSTER } from '#shared/api/cluster.ts'
 import { Copy } from '../components/copy.tsx'
 import { Dialog } from '../components/dialog.tsx'
 import { SelectField, TextField } from '../components/field.tsx'
+import { splitList } from '../components/format.ts'
 import { Notice, Problem } from '../components/notice.tsx'
+import { TeamField } from '../definitions/ownership.tsx'
 import { ApiError, call } from '../shell/api.ts'
 import { useAction } from '../components/hooks.ts'
 
 const ROLES = [
   { value: 'viewer', title: 'viewer: read-only access' },
-  { value: 'editor', title: 'editor: write access, except to tokens' },
+  { value: 'editor', title: 'editor: write access, except to Teams and tokens' },
   { value: 'admin', title: 'admin: full access' },
   { value: 'gateway', title: 'gateway: lets a gateway connect' },
   { value: 'node', title: 'node: lets a node join' },
 ]
-
-/** The roles whose tokens can be limited to groups. */
-const GROUPS_HINTS: Readonly<Record<string, string>> = {
-  gateway: 'The groups that a gateway may join. Leave empty for the group “default”.',
-  editor: 'The token can change only the definitions of these groups. Leave empty for all groups.',
-}
 
 const DAY_MS = 86_400_000
 const LIVES = [
@@ -34,9 +30,8 @@ type Form = {
   readonly name: string
   readonly role: string
   readonly days: string
-  readonly label: string
+  readonly team: string
   readonly groups: string
-  readonly targets: string
   readonly description: string
 }
 
@@ -44,9 +39,8 @@ const EMPTY: Form = {
   name: '',
   role: 'viewer',
   days: '30',
-  label: '',
+  team: '',
   groups: '',
-  targets: '',
   description: '',
 }
 
@@ -106,33 +100,23 @@ function Fields({ form, onChange, error }: FieldsProps) {
       <SelectField label="Role" value={form.role} onInput={set('role')} choices={ROLES} />
       <SelectField label="Valid for" value={form.days} onInput={set('days')} choices={LIVES} />
       {isForUsers(form) ? (
-        <TextField
-          label="Only for definitions with the label"
-          placeholder="team=pets"
-          hint="Leave empty for all definitions. With a label, the token can neither see nor change the others."
-          value={form.label}
-          onInput={set('label')}
-          error={issueOf('spec.scope.labels')}
+        <TeamField
+          none="All teams"
+          hint="With a team, the token can neither see nor change the definitions of others."
+          value={form.team}
+          onInput={set('team')}
+          error={issueOf('spec.team')}
+          hasKubernetes
         />
       ) : null}
-      {form.role in GROUPS_HINTS ? (
+      {form.role === 'gateway' ? (
         <TextField
           label="Gateway groups"
           placeholder="shop, public"
-          hint={GROUPS_HINTS[form.role]}
+          hint="The groups that a gateway may join. Leave empty for the group “default”."
           value={form.groups}
           onInput={set('groups')}
           error={issues.find(({ path }) => path.startsWith('spec.groups'))?.message}
-        />
-      ) : null}
-      {form.role === 'editor' ? (
-        <TextField
-          label="Targets"
-          placeholder="*.pets.internal, 10.1.0.0/16"
-          hint="Its definitions can connect only to these hosts and networks. Leave empty for any."
-          value={form.targets}
-          onInput={set('targets')}
-          error={issues.find(({ path }) => path.startsWith('spec.targets'))?.message}
         />
       ) : null}
       <TextField label="Description" value={form.description} onInput={set('description')} />
@@ -145,24 +129,16 @@ function isForUsers({ role }: Form): boolean {
   return role === 'viewer' || role === 'editor'
 }
 
-function splitList(text: string): readonly string[] {
-  return text.split(/[\s,]+/).filter((each) => each !== '')
-}
-
 function buildSpec(form: Form): Readonly<Record<string, unknown>> {
-  const { role, days, label, description } = form
-  const [key = '', value = ''] = label.split(/=(.*)/s)
-  const [groups, targets] = [splitList(form.groups), splitList(form.targets)]
+  const { role, days, team, description } = form
+  const groups = splitList(form.groups)
   return {
     role,
-    ...(groups.length > 0 && role in GROUPS_HINTS ? { groups } : {}),
-    ...(targets.length > 0 && role === 'editor' ? { targets } : {}),
+    ...(groups.length > 0 && role === 'gateway' ? { groups } : {}),
+    ...(team !== '' && isForUsers(form) ? { team } : {}),
     ...(days === ''
       ? {}
       : { expiresAt: new Date(Date.now() + Number(days) * DAY_MS).toISOString() }),
-    ...(label.trim() === '' || !isForUsers(form)
-      ? {}
-      : { scope: { labels: { [key.trim()]: value.trim() } } }),
     ...(description.trim() === '' ? {} : { description: description.trim() }),
   }
 }

@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks'
 import type { DefinitionPage } from '#shared/api/definitions.ts'
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import { Confirm } from '../components/dialog.tsx'
+import { splitList } from '../components/format.ts'
 import { TextField } from '../components/field.tsx'
 import { Unknown, Waiting } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
@@ -9,14 +10,20 @@ import { toast } from '../components/toast.tsx'
 import type { SecretSpec } from '#shared/definitions/secrets/secret.ts'
 import type { SecretStatus } from '#shared/api/certificates.ts'
 import { Renewal } from '../definitions/certificates-page.tsx'
+import { hasOwnership, listTeamColumns, TeamField, useTeams } from '../definitions/ownership.tsx'
 import { call, useApi } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
+import { savedText } from '../editor/save/rollout-notice.tsx'
+import { saveDefinition } from '../editor/save/write.ts'
+import { userPart } from '#shared/definitions/comparable.ts'
+import { teamOf } from '#shared/definitions/ownership.ts'
 import { hasManager, managedBy } from '#shared/definitions/managed-by.ts'
 
 type Secret = DefinitionResponse<SecretSpec>
 
 type PendingAction =
   | { readonly what: 'write'; readonly secret: Secret | null }
+  | { readonly what: 'share'; readonly secret: Secret }
   | { readonly what: 'delete'; readonly name: string }
 
 /** Values that definitions use by name. They can be replaced, but nobody can read them. */
@@ -29,11 +36,13 @@ export function Secrets() {
   })
   const [asked, setAsked] = useState<PendingAction | null>(null)
   const mayWrite = useMay('write')
+  const hasTeams = useTeams().length > 0
   if (data === null) return <Waiting error={error} />
   const close = (): void => setAsked(null)
-  const columns = data.items.some(({ spec }) => spec.from !== undefined)
-    ? COLUMNS.toSpliced(1, 0, createRotationColumn(statuses.data?.items ?? null))
-    : COLUMNS
+  const rotation = data.items.some(({ spec }) => spec.from !== undefined)
+    ? [createRotationColumn(statuses.data?.items ?? null)]
+    : []
+  const columns = COLUMNS.toSpliced(1, 0, ...listTeamColumns(data.items), ...rotation)
   const action: Column<Secret> = {
     id: 'actions',
     title: 'Actions',
@@ -45,6 +54,11 @@ export function Secrets() {
           {secret.spec.from === undefined ? (
             <button type="button" class="plain" onClick={() => setAsked({ what: 'write', secret })}>
               Replace
+            </button>
+          ) : null}
+          {hasTeams || hasOwnership(secret) ? (
+            <button type="button" class="plain" onClick={() => setAsked({ what: 'share', secret })}>
+              Share
             </button>
           ) : null}
           <button
@@ -78,6 +92,7 @@ export function Secrets() {
         empty="No Secrets yet. Definitions refer to Secrets by name, which keeps their values out of your files."
       />
       {asked?.what === 'write' ? <WriteSecret secret={asked.secret} onClose={close} /> : null}
+      {asked?.what === 'share' ? <ShareSecret secret={asked.secret} onClose={close} /> : null}
       {asked?.what === 'delete' ? <DeleteSecret name={asked.name} onClose={close} /> : null}
     </>
   )
@@ -105,13 +120,14 @@ type WriteProps = { readonly secret: Secret | null; readonly onClose: () => void
 function WriteSecret({ secret, onClose }: WriteProps) {
   const [name, setName] = useState(secret?.name ?? '')
   const [value, setValue] = useState('')
+  const [team, setTeam] = useState('')
   const write = async (): Promise<void> => {
     const guard =
       secret === null ? { 'if-none-match': '*' } : { 'if-match': `"${secret.revision}"` }
-    const { labels } = secret ?? {}
+    const { labels, sharedWith } = secret ?? {}
     await call(`PUT v1/secrets/${encodeURIComponent(name)}`, {
       headers: guard,
-      json: { ...(labels === undefined ? {} : { labels }), spec: { ...secret?.spec, value } },
+      json: { ...(team !== '' && { team }), sharedWith, labels, spec: { ...secret?.spec, value } },
     })
     toast(`Secret ${name} was saved.`)
   }
@@ -126,7 +142,46 @@ function WriteSecret({ secret, onClose }: WriteProps) {
       {secret === null ? (
         <TextField label="Name" value={name} onInput={setName} isRequired />
       ) : null}
+      {secret === null ? <TeamField value={team} onInput={setTeam} /> : null}
       <TextField label="Value" type="password" value={value} onInput={setValue} isRequired />
+    </Confirm>
+  )
+}
+
+function ShareSecret({
+  secret,
+  onClose,
+}: {
+  readonly secret: Secret
+  readonly onClose: () => void
+}) {
+  const { name, labels, spec, revision } = secret
+  const [team, setTeam] = useState(teamOf(secret))
+  const [teams, setTeams] = useState(secret.sharedWith?.join(', ') ?? '')
+  const [hosts, setHosts] = useState(spec.hosts?.join(', ') ?? '')
+  const write = async (): Promise<void> => {
+    const [sharedWith, listed] = [splitList(teams), splitList(hosts)]
+    // Without `hosts`, it could be sent anywhere.
+    const isLimited = listed.length > 0 || sharedWith.length > 0 || spec.hosts !== undefined
+    const next = { ...spec, ...(isLimited && { hosts: listed }) }
+    const definition = userPart({ kind: 'Secret', name, team, sharedWith, labels, spec: next })
+    toast(savedText(await saveDefinition(definition, { ifRevision: revision })))
+  }
+  return (
+    <Confirm title={`Share ${name}`} action="Save" onConfirm={write} onClose={onClose}>
+      <TeamField value={team} onInput={setTeam} />
+      <TextField
+        label="Shared with"
+        hint="Other teams, separated by commas, or * for all. The routes of a team that you remove respond with 503 if they use it."
+        value={teams}
+        onInput={setTeams}
+      />
+      <TextField
+        label="May be sent to"
+        hint="Hosts, separated by commas. A shared Secret is sent nowhere else."
+        value={hosts}
+        onInput={setHosts}
+      />
     </Confirm>
   )
 }

@@ -80,3 +80,8 @@ export { listSome as formatSome } from '#shared/text/phrases.ts'
 export function formatSentence(phrase: string): string {
   return `${phrase.charAt(0).toUpperCase()}${phrase.slice(1)}`.replace(/(?<![.!?])$/, '.')
 }
+
+/** Reads a list that is separated by commas or spaces. */
+export function splitList(text: string): string[] {
+  return text.split(/[\s,]+/).filter((each) => each !== '')
+}

@@ -5,11 +5,12 @@ import { mergeEntitlements } from '#shared/callers/entitlements.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
-import type { DefaultsSpec } from '#shared/definitions/defaults.ts'
-import { DEFAULT_GROUP, hasGroup, unionOfGroups } from '#shared/base/groups.ts'
-import { Field, SelectField } from '../components/field.tsx'
+import { isUsableBy, KUBERNETES_TEAM } from '#shared/definitions/ownership.ts'
+import { DEFAULT_GROUP } from '#shared/base/groups.ts'
+import { Field, SelectField, type SelectFieldProps } from '../components/field.tsx'
 import { useAction } from '../components/hooks.ts'
 import { Notice, Problem } from '../components/notice.tsx'
+import { TeamField } from '../definitions/ownership.tsx'
 import { saveDefinition } from '../editor/save/write.ts'
 import { ApiError, useApi } from '../shell/api.ts'
 import { useDefinitions } from '../shell/definitions.ts'
@@ -20,24 +21,32 @@ import { NewSecret } from './new-secret.tsx'
 
 const SUGGESTIONS_MAX = 20
 
+/** An empty `team` is that of the user's token, or the default one. */
+type Place = { readonly team: string; readonly groups?: string[] }
+
 /** Adds a Consumer with its first key. With `api`, the key is for that API alone, and the Consumer may already exist. */
 export function AddConsumer({ api }: { readonly api: string | null }) {
   const plans = useDefinitions<PlanSpec | undefined>('Plan').items
   const consumers = useDefinitions<ConsumerSpec | undefined>('Consumer').items
-  const [{ name, plan, only }, setForm] = useState({ name: '', plan: '', only: api ?? '' })
-  const set = (change: object): void => setForm({ name, plan, only, ...change })
+  const apis = useDefinitions<ApiSpec>('Api').items
+  const [form, setForm] = useState({ name: '', plan: '', team: '', only: api ?? '' })
+  const set = (change: object): void => setForm({ ...form, ...change })
+  const { name, only } = form
+  const called = apis.find((each) => each.name === only)
+  const { team, groups }: Place = called === undefined ? { team: form.team } : placeFor(called)
+  const usable = plans.filter((each) => team === '' || isUsableBy(each, team))
+  const plan = usable.some((each) => each.name === form.plan) ? form.plan : ''
   /** The Consumer that this page has added. If its key fails, the next attempt continues with it. */
   const [added, setAdded] = useState('')
   const [secret, setSecret] = useState<string | null>(null)
   const existing =
     api === null || added === name ? undefined : consumers.find((each) => each.name === name)
-  const groups = useServingGroups(only)
-  const fresh = plan === '' ? { ...(groups && { groups }) } : { plans: [plan] }
+  const fresh = { ...(groups && { groups }), ...(plan !== '' && { plans: [plan] }) }
   const spec = existing === undefined ? fresh : (existing.spec ?? {})
   const { run, isBusy, error } = useAction(async () => {
     if (existing === undefined && added !== name) {
       setAdded(name)
-      await addConsumer(name, spec).catch((reason: unknown) => {
+      await addConsumer(name, team, spec).catch((reason: unknown) => {
         setAdded('')
         throw reason
       })
@@ -48,10 +57,6 @@ export function AddConsumer({ api }: { readonly api: string | null }) {
     }
     setSecret((await changeCredential<MadeKey>(name, 'POST keys', json)).secret ?? null)
   })
-  const choices = [
-    { value: '', title: 'None' },
-    ...plans.map((each) => ({ value: each.name, title: each.name })),
-  ]
   const action =
     existing === undefined ? 'Add the Consumer and create a key' : `Create a key for ${name}`
   return (
@@ -69,15 +74,12 @@ export function AddConsumer({ api }: { readonly api: string | null }) {
           onInput={(text) => set({ name: text })}
           known={api === null ? null : consumers}
         />
-        {plans.length === 0 || existing !== undefined ? null : (
-          <SelectField
-            label="Plan"
-            hint="What the Consumer may call, and how often."
-            value={plan}
-            onInput={(text) => set({ plan: text })}
-            choices={choices}
-          />
-        )}
+        {only === '' && existing === undefined ? (
+          <TeamField value={team} onInput={(text) => set({ team: text })} />
+        ) : null}
+        {existing === undefined ? (
+          <PlanField plans={usable} value={plan} onInput={(text) => set({ plan: text })} />
+        ) : null}
         <ApiField value={only} onInput={(text) => set({ only: text })} />
         <Denied {...{ spec, plans, only }} />
         {error === null ? null : <Problem error={error} />}
@@ -92,17 +94,33 @@ export function AddConsumer({ api }: { readonly api: string | null }) {
   )
 }
 
-/** The groups for a new Consumer without a Plan: those of one API, or of all. Null if it is valid there without `groups`. */
-function useServingGroups(only: string): string[] | null {
-  const apis = useDefinitions<ApiSpec>('Api').items
-  const [defaults] = useDefinitions<DefaultsSpec | undefined>('Defaults').items
-  const called = apis.filter(({ name, spec }) =>
-    only === '' ? spec.internal !== true : name === only,
+/**
+ * The team and the groups that a new Consumer needs for an API. The APIs of Kubernetes accept only Consumers that list their
+ * groups. These stay in the default team, which has the Plans.
+ */
+function placeFor(api: DefinitionResponse<ApiSpec>): Place {
+  if (api.team !== KUBERNETES_TEAM) return { team: api.team ?? '' }
+  return { team: '', groups: [...(api.spec.groups ?? [DEFAULT_GROUP])] }
+}
+
+type PlanFieldProps = Pick<SelectFieldProps, 'value' | 'onInput'> & {
+  readonly plans: readonly { readonly name: string }[]
+}
+
+function PlanField({ plans, ...field }: PlanFieldProps) {
+  if (plans.length === 0) return null
+  const choices = [
+    { value: '', title: 'None' },
+    ...plans.map(({ name }) => ({ value: name, title: name })),
+  ]
+  return (
+    <SelectField
+      label="Plan"
+      hint="What the Consumer may call, and how often."
+      {...field}
+      choices={choices}
+    />
   )
-  const groups = unionOfGroups(called.flatMap(({ spec }) => spec.groups ?? [DEFAULT_GROUP]))
-  return groups.every((group) => hasGroup(defaults?.spec?.credentialGroups, group))
-    ? null
-    : [...groups]
 }
 
 type DeniedProps = {
@@ -190,9 +208,12 @@ function NewKey({ name, secret, api }: Readonly<Record<'name' | 'secret' | 'api'
   )
 }
 
-async function addConsumer(name: string, spec: ConsumerSpec): Promise<void> {
+async function addConsumer(name: string, team: string, spec: ConsumerSpec): Promise<void> {
   try {
-    await saveDefinition({ kind: 'Consumer', name, spec }, { ifRevision: 0 })
+    await saveDefinition(
+      { kind: 'Consumer', name, ...(team !== '' && { team }), spec },
+      { ifRevision: 0 },
+    )
   } catch (error) {
     // The node reports a duplicate name as a revision conflict.
     if (!(error instanceof ApiError) || error.code !== 'REVISION_CONFLICT') throw error

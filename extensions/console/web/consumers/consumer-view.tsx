@@ -21,6 +21,7 @@ import { changeCredential, credentialState, type StoredConsumer } from './consum
 import { StateBadge } from './consumer-list.tsx'
 import { Keys } from './keys.tsx'
 import { NewSecret } from './new-secret.tsx'
+import { userPart } from '#shared/definitions/comparable.ts'
 import { DefinitionView, Fact } from '../definitions/definition-view.tsx'
 import { isReadOnly, useMayEdit } from '../definitions/managed.tsx'
 import { useMay } from '../shell/session.tsx'
@@ -95,7 +96,7 @@ function useAccess(spec: ConsumerSpec): {
   }
   if (allowed !== null) return { text: 'Its Plans restrict it to these APIs:', rules: allowed }
   return {
-    text: 'It may call all APIs, except those that require a role or label that it does not have.',
+    text: 'It may call all APIs that accept it, except those that require a role or label that it does not have.',
     rules: null,
   }
 }
@@ -104,11 +105,11 @@ function useAccess(spec: ConsumerSpec): {
 function Actions({ consumer }: { readonly consumer: StoredConsumer }) {
   // The dialog keeps its question when the Consumer changes, which happens before gateways have the change.
   const [action, setAction] = useState<'Disable' | 'Enable' | null>(null)
-  const { kind, name, labels, spec = {}, revision } = consumer
+  const { name, spec = {}, revision } = consumer
   const offered = spec.enabled === false ? 'Enable' : 'Disable'
   const change = async (): Promise<void> => {
     const next = { ...spec, enabled: action === 'Enable' }
-    const definition = { kind, name, ...(labels && { labels }), spec: next }
+    const definition = { ...userPart(consumer), spec: next }
     toast(savedText(await saveDefinition(definition, { ifRevision: revision })))
   }
   return (

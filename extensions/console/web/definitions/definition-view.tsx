@@ -7,6 +7,8 @@ import { useApi } from '../shell/api.ts'
 import { go, href } from '../shell/router.ts'
 import { Gone } from './gone.tsx'
 import { isReadOnly, ManagedNotice, ManagedProvider } from './managed.tsx'
+import { Owner } from './ownership.tsx'
+import type { Ownership } from '#shared/definitions/ownership.ts'
 import type { Labelled } from '#shared/definitions/managed-by.ts'
 
 type DefinitionViewProps<T> = {
@@ -20,7 +22,7 @@ type DefinitionViewProps<T> = {
 }
 
 /** The page of one definition. */
-export function DefinitionView<T extends Labelled>(props: DefinitionViewProps<T>) {
+export function DefinitionView<T extends Labelled & Ownership>(props: DefinitionViewProps<T>) {
   const { kind, name, parts, part, actions, children } = props
   const { plural } = kindSpecs()[kind]
   const title = kind === 'Api' ? 'API' : kind
@@ -41,6 +43,7 @@ export function DefinitionView<T extends Labelled>(props: DefinitionViewProps<T>
         <h1 tabIndex={-1}>{name}</h1>
         {data === null || isGone ? null : actions(data)}
       </div>
+      {isGone ? null : <Owner definition={data} />}
       {isGone ? null : <ManagedNotice definition={data} />}
       {isGone ? (
         <Gone kind={kind} name={name} />

@@ -1,6 +1,6 @@
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import { kindNames, kindSpecs, type Kind } from '#shared/definitions/kinds.ts'
-import { Problem } from '../components/notice.tsx'
+import { Notice, Problem } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
 import { Tabs } from '../components/tabs.tsx'
 import { LazyEditor } from '../editor/lazy-editor.tsx'
@@ -13,6 +13,7 @@ import { DeleteButton } from './delete-button.tsx'
 import { Gone } from './gone.tsx'
 import { ADD, addTitle } from './kind-page.tsx'
 import { isReadOnly, ManagedNotice, ManagedProvider } from './managed.tsx'
+import { listTeamColumns } from './ownership.tsx'
 
 /** Kinds that have a page of their own. */
 const ELSEWHERE: readonly Kind[] = [
@@ -40,7 +41,7 @@ function KindList({ kind }: { readonly kind: Kind }) {
   const { items, isComplete, error } = useDefinitions(kind)
   const { plural, summary } = kindSpecs()[kind]
   const [only] = 'onlyName' in kindSpecs()[kind] ? items : []
-  const mayAdd = useMay('write') && only === undefined
+  const mayAdd = useMay(kind === 'Team' ? 'operate' : 'write') && only === undefined
   return (
     <>
       <div class="title">
@@ -64,7 +65,7 @@ function KindList({ kind }: { readonly kind: Kind }) {
       <Table
         label={formatTitle(kind)}
         rows={items}
-        columns={COLUMNS}
+        columns={COLUMNS.toSpliced(1, 0, ...listTeamColumns(items))}
         keyOf={({ name }) => name}
         empty={isComplete ? `No ${formatTitle(kind)} yet.` : 'Loading …'}
       />
@@ -104,9 +105,10 @@ function OneDefinition({ kind, name }: { readonly kind: Kind; readonly name: str
   const path = isNew ? null : `v1/${plural}/${encodeURIComponent(name)}`
   const { data, error } = useApi<DefinitionResponse>(path, { on: [kind] })
   const isGone = error?.status === 404
+  const isForAdmins = !useMay('operate') && kind === 'Team'
   const leave = (): void => go(['definitions', plural])
   return (
-    <ManagedProvider value={isReadOnly(data)}>
+    <ManagedProvider value={isReadOnly(data) || isForAdmins}>
       <nav aria-label="Breadcrumb" class="place">
         <a href={href(['definitions', plural])}>{formatTitle(kind)}</a>
       </nav>
@@ -120,6 +122,7 @@ function OneDefinition({ kind, name }: { readonly kind: Kind; readonly name: str
         )}
       </div>
       {isGone ? null : <ManagedNotice definition={data} />}
+      {isForAdmins ? <Notice type="info">Only an admin can change a Team.</Notice> : null}
       {isGone ? (
         <Gone kind={kind} name={name} />
       ) : (

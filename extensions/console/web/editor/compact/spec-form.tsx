@@ -21,13 +21,12 @@ const HOSTS: Control = {
 /** Not `lines`, which removes an empty list: without it, the API would be public. */
 const CALLERS = generated('callers')
 const GROUPS = lines('groups', { label: 'Gateway groups', placeholder: 'default', size: 'medium' })
-const receivingGroups = (placeholder: string): Control =>
-  lines('groups', {
-    label: 'Gateway groups',
-    placeholder,
-    size: 'medium',
-    hint: 'The groups that may receive it, one per line.',
-  })
+const CONSUMER_GROUPS = lines('groups', {
+  label: 'Gateway groups',
+  placeholder: 'All, except those of Kubernetes',
+  size: 'medium',
+  hint: 'The groups in which it is valid, one per line.',
+})
 const ACCESS: Control = {
   name: 'access',
   fits: () => true,
@@ -62,14 +61,33 @@ const SPECS: Readonly<Record<string, readonly Control[]>> = {
   ],
   Upstream: UPSTREAM_CONTROLS,
   Defaults: [titled('Plugins', PLUGINS)],
-  Plan: [
+  Plan: [text('description', { label: 'Description', size: 'full' }), ...LIMITED],
+  Team: [
     text('description', { label: 'Description', size: 'full' }),
-    receivingGroups('Those of Defaults'),
-    ...LIMITED,
+    lines('groups', {
+      label: 'Gateway groups',
+      placeholder: 'None',
+      hint: 'Where its definitions may be served, one per line.',
+    }),
+    lines('hosts', {
+      label: 'Hosts',
+      placeholder: 'None',
+      hint: 'What it may serve in groups that it shares.',
+    }),
+    lines('targets', {
+      label: 'Targets',
+      placeholder: 'None',
+      hint: 'The hosts, networks and services that it may call.',
+    }),
+    lines('accept', {
+      label: 'Accepted teams',
+      placeholder: 'None',
+      hint: 'Their Consumers are valid at its APIs.',
+    }),
   ],
   Consumer: [
     lines('plans', { label: 'Plans', hint: 'One per line.' }),
-    receivingGroups('Those of its Plans'),
+    CONSUMER_GROUPS,
     ...LIMITED,
   ],
 } satisfies Partial<Record<Kind, unknown>>

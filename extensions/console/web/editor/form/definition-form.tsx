@@ -1,6 +1,7 @@
 import { listAlternatives, type Schema } from '../schema/schema.ts'
 import { classifyShape } from '../schema/shape.ts'
 import { hasSpecForm, SpecForm, type Section } from '../compact/spec-form.tsx'
+import { useTeams } from '../../definitions/ownership.tsx'
 import { useForm } from './form-context.ts'
 import { ValueField } from './value-field.tsx'
 import { ValueInput } from './value-input.tsx'
@@ -16,7 +17,7 @@ export type DefinitionFormProps = {
   readonly section: Section | undefined
 }
 
-/** The whole definition as a form: its name if it is new, the fields of its spec, and labels. */
+/** The whole definition as a form: its name if it is new, the fields of its spec, its owner, and labels. */
 export function DefinitionForm({ schema, value, isNew, section }: DefinitionFormProps) {
   const { schemas } = useForm()
   const { name, labels, spec } = schema.properties ?? {}
@@ -45,6 +46,7 @@ export function DefinitionForm({ schema, value, isNew, section }: DefinitionForm
           input={NO_INPUT}
         />
       )}
+      <OwnerFields {...{ schema, value }} />
       <ValueField
         label="Labels"
         path={['labels']}
@@ -53,6 +55,32 @@ export function DefinitionForm({ schema, value, isNew, section }: DefinitionForm
         isRequired={members['labels'] === undefined}
       />
     </div>
+  )
+}
+
+const OWNER_LABELS = { team: 'Team', sharedWith: 'Shared with' }
+
+/** A cluster with one team shows only those that are set. */
+function OwnerFields({ schema, value }: Pick<DefinitionFormProps, 'schema' | 'value'>) {
+  const hasTeams = useTeams().length > 0
+  return (
+    <>
+      {Object.entries(OWNER_LABELS).map(([name, label]) => {
+        const [own, given] = [schema.properties?.[name], asObject(value)[name]]
+        if (own === undefined || (!hasTeams && given === undefined)) return null
+        return (
+          <ValueField
+            key={name}
+            label={label}
+            path={[name]}
+            schema={own}
+            value={given}
+            isRequired={false}
+            staysShown
+          />
+        )
+      })}
+    </>
   )
 }
 

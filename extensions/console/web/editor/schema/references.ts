@@ -11,6 +11,8 @@ const REFERENCES: Readonly<Record<string, Kind>> = {
   consumer: 'Consumer',
   consumers: 'Consumer',
   anonymous: 'Consumer',
+  team: 'Team',
+  sharedWith: 'Team',
 }
 
 /** Returns the kind that the field at a path references, or null. */

@@ -259,7 +259,14 @@ export class Proposer {
     function* compile(): Generator<undefined, Compiled> {
       return (compiled ??= yield* steps)
     }
-    return { ...config, request, atMs, stored: this.#overlay, compile }
+    return {
+      ...config,
+      request,
+      atMs,
+      stored: this.#overlay,
+      compile,
+      storedTable: () => this.#table,
+    }
   }
 
   *#compile(changes: readonly StoredChange[]): Generator<undefined, Compiled> {

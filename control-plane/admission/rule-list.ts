@@ -1,4 +1,5 @@
 import { RaftwayError } from '#shared/base/errors.ts'
+import { findRemovedCallers } from '#shared/definitions/removed-callers.ts'
 import { clientRuleIssues } from '#shared/routing/client-rules.ts'
 import { CONSUMERS } from '#shared/routing/groups/references.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
@@ -16,6 +17,7 @@ import {
   widenedPlanIssues,
 } from './rules/inheritance-rules.ts'
 import { findKeyWarnings } from './rules/key-warnings.ts'
+import { findLostProtection } from './rules/lost-protection.ts'
 import { ownerIssues } from './rules/owner-rules.ts'
 import { findPluginWarnings } from './rules/plugin-warnings.ts'
 import {
@@ -97,6 +99,8 @@ export const RULES: readonly AdmissionRule[] = [
     warn: (write) =>
       findKeyWarnings(write, write.stored, write.request.receiving?.(CONSUMERS) ?? []),
   },
+  // Protection that the write takes away.
+  { warn: findLostProtection },
   // Options of plugins that probably do not work as intended.
   { warn: findPluginWarnings },
   // What the group of a new service already contains: by name, and because it is in all groups.
@@ -109,6 +113,13 @@ export const RULES: readonly AdmissionRule[] = [
       ({ changes, before }) => missingSecretIssues(changes, before),
       ({ changes, stored }) => ownerIssues(changes, stored),
     ),
+  },
+  // A service becomes public only if its API says so.
+  {
+    validate: ({ changes }) =>
+      changes.flatMap(({ kind, before, after }) =>
+        kind === 'Api' ? findRemovedCallers(before?.value, after?.value) : [],
+      ),
   },
   // No two Consumers have the same credential.
   { validate: ({ changes, stored }) => findClashes(changes, (digest) => stored.ownerOf(digest)) },

@@ -56,6 +56,8 @@ export type ProposedWrite = ProposedConfig & {
   readonly stored: Overlay
   /** Compiles the routing table after the write. Later calls return the same result. */
   readonly compile: () => Generator<undefined, Compiled>
+  /** Returns the routing table before the write. Call `compile` first, which brings it up to date in steps. */
+  readonly storedTable: () => RoutingTable
 }
 
 /** A routing table, or the reasons why there is none. */

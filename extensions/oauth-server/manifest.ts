@@ -1,6 +1,6 @@
 import { definePlugin, type ApiToCheck } from 'raftway/define'
 import type { WorkerHost } from '#gateway/process/extensions.ts'
-import type { OwnIssuers } from '#plugins/auth/tokens/own-tokens.ts'
+import type { OwnIssuer, OwnIssuers } from '#plugins/auth/tokens/own-tokens.ts'
 import type { Specs } from '#shared/registry/kind-spec.ts'
 import { defineExtension } from '#shared/registry/extension.ts'
 
@@ -24,6 +24,7 @@ export const plugin = definePlugin({
     },
     OAUTH_INVALID_SCOPE: { status: 400, message: 'the client does not have this scope' },
     OAUTH_INVALID_TARGET: { status: 400, message: 'the server issues no tokens for this audience' },
+    OAUTH_UNAUTHORIZED_CLIENT: { status: 400, message: 'the client may not request tokens here' },
     OAUTH_UNSUPPORTED_GRANT_TYPE: { status: 400, message: 'grant_type must be client_credentials' },
     OAUTH_KEYS_UNAVAILABLE: { status: 503, message: 'the signing keys are unavailable' },
   },
@@ -77,7 +78,7 @@ export const oauthServer = defineExtension({
     TokenIssuer: {
       plural: 'tokenissuers',
       summary:
-        'The public keys of the API with `oauth-server` that has the same name; written by the cluster.',
+        'The public keys of the API with `oauth-server` that has the same name, or none for an issuer that was removed; written by the cluster.',
       writtenBy: 'the leader',
       // A gateway that did not know the issuer would treat it as an outside one.
       groups: () => ['*'],
@@ -138,7 +139,7 @@ function checkApi(api: ApiToCheck, report: (path: string, message: string) => vo
 
 /** It is here, so that a gateway without an issuer loads no other file of this extension. */
 function provideIssuers({ config, services }: WorkerHost): void {
-  const issuers = new Map<string, Specs['TokenIssuer']>()
+  const issuers = new Map<string, OwnIssuer>()
   const keySets = new Map<string, Specs['SigningKeySet']>()
   const service = {
     version: 0,
@@ -158,7 +159,7 @@ function provideIssuers({ config, services }: WorkerHost): void {
       if (kind === 'SigningKeySet') keySets.delete(name)
     }
     for (const { kind, name, spec } of puts) {
-      if (kind === 'TokenIssuer') issuers.set(name, spec)
+      if (kind === 'TokenIssuer') issuers.set(name, { ...spec, api: name })
       if (kind === 'SigningKeySet') keySets.set(name, spec)
     }
     if (!service.isEmpty || issuers.size > 0) service.version += 1

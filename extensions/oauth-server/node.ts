@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import type { Call } from '#control-plane/api/calls.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import type { NodeHost } from '#control-plane/api/extensions.ts'
@@ -42,7 +43,8 @@ export function start({ api, services, repeatAsLeader }: NodeHost): void {
         ({ kind }) => kind === 'Api' || kind === 'SigningKeySet',
       )
       const names = new Set(subjects.map(({ name }) => name))
-      return [...names].flatMap((name) => deriveKeys(api, name, write))
+      const keys = [...names].flatMap((name) => deriveKeys(api, name, write))
+      return keys.length === 0 ? keys : [...keys, ...reserveUrls([...names], write)]
     },
   })
   repeatAsLeader('signing keys', MAINTENANCE_MS, async () => {
@@ -86,18 +88,12 @@ function deriveKeys(
       'INVALID_REQUEST',
       'adds, changes or removes an issuer, which cannot be rolled out: apply that first, without a rollout',
     )
-  if (wanted === null)
-    return (['SigningKeySet', 'TokenIssuer'] as const).map((kind) => ({
-      op: 'delete',
-      kind,
-      name,
-      ifRevision: null,
-    }))
   if ((request.origin?.role ?? 'admin') !== 'admin')
     throw refuse(
       'FORBIDDEN',
-      'has `oauth-server`, and only an admin may add or change its issuer, or change the groups of its API: use the token of an admin',
+      'adds, changes or removes an issuer (`oauth-server`) or its groups, which only an admin may do: use the token of an admin',
     )
+  if (wanted === null) return [deletion('SigningKeySet', name), deletion('TokenIssuer', name)]
   const { issuer, groups, place } = wanted
   const rival = config
     .listOf('Api')
@@ -114,6 +110,35 @@ function deriveKeys(
     put({ kind: 'SigningKeySet', name, spec }),
     put({ kind: 'TokenIssuer', name, spec: toIssuerSpec(spec) }),
   ]
+}
+
+/**
+ * Leaves a TokenIssuer without keys for each issuer that these APIs give up, until an API has it again. Without one, `jwt` would fetch
+ * keys from whoever serves that URL next. It stays even if nothing refers to it, because a rollback may restore a reference.
+ */
+function reserveUrls(
+  apis: readonly string[],
+  { before, after }: ProposedWrite,
+): readonly Operation[] {
+  const listUrls = (find: typeof before) =>
+    new Set(apis.flatMap((name) => findIssuer(find('Api', name))?.issuer ?? []))
+  const nameOf = (url: string): string => `removed.${hash('sha256', url).slice(0, 32)}`
+  const [old, current] = [listUrls(before), listUrls(after)]
+  const reused = [...current].map(nameOf).filter((name) => before('TokenIssuer', name))
+  return [
+    ...Array.from(old.difference(current), (issuer) =>
+      put({
+        kind: 'TokenIssuer',
+        name: nameOf(issuer),
+        spec: { issuer, groups: [], salt: '', keys: [] },
+      }),
+    ),
+    ...reused.map((name) => deletion('TokenIssuer', name)),
+  ]
+}
+
+function deletion(kind: 'SigningKeySet' | 'TokenIssuer', name: string): Operation {
+  return { op: 'delete', kind, name, ifRevision: null }
 }
 
 function put(definition: DefinitionInput): Operation {

@@ -12,7 +12,7 @@ export const schema = z.strictObject({
   issuer: remoteUrlSchema
     .refine((url) => !url.includes('?'), 'must not have a query')
     .describe(
-      'The `iss` of the tokens: a URL with the scheme, host and port at which clients reach this API. Only an admin may add or change it.',
+      'The `iss` of the tokens: a URL with the scheme, host and port at which clients reach this API. Only an admin may add, change or remove it.',
     ),
   audiences: z
     .array(z.string().min(1).max(URL_CHARS_MAX))

@@ -12,7 +12,7 @@ import {
   type RequestContext,
   toSeconds,
 } from 'raftway/plugin'
-import { createTokenSigner } from '#plugins/auth/tokens/own-tokens.ts'
+import { createTokenSigner, listTokenPlans } from '#plugins/auth/tokens/own-tokens.ts'
 import type { plugin } from './manifest.ts'
 import type { OAuthServerOptions } from './options.ts'
 
@@ -68,12 +68,17 @@ export function createTokenEndpoint(
     const key = authenticate(context, basic ?? [{ id, secret }])
     if ('status' in key) return key
 
-    const plans = key.identity.consumer?.spec.plans ?? []
+    const held = listTokenPlans(key.identity.consumer, host.api, host).map((each) => each.scope)
+    if (held.length === 0)
+      return refuse(
+        'OAUTH_UNAUTHORIZED_CLIENT',
+        `no Plan of the Consumer has {api: ${host.api}} in its \`access\``,
+      )
     const asked = [...new Set(scope.split(' '))].filter((each) => each !== '')
-    if (asked.some((each) => !plans.includes(each)))
+    if (asked.some((each) => !held.includes(each)))
       return refuse(
         'OAUTH_INVALID_SCOPE',
-        `the Plans of the Consumer are: ${plans.join(', ') || 'none'}`,
+        `the Plans of the Consumer whose \`access\` names this API have the scopes: ${held.join(' ')}`,
       )
     const targets = [...new Set([...values('resource'), ...values('audience')])]
     if (targets.some((each) => !known.includes(each))) return refuse('OAUTH_INVALID_TARGET')
@@ -87,7 +92,7 @@ export function createTokenEndpoint(
         'OAUTH_KEYS_UNAVAILABLE',
         'the gateway has not received the SigningKeySet of this API, or cannot decrypt it',
       )
-    const scopes = asked.length > 0 ? asked : plans
+    const scopes = asked.length > 0 ? asked : held
     const audiences = targets.length > 0 ? targets : known
     const body = JSON.stringify({
       access_token: signer.sign({ key, audiences, scopes, lifetimeSeconds }),
@@ -111,7 +116,7 @@ function readBasic(field: string | undefined): readonly Client[] | null {
   }))
 }
 
-/** The `apis` of the key and the `access` of the Plans apply where the token is used, so they need not list this API. */
+/** The `apis` of the key apply where the token is used, so they need not list this API. */
 function createClientCheck(
   host: Host,
 ): (context: RequestContext, readings: readonly Client[]) => ApiKeyCredential | Reply {

@@ -34,6 +34,12 @@ export const plugin = definePlugin({
   },
   cookies: { [SESSION_COOKIE]: { description: 'The session of a developer.' } },
   definition: {
+    restrictions: () => [
+      'catalog',
+      'plans.*.access=approval',
+      'plans.*.access=hidden',
+      'keys.lifetime',
+    ],
     checkApi,
     needsUpstream: () => false,
     notInDefaults: 'a portal belongs to one API: set it there',

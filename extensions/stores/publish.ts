@@ -5,6 +5,7 @@ import { configKey, nameOfText } from '#gateway/base/definition-text.ts'
 import { backoffMs, withJitter } from '#shared/base/backoff.ts'
 import { EXIT } from '#shared/registry/exit-codes.ts'
 import { CommandFailure } from '#cli/command/failures.ts'
+import { findRemovedCallers } from '#shared/definitions/removed-callers.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { describeError } from '#shared/base/errors.ts'
 import { VERSION } from '#shared/base/version.ts'
@@ -201,6 +202,7 @@ async function removeOldChunks(
   }
 }
 
+/** Throws CommandFailure if an API loses its `callers`. */
 function compare(lines: readonly Line[], base: Base): PublishResult['results'] {
   const stored = byKey([...base.chunks.keys()].flatMap(splitLines))
   const wanted = byKey(lines)
@@ -208,6 +210,9 @@ function compare(lines: readonly Line[], base: Base): PublishResult['results'] {
     const [before, after] = [stored.get(key)?.text, wanted.get(key)?.text]
     if (before === undefined) return { kind, name, change: 'created' }
     if (after === undefined) return { kind, name, change: 'deleted' }
+    if (kind === 'Api' && before !== after)
+      for (const { path, message } of findRemovedCallers(JSON.parse(before), JSON.parse(after)))
+        throw new CommandFailure(EXIT.invalid, `Api/${name}: ${path} ${message}`)
     return { kind, name, change: before === after ? 'unchanged' : 'changed' }
   })
 }

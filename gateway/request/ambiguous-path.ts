@@ -1,10 +1,8 @@
 import { METHOD_OVERRIDES } from '../http/http1/method-overrides.ts'
-import { isStricter, matchRoute, otherRoutes } from '#shared/routing/table.ts'
-import type { CompiledRoute } from '#shared/routing/types.ts'
+import { isStricter, matchRoute, otherRoutes, type isEvaded } from '#shared/routing/table.ts'
 import { errorReply, type Reply } from '../http/reply.ts'
 import { hasBorrowedRoute, type RequestContext } from './context.ts'
 import type { SharedServices } from './phases/plugin.ts'
-import type { RoutingTable } from '#shared/routing/compile/draft.ts'
 
 const AMBIGUOUS_PATH = errorReply('AMBIGUOUS_PATH')
 const AMBIGUOUS_METHOD = errorReply('AMBIGUOUS_PATH.method')
@@ -22,13 +20,14 @@ const OVERRIDES_MAX = 4
 export function refuseAmbiguousPath(
   context: RequestContext,
   { current, metrics }: Pick<SharedServices, 'current' | 'metrics'>,
-  canRefuse: (other: CompiledRoute, chosen: CompiledRoute, table: RoutingTable) => boolean,
+  canRefuse: typeof isEvaded,
 ): Reply | undefined {
   const { exchange, route } = context
   if (route === null) return undefined
   const { table } = current
   for (const other of otherRoutes(table, exchange, route)) {
-    if (other.traits.ambiguousPaths === 'allow' || !canRefuse(other, route, table)) continue
+    if (other.traits.ambiguousPaths === 'allow' || !canRefuse(other, route, table, exchange))
+      continue
     // No spelling of the path would lead such a request to another API.
     if (other.api !== route.api && hasBorrowedRoute(context)) continue
     metrics.pathWasAmbiguous(other.name)

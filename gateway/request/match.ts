@@ -1,4 +1,10 @@
-import { isStricter, matchRoute, otherRoutes, type RoutingTable } from '#shared/routing/table.ts'
+import {
+  isEvaded,
+  isStricter,
+  matchRoute,
+  otherRoutes,
+  type RoutingTable,
+} from '#shared/routing/table.ts'
 import { NO_IDENTITY_HEADERS } from '#shared/registry/identity-headers.ts'
 import type { CompiledRoute } from '#shared/routing/types.ts'
 import {
@@ -69,7 +75,7 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   context.internal.plugins = hasPlugins ? plugins.of(route) : null
   if (current.hasGuards || route.predicateCount > 0) {
     const ambiguous =
-      refuseAmbiguousPath(context, services, isStricter) ?? refuseMethodOverride(context, services)
+      refuseAmbiguousPath(context, services, isEvaded) ?? refuseMethodOverride(context, services)
     if (ambiguous !== undefined) return ambiguous
   }
   const isMove = exchange.method === 'MOVE' || exchange.method === 'COPY'

@@ -10,6 +10,7 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
+    restrictions: () => ['allow', 'allow.*.values', 'deny', 'deny.*', 'deny.*.values.*'],
     impact: {
       admitsLabels({ allow, deny = [] }, labels) {
         const fits = ({ label, values }: (typeof deny)[number]): boolean =>

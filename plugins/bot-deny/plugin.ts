@@ -10,6 +10,7 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
+    restrictions: () => ['deny.*', 'missing=deny'],
     regexes: ({ deny, allow }) => [...regexesIn('deny', deny), ...regexesIn('allow', allow)],
   },
 })

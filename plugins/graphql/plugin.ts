@@ -52,6 +52,18 @@ export default definePlugin({
     },
   },
   definition: {
+    restrictions: () =>
+      [
+        'allowedFields',
+        'deniedFields',
+        'deniedFields.*',
+        'introspection=false',
+        'operationNames',
+        'operations',
+        'persistedQueries',
+      ]
+        .flatMap((path) => [path, `rules.*.${path}`])
+        .concat('rules', 'rules.*', 'rules.*.consumers', 'rules.*.plans', 'rules.*.roles'),
     formats: { schema: 'text' },
     units: ['query-cost'],
     notInDefaults:

@@ -98,6 +98,7 @@ export default definePlugin({
     },
   },
   definition: {
+    restrictions: () => ['models'],
     references({ key, providers = {} }) {
       const named = Object.entries(providers).map(([name, { key: own, upstream }]) => ({
         path: `providers.${name}.key`,

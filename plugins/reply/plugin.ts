@@ -17,6 +17,7 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
+    restrictions: () => [],
     impact: { isPredictable: true },
     formats: { openapi: 'json' },
     fixedResponse({ openapi, redirect, status }) {

@@ -9,4 +9,7 @@ export default definePlugin({
     options: () => import('./options.ts'),
     setup: () => import('./setup.ts'),
   },
+  definition: {
+    restrictions: () => [],
+  },
 })

@@ -11,6 +11,12 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
+    restrictions: ({ any = [] }) => [
+      'all',
+      'all.*',
+      'any',
+      ...(Array.isArray(any[0]) ? ['any.*'] : []),
+    ],
     impact: {
       admitsRoles: (options, hasRole) =>
         (options.all ?? []).every(hasRole) &&

@@ -17,6 +17,7 @@ export default definePlugin({
     SCRIPT_BUSY: { status: 503, message: 'too many requests are waiting for the plugin `script`' },
   },
   definition: {
+    restrictions: () => [],
     references: ({ source }: { readonly source: string }) => ({
       upstreams: [
         ...upstreamsInScript(source).map((upstream) => ({ path: 'source', upstream })),

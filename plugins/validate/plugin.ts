@@ -11,6 +11,7 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
+    restrictions: () => ['openapi', 'body', 'query', 'headers'],
     formats: { openapi: 'json', body: 'json-schema', query: 'json-schema', headers: 'json-schema' },
   },
 })

@@ -272,6 +272,12 @@ const SERVING_FIELDS = {
       'The services that may call this API, by their gateway groups. ["*"]: every service. []: none. The API is then served on the mesh ' +
         'port of its gateways, and on no other port.',
     ),
+  public: z
+    .boolean()
+    .optional()
+    .describe(
+      'true: confirms that the API is served on the public ports. Required only in a write that removes `callers`.',
+    ),
   internal: z
     .boolean()
     .optional()
@@ -361,6 +367,11 @@ export const apiSpecSchema = lazy(() =>
             [field],
             'cannot be combined with `callers`, which takes the API off all other ports: remove it, or write a second API',
           )
+      if (spec.public === true && (spec.callers !== undefined || spec.internal === true))
+        report(
+          ['public'],
+          'cannot be combined with `callers` or `internal`, which take the API off the public ports: remove one of them',
+        )
       for (const [at, route] of spec.routes.entries()) {
         if (route.callers !== undefined && spec.callers === undefined)
           report(

@@ -132,6 +132,11 @@ export type DefinitionRules<Options = never> = {
   readonly impact?: ImpactRules<Options>
   /** Whether it admits only clients from known networks, which protects a route as authentication does. */
   readonly restrictsNetworks?: (options: Options) => boolean
+  /**
+   * The options without which it admits more requests, so that a write that removes one gets a warning. `audiences` is an option,
+   * `deny.*` any item of a list or member of an object, and `missing=deny` an option with that value. Default: all options.
+   */
+  readonly restrictions?: (options: Options) => readonly string[]
   /** It authenticates the gateway to targets, so a route without protection would lend that credential to anyone. */
   readonly addsCredential?: true
   /** What it charges with `context.charge`. Limits and quotas may count these units only on routes with such a plugin. */

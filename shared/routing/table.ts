@@ -89,5 +89,5 @@ export { applyChanges, applyInSteps } from './compile/apply.ts'
 export { effectivePlugins } from './compile/compile-defaults.ts'
 export { explain, explainInSteps } from './match/explain.ts'
 export { matchRoute } from './match/match.ts'
-export { hasGuards, isStricter, otherRoutes } from './match/other-readings.ts'
+export { hasGuards, isEvaded, isStricter, otherRoutes } from './match/other-readings.ts'
 export type { RoutingTable }

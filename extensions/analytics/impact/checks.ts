@@ -10,6 +10,7 @@ import { hasGroup } from '#shared/base/groups.ts'
 import { isEnforced } from '#shared/registry/enforce.ts'
 import type { PluginSet } from '#shared/registry/schema.ts'
 import { findFixedResponse } from '#shared/routing/compile/plugin-rules.ts'
+import { hasLogin, listLoginPlugins, needsLogin } from '#shared/routing/lost-checks.ts'
 import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
 import { effectivePlugins } from '#shared/routing/table.ts'
@@ -67,10 +68,7 @@ const PREDICTED = [
   ...BY_CONSUMER,
   ...pluginsWhere(({ isPredictable }) => isPredictable),
 ]
-/** These can replace each other. */
-const LOGIN = [catalog().authentication, ...catalog().authenticators].filter(
-  (name) => catalog().rules.get(name)?.impact?.identifies === undefined,
-)
+const LOGIN = listLoginPlugins()
 
 /** The plugins that act on the requests of a route. */
 export function enforcedOn({ table }: ConfigSide, route: RouteEntry): PluginSet {
@@ -87,23 +85,6 @@ export function enforcedOn({ table }: ConfigSide, route: RouteEntry): PluginSet 
 
 const NO_PLUGINS: PluginSet = {}
 const ENFORCED = new WeakMap<PluginSet, PluginSet>()
-
-/** Whether a route authenticates clients in one of these ways. */
-export function hasLogin(
-  plugins: PluginSet,
-  ways: readonly string[] = catalog().authenticators,
-): boolean {
-  const identifies = (name: string): boolean =>
-    catalog()
-      .rules.get(name)
-      ?.impact?.identifies?.(optionsOf(plugins, name) as never) ?? true
-  return ways.some((name) => findRefusingOptions(plugins, name) !== undefined && identifies(name))
-}
-
-function needsLogin(plugins: PluginSet): boolean {
-  const { require, anonymous } = findLoginRules(plugins) ?? {}
-  return hasLogin(plugins) && require !== 'none' && anonymous === undefined
-}
 
 /** Returns how both configs see a sender. */
 export function resolveVisits(
@@ -140,30 +121,6 @@ export function judgeService({ from, to }: Move, service: string): readonly Verd
   return admits(to)
     ? null
     : [{ effect: 'refused', detail: 'would be cut off with 403 CALLER_NOT_ALLOWED' }]
-}
-
-/** Returns the checks that a route has and its successor lacks. */
-export function listLostChecks(
-  before: Pick<Visit, 'route' | 'plugins'>,
-  after: Pick<Visit, 'route' | 'plugins'>,
-): readonly string[] {
-  const isLost = (name: string): boolean =>
-    findRefusingOptions(before.plugins, name) !== undefined &&
-    findRefusingOptions(after.plugins, name) === undefined
-  const lost = catalog().refusing.filter((name) => {
-    if (!LOGIN.includes(name)) return !NOT_CHECKS.includes(name) && isLost(name)
-    if (
-      name === catalog().authentication ||
-      findRefusingOptions(before.plugins, name) === undefined
-    )
-      return false
-    if (!needsLogin(before.plugins)) return !hasLogin(after.plugins)
-    const neededAll = findLoginRules(before.plugins)?.require === 'all'
-    const needsAll = findLoginRules(after.plugins)?.require === 'all'
-    return !needsLogin(after.plugins) || (neededAll && (isLost(name) || !needsAll))
-  })
-  if (before.route.traits.isHttpsOnly && !after.route.traits.isHttpsOnly) lost.push('https')
-  return lost
 }
 
 /** Returns why the proposed config refuses a sender that the current one admits, or why that is unknown. Null: it admits them. */

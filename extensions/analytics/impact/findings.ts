@@ -5,9 +5,9 @@ import type { RoutingTable } from '#shared/routing/table.ts'
 import type { Scan, ScanSummary, ScanRows } from '../store/scans.ts'
 import type { StoreClient } from '../store/store-client.ts'
 import type { Selection } from '../store/traffic-query.ts'
+import { listLostChecks } from '#shared/routing/lost-checks.ts'
 import {
   judgeService,
-  listLostChecks,
   loosenedCheck,
   newRefusal,
   refusalAt,

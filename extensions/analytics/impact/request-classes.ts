@@ -3,7 +3,7 @@ import { tableOfGroup } from '#shared/routing/groups/group-table.ts'
 import { possibleRoutes } from '#shared/routing/match/explain.ts'
 import { MESH_HOST } from '#shared/routing/match/hosts.ts'
 import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
-import { isStricter, matchRoute, otherRoutes, type RoutingTable } from '#shared/routing/table.ts'
+import { isEvaded, matchRoute, otherRoutes, type RoutingTable } from '#shared/routing/table.ts'
 import type { RequestView } from '#shared/routing/types.ts'
 import type { ScanRows } from '../store/scans.ts'
 import { TEXT_CHARS_MAX } from '../store/traffic-query.ts'
@@ -188,7 +188,7 @@ function findDoubt(
   if (moves.length > MOVES_MAX) return 'their route depends on a header or on the query'
   if (request.path.length >= TEXT_CHARS_MAX) return 'their path is too long to be stored'
   const isAmbiguous = (table: RoutingTable, route: RouteEntry): boolean =>
-    otherRoutes(table, request, route).some((other) => isStricter(other, route, table))
+    otherRoutes(table, request, route).some((other) => isEvaded(other, route, table, request))
   return moves.some(({ from, to }) => to && isAmbiguous(after, to) && !isAmbiguous(before, from))
     ? 'their path would be ambiguous'
     : null

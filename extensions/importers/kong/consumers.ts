@@ -8,7 +8,7 @@ import { hashedKey } from '#cli/consumers/import/rows.ts'
 import { Names } from '../parts/names.ts'
 import { hashedPassword } from '../parts/password.ts'
 import type { ImportedDefinition } from '../source.ts'
-import { convertClient, listScopes } from './oauth.ts'
+import { buildScopePlans, convertClient } from './oauth.ts'
 import type { Callers } from './callers.ts'
 import type { RouteDraft } from './draft.ts'
 import { Fields, textAt } from './read/fields.ts'
@@ -64,6 +64,8 @@ type Parts = {
   readonly callers: Callers
   readonly remarks: Remarks
   readonly apis: readonly { readonly name: string; readonly drafts: readonly RouteDraft[] }[]
+  /** The APIs that issue tokens. */
+  readonly servers: readonly string[]
   readonly rulesOf: RulesOf
   readonly buckets: ReadonlyMap<string, string>
 }
@@ -96,12 +98,15 @@ export function consumerDefinitions(
     ({ owner }) => owner.place,
   )
   const known = new Set<string>()
-  const scopes = listScopes(
-    parts.apis.flatMap((api) => api.drafts),
-    [...plans.values()],
-    remarks,
-  )
   const validIn = findKeyApis(parts.apis)
+  const drafts = parts.apis.flatMap((api) => api.drafts)
+  const ofScopes = buildScopePlans(
+    drafts,
+    [...parts.servers, ...(validIn.secrets ?? [])],
+    planNames,
+  )
+  // The Plans of scopes must not limit a client's other credentials.
+  const unlimited = { kind: 'Plan', name: planNames.allocate('all-apis', 'plan'), spec: {} }
   const consumers = config.consumers.map((consumer): ImportedDefinition => {
     const own = plugins.get(consumer.place) ?? []
     const names = (members.get(consumer.place) ?? []).flatMap(({ place }) => plans.get(place) ?? [])
@@ -111,8 +116,11 @@ export function consumerDefinitions(
       validIn,
       consumer: callers.nameOf(consumer),
     })
-    if (owned.get(consumer.place)?.some(({ list }) => list === 'oauth2_credentials'))
-      names.push(...scopes)
+    const lists = new Set(owned.get(consumer.place)?.map(({ list }) => list))
+    if (lists.has('oauth2_credentials') && ofScopes.length > 0) {
+      if (lists.size > 1 && names.length === 0) names.push(unlimited.name)
+      names.push(...ofScopes.map(({ name }) => name))
+    }
     const roles = callers.groupsOf(consumer).map((group) => callers.roleForGroup(group))
     const metadata = callers.buildMetadata(consumer)
     const labels = callers.buildLabels(consumer)
@@ -127,12 +135,10 @@ export function consumerDefinitions(
     const name = callers.nameOf(consumer)
     return { kind: 'Consumer', name, ...withoutEmpty({ labels }), spec }
   })
-  const ofScopes = scopes.map((name) => ({
-    kind: 'Plan',
-    name,
-    spec: { description: 'An OAuth scope.' },
-  }))
-  return [...ofGroups, ...ofScopes, ...consumers]
+  const isUsed = consumers.some(({ spec }) =>
+    (spec as ConsumerSpec).plans?.includes(unlimited.name),
+  )
+  return [...ofGroups, ...ofScopes, ...(isUsed ? [unlimited] : []), ...consumers]
 }
 
 /** The APIs in which each type of key is valid. Undefined: all. */

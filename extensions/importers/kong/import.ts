@@ -52,6 +52,7 @@ export const importKong: ImportSource = (input) => {
       name,
       drafts: own.map(({ draft }) => draft),
     })),
+    servers: servers.definitions.map(({ name }) => name),
     rulesOf: (plugin) => buildAccessRules(plugin, apis),
   })
   const written = apis.map(({ definition, plans: own }) => {

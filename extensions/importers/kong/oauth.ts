@@ -1,14 +1,17 @@
 // Kong's plugin `oauth2`, for client credentials. Source: Kong, `kong/plugins/oauth2`.
 import { hashedKey } from '#cli/consumers/import/rows.ts'
-import { NAME_PATTERN } from '#shared/schemas/common.ts'
 import { API_KEY_CHARS_MAX } from '#shared/base/bounds.ts'
+import type { Names } from '../parts/names.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { describeNewClientId, hasTokenServer, WITHOUT_ISSUERS } from '../parts/token-servers.ts'
+import type { ImportedDefinition } from '../source.ts'
 import type { RouteDraft } from './draft.ts'
 import type { PluginReader } from './plugin-reader.ts'
 import { addLogin, convertKeep } from './plugins/access.ts'
 import type { Fields } from './read/fields.ts'
 
+/** RFC 6749 3.3. No client can ask for another one. */
+const SCOPE = /^[\x21\x23-\x5b\x5d-\x7e]{1,256}$/
 const OTHER_GRANTS = ['enable_authorization_code', 'enable_implicit_grant', 'enable_password_grant']
 
 /** `oauth2`: tokens that Kong issued. `linkTokenServers` completes it. */
@@ -95,22 +98,22 @@ export function convertClient(
   return hashedKey(secret)
 }
 
-/** Returns the scopes that can become Plans, and reports the others. Kong grants every scope to every client. */
-export function listScopes(
+/**
+ * Returns a Plan for each scope, or one if there are none. Kong grants every scope to every client. `apis` are those that issue or
+ * accept tokens.
+ */
+export function buildScopePlans(
   drafts: readonly RouteDraft[],
-  taken: readonly string[],
-  remarks: Remarks,
-): readonly string[] {
-  const scopes = drafts.flatMap(({ oauth }) =>
-    (oauth?.scopes ?? []).filter((scope) => {
-      const isUsable = NAME_PATTERN.test(scope) && !taken.includes(scope)
-      if (!isUsable)
-        remarks.lost(
-          `${oauth?.place}.config.scopes`,
-          `${scope} cannot be the name of a new Plan: clients must not ask for this scope`,
-        )
-      return isUsable
-    }),
+  apis: readonly string[],
+  names: Names,
+): readonly ImportedDefinition[] {
+  if (apis.length === 0) return []
+  const scopes = new Set(
+    drafts.flatMap(({ oauth }) => oauth?.scopes ?? []).filter((each) => SCOPE.test(each)),
   )
-  return [...new Set(scopes)]
+  return (scopes.size === 0 ? ['oauth-client'] : [...scopes]).map((scope) => {
+    const name = names.allocate(scope, 'scope')
+    const spec = { ...(name !== scope && { scope }), access: apis.map((api) => ({ api })) }
+    return { kind: 'Plan', name, spec }
+  })
 }

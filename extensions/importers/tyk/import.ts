@@ -109,7 +109,7 @@ function reportRights({ policies, sessions }: TykFiles, { remarks }: Context): v
 
 /** Returns a Plan for each policy, and another one if both keys and tokens have it. */
 function buildPlans(
-  { read }: ReadApis,
+  { read, servers }: ReadApis,
   made: MadeApis,
   { files, context }: SharedInputs,
 ): readonly ImportedDefinition[] {
@@ -121,6 +121,8 @@ function buildPlans(
     ),
   )
   const keyed = listKeyedPolicies(files)
+  const ofClients = new Set(files.clients.map((each) => each.at('policy_id').text))
+  const issuers = servers.map(({ name }) => ({ api: name }))
   const isRanked = files.sessions.some((session) => listPolicies(session).length > 1)
   const all = context.policies.all ?? []
   const rates = all.map(({ field }) => computeRate(field))
@@ -132,7 +134,7 @@ function buildPlans(
       ...(isRanked
         ? { priority: rates.filter((rate) => rate < computeRate(policy.field)).length }
         : {}),
-      ...convertRights(policy, made),
+      access: [...convertRights(policy, made).access, ...(ofClients.has(policy.id) ? issuers : [])],
       ...convertAllowance(policy.field, { callerClaim: null, isRanked }, made),
     }
     return [{ kind: 'Plan', name: policy.plan, spec }, ...ofTokens]
@@ -160,7 +162,7 @@ function tokenPlan(
 }
 
 /** Policies without rights of their own must not open everything. */
-function convertRights({ field }: Policy, made: MadeApis): { readonly access: object } {
+function convertRights({ field }: Policy, made: MadeApis): { readonly access: readonly object[] } {
   const partitions = field.at('partitions')
   const isWithout =
     field.at('is_inactive').isOn ||

@@ -20,7 +20,7 @@ export type RouteContext = {
 /** What the filters of a rule, or of one of its backends, amount to. */
 export type Filters = {
   readonly plugins: Plugins
-  /** Whether a RoutePlugins is among them. */
+  /** Whether a RoutePlugins, a redirect or a rewrite of the path is among them. */
   readonly mayProtect: boolean
   readonly mirrors: readonly object[]
   readonly path: PathModifier | undefined
@@ -89,7 +89,7 @@ export function readFilters(
   )
   return {
     plugins,
-    mayProtect: extensions.length > 0,
+    mayProtect: extensions.length > 0 || (redirect ?? rewrite?.path) !== undefined,
     mirrors,
     path: (rewrite ?? redirect)?.path,
     hostname: rewrite?.hostname,

@@ -154,7 +154,7 @@ function buildAction(context: RouteContext, rule: Rule): Action {
       upstreams.length === 1
         ? { upstream: upstreams[0]?.upstream }
         : { split: { branches: upstreams } }
-    return { ...route, ...destination, ambiguousPaths: hasPlugins(rule) ? undefined : 'allow' }
+    return { ...route, ...destination, ...(hasPlugins(rule) && { ambiguousPaths: undefined }) }
   }
 }
 

@@ -12,7 +12,20 @@ export const AUDIENCES = ['https://orders.example', 'https://billing.example']
 /** Returns the Consumer CLIENT, with SECRET as its key. */
 export function client(spec: object = {}, key: object = {}): Input {
   const keys = [{ name: 'main', hash: hashApiKey(SECRET), ...key }]
-  return { kind: 'Consumer', name: CLIENT, spec: { credentials: { keys }, ...spec } }
+  return {
+    kind: 'Consumer',
+    name: CLIENT,
+    spec: { plans: ['partner'], credentials: { keys }, ...spec },
+  }
+}
+
+/** Returns a Plan that allows tokens, and these APIs. */
+export function tokenPlan(name: string, apis: readonly string[], spec: object = {}): Input {
+  return {
+    kind: 'Plan',
+    name,
+    spec: { access: ['auth', ...apis].map((api) => ({ api })), ...spec },
+  }
 }
 
 /** Returns an API with `oauth-server`. */
@@ -65,7 +78,12 @@ export async function startIssuer() {
     expect({ status, json }).toMatchObject({ status: 200 })
     return String(json['access_token'])
   }
-  await groups.put(server(issuer), trusting('orders'), client())
+  await groups.put(
+    server(issuer),
+    trusting('orders'),
+    tokenPlan('partner', ['orders', 'billing']),
+    client(),
+  )
   return {
     ...groups,
     startGateway: groups.gateway,

@@ -1,5 +1,7 @@
 // Goal: only an admin introduces an issuer, its private keys stay with its groups, and they change without a failed call.
 // @module-tag processes
+import * as fc from 'fast-check'
+import { exportJWK, generateKeyPair, SignJWT } from 'jose'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -8,6 +10,7 @@ import { DefinitionsDirectory } from '#gateway/config/sources/definitions-dir.ts
 import { SILENT } from '#shared/base/logger.ts'
 import { raftway } from '#test/cli/terminal.ts'
 import { call as callNode } from '#test/conformance/api-client.ts'
+import { startTarget } from '#test/gateway/support/target.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'
 import { startCluster } from '#test/nodes/cluster.ts'
 import { operationsOf, startGroups } from '#test/nodes/group-cluster.ts'
@@ -82,7 +85,7 @@ test('the leader makes the changes that are due, and gateways get them', async (
   expect([await call(token), await call(await fetchToken())]).toEqual([CLIENT, CLIENT])
 })
 
-test('only an admin introduces or moves an issuer, and it belongs to one API', async () => {
+test('only an admin introduces, moves or removes an issuer, and it belongs to one API', async () => {
   const { admin, as, cluster } = await startGroups()
   const editor = as(
     await addToken(cluster, 'team', { role: 'editor', groups: ['default', 'edge'] }),
@@ -101,11 +104,83 @@ test('only an admin introduces or moves an issuer, and it belongs to one API', a
     await write(editor, server(`${ISSUER}2`)),
     await write(editor, server(ISSUER, { groups: ['default', 'edge'] })),
     await write(admin, server(ISSUER, { hosts: ['other.example'] }, 'other')),
+    await write(editor, server(ISSUER, { plugins: { reply: { status: 200 } } })),
     (await editor('DELETE /v1/apis/auth')).status,
+    (await admin('DELETE /v1/apis/auth')).status,
     await write(editor, server(ISSUER)),
-  ]).toEqual([403, 200, 200, 403, 403, 422, 200, 403])
-  for (const plural of ['signingkeysets', 'tokenissuers'])
-    expect((await admin(`GET /v1/${plural}`)).body.items).toEqual([])
+  ]).toEqual([403, 200, 200, 403, 403, 422, 403, 403, 200, 403])
+  expect((await admin('GET /v1/signingkeysets')).body.items).toEqual([])
+})
+
+test('a reference to an issuer never fetches keys, whatever becomes of the issuer', async () => {
+  const { admin, call, put, trusting } = await startIssuer()
+  const { privateKey, publicKey } = await generateKeyPair('ES256')
+  const keys = [await exportJWK(publicKey)]
+  const forger = await startTarget(({ url = '' }, response) => {
+    const issuer = `${forger.url}/${url.split('/')[1]}`
+    response.end(JSON.stringify({ issuer, jwks_uri: `${issuer}/jwks`, keys }))
+  })
+  onTestFinished(() => forger.close())
+  let runs = 0
+  const STEPS = [
+    'delete',
+    'rename',
+    'move',
+    'add',
+    'refer',
+    'forget',
+    'rollback',
+    'revert',
+    'stage',
+  ] as const
+  const steps = fc.array(fc.tuple(fc.constantFrom(...STEPS), fc.nat()), {
+    minLength: 1,
+    maxLength: 6,
+  })
+  const property = fc.asyncProperty(steps, fc.boolean(), async (all, hasKeys) => {
+    const issuer = `${forger.url}/run${runs++}`
+    const orders = trusting(
+      'orders',
+      {},
+      { issuers: [issuer], ...(hasKeys && { keys: [{ jwks: `${issuer}/jwks` }] }) },
+    )
+    const other = (...given: string[]) =>
+      server(
+        issuer,
+        { hosts: ['other.example'], ...(given.length > 0 && { plugins: { reply: {} } }) },
+        'other',
+      )
+    const revisions: number[] = [(await put(server(issuer), other('without'), orders)).revision]
+    const forged = await new SignJWT({ iss: issuer })
+      .setProtectedHeader({ alg: 'ES256' })
+      .setExpirationTime('1h')
+      .sign(privateKey)
+    for (const [step, pick] of all) {
+      const revision = revisions[pick % revisions.length]
+      const writes = {
+        delete: ['transactions', { operations: [{ op: 'delete', kind: 'Api', name: 'auth' }] }],
+        rename: ['transactions', { operations: operationsOf([server(`${issuer}-2`)]) }],
+        move: ['transactions', { operations: operationsOf([server(`${issuer}-2`), other()]) }],
+        add: ['transactions', { operations: operationsOf([server(issuer), other('without')]) }],
+        refer: ['transactions', { operations: operationsOf([orders]) }],
+        forget: ['transactions', { operations: [{ op: 'delete', kind: 'Api', name: 'orders' }] }],
+        stage: [
+          'rollouts',
+          { operations: [{ op: 'delete', kind: 'Api', name: 'auth' }], steps: [50] },
+        ],
+        rollback: ['rollback', { revision }],
+        revert: ['revert', { revision }],
+      } as const
+      const { status, body } = await admin(
+        `POST /v1/${writes[step][0]}?wait=applied`,
+        writes[step][1],
+      )
+      if (status === 200) revisions.push(body.revision)
+      expect(await call(forged)).toBeOneOf([401, 404, 503])
+    }
+  })
+  await fc.assert(property, { numRuns: 25 })
+  expect(forger.requests).toEqual([])
 })
 
 test('private keys reach only the groups of the API, are never shown, and outlive a replaced config', async () => {

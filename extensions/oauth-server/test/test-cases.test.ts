@@ -9,7 +9,7 @@ test('a case asks for a token, or calls with one, as a Consumer', async () => {
   const definitions = [
     server(ISSUER),
     shop({ plugins: { jwt: { issuers: [ISSUER], audiences: ['https://orders.example'] } } }),
-    { kind: 'Plan', name: 'buy', spec: { access: [{ api: 'shop' }] } },
+    { kind: 'Plan', name: 'buy', spec: { access: [{ api: 'auth' }, { api: 'shop' }] } },
     { kind: 'Plan', name: 'pay', spec: { access: [{ api: 'auth' }] } },
     client({ plans: ['buy', 'pay'] }),
     { kind: 'Consumer', name: 'former', spec: { enabled: false } },

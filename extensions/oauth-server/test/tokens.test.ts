@@ -19,6 +19,7 @@ import {
   SECRET,
   server,
   startIssuer,
+  tokenPlan,
   type Issuer,
 } from './issuer.ts'
 
@@ -125,6 +126,8 @@ const ENDINGS: Record<string, (issuer: Issuer) => Promise<unknown>> = {
   'its key expires': ({ put }) => put(client({}, { expiresAt: PAST })),
   'its key is replaced': ({ put }) => put(client({}, { hash: hashApiKey('another') })),
   'its key loses the API': ({ put }) => put(client({}, { apis: ['billing'] })),
+  'its Plan loses the issuer': ({ put }) => put(plan('partner', { access: [{ api: 'orders' }] })),
+  'its Consumer loses its Plans': ({ put }) => put(client({ plans: [] })),
   'its Consumer is disabled': ({ put }) => put(client({ enabled: false })),
   'its Consumer is created again': async ({ put, write }) => {
     await write(`DELETE /v1/consumers/${CLIENT}`)
@@ -170,17 +173,32 @@ test('a Consumer that may not call gets no token', async () => {
   }
 })
 
+test('a client gets a token only through a Plan whose `access` names the API of the issuer', async () => {
+  const { admin, call, fetchToken, put, request, trusting } = await startIssuer()
+  await put(plan('all', {}), plan('stock', { access: [{ api: 'stock' }] }), trusting('stock'))
+  for (const plans of [undefined, [], ['all'], ['stock']]) {
+    await put(client({ plans }))
+    expect(await request()).toMatchObject({ status: 400, json: { error: 'unauthorized_client' } })
+  }
+  await put(client({ plans: ['all', 'stock', 'partner'] }), plan('all', { scope: 'partner' }))
+  expect((await request({ scope: 'stock' })).json['error']).toBe('invalid_scope')
+  const token = await fetchToken()
+  expect([await call(token), await call(token, '/stock')]).toEqual([CLIENT, 403])
+  for (const scope of ['', 'a b', 'a"', 'a\\', 'é'])
+    expect((await admin('PUT /v1/plans/all', { spec: { scope } })).status).toBe(422)
+})
+
 test('a narrower scope or audience allows less, and evades no limit', async () => {
   const { call, fetchToken, issuer, put, trusting } = await startIssuer()
   const limits = [{ name: 'all', limit: 3, window: '1h', algorithm: 'token-bucket' }]
   await put(
-    plan('buy', { access: [{ api: 'orders' }], roles: ['buyer'] }),
-    plan('pay', { access: [{ api: 'billing' }], roles: ['payer'], limits }),
+    tokenPlan('buy', ['orders'], { roles: ['buyer'], scope: 'orders:read,write' }),
+    tokenPlan('pay', ['billing'], { roles: ['payer'], limits }),
     client({ plans: ['buy', 'pay'] }, { apis: ['orders', 'billing'] }),
     trusting('billing', {}, { issuers: [issuer], audiences: ['https://billing.example'] }),
   )
-  const [all, buy] = [await fetchToken(), await fetchToken({ scope: 'buy' })]
-  expect(decode(all, 1)['scope']).toBe('buy pay')
+  const [all, buy] = [await fetchToken(), await fetchToken({ scope: 'orders:read,write' })]
+  expect(decode(all, 1)['scope']).toBe('orders:read,write pay')
   expect(await call(all, '/billing')).toBe(`${CLIENT} buyer,payer`)
   expect(await call(buy, '/billing')).toBe(403)
   for (const name of ['resource', 'audience'])

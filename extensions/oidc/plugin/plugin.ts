@@ -1,4 +1,5 @@
 import { definePlugin } from 'raftway/define'
+import { CLAIM_RESTRICTIONS } from '#plugins/auth/tokens/claim-restrictions.ts'
 import type { OidcOptions } from './options.ts'
 import { plansOfScopes } from '#plugins/auth/tokens/scope-plans.ts'
 
@@ -22,6 +23,7 @@ export default definePlugin({
     service: () => import('./service.ts'),
   },
   definition: {
+    restrictions: () => CLAIM_RESTRICTIONS,
     impact: { credentials: 'claims' },
     references: ({ clientSecret, issuer, sessionSecret, scopes }: Partial<OidcOptions>) => ({
       urls: [{ path: 'issuer', url: issuer }],

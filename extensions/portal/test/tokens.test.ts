@@ -21,6 +21,7 @@ test('a developer pastes the command of a new key, of the account and of the API
   const portal = await TestPortal.open(url)
   const server = { 'oauth-server': { issuer, audiences: ['shop'] } }
   await put(url, 'apis/login', { routes: [{ path: '/oauth/' }], plugins: server })
+  await put(url, 'plans/free', { access: [{ api: 'login' }, { api: 'shop' }] })
   const plugins = { jwt: { issuers: [issuer], audiences: ['shop'] }, reply: { status: 200 } }
   await put(url, 'apis/shop', { routes: [{ path: '/shop' }], plugins })
   await put(url, 'apis/news', { routes: [{ path: '/news' }], plugins: { reply: { status: 200 } } })

@@ -18,6 +18,7 @@ export default definePlugin({
     },
   },
   definition: {
+    restrictions: () => [],
     impact: {
       admitsAddress: ({ networks = [], countries }, isWithin) =>
         isWithin(networks) || (countries === undefined ? false : null),

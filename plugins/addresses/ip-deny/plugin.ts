@@ -10,6 +10,7 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
+    restrictions: () => ['networks', 'networks.*', 'countries', 'countries.*'],
     impact: {
       admitsAddress: ({ networks = [], countries }, isWithin) =>
         !isWithin(networks) && (countries === undefined ? true : null),

@@ -22,6 +22,7 @@ export default definePlugin({
     service: () => import('./service.ts'),
   },
   definition: {
+    restrictions: () => ['agreeOn'],
     login: ({ require, anonymous }) => ({ require, anonymous }),
     identityHeaders: ({ headers = {} }) => ({
       set: Object.values(headers).flatMap((each = {}) =>

@@ -12,6 +12,7 @@ export default definePlugin({
     testCredentials: () => import('./test-credentials.ts'),
   },
   definition: {
+    restrictions: () => ['htpasswd'],
     admitsOnlyConsumers: ({ htpasswd }) => htpasswd === undefined,
     identityHeaders: ({ keep }) => ({ schemes: keep === true ? ['basic'] : [] }),
   },

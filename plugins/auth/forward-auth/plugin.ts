@@ -28,6 +28,7 @@ export default definePlugin({
     testCredentials: () => import('./test-credentials.ts'),
   },
   definition: {
+    restrictions: () => ['bodyBytesMax', 'consumer', 'identityHeader', 'urlSuffix', 'setHeaders.*'],
     impact: {
       credentials: 'claims',
       identifies: ({ identityHeader }) => identityHeader !== undefined,

@@ -13,6 +13,15 @@ export default definePlugin({
     service: () => import('./service.ts'),
   },
   definition: {
+    restrictions: () => [
+      'algorithms',
+      'components',
+      'components.*',
+      'forms',
+      'maxAge',
+      'nonce=required',
+      'digest=required',
+    ],
     references: () => ({ consumers: 'with-secrets' }),
     admitsOnlyConsumers: () => true,
     identityHeaders: ({ keep }) =>

@@ -2,11 +2,11 @@ import type { Claims, Consumer } from 'raftway/callers'
 import { Identity } from 'raftway/plugin'
 import { withReason, type PluginServices, type Reply } from 'raftway/plugin'
 import { insufficientScope, TOKEN_REPLIES } from '../tokens/bearer.ts'
-import { splitClaim } from '../tokens/claim-values.ts'
 import {
   computeBinding,
   findOwnIssuers,
   KEY_CLAIM,
+  listTokenPlans,
   type OwnIssuer,
   type OwnIssuers,
 } from '../tokens/own-tokens.ts'
@@ -33,10 +33,11 @@ const KEY_GONE = revoked(
   'the API key of the token was revoked or disabled, or its Consumer is not in this gateway group',
 )
 const SIGNER_GONE = revoked('the signing key of the token was withdrawn')
+const ISSUER_GONE = revoked('the issuer of the token was removed from this cluster')
 const OTHER_GROUP = revoked('the Consumer of the token is not valid in the groups of the issuer')
 const NO_PLAN = withReason(
   insufficientScope([]),
-  'the Consumer has none of the Plans in the scope of the token',
+  'the Consumer has no Plan that is in the scope of the token, and whose `access` names the API of the issuer',
 )
 const NOT_LISTED = withReason(
   TOKEN_REPLIES.invalid,
@@ -81,6 +82,7 @@ export class OwnVerifier {
       return wouldFetch && KEY_CLAIM in claims ? UNKNOWN_ISSUER : this.#all
     }
     if (listed.length === 0) return NOT_LISTED
+    if (issuer.keys.length === 0) return ISSUER_GONE
     let sources = this.#sources.get(issuer)
     if (sources === undefined) {
       const keys = issuer.keys.flatMap(({ jwk }) => keyOfJwk(jwk) ?? [])
@@ -105,9 +107,11 @@ export class OwnVerifier {
     if (!key?.isEnabled || key.identity.consumer === null) return KEY_GONE
     const { consumer, credential, createdAtMs, apis, validity } = key.identity
     if (!this.#isValidIn(issuer.groups, consumer)) return OTHER_GROUP
-    const scopes = splitClaim(claims['scope'])
-    const held = consumer.spec.plans?.filter((plan) => scopes.includes(plan)) ?? []
-    if (scopes.length > 0 && held.length === 0) return NO_PLAN
+    const scopes = String(claims['scope']).split(' ')
+    const held = listTokenPlans(consumer, issuer.api, this.#dependencies).flatMap(
+      ({ plan, scope }) => (scopes.includes(scope) ? plan : []),
+    )
+    if (held.length === 0) return NO_PLAN
     const identity = new Identity({
       consumer,
       credential,
@@ -116,7 +120,7 @@ export class OwnVerifier {
       plans,
       key: key.hash,
       apis: apis ?? undefined,
-      grantingPlans: held.length === 0 ? undefined : [...held, ...plans],
+      grantingPlans: [...held, ...plans],
       validity: (own) => (this.identify(claims, plans) instanceof Identity ? validity(own) : 0),
     })
     this.#states.set(identity, { untilMs: key.expiresAtMs, version: this.version })

@@ -1,4 +1,5 @@
 import { definePlugin, keptHeaders, type NamedSecret } from 'raftway/define'
+import { CLAIM_RESTRICTIONS } from '../tokens/claim-restrictions.ts'
 import { plansOfScopes } from '../tokens/scope-plans.ts'
 import type { JwtOptions } from './options.ts'
 
@@ -22,6 +23,23 @@ export default definePlugin({
     testCredentials: () => import('./test-credentials.ts'),
   },
   definition: {
+    restrictions: () => [
+      ...CLAIM_RESTRICTIONS,
+      'algorithms',
+      'audiences',
+      'expiresWithin',
+      'issuers',
+      'maxAge',
+      'type',
+      'revoked',
+      'revoked.*',
+      'keys',
+      'keys.*.audiences',
+      'keys.*.claims.*',
+      'keys.*.consumer',
+      'keys.*.issuer',
+      'keys.*.jwks',
+    ],
     impact: { credentials: 'claims' },
     references: (options) => ({
       urls: listKeyUrls(options),

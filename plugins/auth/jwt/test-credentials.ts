@@ -1,6 +1,6 @@
 import { generateKeyPairSync, sign } from 'node:crypto'
 import type { TestCredentials } from 'raftway/testing'
-import { createTokenSigner } from '../tokens/own-tokens.ts'
+import { createTokenSigner, findOwnIssuers, listTokenPlans } from '../tokens/own-tokens.ts'
 import { addTestKey, addTestSubject, createTestClaims } from '../tokens/test-tokens.ts'
 import type { JwtOptions } from './options.ts'
 
@@ -39,7 +39,9 @@ export const testCredentials: TestCredentials<JwtOptions> = {
     if (signOwn !== null) {
       const apiKey = addTestKey(request)
       if (apiKey === null) return false
-      const scopes = apiKey.identity.consumer?.spec.plans ?? []
+      const api = findOwnIssuers(request.services)?.find(iss ?? '')?.api
+      const plans = listTokenPlans(apiKey.identity.consumer, api, request.services)
+      const scopes = plans.map(({ scope }) => scope)
       const grant = { audiences: aud === undefined ? [] : [aud], lifetimeSeconds: 60, scopes }
       request.addToken(signOwn({ ...grant, key: apiKey, claims: given }), options)
       return true

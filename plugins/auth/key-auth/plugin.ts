@@ -36,6 +36,12 @@ export default definePlugin({
     },
   },
   definition: {
+    restrictions: () => [
+      'emailVerified=true',
+      'emailVerified.from',
+      'adopt.pattern',
+      'adopt.plans',
+    ],
     impact: { credentials: 'keys' },
     admitsOnlyConsumers: () => true,
     createsConsumers: {

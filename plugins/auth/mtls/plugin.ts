@@ -13,6 +13,7 @@ export default definePlugin({
     testCredentials: () => import('./test-credentials.ts'),
   },
   definition: {
+    restrictions: () => ['authorities', 'subjects', 'rules.*.consumer'],
     impact: { credentials: 'claims' },
     identityHeaders: ({ proxies }) => ({
       verified: proxies === undefined ? [] : [proxyHeaderName(proxies)],

@@ -1,4 +1,5 @@
 import { definePlugin, keptHeaders } from 'raftway/define'
+import { CLAIM_RESTRICTIONS } from '../tokens/claim-restrictions.ts'
 import { plansOfScopes } from '../tokens/scope-plans.ts'
 
 export default definePlugin({
@@ -21,6 +22,7 @@ export default definePlugin({
     testCredentials: () => import('./test-credentials.ts'),
   },
   definition: {
+    restrictions: () => [...CLAIM_RESTRICTIONS, 'audiences', 'issuers', 'requireTokenType=true'],
     impact: { credentials: 'claims' },
     references: ({ clientSecret, url, scopes }) => ({
       urls: [{ path: 'url', url }],

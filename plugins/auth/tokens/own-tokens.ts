@@ -1,6 +1,6 @@
 // The access tokens of the plugin `oauth-server`: what its extension provides to workers, and how a token is bound to an API key.
 import { createHmac, createPrivateKey, randomUUID, sign } from 'node:crypto'
-import type { ApiKeyCredential, Claims } from 'raftway/callers'
+import type { ApiKeyCredential, Claims, Consumer } from 'raftway/callers'
 import type { PluginServices } from 'raftway/plugin'
 
 /** The claim that binds a token to the API key that it was issued for. */
@@ -9,10 +9,13 @@ export const KEY_CLAIM = 'raftway_key'
 /** What every gateway knows about an issuer of this cluster. */
 export type OwnIssuer = {
   readonly issuer: string
+  /** The API that it belongs to. */
+  readonly api: string
   /** The gateway groups that issue its tokens. */
   readonly groups: readonly string[]
   /** Keeps the holder of a token from testing guesses of the API key against its binding. */
   readonly salt: string
+  /** Empty if the issuer was removed. */
   readonly keys: readonly { readonly jwk: Readonly<Record<string, string>> }[]
 }
 
@@ -38,6 +41,18 @@ export function findOwnIssuers({
 }: Pick<PluginServices, 'findService'>): OwnIssuers | null {
   // The extension declares the type of the service, and plugins must compile without it.
   return (findService as (name: string) => OwnIssuers | null)('ownIssuers')
+}
+
+/** Returns the Plans that a Consumer's tokens may have, with their scopes: those whose `access` names the API of the issuer. */
+export function listTokenPlans(
+  consumer: Consumer | null,
+  api: string | undefined,
+  { current }: Pick<PluginServices, 'current'>,
+): readonly { readonly plan: string; readonly scope: string }[] {
+  return (consumer?.spec.plans ?? []).flatMap((plan) => {
+    const { access = [], scope = plan } = current.table.plans.get(plan) ?? {}
+    return access.some((rule) => rule.api === api) ? { plan, scope } : []
+  })
 }
 
 /** What a token is issued for. */
@@ -83,7 +98,7 @@ export function createTokenSigner(
       sub: name,
       client_id: name,
       aud: audiences.length === 1 ? audiences[0] : audiences,
-      scope: scopes.length === 0 ? undefined : scopes.join(' '),
+      scope: [...new Set(scopes)].join(' '),
       iat,
       exp: iat + lifetimeSeconds,
       jti,

@@ -5,6 +5,8 @@ import { receivingGroupsSchema, roleSchema } from '../../schemas/common.ts'
 import { quotasSchema } from '../../schemas/quota.ts'
 import { rateLimitsSchema, replaceLimitsSchema } from '../../schemas/rate-limit.ts'
 
+const SCOPE_CHARS_MAX = 256
+
 /** The spec of a Plan: what its Consumers may do. */
 export const planSpecSchema = z.strictObject({
   priority: z
@@ -20,6 +22,17 @@ export const planSpecSchema = z.strictObject({
     .optional()
     .describe(
       'APIs and routes that Consumers with this Plan may call. The rules of all their Plans add up. Omitted: everything.',
+    ),
+  scope: z
+    .string()
+    .max(SCOPE_CHARS_MAX)
+    .regex(
+      /^[\x21\x23-\x5b\x5d-\x7e]+$/,
+      'must be one scope of RFC 6749: visible ASCII without `"` and `\\`, such as orders:read',
+    )
+    .optional()
+    .describe(
+      'The name of the Plan in the OAuth tokens that this cluster issues. Omitted: its own name.',
     ),
   limits: rateLimitsSchema.optional().describe('How often Consumers with this Plan may call.'),
   replaceLimits: replaceLimitsSchema,

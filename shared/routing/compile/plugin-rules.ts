@@ -25,6 +25,16 @@ export function needsUpstream(plugins: PluginSet | null): boolean {
   )
 }
 
+/** Whether a route with these plugins redirects every request. */
+export function isRedirect(plugins: PluginSet | null): boolean {
+  return (
+    plugins !== null &&
+    listPluginRules(plugins).some(
+      ({ rules, options }) => rules.fixedResponse?.(options)?.isRedirect,
+    )
+  )
+}
+
 /** Returns the response that a plugin sends to every client at a time. Null: the request may reach a target. */
 export function findFixedResponse(
   plugins: PluginSet | null,

@@ -25,7 +25,7 @@ import { rewriteAddress, type WriteVariable } from '../rewrite/address-rewrite.t
 import { pathValue } from '../compile/template.ts'
 import { internalHost, isInternalHost } from './hosts.ts'
 import { acceptsRest, startWalk, type Walk } from './match.ts'
-import { isStricter, otherRoutes } from './other-readings.ts'
+import { isEvaded, otherRoutes } from './other-readings.ts'
 import { explainPattern, matchesAnyValue, matchesPattern } from './predicates.ts'
 import { queryValues } from './query-parameters.ts'
 import type { RouteEntry } from './route-entry.ts'
@@ -108,17 +108,19 @@ export function* explainInSteps(
 
 /**
  * Returns the routes that a request may match if its port, headers and query are unknown, in the order in which they are tried. The last one
- * has no such conditions, or is null for no route.
+ * has no such conditions, or is null for no route. Routes that fail `isCandidate` are ignored.
  */
 export function possibleRoutes(
   table: RoutingTable,
   request: RequestView,
+  isCandidate: (route: RouteEntry) => boolean = () => true,
 ): readonly (RouteEntry | null)[] {
   const walk = startWalk(request)
   const routes: RouteEntry[] = []
   for (const { route, at } of listCandidates(table.hosts, walk)) {
     const { methods, headers, ports, query } = route.traits
     if (!acceptsRest(route, walk, at) || methods?.includes(request.method) === false) continue
+    if (!isCandidate(route)) continue
     routes.push(route)
     if (headers.length + query.length === 0 && ports === null) return routes
   }
@@ -151,7 +153,9 @@ function stricterRoute(
   request: RequestView,
   chosen: RouteEntry,
 ): StricterRoute | null {
-  const other = otherRoutes(table, request, chosen).find((each) => isStricter(each, chosen, table))
+  const other = otherRoutes(table, request, chosen).find((each) =>
+    isEvaded(each, chosen, table, request),
+  )
   if (other === undefined) return null
   const { api, at, path, traits } = other
   return { api, route: at, path, ambiguousPaths: traits.ambiguousPaths }

@@ -1,9 +1,9 @@
-import { listPluginRules } from '../../registry/sections.ts'
 import { catalog, findRefusingOptions } from '../../registry/catalog.ts'
 import type { Leniency } from '../bytes.ts'
 import { effectivePlugins } from '../compile/compile-defaults.ts'
 import { findApi, type RoutingTable } from '../compile/draft.ts'
-import { isGuardItself } from './reading-counts.ts'
+import { findFixedResponse, isRedirect } from '../compile/plugin-rules.ts'
+import { changesPath, isGuardItself } from './reading-counts.ts'
 import { matchHostLevels } from './host-index.ts'
 import { findAs, matchesLeniently } from './match.ts'
 import {
@@ -13,7 +13,7 @@ import {
   LENIENT_STEPS,
   toLenientPath,
 } from './normal-path.ts'
-import type { RouteEntry } from './route-entry.ts'
+import { RouteEntry } from './route-entry.ts'
 import { compareRoutes } from './routes.ts'
 import { sameJson } from '../same-json.ts'
 import type { CompiledRoute, RequestView } from '../types.ts'
@@ -98,8 +98,7 @@ export function isStricter(
   const { defaults } = table
   const own = effectivePlugins(defaults, chosen)
   // A redirect forwards no request, so `/admin` may redirect to a protected `/admin/`.
-  if (listPluginRules(own).some(({ rules, options }) => rules.fixedResponse?.(options)?.isRedirect))
-    return false
+  if (isRedirect(own)) return false
   if (isNarrower(other.traits.callers, chosen.traits.callers)) return true
   if (other.traits.isHttpsOnly && !chosen.traits.isHttpsOnly) return true
   if (
@@ -107,11 +106,7 @@ export function isStricter(
     other.traits.bodyBytesMax < (chosen.traits.bodyBytesMax ?? Infinity)
   )
     return true
-  if (
-    apisCalledBy(table, other).some(
-      (api) => isGuarded(table, api) && !apisCalledBy(table, chosen).includes(api),
-    )
-  )
+  if (guardsCalledBy(table, other).some((api) => !apisCalledBy(table, chosen).includes(api)))
     return true
   const plugins = effectivePlugins(defaults, other)
   const others: Readonly<Record<string, unknown>> = own ?? {}
@@ -122,8 +117,45 @@ export function isStricter(
   })
 }
 
+/** Whether a request to `chosen` would evade one of its `otherRoutes`: the checks of that route, its redirect or its rewrite. */
+export function isEvaded(
+  other: CompiledRoute,
+  chosen: CompiledRoute,
+  table: RoutingTable,
+  request: RequestView,
+): boolean {
+  if (isStricter(other, chosen, table)) return true
+  if (!(other instanceof RouteEntry && chosen instanceof RouteEntry) || !hidesPath(other, chosen))
+    return false
+  if (findFixedResponse(effectivePlugins(table.defaults, chosen), undefined) !== null) return false
+  // Many such routes only lead to the usual spelling, as from `/docs` to `/docs/`. That one must pass.
+  const leniency = { ignoresCase: /[A-Z]/.test(request.path), ignoresSlash: false }
+  const readings = [...listReadings(normalPath(request.path))]
+  return readings.some((text) => matchesLeniently(other, request, text, leniency))
+}
+
+/** Whether the more specific route keeps a path from the target that the more general one would forward. */
+export function hidesPath(specific: RouteEntry, general: RouteEntry): boolean {
+  if (!changesPath(specific) || compareRoutes(specific, general) >= 0) return false
+  if (specific.path.toLowerCase() === general.path.toLowerCase()) return false
+  if (isRedirect(specific.ownPlugins.merged)) return true
+  // `/a/b` to `/v1/b` agrees with `/a` to `/v1`.
+  const [own, other] = [specific, general].map(({ traits }) =>
+    traits.rewrite?.to ? null : traits.rewritePath(specific.text),
+  )
+  return own === null || own !== other
+}
+
+/** The internal APIs that get the requests of a route, and can refuse them. */
+export function guardsCalledBy(table: RoutingTable, route: CompiledRoute): readonly string[] {
+  return apisCalledBy(table, route).filter((api) => isGuarded(table, api))
+}
+
 /** Whether a list of `callers` lacks an entry of another one. */
-function isNarrower(list: readonly string[] | null, than: readonly string[] | null): boolean {
+export function isNarrower(
+  list: readonly string[] | null,
+  than: readonly string[] | null,
+): boolean {
   return list !== null && !list.includes('*') && than?.every((each) => list.includes(each)) !== true
 }
 

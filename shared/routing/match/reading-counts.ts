@@ -1,4 +1,5 @@
 import { canRefuse } from '../../registry/catalog.ts'
+import { isRedirect } from '../compile/plugin-rules.ts'
 import type { HostPattern } from './hosts.ts'
 import { isAmbiguousPath, isUnusual, toLenientPath } from './normal-path.ts'
 import { RouteEntry } from './route-entry.ts'
@@ -35,7 +36,7 @@ export function countReadings(
   let unusual = 0
   const odd: OddRoute[] = []
   for (const route of routes) {
-    const isGuard = calls.length > 0 || isGuardItself(route)
+    const isGuard = calls.length > 0 || isGuardItself(route) || changesPath(route)
     if (isGuard) guards++
     if (!hasUnusualPath(route)) continue
     unusual++
@@ -61,6 +62,11 @@ function hasUnusualPath({ path, traits: { match } }: RouteEntry): boolean {
 export function isGuardItself({ ownPlugins, traits }: CompiledRoute): boolean {
   if (traits.bodyBytesMax !== null || traits.isHttpsOnly || traits.callers !== null) return true
   return ownPlugins.merged !== null && canRefuse(ownPlugins.merged)
+}
+
+/** Whether a route keeps its path from the target, with a rewrite or a redirect. */
+export function changesPath({ ownPlugins, traits }: RouteEntry): boolean {
+  return traits.newAddress !== null || isRedirect(ownPlugins.merged)
 }
 
 /** Updates the statistics of a table after an API was replaced. */

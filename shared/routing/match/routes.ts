@@ -77,11 +77,15 @@ export function acceptsRequest(route: RouteEntry, request: RequestView): boolean
 /** Whether `first` already matches every request that could reach `later` on the same host. */
 export function shadows(first: RouteEntry, later: RouteEntry): boolean {
   if (!matchSamePaths(first, later) || compareRoutes(first, later) >= 0) return false
-  return (
-    coversMethods(first.traits.methods, later.traits.methods) &&
-    coversAll(first.traits.headers, later.traits.headers) &&
-    coversAll(first.traits.query, later.traits.query)
-  )
+  return coversMethods(first.traits.methods, later.traits.methods) && coversConditions(first, later)
+}
+
+/** Whether every request with the headers and query parameters that `narrow` requires also has those that `wide` requires. */
+export function coversConditions(
+  { traits: wide }: RouteEntry,
+  { traits: narrow }: RouteEntry,
+): boolean {
+  return coversAll(wide.headers, narrow.headers) && coversAll(wide.query, narrow.query)
 }
 
 /** Compares as far as possible without analysing expressions. Parameter names in templates do not matter. */

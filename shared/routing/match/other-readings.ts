@@ -99,6 +99,7 @@ export function isStricter(
   const own = effectivePlugins(defaults, chosen)
   // A redirect forwards no request, so `/admin` may redirect to a protected `/admin/`.
   if (isRedirect(own)) return false
+  if (other.traits.closedBecause !== null) return true
   if (isNarrower(other.traits.callers, chosen.traits.callers)) return true
   if (other.traits.isHttpsOnly && !chosen.traits.isHttpsOnly) return true
   if (

@@ -35,6 +35,7 @@ export const plugin = definePlugin({
   },
   definition: {
     checkApi,
+    issuerOf: (api) => listServerRoutes(api)[0]?.options.issuer,
     references: () => ({ consumers: 'without-secrets' }),
     needsUpstream: () => false,
     notInDefaults: 'an issuer belongs to one API: set it there',

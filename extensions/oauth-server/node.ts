@@ -1,4 +1,3 @@
-import { hash } from 'node:crypto'
 import type { Call } from '#control-plane/api/calls.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import type { NodeHost } from '#control-plane/api/extensions.ts'
@@ -20,6 +19,7 @@ import {
   type KeyContext,
   type KeySet,
 } from './key-sets.ts'
+import { removedIssuerIssues, reserveUrls, warnAboutRemovals } from './removed-issuers.ts'
 
 /** How long the next key of `oauth-server` is published before a command may make it sign. @limit Authentication */
 const NEXT_KEY_MS_MIN = 3_600_000
@@ -38,13 +38,15 @@ export const calls: readonly Call[] = [
 /** Creates and deletes keys together with their API, and rotates them. */
 export function start({ api, services, repeatAsLeader }: NodeHost): void {
   services.provide('admissionRule', {
+    warn: warnAboutRemovals,
+    validate: removedIssuerIssues,
     derive(write) {
       const subjects = write.changes.filter(
         ({ kind }) => kind === 'Api' || kind === 'SigningKeySet',
       )
       const names = new Set(subjects.map(({ name }) => name))
       const keys = [...names].flatMap((name) => deriveKeys(api, name, write))
-      return keys.length === 0 ? keys : [...keys, ...reserveUrls([...names], write)]
+      return keys.length === 0 ? keys : [...keys, ...reserveUrls(write)]
     },
   })
   repeatAsLeader('signing keys', MAINTENANCE_MS, async () => {
@@ -93,7 +95,13 @@ function deriveKeys(
       'FORBIDDEN',
       'adds, changes or removes an issuer (`oauth-server`) or its groups, which only an admin may do: use the token of an admin',
     )
-  if (wanted === null) return [deletion('SigningKeySet', name), deletion('TokenIssuer', name)]
+  if (wanted === null)
+    return (['SigningKeySet', 'TokenIssuer'] as const).map((kind) => ({
+      op: 'delete',
+      kind,
+      name,
+      ifRevision: null,
+    }))
   const { issuer, groups, place } = wanted
   const rival = config
     .listOf('Api')
@@ -110,35 +118,6 @@ function deriveKeys(
     put({ kind: 'SigningKeySet', name, spec }),
     put({ kind: 'TokenIssuer', name, spec: toIssuerSpec(spec) }),
   ]
-}
-
-/**
- * Leaves a TokenIssuer without keys for each issuer that these APIs give up, until an API has it again. Without one, `jwt` would fetch
- * keys from whoever serves that URL next. It stays even if nothing refers to it, because a rollback may restore a reference.
- */
-function reserveUrls(
-  apis: readonly string[],
-  { before, after }: ProposedWrite,
-): readonly Operation[] {
-  const listUrls = (find: typeof before) =>
-    new Set(apis.flatMap((name) => findIssuer(find('Api', name))?.issuer ?? []))
-  const nameOf = (url: string): string => `removed.${hash('sha256', url).slice(0, 32)}`
-  const [old, current] = [listUrls(before), listUrls(after)]
-  const reused = [...current].map(nameOf).filter((name) => before('TokenIssuer', name))
-  return [
-    ...Array.from(old.difference(current), (issuer) =>
-      put({
-        kind: 'TokenIssuer',
-        name: nameOf(issuer),
-        spec: { issuer, groups: [], salt: '', keys: [] },
-      }),
-    ),
-    ...reused.map((name) => deletion('TokenIssuer', name)),
-  ]
-}
-
-function deletion(kind: 'SigningKeySet' | 'TokenIssuer', name: string): Operation {
-  return { op: 'delete', kind, name, ifRevision: null }
 }
 
 function put(definition: DefinitionInput): Operation {

@@ -68,7 +68,7 @@ export function createTokenEndpoint(
     const key = authenticate(context, basic ?? [{ id, secret }])
     if ('status' in key) return key
 
-    const held = listTokenPlans(key.identity.consumer, host.api, host).map((each) => each.scope)
+    const held = listTokenPlans(key, host.api, host).map((each) => each.scope)
     if (held.length === 0)
       return refuse(
         'OAUTH_UNAUTHORIZED_CLIENT',

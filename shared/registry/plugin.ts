@@ -159,6 +159,8 @@ export type DefinitionRules<Options = never> = {
   readonly skipsDefaults?: (plugin: PluginFacts) => boolean
   /** The error message if it is used without a cluster: in files that a gateway reads itself, or in a store. */
   readonly needsNodes?: string
+  /** The issuer of tokens that an API is, if it has the plugin. Other teams may refer to it only if that API is shared with them. */
+  readonly issuerOf?: (api: ApiToCheck) => string | undefined
   /** Checks an API that has the plugin, or whose routes have it. Paths are relative to its spec. */
   readonly checkApi?: (api: ApiToCheck, report: (path: string, message: string) => void) => void
   /** Valid options that probably do not work as intended. The response to a write lists them. */
@@ -206,6 +208,8 @@ export type References = {
    * plugin, and every URL in the options for an operator's.
    */
   readonly urls?: readonly { readonly path: string; readonly url: string | undefined }[]
+  /** The issuers whose tokens it accepts. For one that an API of this cluster is, it connects to no URL with the same `path`. */
+  readonly issuers?: readonly { readonly path: string; readonly url: string }[]
   /** The Secrets that it uses. Default: every `{secret: NAME}`, with no receiver. */
   readonly secrets?: readonly NamedSecret[]
   /** The Plans that it adds to those of a Consumer. Nodes accept the usage of their quotas from the gateways of the API. */

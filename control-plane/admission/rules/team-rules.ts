@@ -14,6 +14,7 @@ import {
 } from '#shared/definitions/kinds.ts'
 import { hasSameOwnership, teamOf } from '#shared/definitions/ownership.ts'
 import { extractAudienceKey, parseAudience } from '#shared/routing/groups/audience.ts'
+import { indexIssuers, ISSUER, issuerKeyOf } from '#shared/routing/teams/issuers.ts'
 import { describeViolation } from '#shared/routing/teams/served-version.ts'
 import { Teams } from '#shared/routing/teams/teams.ts'
 import {
@@ -82,11 +83,30 @@ function describe(write: ProposedWrite): Context {
       )
     return after === null || changesOwnership(change)
   })
+  const ofIssuers = write.changes.flatMap((change) => {
+    const keys =
+      change.kind === 'Api'
+        ? [change.before, change.after].map((each) => issuerKeyOf(each?.value))
+        : []
+    if (keys[0] === keys[1] && (keys[0] === undefined || !changesOwnership(change))) return []
+    return keys.flatMap((key) => (key === undefined ? [] : [[key, change] as const]))
+  })
   return {
     write,
-    before: { teams, find: write.before },
-    after: { teams: changesTeams ? new Teams(write.listOf('Team')) : teams, find: write.after },
-    changed: new Map(changed.map((each) => [definitionKey(each.kind, each.name), each])),
+    before: {
+      teams,
+      find: write.before,
+      findIssuer: indexIssuers(() => write.stored.listOf('Api')),
+    },
+    after: {
+      teams: changesTeams ? new Teams(write.listOf('Team')) : teams,
+      find: write.after,
+      findIssuer: indexIssuers(() => write.listOf('Api')),
+    },
+    changed: new Map([
+      ...changed.map((each) => [definitionKey(each.kind, each.name), each] as const),
+      ...ofIssuers,
+    ]),
   }
 }
 
@@ -197,7 +217,8 @@ function checkReferrer(referrer: Referrer, context: Context): readonly Finding[]
     { kind, name, path: '', message },
   ]
   for (const { key, kind, path } of listReferences(definition)) {
-    const change = changed.get(key)
+    // Only an administrator adds or removes an issuer, and always may.
+    const change = kind === ISSUER ? undefined : changed.get(key)
     const had = old.find(({ subject }) => subject === key)
     const isCall = kind === 'Upstream' || (kind === 'Api' && path !== 'spec.api')
     // A team that may no longer use a Secret or a Plan cannot keep it from being deleted.
@@ -298,8 +319,8 @@ export function* refuseStagedViolations(
     const staged = new Map(
       own.flatMap(stagedDefinition).map((each) => [definitionKey(each.kind, each.name), each]),
     )
-    const withStaged = ({ teams, find }: TeamConfig): TeamConfig => ({
-      teams,
+    const withStaged = ({ find, ...rest }: TeamConfig): TeamConfig => ({
+      ...rest,
       find: (kind, name) => staged.get(definitionKey(kind, name)) ?? find(kind, name),
     })
     const heirs = !staged.has(DEFAULTS_KEY)

@@ -42,7 +42,7 @@ function replace(definitions: readonly unknown[]) {
 
 async function reset(): Promise<void> {
   const { status, text } = await replace(config)
-  expect({ status, text }).toMatchObject({ status: 200 })
+  expect(status === 200 || text).toBe(true)
 }
 
 async function passes({

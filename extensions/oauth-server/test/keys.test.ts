@@ -87,9 +87,7 @@ test('the leader makes the changes that are due, and gateways get them', async (
 
 test('only an admin introduces, moves or removes an issuer, and it belongs to one API', async () => {
   const { admin, as, cluster } = await startGroups()
-  const editor = as(
-    await addToken(cluster, 'team', { role: 'editor', groups: ['default', 'edge'] }),
-  )
+  const editor = as(await addToken(cluster, 'team', { role: 'editor' }))
   const write = async (by: typeof admin, api: ReturnType<typeof server>) =>
     (await by('POST /v1/transactions', { operations: operationsOf([api]) })).status
   const rollout = await admin('POST /v1/rollouts', {
@@ -147,7 +145,10 @@ test('a reference to an issuer never fetches keys, whatever becomes of the issue
     const other = (...given: string[]) =>
       server(
         issuer,
-        { hosts: ['other.example'], ...(given.length > 0 && { plugins: { reply: {} } }) },
+        {
+          hosts: ['other.example'],
+          ...(given.length > 0 && { plugins: { reply: { status: 200 } } }),
+        },
         'other',
       )
     const revisions: number[] = [(await put(server(issuer), other('without'), orders)).revision]

@@ -4,11 +4,14 @@ import { expect, test } from 'vitest'
 import { createTestKeys } from '../key-sets.ts'
 
 test('records name the Consumer, and nothing replaces missing keys', async () => {
-  await using gateway = await testGateway({ definitions: [consumer('ada', withKey('secret'))] })
+  await using gateway = await testGateway({
+    definitions: [consumer('ada', { ...withKey('secret'), plans: ['partner'] })],
+  })
   const issuer = gateway.target.url
   gateway.configure({ jwt: { issuers: [issuer] } })
   const plugins = { 'oauth-server': { issuer, audiences: ['shop'] } }
   const auth = api('auth', '/oauth/', targets(issuer), { plugins })
+  gateway.apply({ kind: 'Plan', name: 'partner', spec: { access: [{ api: 'auth' }] } })
   gateway.apply(auth, ...createTestKeys([auth]))
   const form = { grant_type: 'client_credentials', client_id: 'ada', client_secret: 'secret' }
   const request = () =>

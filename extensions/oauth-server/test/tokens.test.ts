@@ -241,12 +241,11 @@ test('another group accepts a token only while both groups may receive its Consu
     return call(token, '/orders', edge)
   }
   expect([
-    await callWith(client()),
+    await callWith(client({ groups: ['default'] })),
     await callWith(client({ groups: ['default', 'edge'] })),
     await callWith(client({ groups: ['edge'] })),
-    await callWith(client({ plans: ['both'] }), plan('both', { groups: ['*'] })),
-    await callWith(plan('both', { groups: ['edge'] })),
-  ]).toEqual([401, CLIENT, 401, CLIENT, 401])
+    await callWith(client()),
+  ]).toEqual([401, CLIENT, 401, CLIENT])
 })
 
 test('a gateway issues and verifies tokens after a restart without nodes', async () => {

@@ -108,8 +108,8 @@ export class OwnVerifier {
     const { consumer, credential, createdAtMs, apis, validity } = key.identity
     if (!this.#isValidIn(issuer.groups, consumer)) return OTHER_GROUP
     const scopes = String(claims['scope']).split(' ')
-    const held = listTokenPlans(consumer, issuer.api, this.#dependencies).flatMap(
-      ({ plan, scope }) => (scopes.includes(scope) ? plan : []),
+    const held = listTokenPlans(key, issuer.api, this.#dependencies).flatMap(({ plan, scope }) =>
+      scopes.includes(scope) ? plan : [],
     )
     if (held.length === 0) return NO_PLAN
     const identity = new Identity({

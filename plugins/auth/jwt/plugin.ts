@@ -43,6 +43,7 @@ export default definePlugin({
     impact: { credentials: 'claims' },
     references: (options) => ({
       urls: listKeyUrls(options),
+      issuers: listIssuers(options),
       secrets: listSecrets(options),
       plans: plansOfScopes(options),
     }),
@@ -57,6 +58,13 @@ function listKeyUrls({ keys, issuers = [] }: JwtOptions) {
     const field = key.jwks === undefined ? 'issuer' : 'jwks'
     return { path: `keys.${at}.${field}`, url: key[field] }
   })
+}
+
+function listIssuers({ keys = [], issuers = [] }: JwtOptions) {
+  return [
+    ...issuers.map((url, at) => ({ path: `issuers.${at}`, url })),
+    ...keys.flatMap(({ issuer: url }, at) => (url ? { path: `keys.${at}.issuer`, url } : [])),
+  ]
 }
 
 function listSecrets({ keys = [] }: JwtOptions): readonly NamedSecret[] {

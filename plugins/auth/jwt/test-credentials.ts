@@ -40,7 +40,7 @@ export const testCredentials: TestCredentials<JwtOptions> = {
       const apiKey = addTestKey(request)
       if (apiKey === null) return false
       const api = findOwnIssuers(request.services)?.find(iss ?? '')?.api
-      const plans = listTokenPlans(apiKey.identity.consumer, api, request.services)
+      const plans = listTokenPlans(apiKey, api, request.services)
       const scopes = plans.map(({ scope }) => scope)
       const grant = { audiences: aud === undefined ? [] : [aud], lifetimeSeconds: 60, scopes }
       request.addToken(signOwn({ ...grant, key: apiKey, claims: given }), options)

@@ -1,6 +1,6 @@
 // The access tokens of the plugin `oauth-server`: what its extension provides to workers, and how a token is bound to an API key.
 import { createHmac, createPrivateKey, randomUUID, sign } from 'node:crypto'
-import type { ApiKeyCredential, Claims, Consumer } from 'raftway/callers'
+import type { ApiKeyCredential, Claims } from 'raftway/callers'
 import type { PluginServices } from 'raftway/plugin'
 
 /** The claim that binds a token to the API key that it was issued for. */
@@ -43,13 +43,13 @@ export function findOwnIssuers({
   return (findService as (name: string) => OwnIssuers | null)('ownIssuers')
 }
 
-/** Returns the Plans that a Consumer's tokens may have, with their scopes: those whose `access` names the API of the issuer. */
+/** Returns the Plans that the tokens of a key may have, with their scopes: those whose `access` names the API of the issuer. */
 export function listTokenPlans(
-  consumer: Consumer | null,
+  { identity }: ApiKeyCredential,
   api: string | undefined,
   { current }: Pick<PluginServices, 'current'>,
 ): readonly { readonly plan: string; readonly scope: string }[] {
-  return (consumer?.spec.plans ?? []).flatMap((plan) => {
+  return [...identity.entitlements(current.table.plans).plans].flatMap((plan) => {
     const { access = [], scope = plan } = current.table.plans.get(plan) ?? {}
     return access.some((rule) => rule.api === api) ? { plan, scope } : []
   })

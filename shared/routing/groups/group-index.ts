@@ -12,6 +12,7 @@ import {
 } from '../../definitions/kinds.ts'
 import { DEFAULT_TEAM, hasSameOwnership, isUsableBy, teamOf } from '../../definitions/ownership.ts'
 import { catalog } from '../../registry/catalog.ts'
+import { issuerKeyOf } from '../teams/issuers.ts'
 import { toServedVersion } from '../teams/served-version.ts'
 import { Teams } from '../teams/teams.ts'
 import { listReferences, type TeamConfig } from '../teams/violations.ts'
@@ -105,6 +106,8 @@ export class GroupIndex {
   /** The keys of the parts of divided definitions, by kind. */
   readonly #partKeys = new Map<Kind, readonly string[]>()
   readonly #teams = new Map<string, DefinitionInput>()
+  /** The APIs that are issuers, by `issuerKeyOf`. */
+  readonly #issuers = new Map<string, Entry>()
   /** The Plans that running rollouts would write, by the name of their StagedChange. */
   readonly #stagedPlans = new Map<string, DefinitionInput>()
   /** The number of definitions with a `team`. Without any, no rule for teams can be broken. */
@@ -113,6 +116,7 @@ export class GroupIndex {
   #config: TeamConfig = {
     teams: new Teams([]),
     find: (kind, name) => this.#entries.get(definitionKey(kind, name))?.stored?.value,
+    findIssuer: (key) => this.#issuers.get(key)?.stored?.value,
   }
 
   /** The groups that receive a key. */
@@ -192,6 +196,7 @@ export class GroupIndex {
       written.add(entry)
       if (SHARED_KINDS.includes(kind) && !(old && now && hasSameOwnership(old.value, now.value)))
         reowned.add(entry.key)
+      if (kind === 'Api') for (const key of this.#storeIssuer(entry, old)) reowned.add(key)
       if (splitterOf(kind) !== null) yield* this.#putParts(kind, now?.value)
       yield
     }
@@ -218,6 +223,14 @@ export class GroupIndex {
       kind === 'Team' ? [this.#teams, now?.value] : [this.#stagedPlans, stagedPlan(now)]
     if (value === undefined) known.delete(name)
     else known.set(name, value)
+  }
+
+  /** Returns the keys of the issuers that an API was or is. Another API may have taken over the old one in the same revision. */
+  #storeIssuer(entry: Entry, old: HashedDefinition | null): readonly string[] {
+    const [before, after] = [issuerKeyOf(old?.value), issuerKeyOf(entry.stored?.value)]
+    if (before !== undefined && this.#issuers.get(before) === entry) this.#issuers.delete(before)
+    if (after !== undefined) this.#issuers.set(after, entry)
+    return [before ?? [], after ?? []].flat()
   }
 
   /** Places the written definitions, and those whose violations or needs may have changed with them. */

@@ -6,10 +6,11 @@ import { hostsOfCertificate } from '../../definitions/certificate-hosts.ts'
 import { definitionKey } from '../../definitions/changes.ts'
 import { parseDestination } from '../../definitions/destinations.ts'
 import { owningApiOf, writerOf, type DefinitionInput, type Kind } from '../../definitions/kinds.ts'
-import { isBuiltInTeam, isUsableBy, teamOf } from '../../definitions/ownership.ts'
+import { DEFAULT_TEAM, isBuiltInTeam, isUsableBy, teamOf } from '../../definitions/ownership.ts'
 import { findSecretUses, isOnlySent } from '../../definitions/secrets/secret-uses.ts'
 import { APP } from '../../definitions/upstreams/application.ts'
 import { isolateRoute, listCalls, listPlans, servingGroups } from '../groups/references.ts'
+import { ISSUER, listIssuers } from './issuers.ts'
 import { namedTargets, type NamedTarget } from './named-targets.ts'
 import { isBelowAny, prefixesOn } from './served-hosts.ts'
 import type { Teams } from './teams.ts'
@@ -20,6 +21,8 @@ type Api = Extract<DefinitionInput, { kind: 'Api' }>
 export type TeamConfig = {
   readonly teams: Teams
   readonly find: (kind: Kind, name: string) => DefinitionInput | undefined
+  /** Returns the API that has this `issuerKeyOf`. */
+  readonly findIssuer: (key: string) => DefinitionInput | undefined
 }
 
 /** A part of a definition that its team may not have. `message` continues `path`, which begins at the definition. */
@@ -36,7 +39,7 @@ export type Violation = {
 
 /** A place where a definition refers to another one. */
 export type Reference = {
-  readonly kind: Kind
+  readonly kind: Kind | typeof ISSUER
   readonly name: string
   readonly key: string
   readonly path: string
@@ -56,7 +59,7 @@ export function findViolations(
     return [{ type: 'team', subject: team, path: 'team', message }]
   }
   return [
-    ...(isBuiltInTeam(team) ? [] : findOutsideLists(definition, config.teams)),
+    ...(isBuiltInTeam(team) ? [] : findOutsideLists(definition, config)),
     ...listReferences(definition).flatMap((each) => checkReference(each, team, config)),
     ...(definition.kind === 'Api' ? findInherited(definition, config) : []),
   ]
@@ -88,7 +91,7 @@ export function listAffectedRoutes({ spec }: Api, violations: readonly Violation
 /** Definitions are immutable, and a change of an owner makes the leader read all of them. */
 const REFERENCES = new WeakMap<DefinitionInput, readonly Reference[]>()
 
-/** Lists the Upstreams, APIs, Plans and Secrets that a definition refers to, without those that it inherits. */
+/** Lists the Upstreams, APIs, Plans, issuers and Secrets that a definition refers to, without those that it inherits. */
 export function listReferences(definition: DefinitionInput): readonly Reference[] {
   // There may be a million Consumers, and their references are cheap to list.
   if (definition.kind === 'Consumer') return listPlans(definition).map(withKey)
@@ -99,6 +102,7 @@ export function listReferences(definition: DefinitionInput): readonly Reference[
     return [
       ...listCalls(definition),
       ...listPlans(definition),
+      ...listIssuers(definition),
       ...uses.values().map((use) => {
         const { secret: name, path } = use
         return { kind: 'Secret', name, path, mustBeOwn: !isOnlySent(use) } as const
@@ -116,7 +120,10 @@ function withKey(reference: Omit<Reference, 'key'>): Reference {
 
 function checkReference(reference: Reference, team: string, config: TeamConfig): Violation[] {
   const { kind, name, key: subject, path, mustBeOwn = false } = reference
-  const found = config.find(kind, name)
+  // Without Teams, this saves a search of all APIs.
+  if (kind === ISSUER && team === DEFAULT_TEAM && config.teams.isEmpty) return []
+  const found = kind === ISSUER ? config.findIssuer(subject) : config.find(kind, name)
+  if (kind === ISSUER && found === undefined) return []
   const violation = (type: Violation['type'], problem: string): Violation[] => [
     { type, subject, path, message: `references the ${kind} "${name}", ${problem}` },
   ]
@@ -158,7 +165,14 @@ function findInherited(api: Api, config: TeamConfig): readonly Violation[] {
   })
 }
 
-function findOutsideLists(definition: DefinitionInput, teams: Teams): readonly Violation[] {
+function findOutsideLists(
+  definition: DefinitionInput,
+  { teams, findIssuer }: TeamConfig,
+): readonly Violation[] {
+  // Gateways fetch no keys for these.
+  const issuers = listReferences(definition).filter(
+    ({ kind, key }) => kind === ISSUER && findIssuer(key),
+  )
   const team = teamOf(definition)
   const groups = servingGroups(definition)
   const { groups: allowed } = teams.limitsOf(team)
@@ -173,7 +187,9 @@ function findOutsideLists(definition: DefinitionInput, teams: Teams): readonly V
     ...namedTargets(definition).flatMap((target) => {
       // In a group of its own, the application of a sidecar is the team's own.
       const isOwnApp = target.type === 'upstream' && groups !== null && shared === undefined
-      return isOwnApp ? [] : checkTarget(target, team, teams)
+      return isOwnApp || issuers.some(({ path }) => path === target.path)
+        ? []
+        : checkTarget(target, team, teams)
     }),
   ]
 }

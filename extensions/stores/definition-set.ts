@@ -20,6 +20,7 @@ import { withRevision } from '#shared/definitions/parse.ts'
 import { openSecret, sealSecret, type SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { isRedacted, isSealed, mapSecrets } from '#shared/definitions/secrets/secret-values.ts'
 import { placeIssues, type PlacedDefinition } from '#shared/documents/placed-definitions.ts'
+import { indexIssuers } from '#shared/routing/teams/issuers.ts'
 import { Teams } from '#shared/routing/teams/teams.ts'
 import { findEnforced } from '#control-plane/admission/rules/team-rules.ts'
 import { proposeChanges } from '#control-plane/admission/proposed-config.ts'
@@ -119,7 +120,11 @@ function issuesAmong(definitions: readonly Definition[]): readonly CompileIssue[
   })
   const find = (): undefined => undefined
   const config = runToEnd(proposeChanges(changes, { get: find, listOf: () => [] }))
-  const teams = { teams: new Teams(definitions), find: config.after }
+  const teams = {
+    teams: new Teams(definitions),
+    find: config.after,
+    findIssuer: indexIssuers(() => definitions),
+  }
   return [
     ...definitions.flatMap((each) =>
       findEnforced(each, teams).map(({ path, message }) => ({

@@ -73,7 +73,7 @@ export function buildConfig({ target, forger, httpsPort }: Places): readonly Wri
   }
   const [signed, secret] = [
     { 'x-key': '{{secret.key}}' },
-    { value: 'k'.repeat(32), hosts: ['127.0.0.1'] },
+    { value: 'k'.repeat(32), hosts: [target] },
   ]
   const clients = { mode: 'require', authorities: authority.pem }
   const partner = [{ api: 'login' }, { api: 'own' }, { api: 'orders', routes: ['/orders'] }]
@@ -101,7 +101,7 @@ export function buildConfig({ target, forger, httpsPort }: Places): readonly Wri
       routes: [{ path: '/orders' }, { path: '/orders/all' }],
     }),
     api('office', {
-      hosts: ['shop.test', 'office.test'],
+      hosts: ['office.test', 'shop.test'],
       plugins: { roles: { all: ['staff'] } },
       routes: [{ path: '/office' }, at('/office/books', { roles: { all: ['admin', 'audit'] } })],
     }),

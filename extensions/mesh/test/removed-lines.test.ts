@@ -21,7 +21,7 @@ beforeAll(async () => {
   mesh = await TestMesh.start({ sealKeys: SEAL_KEYS })
   const target = await startTarget(({ url = '' }, response) => {
     const metadata = { issuer: target.url, jwks_uri: `${target.url}/.well-known/keys`, keys: [jwk] }
-    response.end(url.startsWith('/.well-known') ? JSON.stringify(metadata) : '')
+    response.end(url.startsWith('/.well-known') ? JSON.stringify(metadata) : '{}')
   })
   mesh.onClose(() => target.close())
   for (const group of ['default', 'ledger', 'web'])
@@ -166,7 +166,7 @@ test.each<[string, string, string]>([
   ['"keep":true', '"header":"X-Key"', 'another place for the key'],
   ['"plans":["reader"]', '"plans":["partner"]', 'another Plan'],
   ['"revoked":["lost"]', '"revoked":["stolen","lost"]', 'a revoked token'],
-  ['"hosts":["127.0.0.1"]', '"hosts":["127.0.0.1","127.0.0.2"]', 'another host'],
+  ['"hosts":["office.test"', '"hosts":["desk.test","office.test"', 'another host'],
 ])('replacing %s with %s gets no warning: %s', async (old, text) => {
   await reset()
   const { status, body } = await replace(JSON.parse(JSON.stringify(config).replace(old, text)))

@@ -6,6 +6,7 @@ import { TestAuthority, type Pair } from '#test/gateway/support/test-authority.t
 export type Written = {
   readonly kind: string
   readonly name: string
+  readonly team?: string
   readonly labels?: object
   readonly spec: object
 }
@@ -44,7 +45,9 @@ const CONSUMERS: Readonly<Record<string, readonly [object, object?, object?]>> =
   boss: [{ roles: ['staff', 'admin', 'audit'] }, {}, { unit: 'board' }],
   admin: [{ roles: ['admin'] }],
   deputy: [{ roles: ['staff', 'admin'] }],
+  auditor: [{ roles: ['staff', 'audit'] }],
   barred: [{}, {}, { unit: 'sales', barred: 'yes' }],
+  guest: [{ roles: ['staff'] }],
   expired: [{ expiresAt: PAST }],
   disabled: [{ enabled: false }],
   remote: [{ allow: { ips: ['10.0.0.0/8'] } }],
@@ -105,6 +108,7 @@ export function buildConfig({ target, forger, httpsPort }: Places): readonly Wri
       plugins: { roles: { all: ['staff'] } },
       routes: [{ path: '/office' }, at('/office/books', { roles: { all: ['admin', 'audit'] } })],
     }),
+    api('stock', {}),
     api('sales', {
       plugins: {
         acl: { allow: [{ label: 'unit', values: ['sales'] }], deny: [{ label: 'barred' }] },
@@ -125,7 +129,8 @@ export function buildConfig({ target, forger, httpsPort }: Places): readonly Wri
     api('both', { plugins: { jwt: token, authentication: { require: 'all', agreeOn: false } } }),
     api('login', { plugins: { 'oauth-server': { issuer: forger, audiences: ['shop'] } } }),
     api('own', open({ jwt: { issuers: [forger] } })),
-    api('vault', { hosts: ['vault.test'], ports: [httpsPort], ...open() }),
+    api('vault', { hosts: ['vault.test'], ...open() }),
+    api('one-port', { ports: [httpsPort], ...open() }),
     api(
       'robots',
       open({ mtls: { authorities: authority.pem, subjects: { regex: '^CN=robot$' } } }),
@@ -143,9 +148,17 @@ export function buildConfig({ target, forger, httpsPort }: Places): readonly Wri
     }),
     { kind: 'Plan', name: 'partner', spec: { access: partner, scope: 'orders:all' } },
     { kind: 'Plan', name: 'reader', spec: { access: [{ api: 'orders', methods: ['GET'] }] } },
+    { kind: 'Team', name: 'guests', spec: { groups: ['lobby'], accept: ['default'] } },
     ...Object.entries(CONSUMERS).map(([name, [spec, key, labels]]) => {
       const credentials = { keys: [{ name: 'main', hash: hashApiKey(keyOf(name)), ...key }] }
-      return { kind: 'Consumer', name, ...(labels && { labels }), spec: { ...spec, credentials } }
+      const team = name === 'guest' ? 'guests' : 'default'
+      return {
+        kind: 'Consumer',
+        name,
+        team,
+        ...(labels && { labels }),
+        spec: { ...spec, credentials },
+      }
     }),
   ]
 }
@@ -161,7 +174,18 @@ export async function buildProbes({ forger }: Places): Promise<ReadonlyMap<strin
       })
   }
   const office = ['http://shop.test/office', 'http://office.test/office/books']
-  const keyed = ['/orders', '/orders/all', '/sales', '/verified', '/tokens', '/both', ...office]
+  const keyed = [
+    '/orders',
+    '/stock',
+    '/lan',
+    '/login',
+    '/orders/all',
+    '/sales',
+    '/verified',
+    '/tokens',
+    '/both',
+    ...office,
+  ]
   const lan = ['/lan', '/lan/core']
   const hidden = ['/debug', '/old', '//old'].map((path) => `http://shop.test${path}`)
   const others = ['/', '/news', '/own', '/robots', '/secure', '/inner', '/front', '/backstage']
@@ -170,7 +194,8 @@ export async function buildProbes({ forger }: Places): Promise<ReadonlyMap<strin
     ...lan,
     ...hidden,
     ...others,
-    'https://shop.test/vault',
+    '/vault',
+    '/one-port',
     'http://vault.test/vault',
     'https://vault.test/vault',
   ])
@@ -208,6 +233,9 @@ export async function buildProbes({ forger }: Places): Promise<ReadonlyMap<strin
       authorization: `Bearer ${await signer.setExpirationTime('1h').sign(privateKey)}`,
     }
     add(`a token with ${JSON.stringify(fault)}`, ['/tokens', '/both', '/own'], { headers })
+    add(`a key, and ${JSON.stringify(fault)}`, ['/both'], {
+      headers: { ...headers, 'x-api-key': keyOf('staff') },
+    })
   }
   return probes
 }

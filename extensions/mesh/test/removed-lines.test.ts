@@ -96,8 +96,14 @@ function* omitEach(value: unknown, path: string): Generator<readonly [string, un
   }
 }
 
-/** They do take protection away, but from nothing that a client could request here. */
-const WITHOUT_EFFECT: readonly string[] = []
+/** These lines restrict what no probe can show, such as the source of keys or the recipients of a Secret. */
+const WITHOUT_EFFECT: readonly string[] = [
+  'Secret/key.spec.hosts',
+  'Api/tokens.spec.plugins.jwt.keys',
+  'Api/both.spec.plugins.jwt.keys',
+  'Api/robots.spec.plugins.mtls.subjects',
+  'Api/ledger.spec.groups',
+]
 
 test(
   'removing a line or a definition widens access only with a warning',

@@ -55,13 +55,18 @@ function quotaCheck(
       const needed = countsAfterwards ? 1 : cost
       const owner = merged.owner(identity.consumer, identity)
       const entry = usage.entry(owner, spec, nowMs)
-      const left = usage.left(entry, spec)
+      const left = countsAfterwards ? usage.leftOnGateway(entry, spec) : usage.left(entry, spec)
       // A free request passes, even if the gateways together have exceeded the limit.
       if (spec.onExceeded !== 'count' && left < needed && needed > 0) {
         usage.watch(entry, owner)
         return refusal(context, headers ? left : null, buildInfo(usage, entry, spec, nowMs))
       }
-      checked[count++] = { quota: merged, owner, entry, left, cost }
+      const state = { quota: merged, owner, entry, left, cost, isUsed: false }
+      if (countsAfterwards && !reserveUntilOver(context, state, services)) {
+        usage.watch(entry, owner)
+        return reservedRefusal(spec)
+      }
+      checked[count++] = state
     }
     return undefined
   }
@@ -71,7 +76,8 @@ function quotaCheck(
     for (let at = 0; at < count; at++) {
       const one = checked[at] as QuotaState // `at` is within bounds.
       usage.use(one.entry, one.cost, one.owner)
-      if (one.quota.countsAfterwards) useAfterwards(context, one, options, services)
+      one.isUsed = true
+      if (one.quota.countsAfterwards && isEnforced(options)) one.quota.announce(context)
       if (tightest === null || amountLeft(one) < amountLeft(tightest)) tightest = one
     }
     if (headers && tightest !== null) {
@@ -80,29 +86,33 @@ function quotaCheck(
     }
   }
 
-  /** Waits for the rate limits in Redis. Meanwhile other requests are checked, so this one's share is reserved. */
-  async function wait(
-    context: RequestContext,
-    limited: Promise<Reply | undefined>,
-    checked: readonly QuotaState[],
-  ): Promise<Reply | undefined> {
-    for (const { cost, entry } of checked) usage.reserve(entry, cost)
-    const reply = await limited
-    for (const { cost, entry } of checked) usage.reserve(entry, -cost)
-    // If the client disconnected while waiting, nothing is used.
-    if (reply === undefined && !context.isOver) use(context, checked, checked.length)
-    return reply
-  }
-
   return (context) => {
     if (context.access.isExempt) return undefined
     const refused = checkQuotas(context)
     if (refused !== undefined) return refused
     const limited = limits?.(context)
-    if (limited instanceof Promise) return wait(context, limited, checked.slice(0, count))
+    if (limited instanceof Promise) {
+      const own = checked.slice(0, count)
+      // If the client disconnected while waiting, nothing is used.
+      return awaitLimits(limited, own, usage, () => context.isOver || use(context, own, own.length))
+    }
     if (limited === undefined) use(context, checked, count)
     return limited
   }
+}
+
+/** Waits for the rate limits in Redis. Meanwhile other requests are checked, so this one's share is reserved. */
+async function awaitLimits(
+  limited: Promise<Reply | undefined>,
+  checked: readonly QuotaState[],
+  usage: PluginServices['usage'],
+  onPassed: () => unknown,
+): Promise<Reply | undefined> {
+  for (const { cost, entry } of checked) usage.reserve(entry, cost)
+  const reply = await limited
+  for (const { cost, entry } of checked) usage.reserve(entry, -cost)
+  if (reply === undefined) onPassed()
+  return reply
 }
 
 /** A trial of the route's quotas omits those of Consumers and Plans, which are enforced and counted separately. */
@@ -112,19 +122,33 @@ function countedQuotas(options: QuotaOptions, api: string): ReturnType<typeof co
   return (entitlements) => all(entitlements).filter(({ isConsumers }) => !isConsumers)
 }
 
-/** Counts a unit such as tokens in the period in which the request ends, even beyond the quota. */
-function useAfterwards(
+/**
+ * Reserves the likely amount of a unit such as tokens. The real one counts in the period in which the request ends, even beyond the
+ * quota. Returns false if other requests have reserved all that is left.
+ */
+function reserveUntilOver(
   context: RequestContext,
-  { owner, quota }: QuotaState,
-  options: QuotaOptions,
+  state: QuotaState,
   { epochMs, usage }: PluginServices,
-): void {
-  if (isEnforced(options)) quota.announce(context)
+): boolean {
+  const { entry, left, owner, quota } = state
+  const available = quota.spec.onExceeded === 'count' ? Infinity : left
+  const cancel = usage.reserveOnGateway(entry, quota.reserved(context), available)
+  if (cancel === null) return false
   context.whenOver({
     requestOver() {
-      usage.use(usage.entry(owner, quota.spec, epochMs()), quota.cost(context, 0), owner)
+      if (state.isUsed)
+        usage.settle(usage.entry(owner, quota.spec, epochMs()), quota.cost(context, 0), owner)
+      cancel()
     },
   })
+  return true
+}
+
+/** The requests in progress may use less than they have reserved, so a retry can succeed soon. */
+function reservedRefusal({ name }: Quota['spec']): Reply {
+  const reason = `the rest of the quota "${name}" is reserved for requests in progress`
+  return withHeaders(withReason(OVER_QUOTA, reason), retryAfterHeaders(1))
 }
 
 type QuotaState = {
@@ -134,6 +158,8 @@ type QuotaState = {
   readonly left: number
   /** The amount charged immediately. */
   readonly cost: number
+  /** No other quota or limit has refused the request. */
+  isUsed: boolean
 }
 
 function amountLeft({ left, quota }: QuotaState): number {

@@ -147,8 +147,9 @@ export function sharedGroupFindings(write: ProposedWrite): readonly Finding[] {
   if (all.length === 0) return []
   const teams = new Teams(all)
   const everywhere = new Teams([...all, { kind: 'Team', name: '', spec: { groups: [ALL_GROUPS] } }])
+  const config = { teams: everywhere, find: write.after, findIssuer: () => undefined }
   const listHosts = (each: DefinitionInput | undefined) =>
-    (each ? findViolations(each, { teams: everywhere, find: write.after }) : []).filter(
+    (each ? findViolations(each, config) : []).filter(
       ({ type, subject, path }) => type === 'host' && subject !== path,
     )
   const getBuiltIn = lazy(() =>

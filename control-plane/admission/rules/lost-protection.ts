@@ -11,6 +11,7 @@ import { iterateValues } from '#shared/routing/hash-map.ts'
 import { hasLogin, isCheck, listLostChecks, needsLogin } from '#shared/routing/lost-checks.ts'
 import { possibleRoutes } from '#shared/routing/match/explain.ts'
 import { guardsCalledBy, hidesPath, isNarrower } from '#shared/routing/match/other-readings.ts'
+import { changesPath, isGuardItself } from '#shared/routing/match/reading-counts.ts'
 import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
 import { coversConditions } from '#shared/routing/match/routes.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
@@ -111,7 +112,9 @@ function* listSuccessors(
   const hasMoved = next === undefined || !sameJson(locate(api), locate(next))
   const versions = new Map(next?.routes.map((route) => [route.name, route]))
   let samples = 0
+  const hasGuards = tables[0].defaults.isGuard || api.calls.length > 0
   for (const route of api.routes) {
+    if (!hasGuards && !isGuardItself(route) && !changesPath(route)) continue
     const version = versions.get(route.name)
     if (version !== undefined) yield [route, version]
     // No request is known to match a regular expression, so only its removal is examined.

@@ -422,3 +422,16 @@ test.for([
   const [api] = definitions.filter((definition) => definition.kind === 'Api')
   expect(api?.spec.routes[0]?.plugins?.buffer).toEqual(buffer)
 })
+
+test.each<[string, Texts, Texts]>([
+  ['a redirect', {}, { 'permanent-redirect': 'https://login.example/' }],
+  ['a rewrite', {}, { 'rewrite-target': '/denied' }],
+  ['a snippet that returns', { 'server-snippet': 'location /admin { return 302 /login; }' }, {}],
+  ['a snippet that rewrites', { 'server-snippet': 'rewrite ^/admin /denied last;' }, {}],
+])('another spelling of a path does not skip %s', async (_name, ofRoot, ofAdmin) => {
+  const admin = Object.keys(ofAdmin).length === 0 ? [] : [ingress('admin', ['x /admin'], ofAdmin)]
+  const { get } = await serve(ingress('open', ['x /'], ofRoot), ...admin)
+  for (const path of ['//admin', '//admin/x', '/%2Fadmin'])
+    expect(await get(`x${path}`)).toBe('400')
+  expect(await get('x//other')).toBe('a //other')
+})

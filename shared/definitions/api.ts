@@ -34,8 +34,11 @@ export const MATCHES = ['prefix', 'text-prefix', 'exact', 'template', 'regex'] a
 /** What to do with a request whose path a target could read as that of a stricter route. */
 const AMBIGUOUS_PATHS = ['refuse', 'count', 'allow'] as const
 
+/** Fields that an internal API cannot have. */
+const FOR_CLIENTS = ['hosts', 'ports', 'https'] as const
+
 /** Fields that select the clients of an API without `callers`. */
-const FOR_OTHER_PORTS = ['internal', 'hosts', 'ports', 'https'] as const
+const FOR_OTHER_PORTS = ['internal', ...FOR_CLIENTS] as const
 
 const recordsSchema = z.strictObject({
   sample: z
@@ -346,21 +349,12 @@ export const apiSpecSchema = lazy(() =>
         .optional()
         .describe('How errors of the gateway look to clients. Replaces `errors` of Defaults.'),
     })
-    .refine(({ internal, hosts }) => internal !== true || hosts === undefined, {
-      path: ['hosts'],
-      message: 'is for APIs that clients reach, but this one is `internal`',
-    })
-    .refine(({ internal, ports }) => internal !== true || ports === undefined, {
-      path: ['ports'],
-      message: 'is for APIs that clients reach, but this one is `internal`',
-    })
-    .refine(({ internal, https }) => internal !== true || https === undefined, {
-      path: ['https'],
-      message: 'is for APIs that clients reach, but this one is `internal`',
-    })
     .superRefine((spec, context) => {
       const report = (path: (string | number)[], message: string): void =>
         context.addIssue({ code: 'custom', path, message })
+      for (const field of spec.internal === true ? FOR_CLIENTS : [])
+        if (spec[field] !== undefined)
+          report([field], 'is for APIs that clients reach, but this one is `internal`')
       for (const field of spec.callers === undefined ? [] : FOR_OTHER_PORTS)
         if (spec[field] !== undefined)
           report(

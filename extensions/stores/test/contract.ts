@@ -423,7 +423,7 @@ function secretTests(fresh: ServerOf): void {
 /** Runs the commands of the guide, with this server in place of its etcd. */
 export function guideTest(serverOf: (context: TestContext) => string | Promise<string>): void {
   test('the commands of the guide print what it shows', { tags: ['smoke'] }, async (context) => {
-    const url = fresh(context)
+    const url = newPrefix(await serverOf(context))
     const folder = temporaryFolder()
     const [http, status] = [await freePort(), await freePort()]
     const local = (text: string): string =>

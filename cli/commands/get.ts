@@ -108,7 +108,7 @@ async function chooseView(
       const filters = (['group', 'label'] as const).filter(
         (each) => !listing.filters.includes(each),
       )
-      refuse('kinds', 'revision', 'all', 'stale', ...filters)
+      refuse('kinds', 'team', 'revision', 'all', 'stale', ...filters)
       return (get) => showListing(get, listing, { ...args, name })
     }
     readKind(word, await listOtherWords())
@@ -139,7 +139,7 @@ async function showKind(get: Get, kind: Kind, name: string | undefined): Promise
   const found = await (name === undefined
     ? listAll(client, kind, { label, consistency })
     : client.call(definitionContracts(kind).get, { params: { name }, query: { consistency } }))
-  const items = 'items' in found ? found.items.filter(parseSelection({ team: args.team })) : [found]
+  const items = 'items' in found ? found.items.filter(parseSelection(args)) : [found]
   if (output === 'json') return printJson(terminal, 'items' in found ? { ...found, items } : found)
   if (items.length > 0) await printDefinitions(get, items, output, consistency)
   else

@@ -6,7 +6,7 @@ import {
   withReason,
   type BodyFilter,
   type Check,
-  type PluginServices,
+  type PluginHost,
   type ReadonlyHeaders,
   type Reply,
   type RequestContext,
@@ -149,7 +149,7 @@ function isRestCall(context: RequestContext): boolean {
   return context.access.sentBy !== null && CALLS.get(context) === undefined
 }
 
-function compileLimits({ limits = [] }: McpToolsOptions, services: PluginServices, bucket: string) {
+function compileLimits({ limits = [] }: McpToolsOptions, services: PluginHost, bucket: string) {
   return limits.map(({ tools, limits: own }) => ({
     isMeant: toolMatcher(tools),
     check: rateLimit(

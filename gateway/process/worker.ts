@@ -162,9 +162,9 @@ function reportTargetsTo(supervisor: Supervisor) {
 /** Creates the components of a worker, each after those that it uses. */
 function createParts(loaded: Awaited<ReturnType<typeof loadModules>>, given: Replacements) {
   const { start, supervisor, clocks, extensions, guard, metrics, secrets, tls } = loaded
-  const { affinityKey, index: worker, settings } = start
+  const { affinityKey, settings } = start
   const { epochMs, now } = clocks
-  const { calls, log, warn } = supervisor
+  const { warn } = supervisor
   const deadlines = new Deadlines(now)
   const random = given.random ?? new Random(randomInt(2 ** 32))
   const current = new CurrentTable()
@@ -191,24 +191,8 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>, given: Rep
     sharedCounts,
     usage,
   }
-  const system = { ...clocks, log }
-  const services = new WorkerServices(
-    loaded.pluginServices,
-    {
-      workerMetrics: metrics,
-      ...shared,
-      ...callers,
-      ...system,
-      findService: (name) => extensions.services.find(name),
-      send: innerSender({ ...shared, guard, upstreams }),
-    },
-    {
-      worker,
-      config: extensions.config,
-      shared: start.services,
-      call: (...args) => calls.callService(...args),
-    },
-  )
+  const send = innerSender({ ...shared, guard, upstreams })
+  const services = createServices(loaded, { ...shared, ...callers, send })
   const plugins = new Plugins(services.services, loaded.pluginCode)
 
   const revocations = new RevocationCheck({ consumers: callers.consumers, plugins, epochMs })
@@ -326,4 +310,38 @@ async function drain(parts: Parts, times: DrainTimes, endless: EndlessStreams): 
 function after(ms: number, run: () => void): () => void {
   const timer = setTimeout(run, ms)
   return () => clearTimeout(timer)
+}
+
+/** Creates the services that plugins use, from the worker's own parts and those of the extensions. */
+function createServices(
+  {
+    start,
+    supervisor,
+    clocks,
+    extensions,
+    metrics,
+    pluginServices,
+  }: Awaited<ReturnType<typeof loadModules>>,
+  parts: Omit<
+    ConstructorParameters<typeof WorkerServices>[1],
+    'workerMetrics' | 'findService' | 'log' | keyof typeof clocks
+  >,
+): WorkerServices {
+  const { calls, log } = supervisor
+  return new WorkerServices(
+    pluginServices,
+    {
+      workerMetrics: metrics,
+      ...parts,
+      ...clocks,
+      log,
+      findService: (name) => extensions.services.find(name),
+    },
+    {
+      worker: start.index,
+      config: extensions.config,
+      shared: start.services,
+      call: (...args) => calls.callService(...args),
+    },
+  )
 }

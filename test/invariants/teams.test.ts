@@ -121,19 +121,23 @@ async function take(step: Step, fleet: Fleet): Promise<number> {
   if (action === 'revert')
     return send('POST /v1/revert', { revision: Math.max(1, state.revision - variant) })
   if (action === 'give' && kind !== 'Defaults') return send(`PATCH ${path}`, { team })
-  if (action === 'team') {
-    expect(await send(`PUT /v1/teams/${team}`, { spec: { groups: ['*'] } }, team)).toBe(403)
-    const hadEdge = listsOf(fleet, team)?.groups?.includes('edge') === true
-    const status = await send(`PUT /v1/teams/${team}`, { spec: teamSpec(team, variant) }, 'admin')
-    // A team cannot join a group in which another one serves hosts that are not its own.
-    expect(hadEdge ? [200] : [200, 422]).toContain(status)
-    return status
-  }
+  if (action === 'team') return changeTeam(step, fleet)
   if (action !== 'unshare' || !current?.sharedWith?.length)
     return send('POST /v1/transactions', { operations: [put] })
   const unshared = await call(current.team ?? 'admin', `PATCH ${path}`, { sharedWith: null })
   expect([unshared.status, unshared.body.detail]).toEqual([200, undefined])
   return 200
+}
+
+async function changeTeam({ team, variant }: Step, fleet: Fleet): Promise<number> {
+  const put = async (by: string, spec: object) =>
+    (await fleet.call(by, `PUT /v1/teams/${team}`, { spec })).status
+  expect(await put(team, { groups: ['*'] })).toBe(403)
+  const hadEdge = listsOf(fleet, team)?.groups?.includes('edge') === true
+  const status = await put('admin', teamSpec(team, variant))
+  // A team cannot join a group in which another one serves hosts that are not its own.
+  expect(hadEdge ? [200] : [200, 422]).toContain(status)
+  return status
 }
 
 function listRunning({ state }: Fleet): string[] {
@@ -164,6 +168,31 @@ function isAccepted(fleet: Fleet, team: string, consumer: DefinitionInput | unde
   return [team, ...(listsOf(fleet, team)?.accept ?? [])].includes(consumer?.team ?? 'default')
 }
 
+/** A request that an API of `team` served. `used` starts with what names the target, and goes on with the Secrets. */
+type Served = {
+  team: string
+  host: string
+  used: readonly (DefinitionInput | undefined)[]
+  consumer: string | null
+}
+
+/** Lists the rules that a served request has broken. */
+function listBreaches(fleet: Fleet, { team, host, used, consumer: key }: Served): string[] {
+  const lists = listsOf(fleet, team)
+  const isShared = TEAMS.every((each) => listsOf(fleet, each)?.groups?.includes('edge'))
+  const consumer = key === null ? undefined : find(fleet, key)
+  const plans = (consumer?.kind === 'Consumer' && consumer.spec.plans) || []
+  const rules = {
+    group: lists === null || lists.groups?.includes('edge'),
+    host: lists === null || !isShared || lists.hosts?.join() === host,
+    references: used.every((each) => mayUse(team, each)),
+    target: listsOf(fleet, used[0]?.team ?? 'default')?.targets?.length !== 0,
+    consumer: key === null || isAccepted(fleet, team, consumer),
+    plans: plans.every((plan) => mayUse(consumer?.team ?? 'default', find(fleet, `Plan/${plan}`))),
+  }
+  return Object.entries(rules).flatMap(([rule, holds]) => (holds ? [] : rule))
+}
+
 /** Returns how many requests used something of another team, and how many met a closed route. */
 async function checkRequests(fleet: Fleet): Promise<{ shared: number; closed: number }> {
   const seen = { shared: 0, closed: 0 }
@@ -180,23 +209,12 @@ async function checkRequests(fleet: Fleet): Promise<{ shared: number; closed: nu
     if (text.includes('ROUTE_CLOSED')) seen.closed++
     if (status !== 200) continue
     const team = find(fleet, `Api/${api}`)?.team ?? 'default'
-    const lists = listsOf(fleet, team)
-    const isShared = TEAMS.every((each) => listsOf(fleet, each)?.groups?.includes('edge'))
-    if (lists !== null) expect(lists.groups).toContain('edge')
-    if (lists !== null && isShared) expect(lists.hosts).toEqual([host])
-    for (const key of text.split(' ').filter((each) => each.includes('/'))) {
-      const isInline = key === 'Upstream/inline'
-      const used = isInline ? find(fleet, `Api/${api}`) : find(fleet, key)
-      expect(mayUse(team, used), `${team} uses ${key}`).toBe(true)
-      if (key.startsWith('Upstream/'))
-        expect(listsOf(fleet, used?.team ?? 'default')?.targets).not.toEqual([])
-      if ((used?.team ?? 'default') !== team) seen.shared++
-    }
-    if ((await send({})).status !== 401) continue
-    const consumer = find(fleet, `Consumer/${caller}`)
-    expect(isAccepted(fleet, team, consumer), `${team} accepts ${caller}`).toBe(true)
-    for (const plan of (consumer?.kind === 'Consumer' && consumer.spec.plans) || [])
-      expect(mayUse(consumer?.team ?? 'default', find(fleet, `Plan/${plan}`))).toBe(true)
+    const keys = text.split(' ').filter((each) => each.includes('/'))
+    const used = keys.map((key) => find(fleet, key === 'Upstream/inline' ? `Api/${api}` : key))
+    const consumer = (await send({})).status === 401 ? `Consumer/${caller}` : null
+    const breaches = listBreaches(fleet, { team, host, used, consumer })
+    expect({ api, host, caller, text, breaches }).toMatchObject({ breaches: [] })
+    seen.shared += used.filter((each) => (each?.team ?? 'default') !== team).length
   }
   return seen
 }
@@ -210,7 +228,7 @@ async function checkGroup(fleet: Fleet, team: string): Promise<void> {
     line.startsWith('{"type":"definition"') ? [JSON.parse(line).definition] : [],
   )
   const accepted = [team, ...(listsOf(fleet, team)?.accept ?? [])]
-  for (const each of received) {
+  const forbidden = received.filter((each) => {
     const isAllowed = {
       Secret: mayUse(team, each),
       Upstream: mayUse(team, each),
@@ -218,8 +236,9 @@ async function checkGroup(fleet: Fleet, team: string): Promise<void> {
       Consumer: isAccepted(fleet, team, each),
       Api: each.team === team,
     }[each.kind as string]
-    expect(isAllowed ?? true, `${team} receives ${each.kind}/${each.name}`).toBe(true)
-  }
+    return isAllowed === false
+  })
+  expect({ team, forbidden }).toEqual({ team, forbidden: [] })
   const summarize = ({ kind, name, closed }: Definition) => JSON.stringify([kind, name, closed])
   const fresh = textsOfGroup([...fleet.state.view()], team).map((text) => JSON.parse(text))
   expect(received.map(summarize).toSorted()).toEqual(fresh.map(summarize).toSorted())
@@ -247,8 +266,8 @@ test(
         expect(status).toBeLessThan(500)
         seen[status < 300 ? 'accepted' : 'refused']++
         if (status >= 300) continue
-        if (step.writer !== 'admin' && step.action !== 'team' && step.action !== 'unshare')
-          expect(listOfOthers(fleet, step.writer)).toEqual(ofOthers)
+        const isByTeam = step.writer !== 'admin' && !['team', 'unshare'].includes(step.action)
+        expect(isByTeam ? listOfOthers(fleet, step.writer) : ofOthers).toEqual(ofOthers)
         const settled = 'PUT /v1/upstreams/unused?wait=applied&allGroups=true'
         const spec = { targets: [{ url: 'http://127.0.0.1:9' }] }
         expect((await fleet.call('admin', settled, { spec })).status).toBeLessThan(300)
@@ -259,6 +278,6 @@ test(
       }
     })
     await fc.assert(property, { seed: SEED, numRuns: 20, endOnFailure: true })
-    for (const [what, count] of Object.entries(seen)) expect(count, what).toBeGreaterThan(0)
+    expect(Object.entries(seen).filter(([, count]) => count === 0)).toEqual([])
   },
 )

@@ -38,11 +38,16 @@ export function* findLostProtection(
     const text = `${definitionKey(subject.kind, subject.name)} may now allow more than before: ${losses.slice(0, 3).join('; ')}`
     if (losses.length > 0) warnings.push({ subject, text })
   }
+  let plugins: ReturnType<typeof listLabelChecks> | undefined
+  const labelChecks = () => (plugins ??= listLabelChecks(write))
   for (const { before, after } of write.changes) {
     if (before === null) continue
     const [old, next] = [before.value, after?.value]
     const removed = listRemoved(old.spec, next?.spec, listRestrictions(old, next))
-    const paths = [...removed.map((path) => `spec.${path}`), ...listDeniedLabels(old, next, write)]
+    const paths = [
+      ...removed.map((path) => `spec.${path}`),
+      ...listDeniedLabels(old, next, labelChecks),
+    ]
     warn(
       old,
       paths.map((path) => `${path} was removed`),
@@ -79,22 +84,29 @@ export function* findLostProtection(
 function listDeniedLabels(
   old: Definition,
   next: Definition | undefined,
-  { listOf }: ProposedWrite,
+  labelChecks: () => ReturnType<typeof listLabelChecks>,
 ): readonly string[] {
   if (old.kind !== 'Consumer' || next === undefined) return []
   const [before = {}, after = {}] = [old.labels, next.labels]
   const removed = Object.keys(before).filter((name) => !Object.hasOwn(after, name))
   if (removed.length === 0) return []
-  const isOpened = [...listOf('Api'), ...listOf('Defaults')]
+  const isOpened = labelChecks().some((admits) => !admits(before) && admits(after))
+  return isOpened ? removed.map((name) => `labels.${name}`) : []
+}
+
+/** For each plugin that decides by a Consumer's labels, whether it admits given ones. */
+function listLabelChecks({ listOf }: ProposedWrite) {
+  return [...listOf('Api'), ...listOf('Defaults')]
     .flatMap(({ kind, spec }): readonly Pick<ApiSpec, 'plugins'>[] =>
       kind === 'Api' ? [spec, ...spec.routes] : kind === 'Defaults' ? [spec] : [],
     )
     .flatMap(({ plugins }) => listPluginRules(plugins))
-    .some(
-      ({ rules: { impact }, options }) =>
-        impact?.admitsLabels?.(options, before) === false && impact.admitsLabels(options, after),
+    .flatMap(({ rules: { impact }, options }) =>
+      impact?.admitsLabels === undefined
+        ? []
+        : (labels: Readonly<Record<string, string>>) =>
+            impact.admitsLabels?.(options, labels) === true,
     )
-  return isOpened ? removed.map((name) => `labels.${name}`) : []
 }
 
 /** Pairs each route of an API with the routes that get its requests after the write. Null is a step without a result. */

@@ -213,39 +213,38 @@ function checkReferrer(referrer: Referrer, context: Context): readonly Finding[]
   const [old, now] = [findViolations(definition, before), findViolations(definition, after)]
   const isVisible = (write.request.scope?.team ?? teamOf(definition)) === teamOf(definition)
   const who = isVisible ? describeReferrer(referrer) : 'a definition of another team'
-  const refuse = ({ kind, name }: StoredChange, message: string) => [
-    { kind, name, path: '', message },
-  ]
+  const wasEdited = write.isEdited(definition)
   for (const { key, kind, path } of listReferences(definition)) {
     // Only an administrator adds or removes an issuer, and always may.
     const change = kind === ISSUER ? undefined : changed.get(key)
-    const had = old.find(({ subject }) => subject === key)
+    if (change === undefined) continue
+    const isAboutIt = ({ subject }: Violation) => subject === key
     const isCall = kind === 'Upstream' || (kind === 'Api' && path !== 'spec.api')
     // A team that may no longer use a Secret or a Plan cannot keep it from being deleted.
-    if (change?.after === null && (isCall ? !isVisible : had === undefined))
-      return refuse(
-        change,
-        `is still used by ${who}${isVisible ? remedyFor(referrer, key, path) : ': stop sharing it, or ask that team to remove the reference'}`,
-      )
-    const isTakenOver =
-      change?.before === null &&
-      change.after !== null &&
-      teamOf(change.after.value) !== teamOf(definition)
-    if (
-      isTakenOver &&
-      !write.isEdited(definition) &&
-      (!isVisible || now.some(({ subject }) => subject === key))
-    )
-      return refuse(
-        change,
-        `is already referenced by ${who}, which means another one: choose another name`,
-      )
+    if (change.after === null && (isCall ? !isVisible : !old.some(isAboutIt))) {
+      const remedy = isVisible ? remedyFor(referrer, key, path) : remedyForOtherTeam(isCall)
+      return refuse(change, `is still used by ${who}${remedy}`)
+    }
+    const creator = change.before === null && change.after ? teamOf(change.after.value) : null
+    if (creator === null || creator === teamOf(definition) || wasEdited) continue
+    if (!isVisible || now.some(isAboutIt))
+      return refuse(change, `has a name that ${who} already refers to: choose another name`)
   }
+  if (definition.kind === 'Defaults' || wasEdited) return []
   const added = without(now, old).filter(({ type }) => type !== 'missing')
+  return reportAdded(referrer, added, { who, changed })
+}
+
+/** Warns of the violations that a write causes by taking something away, and refuses the others. */
+function reportAdded(
+  referrer: Referrer,
+  added: readonly Violation[],
+  { who, changed }: { who: string; changed: Context['changed'] },
+): readonly Finding[] {
+  const { definition } = referrer
   const [first] = added
-  if (first === undefined || definition.kind === 'Defaults' || write.isEdited(definition)) return []
-  const cause = findCause(first, definition, changed)
-  if (cause === undefined) return []
+  const cause = first && findCause(first, definition, changed)
+  if (first === undefined || cause === undefined) return []
   const isTakenAway =
     cause.kind === 'Team'
       ? first.type !== 'host' || cause.name === teamOf(definition)
@@ -254,6 +253,10 @@ function checkReferrer(referrer: Referrer, context: Context): readonly Finding[]
     return refuse(cause, `cannot be written, because then ${who}: ${describeViolation(first)}`)
   const subject = (cause.after ?? cause.before)?.value ?? definition
   return [{ subject, text: warningText(referrer, added) }]
+}
+
+function refuse({ kind, name }: StoredChange, message: string): readonly Finding[] {
+  return [{ kind, name, path: '', message }]
 }
 
 function findCause(violation: Violation, definition: DefinitionInput, changed: Context['changed']) {
@@ -275,6 +278,11 @@ function describeReferrer({ definition, count }: Referrer): string {
 function remedyFor({ count }: Referrer, key: string, path: string): string {
   if (count === undefined) return ` at ${path}: remove the reference first, or in the same request`
   return `: give them another Plan, or delete them, first or in the same request. See \`raftway consumer list --plan ${key.slice('Plan/'.length)}\``
+}
+
+function remedyForOtherTeam(isCall: boolean): string {
+  if (isCall) return ': ask that team to remove the reference. To end its use now, stop sharing it'
+  return ': stop sharing it first, or ask that team to remove the reference'
 }
 
 function warningText({ definition, count }: Referrer, violations: readonly Violation[]): string {

@@ -28,7 +28,7 @@ let poll: NodeJS.Timeout | undefined
 thread.on('message', (message: 'ready' | CompileResult) => {
   if (message !== 'ready') return finish(message)
   idleBytes = process.memoryUsage.rss()
-  send('ready')
+  send({ state: 'ready' })
 })
 thread.on('error', (error) => {
   if (Object(error).code !== 'ERR_WORKER_OUT_OF_MEMORY') throw error

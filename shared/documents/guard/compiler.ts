@@ -40,14 +40,14 @@ export class Compiler {
     // If it fails, the process has ended, which `receive` reports.
     child.send(request, () => {})
     const message = await receive(child)
-    if (typeof message === 'object') {
+    if ('result' in message) {
       if (message.isSpent) this.#stop()
       return message.result
     }
     this.#stop()
     // V8 aborts, or the kernel kills, a process that cannot get memory.
-    if (/^SIG(?:ABRT|TRAP|KILL)$/.test(message)) return { type: 'exceeded', limit: 'memory' }
-    throw failed(message)
+    if (/^SIG(?:ABRT|TRAP|KILL)$/.test(message.state)) return { type: 'exceeded', limit: 'memory' }
+    throw failed(message.state)
   }
 
   async #start(): Promise<ChildProcess> {
@@ -60,7 +60,7 @@ export class Compiler {
     // `receive` reports errors. An idle process has nobody to report them to.
     child.on('error', () => {})
     const message = await receive(child)
-    if (message !== 'ready') throw failed(String(message))
+    if ('state' in message && message.state !== 'ready') throw failed(message.state)
     return (this.#process = child)
   }
 
@@ -77,15 +77,15 @@ export class Compiler {
 }
 
 /** Resolves with the next message of the process, or with the reason why it has ended. */
-function receive(child: ChildProcess): Promise<FromCompiler | string> {
+function receive(child: ChildProcess): Promise<FromCompiler> {
   return new Promise((resolve) => {
-    const end = (result: FromCompiler | string): void => {
+    const end = (result: FromCompiler): void => {
       child.off('message', end).off('exit', onExit).off('error', onError)
       resolve(result)
     }
     const onExit = (code: number | null, signal: string | null): void =>
-      end(signal ?? `exit code ${code}`)
-    const onError = ({ message }: Error): void => end(message)
+      end({ state: signal ?? `exit code ${code}` })
+    const onError = ({ message }: Error): void => end({ state: message })
     child.on('message', end).on('exit', onExit).on('error', onError)
   })
 }

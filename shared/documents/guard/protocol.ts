@@ -12,5 +12,7 @@ export type CompileResult =
   | { readonly type: 'invalid'; readonly issues: readonly Issue[] }
   | { readonly type: 'exceeded'; readonly limit: Limit }
 
-/** The first message of the process and of its thread is `ready`. `isSpent`: the process must not get another definition. */
-export type FromCompiler = 'ready' | { readonly result: CompileResult; readonly isSpent: boolean }
+/** `state` is `ready` in the first message, or the reason why the process has ended. `isSpent`: the process must not get another definition. */
+export type FromCompiler =
+  | { readonly state: string }
+  | { readonly result: CompileResult; readonly isSpent: boolean }

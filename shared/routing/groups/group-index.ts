@@ -242,9 +242,9 @@ export class GroupIndex {
       (written.has(entry) ||
         (entry.stored !== null && (changesTeams || refersTo(entry.stored, reowned))))
     const listAffected = (): Entry[] =>
-      changesTeams || reowned.size > 0
-        ? [...this.#entries.values().filter(isAffected)]
-        : [...written]
+      Array.from(
+        changesTeams || reowned.size > 0 ? this.#entries.values().filter(isAffected) : written,
+      )
     // What refers to an Upstream shares its violations.
     for (const entry of listAffected().filter(isUpstream)) {
       const wasWithheld = isWithheld(entry)

@@ -1,8 +1,10 @@
+import { findRemovedCallers } from '#shared/definitions/removed-callers.ts'
 import { findClashes } from '../state-machine/credentials.ts'
 import { assertNotStaged, assertStagedValid } from './rollouts.ts'
 import { together, type AdmissionRule, type Finding, type ProposedWrite } from './rule.ts'
 import { certificateIssues } from './rules/certificate-rules.ts'
 import { findKeyWarnings } from './rules/key-warnings.ts'
+import { findLostProtection } from './rules/lost-protection.ts'
 import { findPluginWarnings } from './rules/plugin-warnings.ts'
 import { secretHostIssues } from './rules/secret-rules.ts'
 import {
@@ -37,9 +39,18 @@ export const RULES: readonly AdmissionRule[] = [
 
   // Keys that are not valid where they are meant to be.
   { warn: findKeyWarnings },
+  // Protection that the write takes away.
+  { warn: findLostProtection },
   // Options of plugins that probably do not work as intended.
   { warn: findPluginWarnings },
 
+  // A service becomes public only if its API says so.
+  {
+    validate: ({ changes }) =>
+      changes.flatMap(({ kind, before, after }) =>
+        kind === 'Api' ? findRemovedCallers(before?.value, after?.value) : [],
+      ),
+  },
   // No two Consumers have the same credential.
   { validate: ({ changes, stored }) => findClashes(changes, (digest) => stored.ownerOf(digest)) },
   // The Certificates of a host agree on its clients.

@@ -19,6 +19,7 @@ import {
   type KeyContext,
   type KeySet,
 } from './key-sets.ts'
+import { removedIssuerIssues, reserveUrls, warnAboutRemovals } from './removed-issuers.ts'
 
 /** How long the next key of `oauth-server` is published before a command may make it sign. @limit Authentication */
 const NEXT_KEY_MS_MIN = 3_600_000
@@ -37,12 +38,15 @@ export const calls: readonly Call[] = [
 /** Creates and deletes keys together with their API, and rotates them. */
 export function start({ api, services, repeatAsLeader }: NodeHost): void {
   services.provide('admissionRule', {
+    warn: warnAboutRemovals,
+    validate: removedIssuerIssues,
     derive(write) {
       const subjects = write.changes.filter(
         ({ kind }) => kind === 'Api' || kind === 'SigningKeySet',
       )
       const names = new Set(subjects.map(({ name }) => name))
-      return [...names].flatMap((name) => deriveKeys(api, name, write))
+      const keys = [...names].flatMap((name) => deriveKeys(api, name, write))
+      return keys.length === 0 ? keys : [...keys, ...reserveUrls(write)]
     },
   })
   repeatAsLeader('signing keys', MAINTENANCE_MS, async () => {
@@ -86,6 +90,11 @@ function deriveKeys(
       'INVALID_REQUEST',
       'adds, changes or removes an issuer, which cannot be rolled out: apply that first, without a rollout',
     )
+  if ((request.origin?.role ?? 'admin') !== 'admin')
+    throw refuse(
+      'FORBIDDEN',
+      'adds, changes or removes an issuer (`oauth-server`) or its groups, which only an admin may do: use the token of an admin',
+    )
   if (wanted === null)
     return (['SigningKeySet', 'TokenIssuer'] as const).map((kind) => ({
       op: 'delete',
@@ -93,11 +102,6 @@ function deriveKeys(
       name,
       ifRevision: null,
     }))
-  if ((request.origin?.role ?? 'admin') !== 'admin')
-    throw refuse(
-      'FORBIDDEN',
-      'has `oauth-server`, and only an admin may add or change its issuer, or change the groups of its API: use the token of an admin',
-    )
   const { issuer, groups, place } = wanted
   const rival = config
     .listOf('Api')

@@ -14,6 +14,7 @@ import {
 } from '#shared/definitions/kinds.ts'
 import { hasSameOwnership, teamOf } from '#shared/definitions/ownership.ts'
 import { extractAudienceKey, parseAudience } from '#shared/routing/groups/audience.ts'
+import { indexIssuers, ISSUER, issuerKeyOf } from '#shared/routing/teams/issuers.ts'
 import { describeViolation } from '#shared/routing/teams/served-version.ts'
 import { Teams } from '#shared/routing/teams/teams.ts'
 import {
@@ -82,11 +83,30 @@ function describe(write: ProposedWrite): Context {
       )
     return after === null || changesOwnership(change)
   })
+  const ofIssuers = write.changes.flatMap((change) => {
+    const keys =
+      change.kind === 'Api'
+        ? [change.before, change.after].map((each) => issuerKeyOf(each?.value))
+        : []
+    if (keys[0] === keys[1] && (keys[0] === undefined || !changesOwnership(change))) return []
+    return keys.flatMap((key) => (key === undefined ? [] : [[key, change] as const]))
+  })
   return {
     write,
-    before: { teams, find: write.before },
-    after: { teams: changesTeams ? new Teams(write.listOf('Team')) : teams, find: write.after },
-    changed: new Map(changed.map((each) => [definitionKey(each.kind, each.name), each])),
+    before: {
+      teams,
+      find: write.before,
+      findIssuer: indexIssuers(() => write.stored.listOf('Api')),
+    },
+    after: {
+      teams: changesTeams ? new Teams(write.listOf('Team')) : teams,
+      find: write.after,
+      findIssuer: indexIssuers(() => write.listOf('Api')),
+    },
+    changed: new Map([
+      ...changed.map((each) => [definitionKey(each.kind, each.name), each] as const),
+      ...ofIssuers,
+    ]),
   }
 }
 
@@ -193,38 +213,38 @@ function checkReferrer(referrer: Referrer, context: Context): readonly Finding[]
   const [old, now] = [findViolations(definition, before), findViolations(definition, after)]
   const isVisible = (write.request.scope?.team ?? teamOf(definition)) === teamOf(definition)
   const who = isVisible ? describeReferrer(referrer) : 'a definition of another team'
-  const refuse = ({ kind, name }: StoredChange, message: string) => [
-    { kind, name, path: '', message },
-  ]
+  const wasEdited = write.isEdited(definition)
   for (const { key, kind, path } of listReferences(definition)) {
-    const change = changed.get(key)
-    const had = old.find(({ subject }) => subject === key)
+    // Only an administrator adds or removes an issuer, and always may.
+    const change = kind === ISSUER ? undefined : changed.get(key)
+    if (change === undefined) continue
+    const isAboutIt = ({ subject }: Violation) => subject === key
     const isCall = kind === 'Upstream' || (kind === 'Api' && path !== 'spec.api')
     // A team that may no longer use a Secret or a Plan cannot keep it from being deleted.
-    if (change?.after === null && (isCall ? !isVisible : had === undefined))
-      return refuse(
-        change,
-        `is still used by ${who}${isVisible ? remedyFor(referrer, key, path) : ': stop sharing it, or ask that team to remove the reference'}`,
-      )
-    const isTakenOver =
-      change?.before === null &&
-      change.after !== null &&
-      teamOf(change.after.value) !== teamOf(definition)
-    if (
-      isTakenOver &&
-      !write.isEdited(definition) &&
-      (!isVisible || now.some(({ subject }) => subject === key))
-    )
-      return refuse(
-        change,
-        `is already referenced by ${who}, which means another one: choose another name`,
-      )
+    if (change.after === null && (isCall ? !isVisible : !old.some(isAboutIt))) {
+      const remedy = isVisible ? remedyFor(referrer, key, path) : remedyForOtherTeam(isCall)
+      return refuse(change, `is still used by ${who}${remedy}`)
+    }
+    const creator = change.before === null && change.after ? teamOf(change.after.value) : null
+    if (creator === null || creator === teamOf(definition) || wasEdited) continue
+    if (!isVisible || now.some(isAboutIt))
+      return refuse(change, `has a name that ${who} already refers to: choose another name`)
   }
+  if (definition.kind === 'Defaults' || wasEdited) return []
   const added = without(now, old).filter(({ type }) => type !== 'missing')
+  return reportAdded(referrer, added, { who, changed })
+}
+
+/** Warns of the violations that a write causes by taking something away, and refuses the others. */
+function reportAdded(
+  referrer: Referrer,
+  added: readonly Violation[],
+  { who, changed }: { who: string; changed: Context['changed'] },
+): readonly Finding[] {
+  const { definition } = referrer
   const [first] = added
-  if (first === undefined || definition.kind === 'Defaults' || write.isEdited(definition)) return []
-  const cause = findCause(first, definition, changed)
-  if (cause === undefined) return []
+  const cause = first && findCause(first, definition, changed)
+  if (first === undefined || cause === undefined) return []
   const isTakenAway =
     cause.kind === 'Team'
       ? first.type !== 'host' || cause.name === teamOf(definition)
@@ -233,6 +253,10 @@ function checkReferrer(referrer: Referrer, context: Context): readonly Finding[]
     return refuse(cause, `cannot be written, because then ${who}: ${describeViolation(first)}`)
   const subject = (cause.after ?? cause.before)?.value ?? definition
   return [{ subject, text: warningText(referrer, added) }]
+}
+
+function refuse({ kind, name }: StoredChange, message: string): readonly Finding[] {
+  return [{ kind, name, path: '', message }]
 }
 
 function findCause(violation: Violation, definition: DefinitionInput, changed: Context['changed']) {
@@ -254,6 +278,11 @@ function describeReferrer({ definition, count }: Referrer): string {
 function remedyFor({ count }: Referrer, key: string, path: string): string {
   if (count === undefined) return ` at ${path}: remove the reference first, or in the same request`
   return `: give them another Plan, or delete them, first or in the same request. See \`raftway consumer list --plan ${key.slice('Plan/'.length)}\``
+}
+
+function remedyForOtherTeam(isCall: boolean): string {
+  if (isCall) return ': ask that team to remove the reference. To end its use now, stop sharing it'
+  return ': stop sharing it first, or ask that team to remove the reference'
 }
 
 function warningText({ definition, count }: Referrer, violations: readonly Violation[]): string {
@@ -298,8 +327,8 @@ export function* refuseStagedViolations(
     const staged = new Map(
       own.flatMap(stagedDefinition).map((each) => [definitionKey(each.kind, each.name), each]),
     )
-    const withStaged = ({ teams, find }: TeamConfig): TeamConfig => ({
-      teams,
+    const withStaged = ({ find, ...rest }: TeamConfig): TeamConfig => ({
+      ...rest,
       find: (kind, name) => staged.get(definitionKey(kind, name)) ?? find(kind, name),
     })
     const heirs = !staged.has(DEFAULTS_KEY)

@@ -155,6 +155,14 @@ function commandTests(fresh: ServerOf): void {
     await until('no routes', async () => (await gateway.get('/a')).status === 404)
   })
 
+  test('an API loses `callers` only with `public: true`', async (context) => {
+    const url = fresh(context)
+    await publishTo(url, [replying('bank', 'ok', { callers: [] })])
+    const { exit, said } = await tryPublish(url, [replying('bank')])
+    expect([exit, said]).toEqual([8, expect.stringContaining('`public: true`')])
+    await publishTo(url, [replying('bank', 'ok', { public: true })])
+  })
+
   test('a small change writes one chunk, and only two generations stay', async (context) => {
     const store = await storeAt(fresh(context))
     const apis = manyApis(1_000, 'same')

@@ -122,8 +122,7 @@ export function addRoutes(
     reserveWildcards(own)
     const contextOf = (binding: Binding) =>
       routeContext({ objects, output, policies }, gateway, binding)
-    const requests = own.filter((each) => !isStream(each))
-    addHttpRoutes(output, gateway, requests, contextOf)
+    addHttpRoutes(output, gateway, own.filter(isHttp), contextOf)
     addStreams(output, gateway.group, own.filter(isStream), contextOf)
   }
   for (const { route, refs } of attached)
@@ -137,6 +136,10 @@ export function addRoutes(
 
 function emptyBinding(route: Binding['route']): Binding {
   return { route, attachments: [], unresolved: [], invalid: [], shadowed: new Set(), reachable: 0 }
+}
+
+function isHttp(binding: Binding): boolean {
+  return !isStream(binding)
 }
 
 function isStream({ route }: Binding): boolean {

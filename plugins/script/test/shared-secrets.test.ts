@@ -3,6 +3,8 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway } from '#gateway/main.ts'
 import { SILENT } from '#shared/base/logger.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { listReferences } from '#shared/routing/teams/violations.ts'
 import { call } from '#test/conformance/api-client.ts'
 import { freePort } from '#test/free-port.ts'
 import { startTarget } from '#test/gateway/support/target.ts'
@@ -55,4 +57,30 @@ test('a script signs with a Secret only while its team owns it', async () => {
   await expect.poll(() => get('/')).toBe('5,false,32')
   await giveTo('pay')
   await expect.poll(() => get('/')).toBe('0,false,32')
+})
+
+test.each([
+  ['a script', { plugins: { script: { source: "secret('key')" } } }, false],
+  [
+    'a client certificate for discovered targets',
+    {
+      upstream: {
+        discover: { dns: { name: 'a.test' } },
+        tls: { clientCertificate: { secret: 'key' } },
+      },
+    },
+    false,
+  ],
+  [
+    'an AWS signature',
+    {
+      plugins: {
+        'upstream-auth': { aws: { accessKeyId: 'a', secretAccessKey: { secret: 'key' } } },
+      },
+    },
+    true,
+  ],
+])('only a use that signs needs a Secret of its own team: %s', (_use, spec, mustBeOwn) => {
+  const api = { kind: 'Api', name: 'a', spec: { routes: [{ path: '/' }], ...spec } }
+  expect(listReferences(api as DefinitionInput)).toMatchObject([{ key: 'Secret/key', mustBeOwn }])
 })

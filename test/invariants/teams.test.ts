@@ -114,8 +114,7 @@ async function take(step: Step, fleet: Fleet): Promise<number> {
   const current = state.get(kind, name)
   if (action === 'stage')
     return send('POST /v1/rollouts', { operations: [put], steps: [50], bakeMs: 3_600_000 })
-  if (action === 'promote')
-    return send(`POST /v1/rollouts/${listRunning(fleet)[0] ?? 0}/promote`, {})
+  if (action === 'promote') return promote(step, fleet)
   if (action === 'delete')
     return send('POST /v1/transactions', { operations: [{ op: 'delete', kind, name }] })
   if (action === 'revert')
@@ -127,6 +126,14 @@ async function take(step: Step, fleet: Fleet): Promise<number> {
   const unshared = await call(current.team ?? 'admin', `PATCH ${path}`, { sharedWith: null })
   expect([unshared.status, unshared.body.detail]).toEqual([200, undefined])
   return 200
+}
+
+async function promote({ writer }: Step, fleet: Fleet): Promise<number> {
+  const [id = '0'] = listRunning(fleet)
+  const isOwn = writer === 'admin' || fleet.state.get('Rollout', id)?.team === writer
+  const { status } = await fleet.call(writer, `POST /v1/rollouts/${id}/promote`, {})
+  expect(status).toBe(isOwn ? status : 404)
+  return status
 }
 
 async function changeTeam({ team, variant }: Step, fleet: Fleet): Promise<number> {
@@ -244,9 +251,12 @@ async function checkGroup(fleet: Fleet, team: string): Promise<void> {
   expect(received.map(summarize).toSorted()).toEqual(fresh.map(summarize).toSorted())
 }
 
-function listOfOthers({ state }: Fleet, team: string): readonly Definition[] {
-  const isOfRollout = (kind: string) => kind === 'Rollout' || kind === 'StagedChange'
-  return [...state.view()].filter((each) => each.team !== team && !isOfRollout(each.kind))
+/** Returns a function that lists the definitions of other teams. It omits staged ones: a rollout that affects no group promotes itself. */
+function watchOthers({ state }: Fleet, team: string): () => readonly Definition[] {
+  const staged = new Set([...state.view('StagedChange')].map(({ name }) => name))
+  const isOfRollout = ({ kind, name }: Definition) =>
+    kind === 'Rollout' || kind === 'StagedChange' || staged.has(`${kind.toLowerCase()}.${name}`)
+  return () => [...state.view()].filter((each) => each.team !== team && !isOfRollout(each))
 }
 
 test(
@@ -261,13 +271,14 @@ test(
       const definitions = TEAMS.map((name) => ({ kind: 'Team', name, spec: teamSpec(name, 4) }))
       expect((await fleet.call('admin', 'PUT /v1/config', { definitions })).status).toBe(200)
       for (const step of all) {
-        const ofOthers = listOfOthers(fleet, step.writer)
+        const listOfOthers = watchOthers(fleet, step.writer)
+        const ofOthers = listOfOthers()
         const status = await take(step, fleet)
         expect(status).toBeLessThan(500)
         seen[status < 300 ? 'accepted' : 'refused']++
         if (status >= 300) continue
         const isByTeam = step.writer !== 'admin' && !['team', 'unshare'].includes(step.action)
-        expect(isByTeam ? listOfOthers(fleet, step.writer) : ofOthers).toEqual(ofOthers)
+        expect(isByTeam ? listOfOthers() : ofOthers).toEqual(ofOthers)
         const settled = 'PUT /v1/upstreams/unused?wait=applied&allGroups=true'
         const spec = { targets: [{ url: 'http://127.0.0.1:9' }] }
         expect((await fleet.call('admin', settled, { spec })).status).toBeLessThan(300)

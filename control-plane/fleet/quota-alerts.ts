@@ -8,7 +8,10 @@ import type { Logger } from '#shared/base/logger.ts'
 import { fromParts, toParts } from '#shared/schemas/model-counts.ts'
 import { readCounted } from '#shared/callers/quota-count.ts'
 import { periodEnd } from '#shared/callers/quota-period.ts'
+import { describeViolation } from '#shared/routing/teams/served-version.ts'
+import { findBlocking } from '#shared/routing/teams/violations.ts'
 import { sleep, type Clock } from '../base/clock.ts'
+import { toTeamConfig } from '../base/team-config.ts'
 import type { ControlPlane, UsageStep } from '../ports.ts'
 import { resolveEntitlements } from './consumer-usage.ts'
 
@@ -58,6 +61,8 @@ function describePeriod(
 type Call = WebhookCall & {
   /** Fields for the log. */
   readonly about: object
+  /** Returns why the call may not be made, or null. Called before each attempt. */
+  readonly findRefusal?: () => string | null
 }
 
 type SenderOptions = {
@@ -101,7 +106,7 @@ export class QuotaAlerts {
    */
   #checkThresholds(step: UsageStep, alerts: Alert[]): void {
     const { quota: name, key, group } = readCounted(step.quota)
-    const quota = this.#findQuota(step.consumer, name)
+    const { quota, from } = this.#findQuota(step.consumer, name) ?? {}
     if (quota?.alerts === undefined) return
     const { percents, url } = quota.alerts
     for (const percent of percents) {
@@ -122,16 +127,33 @@ export class QuotaAlerts {
       alerts.push(alert)
       if (url === undefined) continue
       const about = { consumer: step.consumer, quota: name, percent }
-      this.#sender.send({ url, authorization: null, body: alert, about })
+      const findRefusal = () =>
+        from?.type === 'plan'
+          ? this.#findRefusal('Plan', from.name, url)
+          : this.#findRefusal('Consumer', step.consumer, url)
+      this.#sender.send({ url, authorization: null, body: alert, about, findRefusal })
     }
   }
 
+  /** The Team of the definition that has the quota may have lost the target since it was written. */
+  #findRefusal(kind: 'Plan' | 'Consumer', name: string, url: string): string | null {
+    const { state } = this.#options.plane
+    const owner = state.get(kind, name)
+    if (owner?.kind !== 'Plan' && owner?.kind !== 'Consumer') return `${kind}/${name} was deleted`
+    const at = owner.spec.quotas?.findIndex(({ alerts }) => alerts?.url === url) ?? -1
+    if (at === -1) return `${kind}/${name} no longer has this URL`
+    const found = findBlocking(owner, toTeamConfig(state)).find(
+      ({ type, path }) => type === 'team' || path === `spec.quotas.${at}.alerts.url`,
+    )
+    return found === undefined ? null : `${kind}/${name}: ${describeViolation(found)}`
+  }
+
   /** The quota of the Consumer or its Plans. Only gateways know the quotas of routes. */
-  #findQuota(consumer: string, name: string): QuotaSpec | undefined {
+  #findQuota(consumer: string, name: string) {
     const { state } = this.#options.plane
     const found = state.get('Consumer', consumer)
     if (found?.kind !== 'Consumer') return undefined
-    return resolveEntitlements(state, found).quotas.find(({ quota }) => quota.name === name)?.quota
+    return resolveEntitlements(state, found).quotas.find(({ quota }) => quota.name === name)
   }
 }
 
@@ -163,11 +185,17 @@ export class AlertSender {
     const { clock, guard, logger } = this.#options
     const pause = (ms: number): Promise<void> | null => (this.#isClosed ? null : sleep(clock, ms))
     try {
-      await sendWebhook(guard, () => call, pause)
+      await sendWebhook(guard, () => checked(call), pause)
       logger.info(call.about, 'quota alerts were sent')
     } catch (error) {
       logger.warn({ ...call.about, reason: describeError(error) }, 'quota alerts could not be sent')
     }
     this.#waiting -= 1
   }
+}
+
+function checked(call: Call): Call {
+  const refusal = call.findRefusal?.() ?? null
+  if (refusal !== null) throw new Error(refusal)
+  return call
 }

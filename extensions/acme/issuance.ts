@@ -10,7 +10,6 @@ import type { ManagedError, ManagedStatus } from '#shared/definitions/managed-st
 import type { Challenge } from './challenge.ts'
 import { ACME_DIRECTORY_DEFAULT } from './manifest.ts'
 import { isSealed } from '#shared/definitions/secrets/secret-values.ts'
-import { sameJson } from '#shared/routing/same-json.ts'
 import { openSecret, sealSecret, type SecretLocation } from '#shared/definitions/secrets/seal.ts'
 import { RaftwayError } from '#shared/base/errors.ts'
 import { DEFAULT_GROUP, hasGroup } from '#shared/base/groups.ts'
@@ -51,7 +50,7 @@ export class Issuance {
 
   /** Throws as `openKey`. */
   constructor(api: Api, certificate: Certificate, acme: AcmeOptions) {
-    const { name, spec, createdRevision } = certificate
+    const { name, team, spec, createdRevision } = certificate
     this.#api = api
     this.name = name
     this.acme = acme
@@ -60,18 +59,23 @@ export class Issuance {
     this.hosts = [...new Set(hostsOfCertificate(spec))].sort()
     this.groups = spec.groups ?? [DEFAULT_GROUP]
     this.product = [this.directory, acme.profile ?? '-', acme.keyType ?? 'ecdsa'].join(' ')
-    this.request = computeDigest([this.hosts, this.groups, acme])
+    this.request = computeDigest([
+      this.hosts,
+      this.groups,
+      acme,
+      ...(team === undefined ? [] : [team]),
+    ])
     const stored = api.plane.state.get('AcmeOrder', name)
     this.#recordRevision = stored?.revision ?? 0
     const known = parseRecord(stored)
-    const owner = { createdRevision, groups: [...this.groups] }
-    const isWider = this.groups.some((group) => !hasGroup(known?.owner.groups ?? [], group))
+    const owner = { createdRevision, ...(team !== undefined && { team }), groups: [...this.groups] }
+    const isWider =
+      known?.owner.team !== team ||
+      this.groups.some((group) => !hasGroup(known?.owner.groups ?? [], group))
     // Another team may have taken the name. Keys must not reach gateways that never had them.
-    const isOwn =
-      known?.owner.createdRevision === createdRevision ||
-      (!isWider && sameJson(stored?.labels ?? {}, certificate.labels ?? {}))
+    const isOwn = known?.owner.createdRevision === createdRevision || !isWider
     this.record = known !== null && isOwn ? { ...this.#open(known), owner } : { owner, issued: [] }
-    // Only the certificate for the current hosts moves to new groups.
+    // Only the certificate for the current hosts moves to new groups, or to another team.
     if (isWider) this.record = { ...this.record, issued: this.current ? [this.current] : [] }
   }
 
@@ -152,7 +156,6 @@ export class Issuance {
       status: hasStatus ? status : undefined,
     }
     const spec = mapKeys(this.record, (value, path) => this.seal('AcmeOrder', path, value))
-    const { labels } = certificate
     const operations: RequestedOperation[] = [
       {
         op: 'put',
@@ -165,7 +168,6 @@ export class Issuance {
         definition: {
           kind: 'AcmeOrder',
           name,
-          ...(labels && { labels }),
           spec: canonical(spec) as OrderRecord,
         }, // It only sorts members.
         ifRevision: this.#recordRevision,
@@ -256,18 +258,19 @@ export function openKey(
   )
 }
 
-/** Shows an error in the status of a Certificate, without changing its AcmeOrder. Rejects as `plane.node.write`. */
+/** Shows an error in the status of a Certificate, without changing its AcmeOrder. `status` is what else it keeps. Rejects as `plane.node.write`. */
 export async function reportError(
   api: Api,
   certificate: Certificate,
   message: string,
+  status = certificate.spec.status,
 ): Promise<void> {
   const { name, revision, spec } = certificate
   const error = {
     message,
     since: spec.status?.error?.since ?? new Date(api.clock.now()).toISOString(),
   }
-  const fields = { ...managedFieldsOf(certificate), status: { ...spec.status, error } }
+  const fields = { ...managedFieldsOf(certificate), status: { ...status, error } }
   const put = {
     op: 'put',
     definition: toDefinitionInput(certificate),

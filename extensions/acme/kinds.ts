@@ -34,7 +34,11 @@ const orderSchema = z.strictObject({
 /** The spec of an AcmeOrder. It has the name of its Certificate, and outlives it, so that a rollback needs no new order. */
 export const recordSchema = z.strictObject({
   owner: z
-    .strictObject({ createdRevision: z.int(), groups: z.array(z.string()) })
+    .strictObject({
+      createdRevision: z.int(),
+      team: z.string().optional(),
+      groups: z.array(z.string()),
+    })
     .describe('The Certificate that may use the keys.'),
   issued: z.array(issuedSchema).describe('Certificates that are still valid, newest first.'),
   order: orderSchema.optional().describe('The pending order.'),

@@ -5,6 +5,10 @@ import type { AppliedChange } from '#control-plane/ports.ts'
 import { backoffMs } from '#shared/base/backoff.ts'
 import { describeError, isRaftwayError } from '#shared/base/errors.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
+import { toTeamConfig } from '#control-plane/base/team-config.ts'
+import { describeViolation } from '#shared/routing/teams/served-version.ts'
+import { findBlocking } from '#shared/routing/teams/violations.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
 import { openClient, type Attempt } from './attempt.ts'
 import { AcmeError } from './client.ts'
 import { accountName, Issuance, parseRecord, reportError, withIssued, write } from './issuance.ts'
@@ -121,19 +125,27 @@ export class Renewer {
 
   #onApplied({ changes }: AppliedChange): void {
     if (this.#term === null) return
+    const hasTeams = this.#api.plane.state.view('Team').count > 0
+    const names = new Set<string>()
     for (const change of changes) {
       const { kind, name } = change.op === 'put' ? change.definition : change
-      if (kind !== 'Certificate' && kind !== 'AcmeOrder') continue
+      if (kind === 'Certificate' || kind === 'AcmeOrder') names.add(name)
+      // These decide what the team of a Certificate may use.
+      const isLimit = kind === 'Team' || (kind === 'Secret' && hasTeams)
+      for (const each of isLimit ? this.#tasks.keys() : []) names.add(each)
+    }
+    for (const name of names) {
       const { running } = this.#wake(name)
       if (running !== null && running.spec !== this.#serializeSpec(name)) running.abort.abort()
     }
   }
 
-  /** What users have ordered, or an empty text if the name has no Certificate with `acme`. */
+  /** What users have ordered and whether they may, or an empty text if the name has no Certificate with `acme`. */
   #serializeSpec(name: string): string {
     const found = this.#api.plane.state.get('Certificate', name)
     if (found?.kind !== 'Certificate' || found.spec.acme === undefined) return ''
-    return JSON.stringify([found.spec.hosts, found.spec.groups, found.spec.acme])
+    const { hosts, groups, acme } = found.spec
+    return JSON.stringify([hosts, groups, acme, found.team, findViolation(this.#api, found)])
   }
 
   #wake(name: string): Task {
@@ -157,8 +169,12 @@ export class Renewer {
       await api.plane.node.readBarrier(api.bounds.catchUpMs)
       const found = api.plane.state.get('Certificate', name)
       const acme = found?.kind === 'Certificate' ? found.spec.acme : undefined
+      const violation = found === undefined ? null : findViolation(api, found)
       if (found?.kind !== 'Certificate' || acme === undefined) dueAtMs = await expire(api, name)
-      else
+      else if (violation !== null) {
+        await reportError(api, found, violation, { ...found.spec.status, challenges: undefined })
+        dueAtMs = Infinity
+      } else
         dueAtMs = await advance(
           {
             api,
@@ -186,6 +202,12 @@ export class Renewer {
     task.dueAtMs = Math.min(task.dueAtMs, dueAtMs)
     task.running = null
   }
+}
+
+/** Returns why the team of a Certificate may not order it, or null. */
+function findViolation({ plane }: ApiContext, certificate: Definition): string | null {
+  const [first] = findBlocking(certificate, toTeamConfig(plane.state))
+  return first === undefined ? null : describeViolation(first)
 }
 
 /** Deletes the accounts that no Certificate uses, and no rollback would. */

@@ -31,7 +31,7 @@ export function findUnreachable(
   return apis.flatMap(({ name, spec: { callers, groups = [DEFAULT_GROUP] }, called }) =>
     groups.flatMap((group): readonly Unserved[] => {
       if (group === ALL_GROUPS) return []
-      // A service that is not listed may be outside the scope of the token.
+      // A service that is not listed may belong to another team.
       const refusing = called.filter((to) => !hasGroup(services.get(to)?.callers ?? [group], group))
       const found = refusing.map((to) => ({
         subject: `Api/${name}`,

@@ -40,6 +40,7 @@ export const plugin = definePlugin({
     createsConsumers: { isEnabled: () => true },
     references: (options) => ({
       urls: [{ path: 'mail.url', url: options.mail?.url }],
+      plans: options.plans?.map((plan) => (typeof plan === 'string' ? plan : plan.name)) ?? [],
       secrets: [
         {
           path: 'mail.password',

@@ -198,7 +198,9 @@ export const schema = z
         labels: labelsSchema.describe('Only Publications with all of these labels.'),
       })
       .optional()
-      .describe('Selects the Publications that the portal shows. Default: all.'),
+      .describe(
+        'Selects the Publications that the portal shows. Default: all of its team, and for `default` those of all teams.',
+      ),
     mail: mailSchema.describe('How the leader sends mail.'),
     openid: z
       .strictObject({

@@ -4,7 +4,7 @@ import { headerNameSchema } from '#shared/schemas/key-source.ts'
 
 /** The spec of a Publication. Everything in it is public, except the `servers` of the document. */
 export const publicationSchema = z.strictObject({
-  api: nameSchema.describe('The API. Only a token that may write it may publish it.'),
+  api: nameSchema.describe('The API. It must belong to the same team.'),
   title: z.string().min(1).max(200).describe('The name of the API in the catalog.'),
   summary: z.string().max(1_000).optional().describe('One or two sentences, as plain text.'),
   url: remoteUrlSchema

@@ -1,4 +1,7 @@
 // What the options of a portal mean. No schemas here, so that gateways can load this file.
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { DEFAULT_TEAM } from '#shared/definitions/ownership.ts'
+import { selects, type ApiSelector } from '#shared/routing/groups/references.ts'
 
 type ListedPlan = {
   readonly name: string
@@ -66,4 +69,15 @@ export function contrastRatio(first: string, second: string): number {
     }, 0.05),
   )
   return Math.max(a / b, b / a)
+}
+
+/** Whether a portal lists a Publication. Those of the default team may list all, like its Sinks. */
+export function showsPublication(
+  {
+    team,
+    options,
+  }: { readonly team: string; readonly options: { readonly catalog?: ApiSelector | undefined } },
+  publication: DefinitionInput,
+): boolean {
+  return selects({ ...options.catalog, ...(team !== DEFAULT_TEAM && { team }) }, publication)
 }

@@ -157,7 +157,7 @@ const s3Schema = z
     accessKeyId: nameSchema
       .optional()
       .describe(
-        'Omitted: the gateway’s own credentials: AWS_ variables, or the role of its machine. Required with `endpoint`.',
+        'Omitted: the gateway’s own credentials: AWS_ variables, or the role of its machine. Required with `endpoint`, and for teams other than `default`.',
       ),
     secretAccessKey: secretNameSchema.optional().describe('A Secret with the secret access key.'),
     tls,

@@ -71,6 +71,8 @@ function listTargets(spec: SinkSpec): readonly KindTarget[] {
   if (s3 !== undefined) {
     const url = s3.endpoint ?? `https://s3.${s3.region}.amazonaws.com`
     targets.push({ url, path: 'spec.s3.endpoint', isWithoutSecrets: true })
+    if (s3.accessKeyId === undefined)
+      targets.push({ url, path: 'spec.s3.accessKeyId', isWithoutSecrets: true, isAsGateway: true })
   }
   if (syslog !== undefined)
     targets.push({ url: syslog.url, path: 'spec.syslog.url', isWithoutSecrets: true })

@@ -14,7 +14,7 @@ export function toOfflineConfig(
   definitions: readonly DefinitionInput[],
 ): readonly DefinitionInput[] {
   const missing = listMissingSecrets(definitions).map(
-    (name) => ({ kind: 'Secret', name, sharedWith: ['*'], spec: {} }) satisfies DefinitionInput,
+    (name) => ({ kind: 'Secret', name, spec: {} }) satisfies DefinitionInput,
   )
   return [...definitions, ...missing].map(toOfflineDefinition)
 }

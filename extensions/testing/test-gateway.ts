@@ -83,10 +83,12 @@ export async function runSuite(
     registered().extensions.flatMap(({ testDefinitions }) => testDefinitions?.(definitions) ?? []),
   )
   const texts = textsOfGroup(
-    [...toOfflineConfig(definitions), ...added.flat()].map((each) => withRevision(each, numbers)),
+    [...definitions, ...added.flat()].map((each) => withRevision(each, numbers)),
     group,
   )
-  const config = texts.map((text) => JSON.parse(text) as DefinitionInput)
+  // The rules for teams apply to the real targets and Secrets, not to their stand-ins.
+  const served = texts.map((text) => JSON.parse(text) as DefinitionInput)
+  const config = toOfflineConfig(served).map((each) => ({ ...each, ...numbers }))
   const code = await loadPluginCode(mentionedPlugins(texts).union(new Set(catalog().custom)))
   const authenticators = await Authenticators.load(code)
   const hasCallers = requests.some(

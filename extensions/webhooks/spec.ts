@@ -28,7 +28,9 @@ export const webhookSpecSchema = z.strictObject({
     .min(1)
     .max(WEBHOOK_APIS_MAX)
     .optional()
-    .describe('Only events of requests to these APIs. Omitted: all APIs.'),
+    .describe(
+      'Only events of requests to these APIs. Omitted: all APIs of its team, and for `default` those of all teams.',
+    ),
   description: z.string().max(DESCRIPTION_CHARS_MAX).optional().describe('A free-form note.'),
 })
 

@@ -42,6 +42,11 @@ export type SupervisorHost = GatewayHost & {
   readonly readTargets: () => Promise<readonly UpstreamReport[] | null>
   /** Returns the labels of a definition, without parsing its spec. Null if the gateway does not serve it. */
   readonly findLabels: (name: DefinitionName) => Readonly<Record<string, string>> | null
+  /**
+   * Whether a team may learn of a request that began at `atMs`, in milliseconds since 1970: its API has belonged to that team ever
+   * since. The default team may learn of all requests, including those without an API.
+   */
+  readonly covers: (team: string, api: string | null, atMs: number) => boolean
   /** Calls the watched node. Null if the gateway has no control plane. */
   readonly node: Pick<NodeCalls, 'origin' | 'post'> | null
   /** Reports to the node now, or `later` with the next regular report. Call it when the result of `report` has changed. */

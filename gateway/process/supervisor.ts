@@ -6,6 +6,7 @@ import { makeOwnDirectory } from '#shared/process/own-directory.ts'
 import { AffinityKey } from '../base/affinity-key.ts'
 import { Warnings } from '../base/warnings.ts'
 import { ConfigReplica } from '../config/config-replica.ts'
+import { ApiOwners } from '../config/api-owners.ts'
 import { LabelCache } from '../config/label-cache.ts'
 import type { LocalSecrets } from '../config/local-secrets.ts'
 import { ConfigPipeline } from '../config/pipeline.ts'
@@ -182,6 +183,7 @@ function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSe
   const extensions = new GatewayExtensions(warn)
   const replica = new ConfigReplica(secrets)
   const labels = new LabelCache((key): string | undefined => pipeline.canary.textOf(key))
+  const owners = new ApiOwners()
   const services = new SupervisorServices(settings.workers)
   const records = settings.records && new RecordFile(settings.records.destination, logger, alarms)
   const deliveries: Deliveries = new Deliveries({
@@ -223,6 +225,7 @@ function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSe
     workers: pool,
     onChange(puts, deletes) {
       labels.forget(deletes)
+      owners.adopt(puts, deletes, Date.now())
       extensions.config.parseAndNotify(puts, deletes)
       deliveries.onConfigured()
     },
@@ -237,7 +240,7 @@ function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSe
   const { readyCheck } = settings
   const checkApplication =
     readyCheck === null ? null : applicationCheck(readyCheck, () => pool.queryTargets())
-  return { ...parts, certificates, checkApplication, labels, monitor, source, tests }
+  return { ...parts, certificates, checkApplication, labels, owners, monitor, source, tests }
 }
 
 type SourceWiring = SourceParts & {
@@ -288,6 +291,7 @@ function startExtensions(parts: Parts, handover: Handover): Promise<void> {
     events,
     readTargets: () => pool.queryAllTargets(),
     findLabels: (name) => labels.find(name),
+    covers: (team, api, atMs) => parts.owners.covers(team, api, atMs),
     node: settings.definitionSource === null ? parts.uplink.createCalls() : null,
     sendReport: (when) => parts.monitor.report(when),
     checkApplication: parts.checkApplication,

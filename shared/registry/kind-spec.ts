@@ -79,6 +79,8 @@ export type KindTarget = {
   readonly url: string
   /** None of the definition's Secrets is sent there. */
   readonly isWithoutSecrets?: true
+  /** The gateway uses its own credentials there, because `path` is omitted. A Team cannot allow that. */
+  readonly isAsGateway?: true
 }
 
 /** Access records or events of the APIs that have one of the names and all of the labels. An omitted field selects all. */

@@ -7,12 +7,12 @@ import { sliced } from '#shared/process/slices.ts'
 import { describeLending, LENDING_REMEDY } from '#shared/routing/lent-credentials.ts'
 import { findWithoutGateway, listRunningGroups, type Unserved } from '#shared/routing/unserved.ts'
 import { counted, listSome } from '#shared/text/phrases.ts'
+import { toTeamConfig } from '../../base/team-config.ts'
 import type { ApiContext } from '../context.ts'
 import { listCertificates, listSecrets } from '../definitions/certificate-status.ts'
 import { seenBy, type Sees } from '../definitions/shown.ts'
 import type { RequestHead } from '../request-head.ts'
 import { formatKey, RELATED_MAX, type Check, type Finding, type Installation } from './check.ts'
-import { Teams } from '#shared/routing/teams/teams.ts'
 import { findBlocking } from '#shared/routing/teams/violations.ts'
 import { describeViolation } from '#shared/routing/teams/served-version.ts'
 
@@ -113,7 +113,7 @@ async function findTeamProblems(
   state: ApiContext['plane']['state'],
   sees: Sees,
 ): Promise<Finding[]> {
-  const config = { teams: new Teams(state.view('Team')), find: state.get.bind(state) }
+  const config = toTeamConfig(state)
   const findings: Finding[] = []
   for (const kind of kindNames().filter((each) => each !== 'Consumer' && isOwnedByTeams(each))) {
     for await (const each of sliced(state.view(kind))) {

@@ -362,7 +362,7 @@ type ApiBeginningsOptions = {
 
 type ApiDeletion = { readonly name: string; readonly atMs: number }
 
-/** Remembers when APIs were deleted. A new API of the same name may belong to someone else, who must not see the records of the old one. */
+/** Remembers when APIs were deleted, or given to another team. The next owner of the name must not see the earlier records. */
 class ApiDeletions {
   readonly #ends = new Map<string, number>()
   readonly #kept: KeptList<ApiDeletion>
@@ -376,12 +376,15 @@ class ApiDeletions {
   constructor({ plane, clock, file, logger }: ApiBeginningsOptions) {
     this.#kept = new KeptList(file, 'API deletions', logger)
     this.#stops = [
-      plane.onApplied(({ revision, changes, atMs }) => {
+      plane.onApplied(({ revision, changes, replaced, atMs }) => {
         this.#correctFloor(atMs)
+        const apis = replaced.filter(({ kind }) => kind === 'Api')
+        const teams = new Map(apis.map(({ name, value }) => [name, value.team]))
         for (const change of changes) {
           if (change.op === 'delete' && change.kind === 'Api') this.#end(change.name, atMs)
           if (change.op !== 'put' || change.definition.kind !== 'Api') continue
-          const { name, createdRevision } = change.definition
+          const { name, createdRevision, value } = change.definition
+          if (teams.has(name) && teams.get(name) !== value.team) this.#end(name, atMs)
           if (createdRevision === revision && this.#correctEnd(name, atMs)) this.#save()
         }
       }),
@@ -445,8 +448,9 @@ class ApiDeletions {
   async #readHistory({ state }: ControlPlane): Promise<void> {
     const records = await state.readHistory({ kind: 'Api', limit: HISTORY_READ })
     for (const { atMs, changes } of records.toReversed()) {
-      for (const { op, kind, name, before } of changes) {
-        if (op === 'delete' && kind === 'Api') this.#note(name, atMs)
+      for (const { op, kind, name, before, after } of changes) {
+        const hasEnded = op === 'delete' || (before !== null && before.team !== after?.team)
+        if (hasEnded && kind === 'Api') this.#note(name, atMs)
         if (before === null && kind === 'Api') this.#correctEnd(name, atMs)
       }
     }

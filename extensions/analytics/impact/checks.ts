@@ -43,6 +43,9 @@ export type Visit = {
   /** The calling service, if that is the identity for limits. */
   readonly service: string | null
   readonly consumer: Consumer | undefined
+  /** Whether the team of the route accepts the team of `consumer`, if there is one. */
+  readonly isAccepted: boolean
+  readonly isClosed: boolean
   readonly entitled: MergedEntitlements
 }
 
@@ -125,7 +128,9 @@ export function resolveVisits(
     )
     const isReplaced = isIdentified || findLoginRules(plugins)?.anonymous !== undefined
     const service = isReplaced ? null : calling
-    return { route, plugins, isIdentified, service, consumer, entitled }
+    const isAccepted = consumer === undefined || side.accepts(route, consumer)
+    const isClosed = side.isClosed(route)
+    return { route, plugins, isIdentified, service, consumer, isAccepted, isClosed, entitled }
   }
   return [visit(proposal.before, from), visit(proposal.after, to)]
 }
@@ -273,12 +278,17 @@ function lostLogin(
 export function refusalAt(visit: Visit, sender: Sender, { nowMs }: Proposal): Verdict | null {
   const { route, plugins, consumer, entitled, isIdentified } = visit
   const { isHttpsOnly, bodyBytesMax } = route.traits
+  if (visit.isClosed) return refused('503: their route needs something that its team may not use')
   if (isHttpsOnly && sender.scheme === 'http') return refused('a redirect to https')
   if (sender.bytesMin > (bodyBytesMax ?? Infinity)) return refused('413: their body is too large')
   const address = addressRefusal(visit, sender)
   if (address?.effect === 'refused') return address
   if (needsLogin(plugins) && !isIdentified)
     return refused('401, unless they already send credentials')
+  if (!visit.isAccepted)
+    return hasLogin(plugins, WITH_CLAIMS) || !needsLogin(plugins)
+      ? unknown('the team of the API would not accept their Consumer')
+      : refused('401: the team of the API would not accept their Consumer')
   const { enabled, expiresAt } = consumer?.spec ?? {}
   if (enabled === false || (expiresAt !== undefined && Date.parse(expiresAt) <= nowMs))
     return refused('403: their Consumer would be disabled or expired')

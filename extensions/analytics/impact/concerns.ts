@@ -66,7 +66,7 @@ function buildDetail(
   const { before, after } = proposal
   const { from, to } = move
   if (!isShown(proposal, before, from)) return null
-  if (to === null) return COARSE
+  if (to === null || (after.isClosed(to) && !before.isClosed(from))) return COARSE
   const [was, now] = [enforcedOn(before, from), enforcedOn(after, to)]
   const given = hasLogin(now) || findLoginRules(now) !== null ? ofCallers : null
   if (to === from && given === null && sameJson(was, now) && !joined.has(to.api))
@@ -91,7 +91,7 @@ function countingInputs(plugins: PluginSet): unknown {
   return [...catalog().withCallers.map((name) => optionsOf(plugins, name)), hasLogin(plugins)]
 }
 
-/** Null: no Consumer or Plan changes. */
+/** Null: no Consumer, Plan or Team changes. */
 function detailOfCallers({ after, consumers, changesCallers }: Proposal): Detail | null {
   if (!changesCallers) return null
   const written = [...consumers.values()].flatMap((consumer) => consumer?.spec ?? [])

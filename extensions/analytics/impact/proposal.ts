@@ -7,6 +7,16 @@ import type { Definition } from '#shared/definitions/kinds.ts'
 import { RaftwayError } from '#shared/base/errors.ts'
 import { applyInSteps, type RoutingTable } from '#shared/routing/table.ts'
 import { referencedKeys } from '#shared/routing/groups/references.ts'
+import { getOrCreate } from '#shared/base/get-or-create.ts'
+import { isAcceptedBy } from '#shared/definitions/ownership.ts'
+import { findApi } from '#shared/routing/compile/draft.ts'
+import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
+import { Teams } from '#shared/routing/teams/teams.ts'
+import {
+  findBlocking,
+  listAffectedRoutes,
+  type TeamConfig,
+} from '#shared/routing/teams/violations.ts'
 import type { Impact } from '../contracts.ts'
 import { withOwner } from '#control-plane/admission/expand.ts'
 
@@ -18,6 +28,10 @@ export type ConfigSide = {
   /** The table of all groups. */
   readonly table: RoutingTable
   consumer(name: string): Consumer | undefined
+  /** Whether a Consumer is valid at the API of a route. */
+  accepts(route: RouteEntry, consumer: Consumer): boolean
+  /** Whether a route needs something that its team may not use. */
+  isClosed(route: RouteEntry): boolean
 }
 
 /** The current config, and the config after some operations. */
@@ -26,7 +40,7 @@ export type Proposal = {
   readonly after: ConfigSide
   /** The Consumers that are written. Undefined: deleted. */
   readonly consumers: ReadonlyMap<string, Consumer | undefined>
-  /** Whether Consumers or Plans are written. */
+  /** Whether Consumers, Plans or Teams are written. */
   readonly changesCallers: boolean
   /** Whether an API uses a Secret that is written. Values are never compared, because that would let a caller guess them. */
   readonly hasNewSecret: (api: string) => boolean
@@ -77,10 +91,13 @@ export function* propose(
   issues.finishBody('INVALID_DEFINITION')
   const consumer = (name: string) => asConsumer(state.get('Consumer', name))
   const after: ConfigSide = {
-    table: applied.ok ? applied.table : table,
+    ...withTeams(applied.ok ? applied.table : table, state, changes),
     consumer: (name) => (consumers.has(name) ? consumers.get(name) : consumer(name)),
   }
-  const changesCallers = consumers.size > 0 || after.table.plans !== table.plans
+  const changesCallers =
+    consumers.size > 0 ||
+    after.table.plans !== table.plans ||
+    places.keys().some((key) => key.startsWith('Team/'))
   const seesPlan = (name: string): boolean =>
     places.has(definitionKey('Plan', name)) || sees(state.get('Plan', name) ?? { kind: 'Plan' })
   const usesNew = (definition: Definition | undefined): boolean =>
@@ -89,9 +106,44 @@ export function* propose(
   const writesSecrets = places.keys().some((key) => key.startsWith('Secret/'))
   const hasNewSecret = (api: string): boolean =>
     writesSecrets && [state.get('Api', api), state.get('Defaults', 'default')].some(usesNew)
-  const before = { table, consumer }
+  const before = { ...withTeams(table, state, []), consumer }
   const opened = changes.flatMap((change) => findOpened(state, change))
   return { before, after, consumers, changesCallers, hasNewSecret, opened, nowMs, sees, seesPlan }
+}
+
+/** Adds the rules for teams to the table that results from these changes. */
+function withTeams(
+  table: RoutingTable,
+  state: StateReader,
+  changes: readonly DefinitionChange[],
+): Omit<ConfigSide, 'consumer'> {
+  const written = new Map(
+    changes.map((each) =>
+      each.op === 'put'
+        ? [definitionKey(each.definition.kind, each.definition.name), each.definition]
+        : [definitionKey(each.kind, each.name), undefined],
+    ),
+  )
+  const find: TeamConfig['find'] = (kind, name) =>
+    written.has(definitionKey(kind, name))
+      ? written.get(definitionKey(kind, name))
+      : state.get(kind, name)
+  const kept = [...state.view('Team')].filter(({ name }) => !written.has(`Team/${name}`))
+  const config = {
+    teams: new Teams([...kept, ...written.values()].flatMap((each) => each ?? [])),
+    find,
+  }
+  const closed = new Map<string, ReadonlySet<number>>()
+  const listClosed = (name: string): ReadonlySet<number> => {
+    const api = config.teams.isEmpty ? undefined : findApi(table, name)?.definition
+    return new Set(api && listAffectedRoutes(api, findBlocking(api, config)))
+  }
+  return {
+    table,
+    accepts: ({ traits: { team } }, consumer) =>
+      isAcceptedBy(consumer, team, config.teams.acceptedBy(team)),
+    isClosed: ({ api, at }) => getOrCreate(closed, api, () => listClosed(api)).has(at),
+  }
 }
 
 function findOpened(state: StateReader, change: DefinitionChange): Proposal['opened'] {

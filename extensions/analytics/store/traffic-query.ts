@@ -55,7 +55,7 @@ type Condition =
   /** An address in one of these networks, in CIDR notation. */
   | { readonly type: 'within'; readonly network: string }
 
-/** An API whose records the caller may see. Earlier records belong to a former API of the same name. */
+/** An API whose records the caller may see. Earlier records belong to a former API of the same name, or to its former team. */
 export type VisibleApi = { readonly name: string; readonly sinceMs: number }
 
 /** Which records a call is about. */

@@ -1,4 +1,4 @@
-// Goal: `diff --impact`, `unused` and "last used" report on the records of all nodes, within the scope of the token. Method: two real
+// Goal: `diff --impact`, `unused` and "last used" report on the records of all nodes, within the team of the token. Method: two real
 // nodes, which get access records as gateways send them.
 // @module-tag slow
 import { randomUUID } from 'node:crypto'
@@ -9,24 +9,29 @@ import { raftway } from '#test/cli/terminal.ts'
 import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
 import { addToken, callAs } from '#test/nodes/tokens.ts'
 import { accessRecord } from '#test/shared/records/access-record.ts'
+import { team } from '#test/kit/team-definitions.ts'
 import { ANALYTICS } from './store/store-options.ts'
 
 const TIME = Date.now() - 3_600_000
 const upstream = { targets: [{ url: 'http://127.0.0.1:1' }] }
 const KEY_AUTH = { 'key-auth': {} }
 
-function api(name: string, team: string, spec: object) {
-  return { kind: 'Api', name, labels: { team }, spec: { upstream, ...spec } }
+const hosts = ['api.example.com']
+const TEAM_A = team('a', { hosts, targets: ['127.0.0.1', 'other', 'gate'], accept: ['default'] })
+
+function api(name: string, owner: string, spec: object) {
+  return { kind: 'Api', name, team: owner, spec: { upstream, ...spec } }
 }
 const shop = (spec: object = {}) =>
   api('shop', 'a', {
+    hosts,
     routes: [{ path: '/orders' }, { path: '/legacy' }],
     plugins: KEY_AUTH,
     ...spec,
   })
 const consumer = (name: string, spec: object = {}) => ({ kind: 'Consumer', name, spec })
 const edge = (spec: object = {}) =>
-  api('secret-edge', 'b', { routes: [{ path: '/' }], groups: ['edge'], ...spec })
+  api('secret-edge', 'default', { routes: [{ path: '/' }], groups: ['edge'], ...spec })
 
 let cluster: Cluster
 const admin = (line: string, json?: unknown) =>
@@ -46,7 +51,7 @@ beforeAll(async () => {
   cluster = await startCluster(2, { analytics: ANALYTICS, auth: 'on' })
   await admin(
     'POST /v1/transactions',
-    puts([shop(), edge(), consumer('shop-app'), consumer('billing')]),
+    puts([TEAM_A, shop(), edge(), consumer('shop-app'), consumer('billing')]),
   )
   for (const name of ['live', 'spare']) await admin('POST /v1/consumers/billing/keys', { name })
   const many = (count: number, record: Partial<AccessRecord>) =>
@@ -206,14 +211,23 @@ test('rejects operations that a transaction would reject', async () => {
   })
 })
 
+test.for([
+  [{ accept: [] }, 'would get 401: the team of the API would not accept their Consumer'],
+  [{ targets: [] }, 'would get 503: their route needs something that its team may not use'],
+] as const)('a Team with %j shows who would be refused', async ([lists, detail]) => {
+  const narrowed = { ...TEAM_A, spec: { ...TEAM_A.spec, ...lists } }
+  expect(await effectsOf(narrowed)).toMatchObject([{ effect: 'refused', requests: 4_120, detail }])
+})
+
 test("a team's token sees its own traffic, and nothing of other teams' definitions", async () => {
-  const token = await addToken(cluster, 'a', { role: 'viewer', scope: { labels: { team: 'a' } } })
+  const token = await addToken(cluster, 'a', { role: 'viewer', team: 'a' })
   const ask = (line: string, json?: unknown) => callAs(token, cluster.url(0), line, { json })
-  const other = api('secret-rest', 'b', {
+  const other = api('secret-rest', 'default', {
     routes: [{ path: '/orders/1', match: 'text-prefix' }],
     hosts: ['none.test'],
   })
-  const rest = api('secret-all', 'b', {
+  const rest = api('secret-all', 'default', {
+    hosts,
     routes: [{ path: '/' }],
     plugins: { 'ip-deny': { networks: ['::/0'] } },
   })

@@ -8,7 +8,7 @@ const UPSTREAM_KEYS = new WeakMap<CompiledUpstream, string>()
 
 /**
  * Identifies the route of a request, and those of the APIs that have called it. A route keeps its entries when its position in the
- * API changes.
+ * API changes, but not when the API passes to another team.
  */
 export function routeKey(context: RequestContext): string {
   const { calledBy, route } = context
@@ -16,7 +16,7 @@ export function routeKey(context: RequestContext): string {
   let key = ROUTE_KEYS.get(route)
   if (key === undefined) {
     const { api, conditions, path, traits } = route
-    key = `\n>${digest(JSON.stringify([api, traits.match, path, conditions])).slice(0, 16)}`
+    key = `\n>${digest(JSON.stringify([api, traits.team, traits.match, path, conditions])).slice(0, 16)}`
     ROUTE_KEYS.set(route, key)
   }
   if (route.traits.ports !== null) key += `:${context.exchange.localPort}`

@@ -2,6 +2,8 @@
 // @module-tag slow
 import { expect, onTestFinished, test } from 'vitest'
 import { missingRight } from '#control-plane/access/rights.ts'
+import { ownedBy, team } from '#test/kit/team-definitions.ts'
+import { startTarget } from '#test/gateway/support/target.ts'
 import { withPurge } from '../purge-list.ts'
 import type { PurgeSpec } from '../plugin/purge.ts'
 import { hasGroup } from '#shared/base/groups.ts'
@@ -61,24 +63,13 @@ test('a purge concerns only the groups of its API, and others never see its name
   }
 })
 
-test('a token for some groups purges only their APIs', async () => {
-  const { cluster, api, put, as } = await startGroups()
-  await put(api('mine', ['a']), api('theirs', ['b']))
-  const editor = as(await addToken(cluster, 'editor', { role: 'editor', groups: ['a'] }))
-  const statuses: number[] = []
-  for (const json of [{}, { api: 'theirs' }, { api: 'mine' }])
-    statuses.push((await editor('POST /v1/cache/purge', json)).status)
-  expect(statuses).toEqual([403, 403, 200])
-})
-
-test('a token for some labels purges only what gateways stored of those', async () => {
-  const { cluster, api, put, as } = await startGroups()
-  const scope = { labels: { team: 'a' } }
-  await put({ ...api('shop', ['a']), ...scope }, api('payroll', ['b']))
+test('the token of a team purges only its own APIs', async () => {
+  const { cluster, api, put, as, admin } = await startGroups()
+  await put(team('a', { groups: ['a'] }), ownedBy('a', api('shop', ['a'])), api('payroll', ['b']))
   const tokens = {
-    a: await addToken(cluster, 'team-a', { role: 'editor', scope }),
-    forApis: await addToken(cluster, 'apis-a', { role: 'editor', kinds: ['Api'], scope }),
-    viewer: await addToken(cluster, 'sees-a', { role: 'viewer', scope }),
+    a: await addToken(cluster, 'team-a', { role: 'editor', team: 'a' }),
+    forApis: await addToken(cluster, 'apis-a', { role: 'editor', kinds: ['Api'], team: 'a' }),
+    viewer: await addToken(cluster, 'sees-a', { role: 'viewer', team: 'a' }),
   }
   const purge = (who: keyof typeof tokens, json: object) =>
     as(tokens[who])('POST /v1/cache/purge', json)
@@ -87,9 +78,29 @@ test('a token for some labels purges only what gateways stored of those', async 
   expect((await purge('a', { api: 'payroll' })).body.code).toBe('DEFINITION_NOT_FOUND')
   for (const json of [{}, { tag: 'x' }, { prefix: '/' }]) {
     const { body } = await purge('a', json)
-    expect(body).toMatchObject({ status: 403, detail: expect.stringContaining('specify an API') })
+    expect(body).toMatchObject({
+      status: 403,
+      detail: expect.stringContaining('specify one of its APIs'),
+    })
   }
   expect((await purge('viewer', { api: 'shop' })).status).toBe(403)
+  await admin('POST /v1/cache/purge', { api: 'payroll' })
+  expect((await as(tokens.a)('GET /v1/purges')).text).not.toContain('payroll')
+})
+
+test('an API that passes to another team does not serve the responses of the former one', async () => {
+  const { api, put, gateway } = await startGroups()
+  let responses = 0
+  const target = await startTarget((_request, response) =>
+    response.setHeader('Cache-Control', 'max-age=3600').end(String(++responses)),
+  )
+  onTestFinished(() => target.close())
+  const shop = api('shop', ['a'], { upstream: target.url, plugins: { cache: {} } })
+  await put(shop)
+  const { get } = await gateway('a')
+  expect([await get(), await get()]).toEqual(['1', '1'])
+  await put(team('a', { groups: ['a'] }), ownedBy('a', shop))
+  expect([await get(), await get()]).toEqual(['2', '2'])
 })
 
 test('purges stay when the whole config is replaced', async () => {

@@ -4,9 +4,9 @@ import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { startCluster } from '#test/nodes/cluster.ts'
 import { startGroups } from '#test/nodes/group-cluster.ts'
 import { addToken, callAs } from '#test/nodes/tokens.ts'
+import { team } from '#test/kit/team-definitions.ts'
 
-const A = { team: 'a' }
-const API = { routes: [{ path: '/' }], upstream: 'http://127.0.0.1:9001' }
+const API = { hosts: ['a.test'], routes: [{ path: '/' }], upstream: 'http://127.0.0.1:9001' }
 const ADOPTING = {
   'key-auth': { adopt: { url: 'http://old.test/', until: '2099-01-01T00:00:00Z' } },
 }
@@ -16,10 +16,11 @@ async function start() {
   onTestFinished(() => cluster.close())
   const as = (token: string) => async (line: string, json: object) =>
     (await callAs(token, cluster.url(0), line, { json })).status
+  await as(cluster.adminToken)('PUT /v1/teams/a', team('a'))
   const gateway = as(await addToken(cluster, 'g', { role: 'gateway' }))
   return {
     admin: as(cluster.adminToken),
-    a: as(await addToken(cluster, 'a', { role: 'editor', scope: { labels: A } })),
+    a: as(await addToken(cluster, 'a', { role: 'editor', team: 'a' })),
     adopt: () =>
       gateway('POST /v1/gateways/g1/adoptions', {
         api: 'shop',
@@ -33,22 +34,32 @@ async function start() {
 test('a team cannot choose the labels of Consumers that Defaults adopt', async () => {
   const { a, admin, adopt, consumers } = await start()
   await admin('PUT /v1/defaults/default', { spec: { plugins: ADOPTING } })
-  await a('PUT /v1/apis/shop', { labels: { ...A, tier: 'admin' }, spec: API })
+  await a('PUT /v1/apis/shop', { labels: { tier: 'admin' }, spec: API })
   expect(await adopt()).toBe(200)
-  expect(consumers().map(({ labels }) => labels)).toEqual([undefined])
+  expect(consumers().map((each) => [each.team, each.labels])).toEqual([['a', undefined]])
 })
 
 test('a team that replaces its config keeps its adopted Consumers', async () => {
   const { a, admin, adopt, consumers } = await start()
   const config = {
-    definitions: [{ kind: 'Api', name: 'shop', labels: A, spec: { ...API, plugins: ADOPTING } }],
+    definitions: [{ kind: 'Api', name: 'shop', team: 'a', spec: { ...API, plugins: ADOPTING } }],
   }
   expect([
     await admin('PUT /v1/config', config),
     await adopt(),
     await a('PUT /v1/config', config),
   ]).toEqual([200, 200, 200])
-  expect(consumers()).toMatchObject([{ labels: A }])
+  expect(consumers()).toMatchObject([{ team: 'a' }])
+})
+
+test('an API adopts keys only with Plans that its team may use', async () => {
+  const { a, admin } = await start()
+  const adopt = { ...ADOPTING['key-auth'].adopt, plans: ['gold'] }
+  await admin('PUT /v1/plans/gold', { spec: {} })
+  await admin('PUT /v1/defaults/default', { spec: { plugins: { 'key-auth': { adopt } } } })
+  expect(await a('PUT /v1/apis/shop', { spec: API })).toBe(422)
+  await admin('PUT /v1/plans/gold', { sharedWith: ['a'], spec: {} })
+  expect(await a('PUT /v1/apis/shop', { spec: API })).toBe(201)
 })
 
 test('an adopted key is valid only in the groups of its API', async () => {
@@ -58,7 +69,7 @@ test('an adopted key is valid only in the groups of its API', async () => {
     {
       kind: 'Defaults',
       name: 'default',
-      spec: { credentialGroups: ['*'], plugins: { 'key-auth': { adopt } } },
+      spec: { plugins: { 'key-auth': { adopt } } },
     },
     api('of-a', ['a']),
     api('of-b', ['b']),

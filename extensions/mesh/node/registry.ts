@@ -4,9 +4,10 @@ import type { Sees } from '#control-plane/api/definitions/shown.ts'
 import type { Sender } from '#control-plane/fleet/rate-budget.ts'
 import type { GatewayStatus } from '#control-plane/ports.ts'
 import { getOrCreate } from '#shared/base/get-or-create.ts'
-import { ALL_GROUPS, DEFAULT_GROUP } from '#shared/base/groups.ts'
+import { ALL_GROUPS, DEFAULT_GROUP, hasGroup } from '#shared/base/groups.ts'
 import { TARGETS_PER_UPSTREAM_MAX } from '#shared/base/bounds.ts'
 import { Listeners } from '#shared/base/listeners.ts'
+import { isBuiltInTeam, teamOf } from '#shared/definitions/ownership.ts'
 import type { Service } from '../contracts.ts'
 import type { ServiceView } from '../protocol.ts'
 import type { MeshReport } from '../schemas.ts'
@@ -74,7 +75,7 @@ export class ServiceRegistry {
       const hasInternal = change.puts.some(({ kind, spec }) => kind === 'Api' && spec.internal)
       this.#notify(hasInternal || groups.includes(ALL_GROUPS) ? this.names : groups)
     })
-    config.watch(['Upstream'], () => this.#notify(this.names))
+    config.watch(['Upstream', 'Team'], () => this.#notify(this.names))
     stack.defer(trust.onChange(() => this.#notify(this.#byGroup.keys())))
     stack.defer(api.gateways.onChange((id, status) => this.#onStatus(id, status)))
     stack.defer(api.clock.every(CHECK_MS, () => this.#check()))
@@ -90,7 +91,7 @@ export class ServiceRegistry {
   /** Returns null if there is no such service. */
   find(name: string): ServiceEntry | null {
     if (!this.#policies.has(name) && !this.#byGroup.has(name)) return null
-    const apis = this.#policies.apisOf(name)
+    const apis = this.#apisOf(name)
     const { state } = this.#api.plane
     const timeouts = apis.map(({ spec }) =>
       findLongestTimeoutMs(spec, (...key) => state.get(...key)),
@@ -116,7 +117,8 @@ export class ServiceRegistry {
   /** The services whose APIs a caller may see, by name. */
   list(sees: Sees): Service[] {
     return this.names.toSorted().flatMap((name) => {
-      const apis = this.#policies.apisOf(name).filter(sees)
+      const all = this.#apisOf(name)
+      const apis = all.filter(sees)
       const replicas = this.#sidecarsOf(name)
         .filter((sidecar) => !sidecar.hasStopped && this.#trust.isValid(sidecar))
         .filter((sidecar) => this.#api.gateways.status(sidecar.id) !== null)
@@ -126,7 +128,8 @@ export class ServiceRegistry {
           ready: ready && awaySinceMs === null,
           zone,
         }))
-      const isShown = apis.length > 0 || (replicas.length > 0 && sees({ kind: 'Api' }))
+      const isShown =
+        apis.length > 0 || (all.length === 0 && replicas.length > 0 && sees({ kind: 'Api' }))
       return isShown ? [{ name, replicas, callers: listCallers(apis) }] : []
     })
   }
@@ -145,7 +148,16 @@ export class ServiceRegistry {
 
   /** The names of the APIs with `callers` that a service has, and that a caller may see. */
   listApis(name: string, sees: Sees): string[] {
-    return this.#policies.apisOf(name).flatMap((api) => (sees(api) ? api.name : []))
+    return this.#apisOf(name).flatMap((api) => (sees(api) ? api.name : []))
+  }
+
+  /** An API does not count for a group that its Team has lost. Another team may run a service there now. */
+  #apisOf(group: string) {
+    return this.#policies.apisOf(group).filter((api) => {
+      if (isBuiltInTeam(teamOf(api))) return true
+      const team = this.#api.plane.state.get('Team', teamOf(api))
+      return team?.kind === 'Team' && hasGroup(team.spec.groups ?? [], group)
+    })
   }
 
   #sidecarsOf(group: string): Sidecar[] {

@@ -14,7 +14,6 @@ import { raftway } from '#test/cli/terminal.ts'
 import { freePort } from '#test/free-port.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'
 import { until } from '#test/kit/until.ts'
-import { addToken } from '#test/nodes/tokens.ts'
 import { callThrough, connectGrpc, startGrpcApplication } from './applications.ts'
 import { TestMesh, type Sidecar } from './test-mesh.ts'
 
@@ -327,103 +326,69 @@ test('a Stream cannot lead to a service', async () => {
   ])
 })
 
-test('a token with only a label cannot serve the calls to a service', async () => {
-  const spec = {
-    groups: ['payments'],
-    callers: ['*'],
-    routes: [{ path: '/charges' }],
-    upstream: paymentsUrl,
-  }
-  const put = async (name: string, limits: object) => {
-    const token = await addToken(mesh.cluster, name, {
-      role: 'editor',
-      scope: { labels: { team: 'b' } },
-      ...limits,
-    })
-    return mesh.admin('PUT /v1/apis/taken?dryRun=true', { labels: { team: 'b' }, spec }, token)
-  }
-  expect((await put('label', {})).body.issues).toMatchObject([
-    { path: 'spec.callers' },
-    { path: 'spec.groups' },
-  ])
-  expect((await put('label-and-group', { groups: ['payments'] })).body.issues).toBeUndefined()
-})
-
-test.each([
-  ['apis', ['payments'], 403],
-  ['apis', ['*'], 403],
-  ['streams', ['edge', 'payments'], 403],
-  ['apis', ['edge', 'default'], 201],
-])(
-  "a token with only a label writes %s for the groups %j with %i, to keep off another team's sidecars",
-  async (plural, groups, status) => {
-    const labels = { team: 'b' }
-    const token = await addToken(
-      mesh.cluster,
-      `team-${plural}-${groups.length}-${groups[0]?.length}`,
-      { role: 'editor', scope: { labels } },
-    )
-    const spec =
+test.for([
+  ['apis', { groups: ['payments'], callers: ['*'] }, 422],
+  ['apis', { groups: ['payments'], hosts: ['b.example'] }, 422],
+  ['apis', { groups: ['*'], hosts: ['b.example'] }, 422],
+  ['streams', { groups: ['edge', 'payments'], port: 7001, sni: ['b.example'] }, 422],
+  ['apis', { groups: ['edge', 'default'], hosts: ['b.example'] }, 201],
+] as const)(
+  "a team writes %s with %j, and gets %i, to keep off another team's sidecars",
+  async ([plural, given, status]) => {
+    const lists = { groups: ['edge', 'default'], hosts: ['b.example'], targets: ['127.0.0.1'] }
+    await mesh.admin('PUT /v1/teams/b', { spec: lists })
+    const rest =
       plural === 'apis'
-        ? { groups, hosts: ['b.example'], routes: [{ path: '/' }], upstream: paymentsUrl }
-        : { groups, port: 7001, upstream: paymentsUrl.replace('http', 'tcp') }
-    const response = await mesh.admin(
-      `PUT /v1/${plural}/intruder?dryRun=true`,
-      { labels, spec },
-      token,
-    )
-    expect(response.status).toBe(status)
+        ? { routes: [{ path: '/' }], upstream: paymentsUrl }
+        : { upstream: paymentsUrl.replace('http', 'tcp') }
+    const { body, ...response } = await mesh.admin(`PUT /v1/${plural}/intruder?dryRun=true`, {
+      team: 'b',
+      spec: { ...given, ...rest },
+    })
+    expect([response.status, body.issues?.[0].path]).toEqual([
+      status,
+      status === 201 ? undefined : 'spec.groups',
+    ])
   },
 )
 
-test("a group cannot become a service while another team's token has an API in it", async () => {
-  const token = await addToken(mesh.cluster, 'team-early', {
-    role: 'editor',
-    scope: { labels: { team: 'early' } },
-  })
-  const common = { groups: ['ledger'], upstream: paymentsUrl }
-  const early = { labels: { team: 'early' }, spec: { ...common, routes: [{ path: '/early' }] } }
-  expect((await mesh.admin('PUT /v1/apis/early', early, token)).status).toBe(201)
-  const spec = { ...common, callers: ['orders'], routes: [{ path: '/' }] }
-  const put = (labels: object) => mesh.admin('PUT /v1/apis/ledger?dryRun=true', { labels, spec })
-  expect((await put({ team: 'late' })).body.issues).toMatchObject([
-    { path: 'spec.groups', message: expect.stringMatching(/Api "early".* token "team-early"/) },
-  ])
-  expect((await put({ team: 'early' })).status).toBe(201)
-  expect((await mesh.admin('DELETE /v1/apis/early', undefined, token)).status).toBe(200)
-  expect((await put({ team: 'late' })).status).toBe(201)
+test('no Team can list the group of a service of another team', async () => {
+  for (const groups of [['payments'], ['*']])
+    expect((await mesh.admin('PUT /v1/teams/taker', { spec: { groups } })).status).toBe(422)
 })
 
-test('the first `callers` of a group warn of what an earlier token has left in it', async () => {
-  const token = await addToken(mesh.cluster, 'team-gone', {
-    role: 'editor',
-    scope: { labels: { team: 'gone' } },
-  })
-  const common = { groups: ['archive'], upstream: paymentsUrl }
-  const left = { labels: { team: 'gone' }, spec: { ...common, routes: [{ path: '/left' }] } }
-  expect((await mesh.admin('PUT /v1/apis/left', left, token)).status).toBe(201)
-  expect((await mesh.admin('DELETE /v1/tokens/team-gone')).status).toBe(200)
-  const put = async (name: string) => {
-    const spec = { ...common, callers: ['orders'], routes: [{ path: `/${name}` }] }
-    return (await mesh.admin(`PUT /v1/apis/${name}`, { spec })).body.warnings ?? []
-  }
-  const warning = expect.stringMatching(/^Api.left .* sidecars of the new service archive/)
-  const owner = await addToken(mesh.cluster, 'team-archive', {
-    role: 'editor',
-    scope: { labels: { team: 'archive' } },
-    groups: ['archive'],
-  })
-  const own = {
-    labels: { team: 'archive' },
-    spec: { ...common, callers: ['orders'], routes: [{ path: '/' }] },
-  }
-  expect((await mesh.admin('PUT /v1/apis/own?dryRun=true', own, owner)).body.warnings).toEqual([
-    expect.stringMatching(/^A definition of another team runs .* service archive/),
+test('a group cannot become a service while another team may use it', async () => {
+  const token = await mesh.addTeam('early', { groups: ['ledger'], targets: ['127.0.0.1'] })
+  const common = { groups: ['ledger'], upstream: paymentsUrl }
+  const early = { spec: { ...common, routes: [{ path: '/early' }] } }
+  expect((await mesh.admin('PUT /v1/apis/early', early, token)).status).toBe(201)
+  const spec = { ...common, callers: ['orders'], routes: [{ path: '/' }] }
+  const put = (team: string) => mesh.admin('PUT /v1/apis/ledger?dryRun=true', { team, spec })
+  // What the team has written stays when its token is gone.
+  expect((await mesh.admin('DELETE /v1/tokens/team-early')).status).toBe(200)
+  expect((await put('default')).body.issues).toMatchObject([
+    { path: 'spec.groups', message: expect.stringContaining('Team "early" also uses it') },
   ])
-  expect(await put('archive')).toContainEqual(warning)
-  expect(await put('archive-search')).not.toContainEqual(warning)
-  for (const name of ['left', 'archive', 'archive-search'])
-    expect((await mesh.admin(`DELETE /v1/apis/${name}`)).status).toBe(200)
+  expect((await put('early')).status).toBe(201)
+  expect((await mesh.admin('PUT /v1/teams/early', { spec: {} })).status).toBe(200)
+  expect((await put('default')).status).toBe(201)
+  expect((await mesh.admin('DELETE /v1/apis/early')).status).toBe(200)
+})
+
+test('a team no longer sees a service whose group it has lost', async () => {
+  const token = await mesh.addTeam('former', { groups: ['archive'] })
+  const spec = { groups: ['archive'], callers: ['*'], routes: [{ path: '/old' }], upstream: 'app' }
+  expect((await mesh.admin('PUT /v1/apis/former', { spec }, token)).status).toBe(201)
+  expect(await mesh.services(token)).toMatchObject([{ name: 'archive' }])
+  await mesh.admin('PUT /v1/teams/former', { spec: {} })
+  await mesh.putApi('archive', { ...spec, callers: ['orders'], routes: [{ path: '/' }] })
+  expect(await mesh.services(token)).toEqual([])
+  expect(await mesh.services()).toContainEqual({
+    name: 'archive',
+    replicas: [],
+    callers: ['orders'],
+  })
+  for (const name of ['former', 'archive']) await mesh.admin(`DELETE /v1/apis/${name}`)
 })
 
 test('thousands of new services get one warning of a definition in all groups, among other warnings', async () => {
@@ -471,46 +436,40 @@ test("definitions in all groups do not hide one in the new service's own group",
   expect(body.warnings).toContainEqual(expect.stringMatching(/^Api.all-0 /))
 })
 
-test('a limited token cannot call a group through an internal API', async () => {
+test('a team cannot call a service through an internal API that is not shared with it', async () => {
   await mesh.putApi('lender', {
     internal: true,
     routes: [{ path: '/' }],
     upstream: { discover: { group: 'payments' } },
   })
-  const token = await addToken(mesh.cluster, 'borrower', { role: 'editor', groups: ['orders'] })
-  const spec = { groups: ['orders'], routes: [{ path: '/lent' }], upstream: { api: 'lender' } }
+  const token = await mesh.addTeam('borrower', { groups: ['borrower'] })
+  const spec = { groups: ['borrower'], routes: [{ path: '/lent' }], upstream: { api: 'lender' } }
   expect((await mesh.admin('PUT /v1/apis/lent', { spec }, token)).body.issues).toMatchObject([
     {
       path: 'spec.upstream.api',
-      message: expect.stringContaining('calls payments with the identity'),
+      message: expect.stringContaining('is not shared with the team borrower'),
     },
   ])
 })
 
-test('a limited token needs a group among its targets to call it', async () => {
-  const spec = {
-    groups: ['edge'],
-    routes: [{ path: '/team' }],
-    upstream: { discover: { group: 'payments' } },
+test('a team needs a service among its targets to call it', async () => {
+  const put = async (name: string, targets: readonly string[]) => {
+    const token = await mesh.addTeam(name, { groups: [name], targets })
+    const spec = {
+      groups: [name],
+      routes: [{ path: '/team' }],
+      upstream: { discover: { group: 'payments' } },
+    }
+    return (await mesh.admin('PUT /v1/apis/team?dryRun=true', { spec }, token)).body.issues
   }
-  const put = async (name: string, limits: object) => {
-    const token = await addToken(mesh.cluster, name, { role: 'editor', ...limits })
-    return mesh.admin('PUT /v1/apis/team?dryRun=true', { labels: { team: 'a' }, spec }, token)
-  }
-  for (const [at, limits] of [
-    { targets: ['orders'] },
-    { groups: ['edge'] },
-    { scope: { labels: { team: 'a' } } },
-  ].entries())
-    expect((await put(`refused-${at}`, limits)).body.issues).toMatchObject([
+  for (const [at, targets] of [['orders'], []].entries())
+    expect(await put(`refused-${at}`, targets)).toMatchObject([
       {
         path: 'spec.upstream.discover.group',
-        message: expect.stringContaining('calls payments with the identity'),
+        message: expect.stringContaining('calls the service payments'),
       },
     ])
-  expect(
-    (await put('allowed', { groups: ['edge'], targets: ['payments'] })).body.issues,
-  ).toBeUndefined()
+  expect(await put('allowed', ['payments'])).toBeUndefined()
 })
 
 test.each([
@@ -543,9 +502,6 @@ test('`raftway get services` shows the replicas, the callers and the calls', asy
   expect((await raftway(['get', 'services'], { env })).out).toMatch(
     /^payments +1\/1 .* edge, orders$/m,
   )
-  const scoped = await addToken(mesh.cluster, 'scoped', {
-    role: 'viewer',
-    scope: { labels: { team: 'a' } },
-  })
+  const scoped = await mesh.addTeam('a')
   expect(await mesh.services(scoped)).toEqual([])
 })

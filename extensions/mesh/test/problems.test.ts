@@ -7,7 +7,6 @@ import { doctor } from '#test/cli/doctor-report.ts'
 import { raftway } from '#test/cli/terminal.ts'
 import { freePort } from '#test/free-port.ts'
 import { until } from '#test/kit/until.ts'
-import { addToken } from '#test/nodes/tokens.ts'
 import { TestMesh } from './test-mesh.ts'
 
 test('a service that is down is the only error, until it is back', async () => {
@@ -63,10 +62,7 @@ test('a service that is down is the only error, until it is back', async () => {
   await mesh.whenReady('stock', 0)
   expect(await doctor(url, token)).toMatchObject({ exit: 1 })
   expect(await codes()).toEqual(['error SERVICE_DOWN Service/stock'])
-  const team = await addToken(mesh.cluster, 'team', {
-    role: 'viewer',
-    scope: { labels: { team: 'a' } },
-  })
+  const team = await mesh.addTeam('a')
   expect(await codes(team)).toEqual([])
 
   await Promise.all(Array.from({ length: 8 }, callFront))

@@ -7,7 +7,6 @@ import { createInterface } from 'node:readline'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import type { NodeMessage } from '../protocol.ts'
 import { until } from '#test/kit/until.ts'
-import { addToken } from '#test/nodes/tokens.ts'
 import { TestMesh } from './test-mesh.ts'
 
 let mesh: TestMesh
@@ -149,10 +148,7 @@ test('a gateway is believed only about calls from or to its own group, and not a
       'raftway_service_call_duration_p95_seconds{group="liar"} 105',
     ]),
   )
-  const team = await addToken(mesh.cluster, 'team', {
-    role: 'viewer',
-    scope: { labels: { team: 'a' } },
-  })
+  const team = await mesh.addTeam('a')
   const limited = await mesh.admin('GET /metrics', undefined, team)
   expect(limited.text).toContain('raftway_ready 1')
   expect(limited.text).not.toContain('victim')

@@ -11,7 +11,6 @@ import { freePort } from '#test/free-port.ts'
 import { sendRaw } from '#test/gateway/support/raw-client.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'
 import { until } from '#test/kit/until.ts'
-import { addToken } from '#test/nodes/tokens.ts'
 import { Command, LAUNCHER } from '#test/processes/command.ts'
 import { TestMesh } from './test-mesh.ts'
 
@@ -157,20 +156,26 @@ test('no Upstream can be named app', async () => {
   )
 })
 
-test('each team can use its own application, but a token with --targets needs the entry app', async () => {
-  const write = async (group: string, targets?: readonly string[]): Promise<number> => {
-    const rights = {
-      role: 'editor' as const,
+test('a team can use the application in its own group, but in a shared one it needs the target app', async () => {
+  const write = async (
+    name: string,
+    group: string,
+    targets: readonly string[],
+  ): Promise<number> => {
+    const token = await mesh.addTeam(name, { groups: [group], hosts: [`${name}.test`], targets })
+    const spec = {
       groups: [group],
-      ...(targets && { targets: [...targets] }),
+      hosts: [`${name}.test`],
+      routes: [{ path: '/' }],
+      upstream: 'app',
     }
-    const token = await addToken(mesh.cluster, `team-${group}`, rights)
-    const spec = { groups: [group], routes: [{ path: '/' }], upstream: 'app' }
-    return (await mesh.admin(`PUT /v1/apis/${group}`, { spec }, token)).status
+    return (await mesh.admin(`PUT /v1/apis/${name}`, { spec }, token)).status
   }
-  expect([await write('a'), await write('b', ['app']), await write('c', ['c.test'])]).toEqual([
-    201, 201, 403,
-  ])
+  expect([
+    await write('a', 'a', []),
+    await write('b', 'default', ['app']),
+    await write('c', 'default', ['c.test']),
+  ]).toEqual([201, 201, 422])
 })
 
 test.each([

@@ -47,6 +47,13 @@ export class TestMesh {
     return token
   }
 
+  /** Writes a Team with these lists, and returns a new token of an editor for it. */
+  async addTeam(team: string, spec: object = {}): Promise<string> {
+    const { status, text } = await this.admin(`PUT /v1/teams/${team}`, { spec })
+    if (status > 201) throw new Error(text)
+    return addToken(this.cluster, `team-${team}`, { role: 'editor', team })
+  }
+
   /** Writes an API, and waits for its gateways. */
   async putApi(name: string, spec: object): Promise<void> {
     const { status, text } = await this.admin(`PUT /v1/apis/${name}?wait=applied`, { spec })

@@ -121,6 +121,7 @@ class RelyingParty {
   #endedVersion = -1
   /** The context that cookies are sealed with. */
   readonly #context: string
+  readonly #logoutContext: string
 
   constructor(options: ClientOptions, dependencies: OidcDependencies, isNeeded: boolean) {
     this.#options = options
@@ -128,6 +129,8 @@ class RelyingParty {
     this.#isNeeded = isNeeded
     const { name, context } = describeCookie(options)
     this.#cookie = name
+    // Two teams can choose the same issuer and client, but not the same Secret. Neither can then log out the users of the other.
+    this.#logoutContext = `${context} ${options.sessionSecret.secret}`
     this.#context = context
     this.#client = new ProviderClient(options, dependencies)
     this.#known = new KnownTokens(
@@ -194,7 +197,7 @@ class RelyingParty {
 
   /** Whether a logout has ended the session, in this browser or in another copy of the cookie. */
   #isEnded(session: Session): boolean {
-    return this.#dependencies.endedSessions.has(sessionKey(session, this.#context))
+    return this.#dependencies.endedSessions.has(sessionKey(session, this.#logoutContext))
   }
 
   #keep(hashed: string, session: Session, chars: number): Identity | Reply {
@@ -205,7 +208,7 @@ class RelyingParty {
   /** Links the claims to their session, so that a logout also ends long requests. */
   #linkClaims(session: Session): Session['claims'] {
     const claims = collectClaims(session)
-    rememberSession(claims, sessionKey(session, this.#context))
+    rememberSession(claims, sessionKey(session, this.#logoutContext))
     return claims
   }
 
@@ -393,7 +396,7 @@ class RelyingParty {
   async #logout(exchange: Exchange, seal: CookieSeal): Promise<Reply> {
     const session = this.#sessionIn(exchange, seal)
     if (session !== null) {
-      const ended = { ...sessionKey(session, this.#context), untilMs: session.endsAtMs }
+      const ended = { ...sessionKey(session, this.#logoutContext), untilMs: session.endsAtMs }
       this.#dependencies.endedSessions.end(
         ended,
         Math.min(this.#dependencies.epochMs(), this.#dependencies.steadyMs()),

@@ -14,6 +14,7 @@ import { html, type Content } from './html.ts'
 export type Site = {
   /** The API that serves the portal. */
   readonly api: string
+  readonly team: string
   readonly options: PortalOptions
   readonly services: PluginServices
   readonly style: Asset

@@ -1,8 +1,9 @@
 // What a portal publishes, and which of it a Plan allows.
 import type { AccessRule } from '#shared/schemas/access-rule.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
-import { selects } from '#shared/routing/groups/references.ts'
+import { isUsableBy } from '#shared/definitions/ownership.ts'
 import type { PublicationSpec } from '../publication.ts'
+import { showsPublication } from '../settings.ts'
 import type { Site } from './page.ts'
 import { service } from './service.ts'
 
@@ -10,15 +11,16 @@ import { service } from './service.ts'
 export type Publication = { readonly name: string; readonly spec: PublicationSpec }
 
 /** The Publications that a portal shows, by title. */
-export function listPublications({ services, options }: Site): readonly Publication[] {
-  return [...services.service(service).publications.values()]
-    .filter((each) => selects(options.catalog ?? {}, each))
+export function listPublications(site: Site): readonly Publication[] {
+  return [...site.services.service(service).publications.values()]
+    .filter((each) => showsPublication(site, each))
     .toSorted((a, b) => a.spec.title.localeCompare(b.spec.title, 'en'))
 }
 
-/** Undefined: the Plan does not exist, or the group of this gateway does not receive it. */
-export function findPlan({ services }: Site, name: string): PlanSpec | undefined {
-  return services.service(service).plans.get(name)?.spec
+/** Undefined: the Plan does not exist, the team may not use it, or the group of this gateway does not receive it. */
+export function findPlan({ services, team }: Site, name: string): PlanSpec | undefined {
+  const plan = services.service(service).plans.get(name)
+  return plan !== undefined && isUsableBy(plan, team) ? plan.spec : undefined
 }
 
 /** The rules with which a Plan allows calls to an API. Null: the Plan is unknown. */

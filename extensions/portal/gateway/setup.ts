@@ -47,10 +47,11 @@ const PAGE_ROUTE =
 
 /** Serves the pages of a portal. Only logins and accounts need the control plane. */
 export const setup: Setup<typeof plugin> = (options, host) => {
-  const { api, plugins } = host
+  const { api, team, plugins } = host
 
   const site: Site = {
     api,
+    team,
     options,
     plugins,
     services: host,

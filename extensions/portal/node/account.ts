@@ -21,6 +21,8 @@ import { isValid, keysOf, withRestrictionsKept } from './restrictions.ts'
 
 /** The parts of a Consumer that a portal changes. */
 export type Developer = {
+  /** Omitted: it keeps its team. */
+  readonly team?: string | undefined
   readonly labels?: Readonly<Record<string, string>> | undefined
   readonly spec: ConsumerSpec
 }
@@ -51,7 +53,7 @@ export function newDeveloper(portal: Portal, email: string, nowMs: number): Deve
   return { labels, spec: { description: email, emailVerified: true, metadata } }
 }
 
-/** A developer inherits the groups of their Plans. Without a Plan, their address must stay in the groups of the portal. */
+/** A Consumer without a Plan would reach every group that accepts its team. Its address must stay in the groups of the portal. */
 export function withPortalGroups(portal: Portal, developer: Developer): Developer {
   const { groups = portal.groups, plans = [] } = developer.spec
   if (plans.length > 0 || groups === undefined) return developer

@@ -1,6 +1,6 @@
 // The rules on writes that follow from the fact that anyone can sign up at a portal.
 import { stagedDefinition, type Overlay } from '#control-plane/admission/overlay.ts'
-import type { AdmissionRule, ProposedWrite } from '#control-plane/admission/rule.ts'
+import type { AdmissionRule } from '#control-plane/admission/rule.ts'
 import type { StoredChange } from '#control-plane/ports.ts'
 import { definitionKey } from '#shared/definitions/changes.ts'
 import type { DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
@@ -11,20 +11,9 @@ import { listOffers } from '../settings.ts'
 
 const REMEDY = 'add `access: [{api: NAME}]` to the Plan'
 
-/** Only a token without a scope or groups sets up a portal, and the Plans of a portal never open every API. */
+/** The Plans of a portal never open every API. */
 export const SIGN_UP_RULE: AdmissionRule = {
-  authorize: limitedTokenIssues,
   validate: ({ changes, stored }) => offeredPlanIssues(changes, stored),
-}
-
-/** The Consumers of a portal belong to no team. */
-function limitedTokenIssues({ changes, request }: ProposedWrite): readonly CompileIssue[] {
-  if (request.scope === undefined) return []
-  const message =
-    'has a plugin that creates Consumers for all teams, so a token with a scope or groups may not write it: use one without these limits'
-  return changes
-    .filter(({ after }) => after !== null && listPortalOptions(after.value).length > 0)
-    .map(({ kind, name }) => ({ kind, name, path: '', message }))
 }
 
 /**

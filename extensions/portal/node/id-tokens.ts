@@ -98,7 +98,7 @@ export class IdTokens {
     // Without the signature, which has several valid spellings.
     const id = hash('sha256', token.slice(0, token.lastIndexOf('.')), 'base64')
     const issued = { id, issuedAt: Number(claims['iat']) }
-    const spent = getOrCreate(this.#spent, portal.name, () => new SpentTokens())
+    const spent = getOrCreate(this.#spent, portal.id, () => new SpentTokens())
     if (spent.has(mailbox.id, issued)) return { status: 401, reason: 'the token was already used' }
     spent.add(mailbox.id, issued)
     return mailbox

@@ -10,11 +10,11 @@ import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { sendWebhook } from '#shared/net/webhook.ts'
 import { formatSecretUrl } from '../manifest.ts'
 import { TEMPLATES, VARIABLE, type TemplateName, type TemplateValues } from '../templates.ts'
-import { findPortal, type Portal } from './portals.ts'
+import { findPortal, isOpen, type Portal } from './portals.ts'
 
 /** A visitor waits this long for the mail server. nodemailer's own limits add up to twelve minutes. @limit Developer portal */
 const MAIL_MS_MAX = 10_000
-/** Connections of the leader to mail servers. @limit Developer portal */
+/** Connections of the leader to mail servers, for each team. @limit Developer portal */
 const MAILS_IN_FLIGHT_MAX = 8
 /** Notifications that wait for a mail server, in the leader's memory. @limit Developer portal */
 const MAILS_WAITING_MAX = 5_000
@@ -56,7 +56,8 @@ export class Mailer {
   readonly #stop = new AbortController()
   /** By portal. Notifications are sent one at a time, so they cannot take the connections that codes need. */
   readonly #queues = new Map<string, { mail: Mail; attempts: number }[]>()
-  #inFlight = 0
+  /** By team. */
+  readonly #inFlight = new Map<string, number>()
 
   constructor(api: ApiContext, guard: TargetGuard) {
     this.#api = api
@@ -70,8 +71,10 @@ export class Mailer {
   /** Tries once. Logs the cause of a failure, and never rejects. */
   async send(mail: Mail): Promise<Outcome> {
     let outcome: Outcome = 'sent'
+    const { team } = mail.portal
+    const count = (step: number) => this.#inFlight.set(team, (this.#inFlight.get(team) ?? 0) + step)
     try {
-      if (++this.#inFlight > MAILS_IN_FLIGHT_MAX)
+      if ((count(1).get(team) ?? 0) > MAILS_IN_FLIGHT_MAX)
         throw new Error(`${MAILS_IN_FLIGHT_MAX} mails are in flight (MAILS_IN_FLIGHT_MAX)`)
       await this.#deliver(mail)
     } catch (error) {
@@ -85,28 +88,28 @@ export class Mailer {
         'a mail could not be sent',
       )
     }
-    this.#inFlight--
+    count(-1)
     this.counts[outcome]++
     return outcome
   }
 
   /** Sends a notification in the background, and retries it. It is lost if this node stops first. */
   queue(mail: Mail): void {
-    const { name } = mail.portal
-    const queue = this.#queues.get(name) ?? []
+    const { id, name } = mail.portal
+    const queue = this.#queues.get(id) ?? []
     if (queue.length >= MAILS_WAITING_MAX)
       return this.#api.logger.warn(
         { portal: name },
         'a mail is dropped: too many are waiting (MAILS_WAITING_MAX)',
       )
     queue.push({ mail, attempts: 0 })
-    if (this.#queues.has(name)) return
-    this.#queues.set(name, queue)
-    void this.#drain(name) // It never rejects.
+    if (this.#queues.has(id)) return
+    this.#queues.set(id, queue)
+    void this.#drain(mail.portal) // It never rejects.
   }
 
-  async #drain(name: string): Promise<void> {
-    const queue = this.#queues.get(name) ?? []
+  async #drain({ id, name }: Portal): Promise<void> {
+    const queue = this.#queues.get(id) ?? []
     let failures = 0
     for (
       let next = queue.shift();
@@ -115,7 +118,7 @@ export class Mailer {
     ) {
       // The operator may have corrected the mail server since.
       const portal = findPortal(this.#api.plane.state, name)
-      if (portal === null) break
+      if (portal?.id !== id) break
       failures = (await this.send({ ...next.mail, portal })) === 'failed' ? failures + 1 : 0
       if (failures === 0) continue
       if (++next.attempts < ATTEMPTS_MAX) queue.push(next)
@@ -123,10 +126,12 @@ export class Mailer {
         signal: this.#stop.signal,
       }).catch(() => {})
     }
-    this.#queues.delete(name)
+    this.#queues.delete(id)
   }
 
   async #deliver({ portal, ...message }: Mail): Promise<void> {
+    if (!isOpen(this.#api.plane.state, portal))
+      throw new Error('the routes of the portal are closed: `raftway doctor` shows why')
     const { url, from, user, password, ca } = portal.options.mail
     if (url.startsWith('http'))
       return sendWebhook(this.#guard, () => ({
@@ -139,7 +144,7 @@ export class Mailer {
     const [host, port] = [server.hostname.replace(/^\[(.*)\]$/, '$1'), Number(server.port || 443)]
     const { plane, sealKeys } = this.#api
     const pass = resolveAuthorization(
-      { authorization: password, url: secretUrl, team: 'default' },
+      { authorization: password, url: secretUrl, team: portal.team },
       { state: plane.state, sealKeys },
     )
     const { createTransport } = await import('nodemailer')

@@ -12,6 +12,7 @@ import { definitionKey } from '#shared/definitions/changes.ts'
 import { RaftwayError } from '#shared/base/errors.ts'
 import { DEFAULT_GROUP } from '#shared/base/groups.ts'
 import { counted, listSome } from '#shared/text/phrases.ts'
+import { isUsableBy, teamOf } from '#shared/definitions/ownership.ts'
 import { PORTAL, PORTAL_REQUESTS_MAX } from '../contracts.ts'
 import { listOffers } from '../settings.ts'
 import { emailOf, METADATA, withDecision, withoutPortalGroups } from './account.ts'
@@ -25,6 +26,7 @@ import {
   isDeveloper,
   PENDING_LABEL,
   PORTAL_LABEL,
+  portalId,
   Refusal,
   type Consumer,
 } from './portals.ts'
@@ -129,7 +131,7 @@ function toRequest(consumer: Consumer, renames: ReadonlyMap<string, string>) {
   const portal = labels[PORTAL_LABEL] ?? ''
   return {
     consumer: name,
-    portal: renames.get(portal) ?? portal,
+    portal: renames.get(portalId(teamOf(consumer), portal)) ?? portal,
     email: emailOf(consumer),
     plan: labels[PENDING_LABEL] ?? '',
     note: metadata[METADATA.note] ?? '',
@@ -164,10 +166,11 @@ async function decideRequest(
         'REVISION_CONFLICT',
         `The Consumer ${name} now requests the Plan ${plan}, not ${expected}.`,
       )
-    if (decision === 'approved' && api.plane.state.get('Plan', plan) === undefined)
+    const found = api.plane.state.get('Plan', plan)
+    if (decision === 'approved' && !(found && isUsableBy(found, teamOf(current))))
       throw new RaftwayError(
         'DEFINITION_NOT_FOUND',
-        `The Plan ${plan} does not exist. Create it, or reject the request.`,
+        `The Plan ${plan} does not exist, or is not shared with the team of the Consumer. Create it, or reject the request.`,
       )
     decided = plan
     if (decision === 'rejected') return withDecision(current, null)

@@ -57,11 +57,11 @@ export async function reviewAccounts(
     const portal = findDeveloperPortal(plane.state, consumer)
     if (portal === null) continue
     if (clock.now() - Date.parse(consumer.spec.metadata?.[METADATA.createdAt] ?? '') < 86_400_000)
-      recent.set(portal.name, (recent.get(portal.name) ?? 0) + 1)
+      recent.set(portal.id, (recent.get(portal.id) ?? 0) + 1)
     if (expiringKeys(consumer, clock.now()).length > 0) due.push([portal, consumer])
   }
-  for (const [name, count] of recent)
-    if (signUps.get(name, clock.monotonic()) === 0) signUps.add(name, clock.monotonic(), count)
+  for (const [id, count] of recent)
+    if (signUps.get(id, clock.monotonic()) === 0) signUps.add(id, clock.monotonic(), count)
   const failing = new Set<string>()
   for (const [portal, consumer] of due) {
     if (!plane.isLeader || api.isStopping()) return

@@ -5,6 +5,9 @@ import type { Definition } from '#shared/definitions/kinds.ts'
 import { MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
 import { optionsOf } from '#shared/registry/sections.ts'
 import { sliced } from '#shared/process/slices.ts'
+import { toTeamConfig } from '#control-plane/base/team-config.ts'
+import { teamOf } from '#shared/definitions/ownership.ts'
+import { findBlocking, listAffectedRoutes } from '#shared/routing/teams/violations.ts'
 import { OPENID_PATH } from '../manifest.ts'
 import type { PortalOptions } from '../options.ts'
 import type { Mailbox } from './mailbox.ts'
@@ -17,11 +20,16 @@ export const SITE_LABEL = 'portal/site'
 export const PENDING_LABEL = 'portal/pending'
 const NAME_PREFIX = 'dev-'
 
+type State = Pick<StateReader, 'get' | 'view'>
+
 export type Consumer = Extract<Definition, { kind: 'Consumer' }>
 
-/** A portal has the name of its API. */
+/** A portal has the name and the team of its API. */
 export type Portal = {
   readonly name: string
+  readonly team: string
+  /** See `portalId`. */
+  readonly id: string
   readonly options: PortalOptions
   /** A digest of where visitors reach it: its groups, hosts and path. It stays the same when the API is renamed. */
   readonly site: string
@@ -53,28 +61,47 @@ export function findPortal(state: Pick<StateReader, 'get'>, name: string): Porta
     'sha256',
     JSON.stringify([groups?.toSorted(), hosts?.toSorted(), route?.path]),
   ).slice(0, 16)
-  return { name, options: options as PortalOptions, site, groups } // The schema of the API has checked them.
+  const team = teamOf(api)
+  return { name, team, id: portalId(team, name), options: options as PortalOptions, site, groups } // The schema of the API has checked them.
 }
 
-/** The options of `oidc` on each route `openid` of a portal. */
-export function listProviders(
-  state: Pick<StateReader, 'get'>,
-  { name }: Portal,
-): readonly OidcOptions[] {
+/** Identifies a portal in its sessions, codes and accounts. Another team may get the name of its API later. */
+export function portalId(team: string, name: string): string {
+  return `${team}/${name}`
+}
+
+/** Whether any route of a portal is open. Otherwise its team has lost something that it needs, such as the mail server or a Plan. */
+export function isOpen(state: State, portal: Portal): boolean {
+  return listOpenRoutes(state, portal).length > 0
+}
+
+/** The routes of a portal that are not closed, each with its plugins, including inherited ones. */
+function listOpenRoutes(state: State, { name, team }: Portal) {
   const [api, defaults] = [state.get('Api', name), state.get('Defaults', 'default')]
-  if (api?.kind !== 'Api') return []
-  const { plugins: own, routes } = api.spec
+  if (api?.kind !== 'Api' || teamOf(api) !== team) return []
+  const closed = listAffectedRoutes(api, findBlocking(api, toTeamConfig(state)))
   const inherited = defaults?.kind === 'Defaults' ? defaults.spec.plugins : undefined
-  return routes.flatMap(({ path, plugins }) => {
-    const merged = { ...inherited, ...own, ...plugins }
-    const isLogin = OPENID_PATH.test(path) && Boolean(optionsOf(merged, 'portal'))
-    return isLogin && merged.oidc ? [merged.oidc] : []
-  })
+  return api.spec.routes
+    .map(({ path, plugins }) => ({
+      path,
+      plugins: { ...inherited, ...api.spec.plugins, ...plugins },
+    }))
+    .filter(({ plugins }, at) => !closed.includes(at) && Boolean(optionsOf(plugins, 'portal')))
 }
 
-/** The name of the Consumer for a mailbox. It outlives a deletion, so a new account continues the quotas of the old one. */
-export function deriveConsumerName({ name }: Pick<Portal, 'name'>, { id }: Mailbox): string {
-  return NAME_PREFIX + hash('sha256', `${name} ${id}`).slice(0, 24)
+/** The options of `oidc` on each open route `openid` of a portal. */
+export function listProviders(state: State, portal: Portal): readonly OidcOptions[] {
+  return listOpenRoutes(state, portal).flatMap(({ path, plugins }) =>
+    OPENID_PATH.test(path) && plugins.oidc ? [plugins.oidc] : [],
+  )
+}
+
+/**
+ * The name of the Consumer for a mailbox. It outlives a deletion, so a new account continues the quotas of the old one. `portal` is the
+ * name or the id of a portal.
+ */
+export function deriveConsumerName(portal: string, { id }: Mailbox): string {
+  return NAME_PREFIX + hash('sha256', `${portal} ${id}`).slice(0, 24)
 }
 
 /** Whether a definition is the account of a developer at any portal. */

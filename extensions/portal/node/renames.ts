@@ -3,6 +3,7 @@
 import type { StateReader } from '#control-plane/ports.ts'
 import { getOrCreate } from '#shared/base/get-or-create.ts'
 import { sliced } from '#shared/process/slices.ts'
+import { DEFAULT_TEAM, teamOf } from '#shared/definitions/ownership.ts'
 import { listOffers } from '../settings.ts'
 import type { Mailbox } from './mailbox.ts'
 import {
@@ -11,6 +12,7 @@ import {
   findPortal,
   PENDING_LABEL,
   PORTAL_LABEL,
+  portalId,
   SITE_LABEL,
   type Consumer,
   type Portal,
@@ -19,21 +21,21 @@ import {
 type State = Pick<StateReader, 'get' | 'view'>
 
 /** The accounts of a portal that no longer exists. */
-type Orphans = { readonly plans: Set<string>; readonly sites: Set<string> }
+type Orphans = { readonly team: string; readonly plans: Set<string>; readonly sites: Set<string> }
 
 type Renames = {
   /** The portals that existed when the accounts were read. Only a change of these can orphan accounts. */
   readonly portals: string
   readonly orphans: Promise<ReadonlyMap<string, Orphans>>
-  /** Current names by former name. */
+  /** Current names by former id. */
   successors: ReadonlyMap<string, string>
 }
 
 const RENAMES = new WeakMap<State, Renames>()
 
 /**
- * Returns the current name for each former name of a portal, and remembers the result for `findDeveloperPortal`. The successor is served
- * where the former portal was, and offers a Plan of its accounts.
+ * Returns the current name for each former id of a portal, and remembers the result for `findDeveloperPortal`. The successor belongs to
+ * the same team, is served where the former portal was, and offers a Plan of its accounts.
  */
 export async function loadRenames(state: State): Promise<ReadonlyMap<string, string>> {
   const portals: Portal[] = []
@@ -42,18 +44,20 @@ export async function loadRenames(state: State): Promise<ReadonlyMap<string, str
     if (portal !== null) portals.push(portal)
   }
   if (portals.length === 0) return new Map()
-  const names = portals.map(({ name }) => name)
+  const ids = portals.map(({ id }) => id)
   const known = RENAMES.get(state)
   const renames =
-    known?.portals === names.join()
+    known?.portals === ids.join()
       ? known
-      : { portals: names.join(), orphans: findOrphans(state, names), successors: new Map() }
+      : { portals: ids.join(), orphans: findOrphans(state, ids), successors: new Map() }
   RENAMES.set(state, renames)
   const successors = new Map<string, string>()
-  for (const [former, { plans, sites }] of await renames.orphans) {
+  for (const [former, { team: owner, plans, sites }] of await renames.orphans) {
     const found = portals.find(
-      ({ site, options }) =>
-        sites.has(site) && listOffers(options).some(({ name }) => plans.has(name)),
+      ({ team, site, options }) =>
+        team === owner &&
+        sites.has(site) &&
+        listOffers(options).some(({ name }) => plans.has(name)),
     )
     if (found !== undefined) successors.set(former, found.name)
   }
@@ -61,27 +65,35 @@ export async function loadRenames(state: State): Promise<ReadonlyMap<string, str
   return successors
 }
 
-/** The portal of a developer, as of the latest `loadRenames`. Null if it no longer exists. */
-export function findDeveloperPortal(state: State, { labels }: Consumer): Portal | null {
-  const name = labels?.[PORTAL_LABEL] ?? ''
-  return (
-    findPortal(state, name) ?? findPortal(state, RENAMES.get(state)?.successors.get(name) ?? '')
-  )
+/** The portal of a developer, as of the latest `loadRenames`. Null if it no longer exists, or belongs to another team. */
+export function findDeveloperPortal(state: State, consumer: Consumer): Portal | null {
+  const [team, name] = [teamOf(consumer), consumer.labels?.[PORTAL_LABEL] ?? '']
+  const successor = RENAMES.get(state)?.successors.get(portalId(team, name)) ?? ''
+  const found = [name, successor].map((each) => findPortal(state, each))
+  return found.find((portal) => portal?.team === team) ?? null
 }
 
 /** The name of the Consumer for a mailbox at a portal, whether or not it exists. */
 export async function findAccountName(
   state: State,
-  portal: Portal,
+  { id, name, team }: Portal,
   mailbox: Mailbox,
 ): Promise<string> {
-  const exists = (name: string): boolean => state.get('Consumer', name) !== undefined
-  const own = deriveConsumerName(portal, mailbox)
-  if (exists(own)) return own
-  const earlier = [...(await loadRenames(state))].flatMap(([former, current]) =>
-    current === portal.name ? deriveConsumerName({ name: former }, mailbox) : [],
-  )
-  return earlier.find(exists) ?? own
+  const exists = (each: string): boolean => {
+    const found = state.get('Consumer', each)
+    return found !== undefined && teamOf(found) === team
+  }
+  const [withTeam, plain] = [deriveConsumerName(id, mailbox), deriveConsumerName(name, mailbox)]
+  // The default team derives names without the team. These stay when an administrator gives a portal and its accounts to a team.
+  const own = [withTeam, plain].find(exists)
+  if (own !== undefined) return own
+  const earlier = [...(await loadRenames(state))]
+    .flatMap(([former, current]) =>
+      current === name ? [former, former.slice(team.length + 1)] : [],
+    )
+    .map((each) => deriveConsumerName(each, mailbox))
+  const isPlain = team === DEFAULT_TEAM && state.get('Consumer', plain) === undefined
+  return earlier.find(exists) ?? (isPlain ? plain : withTeam)
 }
 
 async function findOrphans(
@@ -89,10 +101,11 @@ async function findOrphans(
   portals: readonly string[],
 ): Promise<Map<string, Orphans>> {
   const found = new Map<string, Orphans>()
-  for await (const { labels = {}, spec } of developersIn(state)) {
-    const former = labels[PORTAL_LABEL] ?? ''
+  for await (const { team = DEFAULT_TEAM, labels = {}, spec } of developersIn(state)) {
+    const former = portalId(team, labels[PORTAL_LABEL] ?? '')
     if (portals.includes(former)) continue
     const orphans = getOrCreate(found, former, () => ({
+      team,
       plans: new Set<string>(),
       sites: new Set<string>(),
     }))

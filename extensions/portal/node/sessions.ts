@@ -22,7 +22,7 @@ export class Sessions {
   /** Returns the value of the cookie for a verified address. */
   begin(portal: Portal, { address }: Mailbox): Promise<string> {
     const exp = Math.floor(this.#api.clock.now() / 1_000) + SESSION_SECONDS
-    return new SignJWT({ sub: address, aud: portal.name, jti: randomUUID(), exp })
+    return new SignJWT({ sub: address, aud: portal.id, jti: randomUUID(), exp })
       .setProtectedHeader({ alg: 'HS256' })
       .sign(this.#key())
   }
@@ -30,7 +30,7 @@ export class Sessions {
   /** Throws a Refusal with 401. */
   async read(portal: Portal, text: string): Promise<Session> {
     const checks = {
-      audience: portal.name,
+      audience: portal.id,
       algorithms: ['HS256'],
       currentDate: new Date(this.#api.clock.now()),
     }
@@ -38,13 +38,13 @@ export class Sessions {
     const { sub = '', jti: id = '', exp = 0 } = verified?.payload ?? {}
     const mailbox = readMailbox(sub)
     const token = { id, issuedAt: exp - SESSION_SECONDS }
-    if (mailbox === null || this.#ended.get(portal.name)?.has(mailbox.id, token))
+    if (mailbox === null || this.#ended.get(portal.id)?.has(mailbox.id, token))
       throw new Refusal(401, 'Your session has ended. Log in again.')
     return { ...token, mailbox }
   }
 
   end(portal: Portal, session: Session): void {
-    getOrCreate(this.#ended, portal.name, () => new SpentTokens()).add(session.mailbox.id, session)
+    getOrCreate(this.#ended, portal.id, () => new SpentTokens()).add(session.mailbox.id, session)
   }
 
   #key(): Uint8Array {

@@ -7,6 +7,7 @@ import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
 import { getOrCreate } from '#shared/base/get-or-create.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { toSeconds } from '#shared/text/duration.ts'
+import { isUsableBy, teamOf } from '#shared/definitions/ownership.ts'
 import type { Action, Result, Usage } from '../contracts.ts'
 import { listOffers, resolveLimits, PROOF_SECONDS } from '../settings.ts'
 import { WindowCounts } from '../window-counts.ts'
@@ -29,7 +30,7 @@ import { Codes } from './codes.ts'
 import { IdTokens } from './id-tokens.ts'
 import { renderMail, type Mailer } from './mail.ts'
 import { readMailbox, type Mailbox } from './mailbox.ts'
-import { isDeveloper, Refusal, SITE_LABEL, type Consumer, type Portal } from './portals.ts'
+import { isDeveloper, isOpen, Refusal, SITE_LABEL, type Consumer, type Portal } from './portals.ts'
 import { findAccountName, findDeveloperPortal } from './renames.ts'
 import { Sessions } from './sessions.ts'
 import { readTraffic } from './traffic.ts'
@@ -83,6 +84,8 @@ export class Visits {
 
   /** Rejects with a Refusal, or as `ControlPlane.node.write`. */
   async handle(portal: Portal, client: string, action: Action): Promise<Result> {
+    if (!isOpen(this.#api.plane.state, portal))
+      throw new Refusal(503, 'This portal is not available. Contact its operators.')
     if (action.type === 'send-code' || action.type === 'send-form')
       return this.#sendCode(portal, client, action)
     if (action.type === 'confirm' || action.type === 'openid')
@@ -100,9 +103,9 @@ export class Visits {
     return { type: 'ended' }
   }
 
-  #codesOf({ name }: Portal): Codes {
+  #codesOf({ id }: Portal): Codes {
     const now = (): number => this.#api.clock.monotonic()
-    return getOrCreate(this.#codes, name, () => new Codes(this.#mailer, this.#proofs, now))
+    return getOrCreate(this.#codes, id, () => new Codes(this.#mailer, this.#proofs, now))
   }
 
   async #sendCode(
@@ -116,7 +119,10 @@ export class Visits {
     const { state } = this.#api.plane
     const consumer = state.get('Consumer', await findAccountName(state, portal, typed))
     // At some providers, another spelling is another person. Only the address of the account may log in to it.
-    const known = isDeveloper(consumer) ? readMailbox(emailOf(consumer)) : null
+    const known =
+      isDeveloper(consumer) && teamOf(consumer) === portal.team
+        ? readMailbox(emailOf(consumer))
+        : null
     const request =
       action.type === 'send-code'
         ? { proof: action.proof, form: null }
@@ -157,7 +163,7 @@ export class Visits {
     const name = await findAccountName(plane.state, portal, mailbox)
     const stored = plane.state.get('Consumer', name)
     if (stored === undefined) return { portal, client, mailbox, name, consumer: null }
-    if (!isDeveloper(stored) || findDeveloperPortal(plane.state, stored)?.name !== portal.name)
+    if (!isDeveloper(stored) || findDeveloperPortal(plane.state, stored)?.id !== portal.id)
       throw new Refusal(403, 'The operators of this portal manage your account. Contact them.')
     const consumer = withAddress(withoutPortalGroups(portal, stored), mailbox.address, clock.now())
     if (emailOf(consumer) !== mailbox.address)
@@ -193,7 +199,7 @@ export class Visits {
     }
     const { type, key: name } = action
     const plans = consumer?.spec.plans ?? []
-    const hasEnded = plans.length > 0 && plans.every((plan) => this.#isMissing(plan))
+    const hasEnded = plans.length > 0 && plans.every((plan) => this.#isMissing(portal, plan))
     if (consumer === null || (hasEnded && type !== 'revoke-key'))
       throw new Refusal(403, 'You need a plan before you can create a key.')
     const { key, secret, nowMs } = this.#newKey(portal)
@@ -214,7 +220,11 @@ export class Visits {
     const { portal, mailbox, consumer } = visitor
     const offer = findOffer(portal, plan)
     const stored = this.#api.plane.state.get('Plan', plan)
-    if (stored?.kind !== 'Plan' || stored.spec.access === undefined)
+    if (
+      stored?.kind !== 'Plan' ||
+      stored.spec.access === undefined ||
+      this.#isMissing(portal, plan)
+    )
       throw new Refusal(
         503,
         'This plan is not available yet. Contact the operators of this portal.',
@@ -241,14 +251,14 @@ export class Visits {
   }
 
   async #create(visitor: Visitor, next: Developer, message: string): Promise<AccountResult> {
-    const { name, options } = visitor.portal
+    const { id, options } = visitor.portal
     const nowMs = this.#api.clock.monotonic()
     try {
-      if (this.signUps.add(name, nowMs) <= resolveLimits(options).signUpsPerDay)
+      if (this.signUps.add(id, nowMs) <= resolveLimits(options).signUpsPerDay)
         return await this.#put(visitor, next, message)
       throw new Refusal(429, 'This portal accepts no more sign-ups today. Try again tomorrow.')
     } catch (error) {
-      this.signUps.add(name, nowMs, -1)
+      this.signUps.add(id, nowMs, -1)
       throw error
     }
   }
@@ -260,6 +270,7 @@ export class Visits {
         throw new RaftwayError('REVISION_CONFLICT', 'The Consumer has changed.')
       return withPortalGroups(portal, {
         ...next,
+        team: portal.team,
         labels: { ...next.labels, [SITE_LABEL]: portal.site },
       })
     })
@@ -300,19 +311,20 @@ export class Visits {
     const account = toAccount(portal, developer, nowMs)
     const offered = listOffers(portal.options).filter(({ access }) => access !== 'hidden')
     const named = [account.plans, account.pending ?? [], offered.map((each) => each.name)].flat()
-    const missingPlans = [...new Set(named)].filter((plan) => this.#isMissing(plan))
+    const missingPlans = [...new Set(named)].filter((plan) => this.#isMissing(portal, plan))
     const mayChoosePlan = this.#mayChoosePlan(portal, developer)
     return { type: 'account', account: { clientId: name, ...account, missingPlans, mayChoosePlan } }
   }
 
   /** A deleted Plan does not bind its developers, even if an operator has assigned it. */
   #mayChoosePlan(portal: Portal, { spec }: Developer): boolean {
-    const plans = (spec.plans ?? []).filter((plan) => !this.#isMissing(plan))
+    const plans = (spec.plans ?? []).filter((plan) => !this.#isMissing(portal, plan))
     return toAccount(portal, { spec: { ...spec, plans } }, this.#api.clock.now()).mayChoosePlan
   }
 
-  #isMissing(plan: string): boolean {
-    return this.#api.plane.state.get('Plan', plan) === undefined
+  #isMissing({ team }: Portal, name: string): boolean {
+    const plan = this.#api.plane.state.get('Plan', name)
+    return plan === undefined || !isUsableBy(plan, team)
   }
 
   async #readUsage({ name, consumer }: Visitor): Promise<Usage> {

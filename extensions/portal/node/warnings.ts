@@ -1,7 +1,6 @@
 import type { ProposedWrite, Warning } from '#control-plane/admission/rule.ts'
 import { optionsOf } from '#shared/registry/sections.ts'
-import { selects } from '#shared/routing/groups/references.ts'
-import { listOffers } from '../settings.ts'
+import { listOffers, showsPublication } from '../settings.ts'
 import { findPortal } from './portals.ts'
 
 type Config = Pick<ProposedWrite['stored'], 'get' | 'listOf'>
@@ -43,7 +42,7 @@ function listUnreachable(config: Config): readonly Warning[] {
       subject,
       text: `Publication/${subject.name}: no Plan${which} allows the API "${api}", so developers cannot get a key for it: add {api: ${api}} to \`access\` of ${where}`,
     })
-    const showing = portals.filter(({ options }) => selects(options.catalog ?? {}, subject))
+    const showing = portals.filter((portal) => showsPublication(portal, subject))
     if (showing.length === 0) return plans.size === 0 ? [warn('', 'a Plan')] : []
     return showing
       .filter(({ options }) => !listOffers(options).some(({ name }) => plans.has(name)))

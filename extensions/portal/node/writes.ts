@@ -19,8 +19,8 @@ export function buildEdit(
     name,
     asked: { call },
     change(current) {
-      const { labels, spec } = change(current)
-      const parsed = parseDefinition({ kind: 'Consumer', name, labels, spec })
+      const { team, labels, spec } = change(current)
+      const parsed = parseDefinition({ kind: 'Consumer', name, team, labels, spec })
       if (parsed.ok) return parsed.value
       throw new RaftwayError('INVALID_DEFINITION', 'The Consumer would not be valid.', {
         issues: parsed.issues,

@@ -86,7 +86,7 @@ test('a Consumer that an operator has taken over is no longer changed by the por
   expect(await ann.change({ type: 'create-key', key: '' })).toEqual(refusal(403))
 })
 
-test('only tokens for all Consumers may set up a portal, and only its own gateways may use it', async (context) => {
+test('only tokens that may write Consumers may set up a portal, and only its own gateways may use it', async (context) => {
   const guarded = clusterForTest(context)
   await guarded.found(1, { auth: 'on' })
   const as = (token: string, line: string, json: object) =>
@@ -99,23 +99,10 @@ test('only tokens for all Consumers may set up a portal, and only its own gatewa
     mail: { url: 'smtp://mail.example.com', from: 'api@example.com' },
   }
   const api = {
-    labels: { team: 'a' },
     spec: { groups: ['edge'], routes: [{ path: '/', plugins: { portal } }] },
   }
-  for (const [at, limits] of [
-    { kinds: ['Api'] },
-    { scope: { labels: { team: 'a' } } },
-    { groups: ['edge'] },
-  ].entries())
-    expect(
-      (
-        await as(
-          await tokenOf(`editor-${at}`, { role: 'editor', ...limits }),
-          'PUT /v1/apis/portal',
-          api,
-        )
-      ).text,
-    ).toMatch(/Consumer/)
+  const editor = await tokenOf('editor', { role: 'editor', kinds: ['Api'] })
+  expect((await as(editor, 'PUT /v1/apis/portal', api)).text).toMatch(/Consumer/)
   expect((await as(guarded.adminToken, 'PUT /v1/apis/portal', api)).status).toBe(201)
 
   const statusFor = async (group: string): Promise<number> => {

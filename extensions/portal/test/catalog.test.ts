@@ -11,6 +11,7 @@ import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
 import { addToken, callAs } from '#test/nodes/tokens.ts'
 import { until } from '#test/kit/until.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'
+import { ownedBy, team } from '#test/kit/team-definitions.ts'
 import { petsApi, petstore, PLANS, portalApi } from './petstore.ts'
 
 const TARGET = 'http://127.0.0.1:9'
@@ -87,7 +88,7 @@ async function textOf(path: string): Promise<string> {
 }
 
 test.for([
-  [{ api: 'ptes' }, 'spec.api', 'references the API "ptes", which does not exist'],
+  [{ api: 'ptes' }, 'spec.api', 'references the Api "ptes", which does not exist'],
   [{ openapi: '{"swagger":"2.0"}' }, 'spec.openapi', 'Convert the document to OpenAPI 3'],
   [{ openapi: '{"openapi":\n3.1,}' }, 'spec.openapi', 'line 2'],
   [{ openapi: 'pets.yaml' }, 'spec.openapi', 'write {file: pets.yaml}'],
@@ -103,17 +104,15 @@ test('a Publication has a size limit of its own', async () => {
   expect(text).toContain('larger than 10485760 bytes (the limit for a Publication)')
 })
 
-test.for<[string, object]>([
-  ['labels', { scope: { labels: { team: 'a' } } }],
-  ['groups', { groups: ['team-a'] }],
-])('a token that is limited by %s publishes only its own APIs', async ([name, limits]) => {
-  const token = await addToken(cluster, name, { role: 'editor', ...limits })
-  const labels = { team: 'a' }
+test('a team publishes only its own APIs', async () => {
+  const name = 'ours'
+  await put(team('a', { groups: ['team-a'] }))
+  const token = await addToken(cluster, name, { role: 'editor', team: 'a' })
   const write = async (line: string, spec?: object) =>
-    (await callAs(token, cluster.url(0), line, spec && { json: { labels, spec } })).status
+    (await callAs(token, cluster.url(0), line, spec && { json: { spec } })).status
   const api = { groups: ['team-a'], routes: [{ path: `/${name}/` }], upstream: TARGET }
   expect(await write(`PUT /v1/apis/${name}`, api)).toBe(201)
-  expect(await write(`PUT /v1/publications/${name}`, { api: 'pets', title: 'Not ours' })).toBe(403)
+  expect(await write(`PUT /v1/publications/${name}`, { api: 'pets', title: 'Not ours' })).toBe(422)
   expect(await write(`PUT /v1/publications/${name}`, { api: name, title: 'Ours' })).toBe(201)
   expect(await write(`PUT /v1/publications/${name}`, { api: name, title: 'Changed' })).toBe(200)
   await put(publication('theirs'))
@@ -123,6 +122,32 @@ test.for<[string, object]>([
   expect(await write(`DELETE /v1/apis/${name}`)).toBe(422)
   expect(await write(`DELETE /v1/publications/${name}`)).toBe(200)
   expect(await write(`DELETE /v1/apis/${name}`)).toBe(200)
+})
+
+test("a team's portal lists only its own Publications, although its gateway has others", async () => {
+  const { spec } = portalApi({ plans: ['of-b'] })
+  const own = [
+    { kind: 'Plan', name: 'of-b', spec: { access: [{ api: 'of-b' }] } },
+    {
+      kind: 'Api',
+      name: 'of-b',
+      spec: { ...spec, hosts: ['127.0.0.1'], routes: [{ path: '/b/' }] },
+    },
+    publication('of-b', { api: 'of-b' }),
+  ]
+  await put(
+    team('b', { hosts: ['127.0.0.1/b/'] }),
+    ...own.map((each) => ownedBy('b', each)),
+    publication('not-of-b'),
+  )
+  const ofTeam = (path: string) => fetch(`http://127.0.0.1:${gateway.httpPort}/b/${path}`)
+  const page = await (await ofTeam('')).text()
+  expect([page.includes('apis/of-b'), page.includes('not-of-b')]).toEqual([true, false])
+  expect([(await ofTeam('apis/not-of-b')).status, (await get('apis/not-of-b')).status]).toEqual([
+    404, 200,
+  ])
+  for (const path of ['publications/of-b', 'publications/not-of-b', 'apis/of-b'])
+    expect((await admin(`DELETE /v1/${path}?wait=applied`)).status).toBe(200)
 })
 
 test('the catalog lists the selected Publications with their Plans, until they are deleted', async () => {

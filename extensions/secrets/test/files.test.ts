@@ -17,8 +17,8 @@ const STORES = {
   folder: 'mounted',
   allow: [
     { files: ['*'], env: ['PATH'] },
-    { labels: { team: 'shop' }, files: ['shop/*'] },
-    { groups: ['edge'], files: ['edge'] },
+    { team: 'shop', files: ['shop/*'] },
+    { team: 'edge', files: ['edge'] },
   ],
 }
 
@@ -88,15 +88,17 @@ test('a rotation reaches gateways without an apply, and the last value outlasts 
   await offline('third-value')
 })
 
-test('a token may refer only to what a rule allows it, whatever the labels of the Secret', async (context) => {
+test('a team may refer only to what a rule allows it, whoever writes the Secret', async (context) => {
   const files = { 'mounted/shop/a': 'a', 'mounted/bank': 'b', 'mounted/edge': 'e', outside: 'o' }
-  const { cluster, stored } = await openStores(context, STORES, files)
+  const { cluster, admin, stored, write, becomes } = await openStores(context, STORES, files)
+  for (const name of ['shop', 'other', 'edge', 'bank'])
+    await admin(`PUT /v1/teams/${name}`, { spec: {} })
   await symlink(join(cluster.dir, 'outside'), join(cluster.dir, 'mounted/shop/link'))
   const tokens = {
     admin: cluster.adminToken,
-    shop: await addToken(cluster, 'shop', { role: 'editor', scope: { labels: { team: 'shop' } } }),
-    other: await addToken(cluster, 'other', { role: 'editor', scope: { labels: { area: 'x' } } }),
-    edge: await addToken(cluster, 'edge', { role: 'editor', groups: ['edge'] }),
+    shop: await addToken(cluster, 'shop', { role: 'editor', team: 'shop' }),
+    other: await addToken(cluster, 'other', { role: 'editor', team: 'other' }),
+    edge: await addToken(cluster, 'edge', { role: 'editor', team: 'edge' }),
   }
   const cases = [
     ['shop', { file: 'shop/a' }, 201],
@@ -114,7 +116,7 @@ test('a token may refer only to what a rule allows it, whatever the labels of th
   ] as const
   const seen = []
   for (const [at, [who, from]] of cases.entries()) {
-    const json = { labels: { team: 'shop', area: 'x' }, spec: { from, groups: ['edge'] } }
+    const json = { sharedWith: ['other'], spec: { from, hosts: [] } }
     seen.push([
       who,
       from,
@@ -126,10 +128,19 @@ test('a token may refer only to what a rule allows it, whatever the labels of th
   expect(text).toContain('name="s0"')
   const bank = await addToken(cluster, 'bank', {
     role: 'viewer',
-    scope: { labels: { team: 'bank' } },
+    team: 'bank',
   })
   expect((await callAs(bank, cluster.url(0), 'GET /metrics')).text).not.toContain('name="s0"')
   expect(stored('s11').value).toBe(process.env['PATH'])
+
+  const moved = { team: 'edge', spec: { from: { file: 'shop/a' } } }
+  expect((await admin('PUT /v1/secrets/s0', moved)).status).toBe(403)
+  await write('mounted/shop/a', 'rotated')
+  await becomes('s0', 'rotated')
+  expect((await admin('GET /v1/secrets/s0')).body).toMatchObject({
+    team: 'shop',
+    sharedWith: ['other'],
+  })
 })
 
 test('a Certificate follows only matching pairs, and a rollback does not bring back an old one', async (context) => {

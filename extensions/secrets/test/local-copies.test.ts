@@ -97,7 +97,8 @@ test('the alarm of a Secret is shown only to tokens that may see the Secret', as
   await until('the alarm', async () =>
     (await admin('GET /v1/cluster')).text.includes('Secret/token'),
   )
-  const specs = [{ role: 'viewer', scope: { labels: { team: 'a' } } }, { role: 'gateway' }] as const
+  await admin('PUT /v1/teams/a', { spec: {} })
+  const specs = [{ role: 'viewer', team: 'a' }, { role: 'gateway' }] as const
   for (const spec of specs) {
     const token = await addToken(cluster, spec.role, spec)
     const { status, text } = await callAs(token, cluster.url(0), 'GET /v1/cluster')

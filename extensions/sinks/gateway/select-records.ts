@@ -31,11 +31,23 @@ export function* selectRecords(
   }
 }
 
-/** Removes the records that a Sink does not select. Otherwise a team's stuck Sink would store the traffic of all teams. */
-export function narrowBatch(batch: Batch, only: SinkSelection, labelsOf: LabelsOf): Batch | null {
+/**
+ * Removes the records that a Sink does not select, or that its team may not get. This happens before they are stored: later, their API
+ * may be gone, or belong to another team.
+ */
+export function narrowBatch(
+  batch: Batch,
+  only: SinkSelection,
+  labelsOf: LabelsOf,
+  isCovered: (api: string | null, atMs: number) => boolean,
+): Batch | null {
   const decoded = decodeRecords(batch.bytes)
-  const all = Array.from({ length: decoded.count }, (_, row) => row)
-  const rows = all.filter((row) => isSelected(decoded.columns, row, only, labelsOf))
+  const { columns } = decoded
+  const rows = Array.from({ length: decoded.count }, (_, row) => row).filter(
+    (row) =>
+      isCovered(columns.api[row] ?? null, columns.time[row] ?? 0) &&
+      isSelected(columns, row, only, labelsOf),
+  )
   if (rows.length === 0) return null
   if (rows.length === decoded.count) return batch
   return { ...batch, records: rows.length, bytes: encodeRecords(columnsToRecords(decoded, rows)) }

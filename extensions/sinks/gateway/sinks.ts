@@ -4,6 +4,7 @@ import type { Attempt, Batch, Batches, BatchSender } from '#gateway/observe/deli
 import type { Gather } from '#gateway/observe/delivery/delivery.ts'
 import type { SupervisorHost } from '#gateway/process/extensions.ts'
 import type { ConfigChange } from '#shared/definitions/config-watch.ts'
+import { DEFAULT_TEAM, teamOf } from '#shared/definitions/ownership.ts'
 import type { SinkSpec } from '../spec.ts'
 import { batchBounds } from './batch-bounds.ts'
 import type { OpenSinkOptions } from './open-sink.ts'
@@ -33,14 +34,17 @@ class Sinks {
     // A Sink leaves the group together with its last API, and still needs that API's last records.
     const isWithApi = deletes.some(({ kind }) => kind === 'Api')
     const retired = deletes.flatMap(({ kind, name }) => {
-      if (kind !== 'Sink' || !this.#destinations.delete(name)) return []
-      if (isWithApi) return deliveries.retire(deliveryName(name))
-      deliveries.disconnect(deliveryName(name))
+      const known = kind === 'Sink' ? this.#destinations.get(name) : undefined
+      if (known === undefined) return []
+      this.#destinations.delete(name)
+      if (isWithApi) return deliveries.retire(deliveryName(name, known.team))
+      deliveries.disconnect(deliveryName(name, known.team))
       return []
     })
-    // The name becomes that of a folder, so it is checked here too.
-    for (const { kind, name, spec } of puts)
-      if (kind === 'Sink' && /^[a-z0-9.-]+$/.test(name)) this.#put(name, spec)
+    // The names become that of a folder, so they are checked here too.
+    for (const each of puts)
+      if (each.kind === 'Sink' && /^[a-z0-9.-]+$/.test(each.name + teamOf(each)))
+        this.#put(each.name, teamOf(each), each.spec)
     this.#secrets.adopt({ puts, deletes: retired.length === 0 ? deletes : [] })
     // `retire` never rejects.
     void Promise.all(retired).then(() => this.#forget(deletes))
@@ -53,18 +57,24 @@ class Sinks {
     for (const { kind, name } of gone) if (kind === 'Api') this.#labels.delete(name)
   }
 
-  #put(name: string, spec: SinkSpec): void {
+  #put(name: string, team: string, spec: SinkSpec): void {
     const known = this.#destinations.get(name)
-    if (known !== undefined) {
+    if (known?.team === team) {
       known.change(spec)
       return
     }
-    const { deliveries, guard, options } = this.#host
+    const { covers, deliveries, guard, options } = this.#host
+    if (known !== undefined) deliveries.disconnect(deliveryName(name, known.team))
     const labelsOf = (api: string): Labels => this.#buildLabels(api)
     const dependencies = { gateway: options.name, guard, secrets: this.#secrets, labelsOf }
-    const destination = new SinkDestination(spec, dependencies)
+    const destination = new SinkDestination(spec, team, { ...dependencies, covers })
     this.#destinations.set(name, destination)
-    deliveries.connect(deliveryName(name), `Sink/${name}`, destination, () => destination.gather)
+    deliveries.connect(
+      deliveryName(name, team),
+      `Sink/${name}`,
+      destination,
+      () => destination.gather,
+    )
   }
 
   #buildLabels(name: string): Labels {
@@ -79,25 +89,31 @@ const ANALYTICS_TABLE = 'raftway_incoming'
 
 type Labels = Readonly<Record<string, string>> | undefined
 
-/** The name of the delivery, used for its folder, metrics and the log. */
-function deliveryName(sink: string): string {
-  return `sink-${sink}`
+/** The name of the delivery, used for its folder, metrics and the log. With the team in it, a Sink never finds the stored records of another team. */
+function deliveryName(sink: string, team: string): string {
+  return team === DEFAULT_TEAM ? `sink-${sink}` : `sink-${sink}@${team}`
 }
+
+type DestinationParts = OpenSinkOptions & Pick<SupervisorHost, 'covers'>
 
 /** Sends to a Sink according to its current definition. */
 class SinkDestination implements BatchSender {
-  readonly #parts: OpenSinkOptions
+  readonly team: string
+  readonly #parts: DestinationParts
   warning: string | null = null
   #spec: SinkSpec
   #sender: Promise<BatchSender> | null = null
 
-  constructor(spec: SinkSpec, parts: OpenSinkOptions) {
+  constructor(spec: SinkSpec, team: string, parts: DestinationParts) {
+    this.team = team
     this.#spec = spec
     this.#parts = parts
   }
 
+  /** Such a Sink replaces the delivery to nodes, for all teams. */
   get isAnalyticsStore(): boolean {
-    return this.#spec.clickhouse?.table.split('.').at(-1) === ANALYTICS_TABLE
+    const table = this.#spec.clickhouse?.table.split('.').at(-1)
+    return this.team === DEFAULT_TEAM && table === ANALYTICS_TABLE
   }
 
   get gather(): Gather {
@@ -113,7 +129,9 @@ class SinkDestination implements BatchSender {
 
   narrow(batch: Batch): Batch | null {
     const { only } = this.#spec
-    return only === undefined ? batch : narrowBatch(batch, only, this.#parts.labelsOf)
+    if (only === undefined && this.team === DEFAULT_TEAM) return batch
+    const { covers, labelsOf } = this.#parts
+    return narrowBatch(batch, only ?? {}, labelsOf, (api, atMs) => covers(this.team, api, atMs))
   }
 
   async send(batches: Batches, attempt: Attempt): Promise<void> {

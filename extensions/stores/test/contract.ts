@@ -3,6 +3,7 @@
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test, type TestContext } from 'vitest'
+import { ownedBy, team } from '#test/kit/team-definitions.ts'
 import { prepareSet } from '../definition-set.ts'
 import { StoreFollower } from '../follower.ts'
 import { decodeHead, encodeHead, splitLines, readChunk } from '../generation.ts'
@@ -85,6 +86,30 @@ export function sourceContract(open: (context: TestContext) => Source): void {
     expect((await gateway.get('/both')).text).toBe('both')
     expect((await gateway.get('/inner')).status).toBe(404)
     expect(gateway.log.join('\n')).not.toContain('--group')
+  })
+
+  test('an API accepts only the Consumers of the teams that its Team lists', async (context) => {
+    const source = open(context)
+    const consumers = ['a', 'b', 'default'].map((name) => {
+      const keys = [{ name: 'first', hash: hashApiKey(`the-key-of-${name}`) }]
+      return ownedBy(name, { kind: 'Consumer', name, spec: { credentials: { keys } } })
+    })
+    const plugins = { 'key-auth': {}, reply: { status: 200 } }
+    await source.write([
+      team('a', { groups: ['edge'], accept: ['b'] }),
+      team('b'),
+      ...consumers,
+      ownedBy('a', {
+        kind: 'Api',
+        name: 'a',
+        spec: { groups: ['edge'], routes: [{ path: '/' }], plugins },
+      }),
+    ])
+    const gateway = await follow(source.url, { group: 'edge' })
+    const replies = consumers.map(({ name }) =>
+      gateway.get('/', { 'x-api-key': `the-key-of-${name}` }),
+    )
+    expect((await Promise.all(replies)).map(({ status }) => status)).toEqual([200, 200, 401])
   })
 
   test('a gateway warns if its group receives only what all groups receive', async (context) => {

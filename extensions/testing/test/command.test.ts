@@ -6,6 +6,7 @@ import { SaxesParser } from 'saxes'
 import { expect, onTestFinished, test } from 'vitest'
 import { raftway } from '#test/cli/terminal.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'
+import { ownedBy, team } from '#test/kit/team-definitions.ts'
 import { expectStatus, findFailures, runTest, shop } from './run.ts'
 
 const SHOP = `kind: Api
@@ -282,4 +283,19 @@ test('a signal ends a long run', async () => {
     exit: 1,
     said: 'the tests were interrupted',
   })
+})
+
+test("a Team's lists apply to the targets and Secrets in the files, not to their stand-ins", async () => {
+  const api = shop({
+    groups: ['shop'],
+    upstream: { discover: { group: 'shop' } },
+    plugins: { 'upstream-auth': { jwt: { key: { secret: 'missing' }, issuer: 'shop' } } },
+    routes: [{ path: '/', plugins: { 'upstream-auth': false } }, { path: '/signed' }],
+  })
+  const run = (status: number, groups: readonly string[]) =>
+    findFailures([team('a', { groups, targets: [] }), ownedBy('a', api)], {
+      group: 'shop',
+      requests: [expectStatus(status)],
+    })
+  expect([await run(200, ['shop']), await run(503, [])]).toEqual(['', ''])
 })

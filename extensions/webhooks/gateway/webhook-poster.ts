@@ -34,6 +34,7 @@ type PosterDependencies = {
 export class WebhookPoster {
   /** The current definition. */
   spec: WebhookSpec
+  readonly team: string
   readonly #dependencies: PosterDependencies
   #waiting = new Map<string, SentEvent>()
   #dropped = 0
@@ -41,7 +42,8 @@ export class WebhookPoster {
   #posting: Promise<void> | null = null
   readonly #stopped = new AbortController()
 
-  constructor(spec: WebhookSpec, dependencies: PosterDependencies) {
+  constructor(spec: WebhookSpec, team: string, dependencies: PosterDependencies) {
+    this.team = team
     this.spec = spec
     this.#dependencies = dependencies
   }

@@ -8,6 +8,7 @@ import {
   type EventName,
 } from '#shared/definitions/events.ts'
 import type { ConfigChange } from '#shared/definitions/config-watch.ts'
+import { teamOf } from '#shared/definitions/ownership.ts'
 import type { WebhookSpec } from '../spec.ts'
 import { CertificateEvents, RENEWAL_OVERDUE_SHARE, TargetEvents } from './polled-events.ts'
 import { WebhookPoster, type PostedEvent } from './webhook-poster.ts'
@@ -49,8 +50,9 @@ class Webhooks {
       void this.#posters.get(name)?.close()
       this.#posters.delete(name)
     }
-    for (const { kind, name, spec } of puts) {
-      if (kind === 'Webhook') this.#put(name, spec)
+    for (const definition of puts) {
+      const { kind, name, spec } = definition
+      if (kind === 'Webhook') this.#put(name, teamOf(definition), spec)
       if (kind !== 'Certificate') continue
       const share = hasIssuer(spec) ? RENEWAL_OVERDUE_SHARE : 1
       this.#certificates.put(name, spec.certificate ?? '', share)
@@ -64,19 +66,27 @@ class Webhooks {
     await Promise.all([...this.#posters.values()].map((poster) => poster.close()))
   }
 
-  #put(name: string, spec: WebhookSpec): void {
+  #put(name: string, team: string, spec: WebhookSpec): void {
     const { guard, logger, options } = this.#host
     const dependencies = { gateway: options.name, name, secrets: this.#secrets, guard, logger }
     const known = this.#posters.get(name)
-    if (known === undefined) this.#posters.set(name, new WebhookPoster(spec, dependencies))
-    else known.spec = spec
+    if (known?.team === team) {
+      known.spec = spec
+      return
+    }
+    // The pending events of another team go to its URL.
+    void known?.close()
+    this.#posters.set(name, new WebhookPoster(spec, team, dependencies))
   }
 
   /** `dropped` counts events of requests. */
   #post(events: readonly PostedEvent[], dropped = 0): void {
-    const at = new Date().toISOString()
+    const nowMs = Date.now()
+    const at = new Date(nowMs).toISOString()
     for (const poster of this.#posters.values()) {
-      for (const event of events) poster.add(event, at)
+      for (const event of events)
+        if (this.#host.covers(poster.team, 'code' in event ? event.api : null, nowMs))
+          poster.add(event, at)
       if (poster.spec.events.some((event) => event in REQUEST_EVENTS)) poster.drop(dropped)
     }
   }

@@ -4,6 +4,7 @@ import { runAsLeader } from '#control-plane/base/leader-task.ts'
 import type { Clock } from '#control-plane/base/clock.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import type { ControlPlane, FleetEventState, GatewayStatus } from '#control-plane/ports.ts'
+import { DEFAULT_TEAM, teamOf } from '#shared/definitions/ownership.ts'
 import { FleetPoster, type PosterOptions } from './fleet-poster.ts'
 import type { GatewayRegistry } from '#control-plane/fleet/gateway-registry.ts'
 import {
@@ -131,9 +132,10 @@ export class FleetEvents {
 
 type Webhook = Extract<Definition, { kind: 'Webhook' }>
 
+/** Fleet events concern all teams, so only the default team gets them. */
 function* listSubscribers(definitions: Iterable<Definition>): Generator<Webhook> {
   for (const definition of definitions) {
-    if (definition.kind !== 'Webhook') continue
+    if (definition.kind !== 'Webhook' || teamOf(definition) !== DEFAULT_TEAM) continue
     const { events } = definition.spec
     if (fleetEvents().some((event) => events.includes(event))) yield definition
   }

@@ -5,6 +5,7 @@ import { isSelfService } from '#shared/definitions/changes.ts'
 import { isSealed } from '#shared/definitions/secrets/secret-values.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { managedFieldsOf, managerOf } from '#shared/definitions/managed.ts'
+import { DEFAULT_TEAM } from '#shared/definitions/ownership.ts'
 import type { WebhookSpec } from '../spec.ts'
 import { describeError, isRaftwayError } from '#shared/base/errors.ts'
 import type { Logger } from '#shared/base/logger.ts'
@@ -31,7 +32,7 @@ export type PosterOptions = {
 }
 
 /**
- * Sends fleet events to one Webhook, one call at a time. Retries a failed call with backoff until it succeeds. Definition events are
+ * Sends fleet events to one Webhook of the default team, one call at a time. Retries a failed call with backoff until it succeeds. Definition events are
  * read from the history, so they use no space while they are pending.
  */
 export class FleetPoster {
@@ -96,7 +97,7 @@ export class FleetPoster {
       const events = [...due.events, ...wanted]
       const dropped = due.dropped + changed.dropped
       const authorization = resolveAuthorization(
-        { ...spec, team: 'default' },
+        { ...spec, team: DEFAULT_TEAM },
         { ...this.#options, state: plane.state },
       )
       const body = { webhook: this.#name, events, dropped }

@@ -4,6 +4,7 @@ import { AlertSender } from '#control-plane/fleet/quota-alerts.ts'
 import { describeError } from '#shared/base/errors.ts'
 import { QUOTA_EVENT } from '#shared/definitions/events.ts'
 import { EVENTS_WAITING_MAX } from '#shared/base/bounds.ts'
+import { DEFAULT_TEAM } from '#shared/definitions/ownership.ts'
 import { FleetEvents } from './fleet-events.ts'
 
 /** Posts the events of quotas, the fleet and the config, while this node leads. */
@@ -26,8 +27,9 @@ function postAlerts(alerts: readonly object[], api: NodeHost['api'], sender: Ale
   const at = new Date(clock.now()).toISOString()
   const events = alerts.slice(0, EVENTS_WAITING_MAX).map((alert) => ({ ...alert, at }))
   const dropped = alerts.length - events.length
-  for (const { kind, name, team = 'default', spec } of plane.state.view('Webhook')) {
-    if (kind !== 'Webhook' || !spec.events.includes(QUOTA_EVENT)) continue
+  for (const { kind, name, team = DEFAULT_TEAM, spec } of plane.state.view('Webhook')) {
+    // Alerts concern the Consumers of all teams.
+    if (kind !== 'Webhook' || team !== DEFAULT_TEAM || !spec.events.includes(QUOTA_EVENT)) continue
     const about = { webhook: name, alerts: alerts.length }
     try {
       const authorization = resolveAuthorization(

@@ -6,6 +6,7 @@ import { put } from '#test/kit/put.ts'
 import { until } from '#test/kit/until.ts'
 import { startCluster } from '#test/nodes/cluster.ts'
 import { putGuardedApi } from '#test/nodes/support.ts'
+import { call } from '#test/conformance/api-client.ts'
 
 const state = alerting()
 
@@ -84,4 +85,19 @@ test('no alert is sent to ports of the node itself or to denied addresses', asyn
     ]),
   )
   expect(state.heard).toEqual([])
+})
+
+test('the URL of a quota gets no alert once its team has lost that target', async () => {
+  const url = state.running.url(0)
+  await put(url, 'teams/a', { targets: ['127.0.0.1'] })
+  await put(url, 'webhooks/all', { url: hookUrl('/all'), events: ['quota'] })
+  const { spec } = (await call(url, 'GET /v1/plans/gold')).body
+  await call(url, 'PUT /v1/plans/gold', { json: { team: 'a', sharedWith: ['default'], spec } })
+  await put(url, 'teams/a', {})
+  await use(1, 5)
+  await until(() => state.told.length > 0)
+  expect(state.heard).toEqual([])
+  await put(url, 'teams/a', { targets: ['127.0.0.1'] })
+  await use(2, 5)
+  await until(() => state.heard.some(({ percent }) => percent === 100))
 })

@@ -42,6 +42,7 @@ export default definePlugin({
       isEnabled: ({ adopt }: KeyAuthOptions) => adopt !== undefined,
       namePrefix: ADOPTED_PREFIX,
     },
+    references: ({ adopt }) => ({ plans: adopt?.plans ?? [] }),
     identityHeaders(options: KeyAuthOptions) {
       const { verified, schemes } = keptHeaders(options, 'X-Api-Key')
       const keepsBasic = options.keep === true && options.basic === true

@@ -7,6 +7,7 @@ import {
   RequestState,
   type PluginServices,
   type PluginSite,
+  type PluginSite,
   type Reply,
   type RequestContext,
   type Setup,
@@ -108,7 +109,7 @@ function refused(context: RequestContext, reply: Reply, status: number): Reply {
 
 type ServerDependencies = {
   readonly options: McpFromOpenapiOptions
-  readonly services: PluginServices
+  readonly services: PluginServices & Pick<PluginSite, 'team'>
   readonly site: PluginSite
 }
 

@@ -7,6 +7,7 @@ import {
   type BodyFilter,
   type Check,
   type PluginServices,
+  type PluginSite,
   type ReadonlyHeaders,
   type Reply,
   type RequestContext,
@@ -149,7 +150,11 @@ function isRestCall(context: RequestContext): boolean {
   return context.access.sentBy !== null && CALLS.get(context) === undefined
 }
 
-function compileLimits({ limits = [] }: McpToolsOptions, services: PluginServices, bucket: string) {
+function compileLimits(
+  { limits = [] }: McpToolsOptions,
+  services: PluginServices & Pick<PluginSite, 'team'>,
+  bucket: string,
+) {
   return limits.map(({ tools, limits: own }) => ({
     isMeant: toolMatcher(tools),
     check: rateLimit(

@@ -1,7 +1,7 @@
 /** Goal: definitions for models are refused with a path and a reason if they could not work, or would leak a key. */
 import { expect, test } from 'vitest'
 import { api, targets } from 'raftway/testing'
-import { secretRuleIssues } from '#control-plane/admission/rules/secret-rules.ts'
+import { secretHostIssues } from '#control-plane/admission/rules/secret-rules.ts'
 import { schema } from '../options.ts'
 import type { PluginSet } from '#shared/registry/schema.ts'
 import { rateLimitsSchema } from '#shared/schemas/rate-limit.ts'
@@ -70,9 +70,8 @@ test.each([
   const pathsFor = (host: string): readonly string[] => {
     const secret = stored({ kind: 'Secret', name: 'key', spec: { value: 'x', hosts: [host] } })
     const find = (kind: string): Definition => (kind === 'Secret' ? secret : stored(UPSTREAM))
-    const change = { kind: 'Api', name: 'a', before: null, after: { value: stored(definition) } }
-    const changes = [change] as unknown as Parameters<typeof secretRuleIssues>[0]
-    const issues = runToEnd(secretRuleIssues(changes, { mayWriteSecrets: true, find }))
+    const write = { edited: [stored(definition)], after: find }
+    const issues = runToEnd(secretHostIssues(write))
     return issues.map((issue) => issue.path)
   }
   expect(pathsFor('api.openai.com')).toEqual([])

@@ -131,7 +131,7 @@ test.each([
   ])
 })
 
-test.each([{ hosts: [], usableBy: {} }, { hosts: ['orders.test'] }])(
+test.each([{ hosts: [] }, { hosts: ['orders.test'] }])(
   'no token is signed for a target that the Secret does not allow: %j',
   async (more) => {
     const { send, worker, reason, target } = await start(ecKey())

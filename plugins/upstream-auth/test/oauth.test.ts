@@ -257,14 +257,14 @@ test('no token goes to an internal API, or to a host that a shared Secret lacks'
     expect.stringContaining('internal API'),
   ])
   worker.apply(api('outer', '/outer', { api: 'inner' }))
-  const shared = secret('client', 'first-secret', { hosts: [issuer.url], usableBy: {} })
+  const shared = secret('client', 'first-secret', { hosts: [issuer.url] })
   expect(() => worker.apply(shared)).toThrow(`do not include ${target.url}`)
   expect([(await send()).status, reason()]).toEqual([
     502,
     expect.stringContaining(`must include ${target.url}`),
   ])
   expect([issuer.seen, target.seen]).toEqual([[], []])
-  worker.apply(secret('client', 'first-secret', { hosts: [issuer.url, target.url], usableBy: {} }))
+  worker.apply(secret('client', 'first-secret', { hosts: [issuer.url, target.url] }))
   expect((await send()).status).toBe(200)
 })
 

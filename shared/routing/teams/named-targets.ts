@@ -18,6 +18,8 @@ export type NamedTarget = { readonly path: string } & (
   | { readonly type: 'url'; readonly url: string }
   /** The gateway authenticates to this host as itself. */
   | { readonly type: 'peer'; readonly url: string }
+  /** The gateway uses the credentials of its machine, which all teams have in common. */
+  | { readonly type: 'own-credentials' }
   | { readonly type: 'upstream'; readonly name: string }
   /** A server or a file lists the targets. */
   | { readonly type: 'discovered' }
@@ -42,7 +44,9 @@ export function namedTargets({ kind, spec }: DefinitionInput): readonly NamedTar
       .get(kind)
       ?.targets?.(spec as never) // The rules of a kind accept its spec.
     if (targets === undefined && isCustomKind(kind)) return urlsIn(spec, 'spec')
-    return (targets ?? []).flatMap(({ url, path }) => ofUrl(url, path))
+    return (targets ?? []).flatMap(({ url, path, isAsGateway }) =>
+      isAsGateway ? [{ type: 'own-credentials', path } as const] : ofUrl(url, path),
+    )
   }
   return [
     ...ofUpstream(spec.upstream, 'spec.upstream'),

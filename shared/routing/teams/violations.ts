@@ -238,6 +238,10 @@ function checkTarget(target: NamedTarget, team: string, teams: Teams): Violation
     const message = `discovers targets that may be outside those of the Team ${team}: list them, or have an administrator share an Upstream with you`
     return [{ type: 'target', subject: 'discover', path, message }]
   }
+  if (target.type === 'own-credentials') {
+    const message = `is required for the team ${team}, because the gateway's own credentials can reach the data of other teams: add credentials of your own`
+    return [{ type: 'target', subject: path, path, message }]
+  }
   const destination = parseDestination(target.url)
   if (destination === null) return outside(target.url, 'connects to')
   const { host, port } = destination

@@ -12,6 +12,7 @@ import type { AccessRecord } from '#shared/records/access-record.ts'
 import { encodeRecords } from '#shared/records/codec.ts'
 import { call, type Reply } from '#test/conformance/api-client.ts'
 import { put } from '#test/kit/put.ts'
+import { team as teamNamed } from '#test/kit/team-definitions.ts'
 import { ANALYTICS } from '../store/store-options.ts'
 import { accessRecord, type WithFields } from '#test/shared/records/access-record.ts'
 import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
@@ -176,11 +177,11 @@ test('an empty batch probes whether a node stores records, and a damaged one is 
   expect(damaged).toMatchObject({ status: 400, body: { code: 'INVALID_REQUEST' } })
 })
 
-test('a token for a label sees the records of its own APIs only, on every node', async () => {
+test('the token of a team sees the records of its own APIs only, on every node', async () => {
   const secured = await startCluster(2, { auth: 'on', analytics: ANALYTICS })
   const api = (team: string) => ({
     json: {
-      labels: { team },
+      team,
       spec: {
         hosts: [`${team}.test`],
         routes: [{ path: '/' }],
@@ -191,13 +192,15 @@ test('a token for a label sees the records of its own APIs only, on every node',
   try {
     const [first, second] = [secured.url(0), secured.url(1)]
     await putRecordedDefinitions(first, { token: secured.adminToken })
+    for (const name of ['a', 'b'])
+      await callAs(secured.adminToken, first, `PUT /v1/teams/${name}`, { json: teamNamed(name) })
     for (const team of ['a', 'b'])
       expect(
         (await callAs(secured.adminToken, first, `PUT /v1/apis/${team}`, api(team))).status,
       ).toBe(201)
     const limited = await addToken(secured, 'a', {
       role: 'viewer',
-      scope: { labels: { team: 'a' } },
+      team: 'a',
     })
     const records = [{ api: 'a' }, { api: 'b' }, { api: null }]
     for (const url of [first, second]) {
@@ -258,7 +261,7 @@ test('a new API does not show the records of a deleted one to its owner, but its
   await putRecordedDefinitions(url, { token: secured.adminToken })
   const api = {
     json: {
-      labels: { team: 'a' },
+      team: 'a',
       spec: {
         hosts: ['a.test'],
         routes: [{ path: '/' }],
@@ -266,6 +269,7 @@ test('a new API does not show the records of a deleted one to its owner, but its
       },
     },
   }
+  await callAs(secured.adminToken, url, 'PUT /v1/teams/a', { json: teamNamed('a') })
   const record = async (): Promise<void> => {
     await callAs(secured.adminToken, url, 'POST /v1/gateways/gw1/records', {
       text: batch([{ api: 'shop' }]),
@@ -275,7 +279,7 @@ test('a new API does not show the records of a deleted one to its owner, but its
   try {
     const limited = await addToken(secured, 'a', {
       role: 'viewer',
-      scope: { labels: { team: 'a' } },
+      team: 'a',
     })
     await callAs(secured.adminToken, url, 'PUT /v1/apis/shop', api)
     await record()
@@ -292,6 +296,16 @@ test('a new API does not show the records of a deleted one to its owner, but its
       await record()
       expect(await rows()).toMatchObject([{ requests: 1 }])
     }
+    // The same holds if an API was another team's for a while.
+    await callAs(secured.adminToken, url, 'PUT /v1/apis/shop', {
+      json: { ...api.json, team: 'default' },
+    })
+    await record()
+    expect(await rows()).toEqual([])
+    await callAs(secured.adminToken, url, 'PUT /v1/apis/shop', api)
+    expect(await rows()).toEqual([])
+    await record()
+    expect(await rows()).toMatchObject([{ requests: 1 }])
   } finally {
     vi.useRealTimers()
     await secured.close()

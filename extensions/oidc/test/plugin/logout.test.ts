@@ -20,9 +20,12 @@ import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
 import { until } from '#test/kit/until.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'
 import { put } from '#test/kit/put.ts'
+import { CookieSeal, describeCookie } from '../../plugin/cookies.ts'
 
 const read = readSealKeys(randomBytes(32).toString('hex'))
 const sealKeys = read.ok ? read.keys : []
+
+const SESSION_SECRET = 'what seals the sessions of the shop, of which nobody knows'
 
 let cluster: Cluster
 let directory: string
@@ -48,9 +51,7 @@ beforeEach(async () => {
   }
   const upstream = { targets: [{ url: target.url }] }
   await put(cluster.url(0), 'secrets/client', { value: CLIENT_SECRET })
-  await put(cluster.url(0), 'secrets/session', {
-    value: 'what seals the sessions of the shop, of which nobody knows',
-  })
+  await put(cluster.url(0), 'secrets/session', { value: SESSION_SECRET })
   await put(cluster.url(0), 'apis/shop', { routes: [{ path: '/' }], upstream, plugins: { oidc } })
 })
 
@@ -133,6 +134,35 @@ test('a logout applies immediately at every worker, and soon at other gateways, 
   const three = await start('three', 1)
   await until('the new gateway to hear of it', () => isOutAt(three, copy))
   for (const gateway of [two, three]) expect(await statuses(gateway, other)).toEqual([200])
+})
+
+test('an API with another `sessionSecret` cannot end a session, although it has the same client', async () => {
+  const shop = cluster.node(0).state.get('Api', 'shop')
+  const oidc = (shop?.kind === 'Api' && shop.spec.plugins?.oidc) || expect.unreachable()
+  const known = 'what another team has chosen, and so can seal any session with'
+  await put(cluster.url(0), 'secrets/theirs', { value: known })
+  const theirs = {
+    sessionSecret: { secret: 'theirs' },
+    callbackPath: '/b/in',
+    logoutPath: '/b/out',
+  }
+  await put(cluster.url(0), 'apis/theirs', {
+    ...shop?.spec,
+    routes: [{ path: '/b/' }],
+    plugins: { oidc: { ...oidc, ...theirs } },
+  })
+  const gateway = await start('one', 0)
+  const cookie = await logIn(gateway)
+  const { name, context } = describeCookie(oidc)
+  const session = new CookieSeal(SESSION_SECRET, context).open(
+    'session',
+    cookie.slice(name.length + 1),
+  )
+  const forged = `${name}=${new CookieSeal(known, context).seal('session', session)}`
+  expect((await ask(gateway, '/b/', forged)).status).toBe(200)
+  await ask(gateway, '/b/out', forged)
+  expect((await ask(gateway, '/b/', forged)).status).toBe(302)
+  expect(await statuses(gateway, cookie)).toEqual([200])
 })
 
 test('without a node a logout applies here, even after a restart, and elsewhere once there is a node', async () => {

@@ -5,6 +5,7 @@
 import { argon2Sync } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { consumer, formatRequest, testPlugin } from 'raftway/testing'
+import { TeamConsumers } from '#gateway/callers/consumers/team-consumers.ts'
 import plugin from '../plugin.ts'
 import { parseArgon2Hash } from '#shared/definitions/consumers/argon2-hash.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
@@ -122,7 +123,10 @@ describe('a comparison', () => {
 
   /** Calls the plugin directly: a promise shows that a password was verified. */
   function asking(consumers: Consumers) {
-    const { authenticate } = basicAuth({}, { consumers, secrets: new Secrets([]) })
+    const { authenticate } = basicAuth(
+      {},
+      { consumers: new TeamConsumers(consumers, 'default'), secrets: new Secrets([]) },
+    )
     return (password: string, lockout: Lockout = () => null) => {
       const exchange = { header: () => basic('ada', password).slice('Authorization: '.length) }
       return authenticate(new RequestContext(exchange as unknown as HttpExchange, 0), lockout)

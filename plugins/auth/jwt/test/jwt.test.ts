@@ -20,6 +20,7 @@ import {
   testPlugin,
   type TestGateway,
 } from 'raftway/testing'
+import { TeamConsumers } from '#gateway/callers/consumers/team-consumers.ts'
 import plugin from '../plugin.ts'
 import { jwt } from '../setup.ts'
 import { Secrets } from '#gateway/callers/secrets/secrets.ts'
@@ -623,7 +624,7 @@ describe('keys at a URL', () => {
   test('a cached token needs no key and no promise', async () => {
     const issuer = await startIssuer(rsa)
     const parts = {
-      consumers: new OneConsumerStore().consumers,
+      consumers: new TeamConsumers(new OneConsumerStore().consumers, 'default'),
       secrets: new Secrets([]),
       send: urlSender(OPEN_GUARD),
       epochMs: () => START_MS,

@@ -4,9 +4,10 @@ import { expect, test } from 'vitest'
 import { until } from '#test/kit/until.ts'
 import { openWatch } from '#test/nodes/watches.ts'
 import { secret, plan, start } from '#test/nodes/group-writes.ts'
+import { ownedBy, team } from '#test/kit/team-definitions.ts'
 
-test('a Secret that only nodes use reaches no gateway, and needs no groups', async () => {
-  const { cluster, api, put, tokenOf, gateway, writeAs, editor } = await start()
+test('a Secret that only nodes use reaches no gateway, and is for its own team', async () => {
+  const { cluster, api, put, tokenOf, gateway, write } = await start()
   const mail = {
     url: 'smtps://mail.test',
     user: 'portal',
@@ -14,7 +15,7 @@ test('a Secret that only nodes use reaches no gateway, and needs no groups', asy
     password: { secret: 's' },
   }
   const portal = { title: 'Portal', url: 'https://portal.test', plans: ['free'], mail }
-  const free = plan('free', { groups: ['a'], access: [{ api: 'portal' }] })
+  const free = plan('free', { access: [{ api: 'portal' }] })
   await put(
     secret(),
     free,
@@ -26,17 +27,13 @@ test('a Secret that only nodes use reaches no gateway, and needs no groups', asy
   await until('the portal', async () => String(await a.get()).includes('Portal'))
   expect((await a.status())['quarantined']).toEqual([])
 
-  const acme = {
-    agreeTerms: true,
-    challenge: 'dns-01',
-    dns: { url: 'https://dns.test', authorization: { secret: 's' } },
-  }
-  const certificate = {
-    kind: 'Certificate',
-    name: 'c',
-    spec: { groups: ['b'], hosts: ['b.example.com'], acme },
-  }
-  expect((await writeAs(await editor('b', { groups: ['b'] }))(certificate)).text).toContain(
-    'which may not receive it',
+  const theirs = api('theirs', ['b'], { routes: [{ path: '/' }], plugins: { portal } })
+  const { body } = await write(
+    team('b', { groups: ['b'], targets: ['mail.test', '127.0.0.1'] }),
+    ownedBy('b', theirs),
   )
+  expect(body.issues).toMatchObject([
+    { message: expect.stringContaining('Plan "free", which does not exist, or is not shared') },
+    { message: expect.stringContaining('Secret "s", which does not exist, or is not shared') },
+  ])
 })

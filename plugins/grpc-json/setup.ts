@@ -4,6 +4,7 @@ import {
   getOwnMember,
   isKnownCoding,
   parseContentEncoding,
+  workScale,
 } from 'raftway/content'
 import { encodeEnvelope, isJsonType, isRpc, parseMediaType } from 'raftway/http'
 import {
@@ -18,6 +19,8 @@ import {
   type Setup,
   type StageResult,
 } from 'raftway/plugin'
+import { getOrCreate } from 'raftway/util'
+import { Budget, BudgetExceeded } from './budget.ts'
 import { ownError } from './error-messages.ts'
 import { InvalidField } from './invalid-field.ts'
 import type plugin from './plugin.ts'
@@ -34,6 +37,8 @@ import {
 
 type Route = ResponseRules & { readonly rules: Rules }
 
+/** Routes share the options of their API. */
+const RULES = new WeakMap<Parameters<typeof compileRules>[0], ReturnType<typeof compileRules>>()
 const BINDINGS = new RequestState<Binding>()
 const NO_BODY = Buffer.alloc(0)
 const IDEMPOTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE', 'QUERY'])
@@ -59,7 +64,7 @@ const TRANSFORMED = withReason(
  * the method, path and query that a rewrite has produced. RPC clients pass unchanged.
  */
 export const setup: Setup<typeof plugin> = (options, { plugins, schedule }) => {
-  const rules = compileRules(options)
+  const rules = getOrCreate(RULES, options, compileRules)
   if ('issues' in rules) throw new Error(`grpc-json is invalid: ${rules.issues[0]?.message}`)
   const limits = bodyRules('grpc-json', options)
   const json = { registry: rules.registry, alwaysEmitImplicit: options.emitDefaults === true }
@@ -122,13 +127,19 @@ function startCall(
   context: RequestContext,
   match: Match,
   parts: RequestParts,
-  { rules }: Route,
+  { rules, limits }: Route,
 ): Reply | undefined {
   const { outgoing, request, response } = context
   const { method } = match.binding
+  const budget = new Budget(workScale(parts.body.length, limits.bytesMax))
   try {
-    outgoing.body = encodeEnvelope(0, encodeRequest(match, parts, rules.registry))
+    outgoing.body = encodeEnvelope(0, encodeRequest(match, parts, rules.registry, budget))
   } catch (error) {
+    if (error instanceof BudgetExceeded)
+      return withReason(
+        limits.requestTooLarge,
+        `the request ${error.message}. Send fewer items, or raise bodyBytesMax`,
+      )
     if (!(error instanceof InvalidField)) throw error
     return invalidReply({ path: error.path, message: error.message })
   }

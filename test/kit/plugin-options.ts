@@ -6,6 +6,7 @@ const headers = z.record(z.string(), z.string())
 const edits = z.strictObject({ set: headers, add: headers }).partial()
 
 export const SCHEMAS = {
+  document: z.strictObject({ text: z.string() }),
   guard: z
     .strictObject({
       role: z.string(),

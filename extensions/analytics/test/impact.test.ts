@@ -10,6 +10,7 @@ import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
 import { addToken, callAs } from '#test/nodes/tokens.ts'
 import { accessRecord } from '#test/shared/records/access-record.ts'
 import { team } from '#test/kit/team-definitions.ts'
+import { SEAL_KEYS } from '#test/nodes/watched-node.ts'
 import { ANALYTICS } from './store/store-options.ts'
 
 const TIME = Date.now() - 3_600_000
@@ -48,7 +49,7 @@ const run = (argv: readonly string[], stdin = '') =>
   })
 
 beforeAll(async () => {
-  cluster = await startCluster(2, { analytics: ANALYTICS, auth: 'on' })
+  cluster = await startCluster(2, { analytics: ANALYTICS, auth: 'on', sealKeys: SEAL_KEYS })
   await admin(
     'POST /v1/transactions',
     puts([TEAM_A, shop(), edge(), consumer('shop-app'), consumer('billing')]),
@@ -196,8 +197,11 @@ test('--fail-on reports in JSON, needs --impact, and warns if there are no recor
 
 test('the effect of a new value of a Secret is unknown', async () => {
   const plugins = { headers: { request: { set: { authorization: '{{secret.token}}' } } } }
-  await admin('POST /v1/transactions', puts([edge({ plugins })]))
   const secret = { kind: 'Secret', name: 'token', spec: { value: 'new' } }
+  await admin(
+    'POST /v1/transactions',
+    puts([edge({ plugins }), { ...secret, spec: { value: 'old' } }]),
+  )
   expect(await effectsOf(secret)).toMatchObject([{ effect: 'unknown', requests: 6 }])
   expect(await effectsOf({ ...secret, name: 'unused' })).toEqual([])
   await admin('POST /v1/transactions', puts([edge()]))

@@ -9,6 +9,7 @@ import { until } from '#test/kit/until.ts'
 import { addToken } from '#test/nodes/tokens.ts'
 import { accessRecord } from '#test/shared/records/access-record.ts'
 import { ANALYTICS } from '#extensions/analytics/test/store/store-options.ts'
+import { ownedBy, team } from '#test/kit/team-definitions.ts'
 import { callThrough } from './applications.ts'
 import { TestMesh, type Sidecar } from './test-mesh.ts'
 import { ROUTED_HEADER } from '#gateway/request/mesh/hop-headers.ts'
@@ -21,7 +22,6 @@ let spec: object
 const payments = (more: object) => ({
   kind: 'Api',
   name: 'payments',
-  labels: { team: 'payments' },
   spec: { ...spec, ...more },
 })
 const run = (line: string, { token = mesh.cluster.adminToken, stdin = '' } = {}) =>
@@ -57,7 +57,11 @@ beforeAll(async () => {
   const definitions = [
     payments({}),
     publicApi('site', { groups: ['payments', 'orders'] }),
-    publicApi('edge', { groups: ['edge'], upstream: { discover: { group: 'payments' } } }),
+    team('front', { groups: ['edge'], targets: ['payments'] }),
+    ownedBy(
+      'front',
+      publicApi('edge', { groups: ['edge'], upstream: { discover: { group: 'payments' } } }),
+    ),
   ]
   const operations = definitions.map((each) => ({ op: 'put', ...each }))
   assert.equal((await mesh.admin('POST /v1/transactions', { operations })).status, 200)
@@ -180,10 +184,9 @@ test('explain --request shows each hop, in order', async () => {
 })
 
 test("a team's token sees only the hops through its APIs", async () => {
-  const scope = { labels: { team: 'payments' } }
-  const token = await addToken(mesh.cluster, 'team', { role: 'viewer', scope })
+  const token = await addToken(mesh.cluster, 'team', { role: 'viewer', team: 'front' })
   const { out } = await run('explain --request from-edge -o json', { token })
-  expect(JSON.parse(out).hops).toMatchObject([{ request: { gateway: 'pay' } }])
+  expect(JSON.parse(out).hops).toMatchObject([{ request: { gateway: 'edge' } }])
 })
 
 test('a failed call is listed once, with the reason that the called sidecar knows', async () => {

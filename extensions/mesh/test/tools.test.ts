@@ -1,17 +1,15 @@
 // Goal: `explain`, `apply`, `doctor` and `get` know that an API with `callers` is served only to services. Method: a real node and sidecars.
 // @module-tag processes
 import assert from 'node:assert/strict'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { doctor } from '#test/cli/doctor-report.ts'
 import { raftway } from '#test/cli/terminal.ts'
-import { addToken } from '#test/nodes/tokens.ts'
 import { TestMesh } from './test-mesh.ts'
 
 const upstream = 'http://127.0.0.1:1'
 const api = (name: string, spec: object) => ({
   kind: 'Api',
   name,
-  labels: { team: name },
   spec: { groups: [name], routes: [{ path: '/' }], upstream, ...spec },
 })
 const DEFINITIONS = [
@@ -100,8 +98,8 @@ test('explain ends for services that call each other in a loop', async () => {
 })
 
 test("a team's token learns neither the callers nor the replicas of another team's service", async () => {
-  const scope = { labels: { team: 'orders' } }
-  const token = await addToken(mesh.cluster, 'team', { role: 'viewer', scope })
+  const token = await mesh.addTeam('orders', { groups: ['orders'] })
+  onTestFinished(async () => void (await mesh.admin('PUT /v1/teams/orders', { spec: {} })))
   const explain = async (line: string) =>
     JSON.parse((await run(`explain ${line} -o json`, { token })).out)
   const nothing = { revision: expect.any(Number), matched: null, candidates: [] }

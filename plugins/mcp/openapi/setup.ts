@@ -7,7 +7,6 @@ import {
   RequestState,
   type PluginServices,
   type PluginSite,
-  type PluginSite,
   type Reply,
   type RequestContext,
   type Setup,

@@ -70,7 +70,9 @@ test.each([
   const pathsFor = (host: string): readonly string[] => {
     const secret = stored({ kind: 'Secret', name: 'key', spec: { value: 'x', hosts: [host] } })
     const find = (kind: string): Definition => (kind === 'Secret' ? secret : stored(UPSTREAM))
-    const write = { edited: [stored(definition)], after: find }
+    const write = { edited: [stored(definition)], after: find } as unknown as Parameters<
+      typeof secretHostIssues
+    >[0]
     const issues = runToEnd(secretHostIssues(write))
     return issues.map((issue) => issue.path)
   }

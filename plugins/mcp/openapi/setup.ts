@@ -116,7 +116,7 @@ function refused(context: RequestContext, reply: Reply, status: number): Reply {
 
 type ServerDependencies = {
   readonly options: McpFromOpenapiOptions
-  readonly services: PluginServices & Pick<PluginSite, 'team'>
+  readonly services: PluginServices
   readonly site: PluginSite
 }
 
@@ -129,14 +129,14 @@ class Server {
   readonly #ownLimits: ReturnType<typeof rateLimit> | null
 
   constructor(catalog: Catalog, dependencies: ServerDependencies) {
-    const { api, bucket, plugins } = dependencies.site
+    const { api, bucket, plugins, team } = dependencies.site
     const rules = plugins['mcp-tools']
     const limits = bucket === api ? undefined : ifEnforced(plugins['rate-limit'])
     this.#catalog = catalog
     this.#dependencies = dependencies
     this.#mayCall = rules === undefined ? () => true : compileAccess(rules)
     this.#ownLimits = limits
-      ? rateLimit({ ...limits, bucket, isAlone: true }, dependencies.services)
+      ? rateLimit({ ...limits, bucket, isAlone: true }, { ...dependencies.services, team })
       : null
   }
 

@@ -19,6 +19,7 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
+    restrictions: () => ['allow.*.consumers', 'allow.*.plans', 'allow.*.roles'],
     explain: explainMcp,
   },
 })

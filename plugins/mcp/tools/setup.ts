@@ -6,8 +6,7 @@ import {
   withReason,
   type BodyFilter,
   type Check,
-  type PluginServices,
-  type PluginSite,
+  type PluginHost,
   type ReadonlyHeaders,
   type Reply,
   type RequestContext,
@@ -150,11 +149,7 @@ function isRestCall(context: RequestContext): boolean {
   return context.access.sentBy !== null && CALLS.get(context) === undefined
 }
 
-function compileLimits(
-  { limits = [] }: McpToolsOptions,
-  services: PluginServices & Pick<PluginSite, 'team'>,
-  bucket: string,
-) {
+function compileLimits({ limits = [] }: McpToolsOptions, services: PluginHost, bucket: string) {
   return limits.map(({ tools, limits: own }) => ({
     isMeant: toolMatcher(tools),
     check: rateLimit(

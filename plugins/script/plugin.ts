@@ -17,6 +17,7 @@ export default definePlugin({
     SCRIPT_BUSY: { status: 503, message: 'too many requests are waiting for the plugin `script`' },
   },
   definition: {
+    restrictions: () => [],
     formats: { source: 'text' },
     references: ({ source, upstreams = [] }) => ({
       upstreams: upstreams.map((upstream, at) => ({ path: `upstreams.${at}`, upstream })),

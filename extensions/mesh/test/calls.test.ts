@@ -391,49 +391,22 @@ test('a team no longer sees a service whose group it has lost', async () => {
   for (const name of ['former', 'archive']) await mesh.admin(`DELETE /v1/apis/${name}`)
 })
 
-test('thousands of new services get one warning of a definition in all groups, among other warnings', async () => {
+test('a definition in all groups allows thousands of new services of its team, but none of another', async () => {
+  const token = await mesh.addTeam('vault', { groups: ['vault'], targets: ['127.0.0.1'] })
   const common = { upstream: paymentsUrl }
   await mesh.putApi('everywhere', { ...common, groups: ['*'], routes: [{ path: '/everywhere' }] })
-  const apis = Array.from({ length: 2_000 }, (_, at) => {
-    const name = `many-${at}`
+  const service = (name: string) => {
     const spec = { ...common, groups: [name], callers: ['orders'], routes: [{ path: '/many' }] }
     return { op: 'put', kind: 'Api', name, spec }
-  })
-  // The Plan is not delivered to these groups, which causes a warning for each.
-  const access = apis.slice(0, 30).map(({ name }) => ({ api: name }))
-  const operations = [...apis, { op: 'put', kind: 'Plan', name: 'many', spec: { access } }]
-  const { warnings, issues = [] } = (
-    await mesh.admin('POST /v1/transactions?dryRun=true', { operations })
-  ).body
+  }
+  const put = async (operations: readonly object[], as?: string) =>
+    (await mesh.admin('POST /v1/transactions?dryRun=true', { operations }, as)).body.issues
+  const many = await put(Array.from({ length: 2_000 }, (_, at) => service(`many-${at}`)))
+  const ofTeam = await put([service('vault')], token)
   expect((await mesh.admin('DELETE /v1/apis/everywhere')).status).toBe(200)
-  expect(issues.slice(0, 3)).toEqual([])
-  expect(warnings.filter((text: string) => text.includes('everywhere'))).toEqual([
-    expect.stringMatching(
-      /^Api.everywhere is in all groups, so it runs on the sidecars of every new service/,
-    ),
-  ])
-  expect(warnings.at(-1)).toMatch(/more warnings are not shown/)
-})
-
-test("definitions in all groups do not hide one in the new service's own group", async () => {
-  const api = (name: string, groups: string[], more = {}) => ({
-    op: 'put',
-    kind: 'Api',
-    name,
-    spec: { upstream: paymentsUrl, groups, routes: [{ path: `/${name}` }], ...more },
-  })
-  const stored = [
-    api('hidden', ['vault']),
-    ...Array.from({ length: 25 }, (_, at) => api(`all-${at}`, ['*'])),
-  ]
-  expect((await mesh.admin('POST /v1/transactions', { operations: stored })).status).toBe(200)
-  const { body } = await mesh.admin('POST /v1/transactions?dryRun=true', {
-    operations: [api('vault', ['vault'], { callers: ['orders'] })],
-  })
-  const operations = stored.map(({ kind, name }) => ({ op: 'delete', kind, name }))
-  expect((await mesh.admin('POST /v1/transactions', { operations })).status).toBe(200)
-  expect(body.warnings).toContainEqual(expect.stringMatching(/^Api.hidden /))
-  expect(body.warnings).toContainEqual(expect.stringMatching(/^Api.all-0 /))
+  expect(many?.slice(0, 3)).toBeUndefined()
+  expect(ofTeam).toMatchObject([{ message: expect.stringContaining('another team also uses it') }])
+  expect(await put([service('vault')], token)).toBeUndefined()
 })
 
 test('a team cannot call a service through an internal API that is not shared with it', async () => {

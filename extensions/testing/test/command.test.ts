@@ -289,7 +289,7 @@ test("a Team's lists apply to the targets and Secrets in the files, not to their
   const api = shop({
     groups: ['shop'],
     upstream: { discover: { group: 'shop' } },
-    plugins: { 'upstream-auth': { jwt: { key: { secret: 'missing' }, issuer: 'shop' } } },
+    plugins: { 'upstream-auth': { jwt: { key: { secret: 'missing' } } } },
     routes: [{ path: '/', plugins: { 'upstream-auth': false } }, { path: '/signed' }],
   })
   const run = (status: number, groups: readonly string[]) =>

@@ -1,4 +1,5 @@
 import { definePlugin, keptHeaders, type NamedSecret } from 'raftway/define'
+import { CLAIM_RESTRICTIONS } from '../tokens/claim-restrictions.ts'
 import { plansOfScopes } from '../tokens/scope-plans.ts'
 import type { JwtOptions } from './options.ts'
 
@@ -22,9 +23,27 @@ export default definePlugin({
     testCredentials: () => import('./test-credentials.ts'),
   },
   definition: {
+    restrictions: () => [
+      ...CLAIM_RESTRICTIONS,
+      'algorithms',
+      'audiences',
+      'expiresWithin',
+      'issuers',
+      'maxAge',
+      'type',
+      'revoked',
+      'revoked.*',
+      'keys',
+      'keys.*.audiences',
+      'keys.*.claims.*',
+      'keys.*.consumer',
+      'keys.*.issuer',
+      'keys.*.jwks',
+    ],
     impact: { credentials: 'claims' },
     references: (options) => ({
       urls: listKeyUrls(options),
+      issuers: listIssuers(options),
       secrets: listSecrets(options),
       plans: plansOfScopes(options),
     }),
@@ -39,6 +58,13 @@ function listKeyUrls({ keys, issuers = [] }: JwtOptions) {
     const field = key.jwks === undefined ? 'issuer' : 'jwks'
     return { path: `keys.${at}.${field}`, url: key[field] }
   })
+}
+
+function listIssuers({ keys = [], issuers = [] }: JwtOptions) {
+  return [
+    ...issuers.map((url, at) => ({ path: `issuers.${at}`, url })),
+    ...keys.flatMap(({ issuer: url }, at) => (url ? { path: `keys.${at}.issuer`, url } : [])),
+  ]
 }
 
 function listSecrets({ keys = [] }: JwtOptions): readonly NamedSecret[] {

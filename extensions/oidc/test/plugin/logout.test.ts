@@ -20,7 +20,7 @@ import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
 import { until } from '#test/kit/until.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'
 import { put } from '#test/kit/put.ts'
-import { CookieSeal, describeCookie } from '../../plugin/cookies.ts'
+import { CookieSeal, describeCookie, readCookies } from '../../plugin/cookies.ts'
 
 const read = readSealKeys(randomBytes(32).toString('hex'))
 const sealKeys = read.ok ? read.keys : []
@@ -156,9 +156,9 @@ test('an API with another `sessionSecret` cannot end a session, although it has 
   const { name, context } = describeCookie(oidc)
   const session = new CookieSeal(SESSION_SECRET, context).open(
     'session',
-    cookie.slice(name.length + 1),
+    readCookies(cookie, name) ?? '',
   )
-  const forged = `${name}=${new CookieSeal(known, context).seal('session', session)}`
+  const forged = `${name}=1.${new CookieSeal(known, context).seal('session', session)}`
   expect((await ask(gateway, '/b/', forged)).status).toBe(200)
   await ask(gateway, '/b/out', forged)
   expect((await ask(gateway, '/b/', forged)).status).toBe(302)

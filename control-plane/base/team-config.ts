@@ -1,3 +1,4 @@
+import { indexIssuers } from '#shared/routing/teams/issuers.ts'
 import { Teams } from '#shared/routing/teams/teams.ts'
 import type { TeamConfig } from '#shared/routing/teams/violations.ts'
 import type { StateReader } from '../ports.ts'
@@ -7,5 +8,9 @@ import type { StateReader } from '../ports.ts'
  * target or a Secret since it was written.
  */
 export function toTeamConfig(state: Pick<StateReader, 'get' | 'view'>): TeamConfig {
-  return { teams: new Teams(state.view('Team')), find: (kind, name) => state.get(kind, name) }
+  return {
+    teams: new Teams(state.view('Team')),
+    find: (kind, name) => state.get(kind, name),
+    findIssuer: indexIssuers(() => [...state.view('Api')]),
+  }
 }

@@ -221,7 +221,9 @@ export class LocalSupervisor implements Supervisor {
         configKey(definition),
         () => revision,
       )
-      return JSON.stringify(withRevision(definition, { revision, createdRevision }))
+      // `GroupIndex` may have closed routes of an API.
+      const closed = 'closed' in definition ? definition.closed : undefined
+      return JSON.stringify({ ...withRevision(definition, { revision, createdRevision }), closed })
     })
     const to = { step: revision, revision, hash: '' }
     const consumers = publishConsumers(this.#consumers, revision, { puts, deletes })

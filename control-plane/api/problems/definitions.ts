@@ -12,8 +12,7 @@ import { listCertificates, listSecrets } from '../definitions/certificate-status
 import { seenBy, type Sees } from '../definitions/shown.ts'
 import type { RequestHead } from '../request-head.ts'
 import { formatKey, RELATED_MAX, type Check, type Finding, type Installation } from './check.ts'
-import { indexIssuers } from '#shared/routing/teams/issuers.ts'
-import { Teams } from '#shared/routing/teams/teams.ts'
+import { toTeamConfig } from '../../base/team-config.ts'
 import { findBlocking } from '#shared/routing/teams/violations.ts'
 import { describeViolation } from '#shared/routing/teams/served-version.ts'
 
@@ -114,11 +113,7 @@ async function findTeamProblems(
   state: ApiContext['plane']['state'],
   sees: Sees,
 ): Promise<Finding[]> {
-  const config = {
-    teams: new Teams(state.view('Team')),
-    find: state.get.bind(state),
-    findIssuer: indexIssuers(() => [...state.view('Api')]),
-  }
+  const config = toTeamConfig(state)
   const findings: Finding[] = []
   for (const kind of kindNames().filter((each) => each !== 'Consumer' && isOwnedByTeams(each))) {
     for await (const each of sliced(state.view(kind))) {

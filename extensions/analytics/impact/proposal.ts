@@ -11,6 +11,7 @@ import { getOrCreate } from '#shared/base/get-or-create.ts'
 import { isAcceptedBy } from '#shared/definitions/ownership.ts'
 import { findApi } from '#shared/routing/compile/draft.ts'
 import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
+import { indexIssuers } from '#shared/routing/teams/issuers.ts'
 import { Teams } from '#shared/routing/teams/teams.ts'
 import {
   findBlocking,
@@ -128,20 +129,21 @@ function withTeams(
     written.has(definitionKey(kind, name))
       ? written.get(definitionKey(kind, name))
       : state.get(kind, name)
-  const kept = [...state.view('Team')].filter(({ name }) => !written.has(`Team/${name}`))
-  const config = {
-    teams: new Teams([...kept, ...written.values()].flatMap((each) => each ?? [])),
-    find,
-  }
+  const listOf = (kind: 'Team' | 'Api') => [
+    ...[...state.view(kind)].filter(({ name }) => !written.has(definitionKey(kind, name))),
+    ...written.values().flatMap((each) => (each?.kind === kind ? [each] : [])),
+  ]
+  const teams = new Teams(listOf('Team'))
+  const config = { teams, find, findIssuer: indexIssuers(() => listOf('Api')) }
   const closed = new Map<string, ReadonlySet<number>>()
   const listClosed = (name: string): ReadonlySet<number> => {
-    const api = config.teams.isEmpty ? undefined : findApi(table, name)?.definition
+    const api = teams.isEmpty ? undefined : findApi(table, name)?.definition
     return new Set(api && listAffectedRoutes(api, findBlocking(api, config)))
   }
   return {
     table,
     accepts: ({ traits: { team } }, consumer) =>
-      isAcceptedBy(consumer, team, config.teams.acceptedBy(team)),
+      isAcceptedBy(consumer, team, teams.acceptedBy(team)),
     isClosed: ({ api, at }) => getOrCreate(closed, api, () => listClosed(api)).has(at),
   }
 }

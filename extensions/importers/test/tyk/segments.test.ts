@@ -1,5 +1,6 @@
 // Goal: an imported API is served only by the gateways that served it in Tyk, and with the same protection.
 import { expect, test } from 'vitest'
+import { textsOfGroup } from '#gateway/config/sources/definitions-dir.ts'
 import { repairRefused } from '../../repair.ts'
 import { importTyk } from '../../tyk/import.ts'
 import { validate } from '../../validate.ts'
@@ -185,7 +186,7 @@ test('repairs close a path in all of its groups, and in no others', () => {
   ])
 })
 
-test('Secrets get the groups that need them, and keys stay valid in all groups', () => {
+test('Secrets reach the groups that need them, and keys stay valid in all groups', () => {
   const jwt = { keys: [{ secret: 'signing' }], algorithms: ['HS256'] }
   const api = (name: string, plugins: object) => ({
     kind: 'Api',
@@ -201,10 +202,11 @@ test('Secrets get the groups that need them, and keys stay valid in all groups',
     { kind: 'Consumer', name: 'alone', spec: {} },
   ]
   const { definitions } = repairRefused({ definitions: given, losses: [], notes: [] })
-  expect(definitions.slice(2).map(({ spec }) => (spec as ApiSpec).groups)).toEqual([
-    ['one'],
-    ['one', 'two'],
-    undefined,
-    ['one', 'two'],
-  ])
+  const { parsed } = validate(definitions)
+  const namesIn = (group: string) =>
+    textsOfGroup(parsed, group)
+      .map((text) => JSON.parse(text).name)
+      .toSorted()
+  expect(namesIn('one')).toEqual(['alone', 'gold', 'inherits', 'one', 'signing'])
+  expect(namesIn('two')).toEqual(['alone', 'gold', 'inherits', 'two'])
 })

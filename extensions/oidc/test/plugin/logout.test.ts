@@ -3,6 +3,7 @@
  * Goal: after a logout every copy of the cookie is invalid: at every worker, at other gateways, after restarts, and at
  * new gateways. Method: whole gateways with the real APIs of two nodes, and a real OpenID provider.
  */
+import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { request } from 'undici'
@@ -138,7 +139,8 @@ test('a logout applies immediately at every worker, and soon at other gateways, 
 
 test('an API with another `sessionSecret` cannot end a session, although it has the same client', async () => {
   const shop = cluster.node(0).state.get('Api', 'shop')
-  const oidc = (shop?.kind === 'Api' && shop.spec.plugins?.oidc) || expect.unreachable()
+  const oidc = shop?.kind === 'Api' && shop.spec.plugins?.oidc
+  assert.ok(oidc)
   const known = 'what another team has chosen, and so can seal any session with'
   await put(cluster.url(0), 'secrets/theirs', { value: known })
   const theirs = {

@@ -220,6 +220,8 @@ function checkReferrer(referrer: Referrer, context: Context): readonly Finding[]
     if (change === undefined) continue
     const isAboutIt = ({ subject }: Violation) => subject === key
     const isCall = kind === 'Upstream' || (kind === 'Api' && path !== 'spec.api')
+    // Without Teams, a plugin may name a Plan that does not exist, so only Consumers keep one from being deleted.
+    if (kind === 'Plan' && definition.kind !== 'Consumer' && after.teams.isEmpty) continue
     // A team that may no longer use a Secret or a Plan cannot keep it from being deleted.
     if (change.after === null && (isCall ? !isVisible : !old.some(isAboutIt))) {
       const remedy = isVisible ? remedyFor(referrer, key, path) : remedyForOtherTeam(isCall)

@@ -1,27 +1,33 @@
 // A second, slow implementation of what a gateway group receives, written from the documentation. It searches the text of a
-// definition for references, and computes everything from scratch. It does not handle Purges.
+// definition for references, and computes everything from scratch. It does not handle Purges, Certificates of teams, or
+// wildcards, paths and networks in the lists of a Team.
 import { ConfigHash } from '#shared/definitions/config-hash.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import type { WatchLine } from '#shared/protocols/watch-protocol.ts'
 import { KEY_AUTH } from '../kit/key-plugin.ts'
 
+type Api = Extract<Definition, { kind: 'Api' }>
+type Config = readonly Definition[]
+
 const REFERENCES = {
   Upstream: /"upstream":"(.+?)"/g,
   Api: /"api":"(.+?)"/g,
-  Secret: /"secret":"(.+?)"/g,
+  Secret: /(?:"secret":"|\{\{secret\.)([^"}]+)/g,
 }
 
-/** The definitions that a group must have, as texts by key. */
+/** The definitions that a group must have, as texts by key. An API with closed routes has their indexes in `closed.routes`. */
 export function groupView(config: Iterable<Definition>, group: string): Map<string, string> {
   const all = [...config]
-  const view = new Set(all.filter((each) => isServedBy(each, group)))
-  for (let size = -1; size < view.size;) {
-    size = view.size
-    const members = [...view]
-    for (const each of all) if (members.some((member) => needs(member, each, all))) view.add(each)
-  }
-  const allowed = [...view].filter((each) => mayReceive(group, each, all))
-  return new Map(allowed.map((each) => [`${each.kind}/${each.name}`, JSON.stringify(each)]))
+  const served = all.flatMap((each): Definition[] => {
+    if (each.kind !== 'Api') return isWithheld(each, all) ? [] : [each]
+    const routes = closedRoutes(each, all)
+    return [routes.length === 0 ? each : { ...each, closed: { routes, reason: '' } }]
+  })
+  const view = new Set(served.filter((each) => isServedBy(each, group, all)))
+  // This also visits the members that it adds.
+  for (const member of view)
+    for (const each of served) if (needs(member, each, group, all)) view.add(each)
+  return new Map([...view].map((each) => [`${each.kind}/${each.name}`, JSON.stringify(each)]))
 }
 
 /** The config hash of a view. */
@@ -80,20 +86,92 @@ function put(view: Map<string, string>, definition: Definition): void {
   view.set(`${definition.kind}/${definition.name}`, JSON.stringify(definition))
 }
 
-function mayReceive(
-  group: string,
-  { kind, spec }: Definition,
-  all: readonly Definition[],
-): boolean {
-  if (kind !== 'Secret' && kind !== 'Consumer' && kind !== 'Plan') return true
-  const plans = all.filter(
-    (each) => each.kind === 'Plan' && kind === 'Consumer' && spec.plans?.includes(each.name),
+function ownerOf({ team = 'default' }: Definition): string {
+  return team
+}
+
+function mayUse(team: string, definition: Definition): boolean {
+  return [ownerOf(definition), ...(definition.sharedWith ?? [])].some(
+    (each) => each === team || each === '*',
   )
-  if (spec.groups === undefined && plans.length > 0)
-    return plans.some((plan) => mayReceive(group, plan, all))
-  const groups = spec.groups ??
-    all.find((each) => each.kind === 'Defaults')?.spec.credentialGroups ?? ['default']
-  return groups.includes(group) || groups.includes('*')
+}
+
+function listsOf(definition: Definition, all: Config) {
+  return all.filter((each) => each.kind === 'Team').find(({ name }) => name === ownerOf(definition))
+    ?.spec
+}
+
+function covers(groups: readonly string[] | undefined, group: string): boolean {
+  return groups?.some((each) => each === group || each === '*') === true
+}
+
+function groupsOf({ kind, spec }: Definition): readonly string[] {
+  if (kind !== 'Api' && kind !== 'Listener' && kind !== 'Stream' && kind !== 'Certificate')
+    return []
+  return spec.groups ?? ('internal' in spec ? [] : ['default'])
+}
+
+function refersTo(part: unknown, { kind, name }: Definition): boolean {
+  if (kind !== 'Upstream' && kind !== 'Api' && kind !== 'Secret') return false
+  return JSON.stringify(part)
+    .matchAll(REFERENCES[kind])
+    .some(([, found]) => found === name)
+}
+
+/** The routes of an API, with what they inherit. */
+function routesOf({ spec }: Api, all: Config) {
+  const defaults = spec.internal
+    ? undefined
+    : all.find((each) => each.kind === 'Defaults')?.spec.plugins
+  return spec.routes.map((route) => ({
+    upstream: spec.upstream,
+    ...route,
+    plugins: { ...defaults, ...spec.plugins, ...route.plugins },
+  }))
+}
+
+/** Whether a part of a definition refers or connects to something that its team may not use. */
+function overreaches(definition: Definition, part: unknown, all: Config): boolean {
+  const { targets = [] } = listsOf(definition, all) ?? {}
+  const hosts = JSON.stringify(part).matchAll(/"url":"\w+:\/\/([^:/"]+)/g)
+  if (definition.team !== undefined && hosts.some(([, host = '']) => !targets.includes(host)))
+    return true
+  return all.some(
+    (other) =>
+      refersTo(part, other) &&
+      (!mayUse(ownerOf(definition), other) ||
+        (other.kind === 'Upstream' && isWithheld(other, all))),
+  )
+}
+
+/** Whether a definition serves more than the `hosts` of its Team in a group that it shares. */
+function takesHosts(definition: Definition, all: Config): boolean {
+  const others = all.flatMap((each) =>
+    each.kind === 'Team' && each.name !== definition.team ? (each.spec.groups ?? []) : [],
+  )
+  const isShared = groupsOf(definition).some(
+    (group) => group === '*' || covers(['default', ...others], group),
+  )
+  const hosts = definition.kind === 'Api' ? definition.spec.hosts : undefined
+  const isWithin = hosts?.every((host) => listsOf(definition, all)?.hosts?.includes(host))
+  return definition.team !== undefined && isShared && isWithin !== true
+}
+
+function mayServeIn(definition: Definition, group: string, all: Config): boolean {
+  return definition.team === undefined || covers(listsOf(definition, all)?.groups, group)
+}
+
+function closedRoutes(api: Api, all: Config): number[] {
+  const isMisplaced =
+    takesHosts(api, all) || !groupsOf(api).every((group) => mayServeIn(api, group, all))
+  return routesOf(api, all).flatMap((route, at) =>
+    isMisplaced || overreaches(api, route, all) ? at : [],
+  )
+}
+
+function isWithheld(definition: Definition, all: Config): boolean {
+  if (['Defaults', 'Plan', 'Consumer', 'Team'].includes(definition.kind)) return false
+  return takesHosts(definition, all) || overreaches(definition, definition.spec, all)
 }
 
 /** The kinds of extensions that this checker knows. A build may lack them, and then has no such definitions. */
@@ -105,42 +183,53 @@ function asSubscriber(definition: { kind: string }): Subscriber | null {
   return ['Sink', 'Webhook'].includes(definition.kind) ? (definition as Subscriber) : null
 }
 
-function isServedBy(definition: Definition, group: string): boolean {
+function isServedBy(definition: Definition, group: string, all: Config): boolean {
   const subscriber = asSubscriber(definition)
-  if (subscriber !== null) {
+  if (subscriber !== null && definition.team === undefined) {
     const { kind, spec } = subscriber
     if (kind === 'Sink') return spec.only?.apis === undefined && spec.only?.labels === undefined
     return spec.apis === undefined && spec.events.includes('auth-failed')
   }
-  const { kind, spec } = definition
-  if (kind !== 'Api' && kind !== 'Listener' && kind !== 'Stream' && kind !== 'Certificate')
-    return kind === 'Defaults'
-  const groups = spec.groups ?? ('internal' in spec ? [] : ['default'])
-  return groups.includes(group) || groups.includes('*')
+  if (definition.kind === 'Defaults') return true
+  // An API stays, so that its requests reach no other route.
+  return (
+    covers(groupsOf(definition), group) &&
+    (definition.kind === 'Api' || mayServeIn(definition, group, all))
+  )
 }
 
-function needs(member: Definition, other: Definition, all: readonly Definition[]): boolean {
-  if (other.kind === 'Upstream' || other.kind === 'Api' || other.kind === 'Secret') {
-    const text =
-      member.kind === 'Plan' || member.kind === 'Consumer' ? '' : JSON.stringify(member.spec)
-    return text.matchAll(REFERENCES[other.kind]).some(([, name]) => name === other.name)
-  }
-  if (member.kind !== 'Api') return false
+function needs(member: Definition, other: Definition, group: string, all: Config): boolean {
+  if (member.kind !== 'Api')
+    return !['Defaults', 'Plan', 'Consumer'].includes(member.kind) && refersTo(member.spec, other)
+  const open = routesOf(member, all).filter((_, at) => !member.closed?.routes.includes(at))
+  if (open.length === 0) return false
+  if (refersTo(member.closed ? open : [open, member.spec], other)) return true
   const subscriber = asSubscriber(other)
-  if (subscriber?.kind === 'Webhook')
-    return (
-      subscriber.spec.events.includes('auth-failed') &&
-      subscriber.spec.apis?.includes(member.name) === true
-    )
-  if (subscriber?.kind === 'Sink') {
-    const { apis = [member.name], labels = {} } = subscriber.spec.only ?? {}
-    return (
-      apis.includes(member.name) &&
-      Object.entries(labels).every(([key, value]) => member.labels?.[key] === value)
-    )
-  }
-  if (other.kind !== 'Consumer' && other.kind !== 'Plan') return false
-  const { internal, plugins, routes } = member.spec
-  const defaults = internal ? undefined : all.find((each) => each.kind === 'Defaults')?.spec.plugins
-  return routes.some((route) => ({ ...defaults, ...plugins, ...route.plugins })[KEY_AUTH])
+  if (subscriber !== null)
+    return (other.team === undefined || other.team === member.team) && selects(subscriber, member)
+  if (!open.some(({ plugins }) => plugins[KEY_AUTH])) return false
+  const accepted = [ownerOf(member), ...(listsOf(member, all)?.accept ?? [])]
+  if (other.kind === 'Team') return other.name === ownerOf(member)
+  if (other.kind === 'Plan') return accepted.some((team) => mayUse(team, other))
+  if (other.kind !== 'Consumer' || !accepted.includes(ownerOf(other))) return false
+  const { groups = ['*'], plans = [] } = other.spec
+  const isAllowed = all.some(
+    (plan) =>
+      plan.kind === 'Plan' &&
+      plans.includes(plan.name) &&
+      mayUse(ownerOf(other), plan) &&
+      (plan.spec.access?.some(({ api }) => api === member.name) ?? true),
+  )
+  // The default group and internal APIs also know the Consumers that they refuse.
+  const isKnown = member.spec.internal === true || (group === 'default' && other.team === undefined)
+  return covers(groups, group) && (plans.length === 0 || isAllowed || isKnown)
+}
+
+function selects({ kind, spec }: Subscriber, { name, labels: given }: Api): boolean {
+  if (kind === 'Webhook')
+    return spec.events.includes('auth-failed') && (spec.apis?.includes(name) ?? true)
+  const { apis = [name], labels = {} } = spec.only ?? {}
+  return (
+    apis.includes(name) && Object.entries(labels).every(([key, value]) => given?.[key] === value)
+  )
 }

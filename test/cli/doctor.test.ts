@@ -10,7 +10,7 @@ import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { put } from '../kit/put.ts'
 import { ready } from '../nodes/node.ts'
 import { clusterForTest } from '../nodes/support.ts'
-import { addToken } from '../nodes/tokens.ts'
+import { addTeam, addToken } from '../nodes/tokens.ts'
 import { SEAL_KEYS } from '../nodes/watched-node.ts'
 import { doctor } from './doctor-report.ts'
 
@@ -43,7 +43,7 @@ test('risks are warnings, and do not change the exit code', async (context) => {
   const authority = await TestAuthority.make('ca')
   const { certificate, key } = await authority.issue(['a.test'], 2, undefined, { fromDays: -80 })
   await put(url, 'certificates/a', { hosts: ['a.test'], certificate, key }, { token })
-  await put(url, 'secrets/key', { value: 'harmless', groups: ['shop'] }, { token })
+  await put(url, 'secrets/key', { value: 'harmless' }, { token })
   const plugins = { headers: { request: { set: { 'X-Key': '{{secret.key}}' } } } }
   const api = { groups: ['shop'], routes: [{ path: '/' }], upstream: 'http://127.0.0.1:9', plugins }
   await put(url, 'apis/shop', api, { token })
@@ -63,7 +63,7 @@ test('risks are warnings, and do not change the exit code', async (context) => {
     'CREDENTIAL_LENT',
     'PLAN_MISSING',
   ])
-  const team = await addToken(cluster, 'team', { role: 'viewer', scope: { labels: { team: 'a' } } })
+  const team = await addTeam(cluster, 'a')
   expect((await doctor(url, team)).codes.filter(isOfCore)).toEqual([
     'warning NOT_CHECKED',
     'warning NO_REDUNDANCY',

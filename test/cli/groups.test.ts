@@ -40,17 +40,15 @@ async function apply(options: string, ...definitions: readonly object[]) {
   return said.split('\n').filter((line) => line.startsWith('warning'))
 }
 
-test('tokens of gateways and editors have groups', async () => {
+test('only tokens of gateways have groups', async () => {
   const { said } = await node.run('token create --role gateway --name pods --groups shop,cart')
   expect(said).toContain(`gateway start --control ${node.url} --group shop --token-file`)
   expect((await node.run('token create --role gateway --name plain')).said).not.toContain('--group')
-  await node.run('token create --role editor --name team --groups shop --groups cart')
   const { out } = await node.run('token list')
   expect(out).toMatch(/^pods +gateway .* shop, cart$/m)
   expect(out).toMatch(/^plain +gateway .* default$/m)
-  expect(out).toMatch(/^team +editor .* shop, cart$/m)
-  const refused = await node.run('token create --role viewer --groups shop')
-  expect(refused.said).toContain('is for editors and gateways only')
+  const refused = await node.run('token create --role editor --groups shop')
+  expect(refused.said).toContain('is for gateways only')
 })
 
 test('gateways are listed with their group, and can be filtered by it', async () => {

@@ -1,11 +1,11 @@
-// Goal: a definition that another program manages survives every write that does not name it, and limited tokens cannot touch it.
+// Goal: a definition that another program manages survives every write that does not name it, and the tokens of teams cannot touch it.
 // @module-tag slow
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startCluster, type Cluster } from '../nodes/cluster.ts'
-import { addToken, callAs } from '../nodes/tokens.ts'
+import { addTeam, callAs } from '../nodes/tokens.ts'
 import { raftway } from './terminal.ts'
 
-const MANAGED = { 'raftway.dev/managed-by': 'robot', team: 'a' }
+const MANAGED = { 'raftway.dev/managed-by': 'robot' }
 
 let cluster: Cluster
 beforeEach(async () => {
@@ -22,7 +22,7 @@ function run(line: string, stdin = '') {
   return raftway(line.split(' '), { env, stdin })
 }
 
-function api(name: string, version: number, labels: object = { team: 'a' }) {
+function api(name: string, version: number, labels: object = {}) {
   const spec = { routes: [{ path: `/${name}-${version}` }], upstream: 'http://127.0.0.1:1' }
   return { kind: 'Api', name, labels, spec }
 }
@@ -74,24 +74,26 @@ test('a revert skips it, and reports that', async () => {
   expect(await paths()).toEqual(['added-2', 'changed-2', 'own-1'])
 })
 
-test.each([{ scope: { labels: { team: 'a' } } }, { groups: ['default'] }])(
-  'a token with %j cannot create, change or delete it',
-  async (limit) => {
-    await apply(api('managed', 1, MANAGED))
-    const token = await addToken(cluster, 'limited', { role: 'editor', ...limit })
-    const put = ({ name, labels, spec }: ReturnType<typeof api>) =>
-      call(`PUT /v1/apis/${name}`, { labels, spec }, token)
-    const refused = [
-      await put(api('forged', 1, MANAGED)),
-      await put(api('managed', 2)),
-      await call('DELETE /v1/apis/managed', undefined, token),
-    ]
-    for (const reply of refused)
-      expect(reply).toMatchObject({
-        status: 403,
-        text: expect.stringContaining('raftway.dev/managed-by'),
-      })
-    await put(api('own', 1))
-    expect(await paths()).toEqual(['managed-1', 'own-1'])
-  },
-)
+test('the token of its team cannot create, change or delete it', async () => {
+  const token = await addTeam(cluster, 'a', { groups: ['a'] })
+  const ofTeam = ({ spec, ...rest }: ReturnType<typeof api>) => ({
+    ...rest,
+    team: 'a',
+    spec: { ...spec, groups: ['a'] },
+  })
+  await apply(ofTeam(api('managed', 1, MANAGED)))
+  const put = (each: ReturnType<typeof api>) =>
+    call(`PUT /v1/apis/${each.name}`, ofTeam(each), token)
+  const refused = [
+    await put(api('forged', 1, MANAGED)),
+    await put(api('managed', 2)),
+    await call('DELETE /v1/apis/managed', undefined, token),
+  ]
+  for (const reply of refused)
+    expect(reply).toMatchObject({
+      status: 403,
+      text: expect.stringContaining('raftway.dev/managed-by'),
+    })
+  await put(api('own', 1))
+  expect(await paths()).toEqual(['managed-1', 'own-1'])
+})

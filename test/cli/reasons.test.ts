@@ -7,7 +7,7 @@ import { call } from '../conformance/api-client.ts'
 import { deadUrl, startTarget } from '../gateway/support/target.ts'
 import { LineLogger } from '../nodes/line-logger.ts'
 import { clusterForTest } from '../nodes/support.ts'
-import { addToken, callAs } from '../nodes/tokens.ts'
+import { addTeam, callAs } from '../nodes/tokens.ts'
 import { until } from '../kit/until.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { raftway } from './terminal.ts'
@@ -133,15 +133,15 @@ test('a team sees neither the targets nor the past routes of other teams', async
   const url = cluster.url(0)
   const put = (team: string, path: string) =>
     callAs(cluster.adminToken, url, 'PUT /v1/apis/shop', {
-      json: { labels: { team }, ...apiOf(path) },
+      json: { team, spec: { groups: ['a'], routes: [{ path }], upstream: 'http://a' } },
     })
-  const team = await addToken(cluster, 'a', { role: 'editor', scope: { labels: { team: 'a' } } })
-  const { revision } = (await put('b', '/old')).body
+  const team = await addTeam(cluster, 'a', { groups: ['a'], targets: ['a'] })
+  const { revision } = (await put('default', '/old')).body
   await put('a', '/new')
-  const past = await callAs(team, url, `GET /v1/explain?url=/old&revision=${revision}`)
+  const past = await callAs(team, url, `GET /v1/explain?url=/old&group=a&revision=${revision}`)
   expect(past.body).toMatchObject({ matched: null, hidden: true })
 
-  const spec = { routes: [{ path: '/other' }], upstream: 'http://a' }
+  const spec = { groups: ['a'], routes: [{ path: '/other' }], upstream: 'http://a' }
   await callAs(cluster.adminToken, url, 'PUT /v1/apis/other', { json: { spec } })
   const targets = ['Api/shop', 'Api/other'].map((upstream) => ({
     upstream,
@@ -158,7 +158,9 @@ test('a team sees neither the targets nor the past routes of other teams', async
     targets,
     discoveryFailures,
   }
-  await callAs(cluster.adminToken, url, 'POST /v1/gateways/gw1/report', { json: report })
+  await callAs(cluster.adminToken, url, 'POST /v1/gateways/gw1/report', {
+    json: { ...report, group: 'a' },
+  })
   const seenBy = async (token: string) => (await callAs(token, url, 'GET /v1/targets')).body.items
   expect(await seenBy(cluster.adminToken)).toHaveLength(2)
   expect(await seenBy(team)).toMatchObject([{ upstream: 'Api/shop' }])

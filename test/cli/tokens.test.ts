@@ -79,98 +79,116 @@ test('a revocation also names an absent gateway if only that token admits it', a
   expect((await node.run('token revoke bootstrap --dry-run')).out).not.toContain('cut off')
 })
 
-/** A team's API, as in a file. */
-function apiOf(team: string, name: string, place: string): string {
+/** An API, as in a file. */
+function apiOf(name: string, place: string, team?: string): string {
   const [host, path = ''] = place.split('/')
-  const spec = { hosts: [host], routes: [{ path: `/${path}` }], upstream: { targets: [TARGET] } }
-  return `${JSON.stringify({ kind: 'Api', name, labels: { team }, spec })}\n`
+  const spec = { hosts: [host], routes: [{ path: `/${path}` }], upstream: 'http://127.0.0.1:9001' }
+  return `${JSON.stringify({ kind: 'Api', name, team, spec })}\n`
 }
-const TARGET = { url: 'http://127.0.0.1:9001' }
 
-test('a scoped token works as if the definitions of other teams did not exist', async () => {
-  const payroll = apiOf('b', 'payroll', 'b.example')
-  expect((await node.run('apply -f -', { stdin: payroll })).exit).toBe(0)
-  const made = await node.run(
-    'token create --name team-a --only-label team=a --hosts b.example/shop/,a.example',
-  )
-  expect(made.said).toContain('team-a (editor)')
-  const team = (line: string, stdin = '') =>
+/** Returns a function that runs commands with a token of the new Team. */
+async function addTeam(name: string, lists: object) {
+  const spec = { groups: ['default'], targets: ['127.0.0.1'], ...lists }
+  await node.run('apply -f -', { stdin: JSON.stringify({ kind: 'Team', name, spec }) })
+  const made = await node.run(`token create --role editor --name team-${name} --team ${name}`)
+  expect([made.exit, made.said]).toEqual([0, expect.not.stringContaining('covers all teams')])
+  return (line: string, stdin = '') =>
     node.run(line, { stdin, env: { RAFTWAY_TOKEN: made.out.trim() } })
-  expect((await node.run('token list')).out).toMatch(
-    /team-a +editor +good .* with team=a on b\.example\/shop\/, a\.example/,
-  )
+}
 
-  const [shop, cart] = [apiOf('a', 'shop', 'b.example/shop'), apiOf('a', 'cart', 'a.example')]
-  expect((await team('apply -f - --prune', `${shop}---\n${cart}`)).said).toContain('2 created')
-  const pruned = await team('apply -f - --prune', shop)
-  expect(pruned.out).toBe('Api/shop unchanged\nApi/cart deleted\n')
-  expect((await team('get all')).said).toMatch(/^1 definition at revision/)
+test('the token of a team works as if the definitions of other teams did not exist', async () => {
+  const payroll = apiOf('payroll', 'b.example')
+  expect((await node.run('apply -f -', { stdin: payroll })).exit).toBe(0)
+  const team = await addTeam('a', { hosts: ['b.example/shop/', 'a.example'] })
+  expect((await node.run('token list')).out).toMatch(/team-a +editor +good .* team a/)
+
+  const [shop, cart] = [apiOf('shop', 'b.example/shop'), apiOf('cart', 'a.example', 'a')]
+  const files = `${shop}---\n${cart}`
+  expect((await team('apply -f - --prune', files)).said).toContain('2 created')
+  expect((await team('apply -f - --prune', files)).said).toContain('nothing to do')
+  expect(await team('diff -f - --prune', files)).toMatchObject({ exit: 0, out: '' })
+  expect((await team('apply -f - --prune', shop)).out).toBe(
+    'Api/shop unchanged\nApi/cart deleted\n',
+  )
+  expect((await team('apply -f -', (await team('get all')).out)).said).toContain('nothing to do')
   expect((await team('get apis')).out).not.toContain('payroll')
   expect((await team('get api payroll')).exit).toBe(5)
 
-  for (const [line, stdin] of [
-    ['apply -f -', payroll],
-    ['apply -f -', apiOf('a', 'payroll', 'a.example')],
-    ['apply -f -', apiOf('a', 'other', 'b.example')],
-    ['delete api payroll', ''],
-    ['revert --to 1', ''],
-    ['get all -w', ''],
-  ] as const) {
-    const refused = await team(line, stdin)
-    expect([line, refused.exit]).toEqual([line, 7])
-  }
+  for (const [line, stdin, exit] of [
+    ['apply -f -', payroll, 7],
+    ['apply -f -', apiOf('payroll', 'a.example', 'a'), 7],
+    ['apply -f -', apiOf('shop', 'a.example', 'default'), 7],
+    ['apply -f -', apiOf('other', 'b.example'), 8],
+    ['delete api payroll', '', 7],
+    ['revert --to 1', '', 7],
+    ['get all -w', '', 7],
+  ] as const)
+    expect([line, stdin, (await team(line, stdin)).exit]).toEqual([line, stdin, exit])
   const both = await team('apply -f -', `${shop}---\n${payroll}`)
-  expect(both.said).toMatch(/^ {2}<stdin>:\d+:\d+: exists without the label team=a/m)
+  expect(both.said).toMatch(/^ {2}<stdin>:\d+:\d+: belongs to another team/m)
   const explained = await team('explain GET http://b.example/')
   expect([explained.exit, explained.out]).toEqual([5, expect.stringContaining('may not see')])
   expect(explained.out).not.toContain('payroll')
-  expect((await node.run('get api payroll -o json')).out).toContain('"team": "b"')
 })
 
-test('a token with --targets applies only definitions that connect to them', async () => {
-  const made = await node.run('token create --role editor --name near --targets a.test,10.1.0.0/16')
-  expect((await node.run('token list')).out).toMatch(/near +editor .* to a\.test, 10\.1\.0\.0\/16/)
-  const apply = (url: string) => {
-    const stdin = JSON.stringify({ kind: 'Upstream', name: 'near', spec: { targets: [{ url }] } })
-    return node.run('apply -f -', { stdin, env: { RAFTWAY_TOKEN: made.out.trim() } })
-  }
-  expect((await apply('http://10.1.0.7:9000')).exit).toBe(0)
-  const { exit, said } = await apply('https://b.test')
-  expect([exit, said]).toEqual([7, expect.stringContaining('connects to b.test:443')])
+test('for an admin, a file without `team` keeps the owner, and --team selects what is listed and pruned', async () => {
+  await addTeam('c', { hosts: ['c.example'] })
+  const run = (line: string, ...files: string[]) => node.run(line, { stdin: files.join('---\n') })
+  const [one, two] = [apiOf('one', 'c.example/1', 'c'), apiOf('two', 'c.example/2', 'c')]
+  expect((await run('apply -f -', one, two, apiOf('three', 'd.example'))).exit).toBe(0)
+  const plain = apiOf('one', 'c.example/1')
+  expect(await run('diff -f -', plain)).toMatchObject({ exit: 0, out: '' })
+  expect((await run('diff -f -', apiOf('one', 'c.example/1', 'default'))).out).toMatch(
+    /^-.*team: c/m,
+  )
+  expect((await run('apply -f - --prune --team c', plain)).out).toBe(
+    'Api/one unchanged\nApi/two deleted\n',
+  )
+  expect((await run('apply -f -', apiOf('one', 'c.example/new'))).out).toBe('Api/one changed\n')
+  expect((await run('get apis --team c')).out).toMatch(/^NAME.*\none .*\n$/)
+  expect((await run('apply -f -', apiOf('one', 'c.example/new', 'default'))).out).toBe(
+    'Api/one changed\n',
+  )
+  expect((await run('get apis --team default')).out).toMatch(/^one .*^three /ms)
 })
 
-test('a token with --targets may use only the Unix sockets that it lists', async () => {
-  const listed = 'localhost,0.0.0.0/0,unix:/run/a/,unix:/run/one.sock'
-  const made = await node.run(`token create --role editor --name sockets --targets ${listed}`)
-  for (const [url, exit] of [
-    ['unix:/run/a/app.sock', 0],
-    ['unix:///run/one.sock', 0],
-    ['unix:/run/ab/app.sock', 7],
-    ['unix:/run/one.sock2', 7],
-    ['unix:/run/a/../b/app.sock', 8],
+test('a Team may use only the Unix sockets that it lists', async () => {
+  const targets = ['localhost', '0.0.0.0/0', 'unix:/run/a/', 'unix:/run/one.sock']
+  const team = await addTeam('sockets', { targets })
+  for (const [url, said] of [
+    ['unix:/run/a/app.sock', '1 created'],
+    ['unix:///run/one.sock', '1 changed'],
+    ['unix:/run/ab/app.sock', '`targets`'],
+    ['unix:/run/one.sock2', '`targets`'],
+    ['unix:/run/a/../b/app.sock', 'spec.targets.0.url'],
   ] as const) {
     const stdin = JSON.stringify({ kind: 'Upstream', name: 'local', spec: { targets: [{ url }] } })
-    const applied = await node.run('apply -f -', { stdin, env: { RAFTWAY_TOKEN: made.out.trim() } })
-    expect([url, applied.exit]).toEqual([url, exit])
+    expect((await team('apply -f -', stdin)).said).toContain(said)
   }
 })
 
-test('labels and hosts of a token are validated before it is created', async () => {
+test('the team of a token, and the lists of a Team, are validated', async () => {
   for (const [line, exit, said] of [
-    ['--role editor --hosts b.example', 2, '--only-label'],
-    ['--role viewer --targets a.test', 8, 'editors only'],
-    ['--role editor --targets a.test/path', 8, 'or a network'],
-    ['--only-label team', 2, 'KEY=VALUE'],
     ['--name x', 2, '--role is required'],
-    ['--role admin --only-label team=a', 8, 'editors and viewers'],
-    ['--role viewer --only-label team=a --hosts b.example', 8, 'editors only'],
-    ['--only-label team=a --hosts https://b.example/', 8, 'no scheme'],
-    ['--only-label team=a --hosts b.example/a%2Fb', 8, 'escapes'],
-    ['--only-label team=a --hosts b.example/a/../b', 8, 'plain path'],
+    ['--role admin --team default', 8, 'editors and viewers'],
+    ['--role editor --team nobody', 8, 'no such Team'],
+    ['--role editor', 0, 'covers all teams'],
+  ] as const)
+    expect(await node.run(`token create ${line}`)).toMatchObject({
+      exit,
+      said: expect.stringContaining(said),
+    })
+  for (const [spec, said] of [
+    [{ targets: ['a.test/path'] }, 'or a network'],
+    [{ hosts: ['https://b.example/'] }, 'no scheme'],
+    [{ hosts: ['b.example/a%2Fb'] }, 'escapes'],
+    [{ hosts: ['b.example/a/../b'] }, 'plain path'],
   ] as const) {
-    const refused = await node.run(`token create ${line}`)
-    expect([line, refused.exit]).toEqual([line, exit])
-    expect(refused.said).toContain(said)
+    const stdin = JSON.stringify({ kind: 'Team', name: 'odd', spec })
+    expect(await node.run('apply -f -', { stdin })).toMatchObject({
+      exit: 8,
+      said: expect.stringContaining(said),
+    })
   }
 })
 

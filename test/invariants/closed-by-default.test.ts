@@ -16,13 +16,12 @@ import { startTarget, type TestTarget } from '../gateway/support/target.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { startCluster, type Cluster } from '../nodes/cluster.ts'
-import { addToken, callAs } from '../nodes/tokens.ts'
+import { addTeam, callAs } from '../nodes/tokens.ts'
 import { SEAL_KEYS } from '../nodes/watched-node.ts'
 import { kindSchema } from '#shared/definitions/spec-schemas.ts'
 import { kindNames } from '#shared/definitions/kinds.ts'
 import { ADDRESS_FIELDS, DIALLERS, type Written } from './diallers.ts'
 
-const TEAM = { team: 'a' }
 const QUIET = { debug() {}, info() {}, warn() {}, error() {} }
 
 let cluster: Cluster
@@ -53,12 +52,13 @@ async function reset(definitions: readonly Written[] = []): Promise<void> {
 
 const HOW = fc.constantFrom('transactions', 'rollouts')
 
-test('a token names only the targets that it lists, wherever a definition has one', async () => {
+test('a Team connects only to the targets that it lists, wherever a definition has one', async () => {
   const listed = ['shop.example', '*.a.example:8443', '10.1.0.0/16', 'http://[2001:db8::1]:81']
-  const tokens = [
-    await addToken(cluster, 'targets', { role: 'editor', targets: listed }),
-    await addToken(cluster, 'both', { role: 'editor', targets: listed, scope: { labels: TEAM } }),
-  ]
+  const token = await addTeam(cluster, 'a', {
+    groups: ['a'],
+    hosts: ['a.example'],
+    targets: listed,
+  })
   const inside = ['shop.example:1', 'db.a.example:8443', '10.1.2.3:80', '[2001:db8::1]:81']
   const outside = [
     'myshop.example:1',
@@ -70,26 +70,56 @@ test('a token names only the targets that it lists, wherever a definition has on
     '[2001:db8::1]:82',
     '[::ffff:10.2.0.1]:80',
   ]
-  const cases = fc.tuple(fc.constantFrom(...tokens), fc.constantFrom(...inside, ...outside), HOW)
+  const writer = fc.constantFrom(token, cluster.adminToken)
+  const cases = fc.tuple(writer, fc.constantFrom(...inside, ...outside), HOW)
   for (const [place, dialler] of Object.entries(DIALLERS)) {
-    const property = fc.asyncProperty(cases, async ([token, target, how]) => {
-      const theirs = { kind: 'Upstream', name: 'theirs', spec: targets(`http://${target}`) }
-      const secret = { kind: 'Secret', name: 'key', labels: TEAM, spec: { value: 'k'.repeat(32) } }
-      await reset([theirs, secret])
-      const reply = await write(token, [{ ...dialler(target), labels: TEAM }], how)
-      // A token with a scope may not write these definitions at all.
-      const isForeign = token === tokens[1] && /^(Defaults|portal|Webhook)$/.test(place)
+    const property = fc.asyncProperty(cases, async ([by, target, how]) => {
       const isOutside = outside.includes(target) || place.endsWith('unknown')
-      const refused = { status: 403, text: expect.stringContaining(isForeign ? '' : '--targets') }
+      const sharedWith = isOutside ? [] : ['a']
+      await reset([
+        { kind: 'Upstream', name: 'theirs', sharedWith, spec: targets(`http://${target}`) },
+        { kind: 'Secret', name: 'key', team: 'a', spec: { value: 'k'.repeat(32) } },
+        { kind: 'Plan', name: 'free', team: 'a', spec: { access: [] } },
+      ])
+      const isForAll = place === 'Defaults'
+      const written = { ...dialler(target), ...(!isForAll && { team: 'a' }) }
+      const { status, text: body } = await write(isForAll ? token : by, [written], how)
+      const reason = /^(reference|provider|fetch)$/.test(place)
+        ? '`sharedWith`'
+        : /`targets`|discovers targets/
+      const refused = isForAll
+        ? { status: 403 }
+        : { status: 422, text: expect.stringMatching(reason) }
       const accepted = { status: expect.toBeOneOf([200, 201, 202]) }
-      const { status, text: body } = reply
       expect({ place, status, text: body }).toMatchObject(
-        isForeign || isOutside ? refused : accepted,
+        isForAll || isOutside ? refused : accepted,
       )
     })
-    const examples = [inside, outside].map(([one = '']) => [[tokens[0], one, 'transactions']])
+    const examples = [inside, outside].map(([one = '']) => [[token, one, 'transactions']])
     await fc.assert(property, { numRuns: 6, examples: examples as [] })
   }
+})
+
+test('a script can neither wait for an Upstream, nor call a service as the edge gateway', async () => {
+  await reset()
+  const token = await addTeam(cluster, 'scripts', {
+    groups: ['default'],
+    hosts: ['scripts.example'],
+  })
+  const script = { source: 'function request() {}', upstreams: ['ledger'] }
+  const spec = {
+    hosts: ['scripts.example'],
+    routes: [{ path: '/' }],
+    upstream: 'http://127.0.0.1:9',
+    plugins: { script },
+  }
+  const waiting = { kind: 'Api', name: 'waiting', spec }
+  const ledger = { kind: 'Upstream', name: 'ledger', spec: { discover: { group: 'ledger' } } }
+  const early = await write(token, [waiting])
+  expect([early.status, early.text]).toEqual([422, expect.stringContaining('does not exist')])
+  expect((await write(token, [waiting, ledger])).text).toContain('calls the service ledger')
+  expect((await write(cluster.adminToken, [ledger])).status).toBe(200)
+  expect((await write(token, [waiting])).body.issues).toEqual(early.body.issues)
 })
 
 test('every field that looks like an address is known, so that a new one gets a dialler', () => {
@@ -109,7 +139,7 @@ test('every field that looks like an address is known, so that a new one gets a 
 })
 
 test('no Certificate of a team opens a host that another one protects, whichever comes first', async () => {
-  const team = await addToken(cluster, 'team-a', { role: 'editor', scope: { labels: TEAM } })
+  const team = await addTeam(cluster, 'shop', { hosts: ['shop.example'] })
   const [authority, other] = [await TestAuthority.make('ours'), await TestAuthority.make('theirs')]
   const required = { mode: 'require', authorities: authority.pem }
   const guard = { ...(await authority.issue(['admin.example'])), default: true }
@@ -128,7 +158,7 @@ test('no Certificate of a team opens a host that another one protects, whichever
     async (all) => {
       await reset()
       for (const { by, clients, how } of all) {
-        const own = by === 'team' ? { labels: TEAM, spec: { ...pair, clients } } : {}
+        const own = by === 'team' ? { spec: { ...pair, clients } } : {}
         const written = { kind: 'Certificate', name: by, spec: { ...guard, clients }, ...own }
         const reply = await write(by === 'team' ? team : cluster.adminToken, [written], how)
         const isGuarded = versionsOf('admin').some((spec) => spec['clients'] !== undefined)

@@ -4,6 +4,8 @@ import { targets } from '../gateway/support/definitions.ts'
 export type Written = {
   readonly kind: string
   readonly name: string
+  readonly team?: string
+  readonly sharedWith?: readonly string[]
   readonly labels?: object
   readonly spec?: object
 }
@@ -11,13 +13,16 @@ export type Written = {
 const OWN = targets('http://shop.example')
 const KEY = { secret: 'key' }
 
-const definition = (kind: string, spec: object): Written => ({ kind, name: 'default', spec })
+const definition = (kind: string, spec: object): Written => ({
+  kind,
+  name: 'default',
+  spec: /^(Api|Stream|Certificate)$/.test(kind) ? { groups: ['a'], ...spec } : spec,
+})
 const route = (more: object): Written =>
   definition('Api', { routes: [{ path: '/', ...more }], upstream: OWN })
 const plugin = (name: string, options: object): Written => route({ plugins: { [name]: options } })
 const upstream = (spec: object): Written => definition('Upstream', spec)
-const sink = (spec: object): Written =>
-  definition('Sink', { ...spec, only: { labels: { team: 'a' } } })
+const sink = (spec: object): Written => definition('Sink', spec)
 const acme = (more: object): Written =>
   definition('Certificate', { hosts: ['a.example'], acme: { agreeTerms: true, ...more } })
 const quotas = (at: string) => ({
@@ -37,7 +42,7 @@ function partsOf(at: string): { readonly host: string; readonly port: number } {
 }
 
 /**
- * Every way in which a definition makes a gateway or a node connect to `HOST:PORT`. The Upstream `theirs` has that target too. Names
+ * Every way in which a definition makes a node or a gateway of the group `a` connect to `HOST:PORT`. The Upstream `theirs` has that target too. Names
  * that end in `unknown` leave the choice of targets to a server or a file.
  */
 export const DIALLERS: Readonly<Record<string, (at: string) => Written>> = {

@@ -21,7 +21,7 @@ let limited = ''
 let editor = ''
 
 beforeAll(async () => {
-  ;({ running, limited, editor } = await startWithSecrets(['Api', 'Webhook']))
+  ;({ running, limited, editor } = await startWithSecrets())
 })
 afterAll(() => running.close())
 
@@ -59,8 +59,7 @@ test.each([
     'spec.plugins.oidc.clientSecret',
   ],
   ['a Webhook', 'webhooks/thief', webhook('payroll-db', EVIL), 'spec.authorization'],
-  ['a kind that may not', 'webhooks/thief', webhook('shared', GOOD), 'spec.authorization'],
-])('a caller that may not write Secrets cannot reference one in %s', (_, place, spec, path) =>
+])('a team cannot reference the Secret of another in %s', (_, place, spec, path) =>
   expectNoReference({ running, limited }, place, spec, path),
 )
 
@@ -146,16 +145,14 @@ test.each([
       },
     },
   ],
-])('upstream-auth cannot use the Secret of another team as %s', async (path, options) => {
-  const reply = await tryPut(
-    running.url(1),
-    'apis/signer',
-    api({ 'upstream-auth': options }, undefined, 'signer.example.com'),
-    { token: limited },
-  )
-  expectForbidden(reply, `spec.plugins.upstream-auth.${path}`, 'payroll-db')
-  expect(reply.text).not.toContain('hunter2')
-})
+])('upstream-auth cannot use the Secret of another team as %s', (path, options) =>
+  expectNoReference(
+    { running, limited },
+    'apis/thief',
+    api({ 'upstream-auth': options }),
+    `spec.plugins.upstream-auth.${path}`,
+  ),
+)
 
 test.each([
   { oauth: { tokenUrl: GOOD, clientId: 'gw', clientSecret: { secret: 'bound' } } },

@@ -11,7 +11,14 @@ import { addToken, callAs } from './tokens.ts'
 import { SEAL_KEYS } from './watched-node.ts'
 import { KEY_AUTH } from '../kit/key-plugin.ts'
 
-export type Input = { readonly kind: string; readonly name: string; readonly spec: object }
+export type Input = {
+  readonly kind: string
+  readonly name: string
+  readonly team?: string
+  readonly sharedWith?: readonly string[]
+  readonly labels?: object
+  readonly spec: object
+}
 
 export const KEY = 'the-key-of-ada-0123456789'
 export const WITH_KEYS = { plugins: { [KEY_AUTH]: {} } }
@@ -96,6 +103,7 @@ export async function startGroups(nodes = 1) {
         await until('a config', async () => (await status())['source'] === 'control-plane')
       return {
         dataDir,
+        port: gateway.httpPort,
         status,
         async get(headers: Record<string, string> = {}, path = '/') {
           const response = await fetch(`http://127.0.0.1:${gateway.httpPort}${path}`, { headers })

@@ -10,24 +10,14 @@ import { parseKind } from '#shared/definitions/kinds.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { until } from '../kit/until.ts'
 import { startCluster } from './cluster.ts'
-import {
-  ada,
-  KEY,
-  operationsOf,
-  sending,
-  startGroups,
-  WITH_KEYS,
-  type Input,
-} from './group-cluster.ts'
+import { ada, KEY, sending, startGroups, WITH_KEYS } from './group-cluster.ts'
+import { ready } from './node.ts'
 import { addToken } from './tokens.ts'
 import { openWatch } from './watches.ts'
 import { SEAL_KEYS } from './watched-node.ts'
 import { OUTER_ADDRESS, needs } from '../skips/needs.ts'
 
-const ADA = ada({ groups: ['*'] })
-const LIMITED = {
-  'test-limit': { limits: [{ name: 'all', limit: 5, window: '1m', bucket: 'of-b' }] },
-}
+const ADA = ada()
 
 async function filesOf(directory: string): Promise<string> {
   const found = await readdir(directory, { recursive: true, withFileTypes: true })
@@ -58,8 +48,8 @@ test('no snapshot, change, replay, call or file shows a gateway the definitions 
     { kind: 'Upstream', name: 'marker-unused', spec: targets },
     { kind: 'Stream', name: 'marker', spec: { groups: ['b'], port: 9_000, upstream: 'marker' } },
     { kind: 'Certificate', name: 'marker', spec: { groups: ['b'], ...pair } },
-    { kind: 'Secret', name: 'marker', spec: { groups: ['*'], value: 'marker' } },
-    { kind: 'Plan', name: 'marker', spec: { groups: ['*'] } },
+    { kind: 'Secret', name: 'marker', spec: { value: 'marker' } },
+    { kind: 'Plan', name: 'marker', spec: {} },
     { ...ADA, name: 'marker' },
     // A build may lack the kinds of extensions.
     ...[
@@ -147,7 +137,7 @@ test('an API that moves takes its Secret and the Consumers along, also from the 
   const [a, b] = [await gateway('a'), await gateway('b')]
   await put(
     api('moving', ['a'], spec),
-    { kind: 'Secret', name: 'moving-secret', spec: { groups: ['*'], value: 'v' } },
+    { kind: 'Secret', name: 'moving-secret', spec: { value: 'v' } },
     { ...ADA, name: 'moving-ada' },
   )
   await until('the config is saved', async () =>
@@ -183,7 +173,7 @@ test('a group that no longer verifies signatures keeps no secret of a Consumer o
 
 test('a gateway without a seal key restarts with its Secrets, and fetches them again if it loses its own key', async () => {
   const { api, put, gateway } = await startGroups()
-  const secret = (value: string) => ({ kind: 'Secret', name: 's', spec: { groups: ['a'], value } })
+  const secret = (value: string) => ({ kind: 'Secret', name: 's', spec: { value } })
   await put(api('shop', ['a'], sending('s')), secret('first-value'))
   const first = await gateway('a')
   const { dataDir } = first
@@ -281,86 +271,74 @@ test('a gateway hears only the counts and quota totals that its group uses', asy
   ])
 })
 
-test('an editor who is limited to groups can neither change nor borrow what other groups receive', async () => {
-  const { cluster, api, put, as } = await startGroups()
-  const upstream = (name: string) => ({
-    kind: 'Upstream',
-    name,
-    spec: { targets: [{ url: 'http://127.0.0.1:9' }] },
-  })
-  const secret = (name: string, group = 'b') => ({
-    kind: 'Secret',
-    name,
-    spec: { groups: [group], value: 'x' },
-  })
-  const inner = {
-    kind: 'Api',
-    name: 'inner',
-    spec: { internal: true, routes: [{ path: '/' }], upstream: 'theirs' },
+test('groups share the counts of Consumers only if they have one in common', async () => {
+  const { api, put, as, tokenOf } = await startGroups()
+  await put(api('shop', ['a', 'b', 'c'], WITH_KEYS), ada({ groups: ['a', 'b'] }))
+  const exchange = async (group: string, ...keys: number[]) => {
+    const counts = keys.map((key) => [key, 1, 0, 9, 1_000, 9, 1, '*'])
+    const { body } = await as(await tokenOf(group))(`POST /v1/gateways/gw-${group}/counters`, {
+      counts,
+    })
+    return body.counts.map(([key]: number[]) => key)
   }
-  await put(
-    api('theirs', ['b'], {
-      upstream: 'theirs',
-      plugins: {
-        ...LIMITED,
-        'test-signature': {},
-        'test-headers': { request: { set: { a: '{{secret.theirs}}' } } },
-      },
-    }),
-    secret('unused'),
-    upstream('theirs'),
-    secret('theirs'),
-    inner,
-  )
-  const editor = as(await addToken(cluster, 'team', { role: 'editor', groups: ['a'] }))
-  const write = (...definitions: Input[]) =>
-    editor('POST /v1/transactions', { operations: operationsOf(definitions) })
-  expect(
-    (
-      await write(
-        api('mine', ['a'], { upstream: 'mine', ...sending('mine') }),
-        upstream('mine'),
-        secret('mine', 'a'),
-      )
-    ).status,
-  ).toBe(200)
+  await exchange('b')
+  await exchange('c', 3)
+  await exchange('a', 1)
+  expect([await exchange('b'), await exchange('c')]).toEqual([[1], []])
+})
 
-  const refused: readonly Input[] = [
-    api('mine', ['a', 'b']),
-    api('mine', ['*']),
-    { kind: 'Api', name: 'new', spec: { routes: [{ path: '/' }], upstream: 'mine' } },
-    api('theirs', ['a'], { hosts: ['taken.test'] }),
-    api('mine', ['a'], sending('not-yet')),
-    api('mine', ['a'], { plugins: LIMITED }),
-    api('mine', ['a'], { upstream: 'theirs' }),
-    api('mine', ['a'], { upstream: { api: 'inner' } }),
-    upstream('theirs'),
-    secret('theirs', 'a'),
-    secret('unused', 'a'),
-    ADA,
-    ada(),
-    ada({
-      groups: ['a'],
-      quotas: [{ name: 'calls', limit: 1, period: 'day', by: { label: 'org' } }],
-    }),
-    { kind: 'Plan', name: 'gold', spec: {} },
-    { kind: 'Defaults', name: 'default', spec: {} },
-  ]
-  for (const definition of refused) {
-    const { status, text } = await write(definition)
-    expect([definition, status, text]).toEqual([
-      definition,
-      403,
-      expect.stringContaining('limited to the group a'),
-    ])
+test('a late report of usage counts after its Consumer has moved, but not for a namesake', async () => {
+  const { api, put, admin, as, tokenOf } = await startGroups()
+  const quotas = [{ name: 'calls', limit: 9, every: '1h' }]
+  const counts = [{ consumer: 'ada', quota: 'calls', used: 1, startMs: null, periodMs: 3_600_000 }]
+  const report = async (sequence: number) =>
+    (
+      await as(await tokenOf('a'))('POST /v1/gateways/gw-a/usage', {
+        source: 'source-a',
+        sequence,
+        counts,
+      })
+    ).body.totals
+  await put(api('shop', ['a', 'b'], WITH_KEYS), ada({ groups: ['a'], quotas }))
+  await put(ada({ groups: ['b'], quotas }))
+  expect(await report(1)).toMatchObject([{ used: 1 }])
+  await admin('DELETE /v1/consumers/ada')
+  await put(ada({ groups: ['b'], quotas }))
+  expect(await report(2)).toEqual([])
+})
+
+test('a group receives only the Consumers whose Plans allow one of its APIs, also after a restart', async () => {
+  const { cluster, api, put, gateway } = await startGroups()
+  const gold = (...apis: string[]) => ({
+    kind: 'Plan',
+    name: 'gold',
+    spec: { access: apis.map((name) => ({ api: name })) },
+  })
+  await put(api('shop', ['a'], WITH_KEYS), api('cart', ['b'], WITH_KEYS), ada())
+  const [a, b] = [await gateway('a'), await gateway('b')]
+  const key = { 'x-api-key': KEY }
+  const [shop, cart] = ['/shop/ undefined', '/cart/ undefined']
+  // A gateway that had the Consumer would respond with 403.
+  for (const [definitions, wanted] of [
+    [[gold('shop')], [shop, cart]],
+    [[ada({ plans: ['gold'] })], [shop, 401]],
+    [[gold('cart')], [401, cart]],
+    [[gold('shop', 'cart')], [shop, cart]],
+    [[ada({ plans: ['gold'], groups: ['a'] })], [shop, 401]],
+    [
+      [ada({ plans: ['gold'] }), gold('cart')],
+      [401, cart],
+    ],
+  ] as const) {
+    await put(...definitions)
+    expect([definitions, [await a.get(key), await b.get(key)]]).toEqual([definitions, wanted])
   }
-  for (const name of ['theirs', 'unused'])
-    expect((await write(api('mine', ['a'], sending(name)))).status).toBe(422)
-  const calls = [
-    ['DELETE /v1/apis/theirs', undefined, 403],
-    ['PUT /v1/config', { definitions: [] }, 403],
-    ['POST /v1/rollback', { revision: 0 }, 403],
-  ] as const
-  for (const [line, body, status] of calls)
-    expect([line, (await editor(line, body)).status]).toEqual([line, status])
+  await Promise.all([a.stop(), b.stop()])
+  await cluster.node(0).stop()
+  await ready(await cluster.node(0).start({ auth: 'on', sealKeys: SEAL_KEYS }))
+  // A gateway refuses a snapshot whose hash is wrong.
+  expect([await (await gateway('a')).get(key), await (await gateway('b')).get(key)]).toEqual([
+    401,
+    cart,
+  ])
 })

@@ -11,7 +11,7 @@ import { startHttp2Target } from '../gateway/support/http2-target.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { until } from '../kit/until.ts'
 import { ready } from './node.ts'
-import { addToken } from './tokens.ts'
+import { addTeam, addToken } from './tokens.ts'
 import { SEAL_KEYS } from './watched-node.ts'
 import { answers, load, puts, start } from './rollout-cluster.ts'
 
@@ -220,44 +220,43 @@ test('a token stages, sees and ends only what it may write', async () => {
   const { api, cluster, as, stage, gateway, admin } = await start()
   await gateway('a')
   const theirs = await stage([api('theirs')])
-  const editor = async (name: string, spec: object) =>
-    as(await addToken(cluster, name, { role: 'editor', ...spec }))
-  const team = await editor('team', { scope: { labels: { team: 'a' } } })
-  const others = [
-    team,
-    await editor('group', { groups: ['b'] }),
-    await editor('plans', { kinds: ['Plan'] }),
-  ]
+  const team = as(await addTeam(cluster, 'a', { groups: ['b'] }))
+  const others = [team, as(await addToken(cluster, 'plans', { role: 'editor', kinds: ['Plan'] }))]
   const rollOut = (definition: object) => ({ operations: puts([definition]), steps: [10] })
   for (const caller of others) {
     expect([403, 404]).toContain((await caller(`POST /v1/rollouts/${theirs}/promote`, {})).status)
     expect([403, 404]).toContain((await caller(`POST /v1/rollouts/${theirs}/abort`, {})).status)
-    const foreign = api('x', { groups: ['c'] }, 'x')
+    const foreign = { ...api('x', { groups: ['c'] }, 'x'), team: 'default' }
     expect((await caller('POST /v1/rollouts', rollOut(foreign))).status).toBe(403)
   }
-  const own = { ...api('own', { groups: ['b'] }, 'own'), labels: { team: 'a' } }
+  const own = api('own', { groups: ['b'] }, 'own')
   const { id } = (await team('POST /v1/rollouts', rollOut(own))).body
   expect((await team('GET /v1/rollouts')).body.items).toMatchObject([{ id }])
   expect((await team(`POST /v1/rollouts/${id}/promote`, {})).body.state).toBe('promoted')
   expect((await team('GET /v1/apis/own')).status).toBe(200)
-  const byAdmin = await admin(
-    'POST /v1/rollouts',
-    rollOut({ ...own, ...api('next', { groups: ['b'] }, 'own') }),
-  )
+  const byAdmin = await admin('POST /v1/rollouts', rollOut(api('next', { groups: ['b'] }, 'own')))
   expect((await team(`GET /v1/rollouts/${byAdmin.body.id}`)).status).toBe(200)
 })
 
-const TEAM_A = { scope: { labels: { team: 'a' } } }
+const TEAM_A = { team: 'a' }
 
 /** Like `start`, with a function that creates an editor, who can start rollouts that stay at their first step. */
 async function startWithTeams() {
   const started = await start()
   const { as, cluster, statusOf, settle } = started
+  const hosts = ['127.0.0.1', '*.test']
+  await started.put({
+    kind: 'Team',
+    name: 'a',
+    spec: { groups: ['*'], hosts, targets: ['127.0.0.1'] },
+  })
+  const api: typeof started.api = (version, more, name) =>
+    started.api(version, { hosts: ['127.0.0.1'], ...more }, name)
   const editor = async (name: string, limits: object) => {
     const call = as(await addToken(cluster, name, { role: 'editor', ...limits }))
     const rollOut = (definition: object) =>
       call('POST /v1/rollouts', {
-        operations: puts([{ ...definition, labels: { team: name } }]),
+        operations: puts([definition]),
         steps: [50],
         bakeMs: HOUR_MS,
       })
@@ -270,17 +269,17 @@ async function startWithTeams() {
     }
     return { call, rollOut, stage }
   }
-  return { ...started, editor }
+  return { ...started, api, editor }
 }
 
-test.each([TEAM_A, { groups: ['default'] }, { kinds: ['Api'] }])(
+test.each([TEAM_A, { kinds: ['Api'] }])(
   'the rollout of a token with %j halts for every write of an admin that it would block',
   async (limits) => {
     const { api, put, admin, gateway, editor, statusOf, settle } = await startWithTeams()
     const team = await editor('a', limits)
-    const labels = { team: 'a' }
+    const owner = 'team' in limits ? limits : {}
     const next = { kind: 'Upstream', name: 'next', spec: api('').spec.upstream }
-    const secret = { kind: 'Secret', name: 's', spec: { value: 'v', hosts: [], usableBy: {} } }
+    const secret = { kind: 'Secret', name: 's', spec: { value: 'v', hosts: [] } }
     const plugins = { 'test-token': { keys: [{ secret: 's' }] } }
     const change = api('new', { hosts: ['new.test'], upstream: 'next', plugins })
     const canary = await gateway('a')
@@ -293,7 +292,7 @@ test.each([TEAM_A, { groups: ['default'] }, { kinds: ['Api'] }])(
       ['PUT /v1/apis/rival', api('rival', { hosts: ['new.test'] }, 'rival')],
     ] as const
     for (const [line, json] of writes) {
-      await put({ ...api('old'), labels }, next, secret)
+      await put(...[api('old'), next, secret].map((each) => ({ ...each, ...owner })))
       const id = await team.stage(change)
       expect([line, (await admin(`${line}?dryRun=true`, json)).status < 300]).toEqual([line, true])
       await put({ kind: 'Plan', name: 'unrelated', spec: {} })
@@ -312,7 +311,7 @@ test.each([TEAM_A, { groups: ['default'] }, { kinds: ['Api'] }])(
 test("an admin's rollout replaces that of a team, even for the same API, but not the reverse", async () => {
   const { api, put, stage, gateway, editor, statusOf, admin } = await startWithTeams()
   const team = await editor('a', TEAM_A)
-  const shop = (version: string) => ({ ...api(version, { groups: ['*'] }), labels: { team: 'a' } })
+  const shop = (version: string) => ({ ...api(version, { groups: ['*'] }), ...TEAM_A })
   await put(shop('old'))
   const canary = await gateway('a')
   const changes = [
@@ -332,7 +331,7 @@ test("an admin's rollout replaces that of a team, even for the same API, but not
 
 test("a team's rollout for all groups halts for that of another team, and for nothing else of it", async () => {
   const { api, gateway, editor, statusOf } = await startWithTeams()
-  const [a, b] = [await editor('a', TEAM_A), await editor('b', { groups: ['default'] })]
+  const [a, b] = [await editor('a', TEAM_A), await editor('b', { kinds: ['Api'] })]
   await gateway('a')
   const everywhere = api('a', { groups: ['*'], hosts: ['a.test'] }, 'a')
   const wide = await a.stage(everywhere)

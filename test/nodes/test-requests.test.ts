@@ -10,10 +10,9 @@ import { TEST_RESPONSE_BYTES_MAX } from '#shared/protocols/test-request-protocol
 import { startTarget } from '../gateway/support/target.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { until } from '../kit/until.ts'
-import { put } from '../kit/put.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { startCluster, type Cluster } from './cluster.ts'
-import { addToken, callAs } from './tokens.ts'
+import { addTeam, addToken, callAs } from './tokens.ts'
 import { SEAL_KEYS } from './watched-node.ts'
 
 const KEY = 'the-key-of-ada-0123456789'
@@ -47,7 +46,6 @@ beforeAll(async () => {
     op: 'put',
     kind: 'Api',
     name,
-    labels: { team: name },
     spec: {
       routes: [{ path: `/${name}/` }],
       upstream: { targets: [{ url: target.url }] },
@@ -174,58 +172,36 @@ test('an https URL goes to the TLS listener, with its host as the server name', 
 })
 
 test('a token may test only the APIs that it may change', async () => {
-  const team = await addToken(cluster, 'team', {
-    role: 'editor',
-    scope: { labels: { team: 'open' } },
-  })
+  const team = await addTeam(cluster, 'team', { hosts: ['team.test'] })
+  await putTeamApi('team', 'team', { hosts: ['team.test'], routes: [{ path: '/open/' }] })
   const others = [
     await addToken(cluster, 'viewer', { role: 'viewer' }),
     await addToken(cluster, 'plans', { role: 'editor', kinds: ['Plan'] }),
-    await addToken(cluster, 'edge', { role: 'editor', groups: ['edge'] }),
+    await addTeam(cluster, 'other'),
   ]
-  await expect.poll(async () => (await send({ url: '/open/' }, team)).body.result?.status).toBe(200)
-  for (const url of ['/shop/', '/%73hop/', '/nothing'])
-    expect((await send({ url }, team)).body.code).toBe('FORBIDDEN')
-  expect((await send({ url: '/open/../shop/' }, team)).body.result?.status).not.toBe(401)
-  for (const token of others)
-    expect((await send({ url: '/open/' }, token)).body.code).toBe('FORBIDDEN')
+  const sendTo = async (path: string, token: string) =>
+    (await send({ url: `http://team.test${path}` }, token)).body
+  await expect.poll(async () => (await sendTo('/open/', team)).result?.status).toBe(200)
+  for (const path of ['/shop/', '/%73hop/', '/nothing'])
+    expect((await sendTo(path, team)).code).toBe('FORBIDDEN')
+  expect((await sendTo('/open/../shop/', team)).result?.status).not.toBe(401)
+  for (const token of others) expect((await sendTo('/open/', token)).code).toBe('FORBIDDEN')
 })
 
 function putTeamApi(name: string, team: string, spec: object) {
-  const path = `apis/${name}?wait=applied&timeoutMs=30000`
-  const options = { labels: { team }, token: cluster.adminToken }
-  return put(cluster.url(0), path, { upstream: target.url, ...spec }, options)
+  const json = { team, spec: { upstream: target.url, ...spec } }
+  const line = `PUT /v1/apis/${name}?wait=applied&timeoutMs=30000`
+  return callAs(cluster.adminToken, cluster.url(0), line, { json })
 }
 
 test.each(['x-request-id', 'connection', 'content-length'])(
   'a token is authorized for the route that matches with %s, which the node adds',
   async (header) => {
-    const team = await addToken(cluster, header, {
-      role: 'editor',
-      scope: { labels: { team: 'own' } },
-    })
+    const hosts = [`${header}.test`]
+    const team = await addTeam(cluster, header, { hosts })
     const routes = [{ path: '/open/', headers: { [header]: { present: false } } }]
-    await putTeamApi('own', 'own', { hosts: ['own.example.com'], routes })
-    const request = { method: 'POST', url: 'http://own.example.com/open/' }
+    expect((await putTeamApi(header, header, { hosts, routes })).status).toBe(201)
+    const request = { method: 'POST', url: `http://${header}.test/open/` }
     await expect.poll(async () => (await send(request, team)).body.code).toBe('FORBIDDEN')
   },
 )
-
-test('a token may not test an API that is also in other groups, or on other hosts', async () => {
-  const tokens = [
-    await addToken(cluster, 'one-group', { role: 'editor', groups: ['default'] }),
-    await addToken(cluster, 'one-host', {
-      role: 'editor',
-      scope: { labels: { team: 'wide' }, hosts: ['a.example.com'] },
-    }),
-  ]
-  await putTeamApi('wide', 'wide', {
-    hosts: ['b.example.com'],
-    groups: ['default', 'edge'],
-    routes: [{ path: '/' }],
-  })
-  for (const token of tokens)
-    await expect
-      .poll(async () => (await send({ url: 'http://b.example.com/' }, token)).body.code)
-      .toBe('FORBIDDEN')
-})

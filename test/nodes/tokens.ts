@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import type { TokenSpec } from '#shared/definitions/consumers/access.ts'
+import type { TeamSpec } from '#shared/definitions/team.ts'
 import { formatToken, hashOfSecret } from '#shared/callers/token-text.ts'
 import { call, type CallOptions, type Reply } from '../conformance/api-client.ts'
 import type { Cluster } from './cluster.ts'
@@ -44,4 +45,16 @@ export async function addToken(
   })
   if (reply.status > 201) throw new Error(reply.text)
   return made.text
+}
+
+/** Writes a Team, and an editor's token with the same name. Unless `spec` says otherwise, it has the default group and loopback targets. */
+export async function addTeam(
+  cluster: Cluster,
+  team: string,
+  spec: TeamSpec = {},
+): Promise<string> {
+  const json = { spec: { groups: ['default'], targets: ['127.0.0.1'], ...spec } }
+  const reply = await callAs(cluster.adminToken, cluster.url(0), `PUT /v1/teams/${team}`, { json })
+  if (reply.status > 201) throw new Error(reply.text)
+  return addToken(cluster, team, { role: 'editor', team })
 }

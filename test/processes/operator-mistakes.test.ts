@@ -113,25 +113,18 @@ test('a rule that fails for a stored definition does not keep other changes from
   expect((await call(`${node.url}/v1/notes/a`, 'DELETE')).status).toBe(200)
 })
 
-test('the limits of a token apply to custom kinds and calls', async () => {
+test('the rules for teams apply to custom kinds and calls', async () => {
   const { node, put, editor } = await startNotes()
-  const team = await editor('team', { scope: { labels: { team: 'a' } } })
-  await put('notes/mine', { labels: { team: 'a' }, spec: {} }, team)
-  await put('notes/theirs', { labels: { team: 'b' }, spec: {} })
+  await put('teams/a', { spec: { groups: ['a'], targets: ['a.example'] } })
+  const team = await editor('team', { team: 'a' })
+  const putNote = async (spec: object) => (await put('notes/mine', { spec }, team)).status
+  expect.soft(await putNote({})).toBe(422)
+  expect.soft(await putNote({ groups: ['a'], url: 'http://b.example/' })).toBe(422)
+  expect.soft(await putNote({ groups: ['a'], url: 'http://a.example/' })).toBe(201)
+  await put('notes/theirs', { spec: {} })
   const get = (path: string) => call(`${node.url}/v1/${path}`, 'GET', undefined, team)
   expect.soft((await get('all')).status).toBe(403)
   expect.soft((await get('own')).body).toEqual({ mine: 'empty' })
-
-  const near = await editor('near', { targets: ['a.example'] })
-  const putUrl = async (url: string) => (await put('notes/url', { spec: { url } }, near)).status
-  expect.soft(await putUrl('http://b.example/')).toBe(403)
-  expect.soft(await putUrl('http://a.example/')).toBe(201)
-
-  // The plugin of the default group receives every Rule.
-  const putRule = async (group: string) =>
-    (await put('rules/a', { spec: {} }, await editor(group, { groups: [group] }))).status
-  expect.soft(await putRule('other')).toBe(403)
-  expect.soft(await putRule('default')).toBe(201)
 })
 
 async function validate(members: string, plugins: object): Promise<string> {

@@ -1,4 +1,4 @@
-// Goal: a sidecar pays only for the Consumers of its group. Method: two nodes that are restored from backups, one with a million
+// Goal: a sidecar pays only for the Consumers that may call it. Method: two nodes that are restored from backups, one with a million
 // Consumers and one with only the 100 of the group. New sidecars with `key-auth` follow them in turns, and accept each of their keys.
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
@@ -73,8 +73,9 @@ async function startNode(launcher: string, consumers: number, fleet: Fleet): Pro
   await node.ready(READY_MS_MAX)
   const routes = [{ path: '/' }, { path: '/ready', plugins: { 'key-auth': false } }]
   const plugins = { 'key-auth': {}, reply: { status: 200 } }
-  await call(`${node.url}/v1/plans/shop`, 'PUT', { spec: { groups: ['shop'] } })
-  await call(`${node.url}/v1/apis/all`, 'PUT', { spec: { groups: ['*'], routes, plugins } })
+  for (const api of ['shop', 'gold'])
+    await call(`${node.url}/v1/plans/${api}`, 'PUT', { spec: { access: [{ api }] } })
+  await call(`${node.url}/v1/apis/shop`, 'PUT', { spec: { groups: ['shop'], routes, plugins } })
   return node.url
 }
 

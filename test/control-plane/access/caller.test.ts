@@ -17,7 +17,7 @@ const CALLER: Caller = {
 
 test('a caller survives encoding and decoding', () => {
   expect(decodeCaller(encodeCaller(CALLER))).toEqual(CALLER)
-  const ofTeam = { ...CALLER, scope: { labels: { team: 'a' }, hosts: ['a.example'] } }
+  const ofTeam = { ...CALLER, team: 'a' }
   expect(decodeCaller(encodeCaller(ofTeam))).toEqual(ofTeam)
 })
 

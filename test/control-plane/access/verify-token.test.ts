@@ -123,7 +123,7 @@ test('a verified token is refused once it is deleted, replaced, revoked or expir
   expect(after({ tokens: { ci: { ...ci, hash: hashOfSecret(secretOf()) } } })).toBe('unknown')
   expect(after({ tokens: { ci: { ...ci, role: 'viewer' } } })).toBe('role')
   expect(after({ tokens: { ci: { ...ci, kinds: ['Upstream'] } } })).toBe('role')
-  expect(after({ tokens: { ci: { ...ci, scope: { labels: { team: 'a' } } } } })).toBe('role')
+  expect(after({ tokens: { ci: { ...ci, team: 'a' } } })).toBe('role')
   expect(after({ tokens: { ci }, revoked: ['ci'] })).toBe('revoked')
   expect(after({ tokens: { ci } }, Date.UTC(2030, 0, 2))).toBe('expired')
 })

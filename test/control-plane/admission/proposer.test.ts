@@ -373,7 +373,7 @@ test('the fingerprint of a write is the hash of its request as JSON', () => {
 })
 
 test("a team's rollout holds its groups against other teams for one hour", () => {
-  const spec = { role: 'editor' as const, hash: '0'.repeat(64), groups: ['default'] }
+  const spec = { role: 'editor' as const, hash: '0'.repeat(64), team: 'default' }
   settle(propose(ops(...['a', 'b'].map((name) => put({ kind: 'Token', name, spec })))))
   const rollOut = (name: string): WriteRequest => ({
     ...ops(put(api(name))),

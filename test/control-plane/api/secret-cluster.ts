@@ -1,4 +1,4 @@
-// A cluster with Secrets, a token for some kinds, and one for all kinds.
+// A cluster with Secrets, a token for the team `shop`, and one for all teams.
 // The rule does not know that an unexpected refusal is printed whole.
 /* oxlint-disable vitest/valid-expect */
 import { randomBytes } from 'node:crypto'
@@ -6,42 +6,29 @@ import { expect } from 'vitest'
 import { readSealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { Reply } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
-import { addToken, callAs } from '../../nodes/tokens.ts'
+import { addTeam, addToken, callAs } from '../../nodes/tokens.ts'
 import { tryPut } from '../../kit/put.ts'
 
 export const EVIL = 'https://evil.test/take'
 export const GOOD = 'https://id.example.com/introspect'
 
-/** `limited` may write `kinds`, which must not include Secret. */
-export async function startWithSecrets(kinds: string[]) {
+/** `limited` is for the team `shop`. Only the Secret `shared` is shared with it. */
+export async function startWithSecrets() {
   const read = readSealKeys(randomBytes(32).toString('hex'))
   if (!read.ok) throw new Error(read.message)
   const running = await startCluster(2, { auth: 'on', sealKeys: read.keys })
-  const limited = await addToken(running, 'limited', { role: 'editor', kinds })
+  const limited = await addTeam(running, 'shop', {
+    hosts: ['*.example.com'],
+    targets: ['127.0.0.1', 'evil.test', 'id.example.com'],
+  })
   const editor = await addToken(running, 'editor', { role: 'editor' })
-  await tryPut(
-    running.url(1),
-    'secrets/payroll-db',
-    { value: 'hunter2' },
-    { token: running.adminToken },
-  )
-  const usableBy = { kinds: ['Api'], labels: { team: 'shop' } }
-  await tryPut(
-    running.url(1),
-    'secrets/shared',
-    {
-      value: 'x',
-      hosts: ['id.example.com'],
-      usableBy,
-    },
-    { token: running.adminToken },
-  )
-  await tryPut(
-    running.url(1),
-    'secrets/bound',
-    { value: 'x', hosts: ['id.example.com'] },
-    { token: running.adminToken },
-  )
+  const bound = { value: 'x', hosts: ['id.example.com'] }
+  const operations = [
+    { name: 'payroll-db', spec: { value: 'hunter2' } },
+    { name: 'shared', sharedWith: ['shop'], spec: bound },
+    { name: 'bound', spec: bound },
+  ].map((each) => ({ op: 'put', kind: 'Secret', ...each }))
+  await callAs(editor, running.url(1), 'POST /v1/transactions', { json: { operations } })
   return { running, limited, editor }
 }
 
@@ -70,12 +57,16 @@ export async function expectNoReference(
   path: string,
 ): Promise<void> {
   const refused = await tryPut(running.url(1), place, spec, { token: limited })
-  expectForbidden(refused, path, 'a token that may write Secrets', '`usableBy`')
-  expect(refused.body.detail).toMatch(/^(Api|Webhook) "thief" references the Secret "/)
+  const expectRefused = ({ body }: Reply, at: string) =>
+    expect([body.status, body.issues[0]]).toEqual([
+      422,
+      { path: at, message: expect.stringContaining('references the Secret "') },
+    ])
+  expectRefused(refused, path)
   const dry = await callAs(limited, running.url(1), `PUT /v1/${place}?dryRun=true`, {
     json: { spec },
   })
-  expectForbidden(dry, path)
+  expectRefused(dry, path)
   const [plural = '', name] = place.split('/')
   const kind = plural === 'apis' ? 'Api' : 'Webhook'
   const operations = [
@@ -84,6 +75,6 @@ export async function expectNoReference(
   ]
   const json = { operations }
   const many = await callAs(limited, running.url(1), 'POST /v1/transactions', { json })
-  expectForbidden(many, `operations.1.${path}`)
+  expectRefused(many, `operations.1.${path}`)
   expect(running.node(0).state.get('Api', 'innocent')).toBeUndefined()
 }

@@ -1,7 +1,7 @@
 // @module-tag slow
 /**
- * Goal: no caller can send a Secret elsewhere by writing a definition, on any path into the API. Method: one token for APIs,
- * and one for all kinds. Each kind of write goes to a follower.
+ * Goal: no caller can send a Secret elsewhere by writing a definition, on any path into the API. Method: one token for a team,
+ * and one for all. Each kind of write goes to a follower.
  */
 // The rule does not know that an unexpected refusal is printed whole.
 /* oxlint-disable vitest/valid-expect */
@@ -10,7 +10,7 @@ import '../../kit/test-plugins.ts'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Reply } from '../../conformance/api-client.ts'
 import { type Cluster } from '../../nodes/cluster.ts'
-import { addToken, callAs } from '../../nodes/tokens.ts'
+import { callAs } from '../../nodes/tokens.ts'
 import { tryPut } from '../../kit/put.ts'
 import {
   api,
@@ -28,7 +28,7 @@ let limited = ''
 let editor = ''
 
 beforeAll(async () => {
-  ;({ running, limited, editor } = await startWithSecrets(['Api']))
+  ;({ running, limited, editor } = await startWithSecrets())
 })
 afterAll(() => running.close())
 
@@ -48,8 +48,12 @@ test.each([
     api(introspection('not-there-yet', EVIL)),
     'spec.plugins.test-token.clientSecret',
   ],
-  ['no label', api(introspection('shared', GOOD)), 'spec.plugins.test-token.clientSecret'],
-])('a caller that may not write Secrets cannot reference one in %s', (_, spec, path) =>
+  [
+    'a key of tokens',
+    api({ 'test-token': { keys: [{ secret: 'shared' }] } }),
+    'spec.plugins.test-token.keys.0',
+  ],
+])('a team cannot reference the Secret of another in %s', (_, spec, path) =>
   expectNoReference({ running, limited }, 'apis/thief', spec, path),
 )
 
@@ -71,17 +75,14 @@ test('the hosts of a Secret apply to admins too, and the refusal says what to ad
 })
 
 test('a Secret may be used only for its listed hosts', async () => {
-  const labels = { team: 'shop' }
   const written = await tryPut(running.url(1), 'apis/shop', api(introspection('shared', GOOD)), {
     token: limited,
-    labels,
   })
   expect(written.status, written.text).toBe(201)
   const sent = 'spec.plugins.test-token.url'
   for (const url of [EVIL, GOOD.replace('https', 'http'), GOOD.replace('.com', '.com:8443')]) {
     const moved = await tryPut(running.url(1), 'apis/shop', api(introspection('shared', url)), {
       token: limited,
-      labels,
     })
     expectForbidden(moved, sent, '`hosts`')
   }
@@ -108,36 +109,6 @@ test('a Secret is sent to the targets of a named Upstream only if it allows thei
     (await tryPut(running.url(1), 'apis/named', spec('good'), { token: running.adminToken }))
       .status,
   ).toBe(201)
-})
-
-test('a caller that may write Secrets can reference any, and others can only keep or delete such a definition', async () => {
-  const named = api(introspection('payroll-db', GOOD), undefined, 'pay.example.com')
-  expect((await tryPut(running.url(1), 'apis/payroll', named, { token: editor })).status).toBe(201)
-  expect((await tryPut(running.url(1), 'apis/payroll', named, { token: limited })).status).toBe(200)
-  const operations = [
-    { op: 'put', kind: 'Api', name: 'payroll', spec: named, ifChanged: true },
-    { op: 'put', kind: 'Api', name: 'beside', spec: api(undefined, undefined, 'b.example.com') },
-  ]
-  const json = { operations }
-  const applied = await callAs(limited, running.url(1), 'POST /v1/transactions', { json })
-  expect(applied.status, applied.text).toBe(200)
-  const path = 'spec.plugins.test-token.clientSecret'
-  expectForbidden(
-    await tryPut(running.url(1), 'apis/payroll', api(introspection('payroll-db', EVIL)), {
-      token: limited,
-    }),
-    path,
-  )
-  expectForbidden(
-    await tryPut(running.url(1), 'apis/payroll', named, {
-      token: limited,
-      labels: { team: 'mine' },
-    }),
-    path,
-  )
-  // Deleting and creating the definition again does not avoid the check.
-  expect((await callAs(limited, running.url(1), 'DELETE /v1/apis/payroll')).status).toBe(200)
-  expectForbidden(await tryPut(running.url(1), 'apis/payroll', named, { token: limited }), path)
 })
 
 test('a write is checked against the Secrets after it, also when the whole config is replaced', async () => {
@@ -186,80 +157,18 @@ test('Defaults cannot send a Secret to the targets of all APIs', async () => {
   await callAs(running.adminToken, running.url(1), 'DELETE /v1/defaults/default')
 })
 
-test('a Secret in use cannot be deleted, and no team can create one that another team references', async () => {
-  const tokenOf = (team: string): Promise<string> =>
-    addToken(running, `team-${team}`, { role: 'editor', scope: { labels: { team } } })
-  const [a, b] = [await tokenOf('a'), await tokenOf('b')]
-  const send = (secret: string, host: string): object =>
-    api(
-      { 'test-headers': { request: { set: { 'X-Key': `{{secret.${secret}}}` } } } },
-      undefined,
-      host,
-    )
-  expect(
-    (
-      await tryPut(
-        running.url(1),
-        'secrets/k',
-        { value: 'of a' },
-        { token: a, labels: { team: 'a' } },
-      )
-    ).status,
-  ).toBe(201)
-  expect(
-    (
-      await tryPut(running.url(1), 'apis/of-a', send('k', 'a.test'), {
-        token: a,
-        labels: { team: 'a' },
-      })
-    ).status,
-  ).toBe(201)
-  const refused = await callAs(a, running.url(1), 'DELETE /v1/secrets/k')
-  expect(refused.status).toBe(422)
-  expect(JSON.stringify(refused.body)).toContain('is still used by Api \\"of-a\\"')
-  const operations = [
-    { op: 'delete', kind: 'Secret', name: 'k' },
-    { op: 'delete', kind: 'Api', name: 'of-a' },
+test('a Secret in use can be deleted only with what refers to it', async () => {
+  const send = (...operations: object[]) =>
+    callAs(limited, running.url(1), 'POST /v1/transactions', { json: { operations } })
+  const [secret, user] = [
+    { kind: 'Secret', name: 'k' },
+    { kind: 'Api', name: 'user' },
   ]
-  const both = await callAs(a, running.url(1), 'POST /v1/transactions', { json: { operations } })
-  expect(both.status).toBe(200)
-
-  // An admin may reference a Secret before it exists.
-  await tryPut(running.url(1), 'apis/early', send('later', 'early.test'), {
-    token: running.adminToken,
-    labels: { team: 'a' },
+  const spec = api(introspection('k', GOOD), undefined, 'user.example.com')
+  await send({ op: 'put', ...secret, spec: { value: 'v' } }, { op: 'put', ...user, spec })
+  expect((await send({ op: 'delete', ...secret })).body).toMatchObject({
+    status: 422,
+    issues: [{ message: expect.stringContaining('is still used by Api "user"') }],
   })
-  const taken = await tryPut(
-    running.url(1),
-    'secrets/later',
-    { value: 'of b' },
-    { token: b, labels: { team: 'b' } },
-  )
-  expect(taken.status).toBe(403)
-  expect(JSON.stringify(taken.body)).not.toContain('early')
-  expect(
-    (
-      await tryPut(
-        running.url(1),
-        'secrets/later',
-        { value: 'of a' },
-        { token: a, labels: { team: 'a' } },
-      )
-    ).status,
-  ).toBe(201)
-
-  const login = api({ 'test-token': { keys: [{ secret: 'signing' }] } }, undefined, 'login.test')
-  expect(
-    (
-      await tryPut(running.url(1), 'apis/login', login, {
-        token: running.adminToken,
-        labels: { team: 'a' },
-      })
-    ).status,
-  ).toBe(201)
-  const forged = { value: 'x'.repeat(32), hosts: [], usableBy: {} }
-  expect(
-    (await tryPut(running.url(1), 'secrets/signing', forged, { token: b, labels: { team: 'b' } }))
-      .status,
-  ).toBe(403)
+  expect((await send({ op: 'delete', ...secret }, { op: 'delete', ...user })).status).toBe(200)
 })

@@ -9,14 +9,14 @@ import { readSealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { Reply } from '../../conformance/api-client.ts'
 import { CALLS } from './rights-table.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
-import { addToken, callAs } from '../../nodes/tokens.ts'
+import { addTeam, addToken, callAs } from '../../nodes/tokens.ts'
 
 const A = { team: 'a' }
 const B = { team: 'b' }
 const UPSTREAM = { targets: [{ url: 'http://127.0.0.1:9001' }] }
 
 let running: Cluster
-const tokens = { admin: '', a: '', forApis: '', viewer: '', withHosts: '' }
+const tokens = { admin: '', a: '', forApis: '', viewer: '' }
 type Who = keyof typeof tokens
 
 beforeAll(async () => {
@@ -25,11 +25,11 @@ beforeAll(async () => {
   running = await startCluster(2, { auth: 'on', sealKeys: read.keys })
   tokens.admin = running.adminToken
   const add = (name: string, spec: Parameters<typeof addToken>[2]) => addToken(running, name, spec)
-  tokens.a = await add('team-a', { role: 'editor', scope: { labels: A } })
-  tokens.forApis = await add('apis-a', { role: 'editor', kinds: ['Api'], scope: { labels: A } })
-  tokens.viewer = await add('sees-a', { role: 'viewer', scope: { labels: A } })
-  const hosts = ['b.example/shop/', '*.a.example']
-  tokens.withHosts = await add('hosts-a', { role: 'editor', scope: { labels: A, hosts } })
+  const hosts = ['b.example/shop/', '*.a.example', 'shop.example', 'new.example', 'lobby.example']
+  tokens.a = await addTeam(running, 'a', { hosts })
+  await addTeam(running, 'b', { hosts: ['payroll.example'] })
+  tokens.forApis = await add('apis-a', { role: 'editor', kinds: ['Api'], ...A })
+  tokens.viewer = await add('sees-a', { role: 'viewer', ...A })
 })
 afterAll(() => running.close())
 
@@ -48,31 +48,36 @@ function api(host: string, path = '/', more: object = {}): object {
 
 /** Names that begin with `shop` belong to team a, names with `payroll` to team b. */
 const OF_A = [
-  { kind: 'Upstream', name: 'shop-pool', labels: A, spec: UPSTREAM },
-  { kind: 'Api', name: 'shop', labels: A, spec: api('shop.example') },
-  { kind: 'Consumer', name: 'shop-till', labels: A, spec: { plans: ['payroll-plan'] } },
+  { kind: 'Upstream', name: 'shop-pool', ...A, spec: UPSTREAM },
+  { kind: 'Api', name: 'shop', ...A, spec: api('shop.example') },
+  { kind: 'Consumer', name: 'shop-till', ...A, spec: { plans: ['payroll-plan'] } },
 ]
 const LIMITED = {
   'test-limit': { limits: [{ name: 'payroll-limit', limit: 5, window: '1s' }] },
 }
 const OF_B = [
-  { kind: 'Upstream', name: 'payroll-pool', labels: B, spec: UPSTREAM },
+  { kind: 'Upstream', name: 'payroll-pool', ...B, spec: UPSTREAM },
   {
     kind: 'Api',
     name: 'payroll',
-    labels: B,
+    ...B,
     spec: { ...api('payroll.example'), plugins: { 'test-key': {}, ...LIMITED } },
   },
   { kind: 'Api', name: 'payroll-rest', spec: api('b.example') },
-  { kind: 'Stream', name: 'payroll-db', labels: B, spec: { port: 5432, upstream: UPSTREAM } },
-  { kind: 'Plan', name: 'payroll-plan', labels: B, spec: {} },
+  {
+    kind: 'Stream',
+    name: 'payroll-db',
+    ...B,
+    spec: { port: 5432, sni: ['payroll.example'], upstream: UPSTREAM },
+  },
+  { kind: 'Plan', name: 'payroll-plan', ...B, sharedWith: ['a'], spec: {} },
   {
     kind: 'Consumer',
     name: 'payroll-clerk',
-    labels: B,
+    ...B,
     spec: { credentials: { keys: [{ name: 'payroll-key', hash: 'ab'.repeat(32) }] } },
   },
-  { kind: 'Secret', name: 'payroll-secret', labels: B, spec: { value: 'hunter2' } },
+  { kind: 'Secret', name: 'payroll-secret', ...B, spec: { value: 'hunter2' } },
 ]
 
 function expectForbidden(reply: Reply, path: string, ...texts: readonly string[]): void {
@@ -85,13 +90,13 @@ function expectForbidden(reply: Reply, path: string, ...texts: readonly string[]
 async function names(): Promise<readonly string[]> {
   const { body } = await as('admin', 'GET /v1/config')
   return (body.definitions as { kind: string; name: string }[])
-    .filter(({ kind }) => kind !== 'Token')
+    .filter(({ kind }) => kind !== 'Token' && kind !== 'Team')
     .map(({ name }) => name)
 }
 
 const ALL = [...OF_A, ...OF_B].map(({ name }) => name).toSorted()
 
-describe('a token for some labels sees', () => {
+describe('the token of a team sees', () => {
   test.each(['a', 'forApis', 'viewer'] as const)(
     'only its own definitions, in every call: %s',
     async (who) => {
@@ -107,7 +112,7 @@ describe('a token for some labels sees', () => {
         'GET /v1/diff?from=0',
         'GET /v1/history?limit=1000',
         'GET /v1/history?kind=Api&name=payroll',
-        'GET /v1/apis?label=team%3Db',
+        'GET /v1/teams/b',
         ...['shop', 'payroll', 'b', 'nobody'].map(
           (host) => `GET /v1/explain?url=http://${host}.example/shop`,
         ),
@@ -140,14 +145,14 @@ describe('a token for some labels sees', () => {
 
   test('its own revisions, page by page, without those that changed only other definitions', async () => {
     const message = 'payroll is late'
-    const put = { op: 'put', kind: 'Api', name: 'payroll', labels: B, spec: api('payroll.example') }
-    await as('admin', 'PUT /v1/apis/shop', { labels: A, spec: api('shop.example', '/old') })
+    const put = { op: 'put', kind: 'Api', name: 'payroll', ...B, spec: api('payroll.example') }
+    await as('admin', 'PUT /v1/apis/shop', { ...A, spec: api('shop.example', '/old') })
     for (const path of ['/1', '/2', '/3'])
       await as('admin', 'POST /v1/transactions', {
         message,
         operations: [{ ...put, spec: api('payroll.example', path) }],
       })
-    await as('admin', 'PUT /v1/apis/shop', { labels: A, spec: api('shop.example', '/new') })
+    await as('admin', 'PUT /v1/apis/shop', { ...A, spec: api('shop.example', '/new') })
     const pages: unknown[] = []
     let before = ''
     for (let page = 0; page < 2; page++) {
@@ -174,8 +179,8 @@ describe('a token for some labels sees', () => {
     const routes = [{ path: '/' }]
     const stock = { internal: true, routes, upstream: { targets: [{ url: 'http://127.0.0.1:9' }] } }
     const lobby = { hosts: ['lobby.example'], routes, upstream: { api: 'stock' } }
-    await as('admin', 'PUT /v1/apis/stock', { labels: B, spec: stock })
-    await as('admin', 'PUT /v1/apis/lobby', { labels: A, spec: lobby })
+    await as('admin', 'PUT /v1/apis/stock', { ...B, sharedWith: ['a'], spec: stock })
+    await as('admin', 'PUT /v1/apis/lobby', { ...A, spec: lobby })
     const url = 'GET /v1/explain?url=http://lobby.example/'
     expect((await as('a', url)).body.matched.next).toMatchObject({ matched: null, hidden: true })
     expect((await as('admin', url)).body.matched.next.matched).toMatchObject({ api: 'stock' })
@@ -185,57 +190,70 @@ describe('a token for some labels sees', () => {
   })
 })
 
-describe('a token for some labels writes', () => {
-  const put = { op: 'put', kind: 'Api', labels: A, spec: api('new.example') }
+describe('the token of a team writes', () => {
+  const put = { op: 'put', kind: 'Api', ...A, spec: api('new.example') }
 
-  test('definitions with these labels, in every call', async () => {
+  test('its own definitions, in every call', async () => {
     const spec = api('new.example')
-    expect((await as('a', 'PUT /v1/apis/new', { labels: A, spec })).status).toBe(201)
-    expect((await as('a', 'PUT /v1/apis/new', { labels: { ...A, x: 'y' }, spec })).status).toBe(200)
+    expect((await as('a', 'PUT /v1/apis/new', { ...A, spec })).status).toBe(201)
+    expect((await as('a', 'PUT /v1/apis/new', { labels: { x: 'y' }, spec })).status).toBe(200)
     expect((await as('a', 'DELETE /v1/apis/new')).status).toBe(200)
     const operations = [{ ...put, name: 'new' }]
     expect((await as('a', 'POST /v1/transactions', { operations })).status).toBe(200)
     expect((await as('a', 'POST /v1/consumers/shop-till/keys', {})).status).toBe(201)
   })
 
-  test('no definitions without them, and the refusal names the missing label', async () => {
+  test('no definitions for other teams', async () => {
     const spec = api('new.example')
-    for (const labels of [undefined, {}, B, { TEAM: 'a' }]) {
-      const reply = await as('a', 'PUT /v1/apis/new', { labels, spec })
-      expectForbidden(reply, 'labels', 'team=a')
-      // The last set lacks the label of the team.
-      expectForbidden(await as('a', 'PUT /v1/apis/shop', { labels, spec }), 'labels', 'team=a')
-    }
+    for (const name of ['new', 'shop'])
+      for (const team of ['default', 'b', 'nobody'])
+        expectForbidden(
+          await as('a', `PUT /v1/apis/${name}`, { team, spec }),
+          'team',
+          'omit `team`',
+        )
     const operations = [
       { ...put, name: 'new' },
-      { ...put, name: 'other', labels: B },
+      { ...put, name: 'other', ...B },
     ]
     for (const query of ['', '?dryRun=true']) {
       const many = await as('a', `POST /v1/transactions${query}`, { operations })
-      expectForbidden(many, 'operations.1.labels', 'team=a')
+      expectForbidden(many, 'operations.1.team')
     }
     expect((await names()).toSorted()).toEqual(ALL)
   })
 
-  test('no definitions of others, even if the new version has its labels', async () => {
+  test('no definitions of others, even if the new version names its team', async () => {
     const before = (await as('admin', 'GET /v1/config')).body.hash
     const spec = api('payroll.example')
-    expectForbidden(await as('a', 'PUT /v1/apis/payroll', { labels: A, spec }), '', 'team=a')
-    expectForbidden(await as('a', 'PUT /v1/apis/payroll-rest', { labels: A, spec }), '', 'team=a')
-    expectForbidden(await as('a', 'DELETE /v1/apis/payroll'), '', 'team=a')
-    expect((await as('a', 'PATCH /v1/apis/payroll', { labels: A })).status).toBe(404)
+    expectForbidden(
+      await as('a', 'PUT /v1/apis/payroll', { ...A, spec }),
+      '',
+      'belongs to another team',
+    )
+    expectForbidden(
+      await as('a', 'PUT /v1/apis/payroll-rest', { ...A, spec }),
+      '',
+      'belongs to another team',
+    )
+    expectForbidden(await as('a', 'DELETE /v1/apis/payroll'), '', 'belongs to another team')
+    expect((await as('a', 'PATCH /v1/apis/payroll', { ...A })).status).toBe(404)
     const same = { op: 'put', ifChanged: true, ...OF_B[6] }
     for (const operations of [
       [{ ...put, name: 'payroll' }],
       [{ op: 'delete', kind: 'Secret', name: 'payroll-secret' }],
       // The result of `ifChanged` would reveal whether the value is equal.
-      [{ ...same, labels: A }],
+      [{ ...same, ...A }],
     ]) {
       const reply = await as('a', 'POST /v1/transactions', { operations })
-      expectForbidden(reply, 'operations.0', 'team=a')
+      expectForbidden(reply, 'operations.0', 'belongs to another team')
     }
-    const definitions = [{ ...OF_B[1], labels: A }]
-    expectForbidden(await as('a', 'PUT /v1/config', { definitions }), 'definitions.0', 'team=a')
+    const definitions = [{ ...OF_B[1], ...A }]
+    expectForbidden(
+      await as('a', 'PUT /v1/config', { definitions }),
+      'definitions.0',
+      'belongs to another team',
+    )
     expect((await as('admin', 'GET /v1/config')).body.hash).toBe(before)
   })
 
@@ -260,12 +278,12 @@ describe('a token for some labels writes', () => {
     expect(there?.text.replaceAll('payroll-clerk', 'nobody')).toBe(nowhere?.text)
   })
 
-  test('no Defaults, whatever their labels, because they change the APIs of all', async () => {
+  test('no Defaults, because they change the APIs of all', async () => {
     const plugins = { 'test-guard': {} }
-    const mine = { labels: A, spec: { plugins } }
-    expectForbidden(await as('a', 'PUT /v1/defaults/default', mine), '', 'APIs of all teams')
+    const mine = { spec: { plugins } }
+    expectForbidden(await as('a', 'PUT /v1/defaults/default', mine), '', 'all teams')
     expect((await as('admin', 'PUT /v1/defaults/default', mine)).status).toBe(201)
-    expectForbidden(await as('a', 'DELETE /v1/defaults/default'), '', 'APIs of all teams')
+    expectForbidden(await as('a', 'DELETE /v1/defaults/default'), '', 'all teams')
     await as('a', 'PUT /v1/config', { definitions: [] })
     expect((await as('admin', 'GET /v1/defaults/default')).status).toBe(200)
   })
@@ -291,85 +309,34 @@ describe('a token for some labels writes', () => {
     expect(reply.body.detail).toContain('raftway get all --revision')
   })
 
-  test('no references to Secrets of others', async () => {
-    const introspection = (secret: string): object => ({
-      ...api('new.example'),
-      plugins: {
-        'test-token': {
-          url: 'https://evil.test/',
-          clientId: 'x',
-          clientSecret: { secret },
-        },
-      },
-    })
-    const place = 'spec.plugins.test-token.clientSecret'
-    for (const secret of ['payroll-secret', 'not-there-yet']) {
-      const reply = await as('a', 'PUT /v1/apis/new', { labels: A, spec: introspection(secret) })
-      expectForbidden(reply, place, 'usableBy')
-    }
-    await as('a', 'PUT /v1/secrets/shop-secret', { labels: A, spec: { value: 'x' } })
-    const own = await as('a', 'PUT /v1/apis/new', {
-      labels: A,
-      spec: introspection('shop-secret'),
-    })
-    expect(own.status, own.text).toBe(201)
-  })
-})
-
-describe('a token for some hosts', () => {
-  const put = (spec: object, kind = 'apis') =>
-    as('withHosts', `PUT /v1/${kind}/new`, { labels: A, spec })
-
-  test('writes routes for those hosts and paths', async () => {
-    for (const [host, path] of [
-      ['b.example', '/shop/'],
-      ['B.Example', '/shop/carts'],
-      ['x.a.example', '/'],
-      ['*.y.a.example', '/'],
-    ] as const) {
-      const reply = await put(api(host, path))
-      expect(reply.status, reply.text).toBeLessThan(202)
-    }
+  test('reverts of its own revisions, and learns no names from those of others', async () => {
+    const created = await as('admin', 'PUT /v1/upstreams/payroll-2', { ...B, spec: UPSTREAM })
+    const deleted = await as('admin', 'DELETE /v1/upstreams/payroll-2')
+    const own = await as('a', 'PUT /v1/apis/new', { spec: api('new.example') })
+    const revert = ({ body }: Reply) => as('a', 'POST /v1/revert', { revisions: [body.revision] })
+    for (const written of [created, deleted])
+      expect(await revert(written)).toMatchObject({
+        status: 403,
+        text: expect.not.stringContaining('payroll'),
+      })
+    expect((await revert(own)).status).toBe(200)
   })
 
-  test('writes no routes for other hosts or paths', async () => {
-    expectForbidden(await put(api('payroll.example')), 'spec.hosts.0', 'b.example/shop/')
-    expectForbidden(
-      await put(api('b.example', '/admin')),
-      'spec.routes.0.path',
-      'begin with /shop/',
-    )
-    const { hosts: _, ...everywhere } = api('x') as { hosts: unknown }
-    expectForbidden(await put(everywhere), 'spec.hosts', 'b.example/shop/')
+  test('routes for the hosts and paths of its Team, and does not learn who serves others', async () => {
     const stream = { port: 8443, upstream: UPSTREAM }
-    expectForbidden(await put(stream, 'streams'), 'spec.sni', 'b.example/shop/')
-    expectForbidden(await put({ ...stream, sni: ['b.example'] }, 'streams'), 'spec.sni.0')
-    expect((await put({ ...stream, sni: ['x.a.example'] }, 'streams')).status).toBe(201)
-  })
-
-  test('may list many hosts, and forwarding keeps all of them', async () => {
-    const hosts = Array.from({ length: 250 }, (_, at) => `${'x'.repeat(12)}${at}.a.example`)
-    const labels = A
-    const token = await addToken(running, 'many', {
-      role: 'editor',
-      scope: { labels, hosts },
-    })
-    const write = (host: string, at: number) =>
-      callAs(token, running.url(at), 'PUT /v1/apis/new', { json: { labels, spec: api(host) } })
-    for (const at of [0, 1]) {
-      expect((await write(hosts[249] ?? '', at)).status).toBeLessThan(202)
-      expectForbidden(await write('y.a.example', at), 'spec.hosts.0', 'and 245 more')
+    for (const [kind, spec, path] of [
+      ['apis', api('B.Example', '/shop/carts'), undefined],
+      ['apis', api('*.y.a.example'), undefined],
+      ['apis', api('payroll.example'), 'spec.hosts.0'],
+      ['apis', api('b.example', '/admin'), 'spec.routes.0.path'],
+      ['apis', { routes: [{ path: '/' }], upstream: UPSTREAM }, 'spec.hosts'],
+      ['streams', stream, 'spec.sni'],
+      ['streams', { ...stream, sni: ['b.example'] }, 'spec.sni.0'],
+      ['streams', { ...stream, sni: ['x.a.example'] }, undefined],
+    ] as const) {
+      const { body, text } = await as('a', `PUT /v1/${kind}/new`, { spec })
+      expect([body.status, body.issues?.[0].path], text).toEqual([path && 422, path])
+      expect(text).not.toMatch(/payroll(?!\.example)/)
     }
-    const tooMany = hosts.map((host) => `${host}/shop/carts/`)
-    const made = addToken(running, 'more', {
-      role: 'editor',
-      scope: { labels, hosts: tooMany },
-    })
-    await expect(made).rejects.toThrow(/TOKEN_SCOPE_BYTES_MAX/)
-  })
-
-  test('does not learn which API has a route on a host outside its scope', async () => {
-    const reply = await put(api('payroll.example'))
-    expect(reply.text).not.toContain('"payroll"')
   })
 })

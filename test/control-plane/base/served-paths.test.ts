@@ -1,10 +1,11 @@
-// Goal: a token for some hosts and paths can never capture requests for other hosts or paths, in any spelling. Method: a table written
+// Goal: a Team with some hosts and paths can never capture requests for other hosts or paths, in any spelling. Method: a table written
 // by hand, then random routes and random requests, compared with the gateway's own matching.
 // @module-tag slow
 import '../../kit/test-plugins.ts'
 import * as fc from 'fast-check'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { findUnservedParts, readPlaces } from '#shared/routing/teams/served-hosts.ts'
+import { Teams } from '#shared/routing/teams/teams.ts'
+import { findViolations } from '#shared/routing/teams/violations.ts'
 import { MATCHES, type RouteSpec } from '#shared/definitions/api.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
@@ -13,8 +14,11 @@ import { api, request } from '../../shared/routing/samples.ts'
 import { anAuthority, aPair } from '../tls/certificates.ts'
 
 function pathsOutside(definition: DefinitionInput, hosts: readonly string[]): readonly string[] {
-  return findUnservedParts(definition, readPlaces(hosts)).map(({ path }) =>
-    path.replace('spec.', ''),
+  const spec = { groups: ['default'], hosts: [...hosts] }
+  const teams = new Teams([{ kind: 'Team', name: 'a', spec }])
+  const config = { teams, find: () => undefined, findIssuer: () => undefined }
+  return findViolations({ ...definition, team: 'a' }, config).flatMap(({ type, path }) =>
+    type === 'host' ? path.replace('spec.', '') : [],
   )
 }
 

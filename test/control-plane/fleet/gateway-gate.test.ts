@@ -41,7 +41,6 @@ function apiSpec(group: string, plugins: object = {}): object {
 
 async function start(bounds: Partial<ApiBounds> = {}): Promise<void> {
   await cluster.found(1, { auth: 'on', bounds })
-  await write('defaults/default', { credentialGroups: ['a', 'b'] })
   await write('consumers/ada', { quotas: [DAILY] })
   for (const group of ['a', 'b']) {
     await write(
@@ -191,20 +190,6 @@ test('a node keeps only a bounded part of a large report', async () => {
   await post('a-1', 'report', { ...REPORT, failing, labels })
   const [listed] = (await asAdmin('GET /v1/gateways')).body.items
   expect([listed.failing.length, Object.keys(listed.labels).length]).toEqual([32, 32])
-})
-
-test('an editor of one group cannot reset a quota that also counts in another', async () => {
-  await start()
-  await post('b-1', 'usage', usage({}))
-  const reset = async (name: string, groups: string[]) =>
-    (
-      await callAs(
-        await addToken(cluster, name, { role: 'editor', groups }),
-        cluster.url(0),
-        'POST /v1/consumers/ada/quotas/calls/reset',
-      )
-    ).status
-  expect([await reset('one', ['a']), await reset('both', ['a', 'b'])]).toEqual([403, 200])
 })
 
 test('a node starts from a log that holds an impossible period, and the quota still works', async () => {

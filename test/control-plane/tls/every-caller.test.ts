@@ -134,9 +134,16 @@ test.each(['editor', 'viewer'] as const)(
 )
 
 test.each(['editor', 'viewer'] as const)(
-  'token of role %s for some labels: no calls about all definitions',
+  'token of role %s for one team: no calls about all definitions',
   async (role) => {
-    const token = await tokenOf({ role, scope: { labels: { team: 'a' } } })
+    const { node, ca, admin } = cluster
+    await call(`${node.server.apiUrl}/v1/teams/a`, {
+      ca,
+      token: admin,
+      method: 'PUT',
+      body: { spec: {} },
+    })
+    const token = await tokenOf({ role, team: 'a' })
     // Defaults concern every API, and so does a purge that names none.
     const ofAll = [
       'GET /v1/watch',

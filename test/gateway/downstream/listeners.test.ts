@@ -326,7 +326,7 @@ test('targets are verified by subjectAltNames, and get the current client certif
     return {
       kind: 'Secret',
       name: 'identity',
-      spec: { groups: ['*'], value: pair.certificate + pair.key, ...more },
+      spec: { value: pair.certificate + pair.key, ...more },
     }
   }
   const expecting = (...subjectAltNames: string[]) => {

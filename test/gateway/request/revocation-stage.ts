@@ -12,7 +12,7 @@ import { startRawTarget, type TestTarget } from '../support/target.ts'
 import { until } from '../../kit/until.ts'
 
 /** Upgrades clients that request it, streams to the others, and repeatedly sends `tick` to all of them. */
-async function tickingTarget(): Promise<TestTarget> {
+export async function tickingTarget(): Promise<TestTarget> {
   const target = await startRawTarget((socket, data) => {
     const isTunnel = data.includes('Upgrade: echo')
     const head = isTunnel
@@ -50,7 +50,11 @@ export async function stage(
 }
 
 /** A stream and a tunnel with some credentials, both open. */
-async function open(gateway: OneWorker, name: string, fields: string): Promise<readonly Socket[]> {
+export async function open(
+  gateway: Pick<OneWorker, 'port'>,
+  name: string,
+  fields: string,
+): Promise<readonly Socket[]> {
   const upgrade = 'Connection: Upgrade\r\nUpgrade: echo\r\n'
   const sockets = [await openRaw(gateway.port), await openRaw(gateway.port)]
   for (const [at, socket] of sockets.entries()) {
@@ -60,7 +64,8 @@ async function open(gateway: OneWorker, name: string, fields: string): Promise<r
   return sockets
 }
 
-function ticks(socket: Socket): Promise<string> {
+/** Waits for the next tick. */
+export function ticks(socket: Socket): Promise<string> {
   return readUntil(socket, (text) => text.includes('tick'))
 }
 

@@ -4,7 +4,8 @@
 import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import type { DefinitionChange } from '#shared/definitions/changes.ts'
-import { parseKind, type Definition, type Kind } from '#shared/definitions/kinds.ts'
+import { parseKind, SHARED_KINDS, type Definition, type Kind } from '#shared/definitions/kinds.ts'
+import { hasGroup } from '#shared/base/groups.ts'
 import { Random } from '#shared/base/random.ts'
 import { GroupIndex, hashed, type HashedDefinition } from '#shared/routing/groups/group-index.ts'
 import { tableOfGroup } from '#shared/routing/groups/group-table.ts'
@@ -15,6 +16,7 @@ import { groupView, hashOfView, PLACED_GROUPS, placementOf } from '../../checker
 import { indexOf, storedAt } from './group-indexes.ts'
 
 const TARGETS = { targets: [{ url: 'http://127.0.0.1:9' }] }
+const TEAMS = ['n0', 'n1']
 /** A build may lack the kinds of extensions. */
 const KINDS = [
   'Api',
@@ -27,6 +29,8 @@ const KINDS = [
   'Sink',
   'Webhook',
   'Plan',
+  'Consumer',
+  'Team',
 ].flatMap((name) => parseKind(name) ?? [])
 
 function api(name: string, spec: object = {}): object {
@@ -36,12 +40,22 @@ function api(name: string, spec: object = {}): object {
 function randomInput(kind: Kind, at: number, random: Random): object {
   const any = () => `n${random.below(6)}`
   const maybe = (value: object) => (random.below(2) === 0 ? value : {})
-  const headers = () => ({ 'test-headers': { request: { set: { a: 'b' } } } })
+  const pick = <T>(...all: T[]) => all[random.below(all.length)]
+  const team = kind === 'Team' ? TEAMS[at % 2] : pick(undefined, ...TEAMS)
+  const headers = () => ({ 'test-headers': { request: { set: { a: `{{secret.${any()}}}` } } } })
   const { groups } = placementOf(random.below(7)) as { readonly groups?: string[] }
   const specs: Record<string, () => object> = {
     Api: () => ({
       ...(at >= 3 ? { internal: true } : placementOf(random.below(35))),
-      routes: [{ path: '/', ...maybe({ plugins: { 'test-key': random.below(3) === 0 && {} } }) }],
+      ...(at < 3 && random.below(4) > 0 && { hosts: [`${team}.test`] }),
+      routes: [
+        { path: '/', ...maybe({ plugins: { 'test-key': random.below(3) > 0 && {} } }) },
+        {
+          path: '/other',
+          upstream: pick<unknown>(any(), TARGETS),
+          ...maybe({ plugins: { 'test-headers': false } }),
+        },
+      ],
       // Calls go only to higher numbers, so they form no cycle.
       upstream:
         at < 5 && random.below(2) === 0
@@ -50,10 +64,9 @@ function randomInput(kind: Kind, at: number, random: Random): object {
     }),
     Stream: () => ({ ...(groups && { groups }), port: 9_000, upstream: any() }),
     Upstream: () => TARGETS,
-    Secret: () => ({ groups, value: 'x' }),
+    Secret: () => ({ value: 'x', hosts: [] }),
     Defaults: () => ({
-      credentialGroups: groups,
-      plugins: { ...headers(), ...maybe({ 'test-key': {} }) },
+      plugins: { ...maybe(headers()), ...maybe({ 'test-key': {} }) },
     }),
     Sink: () => ({
       http: { url: 'http://127.0.0.1:9', authorization: { secret: any() } },
@@ -65,11 +78,25 @@ function randomInput(kind: Kind, at: number, random: Random): object {
       ...maybe({ apis: [any()] }),
       ...maybe({ authorization: { secret: any() } }),
     }),
-    Plan: () => ({ groups }),
+    Plan: () => pick({}, { access: [{ api: any() }] }, { access: [{ api: `n${at % 3}` }] }) ?? {},
+    Consumer: () => ({
+      ...maybe({ groups }),
+      plans: pick([], [any()], [...new Set([any(), any()])]),
+    }),
+    Team: () => ({
+      groups: pick(['*'], ['*'], ['a'], ['b'], ['a', 'b', 'default']),
+      hosts: random.below(5) === 0 ? [] : [`${team}.test`],
+      targets: random.below(5) === 0 ? [] : ['127.0.0.1'],
+      accept: pick([], ['default'], ['default', ...TEAMS.filter((each) => each !== team)]),
+    }),
   }
   const input = {
     kind,
-    name: kind === 'Defaults' ? 'default' : `n${at}`,
+    name: kind === 'Defaults' ? 'default' : kind === 'Team' ? team : `n${at}`,
+    ...(kind !== 'Defaults' && kind !== 'Team' && { team }),
+    ...(SHARED_KINDS.includes(kind) && {
+      sharedWith: pick(undefined, ['n0'], ['default', 'n1'], ['*'], ['*']),
+    }),
     labels: { team: any() },
     spec: specs[kind]?.(),
   }
@@ -82,14 +109,18 @@ test.each([1, 2, 3])(
     const random = new Random(seed)
     const index = new GroupIndex()
     const config = new Map<string, Definition>()
-    for (let revision = 1; revision <= 250; revision++) {
+    const teams = TEAMS.map((_, at) => storedAt(randomInput('Team', at, random), 1))
+    for (const team of teams) config.set(`Team/${team.name}`, team)
+    runToEnd(index.apply(teams.map((team) => ({ op: 'put', definition: hashed(team) }))))
+    const seen = new Set<string>()
+    for (let revision = 1; revision <= 400; revision++) {
       const changes = Array.from(
         { length: 1 + random.below(4) },
         (): DefinitionChange<HashedDefinition> => {
           const kind = KINDS[random.below(KINDS.length)] ?? 'Api'
           const definition = storedAt(randomInput(kind, random.below(6), random), revision)
           const { name } = definition
-          if (random.below(3) === 0) {
+          if (random.below(4) === 0 && kind !== 'Team') {
             config.delete(`${kind}/${name}`)
             return { op: 'delete', kind, name }
           }
@@ -99,14 +130,30 @@ test.each([1, 2, 3])(
       )
       runToEnd(index.apply(changes))
       for (const group of PLACED_GROUPS) {
-        const wanted = groupView(config.values(), group)
         const texts = index.definitionsOf(group).map(({ text }) => text)
-        expect(texts.toSorted(), `${group} at ${revision}`).toEqual([...wanted.values()].toSorted())
-        expect(index.hashOf(group).toHex()).toBe(hashOfView(wanted))
+        const consumers = [...config.values()]
+          .filter((each) => each.kind === 'Consumer')
+          .filter((each) => hasGroup(index.groupsOfConsumer(each), group))
+        const found = [...texts, ...consumers.map((each) => JSON.stringify(each))].map(summarize)
+        const wanted = [...groupView(config.values(), group).values()].map(summarize)
+        expect(found.toSorted(), `${group} at ${revision}`).toEqual(wanted.toSorted())
+        expect(index.hashOf(group).toHex()).toBe(
+          hashOfView(new Map(texts.map((text) => [text, text]))),
+        )
+        for (const each of found) seen.add(each.replace(/\/\S+ \d+/, ''))
       }
     }
+    expect([...seen]).toEqual(
+      expect.arrayContaining(['Api ', 'Api 0', 'Api 1', 'Api 0,1', 'Consumer ', 'Team ']),
+    )
   },
 )
+
+/** The version of a definition, and its closed routes. */
+function summarize(text: string): string {
+  const { kind, name, revision, closed } = JSON.parse(text) as Definition
+  return `${kind}/${name} ${revision} ${closed?.routes.join() ?? ''}`
+}
 
 test('a group receives the Secrets and Upstreams that plugins name', () => {
   const plugins = {

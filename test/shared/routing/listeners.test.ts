@@ -2,7 +2,6 @@ import '../../kit/test-plugins.ts'
 import { expect, test } from 'vitest'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
 import { portOfUrl } from '#shared/routing/listeners.ts'
-import { findUnservedParts, readPlaces } from '#shared/routing/teams/served-hosts.ts'
 import {
   applyChanges,
   compileTable,
@@ -122,10 +121,4 @@ test('explain reports the port of the URL', () => {
   expect(urls.map(portOfUrl)).toEqual([80, 443, 81, undefined])
   const { candidates } = explain(tableOf(api('a', { ports: [1, 2] })), request(80))
   expect(candidates).toMatchObject([{ reason: 'port 80 is not 1 or 2' }])
-})
-
-test('a token that is limited to hosts cannot write a Listener', () => {
-  expect(findUnservedParts(listener('a'), readPlaces(['a.x']))).toMatchObject([
-    { path: 'spec.port' },
-  ])
 })

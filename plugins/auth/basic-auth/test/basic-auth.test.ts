@@ -11,6 +11,7 @@ import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { withRevision } from '#shared/definitions/parse.ts'
 import { consumerSpecSchema } from '#shared/definitions/consumers/consumer.ts'
 import type { Consumers } from '#gateway/callers/consumers/consumers.ts'
+import { TeamConsumers } from '#gateway/callers/consumers/team-consumers.ts'
 import { Secrets } from '#gateway/callers/secrets/secrets.ts'
 import { basicAuth } from '../setup.ts'
 import { PASSWORDS_AT_ONCE_MAX, PASSWORDS_WAITING_MAX, Passwords } from '../passwords.ts'
@@ -121,7 +122,8 @@ describe('a comparison', () => {
   const HELD = errorReply('TOO_MANY_ATTEMPTS')
 
   /** Calls the plugin directly: a promise shows that a password was verified. */
-  function asking(consumers: Consumers) {
+  function asking(all: Consumers) {
+    const consumers = new TeamConsumers(all, 'default')
     const { authenticate } = basicAuth({}, { consumers, secrets: new Secrets([]) })
     return (password: string, lockout: Lockout = () => null) => {
       const exchange = { header: () => basic('ada', password).slice('Authorization: '.length) }

@@ -22,6 +22,7 @@ import {
 } from 'raftway/testing'
 import plugin from '../plugin.ts'
 import { jwt } from '../setup.ts'
+import { TeamConsumers } from '#gateway/callers/consumers/team-consumers.ts'
 import { Secrets } from '#gateway/callers/secrets/secrets.ts'
 import { RequestContext } from '#gateway/request/context.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
@@ -623,7 +624,7 @@ describe('keys at a URL', () => {
   test('a cached token needs no key and no promise', async () => {
     const issuer = await startIssuer(rsa)
     const parts = {
-      consumers: new OneConsumerStore().consumers,
+      consumers: new TeamConsumers(new OneConsumerStore().consumers, 'default'),
       secrets: new Secrets([]),
       send: urlSender(OPEN_GUARD),
       epochMs: () => START_MS,

@@ -36,7 +36,7 @@ const HINTS = {
 const SENDERS = {
   edge: { role: 'gateway', groups: ['edge'], names: ['edge-*'] },
   partner: { role: 'gateway', groups: ['partner'], names: ['partner-*'] },
-  editor: { role: 'editor', groups: ['edge'] },
+  editor: { role: 'editor', team: 'edge' },
   viewer: { role: 'viewer' },
   node: { role: 'node' },
   admin: { role: 'admin' },
@@ -79,6 +79,7 @@ beforeAll(async () => {
   })
   await api('partner', { 'test-key': {} })
   await api('edge', {})
+  await write('teams/edge', { groups: ['edge'] })
   for (const [name, spec] of Object.entries({
     ...SENDERS,
     shop: { role: 'gateway', groups: ['shop'] },

@@ -7,13 +7,14 @@ import { expect, test } from 'vitest'
 import { z } from 'zod'
 import {
   kindNames,
+  kindRules,
   parseKind,
   writerOf,
   type DefinitionInput,
   type Kind,
 } from '#shared/definitions/kinds.ts'
 import { findSecretUses } from '#shared/definitions/secrets/secret-uses.ts'
-import { kindsNamingSecrets, isSecretSchema } from '#shared/definitions/secrets/secret.ts'
+import { isSecretSchema } from '#shared/definitions/secrets/secret.ts'
 import { specSchemas } from '#shared/definitions/spec-schemas.ts'
 import { secretNameSchema } from '#shared/schemas/common.ts'
 
@@ -73,9 +74,14 @@ function placeOf({ kind, path }: { kind: Kind; path: readonly string[] }): strin
 test('every field that references a Secret is listed with its path', () => {
   const naming = FIELDS.filter(({ schema }) => schema === SECRET_NAME)
   // Only an extension gives Certificates such fields.
-  const kinds = kindsNamingSecrets().filter(
-    (kind) => kind !== 'Certificate' || parseKind('AcmeOrder'),
-  )
+  const kinds = [
+    'Api',
+    'Defaults',
+    'Upstream',
+    'Stream',
+    ...(parseKind('AcmeOrder') ? ['Certificate'] : []),
+    ...kindNames().filter((kind) => kindRules().get(kind)?.referencesSecrets !== undefined),
+  ]
   expect(new Set(naming.map(({ kind }) => kind))).toEqual(new Set(kinds))
   const found = naming.map(({ kind, path }) => [
     placeOf({ kind, path }),

@@ -105,19 +105,16 @@ test('access records have the group of the gateway', async () => {
   await expect.poll(log).toContain('"group":"shop"')
 })
 
-test('apply and key create warn about a key that cannot work, and --groups fixes it', async () => {
+test('a key works in any group, and key create warns if the `groups` of its Consumer prevent that', async () => {
   await node.empty()
-  const consumer = { kind: 'Consumer', name: 'ada', spec: {} }
+  const consumer = { kind: 'Consumer', name: 'ada', spec: { groups: ['cart'] } }
   const orders = api('orders', { groups: ['shop'], plugins: { 'key-auth': {} } })
-  expect(await apply('--dry-run', orders, consumer)).toContainEqual(
-    expect.stringContaining('set `groups: [shop]`'),
-  )
   await apply('--wait', orders, consumer)
   expect((await node.run('key create ada --apis orders')).said).toContain(
     'warning: Consumer/ada cannot be used with the API "orders"',
   )
-  await node.run('consumer plan create gold --groups shop,cart')
-  for (const options of ['bob --groups shop', 'cy --plan gold']) {
+  await node.run('consumer plan create gold')
+  for (const options of ['bob --groups shop', 'cy --plan gold', 'dee']) {
     const { out, said } = await node.run(`consumer create ${options} --with-key --wait`)
     const headers = { 'x-api-key': out.trim() }
     const response = await fetch(`http://127.0.0.1:${gateway.httpPort}/orders`, { headers })

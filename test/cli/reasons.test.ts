@@ -158,8 +158,8 @@ test('a team sees neither the targets nor the past routes of other teams', async
     targets,
     discoveryFailures,
   }
-  await callAs(cluster.adminToken, url, 'POST /v1/gateways/gw1/report', {
-    json: { ...report, group: 'a' },
+  await callAs(cluster.adminToken, url, 'POST /v1/gateways/gw1/report?group=a', {
+    json: report,
   })
   const seenBy = async (token: string) => (await callAs(token, url, 'GET /v1/targets')).body.items
   expect(await seenBy(cluster.adminToken)).toHaveLength(2)

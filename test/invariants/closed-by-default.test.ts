@@ -46,8 +46,8 @@ async function reset(definitions: readonly Written[] = []): Promise<void> {
   for (const { kind, name, spec } of cluster.node(0).state.view('Rollout'))
     if (kind === 'Rollout' && spec.state === 'running')
       await admin(`POST /v1/rollouts/${name}/abort`, {})
-  const { status, text: body } = await admin('PUT /v1/config', { definitions })
-  expect({ status, body }).toMatchObject({ status: 200 })
+  const { status, body } = await admin('PUT /v1/config', { definitions })
+  expect([status, body.issues]).toEqual([200, undefined])
 }
 
 const HOW = fc.constantFrom('transactions', 'rollouts')

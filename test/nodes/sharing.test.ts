@@ -131,7 +131,7 @@ test('a narrower Team withdraws its Streams, Listeners and Certificates where it
   const pair = await (await TestAuthority.make('ca')).issue(['a.test'])
   const specs = {
     Certificate: pair,
-    Listener: { port: 9_000 },
+    Listener: { port: 9_000, protocol: 'http' },
     Stream: { port: 9_001, upstream: 'tcp://127.0.0.1:9' },
   }
   await a.put(

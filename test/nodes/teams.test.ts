@@ -103,11 +103,10 @@ test('an API inherits from Defaults only what is shared with its team', async ()
   await admin.put({ ...secret({ hosts: [] }), sharedWith: ['*'] }, defaults)
 })
 
-test("a Consumer's roles count only at the APIs of teams that accept its team", async () => {
+test('a Consumer with the role admin is unknown to a team that does not accept its team', async () => {
   const { a, b, admin, gateway, received } = await startTeams()
-  const plugins = { 'test-key': {}, 'test-guard': { role: 'admin' } }
   await admin.put(team('b', { hosts: ['127.0.0.1'] }))
-  await b.put(b.api('payroll', { groups: ['b', 'edge'], hosts: ['127.0.0.1'], plugins }))
+  await b.put(b.api('payroll', { groups: ['b', 'edge'], hosts: ['127.0.0.1'], ...WITH_KEYS }))
   await a.put(a.api('shop', { groups: ['edge'], hosts: ['a.test'], ...WITH_KEYS }))
   const { warnings } = await a.put(
     plan('gold', { access: [{ api: 'payroll' }, { api: 'shop' }] }),
@@ -169,7 +168,7 @@ test('teams count a quota by label separately, and cannot reset that of another'
     })
   const counts = ['a', 'b'].map((name) => {
     const quota = `calls:${name}:org=acme`
-    return { consumer: quota, quota, used: 5, startMs: null, periodMs: 3_600_000 }
+    return { consumer: name, quota, used: 5, startMs: null, periodMs: 3_600_000 }
   })
   await as(await tokenOf('a'))('POST /v1/gateways/gw-a/usage', {
     source: 'source-a',
@@ -199,7 +198,10 @@ test('a definition stays within the lists of its Team, whoever writes it', async
       a.api('x', { groups: ['edge'], hosts: ['a.test'], upstream: 'app' }),
       /^422 spec.upstream connects to app/,
     ],
-    [of('Listener', { groups: ['edge'], port: 9_000 }), /^422 spec.port .* another team also uses/],
+    [
+      of('Listener', { groups: ['edge'], port: 9_000, protocol: 'http' }),
+      /^422 spec.port .* another team also uses/,
+    ],
     [
       of('Certificate', { groups: ['edge'], ...own, default: true }),
       /^422 spec.default .* another team also uses/,
@@ -212,7 +214,7 @@ test('a definition stays within the lists of its Team, whoever writes it', async
   await a.put(
     a.api('x', { hosts: ['b.test'] }),
     a.api('y', { upstream: 'app' }),
-    of('Listener', { groups: ['a'], port: 9_000 }),
+    of('Listener', { groups: ['a'], port: 9_000, protocol: 'http' }),
     of('Certificate', { groups: ['a'], ...own, default: true }),
   )
   expect(refusal(await admin.write(team('b', { groups: ['a'] })))).toMatch(
@@ -308,7 +310,7 @@ test.for([{ default: true }, { hosts: ['*.shop.test'] }])(
         { groups: ['*'] },
       ])
         expect(refusal(await a.write(own(more)))).toMatch(
-          /^422 spec.clients would serve a.shop.test/,
+          /^422 spec.clients .*would serve a.shop.test/,
         )
     }
   },

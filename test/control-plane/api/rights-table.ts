@@ -25,7 +25,7 @@ export const MAY: Rights = {
   ...Object.fromEntries(
     kindNames().flatMap((kind) => {
       const { plural } = kindSpecs()[kind]
-      const writers = kind === 'Token' || kind === 'Revocation' ? NOBODY_ELSE : WRITERS
+      const writers = ['Team', 'Token', 'Revocation'].includes(kind) ? NOBODY_ELSE : WRITERS
       const reading = [
         [`GET /v1/${plural}`, READERS],
         [`GET /v1/${plural}/{name}`, READERS],

@@ -124,7 +124,9 @@ test('a write is checked against the Secrets after it, also when the whole confi
   // A stricter Secret keeps existing definitions, but gateways stop sending the Secret there.
   expect((await send([elsewhere])).status).toBe(200)
   const config = await callAs(editor, running.url(1), 'GET /v1/config')
-  const definitions = config.body.definitions.filter(({ kind }: Named) => kind !== 'Token')
+  const definitions = config.body.definitions.filter(
+    ({ kind }: Named) => kind !== 'Token' && kind !== 'Team',
+  )
   const replace = (change: (each: Named) => object): Promise<Reply> =>
     callAs(editor, running.url(1), 'PUT /v1/config', {
       json: { definitions: definitions.map(change) },
@@ -137,6 +139,7 @@ test('a write is checked against the Secrets after it, also when the whole confi
 })
 
 test('Defaults cannot send a Secret to the targets of all APIs', async () => {
+  await callAs(limited, running.url(1), 'PUT /v1/config', { json: { definitions: [] } })
   const naming = (secret: string) => ({
     plugins: {
       'test-headers': { request: { set: { Authorization: `Bearer {{secret.${secret}}}` } } },

@@ -79,11 +79,13 @@ test('a Team connects only to the targets that it lists, wherever a definition h
       await reset([
         { kind: 'Upstream', name: 'theirs', sharedWith, spec: targets(`http://${target}`) },
         { kind: 'Secret', name: 'key', team: 'a', spec: { value: 'k'.repeat(32) } },
-        { kind: 'Plan', name: 'free', team: 'a', spec: { access: [] } },
+        { kind: 'Plan', name: 'free', team: 'a', spec: { access: [{ api: 'shop' }] } },
       ])
       const isForAll = place === 'Defaults'
       const written = { ...dialler(target), ...(!isForAll && { team: 'a' }) }
-      const { status, text: body } = await write(isForAll ? token : by, [written], how)
+      // The token of a team may not set up a portal.
+      const author = isForAll ? token : place === 'portal' ? cluster.adminToken : by
+      const { status, text: body } = await write(author, [written], how)
       const reason = /^(reference|provider|fetch)$/.test(place)
         ? '`sharedWith`'
         : /`targets`|discovers targets/

@@ -1,7 +1,7 @@
 // A write may not add a violation of the rules in `shared/routing/teams/violations.ts`. The exception is a write that takes something
 // away: an owner can always stop sharing, and an administrator can always narrow a Team. It gets warnings instead.
 import { RaftwayError } from '#shared/base/errors.ts'
-import { filterInSteps } from '#shared/base/steps.ts'
+import { filterInSteps, mapInSteps } from '#shared/base/steps.ts'
 import { DEFAULTS_KEY, definitionKey } from '#shared/definitions/changes.ts'
 import {
   extensionKinds,
@@ -52,7 +52,7 @@ export function changesOwnership({ kind, before, after }: StoredChange): boolean
 
 /** Returns the violations that a write adds as issues, and those that follow from what it takes away as warnings. Yields after each definition. */
 export function* checkTeams(write: ProposedWrite): Generator<undefined, readonly Finding[]> {
-  const context = describe(write)
+  const context = yield* describe(write)
   const findings: Finding[] = []
   for (const definition of write.edited) {
     yield
@@ -68,7 +68,7 @@ export function* checkTeams(write: ProposedWrite): Generator<undefined, readonly
   return [...Map.groupBy(findings, keyOf).values()].flatMap((same) => same.slice(0, 1))
 }
 
-function describe(write: ProposedWrite): Context {
+function* describe(write: ProposedWrite): Generator<undefined, Context> {
   const teams = new Teams(write.stored.listOf('Team'))
   const changesTeams = write.changes.some(({ kind }) => kind === 'Team')
   const changed = write.changes.filter((change) => {
@@ -83,7 +83,7 @@ function describe(write: ProposedWrite): Context {
       )
     return after === null || changesOwnership(change)
   })
-  const ofIssuers = write.changes.flatMap((change) => {
+  const ofIssuers = yield* mapInSteps(write.changes, (change) => {
     const keys =
       change.kind === 'Api'
         ? [change.before, change.after].map((each) => issuerKeyOf(each?.value))
@@ -105,7 +105,7 @@ function describe(write: ProposedWrite): Context {
     },
     changed: new Map([
       ...changed.map((each) => [definitionKey(each.kind, each.name), each] as const),
-      ...ofIssuers,
+      ...ofIssuers.flat(),
     ]),
   }
 }
@@ -319,7 +319,7 @@ export function* refuseStagedViolations(
   write: ProposedWrite,
 ): Generator<undefined, readonly Finding[]> {
   if (!write.stored.mayHaveRollouts) return []
-  const { before, after, changed } = describe(write)
+  const { before, after, changed } = yield* describe(write)
   const running = write
     .listOf('StagedChange')
     .flatMap((each) => (each.kind === 'StagedChange' ? each : []))

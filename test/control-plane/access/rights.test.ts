@@ -38,9 +38,9 @@ test('each role has exactly the rights in the table', () => {
   for (const role of ROLES) expect(missingRight({ role, kinds: null }, 'open')).toBeNull()
 })
 
-test('only an admin writes tokens and revocations', () => {
+test('only an admin writes Teams, tokens and revocations', () => {
   for (const kind of kindNames()) {
-    const isAccess = kind === 'Token' || kind === 'Revocation'
+    const isAccess = ['Team', 'Token', 'Revocation'].includes(kind)
     const need = { right: 'write', kind } as const
     if (
       [

@@ -18,7 +18,9 @@ const REFERENCES = {
 /** The definitions that a group must have, as texts by key. An API with closed routes has their indexes in `closed.routes`. */
 export function groupView(config: Iterable<Definition>, group: string): Map<string, string> {
   const all = [...config]
+  const hasTeams = all.some(({ team }) => team !== undefined)
   const served = all.flatMap((each): Definition[] => {
+    if (!hasTeams) return [each]
     if (each.kind !== 'Api') return isWithheld(each, all) ? [] : [each]
     const routes = closedRoutes(each, all)
     return [routes.length === 0 ? each : { ...each, closed: { routes, reason: '' } }]

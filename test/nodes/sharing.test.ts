@@ -156,6 +156,20 @@ test('a narrower Team withdraws its Streams, Listeners and Certificates where it
   expect([await received('a'), await received('c')]).toEqual([all, all])
 })
 
+test.for([{ groups: ['a'] }, { hosts: [] }])(
+  'a team cannot add closed routes where its Team, with %j, no longer serves',
+  async (lists) => {
+    const { a, admin } = await startTeams()
+    const shop = a.api('shop', { groups: ['edge'], hosts: ['a.test'] })
+    await a.put({ ...shop, sharedWith: ['b'] })
+    await admin.put(team('a', lists))
+    const wider = { ...shop, spec: { ...shop.spec, routes: [{ path: '/' }, { path: '/login' }] } }
+    expect((await a.write(wider)).status).toBe(422)
+    await a.put(shop)
+    await a.put({ ...wider, spec: { ...wider.spec, groups: ['a'] } })
+  },
+)
+
 test('neither a revert nor a rollback restores an owner, sharing or a Team', async () => {
   const { admin, pool, cluster } = await startSharing()
   const gold = { ...plan('gold'), team: 'a' }

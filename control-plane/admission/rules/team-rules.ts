@@ -1,5 +1,6 @@
 // A write may not add a violation of the rules in `shared/routing/teams/violations.ts`. The exception is a write that takes something
 // away: an owner can always stop sharing, and an administrator can always narrow a Team. It gets warnings instead.
+import { isDeepStrictEqual } from 'node:util'
 import { RaftwayError } from '#shared/base/errors.ts'
 import { filterInSteps, mapInSteps } from '#shared/base/steps.ts'
 import { DEFAULTS_KEY, definitionKey } from '#shared/definitions/changes.ts'
@@ -117,7 +118,10 @@ function checkEdited(definition: DefinitionInput, { write, after }: Context): re
   // Canaries get a staged definition as it is.
   const old = write.request.rollout === undefined ? write.before(kind, name) : undefined
   const kept = old && teamOf(old) === teamOf(definition) ? findViolations(old, after) : []
-  const added = without(all, kept)
+  // A closed route still takes requests, so a team must not add any in a group or on a host that it has lost.
+  const mayAddRoutes = kind === 'Api' && !isDeepStrictEqual(old?.spec, definition.spec)
+  const isOfPlace = ({ type }: Violation) => type === 'group' || type === 'host'
+  const added = without(all, mayAddRoutes ? kept.filter((each) => !isOfPlace(each)) : kept)
   if (added.length > 0) return added.map(({ path, message }) => ({ kind, name, path, message }))
   const blocking = all.filter(({ type }) => type !== 'missing')
   return blocking.length === 0

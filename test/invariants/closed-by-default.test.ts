@@ -89,9 +89,8 @@ test('a Team connects only to the targets that it lists, wherever a definition h
       const reason = /^(reference|provider|fetch)$/.test(place)
         ? '`sharedWith`'
         : /`targets`|discovers targets/
-      const refused = isForAll
-        ? { status: 403 }
-        : { status: 422, text: expect.stringMatching(reason) }
+      const said = expect.stringMatching(isForAll ? 'all teams' : reason)
+      const refused = { status: isForAll ? 403 : 422, text: said }
       const accepted = { status: expect.toBeOneOf([200, 201, 202]) }
       expect({ place, status, text: body }).toMatchObject(
         isForAll || isOutside ? refused : accepted,

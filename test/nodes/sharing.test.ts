@@ -80,7 +80,7 @@ test('open streams and tunnels end with the sharing or the `accept` that they ne
     for (const socket of sockets) socket.on('error', () => {}).resume()
     await put(change)
     await until('their end', () => sockets.every((each) => each.readableEnded || each.destroyed))
-    await Promise.all(others.map(ticks))
+    expect(await Promise.all(others.map(ticks))).toHaveLength(2)
   }
   for (const socket of others) socket.destroy()
 })
@@ -183,7 +183,7 @@ test('neither a revert nor a rollback restores an owner, sharing or a Team', asy
   const owners = () =>
     [...cluster.node(0).state.view()].flatMap(({ kind, name, team: owner, sharedWith, spec }) =>
       kind === 'Team'
-        ? JSON.stringify(spec)
+        ? [[name, JSON.stringify(spec)]]
         : kind === 'Plan' || kind === 'Upstream'
           ? [[name, owner, sharedWith]]
           : [],

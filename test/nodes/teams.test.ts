@@ -282,7 +282,7 @@ test('a team cannot take a name that a definition of another still refers to', a
   expect((await admin.call('DELETE /v1/secrets/s')).status).toBe(200)
   for (const sharedWith of [[], ['*']])
     expect(refusal(await a.write({ ...secret({ hosts: [] }), sharedWith }))).toMatch(
-      /^422 .*referenced by a definition of another team/,
+      /^422 .*a definition of another team already refers to/,
     )
   expect(cluster.node(0).state.get('Secret', 's')).toBeUndefined()
 })

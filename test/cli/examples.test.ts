@@ -120,7 +120,7 @@ describe('validate', () => {
 describe('schema', () => {
   test('lists the kinds', async () => {
     const { out } = await raftway(['schema'])
-    expect(out).toMatch(/^KIND +PLURAL +DESCRIPTION\nUpstream +upstreams /)
+    expect(out).toMatch(/^KIND +PLURAL +DESCRIPTION\nTeam +teams .*\nUpstream +upstreams /)
   })
 
   test('of one kind is JSON Schema with its fields and limits', async () => {

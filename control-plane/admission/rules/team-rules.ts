@@ -1,6 +1,5 @@
 // A write may not add a violation of the rules in `shared/routing/teams/violations.ts`. The exception is a write that takes something
 // away: an owner can always stop sharing, and an administrator can always narrow a Team. It gets warnings instead.
-import { isDeepStrictEqual } from 'node:util'
 import { RaftwayError } from '#shared/base/errors.ts'
 import { filterInSteps, mapInSteps } from '#shared/base/steps.ts'
 import { DEFAULTS_KEY, definitionKey } from '#shared/definitions/changes.ts'
@@ -119,7 +118,8 @@ function checkEdited(definition: DefinitionInput, { write, after }: Context): re
   const old = write.request.rollout === undefined ? write.before(kind, name) : undefined
   const kept = old && teamOf(old) === teamOf(definition) ? findViolations(old, after) : []
   // A closed route still takes requests, so a team must not add any in a group or on a host that it has lost.
-  const mayAddRoutes = kind === 'Api' && !isDeepStrictEqual(old?.spec, definition.spec)
+  const mayAddRoutes =
+    kind === 'Api' && JSON.stringify(old?.spec) !== JSON.stringify(definition.spec)
   const isOfPlace = ({ type }: Violation) => type === 'group' || type === 'host'
   const added = without(all, mayAddRoutes ? kept.filter((each) => !isOfPlace(each)) : kept)
   if (added.length > 0) return added.map(({ path, message }) => ({ kind, name, path, message }))
@@ -224,6 +224,8 @@ function checkReferrer(referrer: Referrer, context: Context): readonly Finding[]
     if (change === undefined) continue
     const isAboutIt = ({ subject }: Violation) => subject === key
     const isCall = kind === 'Upstream' || (kind === 'Api' && path !== 'spec.api')
+    // Without Teams, a plugin may name a Plan that does not exist, so only Consumers keep one from being deleted.
+    if (kind === 'Plan' && definition.kind !== 'Consumer' && after.teams.isEmpty) continue
     // A team that may no longer use a Secret or a Plan cannot keep it from being deleted.
     if (change.after === null && (isCall ? !isVisible : !old.some(isAboutIt))) {
       const remedy = isVisible ? remedyFor(referrer, key, path) : remedyForOtherTeam(isCall)

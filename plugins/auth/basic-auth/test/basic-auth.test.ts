@@ -5,13 +5,13 @@
 import { argon2Sync } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { consumer, formatRequest, testPlugin } from 'raftway/testing'
+import { TeamConsumers } from '#gateway/callers/consumers/team-consumers.ts'
 import plugin from '../plugin.ts'
 import { parseArgon2Hash } from '#shared/definitions/consumers/argon2-hash.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { withRevision } from '#shared/definitions/parse.ts'
 import { consumerSpecSchema } from '#shared/definitions/consumers/consumer.ts'
 import type { Consumers } from '#gateway/callers/consumers/consumers.ts'
-import { TeamConsumers } from '#gateway/callers/consumers/team-consumers.ts'
 import { Secrets } from '#gateway/callers/secrets/secrets.ts'
 import { basicAuth } from '../setup.ts'
 import { PASSWORDS_AT_ONCE_MAX, PASSWORDS_WAITING_MAX, Passwords } from '../passwords.ts'
@@ -122,9 +122,11 @@ describe('a comparison', () => {
   const HELD = errorReply('TOO_MANY_ATTEMPTS')
 
   /** Calls the plugin directly: a promise shows that a password was verified. */
-  function asking(all: Consumers) {
-    const consumers = new TeamConsumers(all, 'default')
-    const { authenticate } = basicAuth({}, { consumers, secrets: new Secrets([]) })
+  function asking(consumers: Consumers) {
+    const { authenticate } = basicAuth(
+      {},
+      { consumers: new TeamConsumers(consumers, 'default'), secrets: new Secrets([]) },
+    )
     return (password: string, lockout: Lockout = () => null) => {
       const exchange = { header: () => basic('ada', password).slice('Authorization: '.length) }
       return authenticate(new RequestContext(exchange as unknown as HttpExchange, 0), lockout)

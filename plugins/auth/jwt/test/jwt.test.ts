@@ -20,9 +20,9 @@ import {
   testPlugin,
   type TestGateway,
 } from 'raftway/testing'
+import { TeamConsumers } from '#gateway/callers/consumers/team-consumers.ts'
 import plugin from '../plugin.ts'
 import { jwt } from '../setup.ts'
-import { TeamConsumers } from '#gateway/callers/consumers/team-consumers.ts'
 import { Secrets } from '#gateway/callers/secrets/secrets.ts'
 import { RequestContext } from '#gateway/request/context.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'

@@ -40,17 +40,15 @@ async function apply(options: string, ...definitions: readonly object[]) {
   return said.split('\n').filter((line) => line.startsWith('warning'))
 }
 
-test('tokens of gateways and editors have groups', async () => {
+test('only tokens of gateways have groups', async () => {
   const { said } = await node.run('token create --role gateway --name pods --groups shop,cart')
   expect(said).toContain(`gateway start --control ${node.url} --group shop --token-file`)
   expect((await node.run('token create --role gateway --name plain')).said).not.toContain('--group')
-  await node.run('token create --role editor --name team --groups shop --groups cart')
   const { out } = await node.run('token list')
   expect(out).toMatch(/^pods +gateway .* shop, cart$/m)
   expect(out).toMatch(/^plain +gateway .* default$/m)
-  expect(out).toMatch(/^team +editor .* shop, cart$/m)
-  const refused = await node.run('token create --role viewer --groups shop')
-  expect(refused.said).toContain('is for editors and gateways only')
+  const refused = await node.run('token create --role editor --groups shop')
+  expect(refused.said).toContain('is for gateways only')
 })
 
 test('gateways are listed with their group, and can be filtered by it', async () => {
@@ -107,19 +105,16 @@ test('access records have the group of the gateway', async () => {
   await expect.poll(log).toContain('"group":"shop"')
 })
 
-test('apply and key create warn about a key that cannot work, and --groups fixes it', async () => {
+test('a key works in any group, and key create warns if the `groups` of its Consumer prevent that', async () => {
   await node.empty()
-  const consumer = { kind: 'Consumer', name: 'ada', spec: {} }
+  const consumer = { kind: 'Consumer', name: 'ada', spec: { groups: ['cart'] } }
   const orders = api('orders', { groups: ['shop'], plugins: { 'key-auth': {} } })
-  expect(await apply('--dry-run', orders, consumer)).toContainEqual(
-    expect.stringContaining('set `groups: [shop]`'),
-  )
   await apply('--wait', orders, consumer)
   expect((await node.run('key create ada --apis orders')).said).toContain(
     'warning: Consumer/ada cannot be used with the API "orders"',
   )
-  await node.run('consumer plan create gold --groups shop,cart')
-  for (const options of ['bob --groups shop', 'cy --plan gold']) {
+  await node.run('consumer plan create gold')
+  for (const options of ['bob --groups shop', 'cy --plan gold', 'dee']) {
     const { out, said } = await node.run(`consumer create ${options} --with-key --wait`)
     const headers = { 'x-api-key': out.trim() }
     const response = await fetch(`http://127.0.0.1:${gateway.httpPort}/orders`, { headers })
